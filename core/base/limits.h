@@ -70,13 +70,11 @@ inline constexpr std::size_t kScrubBytes = 64 * 1024;
 inline constexpr std::size_t kCommittedEntries = 4096;
 
 // Client sessions in the replicated state; all nodes must have the same limit. Full: a new session
-// expires the least recently used one.
+// expires another one (core/store/expiry_order.h).
 inline constexpr std::size_t kSessions = 4096;
 // Request numbers that a session remembers: the highest applied one and those less than this below
 // it. A lower number is refused as unknown (409).
 inline constexpr std::size_t kSessionNumbers = 64;
-// All sessions in a snapshot. A larger claimed size is invalid.
-inline constexpr std::size_t kSessionsEncodedBytes = 12 + kSessions * (20 + kSessionNumbers * 16);
 
 // A message's term. Above: the decoder refuses it, so that terms never overflow. One election per
 // microsecond would take 146,000 years to get there. A peer that sends a term just below the limit

@@ -42,7 +42,7 @@ Status SnapshotLoader::load_configuration() {
 // The sessions come next and are small.
 Status SnapshotLoader::load_sessions() {
   const std::uint64_t bytes = header().session_bytes;
-  if (bytes > limits::kSessionsEncodedBytes) return corrupt(0, "too many sessions");
+  if (bytes > kv::Sessions::encoded_bytes_max(bounds_)) return corrupt(0, "too many sessions");
   if (decoder_.content().size() < bytes) return {};
   const auto size = static_cast<std::size_t>(bytes);
   VESPER_TRY(machine_.load_sessions(decoder_.content().first(size), bounds_, header().last.index));

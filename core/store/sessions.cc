@@ -19,6 +19,11 @@ constexpr std::size_t kSessionBytes = 20;
 constexpr std::size_t kKeptBytes = 16;
 constexpr std::size_t kOwnerBytes = 8;
 
+std::size_t encoded_bytes(std::size_t sessions, std::size_t numbers, bool has_owners) {
+  return kHeaderBytes + sessions * (kSessionBytes + (has_owners ? kOwnerBytes : 0)) +
+         numbers * kKeptBytes;
+}
+
 Error invalid(const char* why) {
   return {ErrorCode::kInvalid, std::string("sessions: ") + why};
 }
@@ -42,25 +47,14 @@ Sessions::Sessions(SessionBounds bounds) : bounds_(bounds) {
 // --- Entries ---
 
 void Sessions::open(Index index, OwnerId owner) {
-  VESPER_CHECK(by_use_.empty() || by_use_.rbegin()->first < index);
+  VESPER_CHECK(sessions_.empty() || last_use_ < index);
   if (sessions_.size() >= bounds_.sessions) expire_one();
   const SessionId id(index.value());
   sessions_.emplace_hint(sessions_.end(), id,
                          Session{.last_use = index, .owner = owner, .kept = {}});
-  by_use_.emplace_hint(by_use_.end(), index, id);
-  count(owner, 1);
+  order_.add(owner, index, id);
+  last_use_ = index;
   sum_ += use_hash(id, index) + owner_hash(id, owner);
-}
-
-void Sessions::count(OwnerId owner, int change) {
-  const auto at = owners_.try_emplace(owner, 0).first;
-  if (at->second > 0 && --owners_with_[at->second] == 0) owners_with_.erase(at->second);
-  at->second += static_cast<std::size_t>(change);
-  if (at->second > 0) {
-    ++owners_with_[at->second];
-  } else {
-    owners_.erase(at);
-  }
 }
 
 Verdict Sessions::judge(Index index, IdempotencyKey once, std::uint64_t body) {
@@ -87,12 +81,10 @@ Verdict Sessions::judge(Index index, IdempotencyKey once, std::uint64_t body) {
 
 void Sessions::use(ById::iterator session, Index index) {
   Index& last_use = session->second.last_use;
-  VESPER_CHECK(by_use_.rbegin()->first < index);
+  VESPER_CHECK(last_use_ < index);
   sum_ += use_hash(session->first, index) - use_hash(session->first, last_use);
-  auto node = by_use_.extract(last_use);
-  node.key() = index;
-  by_use_.insert(by_use_.end(), std::move(node));
-  last_use = index;
+  order_.use(session->second.owner, last_use, index);
+  last_use_ = last_use = index;
 }
 
 void Sessions::keep(ById::iterator session, std::vector<Kept>::iterator before, Kept added) {
@@ -110,20 +102,15 @@ void Sessions::keep(ById::iterator session, std::vector<Kept>::iterator before, 
 }
 
 void Sessions::expire_one() {
-  const std::size_t most = owners_with_.rbegin()->first;
-  const auto use = std::find_if(by_use_.begin(), by_use_.end(), [&](const auto& each) {
-    return owners_.at(sessions_.at(each.second).owner) == most;
-  });
-  const auto expired = sessions_.find(use->second);
+  const auto expired = sessions_.find(order_.next());
   const SessionId id = expired->first;
   sum_ -= use_hash(id, expired->second.last_use) + owner_hash(id, expired->second.owner);
   for (const Kept& kept : expired->second.kept) sum_ -= kept_hash(id, kept);
-  count(expired->second.owner, -1);
+  order_.remove(expired->second.owner, expired->second.last_use);
   if (id > highest_expired_) {
     sum_ += expired_hash(id) - expired_hash(highest_expired_);
     highest_expired_ = id;
   }
-  by_use_.erase(use);
   sessions_.erase(expired);
 }
 
@@ -156,11 +143,15 @@ bool Sessions::is_sound() const {
 
 // --- Snapshots ---
 
+std::size_t Sessions::encoded_bytes_max(SessionBounds bounds) {
+  return encoded_bytes(bounds.sessions, bounds.sessions * bounds.numbers, true);
+}
+
 void Sessions::encode(std::vector<std::byte>& out) const {
-  std::size_t size = kHeaderBytes + sessions_.size() * kSessionBytes;
-  for (const auto& [id, session] : sessions_) size += session.kept.size() * kKeptBytes;
-  const bool has_owners = owners_.size() > owners_.count(OwnerId());
-  if (has_owners) size += sessions_.size() * kOwnerBytes;
+  std::size_t numbers = 0;
+  for (const auto& [id, session] : sessions_) numbers += session.kept.size();
+  const bool has_owners = order_.has_owners();
+  const std::size_t size = encoded_bytes(sessions_.size(), numbers, has_owners);
   const std::size_t begin = out.size();
   out.resize(begin + size);  // one allocation: this runs within a turn
 
@@ -206,18 +197,23 @@ Result<Sessions> Sessions::decode(ByteView bytes, SessionBounds bounds, Index ap
   return sessions;
 }
 
-// Also counts them.
+// Also orders the sessions by use.
 Status Sessions::read_owners(ByteReader& in) {
   const bool has_owners = in.remaining() > 0;
   if (has_owners && in.remaining() != sessions_.size() * kOwnerBytes) {
     return invalid("extra bytes after the last session");
   }
+  std::set<Index> uses;
   for (auto& [id, session] : sessions_) {
     if (has_owners) session.owner = OwnerId(in.u64());
     sum_ += owner_hash(id, session.owner);
-    count(session.owner, 1);
+    if (!uses.insert(session.last_use).second) {
+      return invalid("two sessions with the same last use");
+    }
+    order_.add(session.owner, session.last_use, id);
+    last_use_ = std::max(last_use_, session.last_use);
   }
-  if (has_owners && owners_.size() == owners_.count(OwnerId())) {
+  if (has_owners && !order_.has_owners()) {
     return invalid("a list of owners without an owner");
   }
   return {};
@@ -257,8 +253,6 @@ Status Sessions::read_session(ByteReader& in, Index applied) {
     return invalid("a number below the window");
   }
   sum_ += use_hash(id, session.last_use);
-  if (!by_use_.emplace(session.last_use, id).second)
-    return invalid("two sessions with the same last use");
   sessions_.emplace_hint(sessions_.end(), id, std::move(session));
   return {};
 }

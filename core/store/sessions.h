@@ -26,6 +26,7 @@
 
 #include "core/base/limits.h"
 #include "core/store/command.h"
+#include "core/store/expiry_order.h"
 
 namespace vesper::kv {
 
@@ -76,8 +77,10 @@ class Sessions {
   //   u64 number, u64 hash of its body
   // and, if any session has an owner, for each by rising id:
   //   u64 its owner (0: none)
-  // Each state has one encoding. At the default limits it takes at most 4.3 MB.
+  // Each state has one encoding.
   void encode(std::vector<std::byte>& out) const;
+  // The length of the longest encoding: 4.3 MB at the default limits.
+  static std::size_t encoded_bytes_max(SessionBounds bounds);
   // `bytes` must be exactly one encoding, of sessions that entries up to `applied` can produce.
   // Errors: kInvalid.
   static Result<Sessions> decode(ByteView bytes, SessionBounds bounds, Index applied);
@@ -96,7 +99,6 @@ class Sessions {
 
   void use(ById::iterator session, Index index);
   void keep(ById::iterator session, std::vector<Kept>::iterator before, Kept added);
-  void count(OwnerId owner, int change);
   void expire_one();
   Status read_session(ByteReader& in, Index applied);
   Status read_owners(ByteReader& in);
@@ -107,10 +109,9 @@ class Sessions {
 
   SessionBounds bounds_;
   ById sessions_;
-  std::map<Index, SessionId> by_use_;               // each session, by the index of its last use
-  std::map<OwnerId, std::size_t> owners_;           // how many sessions each has
-  std::map<std::size_t, std::size_t> owners_with_;  // how many owners have so many sessions
-  SessionId highest_expired_;                       // 0: none
+  ExpiryOrder order_;
+  Index last_use_;             // of any session
+  SessionId highest_expired_;  // 0: none
   std::uint64_t sum_ = 0;
 };
 
