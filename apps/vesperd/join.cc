@@ -107,7 +107,8 @@ Result<Join> ask_members(const JoinOptions& options, net::Logger& logger) {
       const auto list = ask_for_leader(api, address, why);
       if (!list) continue;
       if (kept && kept->cluster != list->cluster) {
-        why = address + " belongs to another cluster than this data directory";
+        why = address +
+              " belongs to another cluster than this data directory; to join it, use an empty one";
         continue;
       }
       if (list->find(options.id) != nullptr) return join_by(*list, options.id, is_known);

@@ -72,7 +72,10 @@ Result<net::Secret> secret_of_this_machine(const std::string& folder) {
   const net::FileDescriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!file.is_open() || ::flock(file.get(), LOCK_EX) != 0) return failed(path);
   const Result<std::string> text = read_all(file, path);
-  if (!text.ok() || text.value().ends_with('\n')) return parsed(text, path);
+  if (!text.ok() || text.value().find_first_not_of('\0') != std::string::npos) {
+    return parsed(text, path);
+  }
+  // The file is new, or a crash has left only zeros in it.
   const std::string secret = net::new_nonce() + '\n';
   const ssize_t written = ::pwrite(file.get(), secret.data(), secret.size(), 0);
   if (written != static_cast<ssize_t>(secret.size()) || ::fsync(file.get()) != 0) {

@@ -49,8 +49,8 @@ std::optional<HttpReply> Service::reply_without_body(std::string_view method,
 }
 
 std::optional<HttpReply> Service::refusal(const HttpHead& head) {
-  // Other nodes may know this one by a name of their own, and no browser can ask for this path.
-  if (is_from_peer(path_of(head.target))) return std::nullopt;
+  // Other nodes may know this one by a name of their own. They send no Origin.
+  if (is_from_peer(path_of(head.target)) && !head.origin) return std::nullopt;
   return names_.refusal(head);
 }
 

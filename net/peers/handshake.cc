@@ -97,6 +97,13 @@ Result<Secret> Secret::parse(std::string_view text) {
     text.remove_prefix(std::min(end + 1, text.size()));
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (line.empty()) continue;
+    // Each line opens the cluster, and anybody could guess a comment, a heading or zeros.
+    const auto is_blank = [](unsigned char letter) { return letter <= ' '; };
+    if (line.starts_with('#') || std::any_of(line.begin(), line.end(), is_blank)) {
+      return Error{
+          ErrorCode::kInvalid,
+          "each line must be a random secret: remove comments, spaces and control characters"};
+    }
     if (line.size() < kLeastBytes) {
       return Error{ErrorCode::kInvalid,
                    fmt::format("a secret needs at least {} characters, this one has {}",

@@ -15,11 +15,11 @@ TEST_SUITE_BEGIN("client_numbers");
 
 TEST_CASE("a client's number leads to its session, and nobody can guess it") {
   const auto secret = [](const char* text) { return net::Secret::parse(text).value(); };
-  const api::ClientNumbers ours(secret("the secret of this cluster, in one line"));
-  const api::ClientNumbers others(secret("the secret of another cluster, in one line"));
+  const api::ClientNumbers ours(secret("the-secret-of-this-cluster,-in-one-line"));
+  const api::ClientNumbers others(secret("the-secret-of-another-cluster,-in-one-line"));
   const api::ClientNumbers next(
-      secret("a new secret, which comes into use next\n"
-             "the secret of this cluster, in one line"));
+      secret("a-new-secret,-which-comes-into-use-next\n"
+             "the-secret-of-this-cluster,-in-one-line"));
   std::set<std::uint64_t> issued;
   constexpr std::uint64_t kSessions = 2000;
   for (std::uint64_t index = 1; index <= kSessions; ++index) {

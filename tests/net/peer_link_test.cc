@@ -25,7 +25,7 @@ using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-const std::string kSecretText = "the nodes of a test share this secret";
+const std::string kSecretText = "the-nodes-of-a-test-share-this-secret";
 
 net::OwnIdentity identity(std::uint32_t id, const std::string& secret = kSecretText) {
   return {.id = NodeId(id),
@@ -317,7 +317,7 @@ TEST_CASE("frames count only after a proof that the caller knows the secret") {
   };
   const Change none = [](net::PeerCall&, std::string&) {};
   const std::vector<Row> rows = {
-      {"another secret", "a secret that this cluster does not have", none, 0},
+      {"another secret", "a-secret-that-this-cluster-does-not-have", none, 0},
       {"an earlier connection", kSecretText, [&](auto&, auto& nonce) { nonce = old_nonce; }, 0},
       {"another caller", kSecretText, [](auto& by, auto&) { by.from = NodeId(2); }, 0},
       {"another address", kSecretText, [](auto& by, auto&) { by.at = "http://127.0.0.1:2"; }, 0},
@@ -426,10 +426,16 @@ TEST_CASE("a caller without a proof is disconnected after a second") {
   ++counts().probes;
 }
 
+TEST_CASE("a line that anybody could guess is refused as a secret") {
+  for (const char letter : {'#', ' ', '\0'}) {
+    CHECK_FALSE(net::Secret::parse(kSecretText + "\n" + std::string(40, letter)).ok());
+  }
+}
+
 TEST_CASE("a link sends nothing to a node with another secret") {
   FrameHandler handler;
   LoopServer test(handler, {});
-  Sender stranger(test.server.port(), "127.0.0.1", "a secret that this cluster does not have");
+  Sender stranger(test.server.port(), "127.0.0.1", "a-secret-that-this-cluster-does-not-have");
   Sender sender(test.server.port());
   for (int i = 0; i < 100; ++i) {
     stranger.send(short_frame());
@@ -441,7 +447,7 @@ TEST_CASE("a link sends nothing to a node with another secret") {
 }
 
 TEST_CASE("a cluster gets a new secret in steps, and its nodes understand each other in each") {
-  const std::string next = "the secret that the cluster will have";
+  const std::string next = "the-secret-that-the-cluster-will-have";
   const std::vector<std::string> steps = {kSecretText, kSecretText + '\n' + next,
                                           next + '\n' + kSecretText, next};
   for (std::size_t i = 0; i + 1 < steps.size(); ++i) {
