@@ -60,6 +60,24 @@ std::size_t utf8_length(std::string_view text) {
   return 0;
 }
 
+// How many bytes at the start are ASCII that stands for itself in a string.
+std::size_t plain_length(std::string_view text) {
+  const auto is_special = [](unsigned char c) {
+    return static_cast<unsigned char>((c < 0x20) | (c >= 0x80) | (c == '"') | (c == '\\'));
+  };
+  // A block has no early exit, so the compiler checks its bytes side by side.
+  constexpr std::size_t kBlock = 32;
+  std::size_t at = 0;
+  for (; text.size() - at >= kBlock; at += kBlock) {
+    unsigned char found = 0;
+    for (std::size_t i = 0; i < kBlock; ++i)
+      found |= is_special(static_cast<unsigned char>(text[at + i]));
+    if (found != 0) break;
+  }
+  while (at < text.size() && !is_special(static_cast<unsigned char>(text[at]))) ++at;
+  return at;
+}
+
 }  // namespace
 
 std::string JsonReader::error() const {
@@ -175,8 +193,9 @@ bool JsonReader::read_string(std::string* decoded) {
     if (c == '\\') {
       if (!read_escape(decoded)) return false;
     } else if (c < 0x80) {
-      if (decoded != nullptr) decoded->push_back(static_cast<char>(c));
-      ++at_;
+      const std::size_t length = plain_length(text_.substr(at_));
+      if (decoded != nullptr) decoded->append(text_.substr(at_, length));
+      at_ += length;
     } else {
       const std::size_t length = utf8_length(text_.substr(at_));
       if (length == 0) return fail("not UTF-8");

@@ -253,6 +253,17 @@ TEST_CASE("bad input is an error that says what and where") {
   }
 }
 
+TEST_CASE("a special byte is noticed at every place of a long string") {
+  for (std::size_t at = 0; at < 100; ++at) {
+    const auto parsed = [at](const char* special) {
+      return api::parse_body(
+          R"({"payload":{"key":")" + std::string(100, 'x').insert(at, special) + "\"}}", false);
+    };
+    CHECK(parsed("\\n").value().key == std::string(100, 'x').insert(at, "\n"));
+    for (const char* const bad : {"\"", "\x1f", "\x80"}) CHECK_FALSE(parsed(bad).ok());
+  }
+}
+
 TEST_CASE("a key that is too long has its own error code") {
   const std::string key(limits::kKeyBytes + 1, 'k');
   const auto request = api::parse_body(R"({"payload":{"key":")" + key + R"("}})", false);
