@@ -28,8 +28,8 @@ rapidjson::SizeType size_of(std::string_view text) {
 // Reads numbers as strings, so that they keep all digits. null: it is not JSON.
 rapidjson::Document parse(const std::string& body) {
   rapidjson::Document document;
-  document.Parse<rapidjson::kParseNumbersAsStringsFlag | rapidjson::kParseValidateEncodingFlag>(
-      body.data(), body.size());
+  document.Parse<rapidjson::kParseIterativeFlag | rapidjson::kParseNumbersAsStringsFlag |
+                 rapidjson::kParseValidateEncodingFlag>(body.data(), body.size());
   return document;
 }
 

@@ -55,7 +55,7 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
   const Reply reply = Api(timeout).send(address, "GET", "/status", "");
   if (reply.delivery != Delivery::kAnswered || reply.status != 200) return status;
   rapidjson::Document json;
-  json.Parse(reply.body.data(), reply.body.size());
+  json.Parse<rapidjson::kParseIterativeFlag>(reply.body.data(), reply.body.size());
   if (json.HasParseError() || !json.IsObject()) return status;
 
   status.is_reachable = true;

@@ -142,7 +142,7 @@ std::string to_json(const MemberList& list) {
 
 Result<MemberList> parse_member_list(std::string_view json) {
   rapidjson::Document read;
-  read.Parse(json.data(), json.size());
+  read.Parse<rapidjson::kParseIterativeFlag>(json.data(), json.size());
   if (read.HasParseError()) {
     return invalid(fmt::format("{} at byte {}", rapidjson::GetParseError_En(read.GetParseError()),
                                read.GetErrorOffset()));

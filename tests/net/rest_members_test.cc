@@ -141,6 +141,7 @@ TEST_CASE("JSON that is not a list of members is refused") {
     CAPTURE(json);
     CHECK(!net::parse_member_list(json).ok());
   }
+  CHECK(!net::parse_member_list(R"({"x":)" + std::string(1'000'000, '[')).ok());
   CHECK(net::parse_member_list(R"({"new":[{}],"members":[{"id":1,"standing":"voter","x":[]}]})")
             .ok());
 }
