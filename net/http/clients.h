@@ -13,6 +13,7 @@
 
 #include "core/base/hash.h"
 #include "net/http/budget.h"
+#include "net/loop/event_loop.h"
 
 namespace vesper::net {
 
@@ -44,8 +45,10 @@ class HttpClients {
     Budget::Account peer_connections;
     Budget::Account requests;
     Budget::Account bodies;
+    Budget::Account long_bodies;
     Budget::Account peer_bodies;
     Budget::Account replies;
+    LoopTime read_at;  // the last round that read from it
 
    private:
     HttpClients& all;

@@ -72,6 +72,11 @@ bool HttpConnection::send() {
   return true;
 }
 
+void HttpConnection::drop_output() {
+  const linger reset{.l_onoff = 1, .l_linger = 0};
+  ::setsockopt(socket_.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+}
+
 void HttpConnection::end_output() {
   ::shutdown(socket_.get(), SHUT_WR);
 }

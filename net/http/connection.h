@@ -31,9 +31,11 @@ class HttpConnection : public EventLoop::Source {
 
   enum class State : std::uint8_t {
     kHead,       // reads a request's head, or waits for one
+    kPipelined,  // has read ahead into its next request, which waits for its turn
     kQueued,     // waits for permission to read a long body
     kBody,       // reads the body
     kWaiting,    // waits for the reply
+    kAbandoned,  // the socket is closed, but its request still counts until it is answered
     kStream,     // upgraded, no longer HTTP
     kClosing,    // closes after its output is sent, or lingers if the client has sent more
     kRefusing,   // lingers after its output is sent
@@ -72,7 +74,10 @@ class HttpConnection : public EventLoop::Source {
   }
   // Shuts down the sending direction. The client can still read what was sent.
   void end_output();
+  // From now on close() drops unsent bytes. Otherwise the system would keep them for minutes.
+  void drop_output();
   void close() { socket_.close(); }
+  bool is_open() const { return socket_.is_open(); }
   int socket() const { return socket_.get(); }
   // Identifies the connection; its `request` is 0.
   HttpTicket ticket() const { return ticket_; }
@@ -95,6 +100,7 @@ class HttpConnection : public EventLoop::Source {
   std::optional<Budget::Share> share;      // budget for its body, or for a stream's input
   std::optional<LongBodies::Place> place;  // its place, if its body is long
   std::shared_ptr<ByteStream> stream;      // in state kStream
+  LoopTime reads_since;                    // when it began to wait for a head or a body
   LoopTime deadline = kNever;
   LoopTime armed = kNever;     // time of its entry in HttpConnections::armed_
   std::uint32_t watched = 0;   // epoll events that it waits for

@@ -15,6 +15,15 @@ HttpConnection* HttpConnections::find(HttpTicket ticket) const {
   return found == open_.end() ? nullptr : found->second.get();
 }
 
+HttpConnection* HttpConnections::sweep() {
+  if (open_.empty()) return nullptr;
+  auto at = open_.find(swept_next_);
+  if (at == open_.end()) at = open_.begin();
+  const auto next = std::next(at);
+  swept_next_ = next == open_.end() ? 0 : next->first;
+  return at->second.get();
+}
+
 void HttpConnections::end(HttpConnection& connection) {
   connection.state = HttpConnection::State::kClosed;
   connection.seat.give_back();

@@ -24,6 +24,8 @@ class HttpConnections {
   HttpConnection& add(const Make& make);
   // nullptr: the connection has ended.
   HttpConnection* find(HttpTicket ticket) const;
+  // Returns another connection with each call, and so all of them in turn; nullptr: there is none.
+  HttpConnection* sweep();
   void end(HttpConnection& connection);
   // Sends what it can without waiting, and closes all.
   void end_all();
@@ -50,6 +52,7 @@ class HttpConnections {
 
   std::unordered_map<std::uint64_t, std::unique_ptr<HttpConnection>> open_;  // by ticket
   std::uint64_t last_ = 0;                                                   // ticket
+  std::uint64_t swept_next_ = 0;                                             // ticket
   std::vector<std::unique_ptr<HttpConnection>> ended_;
   std::priority_queue<Armed, std::vector<Armed>, std::greater<>> armed_;
 };

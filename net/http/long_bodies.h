@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "net/http/budget.h"
 #include "net/loop/event_loop.h"
 
 namespace vesper::net {
@@ -17,6 +18,8 @@ class LongBodies {
  public:
   // Shorter bodies are not counted: the number of requests limits them.
   static constexpr std::size_t kLongBytes = 4 * 1024;
+  // This many clients can always have one body each, so that a slow one cannot keep others out.
+  static constexpr std::size_t kClientsLeast = 4;
 
   // `time`: the target for a response.
   explicit LongBodies(std::chrono::milliseconds time) : time_(time) {}
@@ -26,11 +29,14 @@ class LongBodies {
    public:
     Place(Place&& other) noexcept
         : all_(std::exchange(other.all_, nullptr)),
+          client_(other.client_),
           bytes_(other.bytes_),
           beside_(other.beside_),
           asked_at_(other.asked_at_) {}
     ~Place() {
-      if (all_ != nullptr) all_->under_way_ -= bytes_;
+      if (all_ == nullptr) return;
+      all_->under_way_ -= bytes_;
+      if (--client_.used == 0) --all_->clients_;
     }
     Place& operator=(Place&&) = delete;
 
@@ -42,20 +48,23 @@ class LongBodies {
 
    private:
     friend class LongBodies;
-    Place(LongBodies& all, std::size_t bytes) : all_(&all), bytes_(bytes) {
+    Place(LongBodies& all, Budget::Account& client, std::size_t bytes)
+        : all_(&all), client_(client), bytes_(bytes) {
+      if (client.used++ == 0) ++all.clients_;
       all.under_way_ += bytes;
     }
     LongBodies* all_;
+    Budget::Account& client_;
     std::size_t bytes_;
     std::size_t beside_ = 0;  // in progress when it was asked, including its own
     LoopTime asked_at_;
   };
 
-  // One request always fits. Must be true before take().
-  bool has_room(std::size_t bytes) const {
-    return under_way_ == 0 || under_way_ + bytes <= bytes_max_;
+  // `client` counts the places of one client. Must be true before take().
+  bool has_room(const Budget::Account& client, std::size_t bytes) const {
+    return (client.used == 0 && clients_ < kClientsLeast) || under_way_ + bytes <= bytes_max_;
   }
-  Place take(std::size_t bytes) { return {*this, bytes}; }
+  Place take(Budget::Account& client, std::size_t bytes) { return {*this, client, bytes}; }
 
  private:
   static constexpr std::size_t kLeast = 256 * 1024;
@@ -76,6 +85,7 @@ class LongBodies {
   const std::chrono::milliseconds time_;
   std::size_t bytes_max_ = kAtFirst;
   std::size_t under_way_ = 0;
+  std::size_t clients_ = 0;  // that have a place
 };
 
 }  // namespace vesper::net

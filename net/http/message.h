@@ -86,7 +86,8 @@ class HttpHandler {
 
 // What clients use together. One client address gets at most 8/9 of each (net/http/budget.h).
 struct HttpLimits {
-  // Open connections. Further clients get 503 and are closed.
+  // Open connections. A further one replaces an idle one of a client that has many. If there is
+  // none, it gets 503 and is closed.
   std::size_t connections = std::size_t{16} * 1024;
   // Additional connections for other nodes, so that clients cannot cut a node off from its cluster.
   // One that does not upgrade within peer_time is closed, and so is one that gets any other reply.

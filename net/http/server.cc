@@ -23,9 +23,18 @@ constexpr int kBacklog = 65'535;
 // rest waits for the next rounds, so that the node and its peers do not wait.
 constexpr std::size_t kBodyBytesARound = 1024 * 1024;
 constexpr std::size_t kValueBytesARound = 1024 * 1024;
+// After this time, a round reads only from nodes, and from clients that it has not read from yet.
+constexpr std::chrono::milliseconds kReadTimeARound{2};
 // Read size for a head, in which most requests fit. The rest of a long body may not be needed.
 constexpr std::size_t kHeadReadBytes = 16 * 1024;
 constexpr int kAcceptsARound = 256;
+// What the system holds for a client that does not read. No budget counts these bytes.
+constexpr int kUnsentBytes = 32 * 1024;
+// If a new connection has no room, so many open ones are examined. One of them may be ended if it
+// has kept the server waiting for kIdleTime, and its client has more than kFewConnections.
+constexpr int kExamined = 256;
+constexpr std::chrono::milliseconds kIdleTime{250};
+constexpr std::size_t kFewConnections = 128;
 // Pause before the next accept if the system has no descriptor or memory left.
 constexpr std::chrono::milliseconds kAcceptPause{10};
 // How long to linger after the last reply if the client has sent more. At first nothing is read:
@@ -83,8 +92,9 @@ bool HttpServer::may_wait(HttpTicket ticket) {
 
 void HttpServer::answer(HttpTicket ticket, const HttpReply& reply) {
   HttpConnection* connection = connections_.find(ticket);
-  if (connection == nullptr || connection->state != State::kWaiting) return;
-  if (connection->requests == ticket.request) respond(*connection, reply);
+  if (connection == nullptr || connection->requests != ticket.request) return;
+  if (connection->state == State::kAbandoned) return end(*connection);
+  if (connection->state == State::kWaiting) respond(*connection, reply);
 }
 
 void HttpServer::on_ready(std::uint32_t /*events*/) {
@@ -109,10 +119,14 @@ void HttpServer::on_ready(std::uint32_t /*events*/) {
 
 void HttpServer::take_in(FileDescriptor socket, const sockaddr_storage& from) {
   HttpConnection::Client client = clients_.find(from);
-  const bool has_room = budgets_.connections.admits(client->connections, 1);
+  const bool has_room = make_room(*client);
   if (!has_room && !make_peer_room(*client)) return refuse_connection(socket.get());
   const int on = 1;
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytes, sizeof kUnsentBytes);
+  // The system gives up these bytes too, also after the connection was closed.
+  const auto patience = static_cast<unsigned>(limits_.write_time.count());
+  ::setsockopt(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
   HttpConnection::Owner& owner = *this;
   HttpConnection& connection = connections_.add([&](HttpTicket ticket) {
     return std::make_unique<HttpConnection>(owner, ticket, std::move(socket), limits_, budgets_,
@@ -125,6 +139,20 @@ void HttpServer::take_in(FileDescriptor socket, const sockaddr_storage& from) {
   await_head(connection);
 }
 
+// Ends idle connections of clients that have at least as many as this one. False: there is no room.
+bool HttpServer::make_room(const HttpClients::Client& client) {
+  for (int i = 0; !budgets_.connections.admits(client.connections, 1); ++i) {
+    HttpConnection* const other = connections_.sweep();
+    if (other == nullptr || i == kExamined) return false;
+    const bool waits_for_client =
+        other->state == State::kHead || other->state == State::kBody || other->watched == EPOLLOUT;
+    const bool is_idle = waits_for_client && loop_.now() - other->reads_since >= kIdleTime;
+    const std::size_t held = other->client->connections.used;
+    if (is_idle && held > kFewConnections && held >= client.connections.used) end(*other);
+  }
+  return true;
+}
+
 void HttpServer::note_unproven(const HttpConnection& connection) {
   if (unproven_.size() > limits_.peer_connections * 2) {
     std::erase_if(unproven_, [this](HttpTicket ticket) {
@@ -135,14 +163,19 @@ void HttpServer::note_unproven(const HttpConnection& connection) {
   unproven_.push_back(connection.ticket());
 }
 
-// Ends the connections that have been in a reserved place for the longest time without a proof: a
-// node needs only a moment for it. False: all places are taken by nodes.
+// Ends connections in reserved places that have given no proof, for which a node needs only a
+// moment: the oldest of the client that has the most. False: all places are taken by nodes.
 bool HttpServer::make_peer_room(const HttpClients::Client& client) {
+  const auto held = [](const HttpConnection* of) { return of->client->peer_connections.used; };
   while (!budgets_.peer_connections.admits(client.peer_connections, 1)) {
-    if (unproven_.empty()) return false;
-    HttpConnection* const oldest = connections_.find(unproven_.front());
-    unproven_.pop_front();
-    if (oldest != nullptr && !oldest->is_trusted()) end(*oldest);
+    HttpConnection* chosen = nullptr;
+    for (const HttpTicket ticket : unproven_) {
+      HttpConnection* const next = connections_.find(ticket);
+      if (next == nullptr || next->is_trusted()) continue;
+      if (chosen == nullptr || held(next) > held(chosen)) chosen = next;
+    }
+    if (chosen == nullptr) return false;
+    end(*chosen);
   }
   return true;
 }
@@ -160,20 +193,28 @@ void HttpServer::refuse_connection(int socket) {
 // --- Rounds ---
 
 void HttpServer::on_ready(HttpConnection& connection, std::uint32_t events) {
-  if (connection.state == State::kClosed) return;
+  if (!connection.is_open()) return;
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) return end(connection);
   if ((events & EPOLLOUT) != 0) return touch(connection);
   on_bytes(connection);
 }
 
+bool HttpServer::has_time_for(HttpClients::Client& client) const {
+  const bool is_first = std::exchange(client.read_at, loop_.now()) != loop_.now();
+  return is_first || std::chrono::steady_clock::now() - loop_.now() < kReadTimeARound;
+}
+
 void HttpServer::on_bytes(HttpConnection& connection) {
   // Until the reply, further input stays in the system's buffer, even the connection's end.
-  if (connection.state == State::kWaiting) return pause(connection);
+  if (connection.state == State::kWaiting || connection.state == State::kPipelined) {
+    return pause(connection);
+  }
   if (connection.state == State::kClosing || connection.state == State::kRefusing ||
       connection.state == State::kLingering) {
     if (!connection.discard()) end(connection);
     return;
   }
+  if (!connection.is_trusted() && !has_time_for(*connection.client)) return;
   const bool is_body = connection.state == State::kBody;
   if (is_body && body_bytes_ >= kBodyBytesARound) return;
   const std::size_t before = connection.reader.waiting().size();
@@ -201,7 +242,8 @@ void HttpServer::end_round() {
     accept_again_ = kNever;
     loop_.change(listener_.get(), EPOLLIN, *this);
   }
-  // The list grows in this loop: a pipelined request is handled after the reply before it is sent.
+  work_on_pipelined();
+  // The list grows in this loop.
   for (std::size_t i = 0;; ++i) {
     if (i == touched_.size()) {
       give_turns();
@@ -209,7 +251,7 @@ void HttpServer::end_round() {
       if (i == touched_.size()) break;
     }
     touched_[i]->is_touched = false;
-    if (touched_[i]->state != State::kClosed) flush(*touched_[i]);
+    if (touched_[i]->is_open()) flush(*touched_[i]);
   }
   touched_.clear();
   connections_.end_round();
@@ -237,7 +279,7 @@ void HttpServer::on_late(HttpConnection& connection) {
         return refuse(connection, error_reply(408, "the body took too long"));
       }
       // A slow client may continue unless others wait.
-      if (!queue_.empty()) return refuse_turn(connection);
+      if (!turns_.empty()) return refuse_turn(connection);
       connection.place.reset();
       return set_reading_deadline(connection);
     case State::kLingering:
@@ -247,6 +289,17 @@ void HttpServer::on_late(HttpConnection& connection) {
     default:
       return end(connection);
   }
+}
+
+void HttpServer::end(HttpConnection& connection) {
+  if (connection.has_output() && connection.is_open()) connection.drop_output();
+  if (connection.state == State::kQueued) turns_.remove(connection);
+  if (connection.state != State::kWaiting) return connections_.end(connection);
+  // The node still works on the request. If the client got its share back now, it could fill the
+  // node with requests that it abandons.
+  connection.state = State::kAbandoned;
+  connection.close();
+  connections_.set_deadline(connection, kNever);
 }
 
 void HttpServer::pause(HttpConnection& connection) {
@@ -300,10 +353,12 @@ void HttpServer::flush(HttpConnection& connection) {
       set_deadline(connection, kDeafTime);
       return watch(connection, 0);
     case State::kWaiting:
+    case State::kPipelined:
     case State::kQueued:
       if (connection.watched == EPOLLOUT) watch(connection, 0);
       return;
     case State::kLingering:
+    case State::kAbandoned:
     case State::kClosed:
       return;
     case State::kStream:

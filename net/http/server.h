@@ -17,6 +17,7 @@
 #include "net/http/connections.h"
 #include "net/http/long_bodies.h"
 #include "net/http/message.h"
+#include "net/http/turns.h"
 #include "net/http/unsent_values.h"
 #include "net/loop/event_loop.h"
 
@@ -58,7 +59,7 @@ class HttpServer : private EventLoop::User,
   void on_ready(HttpConnection& connection, std::uint32_t events) override;
   void end_round() override;
   LoopTime next_deadline() const override {
-    if (!unsent_.empty()) return loop_.now();
+    if (!unsent_.empty() || !pipelined_.empty()) return loop_.now();
     return std::min(connections_.next_deadline(), accept_again_);
   }
   void on_stop() override;
@@ -66,8 +67,10 @@ class HttpServer : private EventLoop::User,
   // --- Connections ---
   void take_in(FileDescriptor socket, const sockaddr_storage& from);
   void note_unproven(const HttpConnection& connection);
+  bool make_room(const HttpClients::Client& client);
   bool make_peer_room(const HttpClients::Client& client);
   static void refuse_connection(int socket);
+  bool has_time_for(HttpClients::Client& client) const;
   void on_bytes(HttpConnection& connection);
   void on_late(HttpConnection& connection);
   // Stops reading from the connection for now.
@@ -76,16 +79,17 @@ class HttpServer : private EventLoop::User,
   void touch(HttpConnection& connection);
   void begin_long_reply();
   void flush(HttpConnection& connection);
-  void end(HttpConnection& connection) { connections_.end(connection); }
+  void end(HttpConnection& connection);
   void set_deadline(HttpConnection& connection, std::chrono::milliseconds from_now) {
     connections_.set_deadline(connection, loop_.now() + from_now);
   }
 
   // --- Requests ---
-  // Parses and handles everything that has arrived.
+  // Parses what has arrived, and handles at most one request.
   void work(HttpConnection& connection);
+  void work_on_pipelined();
   bool work_on_head(HttpConnection& connection);
-  bool work_on_body(HttpConnection& connection);
+  void work_on_body(HttpConnection& connection);
   void await_head(HttpConnection& connection);
   void set_reading_deadline(HttpConnection& connection);
   void handle(HttpConnection& connection);
@@ -98,7 +102,6 @@ class HttpServer : private EventLoop::User,
   bool await_turn(HttpConnection& connection);
   void give_turns();
   void refuse_turn(HttpConnection& connection);
-  HttpConnection* in_queue(HttpTicket ticket);
   // Whether the body may be read. Takes a place in `long_bodies_` if the body needs one.
   bool has_place(HttpConnection& connection, std::size_t bytes);
 
@@ -109,11 +112,12 @@ class HttpServer : private EventLoop::User,
   HttpClients clients_;
   UnsentValues values_;
   LongBodies long_bodies_;
-  std::deque<HttpTicket> queue_;     // in State::kQueued, except some that have ended since
-  std::deque<HttpTicket> unproven_;  // in reserved places, except some that have proved themselves
-  std::deque<HttpTicket> unsent_;    // their replies with long values wait to be sent, oldest first
-  std::size_t body_bytes_ = 0;       // read in this round
-  std::size_t value_bytes_ = 0;      // sent in this round
+  Turns turns_;                       // in State::kQueued
+  std::deque<HttpTicket> pipelined_;  // in State::kPipelined, except some that have ended since
+  std::deque<HttpTicket> unproven_;   // in reserved places, except some that have proved themselves
+  std::deque<HttpTicket> unsent_;  // their replies with long values wait to be sent, oldest first
+  std::size_t body_bytes_ = 0;     // read in this round
+  std::size_t value_bytes_ = 0;    // sent in this round
   std::uint16_t port_ = 0;
   FileDescriptor listener_;
   LoopTime accept_again_ = kNever;

@@ -10,6 +10,9 @@ namespace {
 
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 constexpr const char* kTooManyBodies = "too many requests with long bodies in progress";
+// About a millisecond of work. One read can bring hundreds of requests.
+constexpr int kPipelinedARound = 128;
+
 }  // namespace
 
 // --- Requests ---
@@ -18,11 +21,16 @@ void HttpServer::await_head(HttpConnection& connection) {
   connection.state = State::kHead;
   connection.has_begun = false;
   set_reading_deadline(connection);
+  if (!connection.reader.has_bytes()) return;
+  connection.state = State::kPipelined;
+  pipelined_.push_back(connection.ticket());
 }
 
 // Sets the deadline for the connection's state. (An idle stream has one too: a node that vanished
 // would keep its connection for ever, and a living node reconnects when it has something to send.)
 void HttpServer::set_reading_deadline(HttpConnection& connection) {
+  if (connection.watched == EPOLLOUT && connection.has_output()) return;  // the time to write stays
+  connection.reads_since = loop_.now();
   const auto in_place = [&](std::chrono::milliseconds time) {
     return connection.is_in_kept_place() ? std::min(limits_.head_time, limits_.peer_time) : time;
   };
@@ -44,19 +52,27 @@ void HttpServer::set_reading_deadline(HttpConnection& connection) {
 
 void HttpServer::work(HttpConnection& connection) {
   // Replies to pipelined requests are collected, up to a limit. Nothing may follow a long value.
-  while (connection.watched != EPOLLOUT && connection.output.size() < kReadBytes &&
-         !connection.value) {
-    if (connection.state == State::kHead) {
-      if (!work_on_head(connection)) return;
-    } else if (connection.state == State::kBody) {
-      if (!work_on_body(connection)) return;
-    } else {
-      return;
-    }
+  if (connection.watched == EPOLLOUT || connection.output.size() >= kReadBytes ||
+      connection.value) {
+    return;
+  }
+  if (connection.state == State::kBody || work_on_head(connection)) work_on_body(connection);
+}
+
+// One request of each connection in turn.
+void HttpServer::work_on_pipelined() {
+  for (int i = 0; i < kPipelinedARound && !pipelined_.empty(); ++i) {
+    HttpConnection* const connection = connections_.find(pipelined_.front());
+    pipelined_.pop_front();
+    if (connection == nullptr) continue;
+    connection->state = State::kHead;
+    work(*connection);
+    // flush() continues to read. A long value has a turn of its own to be sent.
+    if (!connection->value) touch(*connection);
   }
 }
 
-// False: nothing more can be done now. Also for work_on_body.
+// True: the body may be read now.
 bool HttpServer::work_on_head(HttpConnection& connection) {
   const HttpReader::Got got = connection.reader.read_head();
   if (got == HttpReader::Got::kRefused) {
@@ -87,22 +103,18 @@ bool HttpServer::work_on_head(HttpConnection& connection) {
   return is_peer || await_turn(connection);
 }
 
-bool HttpServer::work_on_body(HttpConnection& connection) {
+void HttpServer::work_on_body(HttpConnection& connection) {
   const HttpReader::Got got = connection.reader.read_body(*connection.share);
-  if (got == HttpReader::Got::kRefused) {
-    refuse(connection, connection.reader.take_refusal());
-    return false;
-  }
+  if (got == HttpReader::Got::kRefused) return refuse(connection, connection.reader.take_refusal());
   if (got == HttpReader::Got::kMore) {
     if (!std::exchange(connection.has_begun, true)) set_reading_deadline(connection);
     if (connection.reader.take_wants_continue()) {
       connection.output.append(kContinue);
       touch(connection);
     }
-    return false;
+    return;
   }
   handle(connection);
-  return true;
 }
 
 void HttpServer::handle(HttpConnection& connection) {
@@ -172,8 +184,8 @@ void HttpServer::refuse(HttpConnection& connection, const HttpReply& reply) {
 void HttpServer::feed_stream(HttpConnection& connection) {
   const auto taken = connection.stream->take(connection.reader.waiting());
   if (!taken.ok()) return end(connection);
-  // Until the sender has proved itself, further bytes do not extend the deadline.
-  if (connection.is_trusted()) set_reading_deadline(connection);
+  // Only bytes that are proved to come from a node extend the deadline.
+  if (connection.is_trusted() && taken.value() > 0) set_reading_deadline(connection);
   if (taken.value() > 0) connection.reader.consume(taken.value());
   connection.share->give_back();
   if (!connection.share->grow_to(connection.reader.waiting().size())) end(connection);
@@ -196,28 +208,22 @@ bool HttpServer::await_turn(HttpConnection& connection) {
   if (!has_turn) connection.state = State::kQueued;
   set_reading_deadline(connection);
   if (has_turn) return true;
-  queue_.push_back(connection.ticket());
+  turns_.add(connection);
   if (connection.watched != EPOLLOUT) watch(connection, 0);
   return false;
 }
 
 // For a request that would be answered too late.
 void HttpServer::refuse_turn(HttpConnection& connection) {
+  if (connection.state == State::kQueued) turns_.remove(connection);
   refuse(connection, overloaded_reply(kTooManyBodies));
-  while (!queue_.empty() && in_queue(queue_.front()) == nullptr) queue_.pop_front();
 }
 
-HttpConnection* HttpServer::in_queue(HttpTicket ticket) {
-  HttpConnection* connection = connections_.find(ticket);
-  return connection != nullptr && connection->state == State::kQueued ? connection : nullptr;
-}
-
-// Newest first: under overload, a request that has waited long would be answered too late anyway.
 void HttpServer::give_turns() {
-  for (; !queue_.empty(); queue_.pop_back()) {
-    HttpConnection* connection = in_queue(queue_.back());
-    if (connection == nullptr) continue;
-    if (!has_place(*connection, connection->reader.body_bytes())) return;
+  const auto takes = [this](HttpConnection& next) {
+    return has_place(next, next.reader.body_bytes());
+  };
+  while (HttpConnection* connection = turns_.give(LongBodies::kClientsLeast, takes)) {
     connection->state = State::kBody;
     set_reading_deadline(*connection);
     touch(*connection);  // flush() continues to read
@@ -226,8 +232,8 @@ void HttpServer::give_turns() {
 
 bool HttpServer::has_place(HttpConnection& connection, std::size_t bytes) {
   if (connection.place || bytes < LongBodies::kLongBytes) return true;
-  if (!long_bodies_.has_room(bytes)) return false;
-  connection.place.emplace(long_bodies_.take(bytes));
+  if (!long_bodies_.has_room(connection.client->long_bodies, bytes)) return false;
+  connection.place.emplace(long_bodies_.take(connection.client->long_bodies, bytes));
   return true;
 }
 
