@@ -38,6 +38,7 @@ struct HistoryOperation {
   Instant start;
   Instant end;
   HistoryOutcome outcome = HistoryOutcome::kUnknown;
+  OperationId id;  // only in a simulation
   bool operator==(const HistoryOperation&) const = default;
 };
 

@@ -38,6 +38,7 @@ void HistoryChecker::on_applied(Instant at, const node::NodeView& /*view*/,
 void HistoryChecker::on_invoke(Instant at, const Operation& operation) {
   VESPER_CHECK(operation.id.value() == first_open_ + operations_.size());
   HistoryOperation& added = operations_.emplace_back().operation;
+  added.id = operation.id;
   added.client = operation.client.value();
   added.kind = operation.kind;
   added.key = operation.key;
@@ -69,7 +70,9 @@ void HistoryChecker::end(Instant at, OperationId id, const node::Answer* answer)
 }
 
 void HistoryChecker::judge() {
-  if (!witness_.found().ok()) violations_.report("linearizability", witness_.found().detail);
+  const Linearizability& found = witness_.found();
+  if (found.ok()) return;
+  violations_.report("linearizability", found.detail, {.operations = found.operations});
 }
 
 Linearizability HistoryChecker::judged() const {

@@ -21,6 +21,7 @@ struct Linearizability {
   enum class Verdict : std::uint8_t { kLinearizable, kViolated, kUndecided };
   Verdict verdict = Verdict::kLinearizable;
   std::string detail;  // if not linearizable: the key, and the operation that cannot be placed
+  std::vector<OperationId> operations;  // that `detail` names, in its order; only from a Witness
 
   bool ok() const { return verdict == Verdict::kLinearizable; }
 };

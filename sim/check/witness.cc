@@ -16,10 +16,14 @@ std::uint64_t name_of(std::string_view key, std::string_view value) {
   return kv::pair_hash(as_bytes(key), as_bytes(value)) | 1;
 }
 
+Linearizability not_linearizable(std::string detail, std::vector<OperationId> operations = {}) {
+  return {Linearizability::Verdict::kViolated, std::move(detail), std::move(operations)};
+}
+
 }  // namespace
 
-void Witness::report(std::string detail) {
-  if (found_.ok()) found_ = {Linearizability::Verdict::kViolated, std::move(detail)};
+void Witness::report(Linearizability verdict) {
+  if (found_.ok()) found_ = std::move(verdict);
 }
 
 std::size_t Witness::register_of(std::string_view key) {
@@ -34,7 +38,8 @@ std::size_t Witness::register_of(std::string_view key) {
 void Witness::on_applied(std::string_view key, std::string_view value) {
   const std::uint64_t name = name_of(key, value);
   if (known_.find(name) != nullptr) {
-    return report(fmt::format("value {} of key {} was applied twice", value, key));
+    return report(
+        not_linearizable(fmt::format("value {} of key {} was applied twice", value, key)));
   }
   const std::size_t place = register_of(key);
   Register& written = registers_[place];
@@ -66,7 +71,7 @@ Witness::Version* Witness::version_of(const HistoryOperation& operation) {
 void Witness::add(const HistoryOperation& operation) {
   if (!takes_effect(operation)) return;
   const bool is_put = operation.kind == OperationKind::kPut;
-  const Call call{operation.client, operation.start, end_of(operation)};
+  const Call call{operation.client, operation.start, end_of(operation), operation.id};
   Version* const version = version_of(operation);
   if (version == nullptr) {
     const bool may_come = operation.outcome == HistoryOutcome::kUnknown &&
@@ -78,7 +83,7 @@ void Witness::add(const HistoryOperation& operation) {
     const char* const why = !operation.value ? ", but the key had a value before"
                             : is_put         ? ", a value that was never applied"
                                      : ", a value that was never applied or was replaced before";
-    return report(describe(operation) + why);
+    return report(not_linearizable(describe(operation) + why, {operation.id}));
   }
   if (is_put) {
     version->put = call;
@@ -98,9 +103,9 @@ void Witness::Earliest::move_to(OperationKind new_kind, const Version& version,
 }
 
 // Places the version at the earliest possible time: after its put started, after the previous
-// version, and after every get that returned the previous version started. Returns what is wrong,
-// or an empty string; then `earliest` is for the next version.
-std::string Witness::place(const Register& key, const Version& version, Earliest& earliest) {
+// version, and after every get that returned the previous version started. If that is possible,
+// `earliest` is then for the next version.
+Linearizability Witness::place(const Register& key, const Version& version, Earliest& earliest) {
   const auto told = [&](OperationKind kind, const std::optional<std::string>& value,
                         const Call& call) {
     return describe({.client = call.client,
@@ -111,10 +116,11 @@ std::string Witness::place(const Register& key, const Version& version, Earliest
                      .end = call.end});
   };
   const auto contradiction = [&](OperationKind kind, const Call& late) {
-    return fmt::format(
+    std::string detail = fmt::format(
         "let A: {}. Let B: {}. The order of the puts in the log says that B took effect after A. "
         "However, B ended before A began",
         told(earliest.kind, earliest.value, earliest.call), told(kind, version.value, late));
+    return not_linearizable(std::move(detail), {earliest.call.id, late.id});
   };
   if (version.put) {
     if (version.put->end < earliest.at) return contradiction(OperationKind::kPut, *version.put);
@@ -139,9 +145,7 @@ void Witness::settle(Register& key, Instant since) {
   }
   for (; settled > 0; --settled) {
     const Version& version = key.versions.front();
-    if (std::string wrong = place(key, version, key.earliest); !wrong.empty()) {
-      report(std::move(wrong));
-    }
+    if (auto placed = place(key, version, key.earliest); !placed.ok()) report(std::move(placed));
     // A put that ends after this point started too late. Its name stays, so that add reports it.
     if (version.put) known_.erase(name_of(key.key, *version.value));
     key.versions.pop_front();
@@ -154,9 +158,7 @@ Linearizability Witness::judged() const {
   for (const Register& key : registers_) {
     Earliest earliest = key.earliest;
     for (const Version& version : key.versions) {
-      if (std::string wrong = place(key, version, earliest); !wrong.empty()) {
-        return {Linearizability::Verdict::kViolated, std::move(wrong)};
-      }
+      if (auto placed = place(key, version, earliest); !placed.ok()) return placed;
     }
   }
   return {};

@@ -42,6 +42,7 @@ class Witness {
     std::uint64_t client = 0;
     Instant start;
     Instant end;
+    OperationId id;
   };
   // One value of a key, until the next put.
   struct Version {
@@ -72,8 +73,8 @@ class Witness {
   std::size_t register_of(std::string_view key);
   Version* version_of(const HistoryOperation& operation);
   void settle(Register& key, Instant since);
-  static std::string place(const Register& key, const Version& version, Earliest& earliest);
-  void report(std::string detail);
+  static Linearizability place(const Register& key, const Version& version, Earliest& earliest);
+  void report(Linearizability verdict);
 
   NameTable<std::size_t> places_;  // by key: place in registers_, plus 1
   std::vector<Register> registers_;

@@ -99,7 +99,10 @@ std::optional<Violation> Checks::at_end(const World& world) const {
   if (!scenario_.at_end.linearizable) return std::nullopt;
   const Linearizability judged = history_.judged();
   if (judged.ok()) return std::nullopt;
-  return Violation{.invariant = "linearizability", .detail = judged.detail, .at = world.now()};
+  return Violation{.invariant = "linearizability",
+                   .detail = judged.detail,
+                   .at = world.now(),
+                   .evidence = {.operations = judged.operations}};
 }
 
 // Without faults, nodes compare their states within one interval after an election and an applied
@@ -122,7 +125,8 @@ std::optional<Violation> Checks::unnoticed_alteration(const World& world) const 
     return Violation{.invariant = "consistency",
                      .detail = fmt::format("n{} was altered at {} ms and runs on", i,
                                            (*since - Instant()).nanoseconds() / 1'000'000),
-                     .at = world.now()};
+                     .at = world.now(),
+                     .evidence = {.nodes = {NodeId(i)}}};
   }
   return std::nullopt;
 }

@@ -287,9 +287,4 @@ bool World::stays_connected(NodeId a, NodeId b) const {
   return is_connected(a, b) && !links.is_silent(a, b) && !links.is_silent(b, a);
 }
 
-std::optional<NodeId> World::leader() const {
-  const Member* leader = leading_member();
-  return leader == nullptr ? std::nullopt : std::optional(leader->id);
-}
-
 }  // namespace vesper::sim

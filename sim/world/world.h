@@ -186,7 +186,10 @@ class World : private WorldImpl {
   // Whether this lasts: neither direction is in a long run of frames lost by number (FrameSpan).
   bool stays_connected(NodeId a, NodeId b) const;
   // The leader of the highest term among nodes that are up and not paused.
-  std::optional<NodeId> leader() const;
+  std::optional<NodeId> leader() const {
+    const Member* const leader = leading_member();
+    return leader == nullptr ? std::nullopt : std::optional(leader->id);
+  }
 };
 
 }  // namespace vesper::sim

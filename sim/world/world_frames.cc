@@ -21,8 +21,7 @@ std::uint64_t mark_of(const Member::Frame& frame) {
 
 }  // namespace
 
-void WorldImpl::tell_frame(FrameStep::Kind kind, NodeId to, const Frame& frame) {
-  if (!observers.is_heard<&WorldObserver::on_frame>()) return;
+void WorldImpl::tell_heard_frame(FrameStep::Kind kind, NodeId to, const Frame& frame) {
   observers.tell<&WorldObserver::on_frame>(now, FrameStep{.kind = kind,
                                                           .number = frame.number,
                                                           .from = frame.from,
@@ -60,7 +59,7 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
       return;
     case Fate::Kind::kDuplicate:
       ++counts.duplicated;
-      transmit(to, frame, Duration());
+      transmit(to, Frame(frame), Duration());
       return transmit(to, repeated(to, frame), Duration());
     case Fate::Kind::kDelay:
       ++counts.delayed;
@@ -80,18 +79,20 @@ Member::Frame WorldImpl::repeated(NodeId to, const Frame& original) {
   return frame;
 }
 
-void WorldImpl::transmit(NodeId to, Frame frame, Duration extra) {
+void WorldImpl::transmit(NodeId to, Frame&& frame, Duration extra) {
   const NodeId from = frame.from;
   if (config.remembers_frames) old_frames.remember(from, to, {now, frame.number, frame.bytes});
   const Links::Arrivals arrivals = links.draw(now, from, to);
-  if (arrivals.copies == 0) lose(FrameStep::Kind::kDropped, to, frame);
+  if (arrivals.copies == 0) {
+    lose(links.passes(from, to) ? FrameStep::Kind::kDropped : FrameStep::Kind::kCut, to, frame);
+  }
   if (arrivals.is_lost_in_burst) ++counts.burst_losses;
   if (arrivals.copies > 1) ++counts.duplicated;
   if (arrivals.copies == 1) {
     send_copy(to, std::move(frame), arrivals.after[0] + extra);
   } else {
     for (std::size_t copy = 0; copy < arrivals.copies; ++copy) {
-      send_copy(to, copy == 0 ? frame : repeated(to, frame), arrivals.after[copy] + extra);
+      send_copy(to, copy == 0 ? Frame(frame) : repeated(to, frame), arrivals.after[copy] + extra);
     }
   }
   if (links.draw_replay(from, to) != nullptr) {
@@ -100,7 +101,7 @@ void WorldImpl::transmit(NodeId to, Frame frame, Duration extra) {
   }
 }
 
-void WorldImpl::send_copy(NodeId to, Frame frame, Duration after) {
+void WorldImpl::send_copy(NodeId to, Frame&& frame, Duration after) {
   if (RandomStream* const draws = links.draw_corruption(frame.from, to)) {
     frame.bytes = tampered(frame.bytes.view(), *draws);
     frame.is_corrupt = true;

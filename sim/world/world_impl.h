@@ -205,8 +205,8 @@ class WorldImpl {
   // world_frames.cc
   using Frame = Member::Frame;
   void send_frame(NodeId from, NodeId to, ByteView bytes);
-  void transmit(NodeId to, Frame frame, Duration extra);
-  void send_copy(NodeId to, Frame frame, Duration after);
+  void transmit(NodeId to, Frame&& frame, Duration extra);
+  void send_copy(NodeId to, Frame&& frame, Duration after);
   // A new frame with the same bytes.
   Frame repeated(NodeId to, const Frame& original);
   void replay(NodeId from, NodeId to, const OldFrames::Wanted& which);
@@ -216,7 +216,10 @@ class WorldImpl {
   bool unclog(NodeId from, NodeId to);
   // Gives the frame to the node, without a turn.
   void hand_frame(Member& member, const Frame& frame);
-  void tell_frame(FrameStep::Kind kind, NodeId to, const Frame& frame);
+  void tell_frame(FrameStep::Kind kind, NodeId to, const Frame& frame) {
+    if (observers.is_heard<&WorldObserver::on_frame>()) tell_heard_frame(kind, to, frame);
+  }
+  void tell_heard_frame(FrameStep::Kind kind, NodeId to, const Frame& frame);
   void lose(FrameStep::Kind why, NodeId to, const Frame& frame);
 
   // world_traffic.cc

@@ -113,6 +113,17 @@ TEST_CASE("a value that nobody put is a violation as soon as it is read") {
         "before");
 }
 
+TEST_CASE("a stale read names itself and the put that it should have seen") {
+  History history;
+  const OperationId put = history.put("1");
+  history.apply("1");
+  history.answer(put, node::PutDone());
+  const OperationId get = history.get();
+  history.answer(get, node::Got());
+
+  CHECK(history.checker.judged().operations == std::vector{get, put});
+}
+
 TEST_CASE("operations that no later operation can contradict are discarded") {
   History history;
   for (int i = 1; i <= 10'000; ++i) {
