@@ -101,8 +101,11 @@ int shrink_and_write(const ShrinkJob& job) {
                                 .at = results.back().at,
                                 .deliveries = results.back().counts.deliveries};
   };
-  sim::Shrunk shrunk = sim::shrink_scenario(
-      job.scenario, {.at = wanted.at, .may_come_earlier = !is_own_rule(wanted)}, find);
+  sim::Shrunk shrunk = sim::shrink_scenario(job.scenario,
+                                            {.at = wanted.at,
+                                             .may_come_earlier = !is_own_rule(wanted),
+                                             .is_standstill = wanted.violation == "progress"},
+                                            find);
   sim::Scenario& small = shrunk.scenario;
   const std::vector<sim::RunResult> twice = run_all({small, small}, job.processes, always);
   if (twice.size() != 2 || !is_same(twice[0], wanted) || !is_same(twice[1], wanted) ||

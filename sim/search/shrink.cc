@@ -161,7 +161,7 @@ class Shrinker {
   // Loses all frames that the failure does not need. Returns whether fewer frames arrive now.
   bool lose_frames() {
     // A scenario that waits in vain would then wait for the lost frames.
-    if (!failure_.may_come_earlier) return false;
+    if (!failure_.may_come_earlier || failure_.is_standstill) return false;
     bool any = false;
     for (const Direction& direction : directions_of(shrunk_.scenario)) {
       any |= lose_last_frames(direction);

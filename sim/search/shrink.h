@@ -34,6 +34,8 @@ struct Failure {
   Instant at;
   // Whether a shorter run can fail in the same way. Not if the scenario waits in vain.
   bool may_come_earlier = true;
+  // The cluster makes no progress. A correct one makes none either if enough frames are lost.
+  bool is_standstill = false;
 };
 // Requires: the scenario is drawn and fails in this way. Ensures: the result is the last candidate
 // that failed, or the scenario itself. It can be written to a file and read back unchanged, and may

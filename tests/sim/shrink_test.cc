@@ -86,6 +86,14 @@ Scenario large() {
   return scenario;
 }
 
+TEST_CASE("no frames are lost to shrink a standstill, because that alone would cause one") {
+  const FindFailed always =
+      first_of([](const Scenario& s) { return s.cluster.nodes.value() >= 3; });
+
+  CHECK_FALSE(shrink_scenario(large(), {}, always).scenario.links.empty());
+  CHECK(shrink_scenario(large(), {.is_standstill = true}, always).scenario.links.empty());
+}
+
 TEST_CASE("what the failure needs is left, and all else is removed or has its default") {
   const Scenario before = large();
   const std::set<std::string> needed = {"s7", "s8", "s30"};
