@@ -3,12 +3,15 @@ source_id = custom_target('source_id', output: 'source_id.cc', depfile: 'source_
   command: [files('source-id'), '@OUTPUT@', '@DEPFILE@'])
 vesper_sim = executable('vesper-sim',
   'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/explore.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
-  'vesper-sim/main.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc', 'vesper-sim/plan.cc', 'vesper-sim/replay.cc', 'vesper-sim/report.cc',
+  'vesper-sim/junit.cc', 'vesper-sim/main.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc', 'vesper-sim/plan.cc',
+  'vesper-sim/replay.cc', 'vesper-sim/report.cc',
   'vesper-sim/result.cc', 'vesper-sim/run.cc', 'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc',
   'vesper-sim/shrink.cc', 'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc',
   'vesper-sim/words.cc',
   source_id,
   include_directories: root, dependencies: [sim, cli11, rapidjson])
+# playground/build compiles it to WebAssembly. This build only checks that it still fits the simulator.
+static_library('playground', 'playground/simulator.cc', dependencies: [sim, rapidjson])
 vesperctl = executable('vesperctl',
   'vesperctl/api.cc', 'vesperctl/backup.cc', 'vesperctl/bench.cc', 'vesperctl/cluster.cc',
   'vesperctl/cluster_client.cc', 'vesperctl/main.cc', 'vesperctl/member.cc', 'vesperctl/move_leader.cc',

@@ -5,7 +5,7 @@ sim_sources = files(
   'check/terms.cc', 'check/witness.cc',
   'faults/clients.cc', 'faults/fault.cc', 'faults/links.cc', 'faults/list.cc', 'faults/messages.cc', 'faults/stage.cc',
   'picture/pack.cc', 'picture/picture.cc',
-  'replay/replay.cc', 'replay/replay_world.cc',
+  'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
   'scenario/blame.cc', 'scenario/budget.cc', 'scenario/checks.cc', 'scenario/condition.cc', 'scenario/expectations.cc',
   'scenario/parser.cc', 'scenario/progress_probe.cc', 'scenario/quantity.cc', 'scenario/reader.cc', 'scenario/rules.cc',
   'scenario/runner.cc', 'scenario/scenario.cc', 'scenario/script.cc', 'scenario/serializer.cc', 'scenario/text.cc',
@@ -21,7 +21,9 @@ sim_sources = files(
 )
 # The page of a picture, as C++.
 picture_page = custom_target('picture_page', input: 'picture/page.html', output: 'picture_page.cc',
-  command: [files('picture/embed'), '@INPUT@', '@OUTPUT@'])
+  depend_files: files('picture/causes.js', 'picture/draw.js', 'picture/input.js', 'picture/run.js', 'picture/view.js',
+    'picture/viewer.css', 'picture/viewer.html', 'picture/words.js'),
+  command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
 sim_lib = static_library('vesper_sim', sim_sources, picture_page,
   include_directories: root, dependencies: [core, isal, tomlplusplus, rapidjson])
 sim = declare_dependency(link_with: sim_lib, include_directories: root, dependencies: [core, tomlplusplus])

@@ -25,9 +25,13 @@ struct RunCommand {
   std::optional<std::uint64_t> seed;   // instead of the file's seed
   std::string trace_file;              // "-": standard output
   std::string picture_file;
+  std::string junit_file;
   bool json = false;
 };
 int run_command(const RunCommand& command);
+// Runs each of them, and prints the total.
+class Junit;
+int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit);
 
 struct HuntCommand {
   std::vector<std::string> scenarios;  // none: a random one for each seed
@@ -38,8 +42,10 @@ struct HuntCommand {
   bool stop_at_first = false;
   std::string write_failures;  // a folder for the scenarios of failed seeds
   bool shrink = false;         // also shrink these scenarios
-  std::string shard;           // I/N: run only this part of the seeds
-  std::string out;             // the shard's file, or a folder for it
+  std::string known_failures;  // a folder of scenarios that run first
+  std::string junit_file;
+  std::string shard;  // I/N: run only this part of the seeds
+  std::string out;    // the shard's file, or a folder for it
 };
 int hunt_command(const HuntCommand& command);
 // With `shard`: runs only the seeds that the shard's file lacks. The exit status covers all of its
@@ -95,6 +101,7 @@ struct ReplayCommand {
   std::optional<std::uint64_t> until_turn;
   bool unfinished = false;
   bool trace = false;
+  std::string picture_file;
 };
 int replay_command(const ReplayCommand& command);
 
@@ -107,12 +114,15 @@ int check_command(const std::string& history_file);
 // The files of the scenarios folder, sorted. The folder is in the current folder, or beside the
 // program's folder or its parent.
 std::vector<std::string> scenario_files();
+std::vector<std::string> scenario_files_in(const std::string& folder);
 // Reads a scenario from a file, or by its name in the scenarios folder.
 Result<sim::Scenario> load_scenario(const std::string& name);
 // The same. Without a name: the random scenario of a hunt for this seed.
 Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::uint64_t> seed);
 // Errors: kIo.
 Result<std::string> read_file(const std::string& path);
+// False: it cannot be written, and a message has said so.
+bool write_file(const std::string& path, std::string_view text);
 
 struct CloseFile {
   void operator()(std::FILE* file) const { std::fclose(file); }
@@ -121,7 +131,7 @@ using File = std::unique_ptr<std::FILE, CloseFile>;
 // The next line with its newline, which may be missing from the last one. Empty: there is no more.
 std::string read_line(std::FILE* file);
 
-// False: it cannot be written.
+// Like write_file.
 bool write_scenario(const std::string& path, const sim::Scenario& scenario);
 
 // From a monotonic clock.

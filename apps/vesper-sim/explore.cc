@@ -50,10 +50,7 @@ int write_path(explore::Explorer& explorer, const std::string& file) {
     fmt::print(stderr, "{}: not written: {}\n", file, scenario.error().message);
     return kExitBadInput;
   }
-  if (!write_scenario(file, scenario.value())) {
-    fmt::print(stderr, "{}: cannot be written\n", file);
-    return kExitBadInput;
-  }
+  if (!write_scenario(file, scenario.value())) return kExitBadInput;
   const sim::RunResult result =
       sim::run_scenario(scenario.value(), {.seed = scenario.value().seed, .observers = {}});
   if (result.passed) {

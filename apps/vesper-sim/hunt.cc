@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/plan.h"
 #include "apps/vesper-sim/report.h"
 
@@ -28,13 +30,26 @@ std::optional<Seeds> draw_new_seeds() {
   return Seeds{.first = first, .last = first + kSeedsMost - 1};
 }
 
-int hunt_all(const HuntCommand& command, const HuntPlan& plan) {
+int run_known_failures(const HuntCommand& command, Junit& junit) {
+  const std::string& folder = command.known_failures;
+  if (folder.empty()) return kExitPassed;
+  std::error_code error;
+  // A hunt creates the folder for its own failures only when it has one.
+  if (!std::filesystem::is_directory(folder, error) && folder != command.write_failures) {
+    fmt::print(stderr, "--known-failures: {} is not a folder\n", folder);
+    return kExitBadInput;
+  }
+  return run_several(scenario_files_in(folder), {.json = command.json}, junit);
+}
+
+int hunt_all(const HuntCommand& command, const HuntPlan& plan, Junit& junit) {
   const Progress progress(command.minutes ? 0 : plan.size());
   const ReportOptions options{.json = command.json,
                               .write_failures = command.write_failures,
                               .shrink = command.shrink,
                               .jobs = command.jobs,
-                              .range = command.minutes.has_value()};
+                              .range = command.minutes.has_value(),
+                              .junit = &junit};
   HuntReport report(plan, options, progress);
   const double start = wall_seconds();
   const auto has_time = [&] {
@@ -85,12 +100,15 @@ int hunt_command(const HuntCommand& command) {
     fmt::print(stderr, "{}\n", plan.error().message);
     return kExitBadInput;
   }
+  if (!command.shard.empty()) return hunt_shard(command, plan.value());
+  Junit junit;
+  const int known = run_known_failures(command, junit);
+  if (known != kExitPassed) return junit.finish(command.junit_file, known);
   if (command.minutes) {
     fmt::print("hunt: seeds from {} on, for {} minutes\n", seeds->first, *command.minutes);
-    std::fflush(stdout);
   }
-  return command.shard.empty() ? hunt_all(command, plan.value())
-                               : hunt_shard(command, plan.value());
+  std::fflush(stdout);
+  return junit.finish(command.junit_file, hunt_all(command, plan.value(), junit));
 }
 
 }  // namespace vesper::app

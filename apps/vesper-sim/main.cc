@@ -20,6 +20,10 @@ void add_jobs(CLI::App& app, std::size_t& jobs,
   app.add_option("--jobs", jobs, what)->capture_default_str()->check(CLI::Range(1, 256));
 }
 
+CLI::Option& add_junit(CLI::App& app, std::string& file) {
+  return *app.add_option("--junit", file, "Also writes the results to this file, as JUnit XML");
+}
+
 // One function per command: its name, its options and its work.
 void add_run(CLI::App& app, Work& work) {
   auto command = std::make_shared<RunCommand>();
@@ -34,6 +38,7 @@ void add_run(CLI::App& app, Work& work) {
                  "Writes every event to this file, or with - to standard output");
   run.add_option("--html", command->picture_file,
                  "Writes a picture of the run to this file, a page for a browser");
+  add_junit(run, command->junit_file);
   run.add_flag("--json", command->json, "Prints the last line as JSON");
   run.callback([command, &work] { work = [command] { return run_command(*command); }; });
 }
@@ -68,6 +73,11 @@ void add_hunt(CLI::App& app, Work& work) {
                   "results are already there are not repeated")
       ->needs(&shard);
   shard.needs("--out");
+  hunt.add_option("--known-failures", command->known_failures,
+                  "Folder of scenarios that once failed. They run first, and the search starts "
+                  "only if all pass")
+      ->excludes(&shard);
+  add_junit(hunt, command->junit_file).excludes(&shard);
   hunt.callback([command, &work] { work = [command] { return hunt_command(*command); }; });
 }
 
@@ -153,6 +163,8 @@ void add_replay(CLI::App& app, Work& work) {
       "replay", "Replays the inputs that vesperd --record wrote, and compares every output");
   replay.add_option("FILE", command->recording)->required();
   replay.add_flag("--trace", command->trace, "Prints each input and output, one per line");
+  replay.add_option("--html", command->picture_file,
+                    "Writes a picture of what the node did to this file, a page for a browser");
   CLI::Option& until = *replay.add_option(
       "--until", command->until, "Stops after this event: the first number in a line of --trace");
   replay.add_option("--until-turn", command->until_turn, "Stops after this turn")->excludes(&until);

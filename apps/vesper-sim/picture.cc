@@ -6,18 +6,19 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
+#include <functional>
 
+#include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/watch.h"
 #include "core/base/check.h"
+#include "sim/picture/pack.h"
+#include "sim/picture/page.h"
 #include "sim/picture/picture.h"
 
 namespace vesper::app {
 
 namespace {
 
-// The last events of a long run. More would make the page slow.
-constexpr std::uint64_t kEventsMost = 150'000;
 // A run that hangs ends after a million events at one instant. The picture needs those before.
 constexpr std::uint64_t kEventsOfHang = 1'000'000;
 
@@ -29,22 +30,42 @@ bool ended_its_process(const sim::RunResult& result) {
          result.violation == "crash";
 }
 
+bool write_json(const std::string& file, const std::string& json) {
+  return write_file(file, sim::page_with(sim::pack(json)));
+}
+
 bool write_page(const sim::Scenario& scenario, const sim::RunResult& known,
                 const std::string& file) {
   const std::uint64_t most =
-      kEventsMost + (known.violation == kHangs.violation ? kEventsOfHang : 0);
+      sim::Picture::kEventsMost + (known.violation == kHangs.violation ? kEventsOfHang : 0);
   sim::Picture picture(known.event > most ? known.event - most : 0);
-  const bool is_cut = ended_its_process(known);
+  // A failed check leaves the memory intact. So the run can go into the event that ends it, and
+  // the page is written from there, with the message of the check.
+  const bool is_cut = ended_its_process(known) && known.violation != kAborted.violation;
+  const File messages(std::tmpfile());
+  const int errors = dup(STDERR_FILENO);
+  if (messages) dup2(fileno(messages.get()), STDERR_FILENO);
+  static std::function<bool()> write_aborted;
+  write_aborted = [&] {
+    dup2(errors, STDERR_FILENO);
+    sim::RunResult aborted = known;
+    if (messages && std::fseek(messages.get(), 0, SEEK_SET) == 0) {
+      aborted.detail += ". " + read_line(messages.get());
+    }
+    return write_json(file, picture.json(scenario.name, aborted));
+  };
   LastEvent last;
-  watch_run(last, [](const Ended& /*why*/) { _exit(kEndedAgain); });
+  watch_run(last, [](const Ended& why) {
+    if (why.violation != kAborted.violation) _exit(kEndedAgain);
+    _exit(write_aborted() ? 0 : kCannotWrite);
+  });
   const sim::RunResult result =
       sim::run_scenario(scenario, {.seed = known.seed,
                                    .observers = {&picture, &last},
                                    .events_most = is_cut ? known.event : UINT64_MAX});
   unwatch_run();
-  std::ofstream out(file, std::ios::binary);
-  out << picture.page(scenario.name, is_cut ? known : result);
-  return static_cast<bool>(out.flush());
+  dup2(errors, STDERR_FILENO);
+  return write_json(file, picture.json(scenario.name, is_cut ? known : result));
 }
 
 }  // namespace
@@ -61,10 +82,7 @@ bool write_picture(const sim::Scenario& scenario, const sim::RunResult& known,
     fmt::print("picture: none, because the run ended its process again\n");
     return true;
   }
-  if (WEXITSTATUS(status) != 0) {
-    fmt::print(stderr, "{}: cannot be written\n", file);
-    return false;
-  }
+  if (WEXITSTATUS(status) != 0) return false;
   fmt::print("picture: {}\n", file);
   return true;
 }
@@ -73,6 +91,26 @@ bool write_picture_beside(const sim::Scenario& scenario, const sim::RunResult& k
                           const std::string& scenario_file) {
   return write_picture(scenario, known,
                        std::filesystem::path(scenario_file).replace_extension(".html").string());
+}
+
+bool write_picture_of_replay(ByteView recording, const std::string& name,
+                             sim::ReplayOptions options, const sim::Replayed& known,
+                             const std::string& file) {
+  sim::Picture picture(known.events - std::min(known.events, sim::Picture::kEventsMost));
+  options.trace = nullptr;
+  options.observer = &picture;
+  VESPER_CHECK(sim::replay(recording, options).ok());
+  sim::RunResult result;
+  if (known.difference) {
+    result.violation = "the replay differs";
+    result.detail = known.difference->what;
+  } else if (known.damage) {
+    result.violation = "the recording is damaged";
+    result.detail = known.damage->message;
+  }
+  if (!write_json(file, picture.json(name, result, known.view.id))) return false;
+  fmt::print("picture: {}\n", file);
+  return true;
 }
 
 }  // namespace vesper::app

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "sim/replay/replay.h"
 #include "sim/scenario/runner.h"
 
 namespace vesper::app {
@@ -15,5 +16,9 @@ bool write_picture(const sim::Scenario& scenario, const sim::RunResult& known,
 // The picture beside a scenario file.
 bool write_picture_beside(const sim::Scenario& scenario, const sim::RunResult& known,
                           const std::string& scenario_file);
+// Repeats a replay that ended with `known`.
+bool write_picture_of_replay(ByteView recording, const std::string& name,
+                             sim::ReplayOptions options, const sim::Replayed& known,
+                             const std::string& file);
 
 }  // namespace vesper::app

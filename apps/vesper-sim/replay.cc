@@ -10,6 +10,7 @@
 
 #include "apps/source_id.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/picture.h"
 #include "core/base/version.h"
 #include "sim/replay/replay.h"
 
@@ -98,14 +99,19 @@ int replay_command(const ReplayCommand& command) {
     return kExitBadInput;
   }
   PrintedTrace trace;
-  const auto result =
-      sim::replay(file.value().bytes(), {.program = kVesperVersion,
-                                         .until_event = command.until,
-                                         .until_turn = command.until_turn,
-                                         .unfinished = command.unfinished,
-                                         .trace = command.trace ? &trace : nullptr});
+  const sim::ReplayOptions options{.program = kVesperVersion,
+                                   .until_event = command.until,
+                                   .until_turn = command.until_turn,
+                                   .unfinished = command.unfinished,
+                                   .trace = command.trace ? &trace : nullptr};
+  const auto result = sim::replay(file.value().bytes(), options);
   if (!result.ok()) return bad_input(command, result.error());
   const sim::Replayed& replayed = result.value();
+  if (!command.picture_file.empty() &&
+      !write_picture_of_replay(file.value().bytes(), command.recording, options, replayed,
+                               command.picture_file)) {
+    return kExitBadInput;
+  }
   if (const auto& difference = replayed.difference) {
     fmt::print("turn {} differs, at event {} (offset {}): {}\n", difference->turn,
                difference->event, difference->offset, difference->what);

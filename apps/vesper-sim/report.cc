@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 #include <filesystem>
 #include <iterator>
@@ -58,7 +59,10 @@ void HuntReport::take(std::size_t run, const sim::RunResult& result) {
 
 void HuntReport::count(std::size_t run, const sim::RunResult& result) {
   ++runs_;
-  if (!result.passed) ++failures_;
+  if (!result.passed) {
+    ++failures_;
+    ++violations_[result.violation];
+  }
   events_ += result.counts.events;
   faults_ += result.counts.faults;
   operations_ += result.counts.operations;
@@ -76,9 +80,17 @@ void HuntReport::add_hash(std::uint64_t hash) {
 }
 
 void HuntReport::add_failure(std::size_t run, const sim::RunResult& result) {
-  if (failed_runs_.size() < kFailedSeedsNamed) failed_runs_.push_back(run);
+  const std::string text =
+      fmt::format("{}\nreplay: {}", fail_line(plan_.name_of(run), result), plan_.replay_of(run));
+  if (failed_runs_.size() < kFailedSeedsNamed) {
+    failed_runs_.push_back(run);
+    if (options_.junit != nullptr) {
+      options_.junit->add_failed(fmt::format("{} seed {}", plan_.name_of(run), result.seed), 0,
+                                 text);
+    }
+  }
   progress_.clear();
-  fmt::print("{}\nreplay: {}\n", fail_line(plan_.name_of(run), result), plan_.replay_of(run));
+  fmt::print("{}\n", text);
   if (!options_.write_failures.empty()) write_failure(run, result);
   std::fflush(stdout);
 }
@@ -93,8 +105,6 @@ void HuntReport::write_failure(std::size_t run, const sim::RunResult& result) co
   if (write_scenario(path, scenario)) {
     fmt::print("scenario: {}\n", path);
     write_picture_beside(plan_.scenario_of(run), result, path);
-  } else {
-    fmt::print(stderr, "{}: cannot be written\n", path);
   }
 }
 
@@ -113,6 +123,19 @@ void HuntReport::shrink_failed() const {
       fmt::print(stderr, "seed {} was not made small\n", plan_.seed_of(failed_runs_[i]));
     }
   }
+}
+
+// If the bug were still there at this rate, so many seeds would all pass in only 1 % of the hunts.
+std::string HuntReport::rate_report() const {
+  std::string text;
+  for (const auto& [violation, count] : violations_) {
+    // A few seeds that all fail do not show that every seed does.
+    const std::uint64_t tried = std::max(runs_, count + 1);
+    const double rate = static_cast<double>(count) / static_cast<double>(tried);
+    text += fmt::format("{}: seen in {} of {} seeds; {:.0f} clean seeds make a fix 99 % sure\n",
+                        violation, count, runs_, std::ceil(std::log(0.01) / std::log1p(-rate)));
+  }
+  return text;
 }
 
 std::string HuntReport::stuck_report() const {
@@ -156,7 +179,10 @@ int HuntReport::finish(double wall) {
   progress_.clear();
   if (options_.shrink) shrink_failed();
   if (!options_.json) fmt::print("{}", coverage_.report());
-  if (!options_.json) fmt::print("{}{}", recoveries_.report(), stuck_report());
+  if (!options_.json) fmt::print("{}{}{}", recoveries_.report(), stuck_report(), rate_report());
+  if (options_.junit != nullptr && runs_ > failures_) {
+    options_.junit->add_passed(fmt::format("{} seeds", runs_ - failures_), wall);
+  }
   fmt::print("{}\n", last_line(wall));
   return failures_ > 0 ? kExitViolation : kExitPassed;
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/plan.h"
 #include "sim/check/coverage.h"
 #include "sim/check/recovery.h"
@@ -35,7 +36,8 @@ struct ReportOptions {
   std::string write_failures;  // a folder for the scenarios of failed seeds
   bool shrink = false;         // also shrink these scenarios
   std::size_t jobs = 1;
-  bool range = false;  // print the range of seeds: it was not known before
+  bool range = false;      // print the range of seeds: it was not known before
+  Junit* junit = nullptr;  // gets each listed failure, and all passed seeds as one result
 };
 
 class HuntReport {
@@ -61,6 +63,7 @@ class HuntReport {
 
  private:
   std::string last_line(double wall) const;
+  std::string rate_report() const;
   std::string stuck_report() const;
   void write_failure(std::size_t run, const sim::RunResult& result) const;
   void shrink_failed() const;
@@ -70,6 +73,7 @@ class HuntReport {
   const Progress& progress_;
   std::uint64_t runs_ = 0;
   std::uint64_t failures_ = 0;
+  std::map<std::string, std::uint64_t> violations_;  // how many runs broke each rule
   std::uint64_t events_ = 0;
   std::uint64_t faults_ = 0;
   std::uint64_t operations_ = 0;

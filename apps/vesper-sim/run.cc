@@ -18,6 +18,7 @@
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
+#include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/result.h"
 #include "sim/scenario/bounds.h"
@@ -147,9 +148,15 @@ int cannot_write(const std::string& file) {
 constexpr int kExitAborted = 3;
 constexpr int kExitHangs = 4;
 
-int run_here(const sim::Scenario& scenario, const Form& form, LastEvent& last, std::uint64_t seed,
+// What the process of a run tells its parent.
+struct Shared {
+  LastEvent last;
+  std::array<char, 4000> failure{};  // ends with a zero
+};
+
+int run_here(const sim::Scenario& scenario, const Form& form, Shared& shared, std::uint64_t seed,
              const std::string& trace_file) {
-  sim::RunOptions options{.seed = seed, .observers = {&last}};
+  sim::RunOptions options{.seed = seed, .observers = {&shared.last}};
   std::optional<TraceFile> file;
   std::optional<sim::Trace> trace;
   if (!trace_file.empty()) {
@@ -158,40 +165,45 @@ int run_here(const sim::Scenario& scenario, const Form& form, LastEvent& last, s
     options.observers.add(trace.emplace(*file));
   }
   const double start = wall_seconds();
-  watch_run(last, [](const Ended& why) {
+  watch_run(shared.last, [](const Ended& why) {
     _exit(why.violation == kHangs.violation ? kExitHangs : kExitAborted);
   });
   const sim::RunResult result = sim::run_scenario(scenario, options);
   unwatch_run();
   print_result(form, result, wall_seconds() - start);
-  if (file && !result.passed) file->write(fail_line(form.scenario, result) + '\n');
+  if (!result.passed) {
+    const std::string failure = fail_line(form.scenario, result);
+    failure.copy(shared.failure.data(), shared.failure.size() - 1);
+    if (file) file->write(failure + '\n');
+  }
   if (file && !file->is_good()) return cannot_write(trace_file);
   return result.passed ? kExitPassed : kExitViolation;
 }
 
 // In a separate process: however it ends, this one prints the result, and the next scenario runs.
-// `result` becomes what write_picture needs.
+// `result` becomes what write_picture needs, and `failure` the text of a violation.
 int run_apart(const sim::Scenario& scenario, const Form& form, const std::string& trace_file,
-              sim::RunResult& result) {
-  void* const shared =
-      mmap(nullptr, sizeof(LastEvent), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  VESPER_CHECK(shared != MAP_FAILED);
-  LastEvent& last = *new (shared) LastEvent;
+              sim::RunResult& result, std::string& failure) {
+  void* const memory =
+      mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  VESPER_CHECK(memory != MAP_FAILED);
+  Shared& shared = *new (memory) Shared;
   const double start = wall_seconds();
   std::fflush(nullptr);
   const pid_t pid = fork();
   VESPER_CHECK(pid >= 0);
   if (pid == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    const int status = run_here(scenario, form, last, result.seed, trace_file);
+    const int status = run_here(scenario, form, shared, result.seed, trace_file);
     std::fflush(nullptr);
     _exit(status);
   }
   int status = 0;
   waitpid(pid, &status, 0);
   const int exit = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-  result.at = last.at();
-  result.event = last.event();
+  result.at = shared.last.at();
+  result.event = shared.last.event();
+  failure = shared.failure.data();
   if (exit >= 0 && exit < kExitAborted) return exit;
   const Ended why = exit == kExitAborted ? kAborted
                     : exit == kExitHangs
@@ -199,14 +211,16 @@ int run_apart(const sim::Scenario& scenario, const Form& form, const std::string
                         : Ended{.violation = "crash", .detail = "a signal ended the process"};
   result.violation = why.violation;
   result.detail = why.detail;
+  failure = fail_line(form.scenario, result);
   print_result(form, result, wall_seconds() - start);
   return kExitViolation;
 }
 
-int run_one(const std::string& name, const RunCommand& command, bool is_alone) {
+int run_one(const std::string& name, const RunCommand& command, bool is_alone, Junit& junit) {
   const Result<sim::Scenario> loaded = load_or_draw(name, command.seed);
   if (!loaded.ok()) {
     fmt::print(stderr, "{}\n", loaded.error().message);
+    junit.add_failed(name, 0, loaded.error().message);
     return kExitBadInput;
   }
   const std::uint64_t seed = command.seed.value_or(loaded.value().seed);
@@ -218,7 +232,14 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone) {
       .is_alone = is_alone};
   sim::RunResult result;
   result.seed = seed;
-  const int status = run_apart(loaded.value(), form, command.trace_file, result);
+  const double start = wall_seconds();
+  std::string failure;
+  const int status = run_apart(loaded.value(), form, command.trace_file, result, failure);
+  if (status == kExitPassed) {
+    junit.add_passed(form.scenario, wall_seconds() - start);
+  } else {
+    junit.add_failed(form.scenario, wall_seconds() - start, failure + "\nreplay: " + form.replay);
+  }
   if (command.picture_file.empty() || status == kExitBadInput) return status;
   return write_picture(loaded.value(), result, command.picture_file) ? status : kExitBadInput;
 }
@@ -252,6 +273,13 @@ Result<std::string> read_file(const std::string& path) {
   return text.str();
 }
 
+bool write_file(const std::string& path, std::string_view text) {
+  std::ofstream out(path, std::ios::binary);
+  if (out << text << std::flush) return true;
+  cannot_write(path);
+  return false;
+}
+
 std::string read_line(std::FILE* file) {
   char* buffer = nullptr;
   std::size_t room = 0;
@@ -262,9 +290,13 @@ std::string read_line(std::FILE* file) {
 }
 
 std::vector<std::string> scenario_files() {
+  return scenario_files_in(scenarios_folder().string());
+}
+
+std::vector<std::string> scenario_files_in(const std::string& folder) {
   std::vector<std::string> files;
   std::error_code error;
-  for (const auto& entry : fs::directory_iterator(scenarios_folder(), error)) {
+  for (const auto& entry : fs::directory_iterator(folder, error)) {
     if (entry.path().extension() == ".toml")
       files.push_back(entry.path().lexically_normal().string());
   }
@@ -296,9 +328,7 @@ Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::u
 }
 
 bool write_scenario(const std::string& path, const sim::Scenario& scenario) {
-  std::ofstream out(path);
-  out << sim::serialize_scenario(scenario);
-  return static_cast<bool>(out.flush());
+  return write_file(path, sim::serialize_scenario(scenario));
 }
 
 double wall_seconds() {
@@ -344,11 +374,17 @@ int run_command(const RunCommand& command) {
                "--trace and --html take one scenario: the next one would overwrite the file\n");
     return kExitBadInput;
   }
-  if (names.size() == 1) return run_one(names.front(), command, true);
+  Junit junit;
+  const int status = names.size() == 1 ? run_one(names.front(), command, true, junit)
+                                       : run_several(names, command, junit);
+  return junit.finish(command.junit_file, status);
+}
+
+int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit) {
   int status = kExitPassed;
   std::vector<std::string> failed;
   for (const std::string& name : names) {
-    const int one = run_one(name, command, false);
+    const int one = run_one(name, command, false, junit);
     if (one != kExitPassed) failed.push_back(fs::path(name).stem().string());
     status = std::max(status, one);
   }

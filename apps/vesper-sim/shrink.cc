@@ -116,10 +116,7 @@ int shrink_and_write(const ShrinkJob& job) {
   }
   small.description = fmt::format("Made small from {} with seed {}. Breaks {}: {}", job.name,
                                   job.scenario.seed, twice[0].violation, twice[0].detail);
-  if (!write_scenario(job.file, small)) {
-    fmt::print(stderr, "{}: cannot be written\n", job.file);
-    return kExitBadInput;
-  }
+  if (!write_scenario(job.file, small)) return kExitBadInput;
   print_removed(shrunk.removed);
   fmt::print("before: {}{}\nafter:  {}{} (of {} smaller ones tried, in {:.1f} s)\n",
              size_of(job.scenario), deliveries_of(wanted), size_of(small), deliveries_of(twice[0]),

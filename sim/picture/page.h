@@ -1,4 +1,4 @@
-// The page of a picture: page.html, which the build turns into C++ (sim/picture/embed).
+// The page of a picture: page.html, which the build turns into C++ (sim/picture/embed.py).
 #pragma once
 
 #include <string>

@@ -7,8 +7,6 @@
 #include <utility>
 
 #include "core/store/command.h"
-#include "sim/picture/pack.h"
-#include "sim/picture/page.h"
 #include "sim/scenario/trace.h"
 #include "sim/world/answers.h"
 
@@ -18,8 +16,12 @@ namespace {
 
 // The page compares its own state with so many checks, spread over the run.
 constexpr std::size_t kChecks = 20;
-// Longer values are cut.
-constexpr std::size_t kTextBytes = 60;
+
+// For keys and values of clients.
+std::string shortened(std::string_view text) {
+  constexpr std::size_t kShown = 60;
+  return std::string(text.substr(0, kShown)) + (text.size() > kShown ? "..." : "");
+}
 
 std::int64_t microseconds(Instant at) {
   return at.nanoseconds() / 1000;
@@ -30,15 +32,18 @@ std::uint64_t number_of(const std::optional<NodeId>& node) {
 }
 
 std::string text_of(const raft::Entry& entry) {
-  if (entry.kind() != raft::EntryKind::kCommand) {
-    return entry.kind() == raft::EntryKind::kConfiguration ? "members" : "start of the term";
+  if (entry.kind() == raft::EntryKind::kConfiguration) {
+    const auto members = raft::Configuration::decode(entry.payload());
+    if (!members.ok()) return "unknown";
+    return "members " + node::describe(node::MembersInForce{members.value()});
   }
-  if (const auto owner = kv::registers(entry.payload())) return "register";
+  if (entry.kind() != raft::EntryKind::kCommand) return "start of the term";
+  if (kv::registers(entry.payload())) return "register";
   if (kv::is_check_point(entry.payload())) return "check point";
   const auto put = kv::decode_put(entry.payload());
   if (!put.ok()) return "unknown";
-  return fmt::format("put {} {}", as_text(put.value().key),
-                     as_text(entry.payload().subspan(put.value().value_offset)));
+  return fmt::format("put {} {}", shortened(as_text(put.value().key)),
+                     shortened(as_text(entry.payload().subspan(put.value().value_offset))));
 }
 
 std::vector<NodeId> nodes_of(const Fault& fault) {
@@ -63,15 +68,17 @@ Picture::Picture(std::uint64_t begin) : begin_(begin) {
 
 // --- Records ---
 
+void Picture::add_moment(std::uint64_t event, Instant at) {
+  if (event == told_event_ && microseconds(at) == told_time_) return;
+  json_.StartArray();
+  json_.Uint(static_cast<unsigned>(Kind::kEvent));
+  json_.Uint64(event - std::exchange(told_event_, event));
+  json_.Int64(microseconds(at) - std::exchange(told_time_, microseconds(at)));
+  json_.EndArray();
+}
+
 void Picture::begin_record(Kind kind, Instant at) {
-  const std::uint64_t event = event_ + 1;
-  if (event != told_event_ || microseconds(at) != told_time_) {
-    json_.StartArray();
-    json_.Uint(static_cast<unsigned>(Kind::kEvent));
-    json_.Uint64(event - std::exchange(told_event_, event));
-    json_.Int64(microseconds(at) - std::exchange(told_time_, microseconds(at)));
-    json_.EndArray();
-  }
+  add_moment(event_ + 1, at);
   json_.StartArray();
   json_.Uint(static_cast<unsigned>(kind));
 }
@@ -85,9 +92,7 @@ void Picture::add(Kind kind, Instant at, const Values&... values) {
 }
 
 void Picture::add_value(std::string_view text) {
-  const bool is_long = text.size() > kTextBytes;
-  const std::string shown = std::string(text.substr(0, kTextBytes)) + (is_long ? "..." : "");
-  json_.String(shown.data(), static_cast<rapidjson::SizeType>(shown.size()));
+  json_.String(text.empty() ? "" : text.data(), static_cast<rapidjson::SizeType>(text.size()));
 }
 
 void Picture::add_pattern(std::string_view text) {
@@ -122,14 +127,58 @@ void Picture::add_changes(Instant at, NodeId id, Seen& node) {
   node.is_touched = false;
   add_log(at, id, node);
   add_state(at, id, node);
+  add_disk(at, id, node);
+  add_voters(at, id, node);
+}
+
+void Picture::add_voters(Instant at, NodeId id, Seen& node) {
+  if (node.node->raft() == nullptr) return;
+  std::vector<NodeId> voters;
+  for (const raft::Member& member : node.node->raft()->configuration().members()) {
+    if (member.standing != raft::Standing::kLearner) voters.push_back(member.id);
+  }
+  if (std::exchange(node.voters, voters) == voters) return;
+  begin_record(Kind::kVoters, at);
+  add_value(id);
+  for (const NodeId voter : voters) add_value(voter);
+  json_.EndArray();
+}
+
+// Also before the picture begins, because a link stays cut.
+void Picture::add_links(Instant at, const Fault& fault) {
+  const auto* network = std::get_if<NetworkFault>(&fault);
+  if (const auto* link = std::get_if<LinkFault>(&fault)) {
+    begin_record(Kind::kLink, at);
+    add_value(link->from);
+    add_value(link->to);
+    add_value(static_cast<std::uint64_t>(link->kind));
+  } else if (const auto* partition = std::get_if<Partition>(&fault)) {
+    begin_record(Kind::kGroups, at);
+    for (const std::vector<NodeId>& group : partition->groups) {
+      json_.StartArray();
+      for (const NodeId node : group) add_value(node);
+      json_.EndArray();
+    }
+  } else if (network != nullptr && network->kind == NetworkFault::Kind::kHealed) {
+    begin_record(Kind::kGroups, at);
+  } else {
+    return;
+  }
+  json_.EndArray();
+}
+
+void Picture::add_disk(Instant at, NodeId id, Seen& node) {
+  if (!node.durable || !is_recording()) return;
+  const OnDisk disk = *std::exchange(node.durable, std::nullopt);
+  add(Kind::kDisk, at, id, disk.last.value(), disk.term.value(), number_of(disk.vote));
 }
 
 void Picture::add_state(Instant at, NodeId id, Seen& node) {
   const node::NodeView& view = node.node->view();
-  const std::string state =
-      fmt::format("{},{},{},{},{},{},{},{}", static_cast<unsigned>(view.role), view.term.value(),
-                  number_of(view.vote), view.commit.value(), view.applied.value(),
-                  view.base.value(), view.doubt ? 1 : 0, view.disk_full ? 1 : 0);
+  const std::string state = fmt::format(
+      "{},{},{},{},{},{},{},{},{}", static_cast<unsigned>(view.role), view.term.value(),
+      number_of(view.vote), view.commit.value(), view.applied.value(), view.base.value(),
+      view.doubt ? 1 : 0, view.disk_full ? 1 : 0, view.snapshot.value());
   if (state == node.state) return;
   node.state = state;
   begin_record(Kind::kState, at);
@@ -157,7 +206,7 @@ void Picture::add_log(Instant at, NodeId id, Seen& node) {
 }
 
 void Picture::add_check(std::uint64_t event) {
-  if (event % check_each_ != 0) return;
+  if (++recorded_events_ % check_each_ != 0) return;
   std::string check = fmt::format("[{}", event);
   for (const Seen& each : nodes_) {
     if (each.node == nullptr || each.node->raft() == nullptr) {
@@ -206,7 +255,7 @@ void Picture::on_opened(Instant at, const node::Node& node) {
   opened.node = &node;
   opened.is_touched = true;
   opened.log_from = Index();
-  add(Kind::kDisk, at, view.id, view.last.value());
+  opened.durable = opened.written = {view.last, view.term, view.vote};
   if (is_recording()) add_changes(at, view.id, opened);
 }
 
@@ -220,6 +269,10 @@ void Picture::on_stopped(Instant at, NodeId node, const Error& reason) {
   add(Kind::kNote, at, node, "stops: " + reason.message);
 }
 
+void Picture::on_wipe(Instant at, NodeId node) {
+  add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kWiped));
+}
+
 void Picture::on_pause(Instant at, NodeId node) {
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kPaused));
 }
@@ -231,7 +284,10 @@ void Picture::on_ready(Instant at, const node::NodeView& view, const raft::Ready
     node.log_from = std::min(node.log_from, ready.entries.front().index());
     for (const raft::Entry& entry : ready.entries) add_entry(at, entry);
   }
-  if (ready.write != WriteId()) node.writes.emplace_back(ready.write, view.last);
+  if (ready.write == WriteId()) return;
+  node.written.last = view.last;
+  if (ready.hard_state) node.written = {view.last, ready.hard_state->term, ready.hard_state->vote};
+  node.writes.emplace_back(ready.write, node.written);
 }
 
 void Picture::on_log_submitted(Instant /*at*/, const node::NodeView& view, std::uint64_t ticket,
@@ -247,7 +303,8 @@ void Picture::on_log_durable(Instant at, NodeId id, std::uint64_t ticket) {
   Seen& node = seen(id);
   const auto batch = node.batches.find(ticket);
   if (batch == node.batches.end()) return;
-  add(Kind::kDisk, at, id, batch->second.value());
+  node.durable = batch->second;
+  add_disk(at, id, node);
   node.batches.erase(batch);
 }
 
@@ -264,6 +321,7 @@ void Picture::on_node_event(Instant at, const node::NodeEvent& event) {
 
 void Picture::on_frame(Instant at, const FrameStep& step) {
   using StepKind = FrameStep::Kind;
+  seen(std::max(step.from, step.to));
   if (step.kind == StepKind::kArrived) touch(step.to);
   const bool leaves = step.kind == StepKind::kSent || step.kind == StepKind::kRepeated;
   if (!is_recording()) return;
@@ -278,10 +336,9 @@ void Picture::on_frame(Instant at, const FrameStep& step) {
 }
 
 void Picture::on_invoke(Instant at, const Operation& operation) {
-  const bool is_put = operation.kind == OperationKind::kPut;
   add(Kind::kInvoke, at, operation.id.value(), operation.client.value(), operation.node,
-      fmt::format("{} {}{}{}", is_put ? "put" : "get", operation.key, is_put ? " " : "",
-                  operation.value));
+      static_cast<std::uint64_t>(operation.kind), shortened(operation.key),
+      shortened(operation.value));
 }
 
 void Picture::on_retry(Instant at, OperationId id, NodeId node) {
@@ -292,7 +349,9 @@ void Picture::on_answer(Instant at, OperationId id, const node::Answer& answer) 
   const Outcome outcome = is_done(answer)           ? Outcome::kDone
                           : may_take_effect(answer) ? Outcome::kUnknown
                                                     : Outcome::kFailed;
-  add(Kind::kAnswer, at, id.value(), static_cast<std::uint64_t>(outcome), describe(answer));
+  const SharedBytes* const value = value_of(answer);
+  add(Kind::kAnswer, at, id.value(), static_cast<std::uint64_t>(outcome),
+      shortened(describe(answer)), shortened(value != nullptr ? value->text() : ""));
 }
 
 void Picture::on_give_up(Instant at, OperationId id) {
@@ -301,6 +360,7 @@ void Picture::on_give_up(Instant at, OperationId id) {
 }
 
 void Picture::on_fault(Instant at, const Fault& fault) {
+  add_links(at, fault);
   if (!is_recording()) return;
   if (const auto* process = std::get_if<ProcessFault>(&fault)) {
     if (process->kind == ProcessFault::Kind::kResumed) {
@@ -325,9 +385,12 @@ void Picture::on_event_end(Instant at, std::uint64_t event) {
   at_once_ = std::exchange(now_, at) == at ? at_once_ + 1 : 0;
 }
 
-// --- The page ---
+// --- The result ---
 
-std::string Picture::page(std::string_view scenario, const RunResult& result) {
+std::string Picture::json(std::string_view scenario, const RunResult& result,
+                          std::optional<NodeId> recorded) {
+  // The picture reaches to the violation, even if nothing happened in the time before it.
+  if (microseconds(result.at) > told_time_) add_moment(std::max(event_, told_event_), result.at);
   json_.EndArray();
   rapidjson::StringBuffer buffer;
   Json json(buffer);
@@ -347,7 +410,11 @@ std::string Picture::page(std::string_view scenario, const RunResult& result) {
   };
   json.StartObject();
   text("scenario", scenario);
-  number("seed", result.seed);
+  text("seed", std::to_string(result.seed));  // JavaScript would round a long number
+  text("hash", fmt::format("{:016x}", result.hash));
+  number("skipped", begin_);
+  if (recorded) number("recorded", recorded->value());
+  text("idle", fmt::to_string(fmt::join(result.idle_steps, ", ")));
   number("nodes", nodes_.size());
   text("violation", result.violation);
   text("detail", result.detail);
@@ -359,7 +426,8 @@ std::string Picture::page(std::string_view scenario, const RunResult& result) {
   json.Key("patterns");
   json.StartArray();
   std::vector<std::string_view> patterns(patterns_.size());
-  for (const auto& [pattern, place] : patterns_) patterns[place] = pattern;
+  for (const auto& [pattern, place] : patterns_)
+    patterns[static_cast<std::size_t>(place)] = pattern;
   for (const std::string_view pattern : patterns) {
     json.String(pattern.data(), static_cast<rapidjson::SizeType>(pattern.size()));
   }
@@ -370,7 +438,7 @@ std::string Picture::page(std::string_view scenario, const RunResult& result) {
   json.Key("records");
   json.RawValue(records_.GetString(), records_.GetSize(), rapidjson::kArrayType);
   json.EndObject();
-  return page_with(pack({buffer.GetString(), buffer.GetSize()}));
+  return {buffer.GetString(), buffer.GetSize()};
 }
 
 }  // namespace vesper::sim

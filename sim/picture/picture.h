@@ -1,8 +1,8 @@
-// Records a run, and writes it as one HTML page. It shows the nodes, the messages between them, the
-// faults, the clients' operations, and the state of each node at every event. The page
-// (sim/picture/page.html) needs no other file and no network. An observer, like the trace.
+// Records a run for its picture: the nodes, the messages between them, the faults, the clients'
+// operations, and the state of each node at every event. An observer, like the trace.
 //
-// The page reads the run as JSON: one array for each record, which begins with its kind.
+// The result is JSON, with one array for each record, which begins with its kind.
+// sim/picture/run.js reads it, in the page of sim/picture/page.h and in the playground.
 #pragma once
 
 #include <rapidjson/stringbuffer.h>
@@ -10,6 +10,7 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,17 +22,22 @@ namespace vesper::sim {
 
 class Picture final : public WorldObserver {
  public:
-  // Records only the events after `begin`: a browser cannot show millions of them. For the same
-  // reason, it leaves out most of those that come at one instant without end.
+  // A browser cannot show millions of events.
+  static constexpr std::uint64_t kEventsMost = 150'000;
+
+  // Records only the events after `begin`. It also leaves out most of those that come at one
+  // instant without end.
   explicit Picture(std::uint64_t begin = 0);
 
-  // The page. Call it once, after the run.
-  std::string page(std::string_view scenario, const RunResult& result);
+  // Call it once, after the run. `recorded`: the run is the replay of this node alone.
+  std::string json(std::string_view scenario, const RunResult& result,
+                   std::optional<NodeId> recorded = std::nullopt);
 
   void on_start(Instant at, NodeId node, std::uint64_t life) override;
   void on_opened(Instant at, const node::Node& node) override;
   void on_crash(Instant at, NodeId node) override;
   void on_stopped(Instant at, NodeId node, const Error& reason) override;
+  void on_wipe(Instant at, NodeId node) override;
   void on_pause(Instant at, NodeId node) override;
   void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override;
   void on_log_submitted(Instant at, const node::NodeView& view, std::uint64_t ticket,
@@ -49,39 +55,51 @@ class Picture final : public WorldObserver {
   void on_event_end(Instant at, std::uint64_t event) override;
 
  private:
-  // The kinds of records, in the order of `readers` in page.html.
+  // The kinds of records, in the order of `readers` in run.js.
   enum class Kind : std::uint8_t {
     kEvent,   // events and microseconds since the last one; the next records belong to it
     kFrame,   // frame, from, to, original, pattern, its numbers: a frame leaves
     kFate,    // frame, FrameStep::Kind
-    kState,   // node, role, term, vote, commit, applied, base, in doubt, disk full
+    kState,   // node, role, term, vote, commit, applied, base, in doubt, disk full, snapshot
     kLog,     // node, from, then term and count of each run: replaces the log from there on
-    kDisk,    // node, last durable entry
+    kDisk,    // node, and what is durable: last entry, term, vote
     kEntry,   // term, index, text
     kLife,    // node, Life
     kFault,   // text, nodes...
     kNote,    // node, text
-    kInvoke,  // operation, client, node, text
+    kInvoke,  // operation, client, node, OperationKind, key, value
     kAsk,     // operation, node: a further attempt
-    kAnswer,  // operation, Outcome, text
+    kAnswer,  // operation, Outcome, text, the value that a get found
+    kVoters,  // node, the voters as it knows them...
+    kLink,    // from, to, LinkFault::Kind
+    kGroups,  // an array of nodes for each part of the network; none: all links are healed
   };
-  enum class Life : std::uint8_t { kStarted, kCrashed, kPaused, kResumed, kStopped };
+  enum class Life : std::uint8_t { kStarted, kCrashed, kPaused, kResumed, kStopped, kWiped };
   enum class Outcome : std::uint8_t { kDone, kFailed, kUnknown };
 
   static constexpr Index kUnchanged = Index(UINT64_MAX);
+  struct OnDisk {
+    Index last;
+    Term term;
+    std::optional<NodeId> vote;
+  };
   struct Seen {
     const node::Node* node = nullptr;  // while it is up
     bool is_touched = false;           // it may have changed in this event
     Index log_from = kUnchanged;       // its log may have changed from there on
     std::string state;                 // the last record of it
-    // The last entry after each write that is not on the disk yet, and of each batch.
-    std::deque<std::pair<WriteId, Index>> writes;
-    std::map<std::uint64_t, Index> batches;
+    std::vector<NodeId> voters;        // likewise
+    // What the disk holds after all writes so far, after each one that waits, and after each batch.
+    OnDisk written;
+    std::deque<std::pair<WriteId, OnDisk>> writes;
+    std::map<std::uint64_t, OnDisk> batches;
+    std::optional<OnDisk> durable;  // if it has no record yet
   };
   Seen& seen(NodeId node);
   Seen& touch(NodeId node);
 
   bool is_recording() const { return event_ >= begin_ && at_once_ < kAtOnceMost; }
+  void add_moment(std::uint64_t event, Instant at);
   void begin_record(Kind kind, Instant at);
   template <class... Values>
   void add(Kind kind, Instant at, const Values&... values);
@@ -93,6 +111,9 @@ class Picture final : public WorldObserver {
   void add_entry(Instant at, const raft::Entry& entry);
   void add_changes(Instant at, NodeId id, Seen& node);
   void add_state(Instant at, NodeId id, Seen& node);
+  void add_voters(Instant at, NodeId id, Seen& node);
+  void add_links(Instant at, const Fault& fault);
+  void add_disk(Instant at, NodeId id, Seen& node);
   void add_log(Instant at, NodeId id, Seen& node);
   // What the nodes themselves say, so that a test can compare the page with it.
   void add_check(std::uint64_t event);
@@ -111,6 +132,7 @@ class Picture final : public WorldObserver {
   std::map<std::string, std::uint64_t, std::less<>> patterns_;
   std::set<LogPosition> entries_;  // that have a record
   std::vector<std::string> checks_;
+  std::uint64_t recorded_events_ = 0;
   std::uint64_t check_each_ = 8;
 };
 

@@ -89,11 +89,15 @@ Result<Replayed> replay(ByteView file, const ReplayOptions& options) {
   Replayed result;
   result.is_cut = reader.is_cut();
   result.sources = life.value().sources;
-  ReplayWorld world(reader, options, result);
+  Narrator narrator(options.observer, life.value().config.id);
+  ReplayWorld world(reader, options, narrator, result);
   node::Node node(std::move(life.value().config), world.environment(life.value().random));
   const Status started = node.open();
+  if (started.ok()) narrator.tell<&WorldObserver::on_opened>(node);
   if (world.opened(started) && started.ok()) see(node, world);
-  while (!world.is_over()) {
+  while (true) {
+    narrator.tell<&WorldObserver::on_event_end>(result.events);
+    if (world.is_over()) break;
     const RecordKind kind = world.next();
     if (kind != RecordKind::kNone) go_on(kind, node, world);
   }

@@ -23,6 +23,8 @@ struct ReplayOptions {
   bool unfinished = false;
   // Gets a line for each input and output; nullptr: no trace.
   TraceSink* trace = nullptr;
+  // Sees the node as if it ran in a simulated world; nullptr: nobody does.
+  WorldObserver* observer = nullptr;
 };
 
 struct ReplayDifference {

@@ -16,6 +16,12 @@ constexpr std::uint64_t unzigzag(std::uint64_t value) {
   return (value >> 1) ^ (~(value & 1) + 1);
 }
 
+// Unsigned, because the sum may overflow, as it did in the recorder.
+Instant next_reading(Instant last, std::uint64_t change) {
+  const auto before = static_cast<std::uint64_t>(last.nanoseconds());
+  return Instant::from_nanoseconds(static_cast<std::int64_t>(before + change));
+}
+
 std::string seen_text(std::size_t field, std::uint64_t value) {
   const std::string_view name = node::seen_name(field);
   const bool is_drawn = name == "state hash" || name == "cluster" || name == "incarnation";
@@ -91,8 +97,8 @@ std::string text_of(const raft::Configuration& members) {
 }  // namespace
 
 ReplayWorld::ReplayWorld(node::RecordingReader& reader, const ReplayOptions& options,
-                         Replayed& result)
-    : reader_(reader), options_(options), result_(result) {}
+                         Narrator& narrator, Replayed& result)
+    : reader_(reader), options_(options), narrator_(narrator), result_(result) {}
 
 // --- Records ---
 
@@ -145,6 +151,16 @@ void ReplayWorld::line(const char* direction, std::string_view what) {
 
 // --- Inputs ---
 
+// The time of an input is the reading of the clock that follows it.
+Narrator& ReplayWorld::narrator_of_input() {
+  if (options_.observer == nullptr) return narrator_;
+  node::RecordingReader ahead = reader_;
+  if (ahead.next() == RecordKind::kClock) {
+    narrator_.set_clock(next_reading(read_at_, node::take_varint(ahead.fields())));
+  }
+  return narrator_;
+}
+
 bool ReplayWorld::opened(const Status& status) {
   if (!expect(RecordKind::kOpened, "has started")) return false;
   Status recorded;
@@ -162,6 +178,7 @@ bool ReplayWorld::take_frame(SharedBytes& frame) {
   frame = SharedBytes::copy_of(node::take_bytes(in));
   if (!in.ok()) return refuse();
   ++result_.frames;
+  narrator_of_input().received(frame);
   if (options_.trace != nullptr) {
     const auto decoded = node::decode_frame(frame);
     const std::string from =
@@ -178,6 +195,7 @@ bool ReplayWorld::take_request(RequestId& id, node::Request& request) {
   if (!in.ok() || !decoded) return refuse();
   request = *decoded;
   ++result_.requests;
+  narrator_of_input().asked(id, request);
   if (options_.trace != nullptr) {
     line("<",
          one_line(fmt::format("request {}: {}", id.value(), std::visit(RequestText{}, request))));
@@ -203,6 +221,7 @@ bool ReplayWorld::take_done(storage::DiskDone& done) {
     if (read != nullptr && !node::load_sparse(in, read->bytes)) return refuse();
   }
   ++result_.completions;
+  narrator_of_input().completed(done);
   if (options_.trace != nullptr) {
     line("<", fmt::format("batch {} of lane {} is done: {}", ticket, lane, text_of(done.status)));
   }
@@ -216,10 +235,9 @@ Instant ReplayWorld::read_clock() {
     refuse();
     return read_at_;
   }
-  // Unsigned, because the sum may overflow, as it did in the recorder.
-  const auto before = static_cast<std::uint64_t>(read_at_.nanoseconds());
-  read_at_ = Instant::from_nanoseconds(static_cast<std::int64_t>(before + change));
+  read_at_ = next_reading(read_at_, change);
   ++result_.readings;
+  narrator_.set_clock(read_at_);
   if (options_.trace != nullptr) line("<", "clock");
   return read_at_;
 }
@@ -292,6 +310,7 @@ void ReplayWorld::output(RecordKind kind, std::uint64_t hash, Words words) {
 }
 
 void ReplayWorld::send(NodeId to, ByteView frame) {
+  narrator_.sent(to, frame);
   output(RecordKind::kSent, node::hash_of_frame(to, frame),
          [&] { return fmt::format("to n{} {}", to.value(), describe_frame(frame)); });
 }
@@ -306,12 +325,14 @@ void ReplayWorld::submit(storage::DiskBatch batch) {
 }
 
 void ReplayWorld::answer(RequestId request, const node::Answer& answer) {
+  narrator_.tell<&WorldObserver::on_answer>(OperationId(request.value()), answer);
   output(RecordKind::kAnswered, node::hash_of_answer(request, answer), [&] {
     return one_line(fmt::format("answer to {}: {}", request.value(), describe(answer)));
   });
 }
 
 void ReplayWorld::on_event(const node::NodeEvent& event) {
+  narrator_.tell<&WorldObserver::on_node_event>(event);
   output(RecordKind::kTold, node::hash_of_event(event), [&] { return describe(event); });
 }
 

@@ -9,6 +9,7 @@
 
 #include "core/record/reader.h"
 #include "core/record/values.h"
+#include "sim/replay/narrator.h"
 #include "sim/replay/replay.h"
 
 namespace vesper::sim {
@@ -19,7 +20,8 @@ class ReplayWorld final : public node::Network,
                           public storage::Disk {
  public:
   // The arguments must outlive this object.
-  ReplayWorld(node::RecordingReader& reader, const ReplayOptions& options, Replayed& result);
+  ReplayWorld(node::RecordingReader& reader, const ReplayOptions& options, Narrator& narrator,
+              Replayed& result);
 
   node::Environment environment(Random random) {
     return {clock_, *this, *this, *this, *this, random};
@@ -46,6 +48,15 @@ class ReplayWorld final : public node::Network,
   void submit(storage::DiskBatch batch) override;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_event(const node::NodeEvent& event) override;
+  void on_ready(const node::NodeView& view, const raft::Ready& ready) override {
+    narrator_.tell<&WorldObserver::on_ready>(view, ready);
+  }
+  void on_log_submitted(const node::NodeView& view, std::uint64_t ticket, WriteId last) override {
+    narrator_.tell<&WorldObserver::on_log_submitted>(view, ticket, last);
+  }
+  void on_restored(const node::NodeView& view, LogPosition last, std::uint64_t hash) override {
+    narrator_.tell<&WorldObserver::on_restored>(view, last, hash);
+  }
 
  private:
   class ReplayClock final : public node::Clock {
@@ -58,6 +69,7 @@ class ReplayWorld final : public node::Network,
   };
 
   Instant read_clock();
+  Narrator& narrator_of_input();
   bool expect(node::RecordKind kind, const char* does);
   template <class Words>
   void output(node::RecordKind kind, std::uint64_t hash, Words words);
@@ -67,6 +79,7 @@ class ReplayWorld final : public node::Network,
 
   node::RecordingReader& reader_;
   const ReplayOptions& options_;
+  Narrator& narrator_;
   Replayed& result_;
   ReplayClock clock_{*this};
   Instant read_at_;

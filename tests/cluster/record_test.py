@@ -6,10 +6,15 @@ records, the core must do exactly the same again.
 import glob
 import os
 import re
+import sys
 import time
 
 from harness import Cluster, check, check_equal, flip, get, main, run, wait_for
 from load import Load
+
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "sim"))
+
+import browser
 
 # Small, so that the test sees closed segments, and snapshots that are made and sent.
 SMALL = ["--segment-size", "1", "--snapshot-entries", "400", "--trailing-entries", "50", "--check-interval", "1000"]
@@ -84,6 +89,12 @@ def all_that_nodes_recorded_replays_alike(programs):
         size = sum(os.path.getsize(record) for record in records)
         print(f"counts: recorded runs replayed: {len(records)}, {turns} turns, {inputs} inputs, "
               f"{size // 1024} KiB", flush=True)
+
+        page = os.path.join(cluster.dir, "replay.html")
+        check_equal(replay(cluster, max(records, key=os.path.getsize), "--html", page).returncode, 0, "a replay with a picture")
+        if browser.PROGRAM:
+            with browser.Browser() as tab:
+                browser.check_picture(tab, page)
 
 
 def a_record_is_never_written_over_and_says_where_it_is_bad(programs):

@@ -116,14 +116,14 @@ def broken_scenarios():
     return {name for _, name in lines}, {name for word, name in lines if word == "FAIL"}
 
 
-def check_picture(planted, seed):
-    """Draws the failing run, and opens the page in a browser. Exits if the page finds a mistake in itself."""
+def check_picture(planted, seed, invariant):
+    """Draws the failing run, and checks the page in a browser."""
     what = [f"scenarios/{planted.scenario}.toml"] if planted.scenario else ["--seed", seed]
     page = WORK / "found.html"
     simulate("run", *what, "--html", page)
-    told = browser.tested(page)
-    if told is not None and told["wrong"]:
-        sys.exit(f"the picture of {planted.name} is wrong: {told['wrong']}")
+    if browser.PROGRAM:
+        with browser.Browser() as tab:
+            browser.check_picture(tab, page, invariant)
 
 
 def shrink(planted, seed, invariant):

@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import xml.etree.ElementTree
 
 HEAD = 'version = 1\nname = "a"\nduration = "1s"\n'
 # Names and contents.
@@ -19,6 +20,7 @@ FILES = {
     "good.toml": HEAD,
     "other.toml": HEAD,
     "endless.toml": 'version = 1\nname = "a"\nduration = "86400s"\n[[clients]]\nrate = "1000/s"\n',
+    "cut.toml": HEAD + '[[step]]\nat = "0s"\ndo = "cut"\nfrom = "n0"\nto = "n1"\n[[step]]\nat = "900ms"\ndo = "heal"\n',
     "empty.toml": "",
     "long.toml": HEAD + "#" + "x" * 1024 * 1024,
     "dots.toml": HEAD + ".".join(["a"] * 200_000) + " = 1\n",
@@ -85,6 +87,9 @@ CASES = [
     (["hunt", "--minutes", "1", "--shard", "0/2", "--out", "x"], 2, "--minutes excludes --shard"),
     (["hunt", "--minutes", "0"], 2, "--minutes: Value 0 not in range"),
     (["hunt", "--minutes", "1", "good.toml", "other.toml"], 2, "--minutes takes one scenario at most"),
+    (["hunt", "broken.toml", "--seeds", "1..3"], 1, "expectation: seen in 3 of 3 seeds; 4 clean seeds make a fix 99 % sure"),
+    (["hunt", "--known-failures", "none"], 2, "--known-failures: none is not a folder"),
+    (["run", "good.toml", "--junit", "none/a.xml"], 2, "none/a.xml: cannot be written"),
     (["verify"], 2, "nothing to verify: name a scenario, or use --all, or --seeds for"),
     (["verify", "none"], 2, "none: neither a file nor a name in the folder scenarios"),
     (["verify", "--seeds", "2..1"], 2, '--seeds: expected A..B with A <= B, not "2..1"'),
@@ -113,6 +118,35 @@ class Commands(unittest.TestCase):
         self.folder = pathlib.Path(folder.name)
         for name, content in FILES.items():
             (self.folder / name).write_text(content)
+
+    def output_of(self, *arguments, status):
+        done = subprocess.run([program, *arguments], cwd=self.folder, text=True, capture_output=True, check=False)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout
+
+    def junit_of(self, *arguments, status):
+        """The text of each case's failure, or None."""
+        self.output_of(*arguments, "--junit", "results.xml", status=status)
+        suite = xml.etree.ElementTree.parse(pathlib.Path(self.folder, "results.xml")).getroot()
+        self.assertEqual((int(suite.get("tests")), int(suite.get("failures"))), (len(suite), len(suite.findall("*/failure"))))
+        return {case.get("name"): case.findtext("failure") for case in suite}
+
+    def test_junit_has_a_case_for_each_scenario(self):
+        cases = self.junit_of("run", "good.toml", "broken.toml", "<&\x01", status=2)
+        self.assertIsNone(cases["good"])
+        self.assertRegex(cases["broken"], "(?s)leader.term >= 100.*replay: vesper-sim run broken.toml")
+        self.assertIn("neither a file nor a name", cases["<&\\x01"])
+
+    def test_a_failure_of_one_hunt_runs_first_in_the_next(self):
+        options = ["--seeds", "1..1", "--known-failures", "found", "--write-failures", "found"]
+        self.assertEqual(self.junit_of("hunt", "good.toml", *options, status=0), {"1 seeds": None})
+        self.assertEqual(list(self.junit_of("hunt", "broken.toml", *options, status=1)), ["broken.toml seed 1"])
+        self.assertEqual(list(self.junit_of("hunt", "good.toml", *options, status=1)), ["a_1"])
+
+    def test_a_frame_on_a_cut_link_is_not_told_as_lost_by_chance(self):
+        trace = self.output_of("run", "cut.toml", "--trace", "-", status=0)
+        self.assertIn("lost: the link is cut", trace)
+        self.assertNotIn("lost on the way", trace)
 
     def test_statuses_and_messages(self):
         for arguments, status, text in CASES:

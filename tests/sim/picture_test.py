@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Opens pictures of runs (vesper-sim run --html) in Chromium, where each page tests itself. tests/planted_bugs/run does the
+"""Opens pictures of runs (vesper-sim run --html) in Chromium. tests/planted_bugs/run does the
 same with runs that found a planted bug."""
 
 import argparse
@@ -23,6 +23,13 @@ count = 8
 rate = "150/s"
 keys = 20
 """
+# From the whole run down to single messages. Reading a pixel waits until the frame is painted.
+SLOWEST_FRAME = """Math.max(...Array.from({length: 12}, () => {
+  const begin = performance.now();
+  zoom(0.5);
+  lanes.getContext("2d").getImageData(0, 0, 1, 1);
+  return performance.now() - begin;
+}))"""
 RULE = """
 [[expect]]
 that = "leader.term >= 100"
@@ -32,6 +39,7 @@ within = "10s"
 
 class Pictures(unittest.TestCase):
     program = None
+    tab = None
 
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -42,16 +50,15 @@ class Pictures(unittest.TestCase):
                               stderr=subprocess.STDOUT, check=False)
         self.assertEqual(done.returncode, status, done.stdout)
         self.assertIn(f"picture: {page}", done.stdout)
-        self.assertNotIn("http", page.read_text().replace("http-equiv", ""), "the page needs no network")
+        self.assertNotIn("://", page.read_text(), "the page needs no network")
         return page
 
-    def check(self, page):
-        told = browser.tested(page)
-        if told is None:
+    def check(self, page, violation=None):
+        if not browser.PROGRAM:
             self.skipTest("there is no chromium: apps/install-packages browser")
-        self.assertEqual(told["wrong"], [])
-        self.assertGreaterEqual(told["states"], 10)
-        return told
+        if Pictures.tab is None:
+            Pictures.tab = self.enterClassContext(browser.Browser())
+        browser.check_picture(self.tab, page, violation)
 
     def test_shows_the_state_of_each_node_as_the_node_said_it(self):
         for scenario in ("uncommitted_tail_returns", "snapshot_not_yet_in_log", "members_removed_leader"):
@@ -63,16 +70,19 @@ class Pictures(unittest.TestCase):
         broken = self.folder / "broken.toml"
         broken.write_text(scenario.read_text() + RULE)
         page = self.draw(broken, status=1)
-        self.check(page)
+        self.check(page, "expectation")
 
     def test_a_run_of_100000_events_is_a_small_page(self):
         busy = self.folder / "busy.toml"
         busy.write_text(BUSY)
         page = self.draw(busy)
         self.assertLess(page.stat().st_size, BYTES_MOST)
-        told = self.check(page)
-        print(f"counts: picture events: {told['events']} in {page.stat().st_size} bytes")
-        self.assertGreater(told["events"], 100_000)
+        self.check(page)
+        opened = self.tab.open(page)
+        events = self.tab.value("run.events.at(-1)")
+        print(f"counts: picture events: {events} in {page.stat().st_size} bytes, open after {opened:.0f} ms, "
+              f"the slowest frame in {self.tab.value(SLOWEST_FRAME):.0f} ms")
+        self.assertGreater(events, 100_000)
 
 
 def main():

@@ -1,0 +1,44 @@
+// What JavaScript can call in the simulator's WebAssembly build. Each function takes the text of a
+// scenario. Its result is valid until the next call; "error: ..." means that the text is invalid.
+#include <fmt/format.h>
+
+#include <string>
+
+#include "sim/picture/picture.h"
+#include "sim/scenario/parser.h"
+
+namespace vesper::sim {
+namespace {
+
+template <class Use>
+const char* with_scenario(const char* text, Use use) {
+  static std::string answer;
+  const Result<Scenario> parsed = parse_scenario(text, "scenario");
+  answer = parsed.ok() ? use(parsed.value()) : "error: " + parsed.error().message;
+  return answer.c_str();
+}
+
+}  // namespace
+
+extern "C" const char* vesper_hash(const char* text) {
+  return with_scenario(text, [](const Scenario& scenario) {
+    const RunResult result = run_scenario(scenario, {.seed = scenario.seed});
+    return fmt::format("{} {:016x}", result.passed ? "PASS" : "FAIL", result.hash);
+  });
+}
+
+// The first run finds out how many events the picture has to skip.
+extern "C" const char* vesper_picture(const char* text) {
+  return with_scenario(text, [](const Scenario& scenario) {
+    const std::uint64_t events = run_scenario(scenario, {.seed = scenario.seed}).event;
+    Picture picture(events - std::min(events, Picture::kEventsMost));
+    const RunResult result =
+        run_scenario(scenario, {.seed = scenario.seed, .observers = {&picture}});
+    return fmt::format(R"({{"machines":{},"milliseconds":{},"run":{}}})",
+                       drawn(scenario, scenario.seed).cluster.machines(),
+                       scenario.duration.nanoseconds() / 1'000'000,
+                       picture.json(scenario.name, result));
+  });
+}
+
+}  // namespace vesper::sim

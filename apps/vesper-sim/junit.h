@@ -1,0 +1,26 @@
+// Collects results for a file in JUnit's XML format, which servers for continuous integration show.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace vesper::app {
+
+class Junit {
+ public:
+  void add_passed(std::string_view name, double seconds);
+  // The first line of `text` is the summary.
+  void add_failed(std::string_view name, double seconds, std::string_view text);
+  // Writes the file, unless its name is empty. Returns the command's exit status: `status`, or that
+  // for bad input if the file cannot be written.
+  int finish(const std::string& file, int status) const;
+
+ private:
+  void add(std::string_view name, double seconds, std::string_view content);
+
+  std::string cases_;
+  std::size_t tests_ = 0;
+  std::size_t failures_ = 0;
+};
+
+}  // namespace vesper::app

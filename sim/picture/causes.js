@@ -1,0 +1,96 @@
+// The operations that the violation names, or the put in the entry that it names. A get of a value that is too old also needs
+// the put that replaced the value.
+function namedOperations(run) {
+  const named = run.operations.map(id => run.asked.get(id));
+  if (named.includes(undefined)) return [];  // before the picture begins
+  if (!named.length && run.witnesses.length && run.entries.length) {
+    const [index] = run.entries, text = run.entryTexts.get(`${run.termAt(run.latest(run.witnesses[0]), index)}/${index}`);
+    return [...run.asked.values()].filter(each => each.text === text).slice(-1);
+  }
+  const [get] = named;
+  if (run.violation !== "linearizability" || named.length !== 1 || get.isPut) return named;
+  const puts = [...run.asked.values()].filter(each => each.isPut && each.key === get.key && each.outcome === DONE);
+  const written = get.value ? puts.find(put => put.value === get.value)?.end : -1;
+  const later = puts.findLast(put => put.start > written && put.end < get.start);
+  return later ? [get, later] : named;
+}
+
+// What led to the violation. It begins with the last change and the last messages of each witness, with the last write of the
+// entry in question on each node, and with what a node heard during the operation in question. What arrived in such an event
+// is a cause, and so is what its sender was when it sent that. Without a witness (nothing happened that should have), there
+// is none.
+function findCauses(run) {
+  const causes = {frames: new Set(), moments: new Map(), faults: new Set(), first: run.lastMoment,
+                  last: run.lastMoment, operations: new Map(namedOperations(run).map(each => [each.id, each]))};
+  if (!run.witnesses.length && !run.entries.length && !causes.operations.size) return causes;
+  const endOf = operation => operation.end < 0 ? run.lastMoment : operation.end;
+  // A history is judged long after its operations.
+  if (run.violation === "linearizability") causes.last = Math.max(...[...causes.operations.values()].map(endOf));
+  const arrivals = new Map();
+  for (const frame of run.frames) {
+    if (frame.fate !== ARRIVED) continue;
+    const key = frame.to + "/" + frame.end;
+    arrivals.has(key) ? arrivals.get(key).push(frame) : arrivals.set(key, [frame]);
+  }
+  const open = [];
+  const add = (node, m) => {
+    if (m < 0) return;
+    if (!causes.moments.has(node)) causes.moments.set(node, new Set());
+    if (causes.moments.get(node).has(m)) return;
+    causes.moments.get(node).add(m);
+    causes.first = Math.min(causes.first, m);
+    open.push([node, m]);
+  };
+  const before = (node, m, is) => {
+    const states = run.states[node];
+    for (let i = run.place(states, m); i > 0; --i) if (is(states[i], states[i - 1])) return states[i].m;
+    return -1;
+  };
+  const hasChanged = (now, then) => now.role !== then.role || now.term !== then.term || now.vote !== then.vote ||
+      now.up !== then.up;
+  const follow = frame => {
+    if (!frame || causes.frames.has(frame)) return;
+    causes.frames.add(frame);
+    if (frame.fate === ARRIVED) add(frame.to, frame.end);
+    add(frame.from, frame.sent);
+    add(frame.from, before(frame.from, frame.sent, hasChanged));
+  };
+  const hasPromised = (now, then) => now.term !== then.term || now.vote !== then.vote;
+  for (const node of run.witnesses) {
+    const changed = before(node, run.lastMoment, hasChanged);
+    add(node, changed);
+    add(node, run.latest(node).m);
+    if (!run.stateAt(node, changed - 1).up) add(node, before(node, changed - 1, hasChanged));  // its crash
+    if (!run.entries.length) add(node, before(node, changed - 1, hasPromised));
+    follow(run.frames.findLast(frame => frame.from === node && frame.sent === run.lastMoment));
+    follow(run.lines.findLast(line => line.node === node && line.fate === ARRIVED)?.frame);
+  }
+  for (const operation of causes.operations.values()) {
+    const {node, start} = operation, end = endOf(operation);
+    add(node, start);
+    add(node, before(node, end, hasChanged));
+    // Heartbeats confirm a read.
+    for (const frame of run.heardDuring(operation)) {
+      if (run.operations.length && !(frame.kind.isBeat && operation.isPut)) follow(frame);
+    }
+  }
+  for (const index of run.entries) {
+    for (const node of run.states.keys()) {
+      add(node, before(node, run.lastMoment, state => state.wrote > 0 && state.wrote <= index));
+    }
+  }
+  while (open.length) {
+    const [node, m] = open.pop();
+    for (const frame of arrivals.get(node + "/" + m) ?? []) if (!frame.kind.isBeat) follow(frame);
+    // A message that waited for the disk answers what caused that write.
+    const now = run.stateAt(node, m), then = run.stateAt(node, m - 1);
+    if (!then.up) continue;
+    if (now.diskTerm !== then.diskTerm || now.diskVote !== then.diskVote) add(node, before(node, m, hasPromised));
+    if (now.disk > then.disk) add(node, before(node, m, state => state.wrote > 0 && state.wrote <= now.disk));
+  }
+  for (const fault of run.faults) {
+    const concerns = !fault.nodes.length || fault.nodes.some(node => causes.moments.has(node));
+    if (concerns && fault.m >= causes.first && fault.m <= causes.last) causes.faults.add(fault);
+  }
+  return causes;
+}

@@ -1,0 +1,237 @@
+// Draws the lanes and the map of the whole run.
+
+const COLOURS = ["#2b7bb9", "#dd7435", "#2f9461", "#8a56b0", "#b8952a", "#c94f7c", "#2a9d9d", "#7d6b5d"];
+const colour = term => term > 0 ? COLOURS[(term - 1) % COLOURS.length] : "#999";
+const OUTCOMES = ["#8fc7a3", "#c9c9c9", "#f0cf7a"];  // done, without effect, unknown
+
+function context(canvas) {
+  const scale = devicePixelRatio || 1, w = canvas.clientWidth, h = canvas.clientHeight;
+  if (canvas.width !== Math.round(w * scale) || canvas.height !== Math.round(h * scale)) {
+    canvas.width = Math.round(w * scale);
+    canvas.height = Math.round(h * scale);
+  }
+  const c = canvas.getContext("2d");
+  c.setTransform(scale, 0, 0, scale, 0, 0);
+  c.clearRect(0, 0, w, h);
+  c.font = "11px system-ui, sans-serif";
+  return c;
+}
+const laneHeight = () => measured.laneHeight;
+const laneY = node => TOP + (node + 0.5) * laneHeight();
+
+// The parts of a lane in which nothing changes that can be seen.
+function bandsOf(node) {
+  const bands = [];
+  const looks = s => [s.up, s.paused, s.stopped, s.role, s.term, s.doubt, s.full].join();
+  for (const state of run.states[node]) {
+    if (!bands.length || looks(bands.at(-1)) !== looks(state)) bands.push(state);
+  }
+  return bands;
+}
+function drawBands(c, x, y, most, isMap = false) {
+  for (const [node, bands] of run.bands.entries()) {
+    for (let i = 0; i < bands.length; ++i) {
+      const band = bands[i], from = x(Math.max(band.m, 0)), to = i + 1 < bands.length ? x(bands[i + 1].m) : x(run.lastMoment);
+      if (!isMap && (to < LEFT || from > lanes.clientWidth)) continue;
+      const height = !band.up || band.stopped ? 1 : band.role === 3 ? most : band.role > 0 ? most * 0.5 : most * 0.33;
+      c.fillStyle = !band.up || band.stopped ? "#bbb" : colour(band.term);
+      c.globalAlpha = band.paused ? 0.3 : 1;
+      c.fillRect(from, y(node) - height / 2, Math.max(to - from, 0.6), height);
+      c.globalAlpha = 1;
+      if (!isMap && height > 1 && band.role > 0 && band.role < 3) c.clearRect(from, y(node) - 1.5, to - from, 3);
+      const label = !run.isKnown(node) ? "not recorded"
+          : !band.up ? band.begun ? "down" : "" : band.stopped ? "stopped" : band.paused ? "paused" : band.doubt ? "in doubt about its log"
+          : band.full ? "reports a full disk" : "";
+      if (!isMap && label && to - from > 60) {
+        c.fillStyle = "#b3122b";
+        c.fillText(label, Math.max(from, LEFT) + 4, y(node) + most / 2 + 11);
+      }
+    }
+  }
+}
+// Where something changed that led to the violation.
+function drawChanges(c) {
+  c.lineWidth = 1.5;
+  c.strokeStyle = "#222";
+  for (const [node, moments] of causes.moments) {
+    for (const m of moments) {
+      c.beginPath();
+      c.arc(px(m), laneY(node), 3.5, 0, 7);
+      c.fillStyle = run.stateAt(node, m).wrote && run.stateAt(node, m).m === m ? "#222" : "#fff";
+      c.fill();
+      c.stroke();
+    }
+  }
+}
+function drawFrame(c, frame, strength) {
+  const x1 = px(frame.sent), y1 = laneY(frame.from), isLost = frame.fate >= FIRST_LOSS;
+  const end = frame.end < 0 ? run.lastMoment : frame.end;
+  let x2 = px(end), y2 = laneY(frame.to);
+  if (isLost || frame.end < 0) {
+    x2 = x1 + (x2 - x1) * 0.6;
+    y2 = y1 + (y2 - y1) * 0.6;
+  }
+  c.globalAlpha = strength;
+  c.strokeStyle = c.fillStyle = colour(frame.term);
+  c.lineWidth = strength > 0.9 ? 1.6 : 1;
+  c.setLineDash(frame.original ? [1, 3] : frame.kind.isReply ? [5, 3] : []);
+  c.beginPath();
+  c.moveTo(x1, y1);
+  c.lineTo(x2, y2);
+  c.stroke();
+  c.setLineDash([]);
+  c.beginPath();
+  if (isLost) {
+    c.moveTo(x2 - 3, y2 - 3); c.lineTo(x2 + 3, y2 + 3); c.moveTo(x2 + 3, y2 - 3); c.lineTo(x2 - 3, y2 + 3);
+    c.stroke();
+  } else if (frame.end >= 0) {
+    const angle = Math.atan2(y2 - y1, x2 - x1);
+    c.moveTo(x2, y2);
+    for (const side of [-0.35, 0.35]) c.lineTo(x2 - 8 * Math.cos(angle + side), y2 - 8 * Math.sin(angle + side));
+    c.fill();
+  }
+  c.globalAlpha = 1;
+}
+function label(c, text, x, y, paint = "#222") {
+  const wide = c.measureText(text).width, at = Math.min(Math.max(x, LEFT), measured.width - wide - 6);
+  c.fillStyle = "#fcfcfaee";
+  c.fillRect(at - 2, y - 10, wide + 4, 14);
+  c.fillStyle = paint;
+  c.fillText(text, at, y);
+}
+function visibleFrames() {
+  const shown = [];
+  for (const frame of run.frames) {
+    if (xs[frame.sent] > view.to) break;
+    if (xs[frame.end < 0 ? frame.sent : frame.end] >= view.from) shown.push(frame);
+  }
+  return shown;
+}
+function drawFrames(c) {
+  const all = visibleFrames().filter(frame => switches.beats || !frame.kind.isBeat || isShown(frame));
+  const strong = all.filter(isShown), pale = switches.led ? all.filter(frame => !isShown(frame)) : [];
+  if (strong.length > 2500) return drawCrowd(c, strong);
+  if (pale.length < 1500) for (const frame of pale) drawFrame(c, frame, 0.13);
+  for (const frame of strong) drawFrame(c, frame, 0.85);
+  if (strong.length > 40) return;
+  const taken = [];
+  for (const frame of strong.reverse()) {  // the latest matter most
+    const end = frame.end < 0 ? frame.sent : frame.end, text = run.words(frame).replace(/^#\d+ /, "");
+    // On the arrow, between the last two lanes on its way.
+    const size = c.measureText(text).width, part = 1 - (frame.kind.isReply ? 0.3 : 0.4) / (Math.abs(frame.to - frame.from) || 1);
+    const x = Math.min(px(frame.sent) + (px(end) - px(frame.sent)) * part + 5, measured.width - size - 6);
+    const y = laneY(frame.from) + (laneY(frame.to) - laneY(frame.from)) * part + 4;
+    if (taken.some(t => Math.abs(t.y - y) < 13 && x < t.x + t.size + 6 && t.x < x + size + 6)) continue;
+    taken.push({x, y, size});
+    label(c, text, x, y, colour(frame.term));
+  }
+}
+// Too many messages for arrows: how many arrive at each node.
+function drawCrowd(c, frames) {
+  const counts = run.states.map(() => new Map());
+  for (const frame of frames) {
+    if (frame.end < 0) continue;
+    const x = Math.round(px(frame.end) / 3) * 3, count = counts[frame.to];
+    count.set(x, (count.get(x) ?? 0) + 1);
+  }
+  const most = Math.max(1, ...counts.flatMap(count => [...count.values()]));
+  c.fillStyle = "#8883";
+  for (const [node, count] of counts.entries()) {
+    for (const [x, n] of count) {
+      const height = Math.log2(1 + n) / Math.log2(1 + most) * laneHeight() * 0.35;
+      c.fillRect(x, laneY(node) - 8 - height, 2.5, height);
+    }
+  }
+}
+function drawFaults(c) {
+  const ends = [0, 0];
+  for (const fault of run.faults) {
+    const x = px(fault.m);
+    if (x < LEFT - 2 || x > measured.width) continue;
+    const isPale = switches.led && !causes.faults.has(fault);
+    c.fillStyle = isPale ? "#b3122b18" : "#b3122b50";
+    c.fillRect(x, TOP - 8, 1.2, run.states.length * laneHeight() + 8);
+    if (isPale) continue;
+    const text = "⚡ " + fault.text, row = ends.findIndex(end => end < x);
+    if (row < 0) continue;
+    ends[row] = x + c.measureText(text).width + 8;
+    c.fillStyle = "#b3122b";
+    c.fillText(text, x, 14 + row * 14);
+  }
+}
+function drawOperations(c) {
+  const top = TOP + run.states.length * laneHeight() + 12;
+  const ends = Array(run.rows).fill(-Infinity).fill(Infinity, 0, causes.operations.size);  // the first rows are for those named
+  for (const operation of run.asked.values()) {
+    const from = px(operation.start), to = px(operation.end < 0 ? run.lastMoment : operation.end);
+    if (to < LEFT || from > measured.width) continue;
+    const row = causes.operations.has(operation.id) ? -1 : ends.findIndex(end => end <= from);
+    if (row < 0) continue;
+    ends[row] = to + 1;
+    c.globalAlpha = switches.led ? 0.4 : 1;
+    c.fillStyle = OUTCOMES[operation.outcome];
+    c.fillRect(from, top + row * 15, Math.max(to - from, 1), 12);
+    const text = `${operation.who} ${operation.text}: ${operation.answer}`, begin = Math.max(from, LEFT) + 3;
+    if (to - begin < 50) continue;
+    c.save();
+    c.beginPath();
+    c.rect(begin, top + row * 15, to - begin, 12);
+    c.clip();
+    c.fillStyle = "#222";
+    c.fillText(text, begin, top + row * 15 + 10);
+    c.restore();
+  }
+  c.globalAlpha = 1;
+  for (const [row, operation] of [...causes.operations.values()].entries()) {
+    const from = px(operation.start), to = px(operation.end < 0 ? run.lastMoment : operation.end), y = top + row * 15;
+    if (to < LEFT || from > measured.width) continue;
+    c.fillStyle = "#d00020";
+    c.fillRect(from, y, Math.max(to - from, 3), 12);
+    const text = `${operation.who} ${operation.text} at n${operation.node}: ${operation.answer}`;
+    const left = from - c.measureText(text).width - 5;
+    label(c, text, left > LEFT ? left : to + 8, y + 10, "#b3122b");
+  }
+}
+function drawMap() {
+  const c = context(map), w = map.clientWidth, last = xs.at(-1) || 1, each = map.clientHeight / run.states.length;
+  const x = m => xs[m] / last * w;
+  drawBands(c, x, node => (node + 0.5) * each, Math.min(each * 0.8, 8), true);
+  c.fillStyle = "#b3122b";
+  for (const fault of run.faults) c.fillRect(x(fault.m), 0, 1, 4);
+  c.strokeStyle = "#222";
+  const from = Math.max(0, view.from / last * w);
+  c.strokeRect(from + 0.5, 0.5, Math.max(3, Math.min(w, view.to / last * w) - from - 1), map.clientHeight - 1);
+}
+function draw() {
+  measure();
+  const c = context(lanes);
+  drawFaults(c);
+  c.save();
+  c.beginPath();
+  c.rect(LEFT, 0, lanes.clientWidth, lanes.clientHeight);
+  c.clip();
+  drawBands(c, px, laneY, 15);
+  drawFrames(c);
+  if (switches.led) drawChanges(c);
+  drawOperations(c);
+  if (run.isFutureOpen) {
+    c.fillStyle = "#fcfcfaa0";
+    c.fillRect(Math.max(px(cursor), 0), TOP, measured.width, lanes.clientHeight);
+  }
+  c.restore();
+  c.fillStyle = "#222";
+  c.font = "bold 12px system-ui, sans-serif";
+  for (const node of run.states.keys()) c.fillText("n" + node, 10, laneY(node) + 4);
+  c.font = "11px system-ui, sans-serif";
+  const bottom = TOP + run.states.length * laneHeight();
+  if (run.rows) c.fillText("clients", 2, bottom + 22);
+  if (run.violation) {
+    c.fillStyle = "#d00020";
+    c.fillRect(px(run.lastMoment), TOP - 8, 2, bottom - TOP + 8);
+  }
+  c.fillStyle = "#222";
+  for (let y = TOP - 8; y < bottom; y += 5) c.fillRect(px(cursor), y, 1.2, 2.5);
+  label(c, run.seconds(cursor), px(cursor) - 30, TOP - 8);
+  if (hovered) drawFrame(c, hovered, 1);
+  drawMap();
+}

@@ -1,0 +1,107 @@
+// Mouse, keys and links.
+
+function frameAt(x, y) {
+  let best = null, least = 6;
+  for (const frame of visibleFrames().filter(isShown)) {
+    const x1 = px(frame.sent), y1 = laneY(frame.from), x2 = px(frame.end < 0 ? run.lastMoment : frame.end), y2 = laneY(frame.to);
+    const part = Math.min(1, Math.max(0, ((x - x1) * (x2 - x1) + (y - y1) * (y2 - y1)) / ((x2 - x1) ** 2 + (y2 - y1) ** 2 || 1)));
+    const away = Math.hypot(x1 + part * (x2 - x1) - x, y1 + part * (y2 - y1) - y);
+    if (away < least) [best, least] = [frame, away];
+  }
+  return best;
+}
+function hover(event) {
+  const frame = frameAt(event.offsetX, event.offsetY);
+  if (frame !== hovered) { hovered = frame; draw(); }
+  $("tip").style.display = frame ? "block" : "none";
+  if (!frame) return;
+  const end = !run.isKnown(frame.to) ? "its receiver was not recorded" : frame.end < 0 ? "has not arrived"
+      : `${frame.fate === ARRIVED ? "arrived" : FATES[frame.fate]}, ${run.seconds(frame.end)}`;
+  $("tip").textContent = `n${frame.from} → n${frame.to} ${run.words(frame)}\nsent ${run.seconds(frame.sent)}; ${end}`;
+  $("tip").style.left = Math.min(event.clientX + 14, innerWidth - 440) + "px";
+  $("tip").style.top = event.clientY + 14 + "px";
+}
+function listen() {
+  let drag = null;
+  lanes.onpointerdown = event => {
+    drag = {x: event.offsetX, view, hasMoved: false};
+    lanes.setPointerCapture(event.pointerId);
+  };
+  lanes.onpointermove = event => {
+    if (!drag) return hover(event);
+    if (Math.abs(event.offsetX - drag.x) > 3) drag.hasMoved = true;
+    const by = (drag.x - event.offsetX) / width() * (drag.view.to - drag.view.from);
+    if (drag.hasMoved) show(drag.view.from + by, drag.view.to + by);
+  };
+  lanes.onpointerup = event => {
+    if (drag && !drag.hasMoved) select(hovered && hovered.end >= 0 ? hovered.end : momentAt(event.offsetX));
+    drag = null;
+  };
+  lanes.onpointerleave = () => { $("tip").style.display = "none"; };
+  lanes.onwheel = event => {
+    event.preventDefault();
+    zoom(Math.exp(event.deltaY * 0.0015), event.offsetX);
+  };
+  const jump = event => {
+    const x = event.offsetX / map.clientWidth * xs.at(-1), size = view.to - view.from;
+    if (event.buttons) show(x - size / 2, x + size / 2);
+  };
+  map.onpointerdown = map.onpointermove = jump;
+  $("search").onkeydown = event => {
+    event.stopPropagation();
+    if (event.key === "Enter") $("search").style.background = search(true) ? "" : "#fbd5da";
+    if (event.key === "Escape") $("search").blur();
+  };
+  const keys = {
+    ArrowRight: event => event.shiftKey ? show(view.from + (view.to - view.from) / 4, view.to + (view.to - view.from) / 4) : step(1),
+    ArrowLeft: event => event.shiftKey ? show(view.from - (view.to - view.from) / 4, view.to - (view.to - view.from) / 4) : step(-1),
+    "+": () => zoom(0.7), "=": () => zoom(0.7), "-": () => zoom(1.4),
+    "0": () => show(-1, xs.at(-1) + 1),
+    v: () => showEnd(), n: () => search(true), "/": () => $("search").focus(),
+    p: () => $("led").click(), h: () => $("beats").click(), t: () => $("true").click(),
+    "?": () => { $("help").hidden = !$("help").hidden; }, Escape: () => { $("help").hidden = true; },
+  };
+  onkeydown = event => {
+    if (event.ctrlKey || event.metaKey || event.altKey || !keys[event.key]) return;
+    if (event.target.matches?.("textarea, select, input[type=range]")) return;
+    event.preventDefault();
+    keys[event.key](event);
+  };
+  $("go").onclick = keys.v;
+  $("ask").onclick = keys["?"];
+  $("help").onclick = keys.Escape;
+  for (const name in switches) {
+    $(name).onchange = () => {
+      const from = momentAt(LEFT), to = momentAt(LEFT + width());
+      switches[name] = $(name).checked;
+      layOut();
+      show(xs[from] - 1, xs[to] + 1);
+      tell();
+    };
+  }
+  onresize = draw;
+  onhashchange = () => openLink(location.hash);
+}
+function showEnd() {
+  // A failure without causes is a standstill. Its last messages show what repeats.
+  const repeats = run.violation ? run.frames.filter(isShown).at(-30)?.sent ?? 0 : 0;
+  const from = xs[causes.moments.size ? causes.first : repeats], to = xs[causes.last], edge = (to - from) * 0.04 + 0.5;
+  show(Math.min(from - edge, to - 20), to + edge);
+  select(causes.last);
+}
+function openLink(link) {
+  const event = /#event=(\d+)/.exec(link)?.[1];
+  if (event === undefined) return;
+  select(run.momentOf(Number(event)), true);
+}
+function openRun(data) {
+  run = new Run(data);
+  run.bands = run.states.map((_, node) => bandsOf(node));
+  causes = findCauses(run);
+  cursor = 0;
+  hovered = found = null;
+  describeResult();
+  layOut();
+  listen();
+  showEnd();
+}

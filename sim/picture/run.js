@@ -1,0 +1,173 @@
+// A run, read from the records that sim/picture/picture.h describes. A moment `m` counts the events that have records.
+
+const ROLES = ["follower", "pre-candidate", "candidate", "leader"];
+const LIFE = ["starts", "crashes", "is paused", "goes on", "stops", "loses its disk"];
+const FATES = ["", "", "waits", "", "lost on the way", "lost: the link is cut", "lost: the node is not running",
+               "lost: too many frames wait"];
+const ARRIVED = 3, FIRST_LOSS = 4;
+const EMPTY = {role: 0, term: 0, vote: 0, commit: 0, applied: 0, base: 0, snapshot: 0, log: [], last: 0, wrote: 0, saved: 0,
+               disk: 0, diskTerm: 0, diskVote: 0, doubt: 0, full: 0, voters: []};
+const DONE = 0, UNKNOWN = 2;
+
+const voteName = vote => vote ? `n${vote - 1}` : "–";
+const diskText = state => `term ${state.diskTerm}, vote ${voteName(state.diskVote)}, entries to ${state.disk}`;
+const linkName = (from, to) => `n${from}→n${to}`;
+
+// How many elements at the start of a sorted list pass the test.
+function countWhile(list, test) {
+  let low = 0, high = list.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (test(list[middle])) low = middle + 1; else high = middle;
+  }
+  return low;
+}
+
+class Run {
+  constructor(data) {
+    Object.assign(this, data);
+    this.events = [];  // for each moment: the number of its event, and its time in microseconds
+    this.times = [];
+    this.frames = [];
+    this.byNumber = new Map();
+    this.faults = [];
+    this.asked = new Map();  // operations, by id
+    this.entryTexts = new Map();
+    this.lines = [];  // what happened, in order: {m, node, text}
+    this.states = Array.from({length: data.nodes}, () => [{m: -1, begun: false, up: false, paused: false, stopped: false, ...EMPTY}]);
+    this.networks = [{m: -1, groups: [], cut: [], clogged: []}];
+    const readers = [this.event, this.frame, this.fate, this.state, this.log, this.disk, this.entry, this.life,
+                     this.fault, this.note, this.invoke, this.again, this.answer, this.voters, this.link, this.groups];
+    // Of each pattern: what the picture must know about such messages.
+    this.kinds = data.patterns.map(words => ({hasTerm: words.includes(" term #"), isBeat: words.startsWith("Heartbeat"),
+                                              isReply: words.includes("Reply")}));
+    for (const record of data.records) readers[record[0]].call(this, record);
+    delete this.records;
+    if (!this.events.length) this.event([0, 0, 0]);
+    this.lastMoment = this.events.length - 1;
+    // A failed check names no witness. Most likely it is the node that was at work.
+    if (this.violation === "check") this.witnesses = this.lines.flatMap(line => line.node ?? []).slice(-1);
+    this.rows = Math.min(5, this.asked.size);
+  }
+
+  // Records
+  event([, events, time]) {
+    this.m = this.events.length;
+    this.events.push((this.events[this.m - 1] ?? 0) + events);
+    this.times.push((this.times[this.m - 1] ?? 0) + time);
+  }
+  frame(record) {
+    const [, number, from, to, original, pattern, term] = record, kind = this.kinds[pattern];
+    const frame = {number, from, to, original, pattern, record, kind,
+                   term: kind.hasTerm ? term : 0, sent: this.m, end: -1, fate: 0};
+    if (!this.isKnown(to)) frame.end = this.m;  // nobody knows what became of it
+    this.frames.push(frame);
+    this.byNumber.set(number, frame);
+    this.lines.push({m: this.m, node: from, frame});
+  }
+  fate([, number, fate]) {
+    const frame = this.byNumber.get(number);
+    if (!frame) return;  // sent before the picture begins
+    if (FATES[fate] !== "waits") frame.end = this.m;
+    frame.fate = fate;
+    this.lines.push({m: this.m, node: frame.to, frame, fate});
+  }
+  state([, node, role, term, vote, commit, applied, base, doubt, full, snapshot]) {
+    this.change(node, {up: true, begun: true, role, term, vote, commit, applied, base, doubt, full, snapshot});
+  }
+  log([, node, from, ...runs]) {
+    const latest = this.latest(node), log = latest.log.filter(run => run.from < from)
+                    .map(run => run.to > from ? {...run, to: from} : run);
+    let to = from;
+    for (let i = 0; i < runs.length; i += 2) {
+      const last = log.at(-1), begin = to;
+      to += runs[i + 1];
+      if (last?.term === runs[i] && last.to === begin) log[log.length - 1] = {term: last.term, from: last.from, to};
+      else log.push({term: runs[i], from: begin, to});
+    }
+    const wrote = latest.m === this.m && latest.wrote ? Math.min(latest.wrote, from) : from;
+    this.change(node, {log, last: to - 1, wrote, saved: Math.min(latest.saved, from - 1)});
+    const parts = log.filter(part => part.to > from).slice(-3).map(({from: begin, to: end, term}) =>
+      `${end - Math.max(begin, from) > 1 ? `entries ${Math.max(begin, from)} to` : "entry"} ${end - 1} of term ${term}`);
+    this.lines.push({m: this.m, node, text: `n${node} has in its log: ${parts.join(", ") || `nothing from entry ${from} on`}`});
+  }
+  disk([, node, disk, diskTerm, diskVote]) {
+    // `saved`: how far the disk has the entries that are in memory. A longer log on the disk is from before a truncation.
+    const {last, saved} = this.latest(node);
+    this.change(node, {disk, diskTerm, diskVote, saved: disk > last ? saved : disk});
+    this.lines.push({m: this.m, node, text: `n${node} has on its disk: ${diskText(this.latest(node))}`});
+  }
+  entry([, term, index, text]) { this.entryTexts.set(term + "/" + index, text); }
+  life([, node, what]) {
+    const was = this.latest(node), kept = LIFE[what] === "crashes" ? `; its disk should keep: ${diskText(was)}` : "";
+    this.change(node, [{up: true, paused: false, stopped: false, begun: true}, {up: false, paused: false, doubt: 0}, {paused: true},
+                       {paused: false}, {stopped: true}, EMPTY][what]);
+    this.lines.push({m: this.m, node, text: `n${node} ${LIFE[what]}${kept}`});
+  }
+  fault([, text, ...nodes]) {
+    this.faults.push({m: this.m, text, nodes});
+    this.lines.push({m: this.m, text: "⚡ " + text, isFault: true});
+  }
+  note([, node, text]) { this.lines.push({m: this.m, node, text: `n${node} ${text}`}); }
+  invoke([, id, client, node, isPut, key, value]) {
+    const text = isPut ? `put ${key} ${value}` : `get ${key}`;
+    // A recording does not know its clients.
+    const who = this.recorded === undefined ? `c${client}` : "a client";
+    this.asked.set(id, {id, who, node, isPut, key, value, text, start: this.m, end: -1, outcome: UNKNOWN, answer: "no answer"});
+    this.lines.push({m: this.m, operation: id, text: `${who} asks n${node}: ${text} (operation ${id})`});
+  }
+  again([, id, node]) { this.lines.push({m: this.m, operation: id, text: `operation ${id} asks n${node}`}); }
+  answer([, id, outcome, answer, found]) {
+    const operation = this.asked.get(id);
+    if (operation) Object.assign(operation, {end: this.m, outcome, answer}, operation.isPut ? {} : {value: found});
+    this.lines.push({m: this.m, operation: id, text: `operation ${id}: ${answer}`});
+  }
+  voters([, node, ...voters]) { this.change(node, {voters}); }
+  link([, from, to, kind]) {
+    const [list, begins] = [["cut", true], ["cut", false], ["clogged", true], ["clogged", false]][kind] ?? [];
+    if (!list) return;
+    const before = this.networks.at(-1), name = linkName(from, to), others = before[list].filter(each => each !== name);
+    this.networks.push({...before, m: this.m, [list]: begins ? [...others, name] : others});
+  }
+  groups([, ...groups]) {
+    this.networks.push({...(groups.length ? this.networks.at(-1) : this.networks[0]), m: this.m, groups});
+  }
+
+  latest(node) { return this.states[node][this.states[node].length - 1]; }
+  change(node, fields) {
+    let state = this.latest(node);
+    if (state.m !== this.m) {
+      state = {...state};
+      state.m = this.m;
+      state.wrote = 0;
+      this.states[node].push(state);
+    }
+    for (const name in fields) state[name] = fields[name];
+  }
+
+  // Questions
+  words(frame) {
+    let i = 6;
+    return `#${frame.number} ` + (frame.original ? `repeats #${frame.original}: ` : "") +
+        this.patterns[frame.pattern].replace(/#/g, () => frame.record[i++]);
+  }
+  text(line) {
+    if (!line.frame) return line.text;
+    const {from, to} = line.frame, words = this.words(line.frame);
+    if (line.fate === undefined) return `n${from} → n${to} ${words}`;
+    return `n${to} ← n${from} ${words}${line.fate === ARRIVED ? "" : ": " + FATES[line.fate]}`;
+  }
+  // The last place of a sorted list whose `m` is not after this moment.
+  place(list, m) { return countWhile(list, each => each.m <= m) - 1; }
+  stateAt(node, m) { return this.states[node][Math.max(0, this.place(this.states[node], m))]; }
+  networkAt(m) { return this.networks[this.place(this.networks, m)]; }
+  // The last moment that is not after this event, or this time.
+  momentOf(event) { return Math.max(0, countWhile(this.events, each => each <= event) - 1); }
+  momentAtTime(time) { return Math.max(0, countWhile(this.times, each => each <= time) - 1); }
+  heardDuring({node, start, end}) {
+    return this.frames.filter(frame => frame.to === node && frame.fate === ARRIVED && frame.end >= start && (end < 0 || frame.end <= end));
+  }
+  isKnown(node) { return (this.recorded ?? node) === node; }
+  termAt(state, index) { return state.log.find(run => run.from <= index && index < run.to)?.term ?? 0; }
+  seconds(m) { return (this.times[m] / 1e6).toFixed(6) + " s"; }
+}

@@ -1,0 +1,79 @@
+// Which part of the run is shown, and where the cursor is.
+
+const $ = id => document.getElementById(id);
+let run, causes, xs, view, cursor = 0, hovered = null, found = null;
+const lanes = $("lanes"), map = $("map");
+
+// Squeezed: the time between two things that are shown counts as its logarithm, so that quiet time does not fill the screen.
+function layOut() {
+  const isTrue = switches.true, times = run.times, count = times.length;
+  const isQuiet = new Uint8Array(count).fill(1);
+  for (const line of run.lines) if (isLineShown(line)) isQuiet[line.m] = 0;
+  isQuiet[0] = isQuiet[count - 1] = 0;
+  xs = new Float64Array(count);
+  for (let from = 0, to = 1; to < count; ++to) {
+    if (isQuiet[to] && !isTrue) continue;
+    const gap = times[to] - times[from], size = (isTrue ? gap / 1000 : Math.log2(1 + gap / 100)) + 0.01;
+    for (let m = from + 1; m <= to; ++m) xs[m] = xs[from] + size * (gap ? (times[m] - times[from]) / gap : 1);
+    from = to;
+  }
+}
+const LEFT = 40, TOP = 46;
+const measured = {width: 0, laneHeight: 0};  // once for each drawing
+function measure() {
+  measured.width = lanes.clientWidth;
+  measured.laneHeight = (lanes.clientHeight - TOP - 18 - run.rows * 15) / run.states.length;
+}
+const width = () => measured.width - LEFT - 12;
+const px = m => LEFT + (xs[m] - view.from) / (view.to - view.from) * width();
+function momentAt(x) {
+  const wanted = view.from + (x - LEFT) / width() * (view.to - view.from);
+  const low = Math.min(countWhile(xs, each => each < wanted), xs.length - 1);
+  return low > 0 && wanted - xs[low - 1] < xs[low] - wanted ? low - 1 : low;
+}
+function show(from, to) {
+  const most = xs.at(-1) + 2, size = Math.min(Math.max(to - from, 0.5), most + 1);
+  const begin = Math.min(Math.max(from, -1), most - size);
+  view = {from: begin, to: begin + size};
+  draw();
+}
+function zoom(by, x = LEFT + width() / 2) {
+  const at = view.from + (x - LEFT) / width() * (view.to - view.from);
+  show(at - (at - view.from) * by, at + (view.to - at) * by);
+}
+function select(m, isFar = false) {
+  cursor = Math.min(Math.max(m, 0), run.lastMoment);
+  history.replaceState(null, "", "#event=" + run.events[cursor]);
+  const x = xs[cursor], size = view.to - view.from;
+  if (isFar || x < view.from || x > view.to) show(x - size * 0.6, x + size * 0.4); else draw();
+  tell();
+  dispatchEvent(new Event("cursor"));
+}
+// The switches at the top.
+const switches = {led: false, beats: false, true: false};
+const isShown = frame => switches.led ? causes.frames.has(frame) : switches.beats || !frame.kind.isBeat;
+function isLineShown(line) {
+  if (line === found || causes.operations.has(line.operation)) return true;
+  if (line.frame) return isShown(line.frame);
+  return !switches.led || (line.isFault ? [...causes.faults].some(fault => fault.m === line.m)
+                                            : causes.moments.get(line.node)?.has(line.m));
+}
+// The next moment in this direction at which something is shown.
+function step(by) {
+  let i = run.place(run.lines, by > 0 ? cursor : cursor - 1) + (by > 0 ? 1 : 0);
+  while (run.lines[i] && !isLineShown(run.lines[i])) i += by;
+  if (run.lines[i]) select(run.lines[i].m);
+}
+function search(isNext) {
+  const words = $("search").value.toLowerCase().split(/\s+/).filter(Boolean);
+  if (!words.length) return false;
+  const begin = run.place(run.lines, isNext ? cursor : cursor - 1) + 1;
+  for (let k = 0; k < run.lines.length; ++k) {
+    const line = run.lines[(begin + k) % run.lines.length], text = run.text(line).toLowerCase();
+    if (!words.every(word => text.includes(word))) continue;
+    found = line;
+    select(line.m);
+    return true;
+  }
+  return false;
+}

@@ -1,0 +1,91 @@
+// The tables and sentences beside the picture.
+
+const escaped = text => String(text).replace(/[&<>"]/g, c => `&#${c.charCodeAt(0)};`);
+
+const namesOf = nodes => nodes.map(node => "n" + node).join(" ");
+const roleOf = state => !state.begun ? "unused" : !state.up ? "down" : state.stopped ? "stopped" : state.paused ? "paused"
+    : ROLES[state.role];
+const knownStates = () => [...run.states.keys()].filter(node => run.isKnown(node)).map(node => [node, run.stateAt(node, cursor)]);
+
+function tellNodes() {
+  const rows = knownStates().map(([node, s]) => {
+    const isSaved = s.term === s.diskTerm && s.vote === s.diskVote;
+    const more = [s.doubt && "in doubt", s.full && "disk full", s.up && !s.voters.includes(node) && "not a voter",
+                  !isSaved && `disk: term ${s.diskTerm}, vote ${voteName(s.diskVote)}`].filter(Boolean).join(", ");
+    return `<tr title="voters: ${namesOf(s.voters)}; snapshot up to entry ${s.snapshot}"><td><b>n${node}</b>
+      <td><span class="role" style="background:${s.up ? colour(s.term) : "#aaa"}">${roleOf(s)}</span>
+      <td>${s.term}<td>${voteName(s.vote)}<td>${s.commit}<td>${s.applied}<td>${s.last}<td>${s.disk}
+      ${more && `<tr><td><td colspan="7" class="bad">${more}`}`;
+  });
+  $("nodes").innerHTML = "<tr><th><th>role<th>term<th>vote<th>commit<th>applied<th>last<th>disk" + rows.join("");
+  const {groups, cut, clogged} = run.networkAt(cursor);
+  $("links").textContent = [groups.length && "partition: " + groups.map(namesOf).join(" | "), cut.length && "cut: " + cut.join(", "),
+                            clogged.length && "clogged: " + clogged.join(", ")].filter(Boolean).join("; ");
+}
+// The end of each log, or the part that the violation names. A node that is down shows what was durable.
+function tellLogs() {
+  const states = knownStates(), isNamed = run.entries.length && (switches.led || cursor === run.lastMoment);
+  const last = Math.min(Math.max(...states.map(([, s]) => s.last)), isNamed ? run.entries[0] + 3 : Infinity);
+  const count = Math.min(last, last < 1000 ? 14 : 10), indexes = Array.from({length: count}, (_, i) => last - count + 1 + i);
+  const termAt = (state, index) => index > state.base && (state.up || index <= state.saved) ? run.termAt(state, index) : 0;
+  const cell = (state, index) => {
+    const term = termAt(state, index);
+    if (!term) return index <= state.base ? "<td title='in the snapshot'>·" : "<td>";
+    const differs = states.some(([, other]) => termAt(other, index) && termAt(other, index) !== term);
+    const text = escaped(run.entryTexts.get(term + "/" + index) ?? "");
+    return `<td class="${index <= state.commit ? "committed" : ""}"><i style="background:${colour(term)}"
+      class="${differs ? "differs" : ""} ${index > state.saved ? "soft" : ""}" title="entry ${index} of term ${term}: ${text}">${term}</i>`;
+  };
+  $("logs").innerHTML = !indexes.length ? "" : "<table><tr><th>log" +
+      indexes.map(index => `<th class="${run.entries.includes(index) ? "named" : ""}">${index}`).join("") +
+      states.map(([node, state]) => `<tr><th>n${node}${indexes.map(index => cell(state, index)).join("")}`).join("") +
+      "</table><small>Terms. Underlined: committed. Pale: not on disk. Dot: snapshot.</small>";
+}
+function tellLines() {
+  const middle = run.place(run.lines, cursor), shown = [];
+  for (let i = middle, n = 0; i >= 0 && n < 60; --i) if (isLineShown(run.lines[i])) shown.unshift(run.lines[i]), ++n;
+  for (let i = middle + 1, n = 0; i < run.lines.length && n < 60; ++i) if (isLineShown(run.lines[i])) shown.push(run.lines[i]), ++n;
+  $("lines").replaceChildren(...shown.map(line => {
+    const p = document.createElement("p");
+    p.textContent = `${run.seconds(line.m).slice(0, -2)} ${run.text(line)}`;
+    p.className = line.m === cursor || line === found ? "now" : line.frame && causes.frames.has(line.frame) ? "led" : "";
+    p.onclick = () => select(line.m);
+    return p;
+  }));
+  const at = shown.findLastIndex(line => line.m <= cursor);
+  $("lines").children[at]?.scrollIntoView({block: "center"});
+}
+function tell() {
+  $("now").textContent = `event ${run.events[cursor]} at ${run.seconds(cursor)}`;
+  tellNodes();
+  tellLogs();
+  tellLines();
+}
+
+// Three sentences on why no order of the operations explains their results.
+function explainHistory() {
+  const [late, early] = causes.operations.values();
+  const did = each => `${each.who} ${each.isPut ? "wrote" : "read"} ${each.key} = ${each.value || "nothing"} at n${each.node}`;
+  const heard = each => run.heardDuring(each).length ? "" : ", which answered without hearing from any other node";
+  if (!early) {
+    return [`At ${run.seconds(late.end)}, ${did(late)}.`, "So the key must have had this value during that operation.",
+            "However, in the order of the log it did not."];
+  }
+  return [`First ${did(early)}, and had its answer at ${run.seconds(early.end)}.`,
+          `Only later, from ${run.seconds(late.start)} on, ${did(late)}${heard(late)}.`,
+          `However, in the log the second operation belongs before the first, so no order agrees with both the log and the clock.`];
+}
+function describeResult() {
+  document.title = $("name").textContent = run.scenario + (run.recorded === undefined ? `, seed ${run.seed}` : "");
+  const isHistory = run.violation === "linearizability" && causes.operations.size;
+  $("verdict").className = run.violation ? "bad" : "good";
+  $("verdict").textContent = run.violation ? "failed: " + run.violation : "passed";
+  $("go").textContent = run.violation ? "violation" : "end";
+  $("led").checked = switches.led = causes.moments.size > 0;
+  $("led").disabled = !causes.moments.size;
+  const sentences = [...(isHistory ? explainHistory() : [run.detail]), run.found && `Found: ${run.found}`,
+                     !run.violation && run.stuck && `The cluster is stuck: ${run.stuck}`,
+                     run.skipped && `The picture leaves out the first ${run.skipped} events.`];
+  $("why").innerHTML = (run.violation && `<b class="bad">${escaped(run.violation)}</b>`) +
+      sentences.filter(Boolean).map(text => `<p>${escaped(text)}</p>`).join("");
+}
