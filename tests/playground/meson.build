@@ -1,0 +1,1 @@
+test('playground_stories', find_program('python3'), args: [files('stories_test.py'), vesper_sim], suite: 'sim', timeout: 60)
