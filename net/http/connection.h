@@ -100,12 +100,13 @@ class HttpConnection : public EventLoop::Source {
   std::optional<Budget::Share> share;      // budget for its body, or for a stream's input
   std::optional<LongBodies::Place> place;  // its place, if its body is long
   std::shared_ptr<ByteStream> stream;      // in state kStream
-  LoopTime reads_since;                    // when it began to wait for a head or a body
+  LoopTime active_at;                      // when a request or a reply last made progress
   LoopTime deadline = kNever;
   LoopTime armed = kNever;     // time of its entry in HttpConnections::armed_
   std::uint32_t watched = 0;   // epoll events that it waits for
   std::uint64_t requests = 0;  // handled so far
   bool has_begun = false;      // the head or body has begun, and its deadline is set
+  bool is_postponed = false;   // it is in HttpServer::postponed_
   bool is_touched = false;     // the end of the round will process it
 
  private:

@@ -23,7 +23,7 @@ constexpr int kBacklog = 65'535;
 // rest waits for the next rounds, so that the node and its peers do not wait.
 constexpr std::size_t kBodyBytesARound = 1024 * 1024;
 constexpr std::size_t kValueBytesARound = 1024 * 1024;
-// After this time, a round reads only from nodes, and from clients that it has not read from yet.
+// After this time, a round postpones reading, except from nodes and once from each client.
 constexpr std::chrono::milliseconds kReadTimeARound{2};
 // Read size for a head, in which most requests fit. The rest of a long body may not be needed.
 constexpr std::size_t kHeadReadBytes = 16 * 1024;
@@ -34,6 +34,7 @@ constexpr int kUnsentBytes = 32 * 1024;
 // has kept the server waiting for kIdleTime, and its client has more than kFewConnections.
 constexpr int kExamined = 256;
 constexpr std::chrono::milliseconds kIdleTime{250};
+constexpr std::size_t kProgressBytes = 1024;  // fewer at a time do not end the idle time
 constexpr std::size_t kFewConnections = 128;
 // Pause before the next accept if the system has no descriptor or memory left.
 constexpr std::chrono::milliseconds kAcceptPause{10};
@@ -139,16 +140,22 @@ void HttpServer::take_in(FileDescriptor socket, const sockaddr_storage& from) {
   await_head(connection);
 }
 
+// Whether it takes a client's seat, and the server has waited for that client in vain.
+bool HttpServer::is_idle(const HttpConnection& connection) const {
+  if (connection.is_in_kept_place() || loop_.now() - connection.active_at < kIdleTime) return false;
+  if (connection.state == State::kWaiting || connection.state == State::kAbandoned) return false;
+  if (connection.watched == EPOLLOUT) return true;
+  const bool reads = connection.state == State::kHead || connection.state == State::kBody;
+  return reads && !connection.has_output() && !connection.has_input();
+}
+
 // Ends idle connections of clients that have at least as many as this one. False: there is no room.
 bool HttpServer::make_room(const HttpClients::Client& client) {
   for (int i = 0; !budgets_.connections.admits(client.connections, 1); ++i) {
     HttpConnection* const other = connections_.sweep();
     if (other == nullptr || i == kExamined) return false;
-    const bool waits_for_client =
-        other->state == State::kHead || other->state == State::kBody || other->watched == EPOLLOUT;
-    const bool is_idle = waits_for_client && loop_.now() - other->reads_since >= kIdleTime;
     const std::size_t held = other->client->connections.used;
-    if (is_idle && held > kFewConnections && held >= client.connections.used) end(*other);
+    if (held > kFewConnections && held >= client.connections.used && is_idle(*other)) end(*other);
   }
   return true;
 }
@@ -196,12 +203,26 @@ void HttpServer::on_ready(HttpConnection& connection, std::uint32_t events) {
   if (!connection.is_open()) return;
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) return end(connection);
   if ((events & EPOLLOUT) != 0) return touch(connection);
-  on_bytes(connection);
+  if (connection.is_trusted() || has_time_for(*connection.client)) return on_bytes(connection);
+  if (!std::exchange(connection.is_postponed, true)) postponed_.push_back(connection.ticket());
 }
 
 bool HttpServer::has_time_for(HttpClients::Client& client) const {
-  const bool is_first = std::exchange(client.read_at, loop_.now()) != loop_.now();
-  return is_first || std::chrono::steady_clock::now() - loop_.now() < kReadTimeARound;
+  if (std::exchange(client.read_at, loop_.now()) != loop_.now()) return true;
+  return postponed_.empty() && std::chrono::steady_clock::now() - loop_.now() < kReadTimeARound;
+}
+
+// In their own order: that of epoll would favour the same connections in every round.
+void HttpServer::read_postponed() {
+  if (postponed_.empty()) return;
+  const LoopTime until = std::chrono::steady_clock::now() + kReadTimeARound;
+  do {
+    HttpConnection* const connection = connections_.find(postponed_.front());
+    postponed_.pop_front();
+    if (connection == nullptr) continue;
+    connection->is_postponed = false;
+    if (connection->is_open() && connection->watched == EPOLLIN) on_bytes(*connection);
+  } while (!postponed_.empty() && std::chrono::steady_clock::now() < until);
 }
 
 void HttpServer::on_bytes(HttpConnection& connection) {
@@ -214,14 +235,15 @@ void HttpServer::on_bytes(HttpConnection& connection) {
     if (!connection.discard()) end(connection);
     return;
   }
-  if (!connection.is_trusted() && !has_time_for(*connection.client)) return;
   const bool is_body = connection.state == State::kBody;
   if (is_body && body_bytes_ >= kBodyBytesARound) return;
   const std::size_t before = connection.reader.waiting().size();
   const bool is_head = connection.state == State::kHead;
   const auto received =
       connection.receive(std::span(scratch_).first(is_head ? kHeadReadBytes : kReadBytes));
-  if (is_body) body_bytes_ += connection.reader.waiting().size() - before;
+  const std::size_t count = connection.reader.waiting().size() - before;
+  if (is_body) body_bytes_ += count;
+  if (count >= kProgressBytes) connection.active_at = loop_.now();
   if (received == HttpConnection::Received::kNothing) return;
   // A client that ended only its sending side has all replies: nothing is read while one is due.
   if (received == HttpConnection::Received::kEnd) return end(connection);
@@ -237,6 +259,7 @@ void HttpServer::on_bytes(HttpConnection& connection) {
 }
 
 void HttpServer::end_round() {
+  read_postponed();
   while (HttpConnection* late = connections_.take_late(loop_.now())) on_late(*late);
   if (accept_again_ <= loop_.now()) {
     accept_again_ = kNever;
@@ -331,7 +354,9 @@ void HttpServer::flush(HttpConnection& connection) {
   const bool has_value = connection.value != nullptr;
   const bool must_wait = has_value && value_bytes_ >= kValueBytesARound;
   if (!must_wait && !connection.send()) return end(connection);
-  if (has_value) value_bytes_ += before - connection.unsent_bytes();
+  const std::size_t count = before - connection.unsent_bytes();
+  if (has_value) value_bytes_ += count;
+  if (must_wait || count >= kProgressBytes) connection.active_at = loop_.now();
   if (connection.has_output()) {
     if (!connection.unsent.grow_to(connection.output.size())) return end(connection);
     if (connection.watched != EPOLLOUT) set_deadline(connection, limits_.write_time);

@@ -67,10 +67,12 @@ class HttpServer : private EventLoop::User,
   // --- Connections ---
   void take_in(FileDescriptor socket, const sockaddr_storage& from);
   void note_unproven(const HttpConnection& connection);
+  bool is_idle(const HttpConnection& connection) const;
   bool make_room(const HttpClients::Client& client);
   bool make_peer_room(const HttpClients::Client& client);
   static void refuse_connection(int socket);
   bool has_time_for(HttpClients::Client& client) const;
+  void read_postponed();
   void on_bytes(HttpConnection& connection);
   void on_late(HttpConnection& connection);
   // Stops reading from the connection for now.
@@ -114,6 +116,7 @@ class HttpServer : private EventLoop::User,
   LongBodies long_bodies_;
   Turns turns_;                       // in State::kQueued
   std::deque<HttpTicket> pipelined_;  // in State::kPipelined, except some that have ended since
+  std::deque<HttpTicket> postponed_;  // they have input for which a round had no time
   std::deque<HttpTicket> unproven_;   // in reserved places, except some that have proved themselves
   std::deque<HttpTicket> unsent_;  // their replies with long values wait to be sent, oldest first
   std::size_t body_bytes_ = 0;     // read in this round

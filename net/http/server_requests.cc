@@ -30,7 +30,7 @@ void HttpServer::await_head(HttpConnection& connection) {
 // would keep its connection for ever, and a living node reconnects when it has something to send.)
 void HttpServer::set_reading_deadline(HttpConnection& connection) {
   if (connection.watched == EPOLLOUT && connection.has_output()) return;  // the time to write stays
-  connection.reads_since = loop_.now();
+  connection.active_at = loop_.now();
   const auto in_place = [&](std::chrono::milliseconds time) {
     return connection.is_in_kept_place() ? std::min(limits_.head_time, limits_.peer_time) : time;
   };
