@@ -17,6 +17,11 @@ function memberActions(id) {
   return [others.length && action("Remove from the cluster", members(others)),
           spare >= 0 && action(`Replace with n${spare}`, members([...others, spare]))];
 }
+// A partition replaces the one before, so it repeats the groups that are apart already.
+function groupsWithout(id) {
+  const others = run.networkAt(cursor).groups.map(group => group.filter(each => each !== id).map(each => "n" + each));
+  return [["n" + id], ...(others.length ? others.filter(group => group.length) : [["rest"]])];
+}
 function nodeActions(id) {
   const state = run.stateAt(id, cursor), node = "n" + id, works = state.up && !state.stopped && !state.paused;
   return [
@@ -27,7 +32,7 @@ function nodeActions(id) {
     state.paused && action("Resume", {do: "resume", node}),
     state.up && action("Crash", {do: "crash", node}),
     state.begun && !state.up && action("Restart", {do: "restart", node}),
-    state.begun && run.nodes > 1 && action("Cut off from all others", {do: "partition", groups: [[node], ["rest"]]}),
+    state.begun && run.nodes > 1 && action("Cut off from all others", {do: "partition", groups: groupsWithout(id)}),
     state.begun && action("Damage its disk", {do: "damage", node, part: "record"}),
     state.begun && action("Erase its disk", {do: "wipe", node}),
     ...memberActions(id),
@@ -58,7 +63,7 @@ function linkTarget(a, b) {
   const isApart = groups.length && !groups.some(group => group.includes(a) && group.includes(b));
   const ends = `x1="${from.x}" y1="${from.y}" x2="${to.x}" y2="${to.y}"`;
   return {id: `link-${a}-${b}`, name: `the link between n${a} and n${b}`, x: from.x + to.x, y: (from.y + to.y) / 2,
-          actions: linkActions(a, b),
+          actions: isApart ? [HEAL] : linkActions(a, b),
           isBroken: isApart || [...cut, ...clogged].some(name => name === linkName(a, b) || name === linkName(b, a)),
           shape: `<line class="halo" ${ends}/><line class="wire" ${ends}/>`};
 }

@@ -56,7 +56,7 @@ async function play(next) {
   report("running ...");
   try {
     const result = await simulate(next.text), now = Math.min(next.now, result.milliseconds);
-    if (next === earlier.at(-1)) earlier.pop(); else if (shown) earlier.push(shown);
+    if (next === earlier.at(-1)) earlier.pop(); else if (shown && next !== shown) earlier.push(shown);
     shown = {...next};
     $("time").max = result.milliseconds;
     openRun({...result.run, nodes: result.machines, isFutureOpen: true});
@@ -112,7 +112,6 @@ function refresh() {
       : STORIES[shown.story + 1] ? "Next story" : "Play freely";
   $("next").hidden = !scene;
   $("back").hidden = !shown.scene;
-  $("undo").disabled = !earlier.length;
   $("time").value = shown.now;
   $("clock").textContent = `at ${(shown.now / 1000).toFixed(3)} s`;
   drawCluster(isWanted, choose);
@@ -134,7 +133,7 @@ $("back").onclick = () => openScene(shown.story, shown.scene - 1);
 $("time").oninput = () => goTo(Number($("time").value));
 $("run").onclick = () => play({text: $("text").value, now: shown?.now ?? 0});
 $("text").onkeydown = event => { if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) $("run").click(); };
-$("undo").onclick = () => play(earlier.at(-1));
+$("undo").onclick = () => play($("text").value === shown.text && earlier.at(-1) || shown);
 $("save").onclick = () => Object.assign(document.createElement("a"), {
   href: "data:application/toml," + encodeURIComponent($("text").value), download: "playground.toml"}).click();
 const started = openScene(0, 0);

@@ -22,6 +22,8 @@ namespace {
 // A run that hangs ends after a million events at one instant. The picture needs those before.
 constexpr std::uint64_t kEventsOfHang = 1'000'000;
 
+constexpr unsigned kAbortedSeconds = 30;
+
 constexpr int kCannotWrite = 1;
 constexpr int kEndedAgain = 2;
 
@@ -57,6 +59,7 @@ bool write_page(const sim::Scenario& scenario, const sim::RunResult& known,
   LastEvent last;
   watch_run(last, [](const Ended& why) {
     if (why.violation != kAborted.violation) _exit(kEndedAgain);
+    alarm(kAbortedSeconds);  // an abort may also come from inside the allocator
     _exit(write_aborted() ? 0 : kCannotWrite);
   });
   const sim::RunResult result =

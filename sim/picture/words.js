@@ -42,8 +42,9 @@ function tellLogs() {
       "</table><small>Terms. Underlined: committed. Pale: not on disk. Dot: snapshot.</small>";
 }
 function tellLines() {
-  const middle = run.place(run.lines, cursor), shown = [];
+  const middle = found?.m === cursor ? run.lines.indexOf(found) : run.place(run.lines, cursor), shown = [];
   for (let i = middle, n = 0; i >= 0 && n < 60; --i) if (isLineShown(run.lines[i])) shown.unshift(run.lines[i]), ++n;
+  const at = shown.length - 1;
   for (let i = middle + 1, n = 0; i < run.lines.length && n < 60; ++i) if (isLineShown(run.lines[i])) shown.push(run.lines[i]), ++n;
   $("lines").replaceChildren(...shown.map(line => {
     const p = document.createElement("p");
@@ -52,7 +53,6 @@ function tellLines() {
     p.onclick = () => select(line.m);
     return p;
   }));
-  const at = shown.findLastIndex(line => line.m <= cursor);
   $("lines").children[at]?.scrollIntoView({block: "center"});
 }
 function tell() {

@@ -22,9 +22,10 @@ class Browser:
     def __enter__(self):
         self.home = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
         flags = [*FLAGS, f"--user-data-dir={self.home.name}", *(["--no-sandbox"] if os.geteuid() == 0 else [])]
+        self.log = tempfile.NamedTemporaryFile()
         # Chromium reads commands from descriptor 3 and answers on 4.
-        self.process = subprocess.Popen(["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh", PROGRAM, *flags],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.process = subprocess.Popen(["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >&2', "sh", PROGRAM, *flags],
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.log)
         self.number, self.unread, self.session = 0, b"", {}
         tab = self.call("Target.createTarget", url="about:blank")
         self.session = self.call("Target.attachToTarget", flatten=True, **tab)
@@ -35,13 +36,14 @@ class Browser:
     def __exit__(self, *_):
         self.process.terminate()
         self.process.communicate()
+        self.log.close()
         self.home.cleanup()
 
     def receive(self):
         while b"\0" not in self.unread:
             assert select.select([self.process.stdout], [], [], PATIENCE)[0], "Chromium does not answer"
             piece = os.read(self.process.stdout.fileno(), 1 << 20)
-            assert piece, "Chromium has ended"
+            assert piece, f"Chromium has ended: {pathlib.Path(self.log.name).read_text()[-2000:]}"
             self.unread += piece
         message, _, self.unread = self.unread.partition(b"\0")
         return json.loads(message)
