@@ -124,7 +124,6 @@ void Picture::add_entry(Instant at, const raft::Entry& entry) {
 }
 
 void Picture::add_changes(Instant at, NodeId id, Seen& node) {
-  node.is_touched = false;
   add_log(at, id, node);
   add_state(at, id, node);
   add_disk(at, id, node);
@@ -187,16 +186,27 @@ void Picture::add_state(Instant at, NodeId id, Seen& node) {
   json_.EndArray();
 }
 
+// Compares the log with its last record, because an input changes it before a Ready says so.
 void Picture::add_log(Instant at, NodeId id, Seen& node) {
   const raft::Raft* const raft = node.node->raft();
-  if (raft == nullptr || node.log_from == kUnchanged) return;
+  if (raft == nullptr) return;
   const raft::Log& log = raft->log();
-  const Index from = std::max(std::exchange(node.log_from, kUnchanged), log.first_index());
+  const auto is_recorded = [&](Index index) {
+    const auto later = node.terms.upper_bound(index);
+    return later != node.terms.begin() && std::prev(later)->second == log.term_at(index);
+  };
+  Index same = std::min(node.last.value_or(Index()), log.last_index());
+  while (same >= log.first_index() && !is_recorded(same)) same = Index(same.value() - 1);
+  if (same == log.last_index() && same == node.last) return;
+  const Index from = std::max(same.next(), log.first_index());
+  node.terms.erase(node.terms.lower_bound(from), node.terms.end());
+  node.last = log.last_index();
   begin_record(Kind::kLog, at);
   add_value(id);
   add_value(from.value());
   for (Index index = from; index <= log.last_index();) {
     const Term term = log.term_at(index);
+    if (!is_recorded(index)) node.terms.emplace(index, term);
     std::uint64_t count = 0;
     for (; index <= log.last_index() && log.term_at(index) == term; index = index.next()) ++count;
     add_value(term.value());
@@ -239,12 +249,6 @@ Picture::Seen& Picture::seen(NodeId node) {
   return nodes_[node.value()];
 }
 
-Picture::Seen& Picture::touch(NodeId node) {
-  Seen& touched = seen(node);
-  touched.is_touched = true;
-  return touched;
-}
-
 void Picture::on_start(Instant at, NodeId node, std::uint64_t /*life*/) {
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kStarted));
 }
@@ -253,8 +257,6 @@ void Picture::on_opened(Instant at, const node::Node& node) {
   const node::NodeView& view = node.view();
   Seen& opened = seen(view.id) = {};
   opened.node = &node;
-  opened.is_touched = true;
-  opened.log_from = Index();
   opened.durable = opened.written = {view.last, view.term, view.vote};
   if (is_recording()) add_changes(at, view.id, opened);
 }
@@ -278,12 +280,8 @@ void Picture::on_pause(Instant at, NodeId node) {
 }
 
 void Picture::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
-  Seen& node = touch(view.id);
-  if (ready.truncate_from) node.log_from = std::min(node.log_from, *ready.truncate_from);
-  if (!ready.entries.empty()) {
-    node.log_from = std::min(node.log_from, ready.entries.front().index());
-    for (const raft::Entry& entry : ready.entries) add_entry(at, entry);
-  }
+  Seen& node = seen(view.id);
+  for (const raft::Entry& entry : ready.entries) add_entry(at, entry);
   if (ready.write == WriteId()) return;
   node.written.last = view.last;
   if (ready.hard_state) node.written = {view.last, ready.hard_state->term, ready.hard_state->vote};
@@ -292,7 +290,7 @@ void Picture::on_ready(Instant at, const node::NodeView& view, const raft::Ready
 
 void Picture::on_log_submitted(Instant /*at*/, const node::NodeView& view, std::uint64_t ticket,
                                WriteId last) {
-  Seen& node = touch(view.id);
+  Seen& node = seen(view.id);
   while (!node.writes.empty() && node.writes.front().first <= last) {
     node.batches[ticket] = node.writes.front().second;
     node.writes.pop_front();
@@ -310,19 +308,18 @@ void Picture::on_log_durable(Instant at, NodeId id, std::uint64_t ticket) {
 
 void Picture::on_restored(Instant at, const node::NodeView& view, LogPosition last,
                           std::uint64_t /*state_hash*/) {
-  touch(view.id).log_from = Index();
+  seen(view.id).last.reset();
   add(Kind::kNote, at, view.id, fmt::format("restores a snapshot up to {}", last.index.value()));
 }
 
 void Picture::on_node_event(Instant at, const node::NodeEvent& event) {
-  touch(event.view.id);
+  seen(event.view.id);
   add(Kind::kNote, at, event.view.id, describe(event));
 }
 
 void Picture::on_frame(Instant at, const FrameStep& step) {
   using StepKind = FrameStep::Kind;
   seen(std::max(step.from, step.to));
-  if (step.kind == StepKind::kArrived) touch(step.to);
   const bool leaves = step.kind == StepKind::kSent || step.kind == StepKind::kRepeated;
   if (!is_recording()) return;
   if (!leaves) return add(Kind::kFate, at, step.number, static_cast<std::uint64_t>(step.kind));
@@ -377,7 +374,7 @@ void Picture::on_event_end(Instant at, std::uint64_t event) {
   if (is_recording()) {
     for (std::uint32_t id = 0; id < nodes_.size(); ++id) {
       Seen& node = nodes_[id];
-      if (node.node != nullptr && node.is_touched) add_changes(at, NodeId(id), node);
+      if (node.node != nullptr) add_changes(at, NodeId(id), node);
     }
     add_check(event);
   }

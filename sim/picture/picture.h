@@ -77,7 +77,6 @@ class Picture final : public WorldObserver {
   enum class Life : std::uint8_t { kStarted, kCrashed, kPaused, kResumed, kStopped, kWiped };
   enum class Outcome : std::uint8_t { kDone, kFailed, kUnknown };
 
-  static constexpr Index kUnchanged = Index(UINT64_MAX);
   struct OnDisk {
     Index last;
     Term term;
@@ -85,10 +84,11 @@ class Picture final : public WorldObserver {
   };
   struct Seen {
     const node::Node* node = nullptr;  // while it is up
-    bool is_touched = false;           // it may have changed in this event
-    Index log_from = kUnchanged;       // its log may have changed from there on
-    std::string state;                 // the last record of it
-    std::vector<NodeId> voters;        // likewise
+    // Its log as recorded: the last entry, and where each term begins. No last entry: no record.
+    std::optional<Index> last;
+    std::map<Index, Term> terms;
+    std::string state;           // the last record of it
+    std::vector<NodeId> voters;  // likewise
     // What the disk holds after all writes so far, after each one that waits, and after each batch.
     OnDisk written;
     std::deque<std::pair<WriteId, OnDisk>> writes;
@@ -96,7 +96,6 @@ class Picture final : public WorldObserver {
     std::optional<OnDisk> durable;  // if it has no record yet
   };
   Seen& seen(NodeId node);
-  Seen& touch(NodeId node);
 
   bool is_recording() const { return event_ >= begin_ && at_once_ < kAtOnceMost; }
   void add_moment(std::uint64_t event, Instant at);

@@ -65,6 +65,11 @@ class Pictures(unittest.TestCase):
             with self.subTest(scenario):
                 self.check(self.draw(scenario))
 
+    def test_shows_what_an_input_has_changed_before_the_turn_of_its_node(self):
+        late = self.folder / "late.toml"
+        late.write_text(BUSY.replace("53s", "3s").replace("nodes = 5", 'turn_delay_max = "20ms"'))
+        self.check(self.draw(late))
+
     def test_shows_a_run_that_breaks_its_own_rule(self):
         scenario = pathlib.Path(__file__).parents[2] / "scenarios" / "uncommitted_tail_returns.toml"
         broken = self.folder / "broken.toml"
