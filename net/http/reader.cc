@@ -70,7 +70,7 @@ void HttpReader::begin_body(std::size_t bytes_max) {
   left_ = static_cast<std::size_t>(head_.content_length);
   const bool has_body = head_.is_chunked || left_ > 0;
   part_ = head_.is_chunked ? Part::kChunkLine : Part::kLength;
-  wants_continue_ = has_body && left_ <= bytes_max && head_.expects_continue && waiting().empty();
+  wants_continue_ = has_body && left_ <= bytes_max && head_.expects_continue;
 }
 
 bool HttpReader::take_wants_continue() {

@@ -106,12 +106,13 @@ bool HttpServer::work_on_head(HttpConnection& connection) {
 void HttpServer::work_on_body(HttpConnection& connection) {
   const HttpReader::Got got = connection.reader.read_body(*connection.share);
   if (got == HttpReader::Got::kRefused) return refuse(connection, connection.reader.take_refusal());
+  // Also if the body is here already: the replies must not depend on how the bytes arrived.
+  if (connection.reader.take_wants_continue()) {
+    connection.output.append(kContinue);
+    touch(connection);
+  }
   if (got == HttpReader::Got::kMore) {
     if (!std::exchange(connection.has_begun, true)) set_reading_deadline(connection);
-    if (connection.reader.take_wants_continue()) {
-      connection.output.append(kContinue);
-      touch(connection);
-    }
     return;
   }
   handle(connection);
