@@ -34,6 +34,8 @@ cli11 = dependency('CLI11')
 rapidjson = dependency('RapidJSON')
 httplib = dependency('cpp-httplib')
 crypto = dependency('libcrypto')
+nghttp2 = dependency('libnghttp2')
+cpp.has_header('protozero/pbf_reader.hpp', required: true)
 
 subdir('core')
 subdir('sim')

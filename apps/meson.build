@@ -17,9 +17,12 @@ vesperctl = executable('vesperctl',
   'vesperctl/cluster_client.cc', 'vesperctl/main.cc', 'vesperctl/member.cc', 'vesperctl/move_leader.cc',
   'vesperctl/new_cluster.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc', 'vesperctl/ports.cc',
   'vesperctl/recover.cc', 'vesperctl/request.cc', 'vesperctl/status.cc', 'vesperctl/wal.cc',
-  'vesperctl/watchdog.cc', 'vesperctl/words.cc',
+  'vesperctl/keys.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
   dependencies: [net, httplib, cli11, rapidjson])
+# A node allocates and frees in bursts, for which mimalloc needs less time than the system's allocator. Sanitizers bring
+# their own.
+allocator = get_option('b_sanitize') == 'none' ? [cpp.find_library('mimalloc')] : []
 vesperd = executable('vesperd',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/options.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', source_id,
-  dependencies: [net, httplib, cli11, rapidjson])
+  dependencies: [allocator, net, httplib, cli11, rapidjson])

@@ -121,7 +121,8 @@ std::optional<Error> Runtime::wait_for_end() {
 void Runtime::leave(std::chrono::milliseconds at_most) {
   if (leaves_at_) return;
   const bool hands_over = view().role == node::Role::kLeader && ask(kHandOver, node::MoveLeader());
-  leaves_at_ = hands_over ? loop_.now() + at_most : loop_.now();
+  has_handed_over_ = !hands_over && view().leader.has_value();
+  leaves_at_ = hands_over || has_handed_over_ ? loop_.now() + at_most : loop_.now();
 }
 
 bool Runtime::ask(RequestId id, const node::Request& request) {
@@ -152,7 +153,8 @@ LoopTime Runtime::next_deadline() const {
   const LoopTime turn = deadline_ == Instant::never()
                             ? kNever
                             : LoopTime(std::chrono::nanoseconds(deadline_.nanoseconds()));
-  return std::min(turn, leaves_at_.value_or(kNever));
+  // The server sends its last replies after this user's round.
+  return leaves_at_ ? std::min(turn, loop_.now() + std::chrono::milliseconds(1)) : turn;
 }
 
 void Runtime::end_round() {

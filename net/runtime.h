@@ -73,24 +73,27 @@ class Runtime : private node::Network,
   std::optional<Error> wait_for_end();
 
   // --- The loop's thread, or any thread while the loop does not run ---
-  // Call before a stop. A leader first transfers leadership and answers waiting requests. Then the
-  // node ends, at the latest after this time.
+  // Call before a stop. A leader first transfers leadership. The node answers waiting requests
+  // and ends, at the latest after this time.
   void leave(std::chrono::milliseconds at_most);
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }
   const OwnIdentity& own() const { return peers_.own(); }
   const node::NodeView& view() const { return node_->view(); }
+  // Null until the cluster is formed.
+  const kv::Store* store() const { return node_->machine() ? &node_->machine()->store() : nullptr; }
   // Call before the loop starts. The asker must outlive the loop's thread.
   void set_asker(Asker& asker) { asker_ = &asker; }
-  // Requires: the id was not used before in this process, and is not kHandOver. False: the node has
-  // ended, and nothing was done.
-  static constexpr RequestId kHandOver{1};
+  RequestId new_request() { return last_request_ = last_request_.next(); }
+  // Requires: the id is from new_request(). False: the node has ended, and nothing was done.
   bool ask(RequestId id, const node::Request& request);
   // Stores the address that another node sent about itself. Requires: it is valid.
   void note_sender(NodeId id, const std::string& line);
   void deliver(const SharedBytes& frame);
 
  private:
+  static constexpr RequestId kHandOver{1};
+
   Status open_node(Random random);
   void begin_recording(const node::Environment& environment);
   void take_turn();
@@ -121,6 +124,7 @@ class Runtime : private node::Network,
   bool is_fed_ = false;  // has new input since the last turn
   bool has_ended_ = false;
   Instant deadline_ = Instant::never();  // of the next turn
+  RequestId last_request_ = kHandOver;
   Asker* asker_ = nullptr;
   // After leave(): the latest time to end, and whether another node leads now.
   std::optional<LoopTime> leaves_at_;

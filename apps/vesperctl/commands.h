@@ -15,6 +15,35 @@ namespace vesper::ctl {
 // Prints the reason to standard error, and returns kFail.
 int fail(const std::string& what);
 
+struct StoreCommand {
+  std::string address;  // any member
+  bool json = false;
+  std::chrono::milliseconds timeout{10'000};
+};
+struct KeysOptions : StoreCommand {
+  std::string key;
+  bool is_prefix = false;
+};
+struct RangeOptions : KeysOptions {
+  std::int64_t revision = 0;
+  std::int64_t limit = 0;
+  bool keys_only = false;
+  bool count_only = false;
+};
+struct TransactionOptions : StoreCommand {
+  // Lines in etcdctl's syntax. If there is none, they come from the standard input.
+  std::vector<std::string> compares;
+  std::vector<std::string> success;
+  std::vector<std::string> failure;
+};
+struct CompactOptions : StoreCommand {
+  std::int64_t revision = 0;
+};
+int run_range(const RangeOptions& options);
+int run_delete(const KeysOptions& options);
+int run_transaction(const TransactionOptions& options);
+int run_compact(const CompactOptions& options);
+
 struct MoveLeaderOptions {
   std::string address;
   std::optional<std::uint32_t> to;  // nullopt: the leader chooses

@@ -58,6 +58,55 @@ std::string sibling(const char* name) {
   return error ? name : (self.parent_path() / name).string();
 }
 
+template <class Options>
+CLI::App& add_store_command(CLI::App& app, Work& work, const char* name, const char* help,
+                            int (*run)(const Options&), const std::shared_ptr<Options>& options) {
+  CLI::App& command = add_command(app, work, name, help, run, options);
+  add_address(command, options->address);
+  if constexpr (std::is_base_of_v<KeysOptions, Options>) {
+    command.add_option("KEY", options->key, "The key, or the prefix")->required();
+    command.add_flag("--prefix", options->is_prefix, "All keys that begin with KEY");
+  }
+  command.add_flag("--json", options->json, "Print the reply of etcd's API; bytes are in base64");
+  add_timeout(command, options->timeout, "How long to wait for the reply, in ms");
+  return command;
+}
+
+void add_keys(CLI::App& app, Work& work) {
+  const auto range = std::make_shared<RangeOptions>();
+  CLI::App& get = add_store_command(app, work, "get", "Get one key, or many", run_range, range);
+  get.add_option("--rev", range->revision, "Read this revision instead of the current one");
+  get.add_option("--limit", range->limit, "Print at most this many keys");
+  get.add_flag("--keys-only", range->keys_only, "Print no values");
+  get.add_flag("--count-only", range->count_only, "Print only the number of keys");
+  app.add_subcommand("put", "Put one key");  // only for --help: run_get_or_put handles it
+  add_store_command(app, work, "del", "Delete keys, and print how many", run_delete,
+                    std::make_shared<KeysOptions>());
+
+  const auto lines = std::make_shared<TransactionOptions>();
+  CLI::App& txn = add_store_command(
+      app, work, "txn", "Check conditions and change keys in one step", run_transaction, lines);
+  txn.add_option("--if", lines->compares,
+                 "A condition, such as 'value(\"KEY\") = \"VALUE\"'. Also version, create, mod, "
+                 "lease; and !=, <, >")
+      ->allow_extra_args(false);
+  txn.add_option(
+         "--then", lines->success,
+         "If all conditions hold: 'put KEY VALUE', 'get KEY [--prefix]' or 'del KEY [--prefix]'")
+      ->allow_extra_args(false);
+  txn.add_option("--else", lines->failure, "Otherwise; then the exit status is 1")
+      ->allow_extra_args(false);
+  txn.footer(
+      "Each option can be repeated. Without them, the standard input has the three lists,\n"
+      "one item per line, with an empty line after each list, as for etcdctl txn.");
+
+  const auto compact = std::make_shared<CompactOptions>();
+  add_store_command(app, work, "compact", "Remove the history before a revision", run_compact,
+                    compact)
+      .add_option("REVISION", compact->revision, "The oldest revision to keep")
+      ->required();
+}
+
 void add_status(CLI::App& app, Work& work) {
   const auto options = std::make_shared<StatusOptions>();
   add_address(
@@ -292,12 +341,9 @@ int run_subcommand(int argc, char** argv) {
       "3 no node could be reached, or none answered",
       "vesperctl");
   app.require_subcommand(1);
-  // Only for the list in --help: run_get_or_put handles these two.
-  app.add_subcommand("get", "Get one key");
-  app.add_subcommand("put", "Put one key");
   Work work = [] { return kBadUsage; };
-  for (const auto add : {add_status, add_move_leader, add_member, add_bench, add_cluster, add_wal,
-                         add_backup, add_restore, add_recover}) {
+  for (const auto add : {add_keys, add_status, add_move_leader, add_member, add_bench, add_cluster,
+                         add_wal, add_backup, add_restore, add_recover}) {
     add(app, work);
   }
   try {

@@ -12,6 +12,7 @@
 #include "core/offline/restoration.h"
 #include "core/snapshot/loader.h"
 #include "net/disk/posix_disk.h"
+#include "net/http/json.h"
 
 namespace vesper::ctl {
 
@@ -30,37 +31,28 @@ Result<std::uint64_t> draw() {
   return drawn;
 }
 
-Status make_directory(const std::string& directory, const VerifiedBackup& backup,
+Status make_directory(const std::string& directory, const node::RestoredSnapshot& snapshot,
                       const storage::Identity& identity, const storage::WalOptions& options) {
   auto disk = net::PosixDisk::open({.directory = directory});
   if (!disk.ok()) return disk.error();
   const std::string temporary = storage::kSnapshotTemporary;
+  const ByteView file = snapshot.file.view();
   std::vector<storage::DiskOp> ops;
-  node::SnapshotRewriter rewriter(backup.bytes.size(), identity.cluster, identity.founders);
-  std::uint64_t offset = 0;
-  for (ByteView rest = backup.bytes.view(); !rest.empty();) {
-    const std::size_t size = std::min(rest.size(), kPieceBytes);
-    auto blocks = rewriter.feed(rest.first(size));
-    if (!blocks.ok()) return blocks.error();
-    rest = rest.subspan(size);
-    if (offset == 0) {
-      ops.emplace_back(storage::CreateFile{
-          .name = temporary, .size = rewriter.file_bytes(), .is_written = false});
-    }
-    const std::uint64_t bytes = blocks.value().size();
-    ops.emplace_back(storage::WriteFile{temporary, offset, std::move(blocks.value())});
-    offset += bytes;
+  ops.emplace_back(
+      storage::CreateFile{.name = temporary, .size = file.size(), .is_written = false});
+  for (std::size_t offset = 0; offset < file.size(); offset += kPieceBytes) {
+    const ByteView piece = file.subspan(offset, std::min(file.size() - offset, kPieceBytes));
+    ops.emplace_back(storage::WriteFile{temporary, offset, {piece.begin(), piece.end()}});
     VESPER_TRY(disk.value()->run(std::exchange(ops, {})));
   }
-  VESPER_CHECK(rewriter.is_complete() && offset == rewriter.file_bytes());
   ops.emplace_back(storage::SyncFile{temporary});
-  ops.emplace_back(storage::RenameFile{temporary, storage::snapshot_name(rewriter.last().index)});
+  ops.emplace_back(storage::RenameFile{temporary, storage::snapshot_name(snapshot.last.index)});
   ops.emplace_back(storage::SyncDirectory{});
   VESPER_TRY(disk.value()->run(std::exchange(ops, {})));
-  return disk.value()->run(node::restored_directory(identity, rewriter.last(), options));
+  return disk.value()->run(node::restored_directory(identity, snapshot.last, options));
 }
 
-Status make_all(const NewCluster& options, const std::string& part, const VerifiedBackup& backup,
+Status make_all(const NewCluster& options, const std::string& part, VerifiedBackup& backup,
                 storage::Identity& identity) {
   const storage::WalOptions wal{.segment_bytes = options.segment_mib * 1024 * 1024};
   const auto cluster = draw();
@@ -71,12 +63,44 @@ Status make_all(const NewCluster& options, const std::string& part, const Verifi
     if (!incarnation.ok()) return incarnation.error();
     identity.founders.emplace_back(incarnation.value());
   }
+  const auto snapshot = node::restored_snapshot(backup.header, std::move(backup.machine), identity);
   for (std::uint32_t id = 0; id < options.nodes; ++id) {
     identity.node = NodeId(id);
     identity.incarnation = identity.founders[id];
-    VESPER_TRY(make_directory(fmt::format("{}/n{}", part, id), backup, identity, wal));
+    VESPER_TRY(make_directory(fmt::format("{}/n{}", part, id), snapshot, identity, wal));
   }
   return {};
+}
+
+// Its store is a list of pairs: u32 key length, u32 value length, key, the value as JSON text.
+Result<VerifiedBackup> read_format_1(ByteView file) {
+  storage::SnapshotDecoder decoder(file.size(), 1);
+  VESPER_TRY(decoder.feed(file));
+  VerifiedBackup backup{kv::StateMachine(), decoder.header()};
+  const storage::SnapshotHeader& header = backup.header;
+  ByteReader in(decoder.content().subspan(header.configuration_bytes));
+  VESPER_TRY(backup.machine.load_sessions(in.bytes(header.session_bytes), {}, header.last.index));
+  const Error invalid{ErrorCode::kCorruption,
+                      "at offset 0: the contents are not those of the header"};
+  std::uint64_t hash = backup.machine.state_hash();
+  while (in.remaining() > 0) {
+    const std::uint32_t key_bytes = in.u32();
+    const std::uint32_t value_bytes = in.u32();
+    const ByteView key = in.bytes(key_bytes);
+    const ByteView value = in.bytes(value_bytes);
+    if (!in.ok() || key.empty() || key_bytes > limits::kKeyBytes ||
+        value_bytes > limits::kValueBytes)
+      return invalid;
+    hash += kv::pair_hash(key, value);
+    std::string text;
+    const bool is_text = net::JsonReader(as_text(value)).string(text);
+    std::vector<std::byte> put;
+    kv::encode_put(key, is_text ? as_bytes(text) : value, put, {},
+                   is_text ? kv::Form::kText : kv::Form::kJson);
+    VESPER_TRY(backup.machine.apply(header.last.index, SharedBytes::copy_of(put)));
+  }
+  if (hash != header.state_hash) return invalid;
+  return backup;
 }
 
 }  // namespace
@@ -88,6 +112,11 @@ Result<VerifiedBackup> verified_backup(SharedBytes bytes, const std::string& nam
   // The first block contains the cluster's id. All blocks must have the same.
   storage::SnapshotDecoder first(rest.size());
   const auto head = rest.first(std::min<std::size_t>(rest.size(), storage::kSnapshotBlockBytes));
+  if (storage::SnapshotDecoder(rest.size(), 1).feed(head).ok()) {
+    auto converted = read_format_1(rest);
+    if (!converted.ok()) return damaged(converted.error());
+    return converted;
+  }
   if (const Status fed = first.feed(head); !fed.ok()) return damaged(fed.error());
   node::SnapshotLoader loader(rest.size(), first.header().cluster, kv::SessionBounds());
   while (!rest.empty()) {
@@ -96,7 +125,7 @@ Result<VerifiedBackup> verified_backup(SharedBytes bytes, const std::string& nam
     rest = rest.subspan(size);
   }
   if (const Status whole = loader.finish(); !whole.ok()) return damaged(whole.error());
-  return VerifiedBackup{std::move(bytes), loader.header()};
+  return VerifiedBackup{loader.take_machine(), loader.header()};
 }
 
 Status refuse_existing(const std::string& directory) {
@@ -105,7 +134,7 @@ Status refuse_existing(const std::string& directory) {
   return Error{ErrorCode::kInvalid, directory + " already exists"};
 }
 
-Status make_cluster(const NewCluster& options, const VerifiedBackup& backup) {
+Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
   // "new/" means "new": its temporary directory is beside it, not in it.
   const std::filesystem::path given = options.directory;
   const std::string directory = (given.has_filename() ? given : given.parent_path()).string();

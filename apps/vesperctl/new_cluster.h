@@ -8,6 +8,7 @@
 #include "core/base/bytes.h"
 #include "core/base/result.h"
 #include "core/storage/snapshot_format.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::ctl {
 
@@ -18,18 +19,18 @@ struct NewCluster {
 };
 
 struct VerifiedBackup {
-  SharedBytes bytes;
+  kv::StateMachine machine;
   storage::SnapshotHeader header;
 };
 
-// Verifies all of it. Errors: kCorruption, kMismatch; they begin with the name and contain the
-// place.
+// Loads and verifies all of it, also if it has format 1. Errors: kCorruption, kMismatch; they begin
+// with the name and contain the place.
 Result<VerifiedBackup> verified_backup(SharedBytes bytes, const std::string& name);
 
 // Errors: kInvalid if the path exists.
 Status refuse_existing(const std::string& directory);
 
 // Creates directory/n0 and so on, and prints them. Errors: the reason; then nothing is created.
-Status make_cluster(const NewCluster& options, const VerifiedBackup& backup);
+Status make_cluster(const NewCluster& options, VerifiedBackup backup);
 
 }  // namespace vesper::ctl

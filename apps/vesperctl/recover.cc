@@ -26,9 +26,9 @@ Status restore(const RestoreOptions& options) {
   }
   auto bytes = net::read_whole(file, options.file);
   if (!bytes.ok()) return bytes.error();
-  const auto backup = verified_backup(std::move(bytes.value()), options.file);
+  auto backup = verified_backup(std::move(bytes.value()), options.file);
   if (!backup.ok()) return backup.error();
-  return make_cluster(options.cluster, backup.value());
+  return make_cluster(options.cluster, std::move(backup.value()));
 }
 
 // A directory that was read. Its state is not kept: only the best one is.
@@ -53,9 +53,9 @@ class Recovery {
     if (!best_) return Error{ErrorCode::kUnavailable, "none of the directories contains an entry"};
     report();
     const std::string& taken = found_[best_at_].path;
-    const auto backup = verified_backup(node::snapshot_of_all(std::move(*best_)), taken);
+    auto backup = verified_backup(node::snapshot_of_all(std::move(*best_)), taken);
     if (!backup.ok()) return backup.error();
-    return make_cluster(options_.cluster, backup.value());
+    return make_cluster(options_.cluster, std::move(backup.value()));
   }
 
  private:

@@ -105,13 +105,20 @@ class Dumper final : public storage::LogVisitor {
       return form(R"("command":"register","owner":{})", "register a session for owner {}",
                   owner->value());
     }
+    if (const auto call = kv::decode_call(payload)) {
+      const std::string text = kv::describe(*call);
+      return as_json_ ? R"("command":"call","operation":)" + json_string(text) : text;
+    }
     const auto put = kv::decode_put(payload);
     if (!put.ok()) {
       return form(R"("command":"unknown","bytes":{})", "unknown command", payload.size());
     }
-    const std::string text =
-        form(R"("command":"put","key":{},"value":{})", "put {} {}", text_of_bytes(put.value().key),
-             text_of_bytes(payload.subspan(put.value().value_offset)));
+    // Always as JSON text, as the client sent it.
+    const ByteView stored = payload.subspan(put.value().value_offset);
+    const std::string value =
+        put.value().form == kv::Form::kText ? text_of_bytes(stored) : std::string(as_text(stored));
+    const std::string text = form(R"("command":"put","key":{},"value":{})", "put {} {}",
+                                  text_of_bytes(put.value().key), text_of_bytes(as_bytes(value)));
     const auto& once = put.value().once;
     if (!once) return text;
     return text + form(R"(,"session":{},"number":{})", " in session {}, number {}",
@@ -281,12 +288,12 @@ int run_wal_dump(const WalCommand& command) {
     const storage::SnapshotHeader& header = *file.header;
     const char* const form =
         command.as_json ? "{{\"file\":\"{}\",\"record\":\"snapshot\",\"term\":{},\"index\":{},"
-                          "\"bytes\":{},\"session_bytes\":{},\"pair_bytes\":{},"
+                          "\"bytes\":{},\"session_bytes\":{},\"store_bytes\":{},"
                           "\"state_hash\":\"{:016x}\"}}\n"
                         : "{} snapshot to {}/{}: {} bytes, {} of sessions, {} of pairs, state "
                           "{:016x}\n";
     fmt::print(fmt::runtime(form), file.name, header.last.term.value(), header.last.index.value(),
-               file.bytes, header.session_bytes, header.pair_bytes, header.state_hash);
+               file.bytes, header.session_bytes, header.store_bytes, header.state_hash);
   }
   Dumper dumper(command.as_json);
   const auto log = storage::Wal::recover(*directory, identity, {}, snapshot, &dumper);

@@ -1,5 +1,6 @@
 #include "apps/vesperctl/words.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "apps/vesperctl/api.h"
@@ -80,10 +81,19 @@ Status check_text(const char* name, const std::string& text) {
   return {};
 }
 
+bool is_range_option(const std::string& word) {
+  const std::string name = word.substr(0, word.find('='));
+  return name == "--prefix" || name == "--rev" || name == "--limit" || name == "--keys-only" ||
+         name == "--count-only" || name == "--json";
+}
+
 }  // namespace
 
 bool is_request(Words words) {
   if (words.empty()) return false;
+  if (form_of(words) == Form::kGet && std::any_of(words.begin(), words.end(), is_range_option)) {
+    return parse_request(words).ok();  // then that word is the KEY
+  }
   return form_of(words) != Form::kAny || words[0].starts_with("http") || is_timeout(words[0]) ||
          words[0] == kFollower;
 }

@@ -16,6 +16,8 @@ enum class Form { kAny, kGet, kPut };  // kAny: a put if there is a VALUE
 inline constexpr const char* kRequestUsage =
     "usage: vesperctl ADDRESS KEY [VALUE] [--timeout N]\n"
     "       vesperctl get [--follower] ADDRESS KEY [--timeout N]\n"
+    "       vesperctl get ADDRESS KEY [--prefix] [--rev N] [--limit N] [--keys-only]\n"
+    "                                 [--count-only] [--json]\n"
     "       vesperctl put ADDRESS KEY VALUE [--timeout N]\n"
     "\n"
     "ADDRESS is any node, as http://host:port. KEY and VALUE may be any UTF-8 text; VALUE is\n"
@@ -24,9 +26,10 @@ inline constexpr const char* kRequestUsage =
     "--follower   Allow the node at ADDRESS to answer even if it is a follower. It first asks\n"
     "             the leader how far it must have applied the log, so that the answer is as up\n"
     "             to date as the leader's.\n"
-    "--timeout N  Retry, for example during an election, for at most N ms (default 5000).\n";
+    "--timeout N  Retry, for example during an election, for at most N ms (default 5000).\n"
+    "For the other options, see vesperctl get --prefix --help.\n";
 
-// Whether these words, without the program's name, are a get or a put.
+// Whether these words, without the program's name, are a get or a put of this form.
 bool is_request(std::span<const std::string> words);
 
 // Whether the words ask for the usage: exactly `ADDRESS --help`, `get --help`, and so on.

@@ -119,20 +119,20 @@ int exit_status_of(const vesper::Error& error) {
   return error.code == vesper::ErrorCode::kRemoved ? 3 : 1;
 }
 
+int cannot_start(const vesper::Error& error, vesper::net::Logger& logger) {
+  logger.line(LogLevel::kError, "cannot start: " + error.message);
+  return exit_status_of(error);
+}
+
 int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   vesper::net::Logger logger(options.node.id);
   vesper::StopWatcher stop(signals, logger);
-  if (const vesper::Status watched = stop.start(); !watched.ok()) {
-    logger.line(LogLevel::kError, "cannot start: " + watched.error().message);
-    return 1;
-  }
+  if (const auto watched = stop.start(); !watched.ok())
+    return cannot_start(watched.error(), logger);
   std::optional<vesper::Join> place;
   if (!options.join.empty()) {
     auto found = find_place(options, logger);
-    if (!found.ok()) {
-      logger.line(LogLevel::kError, "cannot start: " + found.error().message);
-      return exit_status_of(found.error());
-    }
+    if (!found.ok()) return cannot_start(found.error(), logger);
     place = std::move(found.value());
   }
   const vesper::net::NodeAddress& own = options.addresses.at(options.node.id);
@@ -140,10 +140,7 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
                                    own.line + ", data directory " + options.data_directory);
   // The port comes first: a process that cannot use it must not write an identity or vote.
   auto port = take_port(options, own);
-  if (!port.ok()) {
-    logger.line(LogLevel::kError, "cannot start: " + port.error().message);
-    return exit_status_of(port.error());
-  }
+  if (!port.ok()) return cannot_start(port.error(), logger);
   vesper::net::EventLoop loop;
   vesper::net::Runtime runtime({.node = options.node,
                                 .addresses = options.addresses,
@@ -168,12 +165,14 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   }
   if (started.ok()) started = server.serve();
   if (started.ok()) started = loop.start();
-  if (!started.ok()) {
-    logger.line(LogLevel::kError, "cannot start: " + started.error().message);
-    return exit_status_of(started.error());
-  }
+  if (!started.ok()) return cannot_start(started.error(), logger);
   const bool by_signal = wait_for_stop(stop.requested(), runtime.ended_descriptor());
-  if (by_signal) loop.post([&runtime] { runtime.leave(kHandOver); });
+  if (by_signal) {
+    loop.post([&] {
+      server.go_away();
+      runtime.leave(kHandOver);
+    });
+  }
   std::optional<vesper::Error> failure = runtime.wait_for_end();
   if (by_signal) failure.reset();
   if (failure) stop.end_with(exit_status_of(*failure), failure->code);

@@ -94,6 +94,22 @@ void add_log_options(CLI::App& app, node::NodeConfig& node) {
       ->capture_default_str();
 }
 
+void add_store_options(CLI::App& app, node::StoreOptions& store) {
+  add_mib(app, "--max-store-size", limits::kStoreMemory >> 20, 1024 * 1024, store.memory_max,
+          "Refuse writes that would make the current keys and values larger than this, in MiB. "
+          "Deletes continue. The log and the history need memory too: allow three times as much");
+  add_mib(app, "--history-size", limits::kHistoryMemory >> 20, 1024 * 1024,
+          store.history_memory_max,
+          "Compact old revisions when they take more memory than this, in MiB");
+  add_number(
+      app, "--history-time", 600, CLI::Range(1, 1'000'000'000),
+      [&](std::int64_t seconds) { store.history_time = Duration::seconds(seconds); },
+      "... or when they are older than this, in seconds");
+  add_ms(app, "--call-timeout", 7000, store.call_timeout,
+         "A request of etcd's API is answered within this time, in ms. It includes the wait for a "
+         "leader");
+}
+
 void add_timing_options(CLI::App& app, node::NodeConfig& node) {
   add_ms(app, "--election-timeout-min", 300, node.raft.election_timeout_min,
          "A follower that hears no leader starts an election after a random time: at least this, "
@@ -104,7 +120,7 @@ void add_timing_options(CLI::App& app, node::NodeConfig& node) {
   add_ms(app, "--heartbeat", 50, node.raft.heartbeat_interval,
          "Time between a leader's heartbeats, in ms");
   add_ms(app, "--request-timeout", 800, node.request_timeout,
-         "A request is answered within this time, in ms");
+         "Any other request is answered within this time, in ms");
   add_number(
       app, "--check-interval", 10'000, CLI::Range(0, 86'400'000),
       [&](std::int64_t ms) { node.check_interval = Duration::milliseconds(ms); },
@@ -216,6 +232,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   app.set_version_flag("--version", std::string("vesperd ") + kVesperVersion);
   add_cluster_options(app, raw, options);
   add_log_options(app, options.node);
+  add_store_options(app, options.node.store);
   add_timing_options(app, options.node);
   add_other_options(app, raw, options);
   try {

@@ -1,4 +1,4 @@
-// Byte buffers and their encoding. SharedBytes is the only type with shared ownership: an immutable
+// Byte buffers and their encoding. SharedBytes has shared ownership: it is an immutable
 // slice of a buffer. An entry is encoded once, and the log, the disk writes and the messages share
 // its bytes. The reference count has no lock: a node and everything it holds belong to one thread
 // at a time. ByteWriter and ByteReader encode integers one by one, little-endian.
@@ -82,6 +82,7 @@ class SharedBytes {
   bool empty() const { return size_ == 0; }
 
  private:
+  friend class SharedBuffer;
   // The bytes follow it in memory.
   struct Buffer {
     std::size_t owners = 1;
@@ -104,7 +105,43 @@ class SharedBytes {
   std::size_t size_ = 0;
 };
 
+// Shares a whole buffer in a third of the space of a SharedBytes. Its user must know the size.
+class SharedBuffer {
+ public:
+  SharedBuffer() = default;
+  explicit SharedBuffer(SharedBytes whole) : buffer_(std::exchange(whole.buffer_, nullptr)) {}
+  SharedBuffer(const SharedBuffer& other) : buffer_(other.buffer_) {
+    if (buffer_ != nullptr) ++buffer_->owners;
+  }
+  SharedBuffer(SharedBuffer&& other) noexcept : buffer_(std::exchange(other.buffer_, nullptr)) {}
+  SharedBuffer& operator=(SharedBuffer other) noexcept {
+    std::swap(buffer_, other.buffer_);
+    return *this;
+  }
+  ~SharedBuffer() {
+    if (buffer_ != nullptr && --buffer_->owners == 0) SharedBytes::free(buffer_);
+  }
+
+  bool empty() const { return buffer_ == nullptr; }
+  const std::byte* data() const { return SharedBytes::bytes_of(buffer_); }
+  SharedBytes share(std::size_t offset, std::size_t length) const {
+    ++buffer_->owners;
+    return {buffer_, data() + offset, length};
+  }
+
+ private:
+  SharedBytes::Buffer* buffer_ = nullptr;
+};
+
+// A varint has seven bits in each byte, the lowest first, and at most so many bytes.
+inline constexpr std::size_t kVarintBytes = 10;
+
 namespace detail {
+void write_varint(std::uint64_t value, auto& out) {
+  for (; value >= 0x80; value >>= 7) out.u8(static_cast<std::uint8_t>(value | 0x80));
+  out.u8(static_cast<std::uint8_t>(value));
+}
+
 // Converts between the machine's byte order and little-endian. No loop if there is nothing to do:
 // compilers do not remove it, and every field of every message is converted here.
 template <class Integer>
@@ -143,6 +180,12 @@ class ByteWriter {
   void u32(std::uint32_t value) { put(value); }
   void u64(std::uint64_t value) { put(value); }
   void bytes(ByteView view) { out_.insert(out_.end(), view.begin(), view.end()); }
+  void varint(std::uint64_t value) { detail::write_varint(value, *this); }
+  // The length as a varint, then the bytes.
+  void sized(ByteView view) {
+    varint(view.size());
+    bytes(view);
+  }
   void zeros(std::size_t count) { out_.resize(out_.size() + count); }
   std::size_t size() const { return out_.size(); }
   // Overwrites earlier bytes. Requires: offset + 4 <= size().
@@ -168,6 +211,7 @@ class FieldWriter {
   void u8(std::uint8_t value) { put(value); }
   void u32(std::uint32_t value) { put(value); }
   void u64(std::uint64_t value) { put(value); }
+  void varint(std::uint64_t value) { detail::write_varint(value, *this); }
   ByteView view() const { return {bytes_.data(), size_}; }
 
  private:
@@ -194,6 +238,22 @@ class ByteReader {
   ByteView bytes(std::size_t count) {
     if (!take(count)) return {};
     return bytes_.subspan(at_ - count, count);
+  }
+  std::uint64_t varint() {
+    if (remaining() > 0 && bytes_[at_] < std::byte{0x80}) return u8();
+    std::uint64_t value = 0;
+    for (unsigned shift = 0; shift < 64; shift += 7) {
+      const std::uint64_t part = u8();
+      if (shift == 63 && part > 1) break;
+      value |= (part & 0x7f) << shift;
+      if (part < 0x80) return ok_ ? value : 0;
+    }
+    ok_ = false;
+    return 0;
+  }
+  ByteView sized() {
+    const std::uint64_t size = varint();
+    return bytes(size > remaining() ? remaining() + 1 : static_cast<std::size_t>(size));
   }
   std::size_t offset() const { return at_; }
   std::size_t remaining() const { return bytes_.size() - at_; }

@@ -7,13 +7,34 @@
 
 namespace vesper::limits {
 
-// A key, in bytes of UTF-8. Longer: the request is refused (413).
+// A key of /request, in bytes of UTF-8. Longer: the request is refused (413).
 inline constexpr std::size_t kKeyBytes = 4 * 1024;
-// A value, in bytes of its JSON text. Longer: the request is refused (413).
+// Its value, in bytes of its JSON text. Longer: the request is refused (413).
 inline constexpr std::size_t kValueBytes = 1024 * 1024;
-// One entry's payload: a put with the longest key and value, plus its framing. A longer record from
-// a peer or a disk is refused before any memory is allocated for it.
-inline constexpr std::size_t kEntryPayloadBytes = kKeyBytes + kValueBytes + 64;
+// An encoded operation (core/store/operation.h): enough for every request of up to 1.5 MiB in
+// etcd's encoding. Longer: it fails as too large.
+inline constexpr std::size_t kOperationBytes = (1536 + 32) * 1024;
+// One entry's payload: the longest operation, plus its framing. A longer record from a peer or a
+// disk is refused before any memory is allocated for it.
+inline constexpr std::size_t kEntryPayloadBytes = kOperationBytes + 128;
+// The compares of a transaction, and each of its branches, counted through the nesting. And all
+// its compares and operations together. More: it fails with too many operations.
+inline constexpr std::size_t kTransactionOperations = 128;
+inline constexpr std::size_t kTransactionParts = 1024;
+// A lease's time to live. Longer: the grant fails.
+inline constexpr std::int64_t kLeaseSeconds = 9'000'000'000;
+// The memory of the current keys. Full: writes that need more fail.
+inline constexpr std::uint64_t kStoreMemory = std::uint64_t{4} << 30;
+// The memory of their older versions. Full: the leader compacts the oldest.
+inline constexpr std::uint64_t kHistoryMemory = 256 * 1024 * 1024;
+// Keys that one turn writes, and reads. The rest follows in later turns.
+inline constexpr std::uint64_t kSliceKeys = 1024;
+// Records in the ranges of one answer. More: the client is told that the outcome is unknown.
+inline constexpr std::size_t kAnswerRecords = 16 * 1024 * 1024;
+// Reads of many keys that are in progress at the same time. Full: the others wait.
+inline constexpr std::size_t kLongReads = 8;
+// Bytes of operations that wait in one node until they are applied. Full: refused as overloaded.
+inline constexpr std::size_t kWaitingWriteBytes = 256 * 1024 * 1024;
 
 // Entries in one AppendRequest: their number, and the bytes of their records. A single entry may be
 // larger. Full: the rest goes into the next message.
@@ -64,8 +85,7 @@ inline constexpr std::size_t kSnapshotBytesATurn = 256 * 1024;
 inline constexpr std::uint64_t kReserveBytes = 1024 * 1024;
 // How much one step of the memory check reads (StateMachine::scrub). The rest follows in later
 // steps.
-inline constexpr std::size_t kScrubPairs = 256;
-inline constexpr std::size_t kScrubBytes = 64 * 1024;
+inline constexpr std::size_t kScrubPairs = 64;
 // Committed entries handed out in one Ready. Full: the rest comes with the next.
 inline constexpr std::size_t kCommittedEntries = 4096;
 

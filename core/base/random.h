@@ -34,6 +34,7 @@ enum class Purpose : std::uint32_t {
   kLinkCorrupt = 19,
   kLinkReplay = 20,
   kClientLoss = 21,
+  kLife = 22,
 };
 
 // Who a draw is for: a node, a link's two ends, a client. Unused parts stay 0.

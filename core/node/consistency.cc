@@ -12,7 +12,7 @@ constexpr std::size_t kPoints = 8;
 constexpr std::size_t kAhead = 2 * limits::kNodes;
 
 // One step of the memory check takes about 20 microseconds, so this uses about 0.2 % of a core. A
-// million small pairs take 40 seconds.
+// million small pairs take three minutes.
 constexpr Duration kScrubPause = Duration::milliseconds(10);
 
 }  // namespace
@@ -116,8 +116,7 @@ void StateCheck::run_turn(Instant now) {
   }
   if (now >= next_scrub_) {
     next_scrub_ = now + kScrubPause;
-    const auto is_sound = running_.machine().scrub(node.config().scrub_pairs, limits::kScrubBytes);
-    if (!is_sound.value_or(true)) {
+    if (!running_.machine().scrub(node.config().scrub_pairs)) {
       return node.stop(
           {ErrorCode::kDiverged, "its memory differs from what was applied; restart it"});
     }

@@ -15,6 +15,7 @@
 
 #include "core/node/forming.h"
 #include "core/node/running.h"
+#include "core/node/store_options.h"
 
 namespace vesper::node {
 
@@ -31,7 +32,8 @@ struct NodeConfig {
   raft::RaftConfig raft;
   storage::WalOptions wal;
   SnapshotOptions snapshots;
-  // Every request is answered within this time.
+  StoreOptions store;
+  // Every request except a Call is answered within this time.
   Duration request_timeout = Duration::milliseconds(800);
   std::size_t waiting_requests_max = limits::kWaitingRequests;
   std::size_t unwritten_bytes_max = limits::kUnwrittenBytes;

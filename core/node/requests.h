@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/raft/configuration.h"
+#include "core/store/operation.h"
 #include "core/store/sessions.h"
 
 namespace vesper::node {
@@ -23,9 +24,18 @@ struct Get {
   bool at_follower = false;
 };
 struct Put {
-  std::string_view key;                    // not empty
-  std::string_view value;                  // its JSON text
+  std::string_view key;  // not empty
+  std::string_view value;
   std::optional<kv::IdempotencyKey> once;  // the session, and the number of this request in it
+  bool is_json = true;                     // otherwise the value is plain text
+};
+// Any operation on the store. Every member takes it, and waits for a leader if it needs one.
+struct Call {
+  std::string_view operation;  // from kv::encode_operation; any bytes are allowed
+};
+// The client of this Call no longer waits. The node stops what it can, and still answers the Call.
+struct Cancel {
+  RequestId call;
 };
 // Opens a client session (core/store/sessions.h).
 struct Register {
@@ -54,13 +64,19 @@ struct ReadSnapshot {
 };
 
 using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
-                             MakeSnapshot, ReadSnapshot>;
+                             MakeSnapshot, ReadSnapshot, Call, Cancel>;
 
 // --- Results ---
 
 struct Got {
   std::optional<SharedBytes> value;  // not set: the key does not exist
+  bool is_json = true;
 };
+struct Called {
+  std::shared_ptr<kv::Outcome> outcome;  // the receiver may take it apart
+  Index applied;  // its place in the log: the entry of a write, or the last one before a read
+};
+struct Cancelled {};
 // The write is durable on a majority and applied (for a session, perhaps by an earlier attempt).
 struct PutDone {};
 struct Registered {
@@ -111,14 +127,20 @@ struct Unknown {};
 struct PutRefused {
   kv::Verdict verdict = kv::Verdict::kNone;
 };
+// The store refuses the operation.
+struct Failed {
+  kv::Failure why = kv::Failure::kMalformed;
+  Index applied;  // as in Called
+};
 // An operator's request cannot be carried out.
 struct Impossible {
   std::string why;
   bool is_for_now = false;  // a later attempt may succeed
 };
 
-using Answer = std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused,
-                            Impossible, Got, PutDone, Registered, LeaderMoved, MembersChanged,
-                            MembersListed, SnapshotPromised, SnapshotRead>;
+using Answer =
+    std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused, Impossible, Got,
+                 PutDone, Registered, LeaderMoved, MembersChanged, MembersListed, SnapshotPromised,
+                 SnapshotRead, Called, Failed, Cancelled>;
 
 }  // namespace vesper::node

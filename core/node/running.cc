@@ -6,6 +6,9 @@ namespace vesper::node {
 
 namespace {
 
+// Nobody waits for the memory of compacted history, so an idle node frees it at leisure.
+constexpr Duration kFreeingPause = Duration::milliseconds(1);
+
 raft::RaftConfig raft_config(const NodeConfig& config, const Random& random,
                              raft::Configuration members) {
   raft::RaftConfig result = config.raft;
@@ -46,6 +49,9 @@ Running::Running(Node& node, StoredState stored)
       members_(*this),
       disk_health_(*this),
       state_check_(*this),
+      writes_(*this),
+      reads_(*this),
+      upkeep_(*this),
       reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
       reported_snapshot_(applied_),
       counts_{.torn_tails = stored.log.torn_tails} {
@@ -77,6 +83,9 @@ void Running::on_frame(Frame& frame) {
   if (const auto* fingerprint = std::get_if<Fingerprint>(&frame.body)) {
     return state_check_.on_fingerprint(frame.from, *fingerprint);
   }
+  if (const auto* forward = std::get_if<Forward>(&frame.body)) {
+    return writes_.on_forward(frame.from, forward->command.view());
+  }
   auto& message = std::get<raft::Message>(frame.body);
   if (!wal_.is_limited() || disk_health_.takes(message)) raft_.step(node_.now(), message);
   if (raft_.contradiction()) stop_contradicted();
@@ -105,12 +114,20 @@ void Running::run_turn(Instant now) {
   raft_.tick(now);
   if (node_.waiters().has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
+  upkeep_.run_turn(now);
+  writes_.send(now);
+  reads_.ask(now);
   const bool keeps_snapshots = !snapshots_.is_idle() || !intake_.is_idle();
   if (keeps_snapshots) keep_snapshots(now);
   send_held();
   // One Ready a turn: after a restart there may be many committed entries to apply, and a leader
   // must send heartbeats in between. (next_deadline says that more is due.)
-  if (raft_.collect(ready_)) carry_out();
+  if (raft_.collect(ready_)) {
+    carry_out();
+  } else if (!unapplied_.empty()) {
+    node_.view();  // for the observer
+    apply_committed();
+  }
   // Not earlier: carry_out writes to the log that an installed snapshot replaced it.
   if (keeps_snapshots) wal_.compact(raft_.log().base().index);
   if (intake_.has_whole()) restore();
@@ -121,6 +138,7 @@ void Running::run_turn(Instant now) {
   if (waiters.has_granted()) waiters.serve_reads(applied_, machine_.store());
   if (waiters.wants_snapshot() || snapshots_.has_parts()) serve_snapshots();
   waiters.expire(now);
+  work_on_store(now);
   members_.speak(now);
   report_role();
   members_.stop_if_removed();
@@ -139,11 +157,16 @@ void Running::carry_out() {
   for (const raft::Message& message : ready_.send_now) send(view, message);
   for (raft::Message& message : ready_.send_after_durable) held_.hold(std::move(message));
   send_held();
-  for (const raft::Entry& entry : ready_.committed) apply(entry);
+  for (raft::Entry& entry : ready_.committed) unapplied_.push_back(std::move(entry));
+  apply_committed();
   for (const raft::ChunkWanted& wanted : ready_.chunks_wanted) snapshots_.read(wanted);
   for (const raft::ChunkReceived& chunk : ready_.chunks_received) take_chunk(chunk);
-  for (const raft::GrantedRead& read : ready_.reads) node_.waiters().on_read_granted(read);
-  for (const RequestId read : ready_.lost_reads) node_.waiters().on_read_lost(read);
+  for (const raft::GrantedRead& read : ready_.reads) {
+    Reads::owns(read.request) ? reads_.on_granted(read) : node_.waiters().on_read_granted(read);
+  }
+  for (const RequestId read : ready_.lost_reads) {
+    Reads::owns(read) ? reads_.on_lost(read) : node_.waiters().on_read_lost(read);
+  }
 }
 
 void Running::send(const NodeView& view, const raft::Message& message) {
@@ -175,24 +198,49 @@ void Running::flush_log(Instant now) {
   node_.environment().observer.on_log_submitted(node_.view(), flight->ticket, flight->last);
 }
 
-void Running::apply(const raft::Entry& entry) {
-  VESPER_CHECK(entry.index() == applied_.next());
-  kv::Verdict verdict = kv::Verdict::kNone;
-  switch (entry.kind()) {
-    case raft::EntryKind::kNoop:
-    case raft::EntryKind::kConfiguration:  // Raft handles these
-      break;
-    case raft::EntryKind::kCommand:
-      // An invalid command changes nothing, on any node. Only a foreign peer can propose one.
-      if (const auto applied = machine_.apply(entry.index(), entry.shared_payload());
-          applied.ok()) {
-        verdict = applied.value();
-      } else {
-        node_.ignore("entry " + std::to_string(entry.index().value()) + ": " +
-                     applied.error().message);
-      }
-      break;
+void Running::apply_committed() {
+  const std::uint64_t slice = node_.config().store.slice_keys;
+  kv::Work work(slice);
+  std::size_t entries = 0;
+  for (; entries < limits::kCommittedEntries && !unapplied_.empty(); ++entries) {
+    if (!work.is_left() || !apply(unapplied_.front(), work)) break;
+    const ByteView done = unapplied_.front().payload();
+    kv::is_call(done) ? work.spend_decoding(done.size()) : work.spend_bytes(done.size());
+    unapplied_.pop_front();
   }
+  // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
+  kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
+  machine_.free(reads_.oldest_revision(), freeing);
+}
+
+// False: the work is used up, and the entry is not done.
+bool Running::apply(const raft::Entry& entry, kv::Work& work) {
+  VESPER_CHECK(entry.index() == applied_.next());
+  const auto& [origin, lease] = machine_.last_call();
+  kv::Verdict verdict = kv::Verdict::kNone;
+  if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
+    // An invalid command changes nothing, on any node. Only a foreign peer can propose one.
+    if (const auto begun = machine_.begin(entry.index(), entry.shared_payload()); begun.ok()) {
+      verdict = begun.value();
+    } else {
+      node_.ignore("entry " + std::to_string(entry.index().value()) + ": " + begun.error().message);
+    }
+    if (origin) writes_.on_judged(*origin, verdict);
+  }
+  if (machine_.is_busy()) {
+    const bool is_awaited = origin && writes_.awaits(*origin);
+    if (!is_awaited) machine_.execution().drop_outcome();
+    machine_.go_on(work);
+    if (machine_.is_busy()) return false;
+    verdict = kv::Verdict::kApplied;
+    if (is_awaited) writes_.on_done(answer_of(machine_.execution(), entry.index()));
+    if (lease != 0) upkeep_.on_lease(lease);
+  }
+  on_applied(entry, verdict);
+  return true;
+}
+
+void Running::on_applied(const raft::Entry& entry, kv::Verdict verdict) {
   applied_ = entry.index();
   state_check_.on_applied(entry);
   snapshots_.on_applied(entry, raft_, machine_);
@@ -200,6 +248,21 @@ void Running::apply(const raft::Entry& entry) {
   look_at_machine(view);
   node_.environment().observer.on_applied(view, entry, {verdict, view.state_hash});
   node_.waiters().on_applied(entry.position(), verdict);
+}
+
+void Running::work_on_store(Instant now) {
+  const StoreOptions& options = node_.config().store;
+  expire_calls(now);
+  const bool has_reads = reads_.serve();
+  kv::Work work(options.slice_keys / 16 + 1);
+  const bool has_garbage = machine_.free(reads_.oldest_revision(), work);
+  next_slice_ = has_garbage ? now + kFreeingPause : Instant::never();
+  if (has_reads || !unapplied_.empty()) next_slice_ = now + options.slice_pause;
+}
+
+void Running::expire_calls(Instant now) {
+  writes_.expire(now);
+  reads_.expire(now);
 }
 
 void Running::report_role() {
@@ -213,8 +276,9 @@ Instant Running::next_deadline() const {
   if (raft_.has_more_committed() || snapshots_.has_more(raft_) || intake_.has_more()) {
     return node_.now();
   }
-  return std::min(
-      {raft_.next_deadline(), node_.waiters().next_deadline(), disk_health_.next_deadline()});
+  return std::min({raft_.next_deadline(), node_.waiters().next_deadline(),
+                   disk_health_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
+                   next_slice_});
 }
 
 // --- The view ---
@@ -287,6 +351,9 @@ void Running::restore() {
   }
   intake_.retire(std::exchange(machine_, std::move(whole.machine)));
   applied_ = whole.id.last.index;
+  unapplied_.clear();
+  writes_.on_restored();
+  reads_.on_restored();
   ++counts_.restored;
   snapshots_.on_installed(whole.id, whole.log_bytes);
   node_.waiters().on_restored(applied_);

@@ -1,6 +1,7 @@
 // A running node: Raft, its log, the state machine, and the turn that connects them. Tasks with
-// their own state have their own classes: Membership, DiskHealth (a full or hanging disk),
-// StateCheck (whether the state is correct) and HeldMessages (messages that wait for the disk).
+// their own state have their own classes: Writes and Reads (calls of clients), Upkeep (compaction
+// and leases), Membership, DiskHealth (a full or hanging disk), StateCheck (whether the state is
+// correct) and HeldMessages (messages that wait for the disk).
 #pragma once
 
 #include <algorithm>
@@ -14,7 +15,10 @@
 #include "core/node/consistency.h"
 #include "core/node/disk_health.h"
 #include "core/node/membership.h"
+#include "core/node/reads.h"
+#include "core/node/upkeep.h"
 #include "core/node/waiters.h"
+#include "core/node/writes.h"
 #include "core/offline/stored_state.h"
 #include "core/snapshot/intake.h"
 
@@ -108,6 +112,8 @@ class Running {
   void run_turn(Instant now);
   // Checks memory and compares the nodes' states. Call it after a turn.
   void check_state(Instant now) { state_check_.run_turn(now); }
+  // Answers the calls whose time is over.
+  void expire_calls(Instant now);
   Instant next_deadline() const;
 
   void look(NodeView& view) const;
@@ -127,13 +133,18 @@ class Running {
   }
   // Whether this node is the leader and has a place for the request. If not, answers the request.
   bool may_serve(RequestId id);
+  // Appends the command to the log, or returns why not. Requires: this node is the leader.
+  std::optional<Answer> propose(ByteView command, Instant now);
+  // Asks Raft to grant this read. Requires: `now` was read after the request arrived.
+  bool ask_read_index(RequestId read, Instant now);
 
  private:
   // running_requests.cc: the requests
   bool has_place(RequestId id);
-  bool may_propose(RequestId id);
   void take(RequestId id, const Get& get);
   void take(RequestId id, const Put& put);
+  void take(RequestId id, const Call& call);
+  void take(RequestId id, const Cancel& cancel);
   void take(RequestId id, const Register& request);
   void take(RequestId id, const MoveLeader& request);
   void take(RequestId id, const MakeSnapshot& request);
@@ -151,7 +162,10 @@ class Running {
   void send(const NodeView& view, const raft::Message& message);
   void send_held();
   void flush_log(Instant now);
-  void apply(const raft::Entry& entry);
+  void apply_committed();
+  bool apply(const raft::Entry& entry, kv::Work& work);
+  void on_applied(const raft::Entry& entry, kv::Verdict verdict);
+  void work_on_store(Instant now);
   void look_at_machine(NodeView& view) const;
   void report_role();
   void take_chunk(const raft::ChunkReceived& chunk);
@@ -181,6 +195,8 @@ class Running {
   SnapshotIntake intake_;
   kv::StateMachine machine_;
   Index applied_;
+  std::deque<raft::Entry> unapplied_;      // committed; the first may be in progress
+  Instant next_slice_ = Instant::never();  // of work on the store
   storage::Wal wal_;
   bool is_end_unmarked_;                 // RecoveredLog::unmarked_after
   std::optional<storage::Doubt> doubt_;  // set until the lost entries are restored
@@ -191,6 +207,9 @@ class Running {
   Membership members_;
   DiskHealth disk_health_;
   StateCheck state_check_;
+  Writes writes_;
+  Reads reads_;
+  Upkeep upkeep_;
   std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer
   Reported reported_;
   Index reported_snapshot_;

@@ -18,9 +18,30 @@ bool Running::may_serve(RequestId id) {
 }
 
 bool Running::has_place(RequestId id) {
-  if (node_.waiters().size() < node_.config().waiting_requests_max) return true;
+  const std::size_t waiting = node_.waiters().size() + writes_.size() + reads_.size();
+  if (waiting < node_.config().waiting_requests_max) return true;
   node_.waiters().answer(id, Overloaded());
   return false;
+}
+
+// --- Calls ---
+
+void Running::take(RequestId id, const Call& call) {
+  const ByteView bytes = as_bytes(call.operation);
+  kv::Operation operation;
+  std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation);
+  if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
+  if (failure) return node_.waiters().answer(id, Failed{*failure, applied_});
+  if (!has_place(id)) return;
+  const kv::Access access = kv::access_of(operation);
+  if (access == kv::Access::kWrite) return writes_.add(id, bytes);
+  reads_.add(id, bytes, access);
+}
+
+void Running::take(RequestId id, const Cancel& cancel) {
+  writes_.cancel(cancel.call);
+  reads_.cancel(cancel.call);
+  node_.waiters().answer(id, Cancelled());
 }
 
 // --- Writes ---
@@ -28,46 +49,55 @@ bool Running::has_place(RequestId id) {
 void Running::take(RequestId id, const Put& put) {
   VESPER_CHECK(!put.key.empty() && put.key.size() <= limits::kKeyBytes);
   VESPER_CHECK(put.value.size() <= limits::kValueBytes);
-  if (!may_serve(id) || !may_propose(id)) return;
+  if (!may_serve(id)) return;
+  const kv::Store& store = machine_.store();
+  const std::uint64_t most = node_.config().store.memory_max;
+  if (store.memory() + limits::kOperationBytes > most) {
+    const std::uint64_t growth = store.growth(put.key, put.value.size());
+    if (growth > 0 && store.memory() + growth > most) {
+      return node_.waiters().answer(id, Failed{kv::Failure::kNoSpace, applied_});
+    }
+  }
   scratch_.clear();
-  kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once);
+  kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once,
+                 put.is_json ? kv::Form::kJson : kv::Form::kText);
   propose(id, Waiters::Proposed::kPut);
 }
 
 void Running::take(RequestId id, const Register& request) {
-  if (!may_serve(id) || !may_propose(id)) return;
+  if (!may_serve(id)) return;
   scratch_.clear();
   kv::encode_register(scratch_, request.owner);
   propose(id, Waiters::Proposed::kRegister);
 }
 
-// Whether a new proposal would be committed in time. If not, answers the request.
-bool Running::may_propose(RequestId id) {
+std::optional<Answer> Running::propose(ByteView command, Instant now) {
   // A new proposal would wait at least as long.
-  const Duration wait = backlog_.wait(raft_.term(), raft_.commit(), node_.now());
+  const Duration wait = backlog_.wait(raft_.term(), raft_.commit(), now);
   // The others may commit without this node's disk, so Raft's own limit is not enough here.
-  const bool is_behind = wal_.pending_bytes() > node_.config().unwritten_bytes_max;
-  if (!is_behind && wait <= node_.config().request_timeout * 3 / 4) return true;
-  node_.waiters().answer(id, Overloaded());
-  return false;
+  const bool is_behind = wal_.pending_bytes() > node_.config().unwritten_bytes_max ||
+                         unapplied_.size() > limits::kWaitingRequests;
+  if (is_behind || wait > node_.config().request_timeout * 3 / 4) return Overloaded();
+  if (!wal_.has_room(storage::Wal::Use::kClientWrite, command.size())) {
+    return disk_health_.refuse_write();
+  }
+  const auto position = raft_.propose(command);
+  if (!position.ok()) {
+    // A leader that is handing over answers as if there were no leader. The client retries at once
+    // and finds the next one.
+    return position.error().code == ErrorCode::kLimit ? Answer(Overloaded()) : Answer(Rejected());
+  }
+  wal_.promise(command.size());
+  backlog_.add(position.value().index, now);
+  return std::nullopt;
 }
 
 // Proposes the command in scratch_.
 void Running::propose(RequestId id, Waiters::Proposed what) {
   const Instant now = node_.now();
-  if (!wal_.has_room(storage::Wal::Use::kClientWrite, scratch_.size())) {
-    return node_.waiters().answer(id, disk_health_.refuse_write());
-  }
-  wal_.promise(scratch_.size());
-  const auto position = raft_.propose(scratch_);
-  if (!position.ok()) {
-    // A leader that is handing over answers as if there were no leader. The client retries at once
-    // and finds the next one.
-    const bool is_full = position.error().code == ErrorCode::kLimit;
-    return node_.waiters().answer(id, is_full ? Answer(Overloaded()) : Answer(Rejected()));
-  }
-  backlog_.add(position.value().index, now);
-  node_.waiters().add_proposal(id, what, position.value(), now + node_.config().request_timeout);
+  if (auto refusal = propose(scratch_, now)) return node_.waiters().answer(id, std::move(*refusal));
+  const LogPosition position{raft_.term(), raft_.log().last_index()};
+  node_.waiters().add_proposal(id, what, position, now + node_.config().request_timeout);
 }
 
 // --- Reads ---
@@ -82,16 +112,20 @@ void Running::take(RequestId id, const Get& get) {
 void Running::read(RequestId id, std::string_view key) {
   // Read the clock again: the process may have been paused, and the lease may be over.
   const Instant now = node_.now();
-  const RequestId read = node_.waiters().next_read();
+  Waiters& waiters = node_.waiters();
+  if (!ask_read_index(waiters.next_read(), now)) return waiters.answer(id, Overloaded());
+  waiters.add_read(id, key, now + node_.config().request_timeout);
+}
+
+bool Running::ask_read_index(RequestId read, Instant now) {
   if (raft_.read_by_lease(now, read)) {
     ++counts_.lease_reads;
-  } else {
-    const Status asked =
-        raft_.is_leader() ? raft_.read_index(read) : raft_.ask_read_index(now, read);
-    if (!asked.ok()) return node_.waiters().answer(id, Overloaded());
-    if (!raft_.is_leader()) ++counts_.follower_reads;
+    return true;
   }
-  node_.waiters().add_read(id, key, now + node_.config().request_timeout);
+  if (raft_.is_leader()) return raft_.read_index(read).ok();
+  if (!raft_.ask_read_index(now, read).ok()) return false;
+  ++counts_.follower_reads;
+  return true;
 }
 
 // --- Snapshots for a backup: any node makes them, and continues to serve ---

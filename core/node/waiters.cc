@@ -70,8 +70,10 @@ void Waiters::serve_reads(Index applied, const kv::Store& store) {
       is_snapshot_wanted_ = true;
       answer_read(*read, SnapshotPromised{applied});
     } else if (read != nullptr) {
-      const SharedBytes* value = store.get(read->key);
-      answer_read(*read, value == nullptr ? Got() : Got{*value});
+      const kv::Record* found = store.get(read->key);
+      answer_read(*read, found == nullptr
+                             ? Got()
+                             : Got{found->shared_value(), found->form() == kv::Form::kJson});
     }
     granted_.pop_front();
   }

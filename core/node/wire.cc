@@ -4,13 +4,14 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
+#include "core/base/version.h"
 #include "core/raft/codec.h"
 
 namespace vesper::node {
 
 namespace {
 
-constexpr std::uint32_t kMagic = 0x31505356;  // "VSP1"
+constexpr std::uint32_t kMagic = 0x32505356;  // "VSP2"
 constexpr std::uint32_t kMagicDigits = 0xff000000;
 constexpr std::size_t kLengthOffset = 8;
 constexpr std::size_t kChecksumOffset = 12;
@@ -22,6 +23,7 @@ enum class Kind : std::uint8_t {
   kHello = 2,
   kForm = 3,
   kRefusal = 4,
+  kForward = 5,
   kFingerprint = 16
 };
 
@@ -72,8 +74,9 @@ void end_frame(std::size_t start, std::vector<std::byte>& out) {
   if (((magic ^ kMagic) & ~kMagicDigits) != 0 || digit < '0' || digit > '9') {
     return invalid("it does not begin like a frame");
   }
-  return Error{ErrorCode::kMismatch, fmt::format("frame: format version {}, this program reads {}",
-                                                 digit, static_cast<char>(kMagic >> 24))};
+  return Error{ErrorCode::kMismatch,
+               fmt::format("frame: format version {}, this program reads {}{}", digit,
+                           static_cast<char>(kMagic >> 24), digit == '1' ? kWayFromFormat1 : "")};
 }
 
 Status decode_body(ByteReader in, Hello& hello) {
@@ -119,8 +122,8 @@ Status decode_raft(const SharedBytes& bytes, Frame& frame) {
   return raft::decode_message(bytes, kFrameHeaderBytes, message);
 }
 
-// The other kinds, which are rare and small.
-Status decode_other(std::uint8_t kind, ByteReader in, FrameBody& body) {
+Status decode_other(std::uint8_t kind, const SharedBytes& bytes, FrameBody& body) {
+  const ByteReader in(bytes.view());
   switch (static_cast<Kind>(kind)) {
     case Kind::kRaft:
       break;
@@ -130,6 +133,9 @@ Status decode_other(std::uint8_t kind, ByteReader in, FrameBody& body) {
       return decode_body(in, body.emplace<Form>());
     case Kind::kRefusal:
       return decode_body(in, body.emplace<Refusal>());
+    case Kind::kForward:
+      body = Forward{bytes};
+      return {};
     case Kind::kFingerprint:
       return decode_body(in, body.emplace<Fingerprint>());
   }
@@ -159,6 +165,9 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
     start = begin(Kind::kFingerprint);
     writer.u64(fingerprint->index.value());
     writer.u64(fingerprint->state_hash);
+  } else if (const auto* forward = std::get_if<Forward>(&frame.body)) {
+    start = begin(Kind::kForward);
+    writer.bytes(forward->command.view());
   } else {
     const auto& founders = std::get<Form>(frame.body).founders;
     VESPER_CHECK(founders.size() <= limits::kNodes);
@@ -241,7 +250,7 @@ Status decode_frame(const SharedBytes& bytes, Frame& frame) {
     return invalid("a node id beyond the limit");
   }
   if (kind == static_cast<std::uint8_t>(Kind::kRaft)) return decode_raft(bytes, frame);
-  return decode_other(kind, ByteReader(bytes.view().subspan(kFrameHeaderBytes)), frame.body);
+  return decode_other(kind, bytes.slice(kFrameHeaderBytes, in.remaining()), frame.body);
 }
 
 }  // namespace vesper::node

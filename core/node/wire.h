@@ -1,6 +1,6 @@
 // The frames that nodes send to each other, over their connections or the simulator's network.
-//   0  u32 magic "VSP1": the last digit is the version of the whole format, body included
-//   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 16 Fingerprint; then 3 zero bytes
+//   0  u32 magic "VSP2": the last digit is the version of the whole format, body included
+//   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 16 Fingerprint; 3 zeros
 //   8  u32 body length                    16  u64 cluster id (0: not formed)
 //  12  u32 CRC-32C of all other bytes     24  u64 sender's incarnation
 //  32  u32 from, 36 u32 to                40  body
@@ -43,7 +43,12 @@ struct Fingerprint {
   std::uint64_t state_hash = 0;
 };
 
-using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint>;
+// "Append this command to the log", to the leader (core/node/writes.h).
+struct Forward {
+  SharedBytes command;
+};
+
+using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward>;
 struct Frame {
   ClusterId cluster;
   Incarnation incarnation;

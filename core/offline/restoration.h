@@ -14,43 +14,28 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "core/storage/snapshot_format.h"
 #include "core/storage/wal.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::node {
 
 // Twelve days of entries, at a million a second.
 inline constexpr std::uint64_t kRestorationGap = std::uint64_t{1} << 40;
 
-// Rewrites a snapshot for another cluster, piece by piece.
-class SnapshotRewriter {
- public:
-  // `file_bytes` is the size of the old file; `to` and `founders` describe the new cluster.
-  SnapshotRewriter(std::uint64_t file_bytes, ClusterId to,
-                   const std::vector<Incarnation>& founders);
-
-  // Takes the next blocks of the old file (whole ones, except for the last) and returns the next
-  // blocks of the new file, if any. Errors: kCorruption, kMismatch (see SnapshotDecoder).
-  Result<std::vector<std::byte>> feed(ByteView blocks);
-  // The new file's length. Requires: something was fed.
-  std::uint64_t file_bytes() const { return header_->file_bytes(); }
-  bool is_complete() const { return decoder_.is_complete(); }
-  // Where the new snapshot ends. Requires: something was fed.
-  LogPosition last() const { return header_->last; }
-
- private:
-  storage::SnapshotDecoder decoder_;
-  ClusterId to_;
-  std::vector<std::byte> members_;  // the new configuration
-  std::uint64_t passed_over_ = 0;   // bytes of the old configuration still to be skipped
-  std::optional<storage::SnapshotHeader> header_;
-  std::optional<storage::SnapshotEncoder> encoder_;
+struct RestoredSnapshot {
+  LogPosition last;
+  SharedBytes file;
 };
+// The snapshot for the cluster of `identity`, from a backup's header and state. The revision rises
+// by the gap too, and all before it is compacted: the old cluster may have used later revisions,
+// and a client that knows one of them must get an error, not other data.
+RestoredSnapshot restored_snapshot(const storage::SnapshotHeader& backup, kv::StateMachine machine,
+                                   const storage::Identity& identity);
 
-// The operations that complete a data directory after the rewritten snapshot is durable: the log,
+// The operations that complete a data directory after the restored snapshot is durable: the log,
 // which begins after the snapshot, then the identity. An incomplete directory has no identity, so
 // no node starts in it.
 std::vector<storage::DiskOp> restored_directory(const storage::Identity& identity,

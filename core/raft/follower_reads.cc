@@ -36,7 +36,7 @@ void Raft::on_read_index_request(const Message& message, const ReadIndexRequest&
   if (holds_lease(now_)) {
     send_now(message.from, term(),
              ReadIndexReply{.granted = true, .batch = request.batch, .index = commit_});
-    return;
+    return tell_commit(message.from, commit_);
   }
   leader->reads.push_back({.asker = message.from, .batch = request.batch});
 }

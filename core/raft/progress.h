@@ -59,6 +59,9 @@ class Progress {
   // acknowledged (ReadIndex).
   Instant heard_at;
   Round acked_round;
+  // See Raft::tell_commit; and the highest commit index that was sent to the member.
+  Index awaited;
+  Index told;
   // How a learner catches up (dissertation section 4.2.1): in rounds. A round ends when the learner
   // has everything that the log held when the round began.
   struct CatchUp {

@@ -143,6 +143,9 @@ class Raft {
   // The same on a follower, which asks its leader for the read index. Errors: kUnavailable (it has
   // no leader, or is the leader), kLimit (too many reads wait).
   Status ask_read_index(Instant now, RequestId request);
+  // A client of this member waits for the entry: the member learns at once when it is committed,
+  // not with the next heartbeat. Requires: this node is the leader.
+  void tell_commit(NodeId member, Index awaited);
   // Grants the read at once if this leader holds a lease. Requires: `now` was read after the
   // request arrived. False: use read_index.
   bool read_by_lease(Instant now, RequestId request);
@@ -299,6 +302,7 @@ class Raft {
   // replication.cc
   void append_to_log(Entry entry);
   void replicate();
+  void send_commit(Progress& progress);
   bool lacks_compacted(const Progress& progress) const;
   void send_append(Progress& progress, Index last);
   void on_append_request(const Message& message, const AppendRequest& request);

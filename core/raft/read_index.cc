@@ -39,6 +39,7 @@ void Raft::send_heartbeats() {
     // At most the peer's match index: a heartbeat cannot verify the peer's log.
     send_now(progress.member(), term(),
              HeartbeatRequest{std::min(commit_, progress.match()), leader.last_round});
+    progress.told = std::max(progress.told, std::min(commit_, progress.match()));
   }
   extend_lease();  // a cluster of one needs no reply
   grant_confirmed_reads();
@@ -109,6 +110,7 @@ void Raft::grant_confirmed_reads() {
     if (read.asker) {
       send_now(*read.asker, term(),
                ReadIndexReply{.granted = true, .batch = read.batch, .index = read.index});
+      tell_commit(*read.asker, read.index);
     } else {
       read_results_.grant(read.request, read.index);
     }

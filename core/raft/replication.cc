@@ -50,7 +50,22 @@ void Raft::replicate() {
     while (progress.can_send() && progress.next() <= log_.last_index()) {
       send_append(progress, log_.last_index());
     }
+    if (progress.told < progress.awaited) send_commit(progress);
   }
+}
+
+void Raft::tell_commit(NodeId member, Index awaited) {
+  Progress* const progress = progress_of(std::get<Leader>(role_), member);
+  if (progress != nullptr) progress->awaited = std::max(progress->awaited, awaited);
+}
+
+// Repeats the last round of heartbeats for one member, if there is news for it.
+void Raft::send_commit(Progress& progress) {
+  const Index commit = std::min(commit_, progress.match());
+  const Round round = std::get<Leader>(role_).last_round;
+  if (commit <= progress.told || round == Round(0)) return;
+  progress.told = commit;
+  send_now(progress.member(), term(), HeartbeatRequest{commit, round});
 }
 
 // Whether the log no longer has the entries that this member needs next.
@@ -74,6 +89,7 @@ void Raft::send_append(Progress& progress, Index last) {
     bytes += more;
     request.entries.push_back(entry);
   }
+  progress.told = std::max(progress.told, std::min(commit_, previous));
   progress.on_sent(previous.plus(request.entries.size()), bytes);
   send_now(progress.member(), term(), std::move(request));
 }

@@ -1,6 +1,6 @@
 // A recording contains all inputs of one run of a node, and hashes of its outputs, so that the same
 // core can repeat the run (sim/replay). Recorder writes it, RecordingReader reads it. The format
-// (all integers little-endian; a "number" as put_varint writes it):
+// (all integers little-endian; a "number" is a varint):
 //
 //   file   8 bytes "VSPRECRD", u32 format version, u32 CRC-32C of the 12 bytes before; blocks
 //   block  u32 length of its records, top bit: a turn ends with it; u32 CRC-32C of its records
@@ -23,7 +23,7 @@
 
 namespace vesper::node {
 
-inline constexpr std::uint32_t kRecordingVersion = 4;
+inline constexpr std::uint32_t kRecordingVersion = 5;
 inline constexpr std::string_view kRecordingMagic = "VSPRECRD";
 inline constexpr std::size_t kRecordingHeaderBytes = 16;
 inline constexpr std::size_t kBlockHeaderBytes = 16;
@@ -57,14 +57,6 @@ enum class RecordKind : std::uint8_t {
 };
 // A readable name: "a request", "a reading of the clock".
 const char* record_name(RecordKind kind);
-
-// A variable-length number: seven bits per byte, the lowest first, at most 10 bytes.
-void put_varint(std::uint64_t value, ByteWriter& out);
-// If the number does not fit in 64 bits, `in` is no longer ok.
-std::uint64_t take_varint(ByteReader& in);
-// Their number, then the bytes.
-void put_bytes(ByteView bytes, ByteWriter& out);
-ByteView take_bytes(ByteReader& in);
 
 // Sparse bytes: number size; then, until they are complete, number count, that many bytes, number
 // of zero bytes. So long runs of zeros, as in an unused log segment, take almost no space.

@@ -13,10 +13,10 @@ constexpr std::uint64_t zigzag(std::uint64_t change) {
 
 Recorder::Recorder(RecordingRoom& room, const Life& life) : to_(life.environment), writer_(room) {
   encode_config(life.config, scratch_);
-  put_bytes(as_bytes(life.program), out_);
-  put_bytes(as_bytes(life.sources), out_);
+  out_.sized(as_bytes(life.program));
+  out_.sized(as_bytes(life.sources));
   out_.u64(to_.random.seed());
-  put_bytes(scratch_, out_);
+  out_.sized(scratch_);
   write(RecordKind::kBegin);
 }
 
@@ -38,7 +38,7 @@ void Recorder::opened(const Status& status) {
 
 void Recorder::on_message(const SharedBytes& frame) {
   if (!is_recording()) return;
-  put_bytes(frame.view(), out_);
+  out_.sized(frame.view());
   write(RecordKind::kFrame);
 }
 
@@ -46,16 +46,16 @@ void Recorder::on_request(RequestId id, const Request& request) {
   if (!is_recording()) return;
   scratch_.clear();
   encode_request(request, scratch_);
-  put_varint(id.value(), out_);
-  put_bytes(scratch_, out_);
+  out_.varint(id.value());
+  out_.sized(scratch_);
   write(RecordKind::kRequest);
 }
 
 // Of the batch, only the bytes read are recorded: the replay submits the same batch.
 void Recorder::on_disk_done(const storage::DiskDone& done) {
   if (!is_recording()) return;
-  put_varint(static_cast<std::uint64_t>(done.batch.lane), out_);
-  put_varint(done.batch.ticket, out_);
+  out_.varint(static_cast<std::uint64_t>(done.batch.lane));
+  out_.varint(done.batch.ticket);
   put_status(done.status, out_);
   for (const storage::DiskOp& op : done.batch.ops) {
     if (const auto* read = std::get_if<storage::ReadFile>(&op)) put_sparse(read->bytes, out_);
@@ -66,7 +66,7 @@ void Recorder::on_disk_done(const storage::DiskDone& done) {
 Instant Recorder::now() const {
   const Instant now = to_.clock.now();
   // Never negative, because the clock never goes back. If it did, so would the replay.
-  put_varint(static_cast<std::uint64_t>(now.nanoseconds() - read_at_), out_);
+  out_.varint(static_cast<std::uint64_t>(now.nanoseconds() - read_at_));
   write(RecordKind::kClock);
   read_at_ = now.nanoseconds();
   return now;
@@ -75,11 +75,11 @@ Instant Recorder::now() const {
 Result<std::vector<storage::FileInfo>> Recorder::list() {
   auto files = to_.disk.list();
   put_status(files.ok() ? Status() : files.error(), out_);
-  put_varint(files.ok() ? files.value().size() : 0, out_);
+  out_.varint(files.ok() ? files.value().size() : 0);
   if (files.ok()) {
     for (const storage::FileInfo& file : files.value()) {
-      put_bytes(as_bytes(file.name), out_);
-      put_varint(file.size, out_);
+      out_.sized(as_bytes(file.name));
+      out_.varint(file.size);
     }
   }
   write(RecordKind::kListed);
@@ -90,7 +90,7 @@ Result<SharedBytes> Recorder::read(const std::string& name) {
   auto bytes = to_.disk.read(name);
   ByteView rest = bytes.ok() ? bytes.value().view() : ByteView();
   put_status(bytes.ok() ? Status() : bytes.error(), out_);
-  put_varint(rest.size(), out_);
+  out_.varint(rest.size());
   write(RecordKind::kFile);
   while (!rest.empty() && is_recording()) {
     const ByteView part = rest.first(std::min(rest.size(), kRecordingPartBytes));
@@ -144,9 +144,9 @@ void Recorder::seen(const NodeView& view, Instant deadline) {
   for (std::size_t i = 0; i < kSeenFields; ++i) {
     if (now[i] != seen_[i]) changed |= std::uint64_t{1} << i;
   }
-  put_varint(changed, out_);
+  out_.varint(changed);
   for (std::size_t i = 0; i < kSeenFields; ++i) {
-    if (now[i] != seen_[i]) put_varint(zigzag(now[i] - seen_[i]), out_);
+    if (now[i] != seen_[i]) out_.varint(zigzag(now[i] - seen_[i]));
   }
   write(RecordKind::kTurnEnd);
   writer_.end_turn();

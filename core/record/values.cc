@@ -20,7 +20,7 @@ class Writer {
   void field(bool value) { out_.u8(value ? 1 : 0); }
   void field(NodeId value) { number(value.value()); }
   void field(Duration value) { field(value.nanoseconds()); }
-  void field(std::string_view value) { put_bytes(as_bytes(value), out_); }
+  void field(std::string_view value) { out_.sized(as_bytes(value)); }
   template <class Tag>
   void field(StrongId<Tag> value) {
     number(value.value());
@@ -41,7 +41,7 @@ class Writer {
   }
 
  private:
-  void number(std::uint64_t value) { put_varint(value, out_); }
+  void number(std::uint64_t value) { out_.varint(value); }
   ByteWriter out_;
 };
 
@@ -49,15 +49,15 @@ class Reader {
  public:
   explicit Reader(ByteView bytes) : in_(bytes) {}
 
-  void field(std::uint64_t& value) { value = take_varint(in_); }
-  void field(std::int64_t& value) { value = static_cast<std::int64_t>(take_varint(in_)); }
+  void field(std::uint64_t& value) { value = in_.varint(); }
+  void field(std::int64_t& value) { value = static_cast<std::int64_t>(in_.varint()); }
   void field(bool& value) {
     const std::uint8_t byte = in_.u8();
     value = byte == 1;
     is_good_ = is_good_ && byte <= 1;
   }
   void field(NodeId& value) {
-    const std::uint64_t number = take_varint(in_);
+    const std::uint64_t number = in_.varint();
     is_good_ = is_good_ && number < limits::kNodeIds;
     value = NodeId(static_cast<std::uint32_t>(number));
   }
@@ -66,15 +66,15 @@ class Reader {
     field(count);
     value = Duration::nanoseconds(count);
   }
-  void field(std::string_view& value) { value = as_text(take_bytes(in_)); }
-  void field(std::string& value) { value = std::string(as_text(take_bytes(in_))); }
+  void field(std::string_view& value) { value = as_text(in_.sized()); }
+  void field(std::string& value) { value = std::string(as_text(in_.sized())); }
   template <class Tag>
   void field(StrongId<Tag>& value) {
-    value = StrongId<Tag>(take_varint(in_));
+    value = StrongId<Tag>(in_.varint());
   }
   template <class Value>
   void field(std::vector<Value>& values) {
-    const std::uint64_t count = take_varint(in_);
+    const std::uint64_t count = in_.varint();
     is_good_ = is_good_ && count <= in_.remaining();  // each takes at least one byte
     for (std::uint64_t i = 0; i < count && is_good(); ++i) field(values.emplace_back());
   }
@@ -115,14 +115,16 @@ void raft_fields(Fields& to, Config& config) {
 
 template <class Fields, class Config>
 void config_fields(Fields& to, Config& config) {
-  auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, request_timeout, waiting,
-         unwritten, sessions, check_interval, scrub_pairs, hello_interval, form] = config;
+  auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
+         waiting, unwritten, sessions, check_interval, scrub_pairs, hello_interval, form] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
   auto& [segment_bytes] = wal;
   auto& [entries, bytes, trailing_entries, trailing_bytes, chunk_bytes] = snapshots;
   auto& [sessions_max, numbers_max] = sessions;
   fields(to, segment_bytes, entries, bytes, trailing_entries, trailing_bytes, chunk_bytes);
+  auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause] = store;
+  fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);
 }
@@ -135,8 +137,8 @@ void request_fields(auto& to, Is<Get> auto& request) {
   fields(to, key, at_follower);
 }
 void request_fields(auto& to, Is<Put> auto& request) {
-  auto& [key, value, once] = request;
-  fields(to, key, value, once);
+  auto& [key, value, once, is_json] = request;
+  fields(to, key, value, once, is_json);
 }
 void request_fields(auto& to, Is<ChangeMembers> auto& request) {
   auto& [promote, remove] = request.change;
@@ -184,7 +186,7 @@ bool may_be_started(const NodeConfig& config) {
          Duration() < raft.heartbeat_interval &&
          raft.heartbeat_interval < raft.election_timeout_min &&
          raft.election_timeout_min < raft.election_timeout_max && config.scrub_pairs > 0 &&
-         config.sessions.sessions > 0 && config.sessions.numbers > 0;
+         config.store.slice_keys > 0 && config.sessions.sessions > 0 && config.sessions.numbers > 0;
 }
 
 // --- Hashes ---
@@ -251,6 +253,11 @@ struct HashFields {
     const auto& [why, is_for_now] = answer;
     fields(hash, why, is_for_now);
   }
+  void operator()(const Got& answer) const { fields(hash, answer.value, answer.is_json); }
+  void operator()(const Failed& answer) const { fields(hash, answer.why, answer.applied); }
+  void operator()(const Called& answer) const {
+    fields(hash, kv::hash_of(*answer.outcome), answer.applied);
+  }
   void operator()(const MembersListed& answer) const {
     const auto& [cluster, configuration, index, is_committed, last, matches, leader] = *answer;
     fields(hash, cluster, hash_of_members(configuration), index, is_committed, last);
@@ -305,16 +312,16 @@ std::optional<Request> decode_request(ByteView bytes) {
 }
 
 void put_status(const Status& status, ByteWriter& out) {
-  if (status.ok()) return put_varint(0, out);
-  put_varint(1 + static_cast<std::uint64_t>(status.error().code), out);
-  put_bytes(as_bytes(status.error().message), out);
+  if (status.ok()) return out.varint(0);
+  out.varint(1 + static_cast<std::uint64_t>(status.error().code));
+  out.sized(as_bytes(status.error().message));
 }
 
 Status decode_status(ByteReader& in, Status& decoded) {
   decoded = {};
-  const std::uint64_t code = take_varint(in);
+  const std::uint64_t code = in.varint();
   if (in.ok() && code == 0) return {};
-  const std::string_view message = as_text(take_bytes(in));
+  const std::string_view message = as_text(in.sized());
   if (!in.ok() || code > 1 + static_cast<std::uint64_t>(ErrorCode::kNoSpace)) {
     return Error{ErrorCode::kInvalid, "a status is invalid"};
   }

@@ -122,7 +122,7 @@ void SnapshotIntake::turn() {
                    {storage::RemoveFile{storage::kIncomingTemporary}}});
   }
   if (retired_.empty()) return;
-  if (!retired_.back().discard(limits::kDiscardedPairsATurn)) retired_.pop_back();
+  if (!retired_.back().discard(kv::Work(limits::kDiscardedPairsATurn))) retired_.pop_back();
 }
 
 }  // namespace vesper::node

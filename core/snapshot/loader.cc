@@ -20,7 +20,7 @@ Status SnapshotLoader::feed(ByteView blocks) {
   if (!configuration_) return {};
   if (!has_sessions_) VESPER_TRY(load_sessions());
   if (!has_sessions_) return {};
-  const auto loaded = machine_.load_pairs(decoder_.content());
+  const auto loaded = machine_.load_store(decoder_.content());
   if (!loaded.ok()) return corrupt(before, loaded.error().message);
   decoder_.take(loaded.value());
   return {};
@@ -53,8 +53,7 @@ Status SnapshotLoader::load_sessions() {
 
 Status SnapshotLoader::finish() const {
   if (is_complete() && decoder_.fed() > 0 && has_sessions_ && decoder_.content().empty() &&
-      machine_.store().capture_bytes() == header().pair_bytes &&
-      machine_.state_hash() == header().state_hash) {
+      machine_.store().is_loaded() && machine_.state_hash() == header().state_hash) {
     return {};
   }
   return corrupt(0, "the contents are not those of the header");

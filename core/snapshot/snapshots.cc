@@ -87,7 +87,7 @@ void Snapshots::on_applied(const raft::Entry& entry, const raft::Raft& raft,
                            kv::StateMachine& machine) {
   const std::uint64_t entries = entry.index().value();
   const std::uint64_t bytes = log_bytes_ + entry.record().size();
-  const bool due = is_due(entries, bytes);
+  const bool due = is_due(entries, bytes) || is_postponed_;
   log_bytes_ = bytes;
   applied_ = entry.position();
   if (due) begin(entry.position(), raft.configurations().at(entry.index()), machine);
@@ -97,6 +97,7 @@ void Snapshots::begin(LogPosition last, const raft::Configuration& configuration
                       kv::StateMachine& machine) {
   const storage::SnapshotHeader end{.cluster = cluster_, .last = last, .log_bytes = log_bytes_};
   making_.emplace(Making{.writer = SnapshotWriter(end, configuration, machine)});
+  is_postponed_ = false;
   std::erase(leftovers_, storage::kSnapshotTemporary);  // creating the file replaces it
   // Reserves the whole file at once, so that a full disk is noticed before the work.
   making_ticket_ = submit({storage::CreateFile{.name = storage::kSnapshotTemporary,
@@ -177,6 +178,7 @@ void Snapshots::on_installed(const raft::SnapshotId& id, std::uint64_t log_bytes
   applied_ = id.last;
   was_refused_ = false;
   ends_capture_ = false;
+  is_postponed_ = false;
 }
 
 // --- Followers ---
@@ -266,7 +268,8 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine) {
   const bool tries_again = std::exchange(tries_again_, false);
   const bool begins = was_refused_ ? tries_again : wanted_ > newest().last.index;
   if (begins && !making_ && !making_ticket_) {
-    begin(applied_, raft.configurations().at(applied_.index), machine);
+    is_postponed_ = machine.is_busy();
+    if (!is_postponed_) begin(applied_, raft.configurations().at(applied_.index), machine);
   }
   go_on(raft, machine);
   if (files_.empty()) return;

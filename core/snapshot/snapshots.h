@@ -171,6 +171,7 @@ class Snapshots {
   bool was_refused_ = false;
   bool tries_again_ = false;
   bool ends_capture_ = false;  // of a snapshot that was given up
+  bool is_postponed_ = false;  // one begins when the entry in progress is applied
   Index wanted_;
   std::uint64_t log_bytes_ = 0;
   LogPosition applied_;                 // last applied entry; {0, 0}: none

@@ -4,15 +4,15 @@ namespace vesper::node {
 
 namespace {
 
-// Begins a capture, completes the header, and encodes everything before the pairs.
+// Begins a capture, completes the header, and encodes everything before the store.
 storage::SnapshotEncoder begin(storage::SnapshotHeader& header, const raft::Configuration& members,
                                kv::StateMachine& machine) {
   std::vector<std::byte> content;
   members.encode(content);
   header.configuration_bytes = content.size();
-  machine.begin_capture(content);
+  machine.sessions().encode(content);
   header.session_bytes = content.size() - header.configuration_bytes;
-  header.pair_bytes = machine.store().capture_bytes();
+  header.store_bytes = machine.begin_capture(content);
   header.state_hash = machine.state_hash();
   storage::SnapshotEncoder encoder(header);
   ByteWriter(encoder.content()).bytes(content);

@@ -6,6 +6,7 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
+#include "core/base/version.h"
 #include "core/storage/small_file.h"
 #include "core/storage/wal_format.h"
 
@@ -16,7 +17,7 @@ namespace {
 // u64 magic, u32 format version, u32 node, u64 incarnation, u64 cluster, u32 founders, u32 zero,
 // then a u64 for each founder, then the CRC-32C of everything before it.
 constexpr std::uint64_t kIdentityMagic = 0x54'4e'45'44'49'50'53'56ULL;  // "VSPIDENT"
-constexpr std::uint32_t kIdentityVersion = 1;
+constexpr std::uint32_t kIdentityVersion = 2;
 constexpr const char* kIdentityFile = "identity";
 
 Error corrupt_identity(const char* what) {
@@ -41,8 +42,9 @@ Result<Identity> decode_identity(ByteView bytes) {
     return corrupt_identity("the checksum differs");
   }
   if (version != kIdentityVersion) {
-    return Error{ErrorCode::kMismatch, fmt::format("{}: format version {}, this program reads {}",
-                                                   kIdentityFile, version, kIdentityVersion)};
+    return Error{ErrorCode::kMismatch,
+                 fmt::format("{}: format version {}, this program reads {}{}", kIdentityFile,
+                             version, kIdentityVersion, version == 1 ? kWayFromFormat1 : "")};
   }
   if (founders > limits::kNodes ||
       summed.size() != in.offset() + founders * sizeof(std::uint64_t) ||

@@ -12,7 +12,6 @@ namespace vesper::storage {
 namespace {
 
 constexpr std::uint64_t kSnapshotMagic = 0x50'41'4e'53'4b'50'53'56ULL;  // "VSPKSNAP"
-constexpr std::uint32_t kSnapshotVersion = 1;
 constexpr std::size_t kHeaderBytes = 80;
 constexpr std::size_t kSumBytes = 4;
 constexpr std::size_t kPayloadBytes = kSnapshotBlockBytes - kSumBytes;
@@ -35,7 +34,7 @@ Error corrupt(std::uint64_t offset, const std::string& what) {
 }  // namespace
 
 std::uint64_t SnapshotHeader::file_bytes() const {
-  const std::uint64_t content = kHeaderBytes + configuration_bytes + session_bytes + pair_bytes;
+  const std::uint64_t content = kHeaderBytes + configuration_bytes + session_bytes + store_bytes;
   return content + (content + kPayloadBytes - 1) / kPayloadBytes * kSumBytes;
 }
 
@@ -80,7 +79,7 @@ SnapshotEncoder::SnapshotEncoder(const SnapshotHeader& header) : header_(header)
   out.u64(header.log_bytes);
   out.u64(header.state_hash);
   out.u64(header.session_bytes);
-  out.u64(header.pair_bytes);
+  out.u64(header.store_bytes);
   out.u64(header.configuration_bytes);
   VESPER_CHECK(content_.size() == kHeaderBytes);
 }
@@ -152,10 +151,10 @@ Status SnapshotDecoder::read_header(ByteView payload, std::uint32_t sum) {
   header.log_bytes = in.u64();
   header.state_hash = in.u64();
   header.session_bytes = in.u64();
-  header.pair_bytes = in.u64();
+  header.store_bytes = in.u64();
   header.configuration_bytes = in.u64();
   if (!in.ok() || magic != kSnapshotMagic) return corrupt(0, "the file is not a snapshot");
-  if (version != kSnapshotVersion) {
+  if (version != version_) {
     // If the block does not verify, the version itself may be damaged.
     if (block_sum(header.cluster, header.last, 0, payload) != sum) {
       return corrupt(0, "block 0 does not verify");
@@ -166,7 +165,7 @@ Status SnapshotDecoder::read_header(ByteView payload, std::uint32_t sum) {
   }
   constexpr std::uint64_t kPartMax = std::uint64_t{1} << 60;
   if (zero != 0 || header.configuration_bytes > kPartMax || header.session_bytes > kPartMax ||
-      header.pair_bytes > kPartMax || header.last.index == Index(0)) {
+      header.store_bytes > kPartMax || header.last.index == Index(0)) {
     return corrupt(0, "the header contradicts itself");
   }
   if (header.file_bytes() != file_bytes_) {

@@ -13,7 +13,7 @@
 //                    parts below, the length of the log up to here, the hash of the state.
 //     configuration  the members at the last position (raft::Configuration)
 //     sessions       the clients' sessions
-//     pairs          as kv::Store::capture_next writes them
+//     store          as kv::StateMachine captures it
 //
 // The header determines the length of the file, so a truncated file is detected as damage. A file
 // is written under a temporary name, synced and renamed, so an existing snapshot is complete.
@@ -29,6 +29,7 @@
 
 namespace vesper::storage {
 
+inline constexpr std::uint32_t kSnapshotVersion = 2;
 inline constexpr std::uint64_t kSnapshotBlockBytes = kSectorBytes;
 
 struct SnapshotHeader {
@@ -38,7 +39,7 @@ struct SnapshotHeader {
   std::uint64_t state_hash = 0;
   std::uint64_t configuration_bytes = 0;
   std::uint64_t session_bytes = 0;
-  std::uint64_t pair_bytes = 0;
+  std::uint64_t store_bytes = 0;
 
   std::uint64_t file_bytes() const;
 };
@@ -81,7 +82,9 @@ class SnapshotEncoder {
 
 class SnapshotDecoder {
  public:
-  explicit SnapshotDecoder(std::uint64_t file_bytes) : file_bytes_(file_bytes) {}
+  // Version 1 differs only in the store's part.
+  explicit SnapshotDecoder(std::uint64_t file_bytes, std::uint32_t version = kSnapshotVersion)
+      : file_bytes_(file_bytes), version_(version) {}
 
   // Takes the next blocks. Only the last block of the file may be shorter than the others. Errors:
   // kCorruption (says what is wrong at which offset), kMismatch (another format version). After an
@@ -102,6 +105,7 @@ class SnapshotDecoder {
   Status read_header(ByteView payload, std::uint32_t sum);
 
   std::uint64_t file_bytes_;
+  std::uint32_t version_;
   std::uint64_t fed_ = 0;
   std::uint64_t blocks_ = 0;
   std::uint32_t checksum_ = 0;

@@ -22,10 +22,10 @@ namespace vesper::storage {
 
 namespace {
 
-constexpr std::size_t kKindBytes = 1;
+constexpr std::size_t kRecordKindBytes = 1;
 
 std::uint64_t framed_record(std::size_t record_bytes) {
-  return format::framed_bytes(kKindBytes + record_bytes);
+  return format::framed_bytes(kRecordKindBytes + record_bytes);
 }
 
 std::uint64_t kept_from(Wal::Use use, const WalOptions& options) {

@@ -2,6 +2,7 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
+#include "core/store/operation.h"
 
 namespace vesper::kv {
 
@@ -12,6 +13,9 @@ constexpr std::uint8_t kPutOnce = 2;
 constexpr std::uint8_t kRegister = 3;
 constexpr std::uint8_t kCheckPoint = 4;
 constexpr std::uint8_t kRegisterFor = 5;
+constexpr std::uint8_t kPutText = 6;
+constexpr std::uint8_t kPutTextOnce = 7;
+constexpr std::uint8_t kCall = 8;
 constexpr std::size_t kPutHeaderBytes = 5;
 constexpr std::size_t kOnceBytes = 16;
 static_assert(kPutHeaderBytes + kOnceBytes + limits::kKeyBytes + limits::kValueBytes <=
@@ -25,7 +29,7 @@ Error invalid(std::string why) {
 }  // namespace
 
 void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
-                const std::optional<IdempotencyKey>& once) {
+                const std::optional<IdempotencyKey>& once, Form form) {
   VESPER_CHECK(!key.empty());
   VESPER_CHECK(key.size() <= limits::kKeyBytes);
   VESPER_CHECK(value.size() <= limits::kValueBytes);
@@ -33,7 +37,7 @@ void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
 
   out.reserve(out.size() + kPutHeaderBytes + kOnceBytes + key.size() + value.size());
   ByteWriter writer(out);
-  writer.u8(once ? kPutOnce : kPut);
+  writer.u8(form == Form::kText ? (once ? kPutTextOnce : kPutText) : (once ? kPutOnce : kPut));
   if (once) {
     writer.u64(once->session.value());
     writer.u64(once->number.value());
@@ -70,10 +74,12 @@ Result<PutCommand> decode_put(ByteView payload) {
   ByteReader in(payload);
   PutCommand put;
   const std::uint8_t operation = in.u8();
-  if (in.ok() && operation != kPut && operation != kPutOnce) {
+  if (operation == kPutText || operation == kPutTextOnce) {
+    put.form = Form::kText;
+  } else if (in.ok() && operation != kPut && operation != kPutOnce) {
     return invalid("unknown operation " + std::to_string(operation));
   }
-  if (operation == kPutOnce) {
+  if (operation == kPutOnce || operation == kPutTextOnce) {
     put.once.emplace();
     put.once->session = SessionId(in.u64());
     put.once->number = RequestNumber(in.u64());
@@ -93,6 +99,51 @@ Result<PutCommand> decode_put(ByteView payload) {
   if (in.remaining() > limits::kValueBytes) return invalid("value over the limit");
   put.value_offset = in.offset();
   return put;
+}
+
+void encode_call(const CallCommand& call, std::vector<std::byte>& out) {
+  ByteWriter writer(out);
+  writer.u8(kCall);
+  writer.varint(call.origin ? call.origin->number : 0);
+  if (call.origin) {
+    writer.varint(call.origin->node.value());
+    writer.u64(call.origin->life);
+    writer.varint(call.origin->applied.value());
+    writer.varint(call.origin->request.value());
+  }
+  writer.varint(call.memory_max);
+  writer.sized({});
+  writer.varint(0);
+  writer.bytes(call.operation);
+}
+
+bool is_call(ByteView payload) {
+  return !payload.empty() && payload[0] == std::byte{kCall};
+}
+
+std::optional<CallCommand> decode_call(ByteView payload) {
+  if (!is_call(payload)) return std::nullopt;
+  ByteReader in(payload.subspan(1));
+  CallCommand call;
+  if (const std::uint64_t number = in.varint(); number != 0) {
+    const std::uint64_t node = in.varint();
+    if (node >= limits::kNodeIds) return std::nullopt;
+    call.origin = Origin{NodeId(static_cast<std::uint32_t>(node)), in.u64(), number,
+                         Index(in.varint()), RequestId(in.varint())};
+  }
+  call.memory_max = in.varint();
+  if (!in.sized().empty() || in.varint() != 0 || !in.ok()) return std::nullopt;
+  call.operation = in.bytes(in.remaining());
+  return call;
+}
+
+std::string describe(const CallCommand& call) {
+  Operation operation;
+  const std::optional<Failure> failure = decode_operation(call.operation, operation);
+  const std::string what = failure ? describe(*failure) : describe(operation);
+  if (!call.origin) return what;
+  return what + " (write " + std::to_string(call.origin->number) + " of " +
+         name_of(call.origin->node) + ")";
 }
 
 std::uint64_t pair_hash(ByteView key, ByteView value) {

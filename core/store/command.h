@@ -4,7 +4,11 @@
 //   u8 3  registers a session:  nothing more
 //   u8 4  a check point:        nothing more; changes nothing (core/node/consistency.h)
 //   u8 5  registers a session:  u64 its owner, not 0
-// A value is the client's JSON text, byte for byte; the core does not parse it.
+//   u8 6, u8 7  as 1 and 2, but the value is plain text, not JSON
+//   u8 8  a call:               varint Origin::number; unless it is 0: varint node, u64 life,
+//                               varint applied, varint request. Then varint memory_max; a user's
+//                               name after its length and a varint revision of the access rules
+//                               (both 0 so far); the operation to the end (operation.h)
 #pragma once
 
 #include <optional>
@@ -13,6 +17,7 @@
 #include "core/base/bytes.h"
 #include "core/base/result.h"
 #include "core/base/types.h"
+#include "core/store/record.h"
 
 namespace vesper::kv {
 
@@ -28,12 +33,33 @@ struct PutCommand {
   ByteView key;
   std::size_t value_offset = 0;  // in the payload
   std::optional<IdempotencyKey> once;
+  Form form = Form::kJson;
 };
+
+// The node at which a client waits for a write (origins.h).
+struct Origin {
+  NodeId node;
+  std::uint64_t life = 0;    // drawn at random when the node starts
+  std::uint64_t number = 0;  // counts from 1 in each life
+  Index applied;             // by the node, when it chose the number
+  RequestId request;         // finds the request in a recording or a simulation
+};
+struct CallCommand {
+  std::optional<Origin> origin;  // none: the leader's own (core/node/upkeep.h)
+  std::uint64_t memory_max = 0;  // it is in the log, so that all nodes decide the same
+  ByteView operation;
+};
+void encode_call(const CallCommand& call, std::vector<std::byte>& out);
+bool is_call(ByteView payload);
+// Nullopt: another command, or invalid bytes. Does not look at the operation.
+std::optional<CallCommand> decode_call(ByteView payload);
+// For people.
+std::string describe(const CallCommand& call);
 
 // Appends the payload to `out`. Requires: the key is not empty; key and value are within limits.h;
 // the session and the number of `once` are not 0.
 void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
-                const std::optional<IdempotencyKey>& once = std::nullopt);
+                const std::optional<IdempotencyKey>& once = std::nullopt, Form form = Form::kJson);
 void encode_register(std::vector<std::byte>& out, OwnerId owner = OwnerId());
 void encode_check_point(std::vector<std::byte>& out);
 

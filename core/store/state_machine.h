@@ -1,6 +1,6 @@
-// The replicated state machine: the store, and the sessions that decide which put takes effect in
-// it. Deterministic: the same entries in the same order give the same state, verdicts and hash on
-// every node. Node owns it and applies committed entries.
+// The replicated state machine: the store, and the sessions and origins that decide which write
+// takes effect in it. Deterministic: the same entries in the same order give the same state,
+// verdicts and hash on every node. Node owns it and applies committed entries.
 //
 // A retry becomes a log entry like the first attempt, and is answered after that entry is committed
 // and applied. The leader does not answer it from its sessions when it arrives: they may be out of
@@ -11,8 +11,8 @@
 #include <optional>
 #include <vector>
 
-#include "core/store/sessions.h"
-#include "core/store/store.h"
+#include "core/store/execution.h"
+#include "core/store/origins.h"
 
 namespace vesper::kv {
 
@@ -24,32 +24,58 @@ class StateMachine {
   // on all nodes.
   // Requires: index is above that of every earlier entry.
   Result<Verdict> apply(Index index, const SharedBytes& payload);
+  // The same in slices: call begin, then go_on while is_busy(). Only a call needs go_on.
+  Result<Verdict> begin(Index index, const SharedBytes& payload);
+  bool is_busy() const { return !payload_.empty(); }
+  void go_on(Work& work);
+  // About the command that was begun last.
+  struct LastCall {
+    std::optional<Origin> origin;
+    LeaseId lease = 0;  // that it grants or revokes
+  };
+  const LastCall& last_call() const { return call_; }
+  Execution& execution() { return execution_; }
 
-  // Captures the current state (store.h): the sessions, which are small, at once; the store's pairs
-  // in pieces.
-  void begin_capture(std::vector<std::byte>& sessions);
+  // Continues an operation that does not write. True: it is done.
+  bool read(Execution& execution, Work& work) { return execution.run(store_, work); }
+  // See Table.
+  bool free(Revision kept, Work& work) { return store_.free(kept, work); }
+  bool discard(Work work) { return store_.discard(work); }
+  void skip(Revision revisions) { store_.skip(revisions); }
+  // Checks the next part of the state in memory. False: it is damaged.
+  bool scrub(std::uint64_t keys);
+
+  // Captures the origins at once, and the store in pieces. Returns the size of both. (The sessions
+  // are a part of their own in a snapshot.) Requires: !is_busy().
+  std::uint64_t begin_capture(std::vector<std::byte>& out);
   void end_capture() { store_.end_capture(); }
   bool capture_next(std::size_t bytes, std::vector<std::byte>& out) {
     return store_.capture_next(bytes, out);
   }
-  // Load a capture into an empty state machine. The sessions must be ones that entries up to
-  // `applied` can produce. Errors: kInvalid.
+  // Load a snapshot into an empty state machine. The sessions must be ones that entries up to
+  // `applied` can produce. load_store returns how many bytes it has used. Errors: kInvalid.
   Status load_sessions(ByteView bytes, SessionBounds bounds, Index applied);
-  Result<std::size_t> load_pairs(ByteView bytes) { return store_.load(bytes); }
-  bool discard(std::size_t pairs) { return store_.discard(pairs); }
-
-  // Checks the next part of the state in memory (store.h). nullopt: not finished yet. Otherwise:
-  // whether the state matches state_hash().
-  std::optional<bool> scrub(std::size_t pairs, std::size_t bytes);
+  Result<std::size_t> load_store(ByteView bytes);
 
   const Store& store() const { return store_; }
   const Sessions& sessions() const { return sessions_; }
-  // Covers both. Equal to the store's hash while no session was ever opened.
-  std::uint64_t state_hash() const { return store_.state_hash() + sessions_.state_hash(); }
+  const Origins& origins() const { return origins_; }
+  // Covers all three. It can be compared with that of another node unless is_busy().
+  std::uint64_t state_hash() const {
+    return store_.state_hash() + sessions_.state_hash() + origins_.state_hash();
+  }
 
  private:
+  Result<Verdict> begin_call(Index index, const SharedBytes& payload);
+
   Store store_;
   Sessions sessions_;
+  Origins origins_;
+  bool has_origins_ = false;  // while it loads
+  LastCall call_;
+  SharedBytes payload_;  // of the call in progress
+  Execution execution_;
+  std::size_t scrub_steps_ = 0;  // since the sessions were checked
 };
 
 }  // namespace vesper::kv

@@ -1,152 +1,124 @@
 #include "core/store/store.h"
 
-#include "core/base/limits.h"
-#include "core/store/command.h"
-
 namespace vesper::kv {
 
 namespace {
 
-constexpr std::size_t kPairHeadBytes = 8;
-
-std::uint64_t pair_bytes(std::string_view key, const SharedBytes& value) {
-  return kPairHeadBytes + key.size() + value.size();
+std::string key_of_lease(LeaseId id) {
+  FieldWriter<sizeof id> key;
+  key.u64(static_cast<std::uint64_t>(id));
+  return std::string(as_text(key.view()));
 }
 
-void write_pair(std::string_view key, const SharedBytes& value, std::vector<std::byte>& bytes) {
-  ByteWriter out(bytes);
-  out.u32(static_cast<std::uint32_t>(key.size()));
-  out.u32(static_cast<std::uint32_t>(value.size()));
-  out.bytes(as_bytes(key));
-  out.bytes(value.view());
+Lease lease_in(const Record& record) {
+  const KeyValue fields = record.fields();
+  return {.id = fields.lease, .seconds = fields.version, .serial = fields.revision};
 }
 
 }  // namespace
 
-Status Store::apply(const SharedBytes& payload) {
-  const auto command = decode_put(payload.view());
-  if (!command.ok()) return command.error();
-  const std::string_view key = as_text(command.value().key);
-  // A copy: the entry may be part of a large message, which would otherwise stay in memory.
-  SharedBytes value = SharedBytes::copy_of(payload.view().subspan(command.value().value_offset));
+// --- Keys ---
 
-  const auto at = values_.lower_bound(key);
-  const bool is_there = at != values_.end() && at->first == key;
-  keep_for_capture(key, is_there ? &at->second : nullptr);
-  if (!is_there) {
-    insert(at, key, std::move(value));
-    return {};
+std::uint64_t Store::growth(std::string_view key, std::size_t value_bytes) const {
+  const Record* const current = get(key);
+  if (current == nullptr) return kRecordOverhead + key.size() + value_bytes;
+  return value_bytes - std::min(value_bytes, current->value().size());
+}
+
+Record Store::put(KeyValue fields) {
+  const KeyTree::Place place = keys_.tree().find(fields.key);
+  fields.created = fields.revision = keys_.revision() + 1;
+  fields.version = 1;
+  Record replaced;
+  if (const Versions* known = place.get(fields.key); known && known->is_live()) {
+    replaced = known->newest();
+    const KeyValue before = replaced.fields();
+    fields.created = before.created;
+    fields.version = before.version + 1;
   }
-  add_to_sum(key,
-             pair_hash(as_bytes(key), value.view()) - pair_hash(as_bytes(key), at->second.view()));
-  pair_bytes_ += value.size() - at->second.size();
-  at->second = std::move(value);
-  return {};
+  Record record(fields);
+  if (fields.lease != 0 || !attached_.empty()) attach(place, record);
+  keys_.add(place, std::move(record));
+  return replaced;
 }
 
-void Store::insert(Values::iterator at, std::string_view key, SharedBytes value) {
-  add_to_sum(key, pair_hash(as_bytes(key), value.view()));
-  pair_bytes_ += pair_bytes(key, value);
-  values_.emplace_hint(at, key, std::move(value));
+void Store::erase(KeyTree::Place place) {
+  const Record& record = place.get()->newest();
+  if (!attached_.empty()) attached_.erase({record.fields().lease, record.key()});
+  keys_.erase(place);
 }
 
-void Store::add_to_sum(std::string_view key, std::uint64_t change) {
-  sum_ += change;
-  if (scrub_ && key <= scrub_->passed) scrub_->sum += change;
+// The record is about to be added: its key leaves its old lease, and joins its new one.
+void Store::attach(KeyTree::Place place, const Record& record) {
+  if (place.get() != nullptr) attached_.erase({place.get()->newest().fields().lease, record.key()});
+  if (const LeaseId id = record.fields().lease; id != 0) attached_.emplace(id, record.key());
 }
 
-std::optional<bool> Store::scrub(std::size_t pairs, std::size_t bytes) {
-  VESPER_CHECK(pairs > 0 && bytes > 0);
-  if (!scrub_) scrub_ = Scrub();
-  auto at = values_.upper_bound(scrub_->passed);
-  auto last = values_.end();
-  for (std::size_t seen = 0; at != values_.end() && pairs > 0 && seen < bytes; ++at, --pairs) {
-    scrub_->sum += pair_hash(as_bytes(at->first), at->second.view());
-    seen += pair_bytes(at->first, at->second);
-    last = at;
+// --- Leases ---
+
+std::optional<Lease> Store::lease(LeaseId id) const {
+  const Record* const record = leases_.get(key_of_lease(id), leases_.revision());
+  return record == nullptr ? std::nullopt : std::optional(lease_in(*record));
+}
+
+bool Store::list_leases(Record& passed, Work& work, std::vector<Lease>& out) const {
+  for (auto place = leases_.resume(passed); place.get() != nullptr; place.advance(), work.spend()) {
+    if (!work.is_left()) return true;
+    passed = place.get()->newest();
+    if (place.get()->is_live()) out.push_back(lease_in(passed));
   }
-  if (at != values_.end()) {
-    scrub_->passed = last->first;
-    return std::nullopt;
+  return false;
+}
+
+void Store::grant(LeaseId id, std::int64_t seconds) {
+  const std::string key = key_of_lease(id);
+  const KeyValue fields{
+      .key = key, .revision = leases_.revision() + 1, .version = seconds, .lease = id};
+  leases_.add(leases_.tree().find(key), Record(fields));
+  commit_leases();
+}
+
+bool Store::revoke(LeaseId id, Work& work) {
+  for (; work.is_left(); work.spend()) {
+    const auto first = attached_.lower_bound({id, {}});
+    if (first == attached_.end() || first->first != id) {
+      leases_.erase(leases_.tree().find(key_of_lease(id)));
+      commit_leases();
+      return true;
+    }
+    work.spend_bytes(first->second.size());
+    erase(keys_.tree().find(first->second));
   }
-  const bool is_sound = scrub_->sum == sum_;
-  scrub_.reset();
-  return is_sound;
+  return false;
 }
 
-const SharedBytes* Store::get(std::string_view key) const {
-  const auto at = values_.find(key);
-  return at == values_.end() ? nullptr : &at->second;
+// Nobody reads the history of the leases.
+void Store::commit_leases() {
+  leases_.commit();
+  leases_.compact(leases_.revision());
 }
 
-// --- Captures ---
+// --- Snapshots ---
+
+bool Store::discard(Work& work) {
+  for (; work.is_left() && !attached_.empty(); work.spend()) attached_.erase(attached_.begin());
+  return keys_.discard(work) || leases_.discard(work);
+}
 
 void Store::begin_capture() {
-  capture_.emplace();
+  keys_.begin_capture();
+  leases_.begin_capture();
 }
 
-void Store::keep_for_capture(std::string_view key, const SharedBytes* before) {
-  if (!capture_ || (capture_->passed && key <= *capture_->passed)) return;
-  // Only the first change counts.
-  if (capture_->absent.contains(key) || capture_->before.contains(key)) return;
-  if (before == nullptr) {
-    capture_->absent.emplace(key);
-  } else {
-    capture_->before.emplace(key, *before);
-  }
+void Store::end_capture() {
+  keys_.end_capture();
+  leases_.end_capture();
 }
 
-bool Store::capture_next(std::size_t bytes, std::vector<std::byte>& out) {
-  VESPER_CHECK(capture_);
-  Capture& capture = *capture_;
-  auto at = capture.passed ? values_.upper_bound(*capture.passed) : values_.begin();
-  auto last = values_.end();
-  // Keys are never removed, so every key in `before` or `absent` is also in the map.
-  for (; at != values_.end() && out.size() < bytes; ++at) {
-    last = at;
-    if (!capture.absent.empty() && *capture.absent.begin() == at->first) {
-      capture.absent.erase(capture.absent.begin());
-    } else if (!capture.before.empty() && capture.before.begin()->first == at->first) {
-      write_pair(at->first, capture.before.begin()->second, out);
-      capture.before.erase(capture.before.begin());
-    } else {
-      write_pair(at->first, at->second, out);
-    }
-  }
-  if (at == values_.end()) {
-    capture_.reset();
-    return false;
-  }
-  if (last != values_.end()) capture.passed = last->first;
-  return true;
-}
-
-Result<std::size_t> Store::load(ByteView bytes) {
-  std::size_t taken = 0;
-  while (bytes.size() - taken >= kPairHeadBytes) {
-    ByteReader in(bytes.subspan(taken));
-    const std::uint32_t key_bytes = in.u32();
-    const std::uint32_t value_bytes = in.u32();
-    if (key_bytes == 0 || key_bytes > limits::kKeyBytes || value_bytes > limits::kValueBytes) {
-      return Error{ErrorCode::kInvalid, "a key or value with an invalid length"};
-    }
-    const ByteView key = in.bytes(key_bytes);
-    const ByteView value = in.bytes(value_bytes);
-    if (!in.ok()) break;
-    if (!values_.empty() && as_text(key) <= values_.rbegin()->first) {
-      return Error{ErrorCode::kInvalid, "the keys are not in ascending order"};
-    }
-    insert(values_.end(), as_text(key), SharedBytes::copy_of(value));
-    taken += in.offset();
-  }
-  return taken;
-}
-
-bool Store::discard(std::size_t pairs) {
-  capture_.reset();
-  scrub_.reset();
-  for (; pairs > 0 && !values_.empty(); --pairs) values_.erase(values_.begin());
-  return !values_.empty();
+Status Store::load(ByteView& bytes) {
+  VESPER_TRY(keys_.load(bytes, [this](auto place, const Record& next) { attach(place, next); }));
+  if (!keys_.is_loaded()) return {};
+  return leases_.load(bytes, [](auto /*place*/, const Record& /*next*/) {});
 }
 
 }  // namespace vesper::kv

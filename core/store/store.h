@@ -1,82 +1,77 @@
-// The replicated store: an ordered map from key to value. Deterministic: the same commands in the
-// same order give the same contents and the same hash on every node. StateMachine owns it. A
-// capture writes the contents of one moment in pieces, while commands continue: if a command
-// changes a key that the capture has not reached, the old value is kept until then.
+// The replicated store: the keys, and the leases that own some of them. Deterministic: the same
+// changes in the same order give the same contents and the same hash on every node. StateMachine
+// owns it; execution.h turns operations into the steps that are offered here.
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <map>
-#include <optional>
 #include <set>
-#include <string>
-#include <vector>
 
-#include "core/base/bytes.h"
-#include "core/base/result.h"
+#include "core/store/table.h"
 
 namespace vesper::kv {
 
+struct Lease {
+  LeaseId id = 0;
+  std::int64_t seconds = 0;  // to live
+  Revision serial = 0;       // tells leases apart that had the same id
+};
+
 class Store {
  public:
-  // Applies one put. The caller has decided that it takes effect. Invalid bytes change nothing and
-  // return an error, on all nodes.
-  Status apply(const SharedBytes& payload);
+  const Table& keys() const { return keys_; }
+  // The current record; nullptr: the key does not exist.
+  const Record* get(std::string_view key) const { return keys_.get(key, keys_.revision()); }
+  std::size_t size() const { return static_cast<std::size_t>(keys_.tree().live()); }
+  // What counts against the limit of the store's size.
+  std::uint64_t memory() const { return keys_.live_memory() + leases_.live_memory(); }
+  // By how much a put would raise it.
+  std::uint64_t growth(std::string_view key, std::size_t value_bytes) const;
 
-  // Nullptr if the key is absent.
-  const SharedBytes* get(std::string_view key) const;
+  // --- Changes of keys. They get the next revision, and are invisible until commit() ---
 
-  // Starts a capture of the current contents and ends any earlier one. Ensures: capture_next will
-  // write capture_bytes() bytes.
+  // Sets the revisions and the version itself. Returns the record that it replaces, if any.
+  Record put(KeyValue fields);
+  // Requires: the key at this place of keys().tree() is live. Places stay valid.
+  void erase(KeyTree::Place place);
+  void commit() { keys_.commit(); }
+  void compact(Revision to) { keys_.compact(to); }
+  void skip(Revision revisions) { keys_.skip(revisions); }
+
+  // --- Leases ---
+
+  std::optional<Lease> lease(LeaseId id) const;
+  // Appends the leases after `passed`, and moves it on. True: there are more.
+  bool list_leases(Record& passed, Work& work, std::vector<Lease>& out) const;
+  // Requires: there is no such lease.
+  void grant(LeaseId id, std::int64_t seconds);
+  // Erases the lease's keys, and then the lease. False: call it again. Requires: it exists.
+  bool revoke(LeaseId id, Work& work);
+
+  // --- As in Table. A snapshot has the keys, then the leases ---
+
+  bool free(Revision kept, Work& work) {
+    return leases_.free(INT64_MAX, work) || keys_.free(kept, work);
+  }
+  bool discard(Work& work);
+  bool scrub(std::uint64_t keys) { return keys_.scrub(keys) && leases_.scrub(keys); }
+  std::uint64_t state_hash() const { return keys_.state_hash() + 3 * leases_.state_hash(); }
+  std::uint64_t capture_bytes() const { return keys_.capture_bytes() + leases_.capture_bytes(); }
   void begin_capture();
-  // Appends the next pairs in key order, until `out` holds at least `bytes` bytes or the capture is
-  // complete: u32 key length, u32 value length, key, value. Requires: a capture is in progress.
-  // True: there is more.
-  bool capture_next(std::size_t bytes, std::vector<std::byte>& out);
-  void end_capture() { capture_.reset(); }
-  // The size of a capture of the current contents.
-  std::uint64_t capture_bytes() const { return pair_bytes_; }
-
-  // Adds the complete pairs at the start of `bytes`, in capture_next's format, and returns how many
-  // bytes they take. Requires: no command was applied. Errors: kInvalid, for bytes that no capture
-  // produces.
-  Result<std::size_t> load(ByteView bytes);
-
-  // Frees up to `pairs` pairs. True: there are more. (Freeing a large store at once would block its
-  // owner.)
-  bool discard(std::size_t pairs);
-
-  // Hashes the next pairs in memory, between commands: up to `pairs` pairs, or until `bytes` bytes
-  // are reached. nullopt: not finished yet. Otherwise: whether the sum of all pairs is
-  // state_hash(); the next call starts again. Requires: pairs > 0, bytes > 0.
-  std::optional<bool> scrub(std::size_t pairs, std::size_t bytes);
-
-  std::size_t size() const { return values_.size(); }
-  // A hash of the contents, whatever commands led to them: a sum over all pairs, updated in
-  // constant time.
-  std::uint64_t state_hash() const { return sum_; }
+  bool capture_next(std::size_t bytes, std::vector<std::byte>& out) {
+    return keys_.capture_next(bytes, out) || leases_.capture_next(bytes, out);
+  }
+  void end_capture();
+  Status load(ByteView& bytes);
+  bool is_loaded() const { return leases_.is_loaded(); }
 
  private:
-  using Values = std::map<std::string, SharedBytes, std::less<>>;
-  struct Capture {
-    std::optional<std::string> passed;  // every key up to it is written
-    Values before;                      // old values of changed keys after it
-    // Keys after it that did not exist.
-    std::set<std::string, std::less<>> absent;
-  };
-  struct Scrub {
-    std::string passed;     // every key up to it is in the sum
-    std::uint64_t sum = 0;  // includes later commands' changes
-  };
-  void add_to_sum(std::string_view key, std::uint64_t change);
-  void keep_for_capture(std::string_view key, const SharedBytes* before);
-  void insert(Values::iterator at, std::string_view key, SharedBytes value);
+  void attach(KeyTree::Place place, const Record& record);
+  void commit_leases();
 
-  Values values_;
-  std::uint64_t pair_bytes_ = 0;
-  std::optional<Capture> capture_;
-  std::optional<Scrub> scrub_;
-  std::uint64_t sum_ = 0;
+  Table keys_;
+  // A lease is a record too: the key is its id, and the version is its time to live.
+  Table leases_;
+  // The keys that have a lease. They are views into the newest records.
+  std::set<std::pair<LeaseId, std::string_view>> attached_;
 };
 
 }  // namespace vesper::kv

@@ -13,8 +13,6 @@ constexpr const char* kOutcomeHeader = "Vesper-Outcome";
 constexpr const char* kRejected = "rejected";
 constexpr const char* kUnknown = "unknown";
 constexpr const char* kFail = R"({"code":"fail"})";
-// Up to this size, copying a value into its reply is cheaper than sharing it.
-constexpr std::size_t kCopiedBytes = 16 * 1024;
 
 struct NotDoneReply {
   const AddressBook& addresses;
@@ -29,6 +27,13 @@ struct NotDoneReply {
   HttpReply operator()(const node::DiskFull&) const {
     HttpReply reply =
         error_reply(507, "this node's disk is full: it refuses writes until there is free space");
+    reply.headers.emplace_back(kOutcomeHeader, kRejected);
+    return reply;
+  }
+  // The only failure of the store that these routes can meet.
+  HttpReply operator()(const node::Failed&) const {
+    HttpReply reply =
+        error_reply(507, "the store is full: delete keys, or raise vesperd --max-store-size");
     reply.headers.emplace_back(kOutcomeHeader, kRejected);
     return reply;
   }

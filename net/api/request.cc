@@ -109,6 +109,13 @@ HttpReply redirect_reply(std::string_view key, std::string_view value, std::stri
   return elsewhere_reply(leader, echo + ',');
 }
 
+std::optional<SharedBytes> escaped(const SharedBytes& text) {
+  if (is_plain_json(text.text())) return text;
+  std::string json;
+  if (!append_json_escaped(text.text(), json)) return std::nullopt;
+  return json.size() == text.size() ? text : SharedBytes::copy_of(as_bytes(json));
+}
+
 }  // namespace
 
 Result<KeyAndValue> parse_body(std::string_view body, bool needs_value) {
@@ -148,6 +155,15 @@ Result<ClientKey> parse_idempotency_key(std::string_view text) {
 
 // --- GET ---
 
+std::optional<SharedBytes> EscapedTexts::of(const SharedBytes& text) {
+  constexpr std::size_t kKept = 16;
+  for (const auto& [from, to] : known_) {
+    if (from.view().data() == text.view().data()) return to;
+  }
+  if (known_.size() == kKept) known_.pop_back();
+  return known_.emplace_front(text, escaped(text)).second;
+}
+
 Result<GetKey> GetKey::parse(const HttpRequest& request) {
   auto said = parse_body(request.body, false);
   if (!said.ok()) return said.error();
@@ -166,7 +182,15 @@ HttpReply GetKey::reply(const node::Answer& answer, const AddressBook& addresses
   HttpReply reply{.body = R"({"code":"success","payload":{"key":)"};
   append_json_string(key, reply.body);
   reply.body += R"(,"value":)";
-  append_value(*got->value, reply) += "}}";
+  if (got->is_json) {
+    append_value(*got->value, reply) += "}}";
+    return reply;
+  }
+  const bool is_shared = texts != nullptr && got->value->size() > kCopiedBytes;
+  const auto text = is_shared ? texts->of(*got->value) : escaped(*got->value);
+  if (!text) return error_reply(409, "the value is not UTF-8: read it with POST /v3/kv/range");
+  reply.body += '"';
+  append_value(*text, reply) += "\"}}";
   return reply;
 }
 
@@ -177,6 +201,9 @@ Result<PutKey> PutKey::parse(HttpRequest request, const ClientNumbers& clients) 
   auto said = parse_body(put.body, true);
   if (!said.ok()) return said.error();
   put.said = std::move(said.value());
+  if (put.said.value.starts_with('"') && put.said.value.find('\\') != std::string_view::npos) {
+    VESPER_CHECK(JsonReader(put.said.value).string(put.unescaped));
+  }
   if (const std::string_view query = query_of(request.target); !query.empty()) {
     return unknown_query(query);
   }
@@ -189,6 +216,10 @@ Result<PutKey> PutKey::parse(HttpRequest request, const ClientNumbers& clients) 
 
 node::Request PutKey::asked() const {
   node::Put put{.key = said.key, .value = said.value, .once = {}};
+  // A string is stored as its text, which is what etcd's clients expect to read.
+  put.is_json = !said.value.starts_with('"');
+  if (!put.is_json)
+    put.value = unescaped.empty() ? said.value.substr(1, said.value.size() - 2) : unescaped;
   if (once) put.once = {clients->session_of(once->client), once->number};
   return put;
 }

@@ -1,6 +1,7 @@
 // GET and PUT /request: reads or writes one key. net/README.md has a table of the replies.
 #pragma once
 
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,9 +28,21 @@ struct ClientKey {
 };
 Result<ClientKey> parse_idempotency_key(std::string_view text);
 
+// The last long texts that were read, as they appear between the quotes of a JSON string. So many
+// readers of one value share the work and the bytes.
+class EscapedTexts {
+ public:
+  // Nullopt: the text is not UTF-8.
+  std::optional<SharedBytes> of(const SharedBytes& text);
+
+ private:
+  std::deque<std::pair<SharedBytes, std::optional<SharedBytes>>> known_;  // newest first
+};
+
 struct GetKey {
   std::string key;
   bool at_follower = false;
+  EscapedTexts* texts = nullptr;  // optional
 
   // With the query ?read=follower, this node answers even if it is a follower.
   static Result<GetKey> parse(const HttpRequest& request);
@@ -43,6 +56,7 @@ struct PutKey {
   KeyAndValue said;
   std::optional<ClientKey> once;
   const ClientNumbers* clients = nullptr;
+  std::string unescaped;  // the value, if it is a string with escapes
 
   static Result<PutKey> parse(HttpRequest request, const ClientNumbers& clients);
   node::Request asked() const;

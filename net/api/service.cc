@@ -33,6 +33,7 @@ bool Service::is_from_peer(std::string_view path) const {
 }
 
 std::size_t Service::body_bytes_max(std::string_view target) const {
+  if (etcd::find_json_method(path_of(target)) != nullptr) return etcd::kJsonBytes;
   return is_from_peer(path_of(target)) ? 0 : kBodyBytes;
 }
 
@@ -58,6 +59,9 @@ std::optional<HttpReply> Service::handle(HttpTicket ticket, HttpRequest request)
   const std::string_view path = path_of(request.target);
   if (path == "/status") return on_status(request);
   if (path == "/peer") return on_peer(request);
+  if (const etcd::Method* method = etcd::find_json_method(path)) {
+    return etcd_.on_json(*method, request, *server_, ticket);
+  }
   auto begun = api::begin(std::move(request), clients_);
   if (auto* reply = std::get_if<HttpReply>(&begun)) return std::move(*reply);
   return ask(ticket, std::get<api::Call>(std::move(begun)));
@@ -67,7 +71,8 @@ std::optional<HttpReply> Service::handle(HttpTicket ticket, HttpRequest request)
 
 std::optional<HttpReply> Service::ask(HttpTicket ticket, api::Call call) {
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
-  const RequestId id(++last_id_);
+  if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
+  const RequestId id = runtime_.new_request();
   const api::Call& kept = waiting_.emplace(id, Waiting{ticket, std::move(call)}).first->second.call;
   const node::Request asked = std::visit([](const auto& each) { return each.asked(); }, kept);
   if (runtime_.ask(id, asked)) return std::nullopt;
@@ -76,7 +81,9 @@ std::optional<HttpReply> Service::ask(HttpTicket ticket, api::Call call) {
 }
 
 void Service::answered(RequestId id, const node::Answer& answer) {
-  const Waiting waiting = std::move(waiting_.extract(id).mapped());
+  const auto found = waiting_.extract(id);
+  if (!found) return etcd_.answered(id, answer);
+  const Waiting& waiting = found.mapped();
   server_->answer(
       waiting.ticket,
       std::visit([&](const auto& each) { return each.reply(answer, runtime_.addresses()); },
@@ -85,6 +92,7 @@ void Service::answered(RequestId id, const node::Answer& answer) {
 
 // Other nodes may still commit a put, or complete a leadership transfer or a membership change.
 void Service::ended() {
+  etcd_.ended();
   for (const auto& [id, waiting] : std::exchange(waiting_, {})) {
     const bool only_reads = std::holds_alternative<api::GetKey>(waiting.call) ||
                             std::holds_alternative<api::ListMembers>(waiting.call) ||
@@ -106,7 +114,8 @@ HttpReply Service::on_status(const HttpRequest& request) {
                             .nodes = book.lines(),
                             .uptime_seconds = uptime.count(),
                             .connections = server_->connections(),
-                            .pid = ::getpid()});
+                            .pid = ::getpid(),
+                            .store = runtime_.store()});
 }
 
 HttpReply Service::on_peer(const HttpRequest& request) {

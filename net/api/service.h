@@ -5,6 +5,7 @@
 #include <chrono>
 #include <map>
 
+#include "net/api/etcd/calls.h"
 #include "net/api/own_names.h"
 #include "net/api/routes.h"
 #include "net/http/message.h"
@@ -28,6 +29,8 @@ class Service : public HttpHandler, private Asker {
                                               std::size_t bytes) override;
   std::optional<HttpReply> refusal(const HttpHead& head) override;
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
+  bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
+  void on_call(const std::shared_ptr<GrpcCall>& call) override { etcd_.on_grpc(call); }
 
  private:
   std::optional<HttpReply> ask(HttpTicket ticket, api::Call call);
@@ -37,7 +40,9 @@ class Service : public HttpHandler, private Asker {
   // Asker
   void answered(RequestId id, const node::Answer& answer) override;
   void ended() override;
-  std::size_t waiting() const override { return waiting_.size(); }
+  std::size_t waiting() const override {
+    return waiting_.size() + etcd_.waiting() + server_->unfinished();
+  }
 
   Runtime& runtime_;
   OwnNames names_;
@@ -49,7 +54,8 @@ class Service : public HttpHandler, private Asker {
     api::Call call;  // the node's request has views into it
   };
   std::map<RequestId, Waiting> waiting_;
-  std::uint64_t last_id_ = Runtime::kHandOver.value();
+  api::EscapedTexts texts_;
+  etcd::Calls etcd_{runtime_};
 };
 
 }  // namespace vesper::net

@@ -66,6 +66,11 @@ HttpReply status_reply(const StatusFacts& facts) {
   fmt::format_to(out, R"(,"disk_full":{},"log_room":{},"snapshot_bytes":{})", view.disk_full,
                  view.log_room, view.snapshot_bytes);
   fmt::format_to(out, R"(,"checks":{},"differences":{})", view.checks, view.differences);
+  if (const kv::Store* store = facts.store) {
+    fmt::format_to(out, R"(,"revision":{},"compacted":{},"store_size":{},"history_size":{})",
+                   store->keys().revision(), store->keys().compacted(), store->memory(),
+                   store->keys().history_memory());
+  }
   append_doubt(view.doubt, reply.body);
   fmt::format_to(out, R"(,"state_hash":"{:016x}","cluster":"{:016x}","incarnation":"{:016x}")",
                  view.state_hash, view.cluster.value(), view.incarnation.value());

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/node/environment.h"
+#include "core/store/store.h"
 #include "net/http/message.h"
 
 namespace vesper::net::api {
@@ -16,7 +17,8 @@ struct StatusFacts {
   std::vector<std::string> nodes;  // addresses of all members
   double uptime_seconds = 0;
   std::size_t connections = 0;
-  std::int64_t pid = 0;  // lets the program that started the node recognize it
+  std::int64_t pid = 0;              // lets the program that started the node recognize it
+  const kv::Store* store = nullptr;  // null: the cluster is not formed
 };
 HttpReply status_reply(const StatusFacts& facts);
 

@@ -21,7 +21,8 @@ namespace {
 using storage::DiskOp;
 
 constexpr const char* kLockName = "lock";
-constexpr std::size_t kZerosBytes = 1024 * 1024;
+// The system may cache each of these writes as one page, which every later sync then walks.
+constexpr std::size_t kZerosBytes = 32 * 1024;
 constexpr std::size_t kPieceBytes = 64 * 1024;
 
 Error io_error(const std::string& operation, const std::string& name, int error = errno) {
@@ -151,9 +152,10 @@ class Executor {
 
   Status run(const storage::WriteFile& op) {
     VESPER_TRY(use(op.name));
-    struct stat info {};
-    if (::fstat(open_.get(), &info) != 0) return io_error("write", op.name);
-    if (op.offset + op.bytes.size() > static_cast<std::uint64_t>(info.st_size)) {
+    // Not fstat: after it, newer kernels update the file's time stamp with every write.
+    const off_t size = ::lseek(open_.get(), 0, SEEK_END);
+    if (size < 0) return io_error("write", op.name);
+    if (op.offset + op.bytes.size() > static_cast<std::uint64_t>(size)) {
       return Error{ErrorCode::kIo, "write " + op.name + ": the file has become shorter"};
     }
     return write_at(open_.get(), op.name, op.bytes, op.offset);

@@ -43,11 +43,16 @@ class Budget {
       return true;
     }
 
-    void give_back() {
-      budget_.free_ += amount_;
-      account_.used -= amount_;
-      amount_ = 0;
+    // The same, but the share may also shrink, which always succeeds.
+    bool resize(std::size_t amount) {
+      if (amount > amount_) return grow_to(amount);
+      budget_.free_ += amount_ - amount;
+      account_.used -= amount_ - amount;
+      amount_ = amount;
+      return true;
     }
+
+    void give_back() { resize(0); }
 
    private:
     Budget& budget_;

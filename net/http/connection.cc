@@ -14,7 +14,7 @@ namespace vesper::net {
 namespace {
 
 // An empty buffer with more capacity than this is freed.
-constexpr std::size_t kKeptBytes = 8 * 1024;
+constexpr std::size_t kKeptOutputBytes = 8 * 1024;
 
 // Sends what is left of the pieces, with one call. False: the connection has ended.
 bool send_pieces(int socket, std::array<std::string_view, 3> pieces, std::size_t& sent) {
@@ -68,7 +68,7 @@ bool HttpConnection::send() {
   sent_ = 0;
   value.reset();
   rest.clear();
-  empty(output, kKeptBytes);
+  empty(output, kKeptOutputBytes);
   return true;
 }
 

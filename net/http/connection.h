@@ -10,6 +10,7 @@
 #include <string>
 
 #include "net/http/clients.h"
+#include "net/http/grpc.h"
 #include "net/http/long_bodies.h"
 #include "net/http/message.h"
 #include "net/http/reader.h"
@@ -36,6 +37,9 @@ class HttpConnection : public EventLoop::Source {
     kBody,       // reads the body
     kWaiting,    // waits for the reply
     kAbandoned,  // the socket is closed, but its request still counts until it is answered
+    kMeasuring,  // finds the length of a long reply
+    kProducing,  // sends it
+    kGrpc,       // HTTP/2
     kStream,     // upgraded, no longer HTTP
     kClosing,    // closes after its output is sent, or lingers if the client has sent more
     kRefusing,   // lingers after its output is sent
@@ -100,6 +104,8 @@ class HttpConnection : public EventLoop::Source {
   std::optional<Budget::Share> share;      // budget for its body, or for a stream's input
   std::optional<LongBodies::Place> place;  // its place, if its body is long
   std::shared_ptr<ByteStream> stream;      // in state kStream
+  std::shared_ptr<LongReply> long_reply;   // in states kMeasuring and kProducing
+  std::unique_ptr<GrpcSession> grpc;       // in state kGrpc
   LoopTime active_at;                      // when a request or a reply last made progress
   LoopTime deadline = kNever;
   LoopTime armed = kNever;     // time of its entry in HttpConnections::armed_

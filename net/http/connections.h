@@ -26,6 +26,10 @@ class HttpConnections {
   HttpConnection* find(HttpTicket ticket) const;
   // Returns another connection with each call, and so all of them in turn; nullptr: there is none.
   HttpConnection* sweep();
+  template <class Visit>
+  void for_each(Visit visit) {
+    for (const auto& [id, connection] : open_) visit(*connection);
+  }
   void end(HttpConnection& connection);
   // Sends what it can without waiting, and closes all.
   void end_all();

@@ -7,6 +7,10 @@ namespace vesper::net {
 
 namespace {
 
+// The short escapes.
+constexpr std::string_view kLetters = "\"\\/bfnrt";
+constexpr std::string_view kMeanings = "\"\\/\b\f\n\r\t";
+
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
 }
@@ -215,8 +219,6 @@ bool JsonReader::read_hex4(unsigned& unit) {
 }
 
 bool JsonReader::read_escape(std::string* decoded) {
-  constexpr std::string_view kLetters = "\"\\/bfnrt";
-  constexpr std::string_view kMeanings = "\"\\/\b\f\n\r\t";
   const std::size_t begin = at_++;
   if (const std::size_t which = kLetters.find(here());
       !at_end() && which != std::string_view::npos) {
@@ -290,22 +292,32 @@ bool JsonReader::end() {
   return at_end() || fail("unexpected text after the value");
 }
 
-void append_json_string(std::string_view text, std::string& out) {
+bool append_json_escaped(std::string_view text, std::string& out) {
   constexpr std::string_view kHex = "0123456789abcdef";
-  out.push_back('"');
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out.push_back('\\');
-      out.push_back(c);
-    } else if (byte < 0x20) {
-      out.append("\\u00");
-      out.push_back(kHex[byte >> 4]);
-      out.push_back(kHex[byte & 15]);
+  bool is_utf8 = true;
+  while (!text.empty()) {
+    const auto byte = static_cast<unsigned char>(text.front());
+    const std::size_t length = byte < 0x80 ? plain_length(text) : utf8_length(text);
+    if (length > 0) {
+      out += text.substr(0, length);
+    } else if (const auto which = kMeanings.find(text.front()); which != std::string_view::npos) {
+      out += {'\\', kLetters[which]};
     } else {
-      out.push_back(c);
+      out += {'\\', 'u', '0', '0', kHex[byte >> 4], kHex[byte & 15]};
+      is_utf8 = is_utf8 && byte < 0x80;
     }
+    text.remove_prefix(length > 0 ? length : 1);
   }
+  return is_utf8;
+}
+
+bool is_plain_json(std::string_view text) {
+  return plain_length(text) == text.size();
+}
+
+void append_json_string(std::string_view text, std::string& out) {
+  out.push_back('"');
+  append_json_escaped(text, out);
   out.push_back('"');
 }
 

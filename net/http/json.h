@@ -77,5 +77,9 @@ class JsonReader {
 
 // Appends this UTF-8 text as a JSON string.
 void append_json_string(std::string_view text, std::string& out);
+// The same without the quotes. False: the text is not UTF-8.
+bool append_json_escaped(std::string_view text, std::string& out);
+// Whether it is ASCII that needs no escapes.
+bool is_plain_json(std::string_view text);
 
 }  // namespace vesper::net

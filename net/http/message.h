@@ -15,6 +15,7 @@
 #include "core/base/bytes.h"
 #include "core/base/result.h"
 #include "net/http/head.h"
+#include "net/http/long_reply.h"
 
 namespace vesper::net {
 
@@ -54,6 +55,7 @@ struct HttpReply {
   // `rest`, in this order.
   SharedBytes value;
   std::string rest;
+  std::shared_ptr<LongReply> long_body;  // instead of all other fields
 };
 
 // {"code":"fail","error":why}
@@ -62,6 +64,8 @@ HttpReply error_reply(int status, std::string_view why);
 HttpReply overloaded_reply(std::string_view why);
 // The target without its query.
 std::string_view path_of(std::string_view target);
+
+class GrpcCall;
 
 class HttpHandler {
  public:
@@ -82,6 +86,10 @@ class HttpHandler {
   }
   // nullopt: the reply comes later, through HttpServer::answer. Must not block the loop's thread.
   virtual std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) = 0;
+
+  // gRPC (grpc.h). on_call gets only the methods that exist. It answers at once or later.
+  virtual bool has_method(std::string_view /*path*/) const { return false; }
+  virtual void on_call(const std::shared_ptr<GrpcCall>& /*call*/) {}
 };
 
 // What clients use together. One client address gets at most 8/9 of each (net/http/budget.h).

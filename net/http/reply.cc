@@ -29,12 +29,16 @@ const char* reason_of(int status) {
       return "Request Timeout";
     case 409:
       return "Conflict";
+    case 412:
+      return "Precondition Failed";
     case 413:
       return "Payload Too Large";
     case 421:
       return "Misdirected Request";
     case 426:
       return "Upgrade Required";
+    case 429:
+      return "Too Many Requests";
     case 431:
       return "Request Header Fields Too Large";
     case 503:
@@ -65,7 +69,8 @@ void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
   if (reply.status != 101) {
     append_header("Content-Type", reply.content_type, out);
     fmt::format_to(std::back_inserter(out), "Content-Length: {}\r\n",
-                   reply.body.size() + reply.value.size() + reply.rest.size());
+                   reply.long_body ? reply.long_body->left()
+                                   : reply.body.size() + reply.value.size() + reply.rest.size());
   }
   out.append("\r\n");
   if (!form.is_head) out.append(reply.body);

@@ -19,14 +19,14 @@ namespace {
 
 // The system's maximum: a client that is rejected here retries only after a second.
 constexpr int kBacklog = 65'535;
-// Body bytes read, and long-value bytes sent, in one round: one or two milliseconds of work. The
+// Body bytes read in one round: one or two milliseconds of work. The
 // rest waits for the next rounds, so that the node and its peers do not wait.
 constexpr std::size_t kBodyBytesARound = 1024 * 1024;
-constexpr std::size_t kValueBytesARound = 1024 * 1024;
 // After this time, a round postpones reading, except from nodes and once from each client.
 constexpr std::chrono::milliseconds kReadTimeARound{2};
 // Read size for a head, in which most requests fit. The rest of a long body may not be needed.
 constexpr std::size_t kHeadReadBytes = 16 * 1024;
+constexpr std::size_t kPiecesARound = 256;
 constexpr int kAcceptsARound = 256;
 // What the system holds for a client that does not read. No budget counts these bytes.
 constexpr int kUnsentBytes = 32 * 1024;
@@ -145,6 +145,7 @@ bool HttpServer::is_idle(const HttpConnection& connection) const {
   if (connection.is_in_kept_place() || loop_.now() - connection.active_at < kIdleTime) return false;
   if (connection.state == State::kWaiting || connection.state == State::kAbandoned) return false;
   if (connection.watched == EPOLLOUT) return true;
+  if (connection.grpc) return !connection.grpc->is_busy() && !connection.has_input();
   const bool reads = connection.state == State::kHead || connection.state == State::kBody;
   return reads && !connection.has_output() && !connection.has_input();
 }
@@ -202,7 +203,11 @@ void HttpServer::refuse_connection(int socket) {
 void HttpServer::on_ready(HttpConnection& connection, std::uint32_t events) {
   if (!connection.is_open()) return;
   if ((events & (EPOLLERR | EPOLLHUP)) != 0) return end(connection);
-  if ((events & EPOLLOUT) != 0) return touch(connection);
+  if ((events & EPOLLOUT) != 0) {
+    const bool has_pieces = connection.grpc || connection.long_reply;
+    if (!has_pieces || ++pieces_ <= kPiecesARound) touch(connection);
+  }
+  if ((events & EPOLLIN) == 0) return;
   if (connection.is_trusted() || has_time_for(*connection.client)) return on_bytes(connection);
   if (!std::exchange(connection.is_postponed, true)) postponed_.push_back(connection.ticket());
 }
@@ -221,13 +226,14 @@ void HttpServer::read_postponed() {
     postponed_.pop_front();
     if (connection == nullptr) continue;
     connection->is_postponed = false;
-    if (connection->is_open() && connection->watched == EPOLLIN) on_bytes(*connection);
+    if (connection->is_open() && (connection->watched & EPOLLIN) != 0) on_bytes(*connection);
   } while (!postponed_.empty() && std::chrono::steady_clock::now() < until);
 }
 
 void HttpServer::on_bytes(HttpConnection& connection) {
   // Until the reply, further input stays in the system's buffer, even the connection's end.
-  if (connection.state == State::kWaiting || connection.state == State::kPipelined) {
+  if (connection.state == State::kWaiting || connection.state == State::kPipelined ||
+      connection.long_reply) {
     return pause(connection);
   }
   if (connection.state == State::kClosing || connection.state == State::kRefusing ||
@@ -253,6 +259,8 @@ void HttpServer::on_bytes(HttpConnection& connection) {
       return work(connection);
     case State::kStream:
       return feed_stream(connection);
+    case State::kGrpc:
+      return feed_grpc(connection);
     default:
       return;
   }
@@ -280,15 +288,21 @@ void HttpServer::end_round() {
   connections_.end_round();
   body_bytes_ = 0;
   value_bytes_ = 0;
+  pieces_ = 0;
 }
 
 void HttpServer::on_stop() {
   // Disconnects the clients in the backlog at once.
   listener_.close();
+  go_away();
+  connections_.for_each([](HttpConnection& each) {
+    if (each.grpc) each.grpc->produce(kValueBytesARound, each.output);
+  });
   connections_.end_all();
 }
 
 void HttpServer::on_late(HttpConnection& connection) {
+  if (connection.grpc) return on_grpc_late(connection);
   // The client does not read replies, so it would not read a refusal either.
   if (connection.watched == EPOLLOUT) return end(connection);
   switch (connection.state) {
@@ -350,6 +364,8 @@ void HttpServer::begin_long_reply() {
 
 // Sends all output. While the client does not accept it, its next request has to wait.
 void HttpServer::flush(HttpConnection& connection) {
+  if (connection.grpc) return flush_grpc(connection);
+  if (connection.long_reply) return flush_long_reply(connection);
   const std::size_t before = connection.unsent_bytes();
   const bool has_value = connection.value != nullptr;
   const bool must_wait = has_value && value_bytes_ >= kValueBytesARound;
@@ -383,6 +399,9 @@ void HttpServer::flush(HttpConnection& connection) {
       if (connection.watched == EPOLLOUT) watch(connection, 0);
       return;
     case State::kLingering:
+    case State::kMeasuring:
+    case State::kProducing:
+    case State::kGrpc:
     case State::kAbandoned:
     case State::kClosed:
       return;

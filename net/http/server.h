@@ -49,10 +49,16 @@ class HttpServer : private EventLoop::User,
   bool may_wait(HttpTicket ticket);
   // Sends a reply that the handler did not return at once. Ignored if the client has disconnected.
   void answer(HttpTicket ticket, const HttpReply& reply);
+  // Call before a stop: tells the gRPC clients to send their next calls to other nodes.
+  void go_away();
+  // The connections with a gRPC call or a long reply in progress. Takes linear time.
+  std::size_t unfinished();
 
  private:
   using State = HttpConnection::State;
   static constexpr std::size_t kReadBytes = 64 * 1024;
+  // Bytes of long replies sent in one round: one or two milliseconds of work.
+  static constexpr std::size_t kValueBytesARound = 1024 * 1024;
 
   // --- Called by the loop ---
   void on_ready(std::uint32_t events) override;  // the listener
@@ -99,6 +105,15 @@ class HttpServer : private EventLoop::User,
   void refuse(HttpConnection& connection, const HttpReply& reply);
   void feed_stream(HttpConnection& connection);
 
+  // --- server_pieces.cc ---
+  std::size_t piece_bytes() const;
+  bool send_piece(HttpConnection& connection, std::size_t held);
+  void flush_long_reply(HttpConnection& connection);
+  void begin_grpc(HttpConnection& connection);
+  void feed_grpc(HttpConnection& connection);
+  void flush_grpc(HttpConnection& connection);
+  void on_grpc_late(HttpConnection& connection);
+
   // --- Long bodies ---
   // False: the request waits for its turn, or was refused.
   bool await_turn(HttpConnection& connection);
@@ -121,6 +136,8 @@ class HttpServer : private EventLoop::User,
   std::deque<HttpTicket> unsent_;  // their replies with long values wait to be sent, oldest first
   std::size_t body_bytes_ = 0;     // read in this round
   std::size_t value_bytes_ = 0;    // sent in this round
+  std::size_t pieces_ = 0;         // connections that may send their next piece in this round
+  bool is_leaving_ = false;
   std::uint16_t port_ = 0;
   FileDescriptor listener_;
   LoopTime accept_again_ = kNever;

@@ -56,6 +56,8 @@ void HttpServer::work(HttpConnection& connection) {
       connection.value) {
     return;
   }
+  const bool is_new = connection.state == State::kHead && connection.requests == 0;
+  if (is_new && connection.reader.waiting().starts_with(kHttp2Start)) return begin_grpc(connection);
   if (connection.state == State::kBody || work_on_head(connection)) work_on_body(connection);
 }
 
@@ -146,6 +148,12 @@ void HttpServer::respond(HttpConnection& connection, const HttpReply& reply) {
   connection.waits.give_back();
   if (connection.place && reply.status != 503) connection.place->answered(loop_.now());
   connection.place.reset();
+  if (reply.long_body) {
+    connection.long_reply = reply.long_body;
+    connection.state = State::kMeasuring;
+    set_deadline(connection, limits_.write_time);
+    return touch(connection);
+  }
   if (!reply.value.empty() && !connection.form.is_head) {
     connection.value = values_.hold(reply.value, connection.client);
     if (!connection.value) {

@@ -16,9 +16,10 @@ namespace vesper::net {
 
 namespace {
 
-// Events handled in one round; the others wait for the next. The core runs after each round, so
-// peers and the disk do not wait long behind a thousand clients.
-constexpr int kEventsARound = 256;
+// Events taken in one round; the others wait for the next. The server limits the time that it
+// spends on them. So a peer or a second client waits only a few rounds behind 16,000 busy
+// connections.
+constexpr int kEventsARound = 4096;
 
 Error io_error(const char* what) {
   return {ErrorCode::kIo, std::string(what) + ": " + std::strerror(errno)};

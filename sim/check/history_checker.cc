@@ -27,6 +27,7 @@ void HistoryChecker::on_applied(Instant at, const node::NodeView& /*view*/,
   if (entry.index() != applied_.next()) return;
   applied_ = entry.index();
   if (applied.verdict != kv::Verdict::kApplied) return;  // a no-op, or a put without effect
+  if (kv::is_call(entry.payload())) return;              // see calls.h
   const auto put = kv::decode_put(entry.payload());
   if (!put.ok()) return;  // a registration
   violations_.set_now(at);
@@ -57,7 +58,7 @@ void HistoryChecker::end(Instant at, OperationId id, const node::Answer* answer)
     if (const SharedBytes* value = value_of(*answer)) operation.value = std::string(value->text());
   }
   recorded.is_open = false;
-  witness_.add(operation);
+  if (operation.kind != OperationKind::kCall) witness_.add(operation);
   while (!operations_.empty() && !operations_.front().is_open) {
     operations_.pop_front();
     ++first_open_;
@@ -78,7 +79,7 @@ void HistoryChecker::judge() {
 Linearizability HistoryChecker::judged() const {
   Witness whole = witness_;
   for (const Recorded& each : operations_) {
-    if (each.is_open) whole.add(each.operation);
+    if (each.is_open && each.operation.kind != OperationKind::kCall) whole.add(each.operation);
   }
   return whole.judged();
 }

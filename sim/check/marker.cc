@@ -189,10 +189,10 @@ void Marker::see_piece(const raft::Message& message, const raft::SnapshotRequest
   sent.next = std::max(sent.next, piece.offset + piece.chunk.size());
 }
 
-void Marker::on_applied(Instant, const node::NodeView& view, const raft::Entry&,
+void Marker::on_applied(Instant, const node::NodeView& view, const raft::Entry& entry,
                         const node::Applied& applied) {
   // Counted only on the leader, so that each entry counts once.
-  if (view.role != node::Role::kLeader) return;
+  if (view.role != node::Role::kLeader || kv::is_call(entry.payload())) return;
   switch (applied.verdict) {
     case kv::Verdict::kNone:
     case kv::Verdict::kApplied:

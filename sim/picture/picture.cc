@@ -40,6 +40,7 @@ std::string text_of(const raft::Entry& entry) {
   if (entry.kind() != raft::EntryKind::kCommand) return "start of the term";
   if (kv::registers(entry.payload())) return "register";
   if (kv::is_check_point(entry.payload())) return "check point";
+  if (const auto call = kv::decode_call(entry.payload())) return shortened(kv::describe(*call));
   const auto put = kv::decode_put(entry.payload());
   if (!put.ok()) return "unknown";
   return fmt::format("put {} {}", shortened(as_text(put.value().key)),
@@ -334,7 +335,8 @@ void Picture::on_frame(Instant at, const FrameStep& step) {
 
 void Picture::on_invoke(Instant at, const Operation& operation) {
   add(Kind::kInvoke, at, operation.id.value(), operation.client.value(), operation.node,
-      static_cast<std::uint64_t>(operation.kind), shortened(operation.key),
+      static_cast<std::uint64_t>(operation.kind),
+      shortened(operation.call ? kv::describe(*operation.call) : operation.key),
       shortened(operation.value));
 }
 

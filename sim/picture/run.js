@@ -109,8 +109,9 @@ class Run {
     this.lines.push({m: this.m, text: "⚡ " + text, isFault: true});
   }
   note([, node, text]) { this.lines.push({m: this.m, node, text: `n${node} ${text}`}); }
-  invoke([, id, client, node, isPut, key, value]) {
-    const text = isPut ? `put ${key} ${value}` : `get ${key}`;
+  invoke([, id, client, node, kind, key, value]) {
+    const isPut = kind === 1, isCall = kind === 3;  // OperationKind; a call has its words in `key`
+    const text = isCall ? key : isPut ? `put ${key} ${value}` : `get ${key}`;
     // A recording does not know its clients.
     const who = this.recorded === undefined ? `c${client}` : "a client";
     this.asked.set(id, {id, who, node, isPut, key, value, text, start: this.m, end: -1, outcome: UNKNOWN, answer: "no answer"});

@@ -30,7 +30,12 @@ void Narrator::received(const SharedBytes& frame) {
 
 void Narrator::asked(RequestId id, const node::Request& request) const {
   Operation operation{.id = OperationId(id.value()), .node = node_};
-  if (const auto* get = std::get_if<node::Get>(&request)) {
+  kv::Operation decoded;
+  if (const auto* call = std::get_if<node::Call>(&request)) {
+    if (observer_ == nullptr || kv::decode_operation(as_bytes(call->operation), decoded)) return;
+    operation.kind = OperationKind::kCall;
+    operation.call = &decoded;
+  } else if (const auto* get = std::get_if<node::Get>(&request)) {
     operation.key = get->key;
   } else if (const auto* put = std::get_if<node::Put>(&request)) {
     operation.kind = OperationKind::kPut;

@@ -26,10 +26,10 @@ Result<Life> read_beginning(node::RecordingReader& reader, std::string_view prog
                              node::kRecordingHeaderBytes)};
   }
   ByteReader& in = reader.fields();
-  const std::string_view recorded_by = as_text(node::take_bytes(in));
-  const std::string_view sources = as_text(node::take_bytes(in));
+  const std::string_view recorded_by = as_text(in.sized());
+  const std::string_view sources = as_text(in.sized());
   const std::uint64_t seed = in.u64();
-  const ByteView encoded = node::take_bytes(in);
+  const ByteView encoded = in.sized();
   if (in.ok() && recorded_by != program) {
     return Error{ErrorCode::kMismatch,
                  fmt::format("at offset {}: recorded by version {}, this program is {}: a replay "

@@ -44,6 +44,12 @@ std::string text_of(const Status& status) {
 }
 
 struct RequestText {
+  std::string operator()(const node::Call& call) const {
+    return kv::describe(kv::CallCommand{.operation = as_bytes(call.operation)});
+  }
+  std::string operator()(const node::Cancel& cancel) const {
+    return fmt::format("cancel request {}", cancel.call.value());
+  }
   std::string operator()(const node::Get& get) const { return fmt::format("get {}", get.key); }
   std::string operator()(const node::Put& put) const {
     return fmt::format("put {} {}", put.key, put.value);
@@ -156,7 +162,7 @@ Narrator& ReplayWorld::narrator_of_input() {
   if (options_.observer == nullptr) return narrator_;
   node::RecordingReader ahead = reader_;
   if (ahead.next() == RecordKind::kClock) {
-    narrator_.set_clock(next_reading(read_at_, node::take_varint(ahead.fields())));
+    narrator_.set_clock(next_reading(read_at_, ahead.fields().varint()));
   }
   return narrator_;
 }
@@ -175,7 +181,7 @@ bool ReplayWorld::opened(const Status& status) {
 
 bool ReplayWorld::take_frame(SharedBytes& frame) {
   ByteReader& in = reader_.fields();
-  frame = SharedBytes::copy_of(node::take_bytes(in));
+  frame = SharedBytes::copy_of(in.sized());
   if (!in.ok()) return refuse();
   ++result_.frames;
   narrator_of_input().received(frame);
@@ -190,8 +196,8 @@ bool ReplayWorld::take_frame(SharedBytes& frame) {
 
 bool ReplayWorld::take_request(RequestId& id, node::Request& request) {
   ByteReader& in = reader_.fields();
-  id = RequestId(node::take_varint(in));
-  const std::optional<node::Request> decoded = node::decode_request(node::take_bytes(in));
+  id = RequestId(in.varint());
+  const std::optional<node::Request> decoded = node::decode_request(in.sized());
   if (!in.ok() || !decoded) return refuse();
   request = *decoded;
   ++result_.requests;
@@ -205,8 +211,8 @@ bool ReplayWorld::take_request(RequestId& id, node::Request& request) {
 
 bool ReplayWorld::take_done(storage::DiskDone& done) {
   ByteReader& in = reader_.fields();
-  const std::uint64_t lane = node::take_varint(in);
-  const std::uint64_t ticket = node::take_varint(in);
+  const std::uint64_t lane = in.varint();
+  const std::uint64_t ticket = in.varint();
   if (!node::decode_status(in, done.status).ok() || lane >= submitted_.size()) return refuse();
   auto& waiting = submitted_[lane];
   if (waiting.empty() || waiting.front().ticket != ticket) {
@@ -230,7 +236,7 @@ bool ReplayWorld::take_done(storage::DiskDone& done) {
 
 Instant ReplayWorld::read_clock() {
   if (!expect(RecordKind::kClock, "reads the clock")) return read_at_;
-  const std::uint64_t change = node::take_varint(reader_.fields());
+  const std::uint64_t change = reader_.fields().varint();
   if (!reader_.fields().ok()) {
     refuse();
     return read_at_;
@@ -248,11 +254,11 @@ Result<std::vector<storage::FileInfo>> ReplayWorld::list() {
   ByteReader& in = reader_.fields();
   Status status;
   if (!node::decode_status(in, status).ok()) return refuse(), over;
-  const std::uint64_t count = node::take_varint(in);
+  const std::uint64_t count = in.varint();
   std::vector<storage::FileInfo> files;
   for (std::uint64_t i = 0; i < count && in.ok(); ++i) {
-    std::string name(as_text(node::take_bytes(in)));
-    files.push_back({std::move(name), node::take_varint(in)});
+    std::string name(as_text(in.sized()));
+    files.push_back({std::move(name), in.varint()});
   }
   if (!in.ok()) return refuse(), over;
   if (options_.trace != nullptr) line("<", fmt::format("{} files", files.size()));
@@ -265,7 +271,7 @@ Result<SharedBytes> ReplayWorld::read(const std::string& name) {
   if (!expect(RecordKind::kFile, "reads a file")) return over;
   Status status;
   if (!node::decode_status(reader_.fields(), status).ok()) return refuse(), over;
-  const std::uint64_t size = node::take_varint(reader_.fields());
+  const std::uint64_t size = reader_.fields().varint();
   if (options_.trace != nullptr) {
     line("<", fmt::format("file {} of {} bytes: {}", name, size, text_of(status)));
   }
@@ -347,10 +353,10 @@ void ReplayWorld::turn_ended(const node::NodeView& view, Instant deadline) {
   result_.view = view;
   if (!expect(RecordKind::kTurnEnd, "has ended its turn")) return;
   ByteReader& in = reader_.fields();
-  const std::uint64_t changed = node::take_varint(in);
+  const std::uint64_t changed = in.varint();
   node::Seen recorded = seen_;
   for (std::size_t i = 0; i < node::kSeenFields; ++i) {
-    if ((changed >> i & 1) != 0) recorded[i] += unzigzag(node::take_varint(in));
+    if ((changed >> i & 1) != 0) recorded[i] += unzigzag(in.varint());
   }
   if (!in.ok() || changed >> node::kSeenFields != 0) {
     refuse();

@@ -34,7 +34,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 24> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 26> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
@@ -53,6 +53,8 @@ inline constexpr std::array<Bound<std::uint64_t>, 24> kNumbers = {{
     {"[cluster]", "snapshot_bytes", 1, 1'000 * kBillion},
     {"[cluster]", "snapshot_chunk_bytes", 512, limits::kSnapshotChunkBytes},
     {"[cluster]", "scrub_pairs", 1, kBillion},
+    {"[cluster]", "slice_keys", 1, kBillion},
+    {"[cluster]", "store_bytes_max", 1, 1'000 * kBillion},
     // 1'000'000 is a clock that stands still, and no lease can allow for that.
     {"[cluster]", "lease_drift_ppm", 0, 999'999},
     {"[[clients]]", "count", 1, kClients},
@@ -81,12 +83,13 @@ inline constexpr std::int64_t kElectionTimeouts = 10'000;
 inline constexpr Duration kTimeout = Duration::seconds(600);
 inline constexpr Duration kTick = Duration::milliseconds(1);
 
-inline constexpr std::array<Bound<Duration>, 10> kDurations = {{
+inline constexpr std::array<Bound<Duration>, 11> kDurations = {{
     {"scenario", "duration", Duration::nanoseconds(1), kDay},
     {"[cluster]", "election_timeout_min", kTick, kTimeout},
     {"[cluster]", "election_timeout_max", kTick, kTimeout},
     {"[cluster]", "heartbeat_interval", kTick, kTimeout},
     {"[cluster]", "request_timeout", kTick, kTimeout},
+    {"[cluster]", "history_time", kTick, kDay},
     {"[[clients]]", "timeout", kTick, kDay},
     // Each change of a link between good and bad needs a draw.
     {"", "mean_good", kTick, kDay},

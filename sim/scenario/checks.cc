@@ -44,7 +44,7 @@ bool asks_steadily(const ClientsSpec& clients, Parts share) {
   constexpr std::uint64_t kLeast = 2;  // per second
   const bool is_heard = clients.lose_requests.value().per_million == 0 &&
                         clients.lose_answers.value().per_million == 0;
-  if (!is_heard) return false;
+  if (!is_heard || clients.calls) return false;
   return clients.rate.value().per_kilosecond / 1'000 * share.per_million >= kLeast * 1'000'000;
 }
 
@@ -55,12 +55,22 @@ Duration promotion_gap_of(const Scenario& scenario) {
   return scenario.cluster.election_timeout_min.value() * 5 / 2;
 }
 
+std::optional<Drift> fastest_clock_of(const Scenario& scenario) {
+  if (has_step<actions::Clock>(scenario) || has_step<actions::Timeout>(scenario)) return {};
+  Drift fastest = scenario.clock.drift_ppm.value();
+  for (const auto& [node, clock] : scenario.clocks)
+    fastest = std::max(fastest, clock.drift_ppm.value());
+  return fastest;
+}
+
 }  // namespace
 
 Checks::Checks(const Scenario& scenario)
     : scenario_(scenario),
       safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
               scenario.cluster.sessions_max.value()),
+      calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
+             fastest_clock_of(scenario)),
       reads_(scenario.cluster.machines(), scenario.cluster.lease_reads),
       promotions_(scenario.cluster.machines(), promotion_gap_of(scenario)),
       room_(scenario.cluster.machines(),
@@ -75,6 +85,14 @@ Checks::Checks(const Scenario& scenario)
     is_asked_to_put_ = is_asked_to_put_ || (is_steady && asks_steadily(clients, puts));
     is_asked_to_get_ = is_asked_to_get_ || (is_steady && asks_steadily(clients, gets));
   }
+}
+
+Observers Checks::observers() {
+  Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
+  // Only if it is needed: the model's memory grows with the length of the run.
+  const auto calls = [](const ClientsSpec& clients) { return clients.calls; };
+  if (std::any_of(scenario_.clients.begin(), scenario_.clients.end(), calls)) all.add(calls_);
+  return all;
 }
 
 void Checks::observe(const World& world, bool disturbed) {

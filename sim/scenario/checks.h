@@ -6,6 +6,7 @@
 #include <array>
 #include <optional>
 
+#include "sim/check/calls.h"
 #include "sim/check/history_checker.h"
 #include "sim/check/progress.h"
 #include "sim/check/promotions.h"
@@ -25,9 +26,7 @@ class Checks final : public WorldObserver {
   // Requires: the scenario is drawn and outlives this.
   explicit Checks(const Scenario& scenario);
 
-  Observers observers() {
-    return {&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
-  }
+  Observers observers();
   // Checks progress. Call it after each event. `disturbed`: a step still disturbs messages or
   // disks, so no progress is required.
   void observe(const World& world, bool disturbed);
@@ -35,8 +34,8 @@ class Checks final : public WorldObserver {
   void on_clients_end() { is_asked_to_put_ = is_asked_to_get_ = false; }
   // The first invariant broken so far; nullptr if none is.
   const Violation* violation() const {
-    const std::array<const Checker*, 6> checkers = {&safety_, &reads_,    &promotions_,
-                                                    &room_,   &progress_, &budget_};
+    const std::array<const Checker*, 7> checkers = {&safety_,   &reads_,  &promotions_, &room_,
+                                                    &progress_, &budget_, &calls_};
     for (const Checker* const each : checkers) {
       if (each->violation()) return &*each->violation();
     }
@@ -65,6 +64,7 @@ class Checks final : public WorldObserver {
 
   const Scenario& scenario_;
   SafetyChecker safety_;
+  CallChecker calls_;
   ReadChecker reads_;
   PromotionChecker promotions_;
   RoomChecker room_;

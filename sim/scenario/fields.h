@@ -30,6 +30,11 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
   visitor.field("lease_drift_ppm", cluster.lease_drift_ppm);
   visitor.field("check_interval", cluster.check_interval);
   visitor.field("scrub_pairs", cluster.scrub_pairs);
+  visitor.field("store_bytes_max", cluster.store.bytes_max);
+  visitor.field("history_bytes_max", cluster.store.history_bytes_max);
+  visitor.field("history_time", cluster.store.history_time);
+  visitor.field("slice_keys", cluster.store.slice_keys);
+  visitor.field("slice_pause", cluster.store.slice_pause);
   visitor.field("preformed", cluster.preformed);
 }
 
@@ -82,6 +87,7 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field("value_bytes", clients.value_bytes);
   visitor.field("timeout", clients.timeout);
   visitor.field("stray", clients.stray);
+  visitor.field("calls", clients.calls);
   visitor.field("sessions", clients.sessions);
   visitor.field("twice", clients.twice);
   visitor.field("follower_reads", clients.follower_reads);

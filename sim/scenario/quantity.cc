@@ -63,6 +63,7 @@ constexpr Counter kCounters[] = {
     {"running"},  // nodes that are up
     {"operations", &WorldCounts::answered},
     {"successes", &WorldCounts::successes},
+    {"calls", &WorldCounts::calls},
     {"faults", &WorldCounts::faults},
     {"redirects", &WorldCounts::redirects},  // answers that name another node
     {"unknown", &WorldCounts::unknown},      // puts whose result the node did not know in time

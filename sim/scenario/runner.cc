@@ -180,10 +180,10 @@ class Run {
         const NodeId node = member.id;
         if (!world_.is_up(node) || world_.has_stopped(node)) continue;
         const kv::StateMachine* const machine = world_.node(node).machine();
-        const SharedBytes* held = machine == nullptr ? nullptr : machine->store().get(key);
-        if (held != nullptr && held->text() == value) continue;
+        const kv::Record* held = machine == nullptr ? nullptr : machine->store().get(key);
+        if (held != nullptr && held->value() == value) continue;
         return fail("final", fmt::format("n{} holds {} for \"{}\", not {}", node.value(),
-                                         held == nullptr ? "nothing" : std::string(held->text()),
+                                         held == nullptr ? "nothing" : std::string(held->value()),
                                          key, value));
       }
     }

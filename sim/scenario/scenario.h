@@ -16,6 +16,16 @@
 
 namespace vesper::sim {
 
+// A part of [cluster]: see node::StoreOptions.
+struct StoreSpec {
+  Range<std::uint64_t> bytes_max = limits::kStoreMemory;
+  Range<std::uint64_t> history_bytes_max = limits::kHistoryMemory;
+  Range<Duration> history_time = node::StoreOptions().history_time;
+  Range<std::uint64_t> slice_keys = limits::kSliceKeys;
+  Range<Duration> slice_pause = Duration::milliseconds(1);
+  bool operator==(const StoreSpec&) const = default;
+};
+
 struct ClusterSpec {
   Range<std::uint64_t> nodes = 5;
   // Machines that may join later; their ids follow those of the nodes.
@@ -47,6 +57,7 @@ struct ClusterSpec {
   Range<Duration> check_interval;
   // Pairs that the scrub of a node's memory reads in one slice.
   Range<std::uint64_t> scrub_pairs = limits::kScrubPairs;
+  StoreSpec store;
   // Whether the cluster exists at the start; otherwise the nodes form it.
   bool preformed = false;
   // Nodes and spares.

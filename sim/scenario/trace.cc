@@ -75,6 +75,8 @@ struct AnswerText {
   std::string operator()(const node::Impossible& answer) const {
     return "impossible " + answer.why;
   }
+  std::string operator()(const node::Called& called) const { return kv::describe(*called.outcome); }
+  std::string operator()(const node::Failed& failed) const { return kv::describe(failed.why); }
   template <class Done>
   std::string operator()(const Done& /*done*/) const {
     return "success ";
@@ -133,6 +135,10 @@ struct FrameText {
   std::string operator()(const node::Hello&) const { return "Hello"; }
   std::string operator()(const node::Form&) const { return "Form"; }
   std::string operator()(const node::Refusal&) const { return "Refusal"; }
+  std::string operator()(const node::Forward& body) const {
+    const auto call = kv::decode_call(body.command.view());
+    return "Forward " + (call ? kv::describe(*call) : "invalid");
+  }
   std::string operator()(const node::Fingerprint& body) const {
     return fmt::format("Fingerprint index {} state {:016x}", body.index.value(), body.state_hash);
   }
@@ -274,6 +280,11 @@ void Trace::on_corrupted(Instant at, NodeId from, NodeId to, ByteView frame, boo
 }
 
 void Trace::on_invoke(Instant at, const Operation& operation) {
+  if (operation.call != nullptr) {
+    return line(at, fmt::format("c{}", operation.client.value()),
+                fmt::format("asks {}: {} (operation {})", name_of(operation.node),
+                            kv::describe(*operation.call), operation.id.value()));
+  }
   const bool put = operation.kind == OperationKind::kPut;
   line(at, fmt::format("c{}", operation.client.value()),
        fmt::format(

@@ -25,6 +25,12 @@ node::NodeConfig node_config_of(const ClusterSpec& cluster) {
   config.scrub_pairs = cluster.scrub_pairs.value();
   config.check_interval = cluster.check_interval.value();
   config.request_timeout = cluster.request_timeout.value();
+  config.store = {.memory_max = cluster.store.bytes_max.value(),
+                  .history_memory_max = cluster.store.history_bytes_max.value(),
+                  .history_time = cluster.store.history_time.value(),
+                  .call_timeout = config.request_timeout,
+                  .slice_keys = cluster.store.slice_keys.value(),
+                  .slice_pause = cluster.store.slice_pause.value()};
   config.sessions = {.sessions = cluster.sessions_max.value(),
                      .numbers = cluster.session_numbers_max.value()};
   return config;

@@ -41,6 +41,7 @@ enum Concern : std::uint64_t {
   kStrays = 24,
   kReturnedSegments = 25,
   kSlowNodes = 26,
+  kCalls = 27,
 };
 
 template <std::size_t N>
@@ -195,6 +196,27 @@ void draw_strays(RandomStream draws, FaultWindow window, Scenario& scenario) {
   }
 }
 
+// A second group takes over a part of the requests, and makes calls. History is short, so that
+// compactions are frequent and snapshots stay small. Often a few keys already take several turns.
+void draw_calls(RandomStream draws, Scenario& scenario) {
+  ClientsSpec& first = scenario.clients.front();
+  const std::uint64_t all = first.rate.value().per_kilosecond;
+  const std::uint64_t share = draws.chance_ppm(500'000) ? all * 2 / 5 : all / 10;
+  first.rate = Rate{all - share};
+  StoreSpec& store = scenario.cluster.store;
+  store.history_bytes_max =
+      (first.value_bytes.value() + kv::kRecordOverhead) * draws.between(8, 48);
+  if (draws.chance_ppm(300'000)) store.history_time = ms(draws.between(1'000, 5'000));
+  store.slice_keys = one_of(draws, std::array<std::uint64_t, 4>{2, 8, 1024, 1024});
+  store.slice_pause = us(draws.between(100, 8'000));
+  scenario.clients.push_back({.count = draws.between(4, 12),
+                              .keys = one_of(draws, std::array<std::uint64_t, 3>{3, 9, 60}),
+                              .rate = Rate{share},
+                              .put = Parts{draws.between(400'000, 800'000)},
+                              .timeout = ms(draws.between(200, 3000)),
+                              .calls = true});
+}
+
 }  // namespace
 
 Scenario hunt_scenario(std::uint64_t seed) {
@@ -229,6 +251,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_hunt_returns(stream(seed, kReturns), window, scenario);
   draw_strays(stream(seed, kStrays), window, scenario);
   draw_hunt_slow_nodes(stream(seed, kSlowNodes), window, scenario);
+  draw_calls(stream(seed, kCalls), scenario);
 
   Step calm;
   calm.time = calm_at;

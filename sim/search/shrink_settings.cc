@@ -43,6 +43,7 @@ const std::vector<Simplification> kUsualSettings = {
     {"comparisons of states", [](Scenario& s) { s.cluster.check_interval = Duration(); }},
     {"the speed of memory checks",
      [](Scenario& s) { s.cluster.scrub_pairs = kCluster.scrub_pairs; }},
+    {"limits of the store", [](Scenario& s) { s.cluster.store = kCluster.store; }},
     {"limits of messages",
      [](Scenario& s) {
        s.cluster.append_entries_max = kCluster.append_entries_max;

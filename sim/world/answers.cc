@@ -14,6 +14,7 @@ struct Number {
   std::uint64_t operator()(const node::PutRefused&) const { return 6; }
   std::uint64_t operator()(const node::Impossible&) const { return 7; }
   std::uint64_t operator()(const node::DiskFull&) const { return 8; }
+  std::uint64_t operator()(const node::Failed&) const { return 9; }
   template <class Done>
   std::uint64_t operator()(const Done& /*done*/) const {
     return 0;

@@ -168,6 +168,9 @@ struct ClientsSpec {
   Range<Duration> timeout = Duration::seconds(2);
   // How often a client asks a random node instead of the node that it believes to be the leader.
   Range<Parts> stray = Parts{50'000};
+  // Instead of gets and puts, the clients send any operation to any node (calls.h). `put` is the
+  // share that may write, and `value_bytes` is a maximum.
+  bool calls = false;
   // Clients register a session, and retry a put under its number until they know its outcome.
   bool sessions = false;
   // How often such a client sends an attempt twice at once, to the same node or a random one.

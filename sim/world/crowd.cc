@@ -80,13 +80,20 @@ std::uint32_t Crowd::next_operation(std::uint32_t client_index) {
 
   const std::uint32_t slot = open_request(client_index);
   OpenOperation& operation = operations_[slot];
-  if (crowd.sessions && !client.session.is_registered()) {
+  if (crowd.sessions && !crowd.calls && !client.session.is_registered()) {
     operation.kind = OperationKind::kRegister;
     operation.owner = client_index / kClientsAtOneAddress;  // 0: not known
     return slot;
   }
   operation.id = OperationId(next_id_++);
   RandomStream what = draws(operation.drawn_for, operation.number, Concern::kWhat);
+  if (crowd.calls) {
+    operation.kind = OperationKind::kCall;
+    operation.node = NodeId(static_cast<std::uint32_t>(what.below(nodes_)));
+    operation.call = draw_call(what, {crowd.keys.value(), crowd.put.value().per_million,
+                                      crowd.value_bytes.value(), revision_});
+    return slot;
+  }
   operation.key = "k" + std::to_string(what.below(crowd.keys.value()));
   const bool is_put = what.chance_ppm(crowd.put.value().per_million);
   operation.kind = is_put ? OperationKind::kPut : OperationKind::kGet;
@@ -255,6 +262,9 @@ Crowd::Closed Crowd::close(std::uint32_t slot, const node::Answer* answer) {
 }
 
 void Crowd::learn(Client& client, const OpenOperation& operation, const node::Answer* answer) {
+  if (const auto* called = std::get_if<node::Called>(answer)) {
+    revision_ = std::max(revision_, called->outcome->revision);
+  }
   if (operation.at_follower) return;  // the answer does not tell who the leader is
   const bool is_served =
       answer != nullptr && (is_done(*answer) || std::holds_alternative<node::PutRefused>(*answer));

@@ -29,6 +29,7 @@ struct OpenOperation {
   std::string key;
   std::string value;
   std::optional<kv::IdempotencyKey> once;
+  SharedCall call;
   std::uint32_t generation = 0;
   // The key of its random draws: its client, and how many requests that client made before.
   std::uint64_t drawn_for = 0;
@@ -48,6 +49,8 @@ struct OpenOperation {
         return node::Get{.key = key, .at_follower = at_follower};
       case OperationKind::kPut:
         return node::Put{.key = key, .value = value, .once = once};
+      case OperationKind::kCall:
+        return node::Call{as_text(call->encoded)};
       case OperationKind::kRegister:
         return node::Register{OwnerId(owner)};
     }
@@ -148,6 +151,7 @@ class Crowd {
   std::uint64_t singles_ = 0;
   std::uint64_t open_ = 0;
   std::uint64_t pausing_ = 0;  // puts that wait for their next attempt
+  kv::Revision revision_ = 1;  // the newest in any answer
   bool may_lose_ = true;
 };
 

@@ -15,6 +15,7 @@
 #include "core/node/wire.h"
 #include "core/raft/ready.h"
 #include "sim/faults/fault.h"
+#include "sim/world/calls.h"
 #include "sim/world/config.h"
 
 namespace vesper::sim {
@@ -22,7 +23,7 @@ namespace vesper::sim {
 using ClientId = StrongId<struct ClientIdTag>;
 using OperationId = StrongId<struct OperationIdTag>;
 
-enum class OperationKind : std::uint8_t { kGet, kPut, kRegister };
+enum class OperationKind : std::uint8_t { kGet, kPut, kRegister, kCall };
 
 // One operation of a client, and the first node that it asks. With a session, all attempts are one
 // operation. Without a session, a retry is a new operation.
@@ -34,6 +35,7 @@ struct Operation {
   std::string_view key;
   std::string_view value;  // kPut
   std::optional<kv::IdempotencyKey> once;
+  const kv::Operation* call = nullptr;  // kCall
 };
 
 // One step of a frame's way from node to node.
@@ -95,6 +97,8 @@ class WorldObserver {
   // A request was handed to the node; the node answered it, even if its client no longer waits. The
   // id is the one that the node uses.
   virtual void on_request_taken(Instant /*at*/, NodeId /*node*/, RequestId /*request*/) {}
+  virtual void on_call_taken(Instant /*at*/, RequestId /*request*/, OperationId /*id*/,
+                             const SharedCall& /*call*/) {}
   virtual void on_request_answered(Instant /*at*/, NodeId /*node*/, RequestId /*request*/,
                                    const node::Answer& /*answer*/) {}
 

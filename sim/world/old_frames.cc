@@ -15,6 +15,7 @@ constexpr std::size_t kKept = 8;
 constexpr std::size_t kFrameBytes = 16 * 1024;
 
 std::string_view type_of(const node::Frame& frame) {
+  if (std::holds_alternative<node::Forward>(frame.body)) return "Forward";
   const auto* message = std::get_if<raft::Message>(&frame.body);
   return message == nullptr ? std::string_view("other") : raft::message_name(message->body);
 }

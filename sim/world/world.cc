@@ -221,18 +221,18 @@ void World::release_held(const Release& release) {
 bool World::alter(NodeId node, std::string_view key, std::optional<std::string_view> value) {
   Member& member = WorldImpl::member(node);
   if (member.node == nullptr || member.has_stopped) return false;
-  if (member.node->machine() == nullptr) return false;
+  if (member.node->machine() == nullptr || member.node->machine()->is_busy()) return false;
   // Normally only the log may change the state; here a fault does.
   auto& machine = const_cast<kv::StateMachine&>(*member.node->machine());
-  const SharedBytes* held = machine.store().get(key);
+  const kv::Record* held = machine.store().get(key);
   if (value) {
     std::vector<std::byte> payload;
     kv::encode_put(as_bytes(key), as_bytes(*value), payload);
     const Index last(machine.store().size());  // any index will do: the put has no session
     VESPER_CHECK(machine.apply(last, SharedBytes::copy_of(payload)).ok());
   } else {
-    if (held == nullptr || held->empty()) return false;
-    const_cast<std::byte*>(held->view().data())[held->size() / 2] ^= std::byte{1};
+    if (held == nullptr || held->value().empty()) return false;
+    const_cast<char*>(held->value().data())[held->value().size() / 2] ^= 1;
   }
   tell(ProcessFault{ProcessFault::Kind::kAltered, node});
   observers.tell<&WorldObserver::on_altered>(WorldImpl::now, node);

@@ -49,6 +49,7 @@ struct WorldCounts {
   std::uint64_t successes = 0;  // successful answers, also if a get found no value
   std::uint64_t put_successes = 0;
   std::uint64_t get_successes = 0;
+  std::uint64_t calls = 0;           // that the store carried out or refused
   std::uint64_t found = 0;           // gets that were answered with a value
   std::uint64_t redirects = 0;       // answers that name another leader
   std::uint64_t unknown = 0;         // the outcome is unknown; not part of `answered`

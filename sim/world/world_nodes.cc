@@ -213,6 +213,9 @@ void WorldImpl::feed(Member& member, Member::Input input) {
     operation.is_at_node = true;
     const RequestId id = Crowd::request_id(request.slot, request.generation);
     observers.tell<&WorldObserver::on_request_taken>(now, member.id, id);
+    if (operation.call) {
+      observers.tell<&WorldObserver::on_call_taken>(now, id, operation.id, operation.call);
+    }
     member.node->on_request(id, operation.request());
   }
 }

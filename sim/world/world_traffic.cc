@@ -73,7 +73,8 @@ OperationId WorldImpl::invoke(std::uint32_t slot, Duration timeout) {
                        .kind = operation.kind,
                        .key = operation.key,
                        .value = operation.value,
-                       .once = operation.once};
+                       .once = operation.once,
+                       .call = operation.call ? &operation.call->operation : nullptr};
   observers.tell<&WorldObserver::on_invoke>(now, told);
   send_request(slot, timeout);
   return told.id;
@@ -156,6 +157,7 @@ void WorldImpl::on_answer_arrive(const Event& event) {
   const node::Answer answer = std::exchange(operation.answer, {});
   const SharedBytes* value = value_of(answer);
   stir(number_of(answer) << 32 ^ hash64(value == nullptr ? ByteView() : value->view()));
+  if (const auto* called = std::get_if<node::Called>(&answer)) stir(kv::hash_of(*called->outcome));
   end_request(event.what, &answer);
 }
 
@@ -200,6 +202,10 @@ void WorldImpl::count_answer(const OpenOperation& operation, const node::Answer&
   }
   ++counts.answered;
   if (leader_in(answer)) ++counts.redirects;
+  if (operation.call) {
+    if (is_done(answer) || std::holds_alternative<node::Failed>(answer)) ++counts.calls;
+    return;
+  }
   if (!is_done(answer)) return;
   ++counts.successes;
   const bool is_get = operation.kind == OperationKind::kGet;
@@ -213,7 +219,11 @@ void WorldImpl::on_give_up(const Event& event) {
   if (!operation.is_open || operation.generation != event.generation) return;
   ++counts.client_steps;
   if (operation.is_at_node) ++counts.overdue;
+  Member& asked = member(operation.node);
+  const bool cancels = operation.call && operation.is_at_node && !asked.is_paused;
   end_request(event.what, nullptr);
+  if (cancels)
+    ask_as_operator(asked, node::Cancel{Crowd::request_id(event.what, event.generation)});
 }
 
 // The node's process is gone, so its connections close, and waiting clients notice that.

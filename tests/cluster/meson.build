@@ -1,10 +1,10 @@
 # Real clusters of processes on 127.0.0.1. They run one at a time, because they measure times and share the disk. Some
-# need python3-requests when they run, but the build does not.
-python = find_program('python3')
+# need Debian's Python packages when they run, but the build does not.
+python = find_program('/usr/bin/python3', 'python3')
 alter_snapshot = executable('alter_snapshot', 'alter_snapshot.cc', dependencies: [core])
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
-                'members_refused', 'record', 'recover', 'large_values', 'documents']
+                'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc']
   test('cluster_' + name, python,
     args: [files(name + '_test.py'),
            '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],

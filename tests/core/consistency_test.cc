@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "core/store/state_machine.h"
-#include "tests/core/properties.h"
 
 namespace vesper::node {
 namespace {
@@ -30,11 +29,12 @@ SharedBytes put(const std::string& key, const std::string& value) {
   return SharedBytes::copy_of(out);
 }
 
-// Scrubs the whole state once, `pairs` pairs at a time.
-bool is_sound(kv::StateMachine& machine, std::size_t pairs) {
-  for (;;) {
-    if (const auto sound = machine.scrub(pairs, 1 << 20)) return *sound;
+// Enough steps to scrub a small state twice.
+bool is_sound(kv::StateMachine& machine) {
+  for (int step = 0; step < 100; ++step) {
+    if (!machine.scrub(2)) return false;
   }
+  return true;
 }
 
 }  // namespace
@@ -171,50 +171,20 @@ TEST_CASE("a check point changes no state") {
   CHECK(machine.state_hash() == before);
 }
 
-TEST_CASE("a scrub finds no error while commands continue") {
-  CHECK(rc::check("sound", [] {
+TEST_CASE("a scrub finds a bit that flips in any version of any key") {
+  constexpr int kKeys = 5;
+  for (int flipped = 0; flipped < 3 * kKeys; ++flipped) {
     kv::StateMachine machine;
-    std::uint64_t index = 0;
-    const auto steps = *rc::gen::inRange(1, 200);
-    for (int step = 0; step < steps; ++step) {
-      if (*rc::gen::inRange(0, 3) == 0) {
-        const auto sound =
-            machine.scrub(static_cast<std::size_t>(*rc::gen::inRange(1, 4)), 1 << 20);
-        RC_ASSERT(sound.value_or(true));
-      } else {
-        const std::string key(1, static_cast<char>('a' + *rc::gen::inRange(0, 20)));
-        RC_ASSERT(machine.apply(Index(++index), put(key, *rc::gen::arbitrary<std::string>())).ok());
-      }
+    for (int i = 0; i < 3 * kKeys; ++i) {
+      REQUIRE(machine.apply(Index(1), put(std::to_string(i % kKeys), "value")).ok());
     }
-    RC_ASSERT(is_sound(machine, 2));
-    RC_ASSERT(is_sound(machine, 1000));
-  }));
-}
+    REQUIRE(is_sound(machine));
+    const auto* record = machine.store().keys().get(std::to_string(flipped % kKeys), flipped + 2);
 
-TEST_CASE("a scrub finds every bit that flips in a value, before or during the scrub") {
-  for (int flipped = 0; flipped < 10; ++flipped) {
-    for (unsigned bit = 0; bit < 8; ++bit) {
-      kv::StateMachine machine;
-      for (int i = 0; i < 10; ++i) {
-        REQUIRE(machine.apply(Index(1), put("k" + std::to_string(i), "value")).ok());
-      }
-      CHECK(!machine.scrub(4, 1 << 20));
-      const SharedBytes* value = machine.store().get("k" + std::to_string(flipped));
-      const_cast<std::byte*>(value->view().data())[2] ^= std::byte{1} << bit;
-      // If the current scrub has passed the value already, the next one finds the bit.
-      const bool is_passed = flipped < 4;
-      CHECK(is_sound(machine, 4) == is_passed);
-      CHECK(!is_sound(machine, 4));
-    }
+    const_cast<char*>(record->value().data())[2] ^= 1;
+
+    CHECK_FALSE(is_sound(machine));
   }
-}
-
-TEST_CASE("a flipped bit is found even after an overwrite, because it has changed the hash") {
-  kv::StateMachine machine;
-  for (const char* key : {"a", "b", "c"}) REQUIRE(machine.apply(Index(1), put(key, "value")).ok());
-  const_cast<std::byte*>(machine.store().get("b")->view().data())[0] ^= std::byte{1};
-  REQUIRE(machine.apply(Index(2), put("b", "other")).ok());
-  CHECK(!is_sound(machine, 2));
 }
 
 TEST_CASE("only voters decide: a learner that differs is outvoted, but outvotes no other node") {

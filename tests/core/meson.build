@@ -5,7 +5,7 @@ test_main = declare_dependency(
   include_directories: root, dependencies: [rapidcheck])
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
-foreach name : ['base', 'random', 'kv', 'sessions', 'full_sessions', 'capture', 'codec', 'wire', 'formation',
+foreach name : ['base', 'random', 'kv', 'sessions', 'full_sessions', 'operation', 'codec', 'wire', 'formation',
                 'consistency', 'recording', 'waiters']
   test(name,
     executable(name + '_test', name + '_test.cc', dependencies: [core, test_main], override_options: test_code),

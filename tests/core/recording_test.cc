@@ -25,7 +25,7 @@ constexpr std::size_t kRoom = 256 * 1024;
 bool write_frame(RecordingWriter& writer, std::string_view text) {
   std::vector<std::byte> fields;
   ByteWriter out(fields);
-  put_bytes(as_bytes(text), out);
+  out.sized(as_bytes(text));
   return writer.write(RecordKind::kFrame, fields);
 }
 
@@ -50,12 +50,12 @@ ReadBack read_back(RecordingReader reader, bool goes_on = false) {
   if (goes_on) reader.go_on_unfinished();
   for (RecordKind kind = reader.next(); kind != RecordKind::kNone; kind = reader.next()) {
     if (kind == RecordKind::kFrame) {
-      const ByteView frame = take_bytes(reader.fields());
+      const ByteView frame = reader.fields().sized();
       if (!reader.fields().ok()) break;
       result.frames.emplace_back(as_text(frame));
     } else {
       REQUIRE(kind == RecordKind::kTurnEnd);
-      REQUIRE(take_varint(reader.fields()) == 0);
+      REQUIRE(reader.fields().varint() == 0);
       ++result.turns;
     }
   }
@@ -438,16 +438,16 @@ TEST_CASE("numbers of any size are read back, and one that does not fit in 64 bi
        {std::uint64_t{0}, std::uint64_t{127}, std::uint64_t{128}, UINT64_MAX, UINT64_MAX / 2}) {
     std::vector<std::byte> bytes;
     ByteWriter out(bytes);
-    put_varint(number, out);
+    out.varint(number);
     ByteReader in(bytes);
-    CHECK(take_varint(in) == number);
+    CHECK(in.varint() == number);
     CHECK(in.ok());
   }
   std::byte bytes[11];
   std::fill(std::begin(bytes), std::end(bytes), std::byte{0x80});
   bytes[9] = std::byte{2};
   ByteReader in(bytes);
-  CHECK(take_varint(in) == 0);
+  CHECK(in.varint() == 0);
   CHECK_FALSE(in.ok());
 }
 

@@ -410,11 +410,11 @@ TEST_CASE("a retry does not overwrite another client's later put") {
   REQUIRE(machine.apply(Index(4), put_once(once(2, 1), "k", "b")).value() == Verdict::kApplied);
 
   CHECK(machine.apply(Index(5), put_once(once(1, 1), "k", "a")).value() == Verdict::kRepeated);
-  CHECK(machine.store().get("k")->text() == "b");
+  CHECK(machine.store().get("k")->value() == "b");
   CHECK(machine.apply(Index(6), put_once(once(1, 1), "k", "c")).value() == Verdict::kOtherBody);
-  CHECK(machine.store().get("k")->text() == "b");
+  CHECK(machine.store().get("k")->value() == "b");
   CHECK(machine.apply(Index(7), put_once(once(9, 1), "k", "c")).value() == Verdict::kNeverIssued);
-  CHECK(machine.store().get("k")->text() == "b");
+  CHECK(machine.store().get("k")->value() == "b");
 }
 
 TEST_CASE("a retry must have the same key and the same value") {

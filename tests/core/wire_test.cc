@@ -127,7 +127,7 @@ TEST_CASE("a frame has the bytes that wire.h describes") {
   const std::vector<std::byte> hello = small_frame(kFrameKinds - 1);
 
   REQUIRE(hello.size() == 52);
-  CHECK(as_text(ByteView(hello).first(12)) == std::string_view("VSP1\x02\0\0\0\x0c\0\0\0", 12));
+  CHECK(as_text(ByteView(hello).first(12)) == std::string_view("VSP2\x02\0\0\0\x0c\0\0\0", 12));
   CHECK(load_little<std::uint64_t>(hello.data() + 16) == 11);
   CHECK(load_little<std::uint64_t>(hello.data() + 24) == 12);
   CHECK(load_little<std::uint32_t>(hello.data() + 32) == 1);
@@ -207,7 +207,7 @@ TEST_CASE("an invalid header is refused even if its checksum matches") {
     std::uint32_t word;
     const char* why;
   } const rows[] = {
-      {0, 0x32505356, "the next version's magic"},
+      {0, 0x33505356, "the next version's magic"},
       {4, 0, "kind 0"},
       {4, 4, "a kind of a later format"},
       {4, 0x0102, "a set reserved byte"},

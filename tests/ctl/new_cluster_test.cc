@@ -22,7 +22,8 @@ Status make_at(const std::string& directory) {
   survivor.configuration = raft::Configuration::of_founders({Incarnation(1)});
   auto backup = ctl::verified_backup(node::snapshot_of_all(std::move(survivor)), "backup");
   REQUIRE(backup.ok());
-  return ctl::make_cluster({.directory = directory, .nodes = 1, .segment_mib = 1}, backup.value());
+  return ctl::make_cluster({.directory = directory, .nodes = 1, .segment_mib = 1},
+                           std::move(backup.value()));
 }
 
 bool is_open_as(int file, const std::string& path) {

@@ -474,8 +474,8 @@ TEST_CASE("bytes that are not frames are refused, and the node is told of anothe
     const char* said;
   };
   for (const Row& row :
-       {Row{"nonsense, and much of it", 0, "begin like a frame"}, Row{"VSP1", 0, "cut short"},
-        Row{"VSP2 and whatever follows", 12, "format version 2, this program reads 1"}}) {
+       {Row{"nonsense, and much of it", 0, "begin like a frame"}, Row{"VSP2", 0, "cut short"},
+        Row{"VSP3 and whatever follows", 12, "format version 3, this program reads 2"}}) {
     CAPTURE(row.text);
     std::size_t told = 0;
     net::PeerStream stream(by, identity(1).secret.seals(by, nonce),

@@ -32,7 +32,7 @@ std::string contents(const std::string& path) {
 bool write_turn(RecordingWriter& writer, std::string_view frame) {
   std::vector<std::byte> fields;
   ByteWriter out(fields);
-  node::put_bytes(as_bytes(frame), out);
+  out.sized(as_bytes(frame));
   if (!writer.write(RecordKind::kFrame, fields)) return false;
   writer.end_turn();
   return true;
@@ -45,7 +45,7 @@ std::size_t frames_in(const std::string& path, std::string_view frame) {
   CHECK_FALSE(opened.value().damage().has_value());
   std::size_t count = 0;
   while (opened.value().next() == RecordKind::kFrame) {
-    CHECK(as_text(node::take_bytes(opened.value().fields())) == frame);
+    CHECK(as_text(opened.value().fields().sized()) == frame);
     ++count;
   }
   return count;

@@ -299,6 +299,7 @@ TEST_CASE("the memory of the checkers does not grow with the run") {
   config.node.wal.segment_bytes = 64 * 1024;
   config.node.snapshots.entries = 200;
   config.node.snapshots.trailing_entries = 50;
+  config.node.store.history_memory_max = 2000;
   config.clients[0].count = 16;
   config.clients[0].keys = 8;
   config.clients[0].rate = Rate{500'000};

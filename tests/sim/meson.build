@@ -34,6 +34,7 @@ foreach name, source : {
   'recovery': 'recovery_test.cc',
   'safety': 'check_safety_test.cc',
   'settled': 'check_settled_test.cc',
+  'store': 'store_test.cc',
   'room': 'check_room_test.cc',
   'sparse_bytes': 'sparse_bytes_test.cc',
   'sessions': 'check_sessions_test.cc',

@@ -149,12 +149,14 @@ TEST_CASE("with another seed a scenario runs differently, and also keeps all inv
   for (const std::string& file : files()) {
     CAPTURE(file);
     Scenario scenario = load(file);
+    const std::uint64_t own_seed = scenario.seed;
     // Expectations may depend on the timing of the file's own seed. Invariants do not.
     scenario.expectations.clear();
     scenario.at_end.that.reset();
     for (Step& one : scenario.steps) one.optional = true;
     for (std::uint64_t seed = 101; seed <= 104; seed += step()) {
       CAPTURE(seed);
+      if (seed == own_seed) continue;
       scenario.seed = seed;
 
       const RunResult result = run(scenario);

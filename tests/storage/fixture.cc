@@ -123,9 +123,9 @@ std::vector<std::string> lines_of(const raft::Configuration& members) {
 std::vector<std::string> lines_of(const kv::StateMachine& machine) {
   std::vector<std::string> lines;
   for (std::uint64_t i = 0; i < kFixtureKeys; ++i) {
-    const SharedBytes* value = machine.store().get(fixture_key(i));
+    const kv::Record* value = machine.store().get(fixture_key(i));
     lines.push_back(fmt::format("pair {} = {}", fixture_key(i),
-                                value == nullptr ? std::string_view("none") : value->text()));
+                                value == nullptr ? std::string_view("none") : value->value()));
   }
   lines.push_back(fmt::format("{} pairs, {} sessions, state {:016x}", machine.store().size(),
                               machine.sessions().size(), machine.state_hash()));

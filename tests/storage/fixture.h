@@ -1,4 +1,4 @@
-// Data directories of format 1 (tests/storage/fixtures/format-1), exactly as a node of that format
+// Data directories of format 2 (tests/storage/fixtures/format-2), exactly as a node of that format
 // wrote them, and a description of their content, one line per item (expected.txt). make_fixture
 // wrote both, once. fixture_test reads the directories with today's code and compares the result
 // with the description. versions_test changes the version of each of their files.

@@ -1,4 +1,4 @@
-// Wrote tests/storage/fixtures/format-1 (see fixture.h), with the core's own writers of logs,
+// Wrote tests/storage/fixtures/format-2 (see fixture.h), with the core's own writers of logs,
 // snapshots and identities. Its output depends only on the code. No test runs it. It is kept for
 // the fixture of the next format.
 //   make_fixture DIRECTORY

@@ -1,7 +1,7 @@
 storage_testing = declare_dependency(
   link_with: static_library('vesper_storage_testing',
     'fixture.cc', 'log_history.cc', 'memory_disk.cc', 'sample_log.cc', 'still_world.cc',
-    cpp_args: '-DVESPER_FIXTURES="' + meson.current_source_dir() / 'fixtures' / 'format-1' + '"',
+    cpp_args: '-DVESPER_FIXTURES="' + meson.current_source_dir() / 'fixtures' / 'format-2' + '"',
     include_directories: root, dependencies: [core], override_options: ['unity=off']),
   dependencies: [core, test_main])
 

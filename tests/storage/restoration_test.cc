@@ -55,64 +55,52 @@ std::vector<std::byte> backup_of(kv::StateMachine& machine) {
   return {file.view().begin(), file.view().end()};
 }
 
-// Rewrites the backup, `blocks` blocks at a time.
-Result<std::vector<std::byte>> rewritten(ByteView backup, std::size_t blocks) {
-  SnapshotRewriter rewriter(backup.size(), kNew, kFounders);
-  std::vector<std::byte> file;
-  while (!backup.empty()) {
-    const std::size_t size = std::min(backup.size(), blocks * storage::kSnapshotBlockBytes);
-    auto piece = rewriter.feed(backup.first(size));
-    if (!piece.ok()) return piece.error();
-    file.insert(file.end(), piece.value().begin(), piece.value().end());
-    backup = backup.subspan(size);
-  }
-  CHECK(rewriter.is_complete());
-  CHECK(rewriter.file_bytes() == file.size());
-  CHECK(rewriter.last() == LogPosition{kLast.term, kLast.index.plus(kRestorationGap)});
-  return file;
+Result<kv::StateMachine> load(ByteView file, ClusterId cluster) {
+  SnapshotLoader loader(file.size(), cluster, kv::SessionBounds());
+  VESPER_TRY(loader.feed(file));
+  VESPER_TRY(loader.finish());
+  CHECK(loader.header().log_bytes == 12'345);
+  CHECK((loader.take_configuration() == raft::Configuration::of_founders(kFounders)) ==
+        (cluster == kNew));
+  return loader.take_machine();
 }
 
-TEST_CASE("a restored snapshot has the same state for another cluster, at a much higher index") {
-  kv::StateMachine machine = old_state();
-  const std::vector<std::byte> backup = backup_of(machine);
+TEST_CASE("a restored snapshot has the same keys for another cluster, at much higher numbers") {
+  storage::Identity identity;
+  identity.cluster = kNew;
+  identity.founders = kFounders;
 
-  for (const std::size_t blocks : {std::size_t{1}, std::size_t{3}, std::size_t{1000}}) {
-    CAPTURE(blocks);
-    const auto file = rewritten(backup, blocks);
+  const auto [last, file] = restored_snapshot({.cluster = kOld, .last = kLast, .log_bytes = 12'345},
+                                              old_state(), identity);
 
-    REQUIRE(file.ok());
-    SnapshotLoader loader(file.value().size(), kNew, kv::SessionBounds());
-    REQUIRE(loader.feed(file.value()).ok());
-    REQUIRE(loader.finish().ok());
-    CHECK(loader.header().log_bytes == 12'345);
-    CHECK(loader.take_configuration() == raft::Configuration::of_founders(kFounders));
-    kv::StateMachine restored = loader.take_machine();
-    CHECK(restored.state_hash() == machine.state_hash());
-    CHECK(restored.store().size() == 899);
-    // The next session's id is the index of its registration. It must be above all ids that the old
-    // cluster issued later.
-    CHECK(loader.header().last.index > Index(kLast.index.value() + (std::uint64_t{1} << 39)));
-    // The old session continues.
-    std::vector<std::byte> retry;
-    kv::encode_put(as_bytes(key_of(900)), as_bytes(std::string(900 % 70, '7')), retry,
-                   kv::IdempotencyKey{SessionId(1), RequestNumber(900)});
-    const auto verdict =
-        restored.apply(loader.header().last.index.next(), SharedBytes::copy_of(retry));
-    REQUIRE(verdict.ok());
-    CHECK(verdict.value() == kv::Verdict::kRepeated);
-  }
+  kv::StateMachine restored = std::move(load(file.view(), kNew).value());
+  CHECK(restored.store().size() == 899);
+  CHECK(restored.store().get(key_of(69))->fields() ==
+        old_state().store().get(key_of(69))->fields());
+  CHECK(restored.store().keys().revision() == 900 + (std::int64_t{1} << 40));
+  CHECK(restored.store().keys().compacted() == restored.store().keys().revision());
+  // The next session's id is the index of its registration. It must be above all ids that the old
+  // cluster issued later.
+  const Index next = last.index.next();
+  CHECK(next > kLast.index.plus(std::uint64_t{1} << 39));
+  // The old session continues.
+  std::vector<std::byte> retry;
+  kv::encode_put(as_bytes(key_of(900)), as_bytes(std::string(900 % 70, '7')), retry,
+                 kv::IdempotencyKey{SessionId(1), RequestNumber(900)});
+  CHECK(restored.apply(next, SharedBytes::copy_of(retry)).value() == kv::Verdict::kRepeated);
 }
 
-TEST_CASE("a damaged backup is not restored") {
+TEST_CASE("a damaged backup is not loaded") {
   kv::StateMachine machine = old_state();
   std::vector<std::byte> backup = backup_of(machine);
+  REQUIRE(load(backup, kOld).ok());
   for (std::size_t at = 0; at < backup.size(); at += 97) {
     CAPTURE(at);
     backup[at] ^= std::byte{16};
-    CHECK(!rewritten(backup, 7).ok());
+    CHECK(!load(backup, kOld).ok());
     backup[at] ^= std::byte{16};
   }
-  CHECK(!rewritten(ByteView(backup).first(backup.size() - 1), 7).ok());
+  CHECK(!load(ByteView(backup).first(backup.size() - 1), kOld).ok());
 }
 
 TEST_CASE("a restored log begins after the snapshot, in its term and without a vote") {

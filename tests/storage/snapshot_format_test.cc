@@ -23,13 +23,13 @@ std::vector<std::byte> content_of(std::size_t bytes, std::uint64_t seed = 1) {
   return content;
 }
 
-SnapshotHeader header_of(std::uint64_t pair_bytes) {
+SnapshotHeader header_of(std::uint64_t store_bytes) {
   return {.cluster = ClusterId(0xc105'7e12),
           .last = {Term(3), Index(99)},
           .log_bytes = 12'345,
           .state_hash = 0x5eed,
           .session_bytes = 0,
-          .pair_bytes = pair_bytes};
+          .store_bytes = store_bytes};
 }
 
 struct File {
@@ -101,7 +101,7 @@ TEST_CASE("any snapshot is decoded as it was encoded, in pieces of any size") {
     header.log_bytes = *rc::gen::arbitrary<std::uint64_t>();
     header.state_hash = *rc::gen::arbitrary<std::uint64_t>();
     header.session_bytes = *rc::gen::inRange<std::uint64_t>(0, size + 1);
-    header.pair_bytes -= header.session_bytes;
+    header.store_bytes -= header.session_bytes;
     const std::vector<std::byte> content = content_of(size);
 
     const File file = encode(header, content, *rc::gen::inRange<std::size_t>(1, 1'200));
@@ -118,7 +118,7 @@ TEST_CASE("any snapshot is decoded as it was encoded, in pieces of any size") {
     RC_ASSERT(decoded.header.log_bytes == header.log_bytes);
     RC_ASSERT(decoded.header.state_hash == header.state_hash);
     RC_ASSERT(decoded.header.session_bytes == header.session_bytes);
-    RC_ASSERT(decoded.header.pair_bytes == header.pair_bytes);
+    RC_ASSERT(decoded.header.store_bytes == header.store_bytes);
   }));
 }
 
@@ -162,7 +162,7 @@ TEST_CASE("every flipped bit of a snapshot is reported with its place") {
 // Computes the checksum of the first block as block_sum does.
 TEST_CASE("the first block's checksum distinguishes another format version from a flipped bit") {
   File file = sample();
-  file.bytes[8] = std::byte{2};
+  file.bytes[8] = std::byte{3};
   std::byte place[32];
   store_little(place, std::uint64_t{0xc105'7e12});
   store_little(place + 8, std::uint64_t{3});
@@ -175,7 +175,7 @@ TEST_CASE("the first block's checksum distinguishes another format version from 
 
   const Decoded decoded = decode(file.bytes);
   CHECK(decoded.status.error().code == ErrorCode::kMismatch);
-  CHECK(decoded.status.error().message.starts_with("at offset 0: format version 2"));
+  CHECK(decoded.status.error().message.starts_with("at offset 0: format version 3"));
 }
 
 TEST_CASE("every missing or extra byte of a snapshot is reported") {
@@ -290,7 +290,7 @@ TEST_CASE("a header with contradicting fields is refused even if its checksum ma
 
 TEST_CASE("the format must not change: nodes of all versions write the same bytes") {
   const File file = sample();
-  CHECK(as_text(ByteView(file.bytes).first(12)) == std::string_view("VSPKSNAP\x01\0\0\0", 12));
+  CHECK(as_text(ByteView(file.bytes).first(12)) == std::string_view("VSPKSNAP\x02\0\0\0", 12));
   CHECK(file.bytes.size() == 1'796);
   CHECK(load_little<std::uint64_t>(file.bytes.data() + 16) == 0xc105'7e12);
   CHECK(load_little<std::uint64_t>(file.bytes.data() + 24) == 3);

@@ -20,12 +20,12 @@ using testing::MemoryDisk;
 using Bytes = std::vector<std::byte>;
 
 constexpr std::size_t kVersionOffset = 8;
-constexpr const char* kSays = "format version 2, this program reads 1";
+constexpr const char* kSays = "format version 3, this program reads 2";
 
 constexpr const char* kSaysFromTwo = "format version 3, this program reads 1 to 2";
 
 void set_version(Bytes& bytes, std::size_t start, std::uint32_t version) {
-  REQUIRE(load_little<std::uint32_t>(bytes.data() + start + kVersionOffset) == 1);
+  REQUIRE(load_little<std::uint32_t>(bytes.data() + start + kVersionOffset) == 2);
   store_little(bytes.data() + start + kVersionOffset, version);
 }
 
@@ -68,10 +68,10 @@ std::vector<Kind> kinds() {
     if (format::segment_of(file)) ready = file;
   }
   return {
-      {"member", NodeId(1), "identity", 2, std::string("identity: ") + kSays, {0}, sum_at_end},
+      {"member", NodeId(1), "identity", 3, std::string("identity: ") + kSays, {0}, sum_at_end},
       {"member", NodeId(1), first, 3, first + ": " + kSaysFromTwo, {0, kSectorBytes}, sum_headers},
       {"member", NodeId(1), ready, 3, ready + ": " + kSaysFromTwo, {0, kSectorBytes}, sum_headers},
-      {"member", NodeId(1), snapshot, 2, snapshot + " at offset 0: " + kSays, {0}, sum_first_block},
+      {"member", NodeId(1), snapshot, 3, snapshot + " at offset 0: " + kSays, {0}, sum_first_block},
       {"doubtful", NodeId(2), "doubt", 3, std::string("doubt: ") + kSaysFromTwo, {0}, sum_at_end},
   };
 }
@@ -95,6 +95,16 @@ TEST_CASE("a file of the next format version is refused; the error names the fil
     CHECK_FALSE(disk.has_work(DiskLane::kLog));
     CHECK_FALSE(disk.has_work(DiskLane::kBackground));
   }
+}
+
+TEST_CASE("a data directory of format 1 is refused; the error names the way to format 2") {
+  MemoryDisk disk = testing::fixture_directory("../format-1");
+
+  const testing::Started started = testing::start_on(disk, NodeId(1));
+
+  REQUIRE_FALSE(started.status.ok());
+  CHECK(started.status.error().message.starts_with(
+      "identity: format version 1, this program reads 2; run `vesperctl backup`"));
 }
 
 TEST_CASE("a changed version whose checksum does not match is damage, not another version") {
@@ -127,7 +137,8 @@ TEST_CASE("a note that the node diverged prevents its start, whatever the note's
     std::string message;
   } const rows[] = {
       {"diverged, format version 1\nwhy", ErrorCode::kDiverged, "diverged: why"},
-      {"diverged, format version 2\nwhy", ErrorCode::kMismatch, std::string("diverged: ") + kSays},
+      {"diverged, format version 2\nwhy", ErrorCode::kMismatch,
+       "diverged: format version 2, this program reads 1"},
       // The node crashed before the note was complete.
       {"", ErrorCode::kDiverged, "diverged: " + unknown},
       {"diverged, form", ErrorCode::kDiverged, "diverged: diverged, form"},
@@ -161,8 +172,8 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
     Bytes bytes;
     node::encode_frame(frame, bytes);
     REQUIRE(node::decode_frame(SharedBytes::copy_of(bytes)).ok());
-    REQUIRE(as_text(ByteView(bytes).first(4)) == "VSP1");
-    bytes[3] = std::byte{'2'};
+    REQUIRE(as_text(ByteView(bytes).first(4)) == "VSP2");
+    bytes[3] = std::byte{'3'};
     store_little(bytes.data() + 12,
                  crc32c(ByteView(bytes).subspan(16), crc32c(ByteView(bytes).first(12))));
 

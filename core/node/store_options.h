@@ -1,0 +1,23 @@
+// The limits and times of a node's store. Nodes of one cluster may have different ones.
+#pragma once
+
+#include "core/base/limits.h"
+#include "core/base/time.h"
+
+namespace vesper::node {
+
+struct StoreOptions {
+  // Writes that this node takes must not raise kv::Store::memory above this.
+  std::uint64_t memory_max = limits::kStoreMemory;
+  // As a leader, it compacts history that is larger or older.
+  std::uint64_t history_memory_max = limits::kHistoryMemory;
+  Duration history_time = Duration::seconds(600);
+  // A Call is answered within this time. It includes the wait for a leader.
+  Duration call_timeout = Duration::seconds(7);
+  // The work of one turn (kv::Work), for writing and for reading; not 0.
+  std::uint64_t slice_keys = limits::kSliceKeys;
+  // The time until the next turn, if work is left and no input comes.
+  Duration slice_pause;
+};
+
+}  // namespace vesper::node

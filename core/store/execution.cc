@@ -1,0 +1,302 @@
+#include "core/store/execution.h"
+
+#include <algorithm>
+#include <compare>
+
+#include "core/base/limits.h"
+
+namespace vesper::kv {
+
+namespace {
+
+std::strong_ordering order_by(Target target, const KeyValue& a, const KeyValue& b) {
+  switch (target) {
+    case Target::kKey:
+      return a.key.compare(b.key) <=> 0;
+    case Target::kVersion:
+      return a.version <=> b.version;
+    case Target::kCreated:
+      return a.created <=> b.created;
+    case Target::kRevision:
+      return a.revision <=> b.revision;
+    case Target::kValue:
+      return a.value.compare(b.value) <=> 0;
+    case Target::kLease:
+      return a.lease <=> b.lease;
+  }
+  VESPER_UNREACHABLE();
+}
+
+bool holds(const Compare& compare, const KeyValue& found) {
+  const std::int64_t number = compare.number;
+  const KeyValue wanted{compare.value, compare.value, Form::kText, number, number, number, number};
+  const auto order = order_by(compare.target, found, wanted);
+  switch (compare.relation) {
+    case Compare::Relation::kEqual:
+      return order == 0;
+    case Compare::Relation::kGreater:
+      return order > 0;
+    case Compare::Relation::kLess:
+      return order < 0;
+    case Compare::Relation::kNotEqual:
+      return order != 0;
+  }
+  VESPER_UNREACHABLE();
+}
+
+bool is_within(Revision revision, Range::Bounds bounds) {
+  return revision >= bounds.least && (bounds.most == 0 || revision <= bounds.most);
+}
+
+bool needs_sorting(const Range& range) {
+  return range.sort_by != Target::kKey || range.descending;
+}
+
+// The order of an answer. Each comparison is work.
+struct ComesFirst {
+  const Range& range;
+  Work& work;
+
+  bool operator()(const Record& a, const Record& b) const {
+    work.spend();
+    work.spend_bytes(range.sort_by == Target::kValue ? a.memory() : a.key().size());
+    const auto order = order_by(range.sort_by, a.fields(), b.fields());
+    if (order == 0) return a.key() < b.key();
+    return range.descending ? order > 0 : order < 0;
+  }
+};
+
+// Requires: the range has an end, and contains a key.
+std::int64_t live_in(const KeyTree& tree, const KeyRange& keys) {
+  return (keys.end == kNoEnd ? tree.live() : tree.live_before(keys.end)) -
+         tree.live_before(keys.key);
+}
+
+}  // namespace
+
+void Execution::begin(Operation operation, const Store& store, std::uint64_t memory_max) {
+  began_at_ = store.keys().revision();
+  compacted_ = store.keys().compacted();
+  memory_max_ = memory_max;
+  unplanned_.clear();
+  unplanned_.push_back(std::move(operation));
+  steps_.clear();
+  compare_ = step_ = collected_ = 0;
+  scan_ = {};
+  has_outcome_ = true;
+  failure_.reset();
+  outcome_ = {.revision = began_at_};
+}
+
+bool Execution::run(Store& store, Work& work) {
+  if (!unplanned_.empty() && !plan(store, work)) return false;
+  if (failure_) return true;
+  for (; step_ < steps_.size(); ++step_, work.spend()) {
+    if (!work.is_left()) return false;
+    auto part =
+        std::visit([&](const auto& each) { return take(each, store, work); }, steps_[step_]);
+    if (!part) return false;
+    if (has_outcome_) outcome_.parts.push_back(std::move(*part));
+    scan_ = {};
+  }
+  if (outcome_.revision > began_at_) store.commit();
+  return true;
+}
+
+// Visits the places of a range until `visit` returns false. False: the work is used up.
+template <class Visit>
+bool Execution::scan(const Table& keys, const KeyRange& range, Work& work, Visit visit) {
+  if (scan_.is_over) return true;
+  if (!work.is_left()) return false;
+  auto place = keys.resume(scan_.passed, range.key);
+  for (; place.get() != nullptr && range.reaches(place.get()->key()); place.advance()) {
+    if (!visit(place) || range.end.empty()) break;
+    work.spend();
+    work.spend_bytes(place.get()->key().size());
+    if (work.is_left()) continue;
+    scan_.passed = place.get()->newest();
+    return false;
+  }
+  scan_.is_over = true;
+  return true;
+}
+
+// --- The plan ---
+
+bool Execution::plan(const Store& store, Work& work) {
+  while (!unplanned_.empty() && !failure_) {
+    std::vector<Operation> branch;
+    const auto step_of = [&]<class What>(What& what) -> std::optional<Step> {
+      if constexpr (std::is_same_v<What, Transaction>) {
+        const std::optional<bool> succeeded = decide(what, store.keys(), work);
+        if (!succeeded) return std::nullopt;
+        branch = std::move(*succeeded ? what.success : what.failure);
+        return Decided{*succeeded, branch.size()};
+      } else {
+        return what;
+      }
+    };
+    const std::optional<Step> step = std::visit(step_of, unplanned_.back().what);
+    if (!step) return false;
+    compare_ = 0;
+    failure_ = check(steps_.emplace_back(*step), store);
+    unplanned_.pop_back();
+    std::move(branch.rbegin(), branch.rend(), std::back_inserter(unplanned_));
+  }
+  if (!failure_ && !has_space(store)) failure_ = Failure::kNoSpace;
+  return true;
+}
+
+// Nullopt: the work is used up.
+std::optional<bool> Execution::decide(const Transaction& transaction, const Table& keys,
+                                      Work& work) {
+  for (; compare_ < transaction.compares.size(); ++compare_, work.spend()) {
+    const Compare& compare = transaction.compares[compare_];
+    bool is_true = true;
+    const bool is_over = scan(keys, compare.keys, work, [&](KeyTree::Place place) {
+      const Record* const record = place.get()->at(began_at_);
+      if (record == nullptr) return true;
+      ++scan_.count;
+      work.spend_bytes(compare.value.size());
+      return is_true = holds(compare, record->fields());
+    });
+    if (!is_over) return std::nullopt;
+    if (scan_.count == 0) is_true = compare.target != Target::kValue && holds(compare, {});
+    scan_ = {};
+    if (!is_true) return false;
+  }
+  return true;
+}
+
+std::optional<Failure> Execution::check(const Step& step, const Store& store) const {
+  if (const auto* put = std::get_if<Put>(&step)) {
+    const bool needs_key = put->keeps_value || put->keeps_lease;
+    if (needs_key && store.get(put->key) == nullptr) return Failure::kKeyNotFound;
+    // A few bytes in the log can copy a long value, faster than the leader's compactions follow.
+    const std::uint64_t history_max = std::max(memory_max_, 4 * limits::kHistoryMemory);
+    if (put->keeps_value && store.keys().history_memory() > history_max) return Failure::kNoSpace;
+    if (put->lease != 0 && !store.lease(put->lease)) return Failure::kLeaseNotFound;
+  } else if (const auto* range = std::get_if<Range>(&step)) {
+    if (range->revision > began_at_) return Failure::kFutureRevision;
+    if (range->revision > 0 && range->revision < compacted_) return Failure::kCompacted;
+  } else if (const auto* compact = std::get_if<Compact>(&step)) {
+    if (compact->revision == 0 && compacted_ == 0) return std::nullopt;  // as in etcd
+    if (compact->revision <= compacted_) return Failure::kCompacted;
+    if (compact->revision > began_at_) return Failure::kFutureRevision;
+  } else if (const auto* grant = std::get_if<Grant>(&step)) {
+    if (store.lease(grant->lease)) return Failure::kLeaseExists;
+  } else if (const auto* revoke = std::get_if<Revoke>(&step)) {
+    const std::optional<Lease> lease = store.lease(revoke->lease);
+    if (!lease) return Failure::kLeaseNotFound;
+    if (revoke->serial != 0 && revoke->serial != lease->serial) return Failure::kLeaseNotFound;
+  }
+  return std::nullopt;
+}
+
+// What the same operation deletes does not count: finding that out may take long.
+bool Execution::has_space(const Store& store) const {
+  const std::uint64_t most = limits::kOperationBytes + steps_.size() * kRecordOverhead;
+  if (memory_max_ == 0 || store.memory() + most <= memory_max_) return true;
+  std::uint64_t growth = 0;
+  for (const Step& step : steps_) {
+    if (const auto* put = std::get_if<Put>(&step))
+      growth += store.growth(put->key, put->value.size());
+    if (std::holds_alternative<Grant>(step)) growth += kRecordOverhead + sizeof(LeaseId);
+  }
+  return growth == 0 || store.memory() + growth <= memory_max_;
+}
+
+// --- The steps ---
+
+// Records that need sorting are kept as a heap with the last one on top. So a limit bounds the
+// memory, and the sorting can stop at any time.
+void Execution::collect(const Range& range, const Record& record, Work& work) {
+  if (range.count_only || !is_within(record.revision(), range.modified)) return;
+  const bool has_bounds = range.created.least != 0 || range.created.most != 0;
+  if (has_bounds && !is_within(record.fields().created, range.created)) return;
+  std::vector<Record>& records = scan_.records;
+  const bool is_surplus = ++scan_.matches > range.limit && range.limit > 0;
+  records.push_back(record);
+  if (needs_sorting(range)) {
+    std::push_heap(records.begin(), records.end(), ComesFirst{range, work});
+    if (is_surplus) std::pop_heap(records.begin(), records.end(), ComesFirst{range, work});
+  }
+  if (is_surplus) return records.pop_back();
+  if (++collected_ > limits::kAnswerRecords) drop_outcome();
+}
+
+std::optional<Part> Execution::take(const Range& range, Store& store, Work& work) {
+  if (!has_outcome_) return Done();
+  const Table& keys = store.keys();
+  const Revision at = range.revision > 0 ? range.revision : outcome_.revision;
+  const auto has_more = [&] { return range.limit > 0 && scan_.matches > range.limit; };
+  const bool is_over = scan(keys, range.keys, work, [&](KeyTree::Place place) {
+    // The tree counts only its newest revision. That may be another one after this turn.
+    if (!scan_.total && at == keys.newest() && !range.keys.end.empty()) {
+      scan_.total = live_in(keys.tree(), range.keys);
+    }
+    if (const Record* const record = place.get()->at(at)) {
+      ++scan_.count;
+      collect(range, *record, work);
+    }
+    const bool has_all = range.count_only || (has_more() && !needs_sorting(range));
+    return !has_all || !scan_.total;
+  });
+  if (!is_over) return std::nullopt;
+  for (auto& all = scan_.records; needs_sorting(range) && scan_.sorted < all.size();
+       ++scan_.sorted) {
+    if (!work.is_left()) return std::nullopt;
+    std::pop_heap(all.begin(), all.end() - static_cast<std::ptrdiff_t>(scan_.sorted),
+                  ComesFirst{range, work});
+  }
+  return Ranged{.revision = outcome_.revision,
+                .records = std::move(scan_.records),
+                .count = scan_.total.value_or(scan_.count),
+                .has_more = has_more(),
+                .keys_only = range.keys_only};
+}
+
+std::optional<Part> Execution::take(const Put& put, Store& store, Work& work) {
+  KeyValue fields{.key = put.key, .value = put.value, .lease = put.lease};
+  if (put.keeps_lease) fields.lease = store.get(put.key)->fields().lease;
+  if (put.keeps_value) {
+    fields.value = store.get(put.key)->value();
+    fields.form = store.get(put.key)->form();
+  }
+  work.spend_bytes(fields.key.size() + fields.value.size());
+  Record previous = store.put(fields);
+  outcome_.revision = store.keys().newest();
+  return Written{outcome_.revision, put.wants_previous ? std::move(previous) : Record()};
+}
+
+std::optional<Part> Execution::take(const Delete& erase, Store& store, Work& work) {
+  const bool is_over = scan(store.keys(), erase.keys, work, [&](KeyTree::Place place) {
+    const Record& record = place.get()->newest();
+    if (!place.get()->is_live()) return true;
+    ++scan_.count;
+    if (erase.wants_previous && has_outcome_) scan_.records.push_back(record);
+    store.erase(place);
+    return true;
+  });
+  if (!is_over) return std::nullopt;
+  outcome_.revision = store.keys().newest();
+  return Deleted{outcome_.revision, scan_.count, std::move(scan_.records)};
+}
+
+std::optional<Part> Execution::take(const Compact& compact, Store& store, Work& /*work*/) {
+  store.compact(compact.revision);
+  return Done();
+}
+
+std::optional<Part> Execution::take(const Grant& grant, Store& store, Work& /*work*/) {
+  store.grant(grant.lease, grant.seconds);
+  return Granted{grant.lease, grant.seconds};
+}
+
+std::optional<Part> Execution::take(const Revoke& revoke, Store& store, Work& work) {
+  if (!store.revoke(revoke.lease, work)) return std::nullopt;
+  outcome_.revision = store.keys().newest();
+  return Done();
+}
+
+}  // namespace vesper::kv

@@ -1,0 +1,74 @@
+// Carries out one operation, in as many turns as it needs. First it plans: it decides all compares
+// and finds every failure, so that a failed operation has changed nothing. Then it takes the steps.
+//
+// Any number of reads can be in progress, beside one write. A read sees the revision at which it
+// began; its owner must not let the store free what it needs (oldest_revision).
+#pragma once
+
+#include "core/store/operation.h"
+#include "core/store/store.h"
+
+namespace vesper::kv {
+
+class Execution {
+ public:
+  // A write fails if it would raise Store::memory above `memory_max`; 0: no limit. Requires: the
+  // operation is valid, and its bytes stay until it is done.
+  void begin(Operation operation, const Store& store, std::uint64_t memory_max = 0);
+  // True: it is done.
+  bool run(Store& store, Work& work);
+  // Nobody waits for the outcome: from now on, only the changes are made.
+  void drop_outcome() { has_outcome_ = false; }
+  Revision oldest_revision() const { return compacted_; }
+
+  // --- When it is done ---
+  std::optional<Failure> failure() const { return failure_; }
+  // False also if it would have had too many records.
+  bool has_outcome() const { return has_outcome_; }
+  Outcome take_outcome() { return std::move(outcome_); }
+
+ private:
+  using Step = std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke>;
+  // How far the current compare or step has come.
+  struct Scan {
+    Record passed;
+    bool is_over = false;
+    std::int64_t count = 0;             // of the keys so far
+    std::optional<std::int64_t> total;  // of the range, if the tree could tell it
+    std::int64_t matches = 0;           // keys so far within the bounds
+    std::vector<Record> records;
+    std::size_t sorted = 0;  // so many at the end of `records` are in their places
+  };
+
+  bool plan(const Store& store, Work& work);
+  std::optional<bool> decide(const Transaction& transaction, const Table& keys, Work& work);
+  std::optional<Failure> check(const Step& step, const Store& store) const;
+  bool has_space(const Store& store) const;
+  template <class Visit>
+  bool scan(const Table& keys, const KeyRange& range, Work& work, Visit visit);
+  void collect(const Range& range, const Record& record, Work& work);
+
+  // Nullopt: not done yet.
+  std::optional<Part> take(const Range& range, Store& store, Work& work);
+  std::optional<Part> take(const Put& put, Store& store, Work& work);
+  std::optional<Part> take(const Delete& erase, Store& store, Work& work);
+  std::optional<Part> take(const Decided& decided, Store&, Work&) { return decided; }
+  std::optional<Part> take(const Compact& compact, Store& store, Work& work);
+  std::optional<Part> take(const Grant& grant, Store& store, Work& work);
+  std::optional<Part> take(const Revoke& revoke, Store& store, Work& work);
+
+  Revision began_at_ = 0;
+  Revision compacted_ = 0;  // at that time
+  std::uint64_t memory_max_ = 0;
+  std::vector<Operation> unplanned_;  // the next one is last
+  std::size_t compare_ = 0;           // the next one of that operation
+  std::vector<Step> steps_;
+  std::size_t step_ = 0;
+  Scan scan_;
+  std::size_t collected_ = 0;  // records of all ranges
+  bool has_outcome_ = true;
+  std::optional<Failure> failure_;
+  Outcome outcome_;  // its revision is that of the steps so far
+};
+
+}  // namespace vesper::kv

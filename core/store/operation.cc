@@ -1,0 +1,146 @@
+#include "core/store/operation.h"
+
+#include <algorithm>
+
+#include "core/base/hash.h"
+#include "core/base/limits.h"
+
+namespace vesper::kv {
+
+namespace {
+
+using Flaw = std::optional<Failure>;
+
+// `room`: how long a list in a transaction may be. A transaction leaves to the nested ones what its
+// longest list does not use, as in etcd.
+struct FindFlaw {
+  std::size_t room = limits::kTransactionOperations;
+
+  Flaw operator()(const KeyRange& keys) const {
+    return keys.key.empty() ? Failure::kNoKey : Flaw();
+  }
+  Flaw operator()(const Range& range) const { return (*this)(range.keys); }
+  Flaw operator()(const Delete& erase) const { return (*this)(erase.keys); }
+  Flaw operator()(const Put& put) const {
+    if (put.key.empty()) return Failure::kNoKey;
+    if (put.keeps_value && !put.value.empty()) return Failure::kValueProvided;
+    return put.keeps_lease && put.lease != 0 ? Failure::kLeaseProvided : Flaw();
+  }
+  Flaw operator()(const Transaction& all) const {
+    const auto longest = std::max({all.compares.size(), all.success.size(), all.failure.size()});
+    if (longest > room) return Failure::kTooManyOperations;
+    for (const Compare& compare : all.compares) {
+      if (const Flaw flaw = (*this)(compare.keys)) return flaw;
+    }
+    for (const auto* branch : {&all.success, &all.failure}) {
+      for (const Operation& each : *branch) {
+        if (const Flaw flaw = std::visit(FindFlaw{room - longest}, each.what)) return flaw;
+      }
+    }
+    return {};
+  }
+  Flaw operator()(const Compact&) const { return if_nested(); }
+  Flaw operator()(const Revoke&) const { return if_nested(); }
+  Flaw operator()(const Grant& grant) const {
+    if (grant.lease == 0 || grant.seconds <= 0) return Failure::kMalformed;
+    return grant.seconds > limits::kLeaseSeconds ? Failure::kLeaseTooLong : if_nested();
+  }
+  Flaw if_nested() const {
+    return room < limits::kTransactionOperations ? Failure::kMalformed : Flaw();
+  }
+};
+
+struct Touched {
+  KeyRange keys;
+  bool is_put = false;
+
+  // etcd overlooks a put in a deleted range without an end, and its clients may rely on that.
+  bool covers(const Touched& put) const {
+    return put.is_put && keys.end != kNoEnd && keys.key <= put.keys.key &&
+           keys.reaches(put.keys.key);
+  }
+};
+
+// Appends what the operation may write. False: two writes of one key may both be carried out.
+bool collect_writes(const Operation& operation, std::vector<Touched>& all) {
+  if (const auto* put = std::get_if<Put>(&operation.what)) all.push_back({{put->key, {}}, true});
+  if (const auto* erase = std::get_if<Delete>(&operation.what)) all.push_back({erase->keys, false});
+  const auto* transaction = std::get_if<Transaction>(&operation.what);
+  if (transaction == nullptr) return true;
+  for (const auto* branch : {&transaction->success, &transaction->failure}) {
+    const std::size_t first = all.size();
+    for (const Operation& each : *branch) {
+      const std::size_t own = all.size();
+      if (!collect_writes(each, all)) return false;
+      for (std::size_t a = first; a < own; ++a) {
+        for (std::size_t b = own; b < all.size(); ++b) {
+          if (all[a].covers(all[b]) || all[b].covers(all[a])) return false;
+        }
+      }
+    }
+  }
+  return true;
+}
+
+struct HashParts {
+  std::uint64_t hash = 0;
+
+  void add(auto... numbers) { ((hash = mix64(hash, static_cast<std::uint64_t>(numbers))), ...); }
+  void add_all(const std::vector<Record>& records) {
+    for (const Record& record : records) add(record.hash());
+  }
+  void operator()(const Ranged& part) {
+    add(part.revision, part.count, part.has_more, part.keys_only);
+    add_all(part.records);
+  }
+  void operator()(const Deleted& part) {
+    add(part.revision, part.count);
+    add_all(part.previous);
+  }
+  void operator()(const Written& part) {
+    add(part.revision, part.previous ? part.previous.hash() : 0);
+  }
+  void operator()(const Decided& part) { add(part.succeeded, part.operations); }
+  void operator()(const Granted& part) { add(part.lease, part.seconds); }
+  void operator()(const Done&) {}
+};
+
+}  // namespace
+
+std::uint64_t hash_of(const Outcome& outcome) {
+  HashParts parts;
+  parts.add(outcome.revision);
+  for (const Part& part : outcome.parts) {
+    parts.add(part.index());
+    std::visit(parts, part);
+  }
+  return parts.hash;
+}
+
+std::optional<Failure> validate(const Operation& operation) {
+  return std::visit(FindFlaw(), operation.what);
+}
+
+bool has_duplicate_key(const Operation& operation) {
+  std::vector<Touched> writes;
+  return std::holds_alternative<Transaction>(operation.what) && !collect_writes(operation, writes);
+}
+
+Access access_of(const Operation& operation) {
+  if (const auto* range = std::get_if<Range>(&operation.what)) {
+    return range->serializable ? Access::kLocalRead : Access::kRead;
+  }
+  const auto* transaction = std::get_if<Transaction>(&operation.what);
+  if (transaction == nullptr) return Access::kWrite;
+  if (transaction->success.empty() && transaction->failure.empty()) return Access::kRead;
+  Access most = Access::kLocalRead;
+  for (const auto* branch : {&transaction->success, &transaction->failure}) {
+    for (const Operation& each : *branch) {
+      const bool is_range = std::holds_alternative<Range>(each.what);
+      most = std::max({most, access_of(each), is_range ? Access::kLocalRead : Access::kRead});
+    }
+  }
+  return most;
+}
+
+}  // namespace vesper::kv

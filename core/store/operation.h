@@ -1,0 +1,169 @@
+// The operations on the store, and their results. They mean what they mean in etcd's API. An
+// operation holds views: its maker keeps the bytes.
+#pragma once
+
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "core/store/record.h"
+
+namespace vesper::kv {
+
+// The keys from `key` up to `end`, without `end`. An empty end: only `key`. kNoEnd: all from `key`.
+inline constexpr std::string_view kNoEnd{"\0", 1};
+struct KeyRange {
+  std::string_view key;
+  std::string_view end;
+
+  // Requires: `other` is not less than `key`.
+  bool reaches(std::string_view other) const {
+    return end.empty() ? other == key : other < end || end == kNoEnd;
+  }
+};
+
+// A part of a KeyValue.
+enum class Target : std::uint8_t { kKey, kVersion, kCreated, kRevision, kValue, kLease };
+
+struct Range {
+  // Both ends are included; 0: no bound.
+  struct Bounds {
+    Revision least = 0;
+    Revision most = 0;
+  };
+  KeyRange keys;
+  std::int64_t limit = 0;         // 0 or less: none
+  Revision revision = 0;          // 0 or less: the current one
+  Target sort_by = Target::kKey;  // records that are equal in it are ordered by key
+  bool descending = false;
+  bool serializable = false;  // the node's own state will do, however old
+  bool keys_only = false;
+  bool count_only = false;
+  Bounds modified;
+  Bounds created;
+};
+struct Put {
+  std::string_view key;
+  std::string_view value;
+  LeaseId lease = 0;
+  bool wants_previous = false;
+  bool keeps_value = false;
+  bool keeps_lease = false;
+};
+struct Delete {
+  KeyRange keys;
+  bool wants_previous = false;
+};
+// Holds if it holds for every key in the range. Without a key, numbers are 0 and no value compares.
+struct Compare {
+  enum class Relation : std::uint8_t { kEqual, kGreater, kLess, kNotEqual };
+  KeyRange keys;
+  Target target = Target::kVersion;
+  Relation relation = Relation::kEqual;
+  std::int64_t number = 0;
+  std::string_view value;
+};
+struct Operation;
+// All compares, also of nested transactions, see the state before the first write.
+struct Transaction {
+  std::vector<Compare> compares;
+  std::vector<Operation> success;
+  std::vector<Operation> failure;
+};
+// The rest cannot be part of a transaction.
+struct Compact {
+  Revision revision = 0;
+};
+struct Grant {
+  LeaseId lease = 0;         // not 0
+  std::int64_t seconds = 0;  // above 0
+};
+struct Revoke {
+  LeaseId lease = 0;
+  Revision serial = 0;  // if not 0, the lease must have this one
+};
+
+struct Operation {
+  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke> what;
+};
+
+// Why an operation changed nothing.
+enum class Failure : std::uint8_t {
+  // Whatever the state is:
+  kMalformed,
+  kTooLarge,
+  kNoKey,
+  kValueProvided,
+  kLeaseProvided,
+  kTooManyOperations,
+  kDuplicateKey,
+  kLeaseTooLong,
+  // In this state:
+  kKeyNotFound,
+  kLeaseNotFound,
+  kLeaseExists,
+  kCompacted,
+  kFutureRevision,
+  kNoSpace,
+};
+
+// --- Results. `revision` is that of the store after this part of the operation ---
+
+struct Ranged {
+  Revision revision = 0;
+  std::vector<Record> records;
+  std::int64_t count = 0;  // of the whole range, whatever the limit and the bounds
+  bool has_more = false;   // the limit has cut off records
+  bool keys_only = false;  // the client wants no values
+};
+struct Written {
+  Revision revision = 0;
+  Record previous;
+};
+struct Deleted {
+  Revision revision = 0;
+  std::int64_t count = 0;
+  std::vector<Record> previous;
+};
+// Of a transaction. The results of the operations in its chosen branch follow.
+struct Decided {
+  bool succeeded = false;
+  std::size_t operations = 0;
+};
+struct Granted {
+  LeaseId lease = 0;
+  std::int64_t seconds = 0;
+};
+// Of Compact and Revoke.
+struct Done {};
+
+using Part = std::variant<Ranged, Written, Deleted, Decided, Granted, Done>;
+struct Outcome {
+  Revision revision = 0;
+  std::vector<Part> parts;
+};
+
+// Covers every field.
+std::uint64_t hash_of(const Outcome& outcome);
+
+// Finds the failures that do not depend on the state, except kDuplicateKey.
+std::optional<Failure> validate(const Operation& operation);
+// Takes quadratic time, so only the node that takes a request checks it.
+bool has_duplicate_key(const Operation& operation);
+
+// What a node must do for an operation, in rising order.
+enum class Access : std::uint8_t { kLocalRead, kRead, kWrite };
+Access access_of(const Operation& operation);
+
+// Appends the index of its type, then its fields as varints and as bytes after their length.
+void encode_operation(const Operation& operation, std::vector<std::byte>& out);
+// Takes any bytes. Ensures: without a failure, `operation` is valid and has views into them.
+std::optional<Failure> decode_operation(ByteView bytes, Operation& operation);
+
+// For people: traces, pictures and dumps of the log.
+std::string describe(const Operation& operation);
+std::string describe(const Outcome& outcome);
+// etcd's words. Its clients compare them.
+const char* describe(Failure failure);
+
+}  // namespace vesper::kv

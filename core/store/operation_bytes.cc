@@ -1,0 +1,114 @@
+// An operation as bytes. One list of fields for each type serves both directions.
+#include <type_traits>
+
+#include "core/base/limits.h"
+#include "core/store/operation.h"
+
+namespace vesper::kv {
+
+namespace {
+
+template <class Value, class Of>
+concept Like = std::is_same_v<std::remove_const_t<Value>, Of>;
+
+void each_of(auto& codec, auto&... values) {
+  (codec.field(values), ...);
+}
+void list_fields(auto& codec, Like<Range> auto& of) {
+  each_of(codec, of.keys.key, of.keys.end, of.limit, of.revision, of.sort_by, of.descending,
+          of.serializable, of.keys_only, of.count_only, of.modified.least, of.modified.most,
+          of.created.least, of.created.most);
+}
+void list_fields(auto& codec, Like<Put> auto& of) {
+  each_of(codec, of.key, of.value, of.lease, of.wants_previous, of.keeps_value, of.keeps_lease);
+}
+void list_fields(auto& codec, Like<Delete> auto& of) {
+  each_of(codec, of.keys.key, of.keys.end, of.wants_previous);
+}
+void list_fields(auto& codec, Like<Compare> auto& of) {
+  each_of(codec, of.keys.key, of.keys.end, of.target, of.relation, of.number, of.value);
+}
+void list_fields(auto& codec, Like<Transaction> auto& of) {
+  each_of(codec, of.compares, of.success, of.failure);
+}
+void list_fields(auto& codec, Like<Compact> auto& of) {
+  each_of(codec, of.revision);
+}
+void list_fields(auto& codec, Like<Grant> auto& of) {
+  each_of(codec, of.lease, of.seconds);
+}
+void list_fields(auto& codec, Like<Revoke> auto& of) {
+  each_of(codec, of.lease, of.serial);
+}
+
+struct OperationWriter {
+  ByteWriter out;
+
+  template <class Number>
+  void field(const Number& number) {
+    out.varint(static_cast<std::uint64_t>(number));
+  }
+  void field(const std::string_view& text) { out.sized(as_bytes(text)); }
+  void field(const Compare& compare) { list_fields(*this, compare); }
+  void field(const Operation& operation) {
+    field(operation.what.index());
+    std::visit([this](const auto& each) { list_fields(*this, each); }, operation.what);
+  }
+  template <class Element>
+  void field(const std::vector<Element>& list) {
+    field(list.size());
+    for (const Element& each : list) field(each);
+  }
+};
+
+struct OperationReader {
+  ByteReader in;
+  std::uint64_t room = limits::kTransactionParts;  // also limits the depth of the recursion
+  std::optional<Failure> failure;
+
+  void field(std::int64_t& number) { number = static_cast<std::int64_t>(in.varint()); }
+  void field(bool& flag) { flag = up_to(true); }
+  void field(Target& target) { target = up_to(Target::kLease); }
+  void field(Compare::Relation& relation) { relation = up_to(Compare::Relation::kNotEqual); }
+  void field(std::string_view& text) { text = as_text(in.sized()); }
+  void field(Compare& compare) { list_fields(*this, compare); }
+  void field(Operation& operation) { read_type(in.varint(), operation.what); }
+  template <class Element>
+  void field(std::vector<Element>& list) {
+    const std::uint64_t count = in.varint();
+    if (count > room) fail(Failure::kTooManyOperations);
+    if (failure) return;
+    room -= count;
+    list.resize(static_cast<std::size_t>(count));
+    for (Element& each : list) field(each);
+  }
+
+  template <class... Types>
+  void read_type(std::uint64_t index, std::variant<Types...>& what) {
+    if (index >= sizeof...(Types)) return fail(Failure::kMalformed);
+    ((index-- == 0 ? list_fields(*this, what.template emplace<Types>()) : void()), ...);
+  }
+  template <class Small>
+  Small up_to(Small most) {
+    const std::uint8_t number = in.u8();
+    if (number > static_cast<std::uint8_t>(most)) fail(Failure::kMalformed);
+    return static_cast<Small>(number);
+  }
+  void fail(Failure why) { failure = failure.value_or(why); }
+};
+
+}  // namespace
+
+void encode_operation(const Operation& operation, std::vector<std::byte>& out) {
+  OperationWriter{ByteWriter(out)}.field(operation);
+}
+
+std::optional<Failure> decode_operation(ByteView bytes, Operation& operation) {
+  if (bytes.size() > limits::kOperationBytes) return Failure::kTooLarge;
+  OperationReader reader{ByteReader(bytes)};
+  reader.field(operation);
+  if (!reader.in.ok() || reader.in.remaining() > 0) reader.fail(Failure::kMalformed);
+  return reader.failure ? reader.failure : validate(operation);
+}
+
+}  // namespace vesper::kv

@@ -1,0 +1,141 @@
+// Operations and their results as text for people.
+#include <fmt/core.h>
+
+#include "core/store/operation.h"
+
+namespace vesper::kv {
+
+namespace {
+
+constexpr std::array kTargetWords{"key", "version", "created", "revision", "value", "lease"};
+constexpr std::array kRelationWords{"=", ">", "<", "!="};
+
+std::string printable(std::string_view bytes) {
+  std::string text = "'";
+  for (const char c : bytes) {
+    const bool is_plain = c >= ' ' && c <= '~' && c != '\\' && c != '\'';
+    text += is_plain ? std::string(1, c) : fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+  }
+  return text + "'";
+}
+
+std::string option(const char* name, bool is_set) {
+  return is_set ? fmt::format(" {}", name) : "";
+}
+std::string option(const char* name, std::int64_t number) {
+  return number != 0 ? fmt::format(" {} {}", name, number) : "";
+}
+
+struct StoreWords {
+  template <class Element>
+  std::string of(const std::vector<Element>& list) const {
+    std::string text;
+    for (const Element& each : list) text += (text.empty() ? "" : ", ") + of(each);
+    return "[" + text + "]";
+  }
+  std::string of(const Operation& operation) const { return describe(operation); }
+  std::string of(const Part& part) const {
+    return std::visit([this](const auto& each) { return this->of(each); }, part);
+  }
+  std::string of(Target target) const { return kTargetWords[static_cast<std::size_t>(target)]; }
+  std::string of(const KeyRange& keys) const {
+    if (keys.end.empty()) return printable(keys.key);
+    return printable(keys.key) + ".." + (keys.end == kNoEnd ? "" : printable(keys.end));
+  }
+  std::string of(const Range& range) const {
+    return "range " + of(range.keys) + option("at", range.revision) + option("limit", range.limit) +
+           (range.sort_by == Target::kKey ? "" : " by " + of(range.sort_by)) +
+           option("descending", range.descending) + option("serializable", range.serializable) +
+           option("keys only", range.keys_only) + option("count only", range.count_only) +
+           option("revision >=", range.modified.least) +
+           option("revision <=", range.modified.most) + option("created >=", range.created.least) +
+           option("created <=", range.created.most);
+  }
+  std::string of(const Put& put) const {
+    return "put " + printable(put.key) + " " + printable(put.value) + option("lease", put.lease) +
+           option("same value", put.keeps_value) + option("same lease", put.keeps_lease);
+  }
+  std::string of(const Delete& erase) const { return "delete " + of(erase.keys); }
+  std::string of(const Compare& compare) const {
+    return fmt::format("{}({}) {} {}", of(compare.target), of(compare.keys),
+                       kRelationWords[static_cast<std::size_t>(compare.relation)],
+                       compare.target == Target::kValue ? printable(compare.value)
+                                                        : std::to_string(compare.number));
+  }
+  std::string of(const Transaction& all) const {
+    return "if " + of(all.compares) + " then " + of(all.success) + " else " + of(all.failure);
+  }
+  std::string of(const Compact& to) const { return fmt::format("compact {}", to.revision); }
+  std::string of(const Grant& grant) const {
+    return fmt::format("grant lease {} for {} s", grant.lease, grant.seconds);
+  }
+  std::string of(const Revoke& revoke) const {
+    return fmt::format("{} lease {}", revoke.serial == 0 ? "revoke" : "expire", revoke.lease);
+  }
+
+  std::string of(const Record& record) const {
+    const KeyValue all = record.fields();
+    return fmt::format("{} {} (revision {} created {} version {}{})", printable(all.key),
+                       printable(all.value), all.revision, all.created, all.version,
+                       option("lease", all.lease));
+  }
+  std::string of(const Ranged& found) const {
+    return fmt::format("{}{} of {}", of(found.records), option("and more", found.has_more),
+                       found.count);
+  }
+  std::string of(const Written& put) const {
+    return put.previous ? "replaced " + of(put.previous) : "written";
+  }
+  std::string of(const Deleted& gone) const {
+    return fmt::format("deleted {} {}", gone.count, of(gone.previous));
+  }
+  std::string of(const Decided& decided) const { return decided.succeeded ? "then" : "else"; }
+  std::string of(const Granted& granted) const { return fmt::format("lease {}", granted.lease); }
+  std::string of(const Done&) const { return "done"; }
+};
+
+}  // namespace
+
+std::string describe(const Operation& operation) {
+  return std::visit([](const auto& each) { return StoreWords().of(each); }, operation.what);
+}
+
+std::string describe(const Outcome& outcome) {
+  return fmt::format("{} at revision {}", StoreWords().of(outcome.parts), outcome.revision);
+}
+
+const char* describe(Failure failure) {
+  switch (failure) {
+    case Failure::kMalformed:
+      return "malformed request";
+    case Failure::kTooLarge:
+      return "request is too large";
+    case Failure::kNoKey:
+      return "key is not provided";
+    case Failure::kValueProvided:
+      return "value is provided";
+    case Failure::kLeaseProvided:
+      return "lease is provided";
+    case Failure::kTooManyOperations:
+      return "too many operations in txn request";
+    case Failure::kDuplicateKey:
+      return "duplicate key given in txn request";
+    case Failure::kLeaseTooLong:
+      return "too large lease TTL";
+    case Failure::kKeyNotFound:
+      return "key not found";
+    case Failure::kLeaseNotFound:
+      return "requested lease not found";
+    case Failure::kLeaseExists:
+      return "lease already exists";
+    case Failure::kCompacted:
+      return "mvcc: required revision has been compacted";
+    case Failure::kFutureRevision:
+      return "mvcc: required revision is a future revision";
+    case Failure::kNoSpace:
+      return "mvcc: database space exceeded";
+  }
+  VESPER_UNREACHABLE();
+}
+
+}  // namespace vesper::kv

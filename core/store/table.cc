@@ -1,0 +1,267 @@
+#include "core/store/table.h"
+
+#include <algorithm>
+
+namespace vesper::kv {
+
+// Freeing bytes costs less than writing them, and must not fall behind.
+constexpr std::uint64_t kFreeingIsFaster = 8;
+constexpr std::size_t kCapturedAhead = 8;
+
+const Record* Table::get(std::string_view key, Revision at) const {
+  const Versions* const versions = tree_.find(key).get(key);
+  return versions == nullptr ? nullptr : versions->at(at);
+}
+
+KeyTree::Place Table::resume(const Record& passed, std::string_view start) const {
+  KeyTree::Place place = tree_.find(passed ? passed.key() : start);
+  if (passed && place.get(passed.key()) != nullptr) place.advance();
+  return place;
+}
+
+// --- Changes ---
+
+void Table::add(KeyTree::Place place, Record record) {
+  VESPER_CHECK(record.revision() == revision_ + 1);
+  newest_ = record.revision();
+  changes_.push_back({record});
+  insert(place, std::move(record));
+}
+
+void Table::erase(KeyTree::Place place) {
+  newest_ = revision_ + 1;
+  const Record& record = place.get()->newest();
+  changes_.push_back({record, newest_});
+  retire(record, newest_);
+  const Weight tombstone = Record::weight_of_tombstone(record.key(), newest_);
+  added_.add(tombstone);
+  doom(tombstone, newest_ + 1);
+  tree_.mark_deleted(place, newest_);
+}
+
+void Table::insert(KeyTree::Place place, Record record) {
+  const Versions* const known = place.get(record.key());
+  if (known != nullptr && known->is_live()) retire(known->newest(), record.revision());
+  added_.add(record.weight());
+  if (record.is_tombstone()) {
+    doom(record.weight(), record.revision() + 1);
+  } else {
+    live_memory_ += record.memory();
+  }
+  if (known != nullptr) return tree_.add_version(place, std::move(record));
+  tree_.insert(place, std::move(record));
+}
+
+// The record is replaced or deleted. Like a tombstone, it outlives the compaction of its own
+// revision, so that all changes of the compacted revision are known.
+void Table::retire(const Record& record, Revision at) {
+  live_memory_ -= record.memory();
+  doom(record.weight(), std::max(at, record.revision() + 1));
+}
+
+// Requires: only the last doom can be later than `at`.
+void Table::doom(const Weight& weight, Revision at) {
+  doomed_.add(weight);
+  if (dooms_.empty() || dooms_.back().revision < at) return dooms_.push_back({at, doomed_});
+  auto place = --dooms_.end();
+  place->sum.add(weight);
+  if (place->revision == at) return;
+  if (place == dooms_.begin()) {
+    place = dooms_.insert(place, {at, dropped_});
+  } else if ((--place)->revision < at) {
+    place = dooms_.insert(std::next(place), {at, place->sum});
+  }
+  place->sum.add(weight);
+}
+
+void Table::compact(Revision to) {
+  VESPER_CHECK(compacted_ <= to && to <= revision_);
+  compacted_ = to;
+  const auto later = std::partition_point(dooms_.begin(), dooms_.end(),
+                                          [&](const Doom& each) { return each.revision <= to; });
+  if (later != dooms_.begin()) dropped_ = std::prev(later)->sum;
+}
+
+void Table::skip(Revision revisions) {
+  newest_ = revision_ += revisions;
+  compact(revision_);
+}
+
+// --- Memory ---
+
+Revision Table::compaction_for(std::uint64_t memory) const {
+  if (history_memory() <= memory) return compacted_;
+  const auto enough = std::partition_point(dooms_.begin(), dooms_.end(), [&](const Doom& each) {
+    return doomed_.memory - each.sum.memory > memory;
+  });
+  return std::min(enough->revision, revision_);
+}
+
+bool Table::free(Revision kept, Work& work) {
+  if (freed_ == compacted_) return false;
+  const Revision floor = std::min(kept, capture_ ? capture_->compacted : compacted_);
+  for (; work.is_left(); work.spend()) {
+    const bool has_doom = !dooms_.empty() && dooms_.front().revision <= compacted_;
+    if (has_doom) dooms_.pop_front();
+    if (!changes_.empty() && changes_.front().revision() < floor) {
+      drop_replaced(changes_.front(), floor, work);
+      changes_.pop_front();
+      ++first_change_;
+      if (cleared_ > 0) --cleared_;
+    } else if (cleared_ < changes_.size() && changes_[cleared_].revision() == floor) {
+      Change& change = changes_[cleared_++];
+      drop_replaced(change, floor, work);
+      change = {change.as_record()};  // a deletion lets go of the value
+    } else if (!has_doom) {
+      freed_ = floor;
+      return false;
+    }
+  }
+  return true;
+}
+
+void Table::drop_replaced(const Change& change, Revision floor, Work& work) {
+  const KeyTree::Place place = tree_.find(change.record.key());
+  const Versions* const versions = place.get(change.record.key());
+  if (versions == nullptr) return;
+  const Record& oldest = versions->older().empty() ? change.record : versions->older().front();
+  work.spend_bytes(oldest.memory() / kFreeingIsFaster);
+  const bool is_last = versions->last().revision() == change.revision();
+  if (is_last && !versions->is_live() && change.revision() < floor) return tree_.erase(place);
+  tree_.drop_versions(place, change.revision());
+}
+
+bool Table::discard(Work& work) {
+  capture_.reset();
+  compacted_ = newest_ + 1;
+  if (free(compacted_, work)) return true;
+  for (; work.is_left(); work.spend()) {
+    const KeyTree::Place first = tree_.find({});
+    if (first.get() == nullptr) return false;
+    work.spend_bytes(first.get()->newest().memory() / kFreeingIsFaster);
+    tree_.erase(first);
+  }
+  return true;
+}
+
+bool Table::scrub(std::uint64_t keys) {
+  if (newest_ == 1) return true;  // empty
+  Work work(keys);
+  KeyTree::Place place = resume(scrub_.passed);
+  for (; place.get() != nullptr && work.is_left(); place.advance(), work.spend()) {
+    scrub_.passed = place.get()->newest();
+    if (!scrub_.passed.is_sound()) return false;
+    work.spend_bytes(scrub_.passed.memory());
+  }
+  if (place.get() == nullptr) scrub_.passed = Record();
+  return scrub_older(Work((keys - work.left()) / 4 + 1));
+}
+
+bool Table::scrub_older(Work work) {
+  for (KeyTree::Place place = resume(scrub_.older_passed); work.is_left(); work.spend()) {
+    if (place.get() == nullptr) {
+      scrub_.older_passed = Record();
+      break;
+    }
+    if (const auto older = place.get()->older(); scrub_.older < older.size()) {
+      work.spend_bytes(older[scrub_.older].memory());
+      if (!older[scrub_.older++].is_sound()) return false;
+    } else {
+      scrub_.older = 0;
+      scrub_.older_passed = place.get()->newest();
+      place.advance();
+    }
+  }
+  return true;
+}
+
+// --- Snapshots ---
+
+// 0 for an empty table.
+std::uint64_t Table::state_hash() const {
+  return added_.hash - dropped_.hash +
+         static_cast<std::uint64_t>(revision_ - 1) * 0x9e3779b97f4a7c15ULL +
+         static_cast<std::uint64_t>(compacted_) * 0xbf58476d1ce4e5b9ULL;
+}
+
+void Table::begin_capture() {
+  VESPER_CHECK(newest_ == revision_);
+  const auto first =
+      std::partition_point(changes_.begin(), changes_.end(),
+                           [&](const Change& each) { return each.revision() < compacted_; });
+  capture_ =
+      Capture{.revision = revision_,
+              .compacted = compacted_,
+              .bytes = capture_bytes() - kHeadBytes,
+              .has_keys = compacted_ == 0,
+              .change = first_change_ + static_cast<std::uint64_t>(first - changes_.begin())};
+}
+
+bool Table::capture_next(std::size_t bytes, std::vector<std::byte>& out) {
+  if (!capture_) return false;
+  Capture& capture = *capture_;
+  ByteWriter writer(out);
+  if (!std::exchange(capture.has_head, true)) {
+    writer.u64(static_cast<std::uint64_t>(capture.revision));
+    writer.u64(static_cast<std::uint64_t>(capture.compacted));
+    writer.u64(capture.bytes);
+  }
+  Work work(bytes / 64 + 1);  // keys that are newer add no bytes
+  for (auto place = resume(capture.passed); !capture.has_keys && place.get(); place.advance()) {
+    if (out.size() >= bytes || !work.is_left()) return true;
+    work.spend();
+    capture.passed = place.get()->newest();
+    const Record* const record = place.get()->at(capture.compacted);
+    if (record != nullptr && record->revision() < capture.compacted)
+      writer.bytes(record->encoded());
+  }
+  capture.has_keys = true;
+  for (; capture.change - first_change_ < changes_.size(); ++capture.change) {
+    const auto at = static_cast<std::size_t>(capture.change - first_change_);
+    const Change& change = changes_[at];
+    if (change.revision() > capture.revision) break;
+    if (out.size() >= bytes) return true;
+    if (at + kCapturedAhead < changes_.size()) changes_[at + kCapturedAhead].record.prefetch();
+    writer.bytes(change.as_record().encoded());
+  }
+  capture_.reset();
+  return false;
+}
+
+Result<Record> Table::next_to_load(ByteView& bytes) {
+  if (!to_load_) {
+    if (bytes.size() < kHeadBytes) return Record();
+    ByteReader in(bytes);
+    newest_ = revision_ = static_cast<Revision>(in.u64());
+    compacted_ = static_cast<Revision>(in.u64());
+    to_load_ = in.u64();
+    bytes = bytes.subspan(kHeadBytes);
+    if (revision_ < 1 || revision_ > INT64_MAX / 2 || compacted_ < 0 || compacted_ > revision_) {
+      return Error{ErrorCode::kInvalid, "an impossible revision"};
+    }
+  }
+  if (is_loaded()) return Record();
+  Result<Record> record = Record::decode(bytes);
+  if (!record.ok() || !record.value()) return record;
+  const std::size_t size = record.value().encoded().size();
+  if (size > *to_load_) return Error{ErrorCode::kInvalid, "a record beyond the end of its table"};
+  *to_load_ -= size;
+  bytes = bytes.subspan(size);
+  return record;
+}
+
+Status Table::load_record(KeyTree::Place place, Record record) {
+  const Revision at = record.revision();
+  if (at > revision_ || (!changes_.empty() && at < changes_.back().revision())) {
+    return Error{ErrorCode::kInvalid, "the changes are not in the order of their revisions"};
+  }
+  if (at >= compacted_) {
+    changes_.push_back({record});
+  } else if (place.get() != nullptr || record.is_tombstone()) {
+    return Error{ErrorCode::kInvalid, "the keys are not in ascending order, or one is deleted"};
+  }
+  insert(place, std::move(record));
+  return {};
+}
+
+}  // namespace vesper::kv

@@ -1,0 +1,131 @@
+// Keys with their history. The state of a table is: the keys at the compacted revision, and all
+// changes from that revision on. Its hash and its capture cover exactly this state, however much
+// older data still waits to be freed.
+//
+// Records are added at the next revision, and commit() makes them visible together. So a large
+// change can take many turns. A reader needs only its revision and the last key that it passed.
+#pragma once
+
+#include <deque>
+#include <optional>
+
+#include "core/store/key_tree.h"
+#include "core/store/work.h"
+
+namespace vesper::kv {
+
+class Table {
+ public:
+  Revision revision() const { return revision_; }
+  // The oldest revision that can be read; 0: never compacted.
+  Revision compacted() const { return compacted_; }
+  const KeyTree& tree() const { return tree_; }
+  // Nullptr: the key did not exist at this revision.
+  const Record* get(std::string_view key, Revision at) const;
+  // The place after this record's key, or without a record the place of `start`.
+  KeyTree::Place resume(const Record& passed, std::string_view start = {}) const;
+
+  // --- Changes ---
+
+  // Requires: `place` is that of the record's key, and the record has the next revision.
+  void add(KeyTree::Place place, Record record);
+  // Requires: the key at this place is live. Places stay valid.
+  void erase(KeyTree::Place place);
+  // The next revision if it has a record; otherwise revision().
+  Revision newest() const { return newest_; }
+  void commit() { revision_ = newest_; }
+  // Takes logarithmic time and frees nothing. Requires: compacted() <= to <= revision().
+  void compact(Revision to);
+  // Raises the revision, and compacts everything before it.
+  void skip(Revision revisions);
+
+  // --- Memory ---
+
+  // Record::memory of the current keys, and of the records that a compaction can remove.
+  std::uint64_t live_memory() const { return live_memory_; }
+  std::uint64_t history_memory() const { return doomed_.memory - dropped_.memory; }
+  // The first revision whose compaction leaves at most so much history; at most revision().
+  Revision compaction_for(std::uint64_t memory) const;
+  // Frees what is compacted, except what reads at `kept` or later need. True: there is more.
+  bool free(Revision kept, Work& work);
+  // Frees everything; nothing else may be called afterwards. True: there is more.
+  bool discard(Work& work);
+  // Checks the next records in memory against their hashes, round after round. False: one differs.
+  bool scrub(std::uint64_t keys);
+
+  // --- Snapshots: u64 revision, u64 compacted revision, u64 bytes of the records; the records from
+  // before the compacted revision by key; the others in the order in which they were added ---
+
+  std::uint64_t state_hash() const;
+  std::uint64_t capture_bytes() const { return kHeadBytes + added_.bytes - dropped_.bytes; }
+  // Captures the present state, while changes go on. Requires: everything is committed.
+  void begin_capture();
+  // Appends until `out` has `bytes` bytes, or has had as much work. True: there is more.
+  bool capture_next(std::size_t bytes, std::vector<std::byte>& out);
+  void end_capture() { capture_.reset(); }
+  // Loads what is complete at the start of `bytes`, and removes it from them. Requires: nothing
+  // else has changed the table. Errors: kInvalid.
+  template <class OnAdd>
+  Status load(ByteView& bytes, OnAdd before_add) {
+    while (true) {
+      Result<Record> next = next_to_load(bytes);
+      if (!next.ok()) return next.error();
+      if (!next.value()) return {};
+      const KeyTree::Place place = tree_.find(next.value().key());
+      before_add(place, next.value());
+      VESPER_TRY(load_record(place, std::move(next.value())));
+    }
+  }
+  bool is_loaded() const { return to_load_ == 0U; }
+
+ private:
+  static constexpr std::size_t kHeadBytes = 24;
+
+  // A compaction at this revision leaves so much dropped, since the table was made.
+  struct Doom {
+    Revision revision = 0;
+    Weight sum;
+  };
+  struct Capture {
+    Revision revision = 0;
+    Revision compacted = 0;
+    std::uint64_t bytes = 0;
+    bool has_head = false;
+    bool has_keys = false;
+    Record passed;
+    std::uint64_t change = 0;  // the next one, counted like first_change_
+  };
+  struct Scrub {
+    Record passed;
+    // The older versions have a round of their own, so that they do not delay the current ones.
+    Record older_passed;
+    std::size_t older = 0;
+  };
+
+  void insert(KeyTree::Place place, Record record);
+  void retire(const Record& record, Revision at);
+  void doom(const Weight& weight, Revision at);
+  void drop_replaced(const Change& change, Revision floor, Work& work);
+  Result<Record> next_to_load(ByteView& bytes);
+  Status load_record(KeyTree::Place place, Record record);
+  bool scrub_older(Work work);
+
+  KeyTree tree_;
+  Revision revision_ = 1;
+  Revision newest_ = 1;
+  Revision compacted_ = 0;
+  Revision freed_ = 0;              // nothing is left to free for a compaction at this revision
+  std::deque<Change> changes_;      // oldest first
+  std::uint64_t first_change_ = 0;  // how many were removed from the front
+  std::size_t cleared_ = 0;         // for so many at the front, what they replaced is freed
+  std::deque<Doom> dooms_;          // by revision
+  Weight added_;
+  Weight doomed_;   // the part of added_ that was replaced, or is a tombstone
+  Weight dropped_;  // the part of doomed_ that is compacted
+  std::uint64_t live_memory_ = 0;
+  std::optional<Capture> capture_;
+  std::optional<std::uint64_t> to_load_;  // bytes of records
+  Scrub scrub_;
+};
+
+}  // namespace vesper::kv

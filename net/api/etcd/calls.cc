@@ -1,0 +1,144 @@
+#include "net/api/etcd/calls.h"
+
+#include "net/api/routes.h"
+#include "net/http/json.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+// A response within both limits is written at once.
+constexpr std::size_t kShortRecords = 32;
+constexpr std::size_t kShortBytes = 16 * 1024;
+
+// gRPC's own service, and its answer SERVING.
+constexpr std::string_view kHealthCheck = "/grpc.health.v1.Health/Check";
+constexpr std::string_view kServing = "\x08\x01";
+
+// etcd's clients do not repeat a write after this error.
+GrpcError timed_out() {
+  return {GrpcCode::kUnavailable, "etcdserver: request timed out"};
+}
+GrpcError no_leader() {
+  return {GrpcCode::kUnavailable, "etcdserver: no leader"};
+}
+
+GrpcError why_not(const node::Answer& answer, bool has_leader) {
+  if (const auto* failed = std::get_if<node::Failed>(&answer)) return error_of(failed->why);
+  if (std::holds_alternative<node::DiskFull>(answer)) return error_of(kv::Failure::kNoSpace);
+  if (std::holds_alternative<node::Overloaded>(answer)) return too_many_requests();
+  return std::holds_alternative<node::Rejected>(answer) && !has_leader ? no_leader() : timed_out();
+}
+
+int http_status_of(GrpcCode code) {
+  switch (code) {
+    case GrpcCode::kInvalidArgument:
+    case GrpcCode::kOutOfRange:
+      return 400;
+    case GrpcCode::kPermissionDenied:
+      return 403;
+    case GrpcCode::kNotFound:
+      return 404;
+    case GrpcCode::kFailedPrecondition:
+      return 412;
+    case GrpcCode::kResourceExhausted:
+      return 429;
+    case GrpcCode::kInternal:
+      return 500;
+    case GrpcCode::kUnimplemented:
+      return 501;
+    case GrpcCode::kUnavailable:
+      return 503;
+    case GrpcCode::kDeadlineExceeded:
+      return 504;
+  }
+  VESPER_UNREACHABLE();
+}
+
+HttpReply json_error(const GrpcError& error) {
+  std::string text;
+  append_json_string(error.message, text);
+  return {.status = http_status_of(error.code),
+          .body = fmt::format(R"({{"error":{0},"message":{0},"code":{1}}})", text,
+                              static_cast<int>(error.code))};
+}
+
+}  // namespace
+
+// --- Requests ---
+
+bool Calls::has_method(std::string_view grpc_path) {
+  return find_grpc_method(grpc_path) != nullptr || grpc_path == kHealthCheck;
+}
+
+void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
+  if (call->method() == kHealthCheck) return call->reply(kServing);
+  if (call->needs_leader() && !runtime_.view().leader) return call->fail(no_leader());
+  const RequestId id = runtime_.new_request();
+  call->on_cancel = [this, id] { runtime_.ask(runtime_.new_request(), node::Cancel{id}); };
+  if (auto error = ask(id, *find_grpc_method(call->method()), call->request(), call))
+    call->fail(*error);
+}
+
+std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest& request,
+                                        HttpServer& server, HttpTicket ticket) {
+  if (request.method != "POST") return api::method_not_allowed(request.method, "POST");
+  const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body);
+  if (!protobuf.ok()) return json_error({GrpcCode::kInvalidArgument, protobuf.error().message});
+  if (!server.may_wait(ticket)) return json_error(too_many_requests());
+  const auto error =
+      ask(runtime_.new_request(), method, protobuf.value(), JsonClient{&server, ticket});
+  return error ? std::optional(json_error(*error)) : std::nullopt;
+}
+
+std::optional<GrpcError> Calls::ask(RequestId id, const Method& method, std::string_view protobuf,
+                                    Client client) {
+  auto read = read_request(method, protobuf);
+  if (auto* error = std::get_if<GrpcError>(&read)) return std::move(*error);
+  operation_.clear();
+  kv::encode_operation(std::get<kv::Operation>(read), operation_);
+  if (!runtime_.ask(id, node::Call{as_text(operation_)})) {
+    return GrpcError{GrpcCode::kUnavailable, "etcdserver: server stopped"};
+  }
+  waiting_.emplace(id.value(), std::move(client));
+  return std::nullopt;
+}
+
+// --- Answers ---
+
+void Calls::answered(RequestId id, const node::Answer& answer) {
+  const auto waiting = waiting_.extract(id.value());
+  if (!waiting) return;  // a Cancel
+  if (const auto* called = std::get_if<node::Called>(&answer))
+    return reply(waiting.mapped(), *called);
+  fail(waiting.mapped(), why_not(answer, runtime_.view().leader.has_value()));
+}
+
+void Calls::ended() {
+  for (const auto& [id, client] : std::exchange(waiting_, {})) fail(client, timed_out());
+}
+
+void Calls::reply(const Client& client, const node::Called& called) {
+  const auto* json = std::get_if<JsonClient>(&client);
+  const node::NodeView& view = runtime_.view();
+  // To etcd's clients, the member id 0 means none.
+  Response response(json != nullptr ? Encoding::kJson : Encoding::kProtobuf,
+                    {view.cluster.value(), view.id.value() + 1, view.term.value()}, called.outcome);
+  if (response.records() <= kShortRecords && response.measure() && response.left() <= kShortBytes) {
+    text_.clear();
+    response.write(kShortBytes, text_);
+    if (json != nullptr) return json->server->answer(json->ticket, {.body = text_});
+    return std::get<1>(client)->reply(text_);
+  }
+  auto body = std::make_shared<Response>(std::move(response));
+  if (json != nullptr) return json->server->answer(json->ticket, {.long_body = std::move(body)});
+  std::get<1>(client)->reply(std::move(body));
+}
+
+void Calls::fail(const Client& client, const GrpcError& error) {
+  const auto* json = std::get_if<JsonClient>(&client);
+  if (json != nullptr) return json->server->answer(json->ticket, json_error(error));
+  std::get<1>(client)->fail(error);
+}
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,288 @@
+#include "net/api/etcd/requests.h"
+
+#include <openssl/rand.h>
+
+#include <protozero/pbf_reader.hpp>
+
+#include "core/base/limits.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+// etcd's defaults.
+constexpr std::size_t kLongestRequest = 1536 * 1024;
+constexpr std::int64_t kLeastSeconds = 2;
+
+// The fields of one message. Like protozero, it throws if the bytes are not protobuf.
+class FieldReader {
+ public:
+  explicit FieldReader(std::string_view bytes) : in_(bytes.data(), bytes.size()) {}
+
+  // Skips a field that was not read.
+  bool next() {
+    if (std::exchange(is_unread_, true)) in_.skip();
+    return in_.next();
+  }
+  // These read the current field if it is this one.
+  void read(const Field& field, std::int64_t& to) {
+    if (takes(field, protozero::pbf_wire_type::varint)) to = in_.get_int64();
+  }
+  void read(const Field& field, bool& to) {
+    if (takes(field, protozero::pbf_wire_type::varint)) to = in_.get_int64() != 0;
+  }
+  bool read(const Field& field, std::string_view& to) {
+    if (!takes(field, protozero::pbf_wire_type::length_delimited)) return false;
+    const protozero::data_view view = in_.get_view();
+    to = {view.data(), view.size()};
+    return true;
+  }
+
+ private:
+  bool takes(const Field& field, protozero::pbf_wire_type type) {
+    if (in_.tag() != field.number) return false;
+    if (in_.wire_type() != type) throw protozero::unknown_pbf_wire_type_exception();
+    is_unread_ = false;
+    return true;
+  }
+
+  protozero::pbf_reader in_;
+  bool is_unread_ = false;
+};
+
+bool is_value_of(const Field& field, std::int64_t number) {
+  return number >= 0 && number < std::ssize(field.values);
+}
+
+}  // namespace
+
+class RequestReader {
+ public:
+  kv::Operation range(std::string_view bytes);
+  kv::Operation put(std::string_view bytes);
+  kv::Operation erase(std::string_view bytes);
+  kv::Operation transaction(std::string_view bytes);
+  kv::Operation compact(std::string_view bytes);
+  kv::Operation grant(std::string_view bytes);
+  kv::Operation revoke(std::string_view bytes);
+
+  std::optional<GrpcError> error;
+
+ private:
+  kv::Compare compare(std::string_view bytes);
+  kv::Operation nested(std::string_view bytes);
+
+  std::size_t parts_ = 0;  // also limits the depth of the recursion
+};
+
+kv::Operation RequestReader::range(std::string_view bytes) {
+  kv::Range range;
+  std::int64_t order = 0;
+  std::int64_t target = 0;
+  for (FieldReader in(bytes); in.next();) {
+    in.read(kRangeRequest["key"], range.keys.key);
+    in.read(kRangeRequest["range_end"], range.keys.end);
+    in.read(kRangeRequest["limit"], range.limit);
+    in.read(kRangeRequest["revision"], range.revision);
+    in.read(kRangeRequest["sort_order"], order);
+    in.read(kRangeRequest["sort_target"], target);
+    in.read(kRangeRequest["serializable"], range.serializable);
+    in.read(kRangeRequest["keys_only"], range.keys_only);
+    in.read(kRangeRequest["count_only"], range.count_only);
+    in.read(kRangeRequest["min_mod_revision"], range.modified.least);
+    in.read(kRangeRequest["max_mod_revision"], range.modified.most);
+    in.read(kRangeRequest["min_create_revision"], range.created.least);
+    in.read(kRangeRequest["max_create_revision"], range.created.most);
+  }
+  if (!is_value_of(kRangeRequest["sort_order"], order) ||
+      !is_value_of(kRangeRequest["sort_target"], target)) {
+    error = {GrpcCode::kInvalidArgument, "etcdserver: invalid sort option"};
+    return {};
+  }
+  range.descending = kSortOrders[order] == "DESCEND";
+  range.sort_by = static_cast<kv::Target>(target);  // in the same order
+  return {range};
+}
+
+kv::Operation RequestReader::put(std::string_view bytes) {
+  kv::Put put;
+  for (FieldReader in(bytes); in.next();) {
+    in.read(kPutRequest["key"], put.key);
+    in.read(kPutRequest["value"], put.value);
+    in.read(kPutRequest["lease"], put.lease);
+    in.read(kPutRequest["prev_kv"], put.wants_previous);
+    in.read(kPutRequest["ignore_value"], put.keeps_value);
+    in.read(kPutRequest["ignore_lease"], put.keeps_lease);
+  }
+  return {put};
+}
+
+kv::Operation RequestReader::erase(std::string_view bytes) {
+  kv::Delete erase;
+  for (FieldReader in(bytes); in.next();) {
+    in.read(kDeleteRequest["key"], erase.keys.key);
+    in.read(kDeleteRequest["range_end"], erase.keys.end);
+    in.read(kDeleteRequest["prev_kv"], erase.wants_previous);
+  }
+  return {erase};
+}
+
+kv::Compare RequestReader::compare(std::string_view bytes) {
+  kv::Compare compare;
+  std::int64_t relation = 0;
+  std::int64_t target = 0;
+  std::int64_t numbers[std::size(kTargets)] = {};  // only that of the target counts
+  for (FieldReader in(bytes); in.next();) {
+    in.read(kCompare["result"], relation);
+    in.read(kCompare["target"], target);
+    in.read(kCompare["key"], compare.keys.key);
+    in.read(kCompare["range_end"], compare.keys.end);
+    in.read(kCompare["version"], numbers[0]);
+    in.read(kCompare["create_revision"], numbers[1]);
+    in.read(kCompare["mod_revision"], numbers[2]);
+    in.read(kCompare["value"], compare.value);
+    in.read(kCompare["lease"], numbers[4]);
+  }
+  if (!is_value_of(kCompare["result"], relation) || !is_value_of(kCompare["target"], target)) {
+    error = {GrpcCode::kInvalidArgument, "etcdserver: invalid result or target of a compare"};
+    return {};
+  }
+  compare.relation = static_cast<kv::Compare::Relation>(relation);  // in the same order
+  compare.target = static_cast<kv::Target>(target + 1);             // the same, after kKey
+  compare.number = numbers[target];
+  return compare;
+}
+
+kv::Operation RequestReader::nested(std::string_view bytes) {
+  std::string_view inner;
+  decltype(Method::read) read = nullptr;
+  for (FieldReader in(bytes); in.next();) {
+    if (in.read(kRequestOp["request_range"], inner)) read = &RequestReader::range;
+    if (in.read(kRequestOp["request_put"], inner)) read = &RequestReader::put;
+    if (in.read(kRequestOp["request_delete_range"], inner)) read = &RequestReader::erase;
+    if (in.read(kRequestOp["request_txn"], inner)) read = &RequestReader::transaction;
+  }
+  if (read != nullptr) return (this->*read)(inner);
+  error = error_of(kv::Failure::kKeyNotFound);  // etcd's answer to an empty operation
+  return {};
+}
+
+kv::Operation RequestReader::transaction(std::string_view bytes) {
+  kv::Transaction all;
+  std::string_view inner;
+  for (FieldReader in(bytes); !error && in.next();) {
+    if (++parts_ > limits::kTransactionParts) error = error_of(kv::Failure::kTooManyOperations);
+    if (in.read(kTxnRequest["compare"], inner)) all.compares.push_back(compare(inner));
+    if (in.read(kTxnRequest["success"], inner)) all.success.push_back(nested(inner));
+    if (in.read(kTxnRequest["failure"], inner)) all.failure.push_back(nested(inner));
+  }
+  return {std::move(all)};
+}
+
+kv::Operation RequestReader::compact(std::string_view bytes) {
+  kv::Compact compact;
+  for (FieldReader in(bytes); in.next();) in.read(kCompactionRequest["revision"], compact.revision);
+  return {compact};
+}
+
+kv::Operation RequestReader::grant(std::string_view bytes) {
+  kv::Grant grant;
+  for (FieldReader in(bytes); in.next();) {
+    in.read(kGrantRequest["TTL"], grant.seconds);
+    in.read(kGrantRequest["ID"], grant.lease);
+  }
+  grant.seconds = std::max(grant.seconds, kLeastSeconds);
+  while (grant.lease == 0) {
+    VESPER_CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(&grant.lease), sizeof grant.lease) ==
+                 1);
+    grant.lease &= INT64_MAX;
+  }
+  return {grant};
+}
+
+kv::Operation RequestReader::revoke(std::string_view bytes) {
+  kv::Revoke revoke;
+  for (FieldReader in(bytes); in.next();) in.read(kRevokeRequest["ID"], revoke.lease);
+  return {revoke};
+}
+
+// --- The methods ---
+
+namespace {
+
+constexpr Method kMethods[] = {
+    {"/etcdserverpb.KV/Range", "kv/range", &kRangeRequest, &RequestReader::range},
+    {"/etcdserverpb.KV/Put", "kv/put", &kPutRequest, &RequestReader::put},
+    {"/etcdserverpb.KV/DeleteRange", "kv/deleterange", &kDeleteRequest, &RequestReader::erase},
+    {"/etcdserverpb.KV/Txn", "kv/txn", &kTxnRequest, &RequestReader::transaction},
+    {"/etcdserverpb.KV/Compact", "kv/compaction", &kCompactionRequest, &RequestReader::compact},
+    {"/etcdserverpb.Lease/LeaseGrant", "lease/grant", &kGrantRequest, &RequestReader::grant},
+    {"/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", &kRevokeRequest, &RequestReader::revoke},
+    {"/etcdserverpb.Lease/LeaseRevoke", "kv/lease/revoke", &kRevokeRequest, &RequestReader::revoke},
+};
+
+const Method* find_method(std::string_view Method::*by, std::string_view path) {
+  for (const Method& method : kMethods) {
+    if (method.*by == path) return &method;
+  }
+  return nullptr;
+}
+
+GrpcCode code_of(kv::Failure failure) {
+  switch (failure) {
+    case kv::Failure::kMalformed:
+    case kv::Failure::kTooLarge:
+    case kv::Failure::kNoKey:
+    case kv::Failure::kValueProvided:
+    case kv::Failure::kLeaseProvided:
+    case kv::Failure::kTooManyOperations:
+    case kv::Failure::kDuplicateKey:
+    case kv::Failure::kKeyNotFound:
+      return GrpcCode::kInvalidArgument;
+    case kv::Failure::kLeaseTooLong:
+    case kv::Failure::kCompacted:
+    case kv::Failure::kFutureRevision:
+      return GrpcCode::kOutOfRange;
+    case kv::Failure::kLeaseNotFound:
+      return GrpcCode::kNotFound;
+    case kv::Failure::kLeaseExists:
+      return GrpcCode::kFailedPrecondition;
+    case kv::Failure::kNoSpace:
+      return GrpcCode::kResourceExhausted;
+  }
+  VESPER_UNREACHABLE();
+}
+
+}  // namespace
+
+const Method* find_grpc_method(std::string_view path) {
+  return find_method(&Method::grpc_path, path);
+}
+
+const Method* find_json_method(std::string_view path) {
+  for (const std::string_view prefix : {"/v3/", "/v3beta/"}) {
+    if (path.starts_with(prefix))
+      return find_method(&Method::json_path, path.substr(prefix.size()));
+  }
+  return nullptr;
+}
+
+std::variant<kv::Operation, GrpcError> read_request(const Method& method,
+                                                    std::string_view protobuf) {
+  if (protobuf.size() > kLongestRequest) return error_of(kv::Failure::kTooLarge);
+  try {
+    RequestReader reader;
+    kv::Operation operation = (reader.*method.read)(protobuf);
+    if (reader.error) return std::move(*reader.error);
+    return operation;
+  } catch (const protozero::exception& error) {
+    return GrpcError{GrpcCode::kInternal,
+                     std::string("grpc: error unmarshalling request: ") + error.what()};
+  }
+}
+
+GrpcError error_of(kv::Failure failure) {
+  return {code_of(failure), std::string("etcdserver: ") + kv::describe(failure)};
+}
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,115 @@
+// Turns a request in JSON into protobuf, by the table of messages.
+#include <cctype>
+#include <charconv>
+#include <protozero/pbf_writer.hpp>
+
+#include "core/base/limits.h"
+#include "net/api/etcd/requests.h"
+#include "net/http/base64.h"
+#include "net/http/json.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+// A nested transaction takes two levels.
+constexpr std::size_t kMessageDepth = 2 * limits::kTransactionOperations + 2;
+
+// As in the table (range_end), or in camel case (rangeEnd).
+bool is_named(const Field& field, std::string_view name) {
+  if (field.name == name) return true;
+  for (std::size_t i = 0; i < field.name.size(); ++i, name.remove_prefix(1)) {
+    const char wanted =
+        field.name[i] == '_' ? static_cast<char>(std::toupper(field.name[++i])) : field.name[i];
+    if (!name.starts_with(wanted)) return false;
+  }
+  return name.empty();
+}
+
+Error is_not(const Field& field, const char* what) {
+  return {ErrorCode::kInvalid, "the field " + std::string(field.name) + " is not " + what};
+}
+
+// After an error in the JSON itself, all loops end; the caller asks the reader.
+class Transcoder {
+ public:
+  explicit Transcoder(JsonReader& in) : in_(in) {}
+
+  Status message(const Message& message, std::size_t depth, std::string& out) {
+    if (depth > kMessageDepth)
+      return Error{ErrorCode::kInvalid, "the request is nested too deeply"};
+    in_.begin_object();
+    for (std::string name; in_.next_member(name);) {
+      const auto field = std::find_if(message.fields.begin(), message.fields.end(),
+                                      [&](const Field& each) { return is_named(each, name); });
+      if (field == message.fields.end() || in_.peek() == JsonReader::Kind::kNull) {
+        raw_value();
+      } else if (field->type == Type::kList) {
+        for (in_.begin_array(); in_.next_element();) VESPER_TRY(value(*field, depth, out));
+      } else {
+        VESPER_TRY(value(*field, depth, out));
+      }
+    }
+    return {};
+  }
+
+ private:
+  std::string_view raw_value() {
+    std::string_view raw;
+    in_.value(raw);
+    return raw;
+  }
+
+  Status value(const Field& field, std::size_t depth, std::string& out) {
+    protozero::pbf_writer writer(out);
+    std::string text;
+    if (field.message != nullptr) {
+      if (++messages_ > 2 * limits::kTransactionParts) {
+        return Error{ErrorCode::kInvalid, error_of(kv::Failure::kTooManyOperations).message};
+      }
+      VESPER_TRY(message(*field.message, depth + 1, text));
+      writer.add_message(field.number, text);
+    } else if (field.type == Type::kBytes) {
+      const bool is_text = in_.peek() == JsonReader::Kind::kString && in_.string(text);
+      const auto bytes = is_text ? from_base64(std::move(text)) : std::nullopt;
+      if (!bytes) return is_not(field, "a string in base64");
+      writer.add_bytes(field.number, *bytes);
+    } else {
+      const Result<std::int64_t> found = number(field, raw_value());
+      if (!found.ok()) return found.error();
+      writer.add_int64(field.number, found.value());
+    }
+    return {};
+  }
+
+  static Result<std::int64_t> number(const Field& field, std::string_view raw) {
+    if (field.type == Type::kBool) {
+      if (raw != "true" && raw != "false") return is_not(field, "true or false");
+      return raw == "true" ? 1 : 0;
+    }
+    if (raw.starts_with('"')) raw = raw.substr(1, raw.size() - 2);
+    const auto named = std::find(field.values.begin(), field.values.end(), raw);
+    if (named != field.values.end()) return named - field.values.begin();
+    std::int64_t number = 0;
+    const auto [end, error] = std::from_chars(raw.data(), raw.data() + raw.size(), number);
+    if (error == std::errc() && end == raw.data() + raw.size()) return number;
+    return is_not(field, field.type == Type::kEnum ? "a known name" : "an integer of 64 bits");
+  }
+
+  JsonReader& in_;
+  std::size_t messages_ = 0;
+};
+
+}  // namespace
+
+Result<std::string> protobuf_of_json(const Message& message, std::string_view json) {
+  JsonReader in(json.find_first_not_of(" \t\r\n") == std::string_view::npos ? "{}" : json);
+  std::string protobuf;
+  const Status read = Transcoder(in).message(message, 0, protobuf);
+  if (read.ok()) in.end();
+  if (!in.ok()) return Error{ErrorCode::kInvalid, "invalid JSON: " + in.error()};
+  if (!read.ok()) return read.error();
+  return protobuf;
+}
+
+}  // namespace vesper::net::etcd

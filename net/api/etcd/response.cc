@@ -1,0 +1,266 @@
+#include "net/api/etcd/response.h"
+
+#include <protozero/buffer_string.hpp>
+#include <protozero/varint.hpp>
+
+#include "core/store/work.h"
+#include "net/http/base64.h"
+
+namespace vesper::net::etcd {
+
+constexpr std::size_t kMeasuredAtOnce = 512;  // records
+
+// Appends fields in either encoding. Both leave out what is zero or empty.
+struct FieldOutput {
+  bool is_json;
+  std::string& out;
+
+  void varint(std::uint64_t number) const { protozero::add_varint_to_buffer(&out, number); }
+  void comma() const {
+    if (!out.ends_with('{') && !out.ends_with('[')) out += ',';
+  }
+  void name(const Field& field) const {
+    if (!is_json) return varint(field.number << 3 | (field.type >= Type::kBytes ? 2 : 0));
+    comma();
+    out.append(1, '"').append(field.name).append("\":");
+  }
+  void number(const Field& field, auto value) const {
+    if (!value) return;
+    name(field);
+    if (!is_json) return varint(static_cast<std::uint64_t>(value));
+    out += field.type == Type::kBool ? "true" : '"' + std::to_string(value) + '"';
+  }
+  // Bytes in three steps. All parts except the last must be a multiple of 3 long.
+  void begin_bytes(const Field& field, std::size_t size) const {
+    name(field);
+    is_json ? out.push_back('"') : varint(size);
+  }
+  void bytes(std::string_view part) const {
+    is_json ? append_base64(part, out) : void(out += part);
+  }
+  void end_bytes() const { json("\""); }
+  void json(std::string_view text) const {
+    if (is_json) out += text;
+  }
+};
+
+namespace {
+
+// In protobuf, this comes before a nested message.
+std::string prefix_of(const Field& field, std::size_t length) {
+  std::string prefix;
+  FieldOutput{false, prefix}.begin_bytes(field, length);
+  return prefix;
+}
+
+}  // namespace
+
+// --- The frame ---
+
+class Response::FrameWriter {
+ public:
+  explicit FrameWriter(Response& response)
+      : response_(response), to_{response.encoding_ == Encoding::kJson, response.frame_} {}
+
+  // Returns the length of the whole response.
+  std::size_t write() {
+    to_.out.reserve(64);
+    to_.json("{");
+    header(response_.responder_, response_.outcome_->revision);
+    std::visit([this](const auto& each) { this->fields(each); }, next_part());
+    to_.json("}");
+    return size();
+  }
+
+ private:
+  const kv::Part& next_part() { return response_.outcome_->parts.at(part_++); }
+  std::size_t size() const { return to_.out.size() + gap_bytes_; }
+
+  // One message, or one element of a list.
+  template <class Content>
+  void nest(const Field& field, Content content) {
+    if (to_.is_json) {
+      field.type == Type::kList ? to_.comma() : to_.name(field);
+      to_.json("{");
+      content();
+      return to_.json("}");
+    }
+    const std::size_t offset = to_.out.size();
+    const std::size_t begin = size();
+    const std::size_t first_gap = gap_;
+    content();
+    const std::string prefix = prefix_of(field, size() - begin);
+    to_.out.insert(offset, prefix);
+    for (std::size_t i = first_gap; i < gap_; ++i) response_.gaps_[i].offset += prefix.size();
+  }
+
+  void gap() {
+    Gap& next = response_.gaps_[gap_++];
+    const bool is_list = next.field->type == Type::kList;
+    if (to_.is_json) to_.name(*next.field);
+    if (is_list) to_.json("[");
+    next.offset = to_.out.size();
+    gap_bytes_ += next.bytes;
+    if (is_list) to_.json("]");
+  }
+
+  void header(const Responder& responder, kv::Revision revision) {
+    nest(kHeaderField, [&] {
+      to_.number(kHeader["cluster_id"], responder.cluster);
+      to_.number(kHeader["member_id"], responder.member);
+      to_.number(kHeader["revision"], revision);
+      to_.number(kHeader["raft_term"], responder.term);
+    });
+  }
+
+  void fields(const kv::Ranged& part) {
+    if (!part.records.empty()) gap();
+    to_.number(kRangeResponse["more"], part.has_more);
+    to_.number(kRangeResponse["count"], part.count);
+  }
+  void fields(const kv::Written& part) {
+    if (part.previous) gap();
+  }
+  void fields(const kv::Deleted& part) {
+    to_.number(kDeleteResponse["deleted"], part.count);
+    if (!part.previous.empty()) gap();
+  }
+  void fields(const kv::Granted& part) {
+    to_.number(kGrantResponse["ID"], part.lease);
+    to_.number(kGrantResponse["TTL"], part.seconds);
+  }
+  void fields(const kv::Done&) {}
+  void fields(const kv::Decided& part) {
+    to_.number(kTxnResponse["succeeded"], part.succeeded);
+    if (part.operations == 0) return;
+    const Field& list = kTxnResponse["responses"];
+    if (to_.is_json) to_.name(list);
+    to_.json("[");
+    for (std::size_t i = 0; i < part.operations; ++i)
+      nest(list, [this] { operation(next_part()); });
+    to_.json("]");
+  }
+
+  void operation(const kv::Part& part) {
+    if (const auto* found = std::get_if<kv::Ranged>(&part)) {
+      operation(kResponseOp["response_range"], *found, found->revision);
+    } else if (const auto* put = std::get_if<kv::Written>(&part)) {
+      operation(kResponseOp["response_put"], *put, put->revision);
+    } else if (const auto* gone = std::get_if<kv::Deleted>(&part)) {
+      operation(kResponseOp["response_delete_range"], *gone, gone->revision);
+    } else {
+      operation(kResponseOp["response_txn"], std::get<kv::Decided>(part), 0);
+    }
+  }
+  template <class Part>
+  void operation(const Field& field, const Part& part, kv::Revision revision) {
+    nest(field, [&] {
+      header({}, revision);
+      fields(part);
+    });
+  }
+
+  Response& response_;
+  FieldOutput to_;
+  std::size_t part_ = 0;
+  std::size_t gap_ = 0;
+  std::size_t gap_bytes_ = 0;
+};
+
+// --- The records ---
+
+Response::Response(Encoding encoding, Responder responder, std::shared_ptr<kv::Outcome> outcome)
+    : encoding_(encoding), responder_(responder), outcome_(std::move(outcome)) {
+  for (kv::Part& part : outcome_->parts) {
+    Gap gap;
+    if (auto* found = std::get_if<kv::Ranged>(&part)) {
+      gap = {&kRangeResponse["kvs"], found->records, found->keys_only};
+    } else if (auto* gone = std::get_if<kv::Deleted>(&part)) {
+      gap = {&kDeleteResponse["prev_kvs"], gone->previous};
+    } else if (auto* put = std::get_if<kv::Written>(&part); put != nullptr && put->previous) {
+      gap = {&kPutResponse["prev_kv"], {&put->previous, 1}};
+    }
+    if (!gap.records.empty()) gaps_.push_back(gap);
+    records_ += gap.records.size();
+  }
+}
+
+// Sets before_ and after_ for the current record, and returns its value.
+std::string_view Response::split_record() {
+  const Gap& gap = gaps_[gap_];
+  const kv::KeyValue record = gap.records[record_].fields();
+  const std::string_view value = gap.keys_only ? std::string_view() : record.value;
+  before_.clear();
+  after_.clear();
+  const FieldOutput before{encoding_ == Encoding::kJson, before_};
+  const FieldOutput after{encoding_ == Encoding::kJson, after_};
+  before.json(record_ == 0 ? "{" : ",{");
+  before.begin_bytes(kKeyValue["key"], record.key.size());
+  before.bytes(record.key);
+  before.end_bytes();
+  before.number(kKeyValue["create_revision"], record.created);
+  before.number(kKeyValue["mod_revision"], record.revision);
+  before.number(kKeyValue["version"], record.version);
+  if (!value.empty()) {
+    before.begin_bytes(kKeyValue["value"], value.size());
+    after.end_bytes();
+  }
+  after.number(kKeyValue["lease"], record.lease);
+  after.json("}");
+  if (!before.is_json)
+    before_.insert(0, prefix_of(*gap.field, before_.size() + value.size() + after_.size()));
+  return value;
+}
+
+void Response::next_record() {
+  if (++record_ < gaps_[gap_].records.size()) return;
+  record_ = 0;
+  ++gap_;
+}
+
+bool Response::measure() {
+  if (left_) return true;
+  for (kv::Work work(kMeasuredAtOnce); gap_ < gaps_.size(); next_record(), work.spend()) {
+    if (!work.is_left()) return false;
+    const std::size_t value = split_record().size();
+    gaps_[gap_].bytes += before_.size() + after_.size();
+    gaps_[gap_].bytes += encoding_ == Encoding::kJson ? base64_size(value) : value;
+    shared_ += gaps_[gap_].records[record_].memory();
+    work.spend_bytes(before_.size());
+  }
+  gap_ = 0;
+  left_ = FrameWriter(*this).write();
+  return true;
+}
+
+// The store usually holds the records too. But a slow reader keeps them after a compaction, so a
+// part of their memory counts.
+std::size_t Response::memory() const {
+  constexpr std::uint64_t kParts = 32;
+  return records_ * sizeof(kv::Record) + shared_ / kParts + frame_.size() + before_.capacity();
+}
+
+void Response::write(std::size_t bytes, std::string& out) {
+  const std::size_t begin = out.size();
+  while (out.size() - begin < bytes) {
+    const std::size_t until = gap_ < gaps_.size() ? gaps_[gap_].offset : frame_.size();
+    out.append(frame_, frame_written_, until - frame_written_);
+    frame_written_ = until;
+    if (gap_ == gaps_.size()) break;
+    if (value_.empty()) {
+      value_ = split_record();
+      out += before_;
+    }
+    const std::string_view part = value_.substr(0, (bytes / 3 + 1) * 3);
+    FieldOutput{encoding_ == Encoding::kJson, out}.bytes(part);
+    value_.remove_prefix(part.size());
+    if (!value_.empty()) continue;
+    out += after_;
+    gaps_[gap_].records[record_] = kv::Record();
+    next_record();
+  }
+  VESPER_CHECK(out.size() - begin <= *left_);
+  *left_ -= out.size() - begin;
+}
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,63 @@
+// The outcome of an operation as etcd's response, in protobuf or JSON. It is never made whole in
+// memory. First the lists of records are measured. Then a frame is written: the response with a gap
+// for each list. The records fill the gaps while the client reads, and are released.
+#pragma once
+
+#include <memory>
+
+#include "core/store/operation.h"
+#include "net/api/etcd/messages.h"
+#include "net/http/long_reply.h"
+
+namespace vesper::net::etcd {
+
+enum class Encoding : std::uint8_t { kProtobuf, kJson };
+
+// Who answers.
+struct Responder {
+  std::uint64_t cluster = 0;
+  std::uint64_t member = 0;
+  std::uint64_t term = 0;
+};
+
+class Response final : public LongReply {
+ public:
+  Response(Encoding encoding, Responder responder, std::shared_ptr<kv::Outcome> outcome);
+
+  std::size_t records() const { return records_; }
+  bool measure() override;
+  std::size_t left() const override { return *left_; }
+  void write(std::size_t bytes, std::string& out) override;
+  std::size_t memory() const override;
+
+ private:
+  class FrameWriter;
+  struct Gap {
+    const Field* field = nullptr;
+    std::span<kv::Record> records;  // not empty
+    bool keys_only = false;
+    std::size_t bytes = 0;
+    std::size_t offset = 0;  // in the frame
+  };
+
+  std::string_view split_record();
+  void next_record();
+
+  Encoding encoding_;
+  Responder responder_;
+  std::shared_ptr<kv::Outcome> outcome_;
+  std::vector<Gap> gaps_;
+  std::size_t records_ = 0;
+  std::uint64_t shared_ = 0;  // the memory of the records that were measured
+  std::string frame_;
+  std::optional<std::size_t> left_;
+  // The current record, first to be measured and then to be written, and the text around its value.
+  std::size_t gap_ = 0;
+  std::size_t record_ = 0;
+  std::string before_;
+  std::string after_;
+  std::string_view value_;  // not written yet
+  std::size_t frame_written_ = 0;
+};
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,415 @@
+#include "net/http/grpc.h"
+
+#include <fmt/core.h>
+#include <nghttp2/nghttp2.h>
+
+#include <charconv>
+
+#include "net/buffers.h"
+
+namespace vesper::net {
+
+namespace {
+
+// A request, and a reply: etcd's limits.
+constexpr std::size_t kRequestBytes = 2 * 1024 * 1024;
+constexpr std::size_t kReplyBytes = INT32_MAX;
+// Calls on one connection at a time. Clients keep further ones until there is room.
+constexpr std::uint32_t kStreams = 1024;
+// Large enough that a long request never waits for the window. The budgets limit the memory.
+constexpr std::int32_t kWindowBytes = 4 * 1024 * 1024;
+// What an open call counts in the budget for bodies, in addition to its request.
+constexpr std::size_t kCallBytes = 1024;
+constexpr std::size_t kMethodBytes = 256;
+constexpr std::size_t kPartBytes = 16 * 1024;  // of a long reply: one frame
+
+std::string_view text_at(const std::uint8_t* data, std::size_t size) {
+  return {reinterpret_cast<const char*>(data), size};
+}
+
+// nghttp2 copies the value unless it is a constant, and never writes to either text.
+nghttp2_nv header(std::string_view name, std::string_view value, bool is_constant = true) {
+  const auto bytes = [](std::string_view text) {
+    return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
+  };
+  const int flags =
+      NGHTTP2_NV_FLAG_NO_COPY_NAME | (is_constant ? NGHTTP2_NV_FLAG_NO_COPY_VALUE : 0);
+  return {bytes(name), bytes(value), name.size(), value.size(), static_cast<std::uint8_t>(flags)};
+}
+
+std::string percent_encoded(std::string_view text) {
+  std::string encoded;
+  for (const char c : text) {
+    const bool is_plain = c >= ' ' && c <= '~' && c != '%';
+    encoded += is_plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+  }
+  return encoded;
+}
+
+// The header grpc-timeout: digits and a unit. Nullopt: invalid, or longer than a day.
+std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
+  using namespace std::chrono_literals;
+  constexpr std::array<std::chrono::nanoseconds, 6> kUnits{1ns, 1us, 1ms, 1s, 1min, 1h};
+  if (text.empty()) return std::nullopt;
+  const std::size_t unit = std::string_view("numSMH").find(text.back());
+  std::uint32_t count = 0;
+  const auto [end, error] = std::from_chars(text.data(), &text.back(), count);
+  if (error != std::errc() || end != &text.back() || unit >= kUnits.size()) return std::nullopt;
+  if (count > 24h / kUnits[unit]) return std::nullopt;
+  return kUnits[unit] * count;
+}
+
+// Requires: the message's prefix is there.
+std::size_t announced_length(std::string_view message) {
+  std::size_t length = 0;
+  for (const char c : message.substr(1, 4)) length = length << 8 | static_cast<unsigned char>(c);
+  return length;
+}
+
+GrpcError not_one_message() {
+  return {GrpcCode::kInternal, "grpc: the request must be exactly one message"};
+}
+
+}  // namespace
+
+GrpcError too_many_requests() {
+  return {GrpcCode::kResourceExhausted, "etcdserver: too many requests"};
+}
+
+// --- A call ---
+
+GrpcCall::GrpcCall(GrpcSession& session, std::int32_t stream)
+    : session_(&session),
+      stream_(stream),
+      client_(session.context_.client),
+      body_(session.context_.budgets.client_bodies, client_->bodies),
+      waits_(session.context_.budgets.requests, client_->requests),
+      unsent_(session.context_.budgets.replies, client_->replies) {}
+
+void GrpcCall::reply(std::string_view message) {
+  if (state_ == State::kWaiting) session_->begin_reply(*this, message.size(), message);
+}
+
+void GrpcCall::reply(std::shared_ptr<LongReply> message) {
+  if (state_ != State::kWaiting) return;
+  rest_ = std::move(message);
+  if (!session_->hold_reply(*this)) return;
+  session_->enter(*this, State::kMeasuring);
+  session_->measuring_.push_back(stream_);
+  session_->context_.on_output();
+}
+
+void GrpcCall::fail(const GrpcError& error) {
+  if (state_ == State::kWaiting) session_->send_error(*this, error);
+}
+
+// --- From nghttp2 ---
+
+struct GrpcSession::Callbacks {
+  static GrpcSession& self(void* session) { return *static_cast<GrpcSession*>(session); }
+  static GrpcCall* receiving(void* session, std::int32_t stream) {
+    GrpcCall* const call = self(session).find(stream);
+    return call != nullptr && call->state_ == State::kReceiving ? call : nullptr;
+  }
+  static bool opens(const nghttp2_frame* frame) {
+    return frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST;
+  }
+  static bool ends(const nghttp2_frame* frame) {
+    const bool may_end = frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA;
+    return may_end && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+  }
+
+  static int on_begin(nghttp2_session* h2, const nghttp2_frame* frame, void* session) {
+    if (!opens(frame) || self(session).on_open(frame->hd.stream_id)) return 0;
+    nghttp2_submit_rst_stream(h2, 0, frame->hd.stream_id, NGHTTP2_REFUSED_STREAM);
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  }
+  static int on_header(nghttp2_session*, const nghttp2_frame* frame, const std::uint8_t* name,
+                       std::size_t name_size, const std::uint8_t* value, std::size_t value_size,
+                       std::uint8_t /*flags*/, void* session) {
+    if (GrpcCall* const call = receiving(session, frame->hd.stream_id); call && opens(frame)) {
+      self(session).on_header(*call, text_at(name, name_size), text_at(value, value_size));
+    }
+    return 0;
+  }
+  static int on_data(nghttp2_session*, std::uint8_t /*flags*/, std::int32_t stream,
+                     const std::uint8_t* data, std::size_t size, void* session) {
+    if (GrpcCall* const call = receiving(session, stream))
+      self(session).on_data(*call, text_at(data, size));
+    return 0;
+  }
+  static int on_frame(nghttp2_session*, const nghttp2_frame* frame, void* session) {
+    GrpcCall* const call = receiving(session, frame->hd.stream_id);
+    if (call == nullptr) return 0;
+    if (opens(frame)) self(session).on_headers_end(*call);
+    if (ends(frame) && call->state_ == State::kReceiving) self(session).on_request_end(*call);
+    return 0;
+  }
+  // After an early error, the client need not send the rest (RFC 9113 section 8.1).
+  static int on_sent(nghttp2_session* h2, const nghttp2_frame* frame, void* /*session*/) {
+    if (ends(frame) && nghttp2_session_get_stream_remote_close(h2, frame->hd.stream_id) == 0) {
+      nghttp2_submit_rst_stream(h2, 0, frame->hd.stream_id, NGHTTP2_NO_ERROR);
+    }
+    return 0;
+  }
+  static int on_close(nghttp2_session*, std::int32_t stream, std::uint32_t /*code*/,
+                      void* session) {
+    if (const auto call = self(session).calls_.extract(stream))
+      self(session).cancel(*call.mapped());
+    return 0;
+  }
+  static ssize_t on_read(nghttp2_session* h2, std::int32_t stream, std::uint8_t* to,
+                         std::size_t most, std::uint32_t* flags, nghttp2_data_source*,
+                         void* session) {
+    GrpcCall& call = *self(session).find(stream);
+    const std::optional<std::string_view> part = self(session).next_part(call, most);
+    if (!part) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    std::memcpy(to, part->data(), part->size());
+    if (call.sent_ == call.bytes_.size() && !call.rest_) {
+      *flags = NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
+      const nghttp2_nv status = header("grpc-status", "0");
+      nghttp2_submit_trailer(h2, stream, &status, 1);
+    }
+    return static_cast<ssize_t>(part->size());
+  }
+};
+
+// --- The connection ---
+
+GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
+  nghttp2_session_callbacks* callbacks = nullptr;
+  nghttp2_option* options = nullptr;
+  VESPER_CHECK(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
+  nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, Callbacks::on_begin);
+  nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::on_header);
+  nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, Callbacks::on_data);
+  nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, Callbacks::on_frame);
+  nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, Callbacks::on_sent);
+  nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
+  nghttp2_option_set_no_closed_streams(options, 1);
+  // etcd's own client sends an :authority that is not a host, which these checks would refuse.
+  nghttp2_option_set_no_http_messaging(options, 1);
+  VESPER_CHECK(nghttp2_session_server_new2(&session_, callbacks, this, options) == 0);
+  nghttp2_session_callbacks_del(callbacks);
+  nghttp2_option_del(options);
+  const nghttp2_settings_entry settings[] = {{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kStreams},
+                                             {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kWindowBytes}};
+  nghttp2_submit_settings(session_, 0, settings, std::size(settings));
+  nghttp2_session_set_local_window_size(session_, 0, 0, kWindowBytes);
+}
+
+GrpcSession::~GrpcSession() {
+  nghttp2_session_del(session_);
+  for (const auto& [stream, call] : calls_) cancel(*call);
+}
+
+bool GrpcSession::receive(std::string_view bytes) {
+  const auto* const data = reinterpret_cast<const std::uint8_t*>(bytes.data());
+  return nghttp2_session_mem_recv(session_, data, bytes.size()) >= 0;
+}
+
+bool GrpcSession::produce(std::size_t bytes, std::string& out) {
+  if (!measuring_.empty()) measure_next();
+  while (out.size() < bytes) {
+    const std::uint8_t* frame = nullptr;
+    const ssize_t size = nghttp2_session_mem_send(session_, &frame);
+    if (size <= 0) return size == 0;
+    out += text_at(frame, static_cast<std::size_t>(size));
+  }
+  return true;
+}
+
+bool GrpcSession::has_more() const {
+  return !measuring_.empty() || nghttp2_session_want_write(session_) != 0;
+}
+
+bool GrpcSession::is_over() const {
+  return nghttp2_session_want_read(session_) == 0 && !has_more();
+}
+
+void GrpcSession::go_away() {
+  const std::int32_t last = nghttp2_session_get_last_proc_stream_id(session_);
+  nghttp2_submit_goaway(session_, 0, last, NGHTTP2_NO_ERROR, nullptr, 0);
+  context_.on_output();
+}
+
+void GrpcSession::expire() {
+  expires_at_ = kNever;
+  for (const auto& [stream, call] : calls_) {
+    if (call->state_ == State::kOver) continue;
+    const bool is_queued = call->state_ == State::kSending &&
+                           nghttp2_session_get_stream_remote_window_size(session_, stream) > 0;
+    if (is_queued)
+      call->stalls_at_ = std::max(call->stalls_at_, progress_at_ + context_.limits.write_time);
+    const LoopTime ends = std::min(call->deadline_, call->stalls_at_);
+    if (ends > context_.loop.now()) {
+      expires_at_ = std::min(expires_at_, ends);
+      continue;
+    }
+    const bool has_begun = call->state_ == State::kSending;
+    cancel(*call);
+    if (has_begun) {
+      nghttp2_submit_rst_stream(session_, 0, stream, NGHTTP2_CANCEL);
+    } else {
+      send_error(*call, {GrpcCode::kDeadlineExceeded, "context deadline exceeded"});
+    }
+  }
+}
+
+GrpcCall* GrpcSession::find(std::int32_t stream) const {
+  const auto found = calls_.find(stream);
+  return found == calls_.end() ? nullptr : found->second.get();
+}
+
+void GrpcSession::enter(GrpcCall& call, State state) {
+  if (std::exchange(call.state_, state) == State::kWaiting) --waiting_;
+  if (state == State::kWaiting) ++waiting_;
+  call.stalls_at_ = kNever;
+  if (state == State::kReceiving) call.stalls_at_ = context_.loop.now() + context_.limits.body_time;
+  if (state == State::kSending) call.stalls_at_ = context_.loop.now() + context_.limits.write_time;
+  expires_at_ = std::min({expires_at_, call.stalls_at_, call.deadline_});
+}
+
+void GrpcSession::cancel(GrpcCall& call) {
+  if (call.state_ == State::kWaiting && call.on_cancel) call.on_cancel();
+  enter(call, State::kOver);
+}
+
+// --- Requests ---
+
+bool GrpcSession::on_open(std::int32_t stream) {
+  auto call = std::make_shared<GrpcCall>(*this, stream);
+  if (!call->body_.grow_to(kCallBytes)) return false;
+  enter(*call, State::kReceiving);
+  calls_.emplace(stream, std::move(call));
+  return true;
+}
+
+void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_view value) {
+  if (name == ":path") {
+    call.method_ = value.substr(0, kMethodBytes);
+  } else if (name == ":method") {
+    call.is_post_ = value == "POST";
+  } else if (name == "content-type") {
+    call.is_grpc_ = value.starts_with("application/grpc");
+  } else if (name == "origin") {
+    call.has_origin_ = true;
+  } else if (name == "hasleader") {
+    call.needs_leader_ = value == "true";
+  } else if (name == "grpc-timeout") {
+    if (const auto time = parse_timeout(value)) call.deadline_ = context_.loop.now() + *time;
+    expires_at_ = std::min(expires_at_, call.deadline_);
+  }
+}
+
+// The host is not checked: etcd's clients name one endpoint to all, and no browser speaks HTTP/2
+// without TLS.
+void GrpcSession::on_headers_end(GrpcCall& call) {
+  if (call.has_origin_) {
+    send_error(call, {GrpcCode::kPermissionDenied, "a web page sent this request"}, "403");
+  } else if (!call.is_post_ || !call.is_grpc_) {
+    send_error(call, {GrpcCode::kInvalidArgument, "HTTP/2 is only for gRPC: use HTTP/1.1"}, "415");
+  } else if (!context_.handler.has_method(call.method_)) {
+    send_error(call, {GrpcCode::kUnimplemented, "unknown method " + call.method_});
+  }
+}
+
+void GrpcSession::on_data(GrpcCall& call, std::string_view bytes) {
+  if (!call.body_.grow_to(kCallBytes + call.bytes_.size() + bytes.size())) {
+    return send_error(call, too_many_requests());
+  }
+  call.bytes_ += bytes;
+  if (call.bytes_.size() < GrpcCall::kPrefixBytes) return;
+  const std::size_t length = announced_length(call.bytes_);
+  if (call.bytes_[0] != 0) {
+    send_error(call, {GrpcCode::kUnimplemented, "grpc: compressed requests are not supported"});
+  } else if (length > kRequestBytes) {
+    send_error(call, {GrpcCode::kResourceExhausted,
+                      fmt::format("grpc: received message larger than max ({} vs. {})", length,
+                                  kRequestBytes)});
+  } else if (call.request().size() > length) {
+    send_error(call, not_one_message());
+  }
+}
+
+void GrpcSession::on_request_end(GrpcCall& call) {
+  if (call.bytes_.size() < GrpcCall::kPrefixBytes ||
+      call.request().size() != announced_length(call.bytes_)) {
+    return send_error(call, not_one_message());
+  }
+  if (!call.waits_.grow_to(1)) return send_error(call, too_many_requests());
+  enter(call, State::kWaiting);
+  context_.handler.on_call(calls_.at(call.stream_));
+  if (call.state_ == State::kWaiting) empty(call.bytes_, kCallBytes);
+}
+
+// --- Replies ---
+
+void GrpcSession::send_error(GrpcCall& call, const GrpcError& error, std::string_view status) {
+  enter(call, State::kOver);
+  call.rest_.reset();
+  empty(call.bytes_, 0);
+  const std::string code = std::to_string(static_cast<int>(error.code));
+  const std::string message = percent_encoded(error.message);
+  const std::array headers{header(":status", status), header("content-type", "application/grpc"),
+                           header("grpc-status", code, false),
+                           header("grpc-message", message, false)};
+  nghttp2_submit_response(session_, call.stream_, headers.data(), headers.size(), nullptr);
+  context_.on_output();
+}
+
+// Counts the reply's memory. False: there is no room, and the call is over.
+bool GrpcSession::hold_reply(GrpcCall& call) {
+  // Room for its parts is reserved at the start, so that it does not fail half way.
+  const std::size_t part = std::max(call.bytes_.size(), call.rest_ ? 4 * kPartBytes : 0);
+  if (call.unsent_.resize(part + (call.rest_ ? call.rest_->memory() : 0))) return true;
+  // Not "too many requests": a write has taken effect.
+  if (call.state_ != State::kSending) {
+    send_error(call, {GrpcCode::kUnavailable, "etcdserver: request timed out"});
+  }
+  return false;
+}
+
+void GrpcSession::measure_next() {
+  GrpcCall* const call = find(measuring_.front());
+  measuring_.pop_front();
+  if (call == nullptr || call->state_ != State::kMeasuring) return;
+  const bool is_measured = call->rest_->measure();
+  if (!hold_reply(*call)) return;
+  if (!is_measured) return measuring_.push_back(call->stream_);
+  const std::size_t size = call->rest_->left();
+  if (size <= kReplyBytes) return begin_reply(*call, size, {});
+  send_error(*call, {GrpcCode::kResourceExhausted,
+                     fmt::format("grpc: trying to send message larger than max ({} vs. {})", size,
+                                 kReplyBytes)});
+}
+
+void GrpcSession::begin_reply(GrpcCall& call, std::size_t size, std::string_view start) {
+  call.bytes_.assign(1, '\0');
+  for (const int shift : {24, 16, 8, 0}) call.bytes_ += static_cast<char>(size >> shift);
+  call.bytes_ += start;
+  if (!hold_reply(call)) return;
+  enter(call, State::kSending);
+  const std::array headers{header(":status", "200"), header("content-type", "application/grpc")};
+  const nghttp2_data_provider provider{.source = {}, .read_callback = Callbacks::on_read};
+  nghttp2_submit_response(session_, call.stream_, headers.data(), headers.size(), &provider);
+  context_.on_output();
+}
+
+// Nullopt: the stream must be reset.
+std::optional<std::string_view> GrpcSession::next_part(GrpcCall& call, std::size_t most) {
+  if (call.state_ != State::kSending) return std::nullopt;
+  if (call.rest_ && call.bytes_.size() - call.sent_ < most) {
+    enter(call, State::kSending);  // the client reads on
+    progress_at_ = context_.loop.now();
+    call.bytes_.erase(0, std::exchange(call.sent_, 0));
+    call.rest_->write(kPartBytes, call.bytes_);
+    if (call.rest_->left() == 0) call.rest_.reset();
+    if (!hold_reply(call)) return std::nullopt;
+  }
+  const std::string_view part = std::string_view(call.bytes_).substr(call.sent_, most);
+  call.sent_ += part.size();
+  return part;
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,147 @@
+// gRPC on one HTTP/2 connection: calls with one request and one reply. nghttp2 does the framing,
+// header compression, flow control and pings. This class has no socket: HttpServer passes the bytes
+// in and out. Calls count in the same budgets as the requests of HTTP/1.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <unordered_map>
+
+#include "net/http/clients.h"
+#include "net/http/message.h"
+
+struct nghttp2_session;
+
+namespace vesper::net {
+
+// Every HTTP/2 connection begins with it, and no valid request of HTTP/1 does.
+inline constexpr std::string_view kHttp2Start = "PRI * HTTP/2.0\r\n";
+
+enum class GrpcCode : std::uint8_t {
+  kInvalidArgument = 3,
+  kDeadlineExceeded = 4,
+  kNotFound = 5,
+  kPermissionDenied = 7,
+  kResourceExhausted = 8,
+  kFailedPrecondition = 9,
+  kOutOfRange = 11,
+  kUnimplemented = 12,
+  kInternal = 13,
+  kUnavailable = 14,
+};
+struct GrpcError {
+  GrpcCode code = GrpcCode::kInternal;
+  std::string message;
+};
+// Nothing was done. etcd's words, which its clients know.
+GrpcError too_many_requests();
+
+class GrpcSession;
+
+// One call. It counts against its client's shares for as long as the handler keeps it, even if the
+// client has cancelled it.
+class GrpcCall {
+ public:
+  GrpcCall(GrpcSession& session, std::int32_t stream);
+
+  std::string_view method() const { return method_; }
+  // Valid until HttpHandler::on_call returns.
+  std::string_view request() const { return std::string_view(bytes_).substr(kPrefixBytes); }
+  // The client wants an error at once if the node knows no leader.
+  bool needs_leader() const { return needs_leader_; }
+
+  // These do nothing if the call is over.
+  void reply(std::string_view message);
+  void reply(std::shared_ptr<LongReply> message);
+  void fail(const GrpcError& error);
+  // Called if the call ends before the handler has answered.
+  std::function<void()> on_cancel;
+
+ private:
+  friend class GrpcSession;
+  static constexpr std::size_t kPrefixBytes = 5;  // of a message: u8 compressed, u32 length
+  enum class State : std::uint8_t { kReceiving, kWaiting, kMeasuring, kSending, kOver };
+
+  GrpcSession* session_;  // valid unless it is over
+  const std::int32_t stream_;
+  const std::shared_ptr<HttpClients::Client> client_;
+  Budget::Share body_;
+  Budget::Share waits_;
+  Budget::Share unsent_;
+  State state_ = State::kReceiving;
+  std::string method_;
+  bool is_post_ = false;
+  bool is_grpc_ = false;
+  bool has_origin_ = false;
+  bool needs_leader_ = false;
+  LoopTime deadline_ = kNever;  // the client's
+  LoopTime stalls_at_;          // unless the client has sent the request, or read on
+  std::string bytes_;           // the request; later the next part of the reply
+  std::size_t sent_ = 0;        // of bytes_
+  std::shared_ptr<LongReply> rest_;
+};
+
+class GrpcSession {
+ public:
+  // All references must outlive the session.
+  struct Context {
+    const EventLoop& loop;
+    const HttpLimits& limits;
+    HttpBudgets& budgets;
+    HttpHandler& handler;
+    std::shared_ptr<HttpClients::Client> client;
+    std::function<void()> on_output;  // there is something to send
+  };
+  explicit GrpcSession(Context context);
+  // Cancels its calls.
+  ~GrpcSession();
+  GrpcSession(const GrpcSession&) = delete;
+  GrpcSession& operator=(const GrpcSession&) = delete;
+
+  // False: close the connection at once.
+  bool receive(std::string_view bytes);
+  // Appends frames until `out` has about `bytes` bytes. False: close the connection at once.
+  bool produce(std::size_t bytes, std::string& out);
+  bool has_more() const;
+  // Close the connection when all is sent.
+  bool is_over() const;
+  bool has_calls() const { return !calls_.empty(); }
+  // Whether a call waits for the server.
+  bool is_busy() const { return waiting_ > 0 || !measuring_.empty(); }
+
+  // Tells the client to begin no more calls here. Those in progress continue.
+  void go_away();
+  // Ends the calls whose time is over. No time ends before next_deadline().
+  void expire();
+  LoopTime next_deadline() const { return expires_at_; }
+
+ private:
+  friend class GrpcCall;
+  struct Callbacks;
+  using State = GrpcCall::State;
+
+  GrpcCall* find(std::int32_t stream) const;
+  bool on_open(std::int32_t stream);
+  void on_header(GrpcCall& call, std::string_view name, std::string_view value);
+  void on_headers_end(GrpcCall& call);
+  void on_data(GrpcCall& call, std::string_view bytes);
+  void on_request_end(GrpcCall& call);
+  void cancel(GrpcCall& call);
+
+  void enter(GrpcCall& call, State state);
+  void send_error(GrpcCall& call, const GrpcError& error, std::string_view status = "200");
+  void begin_reply(GrpcCall& call, std::size_t size, std::string_view start);
+  bool hold_reply(GrpcCall& call);
+  void measure_next();
+  std::optional<std::string_view> next_part(GrpcCall& call, std::size_t most);
+
+  const Context context_;
+  nghttp2_session* session_ = nullptr;
+  std::unordered_map<std::int32_t, std::shared_ptr<GrpcCall>> calls_;  // by stream
+  std::deque<std::int32_t> measuring_;
+  std::size_t waiting_ = 0;  // calls in that state
+  LoopTime progress_at_;     // when the client last took a part of a long reply
+  LoopTime expires_at_ = kNever;
+};
+
+}  // namespace vesper::net

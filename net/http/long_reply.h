@@ -1,0 +1,23 @@
+// The body of a reply that is too long to be made in one round. The server first lets it find its
+// length, and then takes it in pieces, as fast as the client reads them.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+namespace vesper::net {
+
+class LongReply {
+ public:
+  virtual ~LongReply() = default;
+  // Does a small part of the work. True: the length is known.
+  virtual bool measure() = 0;
+  // The bytes that are not written yet. Requires: the length is known.
+  virtual std::size_t left() const = 0;
+  // Appends about so many of them.
+  virtual void write(std::size_t bytes, std::string& out) = 0;
+  // The memory that only this reply holds.
+  virtual std::size_t memory() const = 0;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,121 @@
+#include "sim/check/calls.h"
+
+#include <fmt/core.h>
+
+namespace vesper::sim {
+
+void CallChecker::on_call_taken(Instant /*at*/, RequestId request, OperationId id,
+                                const SharedCall& call) {
+  taken_.emplace(request, Taken{.id = id, .call = call, .newest = last()});
+}
+
+void CallChecker::report(const char* invariant, NodeId node, const Taken& taken,
+                         const std::string& what) {
+  Evidence evidence{.nodes = {node}, .operations = {taken.id}};
+  if (taken.entry != Index()) evidence.entries = {taken.entry};
+  violations_.report(invariant,
+                     fmt::format("operation {}, {}: {} {}", taken.id.value(),
+                                 kv::describe(taken.call->operation), name_of(node), what),
+                     std::move(evidence));
+}
+
+// --- The log ---
+
+void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                             const node::Applied& applied) {
+  if (entry.index() != last().next()) return;
+  violations_.set_now(at);
+  moments_.push_back(model_.now());
+  if (applied.verdict != kv::Verdict::kApplied || kv::registers(entry.payload())) return;
+  if (const auto call = kv::decode_call(entry.payload())) {
+    call->origin ? apply_write(at, view.id, call->origin->request)
+                 : apply_upkeep(at, view.id, call->operation);
+  } else {
+    const kv::PutCommand put = kv::decode_put(entry.payload()).value();
+    model_.put(as_text(put.key), as_text(entry.payload().subspan(put.value_offset)), put.form);
+  }
+  moments_.back() = model_.now();
+  if (view.keys == model_.keys() || altered_.is_altered(view.id)) return;
+  violations_.report("store-model",
+                     fmt::format("{} has {} keys after entry {}, the model has {}",
+                                 name_of(view.id), view.keys, last().value(), model_.keys()),
+                     {.nodes = {view.id}, .entries = {last()}});
+}
+
+void CallChecker::apply_write(Instant at, NodeId node, RequestId request) {
+  const auto found = taken_.find(request);
+  if (found == taken_.end() || found->second.entry != Index()) {
+    return violations_.report(
+        "exactly-once",
+        fmt::format("{} applies entry {}, a write that has taken effect before or was never sent",
+                    name_of(node), last().value()),
+        {.nodes = {node}, .entries = {last()}});
+  }
+  Taken& taken = found->second;
+  taken.entry = last();
+  taken.expected = model_.write(taken.call->operation, memory_max_);
+  if (taken.is_rejected) report("rejected-write", node, taken, "applies it after it was rejected");
+  const auto* grant = std::get_if<kv::Grant>(&taken.call->operation.what);
+  if (grant != nullptr && fastest_ && std::holds_alternative<kv::Outcome>(taken.expected)) {
+    const Duration time = Duration::seconds(grant->seconds) - Duration::microseconds(1);
+    lease_ends_[grant->lease] = at + time / (1'000'000 + fastest_->ppm) * 1'000'000;
+  }
+}
+
+void CallChecker::apply_upkeep(Instant at, NodeId node, ByteView bytes) {
+  kv::Operation operation;
+  VESPER_CHECK(!kv::decode_operation(bytes, operation));
+  const bool is_done = std::holds_alternative<kv::Outcome>(model_.write(operation, 0));
+  const auto* revoke = std::get_if<kv::Revoke>(&operation.what);
+  if (revoke == nullptr || !is_done || at >= lease_ends_[revoke->lease]) return;
+  violations_.report(
+      "lease-time",
+      fmt::format("entry {} ends lease {} {} us too early", last().value(), revoke->lease,
+                  (lease_ends_[revoke->lease] - at).nanoseconds() / 1000),
+      {.nodes = {node}, .entries = {last()}});
+}
+
+// --- The answers ---
+
+void CallChecker::on_request_answered(Instant at, NodeId node, RequestId request,
+                                      const node::Answer& answer) {
+  const auto found = taken_.find(request);
+  if (found == taken_.end()) return;
+  violations_.set_now(at);
+  Taken& taken = found->second;
+  if (const auto* called = std::get_if<node::Called>(&answer)) {
+    judge(node, taken, called->applied, *called->outcome);
+  } else if (const auto* failed = std::get_if<node::Failed>(&answer)) {
+    judge(node, taken, failed->applied, failed->why);
+  } else if (StoreModel::writes(taken.call->operation)) {
+    taken.is_rejected = !std::holds_alternative<node::Unknown>(answer);
+    if (taken.entry == Index()) return;
+    if (taken.is_rejected) report("rejected-write", node, taken, "rejects it, but it is applied");
+  }
+  taken_.erase(found);
+}
+
+void CallChecker::judge(NodeId node, Taken& taken, Index place,
+                        const StoreModel::Expected& answer) {
+  const kv::Operation& operation = taken.call->operation;
+  if (place > last() || StoreModel::writes(operation)) {
+    if (taken.entry == Index() || taken.entry != place) {
+      return report("lost-write", node, taken,
+                    fmt::format("answers {} after entry {}, which is not its place in the log",
+                                StoreModel::describe(answer), place.value()));
+    }
+  } else if (place < taken.newest && !StoreModel::may_be_stale(operation)) {
+    return report("stale-read", node, taken,
+                  fmt::format("reads the state after entry {}, but entry {} was applied before",
+                              place.value(), taken.newest.value()));
+  } else {
+    taken.expected = model_.read(operation, moments_[static_cast<std::size_t>(place.value())]);
+  }
+  if (altered_.is_altered(node) || StoreModel::is_same(answer, taken.expected)) return;
+  report(
+      "store-model", node, taken,
+      fmt::format("answers {}; after entry {} the model answers {}", StoreModel::describe(answer),
+                  place.value(), StoreModel::describe(taken.expected)));
+}
+
+}  // namespace vesper::sim

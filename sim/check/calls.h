@@ -1,0 +1,56 @@
+// Judges every answer to a call at its place in the log, against StoreModel. The model follows the
+// first node that applies each entry, and takes the operation from the client, not from the entry.
+// No order is searched, so the time is linear in the number of calls.
+//   store-model     an answer is the model's, and a node has as many keys as the model
+//   stale-read      unless it is serializable, a read sees all that any node had applied before
+//   exactly-once    a write takes effect at most once, and only if a client sent it
+//   lost-write, rejected-write  as in applied.h
+//   lease-time      a lease does not expire before its time
+#pragma once
+
+#include "sim/check/altered.h"
+#include "sim/check/store_model.h"
+#include "sim/world/calls.h"
+
+namespace vesper::sim {
+
+class CallChecker final : public Checker {
+ public:
+  // `fastest`: the highest drift of a clock; nullopt: a clock may jump. `altered` must outlive
+  // this.
+  CallChecker(const Altered& altered, std::uint64_t memory_max, std::optional<Drift> fastest)
+      : altered_(altered), memory_max_(memory_max), fastest_(fastest) {}
+
+  void on_call_taken(Instant at, RequestId request, OperationId id,
+                     const SharedCall& call) override;
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override;
+  void on_request_answered(Instant at, NodeId node, RequestId request,
+                           const node::Answer& answer) override;
+
+ private:
+  struct Taken {
+    OperationId id;
+    SharedCall call;
+    Index newest;  // the last entry that any node had applied at that time
+    Index entry;   // of a write that has taken effect
+    StoreModel::Expected expected;
+    bool is_rejected = false;
+  };
+
+  Index last() const { return Index(moments_.size() - 1); }
+  void apply_write(Instant at, NodeId node, RequestId request);
+  void apply_upkeep(Instant at, NodeId node, ByteView bytes);
+  void judge(NodeId node, Taken& taken, Index place, const StoreModel::Expected& answer);
+  void report(const char* invariant, NodeId node, const Taken& taken, const std::string& what);
+
+  const Altered& altered_;
+  const std::uint64_t memory_max_;
+  const std::optional<Drift> fastest_;
+  StoreModel model_;
+  std::vector<StoreModel::Moment> moments_{1};  // by index: after that entry
+  std::map<RequestId, Taken> taken_;            // until nothing more may happen to them
+  std::map<kv::LeaseId, Instant> lease_ends_;   // at the earliest
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,255 @@
+#include "sim/check/store_model.h"
+
+#include <algorithm>
+
+namespace vesper::sim {
+
+namespace {
+
+constexpr std::uint64_t kLeaseMemory = kv::kRecordOverhead + 8;
+
+// A number or a text, so that all targets compare in one way.
+std::pair<std::int64_t, std::string_view> part_of(const kv::KeyValue& all, kv::Target target) {
+  switch (target) {
+    case kv::Target::kKey:
+      return {0, all.key};
+    case kv::Target::kValue:
+      return {0, all.value};
+    case kv::Target::kVersion:
+      return {all.version, {}};
+    case kv::Target::kCreated:
+      return {all.created, {}};
+    case kv::Target::kRevision:
+      return {all.revision, {}};
+    case kv::Target::kLease:
+      return {all.lease, {}};
+  }
+  VESPER_UNREACHABLE();
+}
+
+bool is_outside(kv::Revision revision, kv::Range::Bounds bounds) {
+  return (bounds.least != 0 && revision < bounds.least) ||
+         (bounds.most != 0 && revision > bounds.most);
+}
+
+std::vector<kv::Record> records_of(const std::vector<kv::KeyValue>& all) {
+  return std::vector<kv::Record>(all.begin(), all.end());
+}
+
+bool has_any(const kv::Transaction& transaction, bool (*is_it)(const kv::Operation&)) {
+  return std::any_of(transaction.success.begin(), transaction.success.end(), is_it) ||
+         std::any_of(transaction.failure.begin(), transaction.failure.end(), is_it);
+}
+
+}  // namespace
+
+bool StoreModel::writes(const kv::Operation& operation) {
+  const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
+  if (transaction != nullptr) return has_any(*transaction, writes);
+  return !std::holds_alternative<kv::Range>(operation.what);
+}
+
+bool StoreModel::may_be_stale(const kv::Operation& operation) {
+  if (const auto* range = std::get_if<kv::Range>(&operation.what)) return range->serializable;
+  const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
+  return transaction != nullptr && has_any(*transaction, may_be_stale) &&
+         !has_any(*transaction, [](const kv::Operation& each) { return !may_be_stale(each); });
+}
+
+bool StoreModel::is_same(const Expected& a, const Expected& b) {
+  if (a.index() != b.index()) return false;
+  if (const auto* failure = std::get_if<kv::Failure>(&a))
+    return *failure == std::get<kv::Failure>(b);
+  return kv::hash_of(std::get<kv::Outcome>(a)) == kv::hash_of(std::get<kv::Outcome>(b));
+}
+
+std::string StoreModel::describe(const Expected& expected) {
+  return std::visit([](const auto& each) -> std::string { return kv::describe(each); }, expected);
+}
+
+StoreModel::Expected StoreModel::write(const kv::Operation& operation, std::uint64_t memory_max) {
+  std::uint64_t growth = 0;
+  if (const auto failure = check(operation, now_, growth)) return *failure;
+  if (memory_max > 0 && growth > 0 && memory_ + growth > memory_max) return kv::Failure::kNoSpace;
+  Run run{now_, {.revision = now_.revision}};
+  carry_out(operation, run);
+  return std::move(run.outcome);
+}
+
+StoreModel::Expected StoreModel::read(const kv::Operation& operation, Moment at) {
+  const Moment present = std::exchange(now_, at);
+  Expected expected = write(operation, 0);
+  now_ = present;
+  return expected;
+}
+
+void StoreModel::put(std::string_view key, std::string_view value, kv::Form form) {
+  Run run{now_};
+  add({.key = key, .value = value, .form = form}, run);
+}
+
+// --- Looking ---
+
+std::vector<kv::KeyValue> StoreModel::find(kv::KeyRange range, kv::Revision at) const {
+  std::vector<kv::KeyValue> found;
+  for (auto each = history_.lower_bound(range.key); each != history_.end(); ++each) {
+    const auto& [key, versions] = *each;
+    if (range.end.empty() && key != range.key) break;
+    if (!range.end.empty() && range.end != kv::kNoEnd && key >= range.end) break;
+    const auto later = versions.rbegin()->first <= at ? versions.end() : versions.upper_bound(at);
+    if (later == versions.begin()) continue;
+    const Version& version = std::prev(later)->second;
+    if (version.numbers.form == kv::Form::kTombstone) continue;
+    found.push_back(version.numbers);
+    found.back().key = key;
+    found.back().value = version.value;
+  }
+  return found;
+}
+
+bool StoreModel::succeeds(const kv::Transaction& transaction, kv::Revision at) const {
+  for (const kv::Compare& compare : transaction.compares) {
+    std::vector<kv::KeyValue> found = find(compare.keys, at);
+    const bool is_value = compare.target == kv::Target::kValue;
+    if (found.empty() && is_value) return false;
+    if (found.empty()) found.emplace_back();
+    const std::pair wanted(is_value ? 0 : compare.number, is_value ? compare.value : "");
+    for (const kv::KeyValue& each : found) {
+      const auto has = part_of(each, compare.target);
+      const bool relations[] = {has == wanted, has > wanted, has < wanted, has != wanted};
+      if (!relations[static_cast<std::size_t>(compare.relation)]) return false;
+    }
+  }
+  return true;
+}
+
+std::optional<kv::Failure> StoreModel::check(const kv::Operation& operation, Moment at,
+                                             std::uint64_t& growth) const {
+  using kv::Failure;
+  if (const auto* all = std::get_if<kv::Transaction>(&operation.what)) {
+    for (const kv::Operation& each : succeeds(*all, at.revision) ? all->success : all->failure) {
+      if (const auto failure = check(each, at, growth)) return failure;
+    }
+  } else if (const auto* range = std::get_if<kv::Range>(&operation.what)) {
+    if (range->revision <= 0) return std::nullopt;
+    if (range->revision < at.compacted) return Failure::kCompacted;
+    if (range->revision > at.revision) return Failure::kFutureRevision;
+  } else if (const auto* put = std::get_if<kv::Put>(&operation.what)) {
+    const auto old = find({put->key, {}}, at.revision);
+    if (old.empty() && (put->keeps_value || put->keeps_lease)) return Failure::kKeyNotFound;
+    if (put->lease != 0 && !leases_.contains(put->lease)) return Failure::kLeaseNotFound;
+    if (old.empty()) growth += kv::kRecordOverhead + put->key.size();
+    const std::size_t had = old.empty() ? 0 : old[0].value.size();
+    if (put->value.size() > had) growth += put->value.size() - had;
+  } else if (const auto* compact = std::get_if<kv::Compact>(&operation.what)) {
+    if (compact->revision > at.revision) return Failure::kFutureRevision;
+    if (compact->revision <= (at.compacted == 0 ? -1 : at.compacted)) return Failure::kCompacted;
+  } else if (const auto* grant = std::get_if<kv::Grant>(&operation.what)) {
+    if (leases_.contains(grant->lease)) return Failure::kLeaseExists;
+    growth += kLeaseMemory;
+  } else if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what)) {
+    const auto lease = leases_.find(revoke->lease);
+    const bool is_it =
+        lease != leases_.end() && (!revoke->serial || revoke->serial == lease->second);
+    if (!is_it) return Failure::kLeaseNotFound;
+  }
+  return std::nullopt;
+}
+
+// --- Doing ---
+
+void StoreModel::add(kv::KeyValue fields, Run& run) {
+  now_.revision = run.outcome.revision = run.began.revision + 1;
+  Version version{std::string(fields.value),
+                  {.form = fields.form,
+                   .created = now_.revision,
+                   .revision = now_.revision,
+                   .version = 1,
+                   .lease = fields.lease}};
+  for (const kv::KeyValue& old : find({fields.key, {}}, now_.revision)) {
+    version.numbers.created = old.created;
+    version.numbers.version = old.version + 1;
+    --keys_;
+    memory_ -= kv::kRecordOverhead + old.key.size() + old.value.size();
+  }
+  if (fields.form != kv::Form::kTombstone) {
+    ++keys_;
+    memory_ += kv::kRecordOverhead + fields.key.size() + fields.value.size();
+  }
+  auto& versions = history_[std::string(fields.key)];
+  versions.insert_or_assign(versions.end(), now_.revision, std::move(version));
+}
+
+void StoreModel::carry_out(const kv::Operation& operation, Run& run) {
+  std::visit([&](const auto& each) { carry_out(each, run); }, operation.what);
+}
+
+void StoreModel::carry_out(const kv::Range& range, Run& run) {
+  auto found = find(range.keys, range.revision > 0 ? range.revision : now_.revision);
+  kv::Ranged result{
+      .revision = now_.revision, .count = std::ssize(found), .keys_only = range.keys_only};
+  std::erase_if(found, [&](const kv::KeyValue& each) {
+    return range.count_only || is_outside(each.revision, range.modified) ||
+           is_outside(each.created, range.created);
+  });
+  std::stable_sort(found.begin(), found.end(), [&](const auto& a, const auto& b) {
+    return part_of(range.descending ? b : a, range.sort_by) <
+           part_of(range.descending ? a : b, range.sort_by);
+  });
+  result.has_more = range.limit > 0 && std::ssize(found) > range.limit;
+  if (result.has_more) found.resize(static_cast<std::size_t>(range.limit));
+  result.records = records_of(found);
+  run.outcome.parts.emplace_back(std::move(result));
+}
+
+void StoreModel::carry_out(const kv::Put& put, Run& run) {
+  kv::KeyValue fields{.key = put.key, .value = put.value, .lease = put.lease};
+  for (const kv::KeyValue& old : find({put.key, {}}, run.began.revision)) {
+    if (put.keeps_value) std::tie(fields.value, fields.form) = std::tie(old.value, old.form);
+    if (put.keeps_lease) fields.lease = old.lease;
+  }
+  const auto old = find({put.key, {}}, now_.revision);
+  const kv::Record previous =
+      put.wants_previous && !old.empty() ? kv::Record(old[0]) : kv::Record();
+  add(fields, run);
+  run.outcome.parts.emplace_back(kv::Written{now_.revision, previous});
+}
+
+void StoreModel::carry_out(const kv::Delete& erase, Run& run) {
+  const auto found = find(erase.keys, now_.revision);
+  kv::Deleted result{.count = std::ssize(found)};
+  if (erase.wants_previous) result.previous = records_of(found);
+  for (const kv::KeyValue& each : found) add({.key = each.key, .form = kv::Form::kTombstone}, run);
+  result.revision = now_.revision;
+  run.outcome.parts.emplace_back(std::move(result));
+}
+
+void StoreModel::carry_out(const kv::Transaction& transaction, Run& run) {
+  const bool succeeded = succeeds(transaction, run.began.revision);
+  const auto& branch = succeeded ? transaction.success : transaction.failure;
+  run.outcome.parts.emplace_back(kv::Decided{succeeded, branch.size()});
+  for (const kv::Operation& each : branch) carry_out(each, run);
+}
+
+void StoreModel::carry_out(const kv::Compact& compact, Run& run) {
+  now_.compacted = compact.revision;
+  run.outcome.parts.emplace_back(kv::Done());
+}
+
+void StoreModel::carry_out(const kv::Grant& grant, Run& run) {
+  leases_[grant.lease] = ++serial_;
+  memory_ += kLeaseMemory;
+  run.outcome.parts.emplace_back(kv::Granted{grant.lease, grant.seconds});
+}
+
+void StoreModel::carry_out(const kv::Revoke& revoke, Run& run) {
+  for (const kv::KeyValue& each : find({{}, kv::kNoEnd}, now_.revision)) {
+    if (each.lease == revoke.lease) add({.key = each.key, .form = kv::Form::kTombstone}, run);
+  }
+  leases_.erase(revoke.lease);
+  ++serial_;
+  memory_ -= kLeaseMemory;
+  run.outcome.parts.emplace_back(kv::Done());
+}
+
+}  // namespace vesper::sim

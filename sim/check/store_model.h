@@ -1,0 +1,72 @@
+// What the store must answer, said in the simplest way: one operation after another, on a map that
+// forgets nothing. It shares only the types of operations and results with core/store.
+#pragma once
+
+#include <map>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "core/store/operation.h"
+
+namespace vesper::sim {
+
+class StoreModel {
+ public:
+  // Enough to read a past state.
+  struct Moment {
+    kv::Revision revision = 1;
+    kv::Revision compacted = 0;
+  };
+  using Expected = std::variant<kv::Outcome, kv::Failure>;
+
+  // Both require a valid operation. `memory_max`: 0 for no limit.
+  Expected write(const kv::Operation& operation, std::uint64_t memory_max);
+  Expected read(const kv::Operation& operation, Moment at);
+  // Of /request.
+  void put(std::string_view key, std::string_view value, kv::Form form);
+
+  Moment now() const { return now_; }
+  std::uint64_t keys() const { return keys_; }
+  std::uint64_t memory() const { return memory_; }
+
+  static bool writes(const kv::Operation& operation);
+  static bool may_be_stale(const kv::Operation& operation);
+  static bool is_same(const Expected& a, const Expected& b);
+  static std::string describe(const Expected& expected);
+
+ private:
+  struct Version {
+    std::string value;
+    kv::KeyValue numbers;  // without key and value
+  };
+  // One operation in progress.
+  struct Run {
+    Moment began;
+    kv::Outcome outcome;
+  };
+
+  std::vector<kv::KeyValue> find(kv::KeyRange range, kv::Revision at) const;
+  bool succeeds(const kv::Transaction& transaction, kv::Revision at) const;
+  std::optional<kv::Failure> check(const kv::Operation& operation, Moment at,
+                                   std::uint64_t& growth) const;
+  void add(kv::KeyValue fields, Run& run);
+
+  void carry_out(const kv::Operation& operation, Run& run);
+  void carry_out(const kv::Range& range, Run& run);
+  void carry_out(const kv::Put& put, Run& run);
+  void carry_out(const kv::Delete& erase, Run& run);
+  void carry_out(const kv::Transaction& transaction, Run& run);
+  void carry_out(const kv::Compact& compact, Run& run);
+  void carry_out(const kv::Grant& grant, Run& run);
+  void carry_out(const kv::Revoke& revoke, Run& run);
+
+  std::map<std::string, std::map<kv::Revision, Version>, std::less<>> history_;
+  std::map<kv::LeaseId, kv::Revision> leases_;  // their serials
+  kv::Revision serial_ = 1;                     // each grant and each revocation takes one
+  Moment now_;
+  std::uint64_t keys_ = 0;
+  std::uint64_t memory_ = 0;
+};
+
+}  // namespace vesper::sim

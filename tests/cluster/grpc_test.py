@@ -1,0 +1,128 @@
+#!/usr/bin/python3
+"""gRPC frame by frame: what a well-behaved client library never sends, or does not show."""
+
+import base64
+import contextlib
+import random
+import socket
+import struct
+
+import h2.connection
+import h2.events
+from etcd3.etcdrpc import rpc_pb2 as pb
+
+from harness import Cluster, ask, check, check_equal, main, wait_for
+
+KEY = pb.RangeRequest(key=b"k").SerializeToString()
+
+
+def framed(message):
+    return struct.pack(">BI", 0, len(message)) + message
+
+
+class Connection:
+    def __init__(self, address):
+        self.socket = socket.create_connection(("127.0.0.1", int(address.rsplit(":", 1)[1])), timeout=10)
+        self.h2 = h2.connection.H2Connection()
+        self.h2.initiate_connection()
+
+    def call(self, body, method="Range", headers=()):
+        stream = self.h2.get_next_available_stream_id()
+        self.h2.send_headers(stream, {":method": "POST", ":scheme": "http", ":authority": "#any=[name]",
+                                      ":path": f"/etcdserverpb.KV/{method}", "content-type": "application/grpc",
+                                      **dict(headers)}.items())
+        self.h2.send_data(stream, body, end_stream=True)
+        return stream
+
+    def until(self, kind):
+        """The events up to one of this kind."""
+        events = []
+        while not any(isinstance(event, kind) for event in events):
+            self.socket.sendall(self.h2.data_to_send())
+            received = self.socket.recv(1 << 20)
+            check(received, f"the connection ended before {kind.__name__}")
+            events += self.h2.receive_data(received)
+        return events
+
+    def ping(self):
+        self.h2.ping(b"12345678")
+        return self.until(h2.events.PingAckReceived)
+
+    def status(self, *arguments, **more):
+        self.call(*arguments, **more)
+        headers = dict(pair for event in self.until(h2.events.StreamEnded) for pair in getattr(event, "headers", []))
+        return int(headers[b":status"]), int(headers[b"grpc-status"])
+
+
+def wrong_calls_get_errors_and_the_connection_lives_on(programs):
+    with Cluster(programs, 1) as cluster:
+        client = Connection(cluster.addresses[cluster.start_all()])
+        for body, code in ((b"", 13), (framed(KEY)[:-1], 13), (framed(KEY) * 2, 13), (framed(b"\x0a\xff"), 13),
+                           (framed(b"\x08\x01"), 13), (b"\1" + framed(KEY)[1:], 12), (b"\0\xff\xff\xff\xff", 8),
+                           (framed(KEY + b"\x28\x09"), 3), (framed(KEY + b"\xf8\x01\x01"), 0)):
+            check_equal(client.status(body), (200, code), f"the status of {body}")
+        check_equal(client.status(framed(KEY), "Nope"), (200, 12), "an unknown method")
+        check_equal(client.status(framed(KEY), headers={"origin": "null"}), (403, 7), "a web page")
+        check_equal(client.status(framed(KEY), headers={"content-type": "text/plain"}), (415, 3), "not gRPC")
+        for _ in range(100):
+            client.ping()
+        check_equal(client.status(framed(KEY)), (200, 0), "a call after many pings")
+
+
+def the_server_keeps_deadlines_and_cancelled_calls_free_their_places(programs):
+    with Cluster(programs, 2) as cluster:
+        for node in (0, 1):
+            cluster.start(node, "--max-requests", "20", "--call-timeout", "60000")
+        cluster.wait_settled()
+        cluster.kill(1)
+        client = Connection(cluster.addresses[0])
+        check_equal(client.status(framed(KEY), headers={"grpc-timeout": "50m"}), (200, 4), "a deadline")
+        waiting = [client.call(framed(KEY)) for _ in range(18)]
+        local = framed(pb.RangeRequest(key=b"k", serializable=True).SerializeToString())
+        check_equal(client.status(local), (200, 8), "one call too many")
+        for stream in waiting:
+            client.h2.reset_stream(stream)
+        wait_for(lambda: client.status(local) == (200, 0), 5, "room for a call")
+
+
+def a_reply_waits_for_the_window_and_ends_although_the_node_stops(programs):
+    with Cluster(programs, 3) as cluster:
+        node = cluster.follower_of(cluster.start_all())
+        ask(cluster.addresses[node], "POST", "/v3/kv/put", {"key": "aw==", "value": base64.b64encode(bytes(200_000)).decode()})
+        client = Connection(cluster.addresses[node])
+        stream = client.call(framed(KEY))
+        events = client.until(h2.events.DataReceived) + client.ping() + client.ping()
+        check_equal(sum(len(getattr(event, "data", b"")) for event in events), 65_535, "the bytes of the first window")
+        for which in (None, stream):
+            client.h2.increment_flow_control_window(1 << 20, which)
+        more = client.h2.data_to_send()
+
+        cluster.processes[node].terminate()
+        goodbye = client.until(h2.events.ConnectionTerminated)[-1]
+        check_equal((goodbye.error_code, goodbye.last_stream_id), (0, stream), "GOAWAY")
+        client.socket.sendall(more)
+        check(len(client.socket.makefile("rb").read()) > 200_000 - 65_535, "the reply was cut off")
+        check_equal(cluster.processes[node].wait(5), 0, "the exit status")
+
+
+def damaged_bytes_do_not_harm_the_node(programs):
+    draws = random.Random(1)
+    inner = {"compare": [{"key": b"k", "target": "MOD"}], "failure": [{"request_put": {"key": b"k", "prev_kv": True}}]}
+    request = pb.TxnRequest(success=[{"request_txn": inner}, {"request_range": {"key": b"a", "range_end": b"z"}}])
+    with Cluster(programs, 1) as cluster:
+        address = cluster.addresses[cluster.start_all()]
+        for _ in range(1000):
+            client = Connection(address)
+            for _ in range(3):
+                client.call(framed(request.SerializeToString()), "Txn")
+            sent = bytearray(client.h2.data_to_send())
+            sent[draws.randrange(24, len(sent))] ^= 1 << draws.randrange(8)
+            with client.socket, contextlib.suppress(ConnectionError):
+                client.socket.sendall(sent)
+                client.socket.recv(1)
+        check_equal(Connection(address).status(framed(KEY)), (200, 0), "a call afterwards")
+        wait_for(lambda: cluster.status(0)["connections"] == 1, 5, "the end of all other connections")
+
+
+main([wrong_calls_get_errors_and_the_connection_lives_on, the_server_keeps_deadlines_and_cancelled_calls_free_their_places,
+      a_reply_waits_for_the_window_and_ends_although_the_node_stops, damaged_bytes_do_not_harm_the_node])

@@ -1,0 +1,105 @@
+// Which operations are valid, and which writes of a node take effect.
+#include "core/store/operation.h"
+
+#include <doctest/doctest.h>
+
+#include "core/store/origins.h"
+
+namespace vesper::kv {
+namespace {
+
+using List = std::vector<Operation>;
+
+Operation txn(List success, List failure = {}) {
+  return {Transaction{{}, std::move(success), std::move(failure)}};
+}
+const Operation kRead{Range{{"a"}}};
+const Operation kPutB{Put{"b"}};
+
+// As a node sees it.
+std::string verdict(const Operation& operation) {
+  std::vector<std::byte> bytes;
+  encode_operation(operation, bytes);
+  Operation decoded;
+  if (const auto failure = decode_operation(bytes, decoded)) return describe(*failure);
+  return has_duplicate_key(decoded) ? "duplicate" : "valid";
+}
+
+TEST_CASE("an operation that is wrong in every state is refused with etcd's words") {
+  for (const Operation& keyless :
+       List{{Range()}, {Put()}, {Delete()}, {Transaction{{Compare()}}}}) {
+    CHECK(verdict(keyless) == "key is not provided");
+    CHECK(verdict(txn({}, {keyless})) == "key is not provided");
+  }
+  CHECK(verdict({Put{.key = "k", .value = "v", .keeps_value = true}}) == "value is provided");
+  CHECK(verdict({Put{.key = "k", .lease = 1, .keeps_lease = true}}) == "lease is provided");
+  CHECK(verdict({Put{"k", std::string(limits::kOperationBytes - 10, 'v')}}) == "valid");
+  CHECK(verdict({Put{"k", std::string(limits::kOperationBytes - 9, 'v')}}) ==
+        "request is too large");
+  CHECK(verdict({Grant{1, limits::kLeaseSeconds}}) == "valid");
+  CHECK(verdict({Grant{1, limits::kLeaseSeconds + 1}}) == "too large lease TTL");
+  for (const Operation& wrong : List{{Grant{0, 1}},
+                                     {Grant{1, 0}},
+                                     txn({{Grant{1, 1}}}),
+                                     txn({{Compact()}}),
+                                     txn({{Revoke()}})}) {
+    CHECK(verdict(wrong) == "malformed request");
+  }
+}
+
+TEST_CASE("bytes that are not exactly one operation are malformed") {
+  using namespace std::string_view_literals;
+  Operation decoded;
+  CHECK_FALSE(decode_operation(as_bytes("\2\1k\0\1"sv), decoded));
+  for (const auto bytes : {""sv, "\7"sv, "\2\1k\0"sv, "\2\1k\0\2"sv, "\2\1k\0\1\0"sv}) {
+    CHECK(decode_operation(as_bytes(bytes), decoded) == Failure::kMalformed);
+  }
+}
+
+TEST_CASE("a transaction has 128 operations, counted through the nesting, and 1024 in all") {
+  const std::string too_many = "too many operations in txn request";
+  CHECK(verdict(txn(List(128, kRead), List(128, kRead))) == "valid");
+  CHECK(verdict(txn({}, List(129, kRead))) == too_many);
+  CHECK(verdict({Transaction{std::vector<Compare>(129, {{"a"}})}}) == too_many);
+  CHECK(verdict(txn({kRead, txn(List(126, kRead))})) == "valid");
+  CHECK(verdict(txn({kRead, txn(List(127, kRead))})) == too_many);
+  CHECK(verdict(txn(List(32, txn(List(31, kRead))))) == "valid");
+  CHECK(verdict(txn(List(32, txn(List(31, kRead))), {kRead})) == too_many);
+}
+
+TEST_CASE("one branch must not write a key twice") {
+  for (const Operation& other :
+       List{kPutB, {Delete{{"b"}}}, {Delete{{"a", "c"}}}, txn({}, {kPutB})}) {
+    CHECK(verdict(txn({kPutB, other})) == "duplicate");
+    CHECK(verdict(txn({}, {txn({other, kRead, kPutB})})) == "duplicate");
+    CHECK(verdict(txn({txn({kPutB}, {other})})) == "valid");
+  }
+  for (const KeyRange keys : {KeyRange{"a", "b"}, {"c", "d"}, {"a", ""}, {"a", kNoEnd}}) {
+    CHECK(verdict(txn({{Delete{keys}}, kPutB, {Delete{keys}}})) == "valid");
+  }
+}
+
+TEST_CASE("a transaction is read without the leader only if all its ranges are serializable") {
+  const Operation local{Range{.keys = {"a"}, .serializable = true}};
+  CHECK(access_of(local) == Access::kLocalRead);
+  CHECK(access_of(txn({local})) == Access::kLocalRead);
+  for (const Operation& read : {kRead, txn({}), txn({local}, {kRead}), txn({txn({local})})}) {
+    CHECK(access_of(read) == Access::kRead);
+  }
+  CHECK(access_of(txn({local}, {txn({kPutB})})) == Access::kWrite);
+}
+
+TEST_CASE("a node's writes take effect by rising number, and another life must have seen them") {
+  Origins origins;
+  const NodeId node(1);
+  CHECK(origins.judge(Index(10), {node, 7, 2, Index(5)}) == Verdict::kApplied);
+  CHECK(origins.judge(Index(11), {node, 7, 2, Index(5)}) == Verdict::kRepeated);
+  CHECK(origins.judge(Index(12), {node, 7, 1, Index(5)}) == Verdict::kRepeated);
+  CHECK(origins.judge(Index(13), {NodeId(2), 7, 1, Index(5)}) == Verdict::kApplied);
+  CHECK(origins.judge(Index(14), {node, 8, 1, Index(9)}) == Verdict::kExpired);
+  CHECK(origins.judge(Index(15), {node, 8, 2, Index(10)}) == Verdict::kApplied);
+  CHECK(origins.judge(Index(16), {node, 7, 3, Index(10)}) == Verdict::kExpired);
+}
+
+}  // namespace
+}  // namespace vesper::kv
