@@ -1,242 +1,208 @@
-// Load generator for etcd, for tests/compare/etcd. It uses gRPC, etcd's own client protocol. Each
-// client has its own TCP connection and one request in progress. Prints one line of JSON.
-#include <etcd_api.grpc.pb.h>
-#include <fmt/format.h>
-#include <grpcpp/grpcpp.h>
+// A light load generator for etcd's gRPC API, on one thread. Each client has its own connection and
+// one request in progress. Every reply is checked. Prints one line of JSON.
+//   etcd_load IPV4:PORT put|get|fill CLIENTS SECONDS KEYS [PREFIX [FILE]]
+// `fill` puts each key once. FILE gets the start and end of each request, in ns of CLOCK_MONOTONIC.
+#include <arpa/inet.h>
+#include <fmt/os.h>
+#include <netinet/tcp.h>
+#include <nghttp2/nghttp2.h>
+#include <sys/epoll.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
 #include <chrono>
-#include <cstdint>
-#include <memory>
+#include <deque>
+#include <protozero/pbf_writer.hpp>
 #include <random>
-#include <string>
-#include <thread>
 #include <vector>
 
-namespace vesper {
 namespace {
 
-using Clock = std::chrono::steady_clock;
+constexpr int kValueBytes = 100;
 
-constexpr std::chrono::seconds kAnswerTimeMax{5};
-constexpr std::chrono::seconds kConnectTimeMax{30};
+std::int64_t now_ns() {
+  return std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();
+}
 
-struct Options {
-  std::string address;
-  std::string op = "put";
-  int clients = 64;
-  int seconds = 8;
-  int keys = 10'000;
-  int value_size = 100;
-  int threads = 2;
+void require(bool is_true, const char* otherwise) {
+  if (is_true) return;
+  fmt::print(stderr, "etcd_load: {}\n", otherwise);
+  std::exit(1);
+}
+
+std::string_view text(const std::uint8_t* data, std::size_t size) {
+  return {reinterpret_cast<const char*>(data), size};
+}
+
+nghttp2_nv header(const char* name, const char* value) {
+  const auto bytes = [](const char* of) {
+    return reinterpret_cast<std::uint8_t*>(const_cast<char*>(of));
+  };
+  return {bytes(name), bytes(value), std::strlen(name), std::strlen(value),
+          NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
+}
+
+class Client {
+ public:
+  Client(const sockaddr_in& to, int epoll) : socket_(::socket(AF_INET, SOCK_STREAM, 0)) {
+    require(::connect(socket_, reinterpret_cast<const sockaddr*>(&to), sizeof to) == 0,
+            "no connection");
+    const int on = 1;
+    ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    epoll_event event{EPOLLIN, {this}};
+    ::epoll_ctl(epoll, EPOLL_CTL_ADD, socket_, &event);
+    nghttp2_session_callbacks* callbacks = nullptr;
+    nghttp2_session_callbacks_new(&callbacks);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_close);
+    nghttp2_session_client_new(&session_, callbacks, this);
+    nghttp2_session_callbacks_del(callbacks);
+    nghttp2_submit_settings(session_, 0, nullptr, 0);
+  }
+
+  // The same keys and values as in load.lua.
+  void ask(bool is_get, const std::string& key) {
+    value_.assign(key).resize(kValueBytes, 'v');
+    request_.assign(5, '\0');
+    protozero::pbf_writer(request_).add_bytes(1, key);
+    if (!is_get) protozero::pbf_writer(request_).add_bytes(2, value_);
+    request_[4] = static_cast<char>(request_.size() - 5);
+    if (!is_get) value_.clear();
+    const nghttp2_nv headers[] = {
+        header(":method", "POST"),
+        header(":scheme", "http"),
+        header(":authority", "localhost"),
+        header(":path", is_get ? "/etcdserverpb.KV/Range" : "/etcdserverpb.KV/Put"),
+        header("content-type", "application/grpc"),
+        header("te", "trailers")};
+    const nghttp2_data_provider provider{{}, on_read};
+    nghttp2_submit_request(session_, nullptr, headers, std::size(headers), &provider, nullptr);
+    reply_.clear();
+    status_ = "none";
+    began = now_ns();
+  }
+  void send() {
+    output_.clear();
+    const std::uint8_t* frame = nullptr;
+    for (ssize_t size = 0; (size = nghttp2_session_mem_send(session_, &frame)) > 0;) {
+      output_ += text(frame, static_cast<std::size_t>(size));
+    }
+    if (!output_.empty()) ::send(socket_, output_.data(), output_.size(), MSG_NOSIGNAL);
+  }
+  // True: the request is over.
+  bool receive() {
+    std::uint8_t bytes[4096];
+    const ssize_t size = ::recv(socket_, bytes, sizeof bytes, 0);
+    require(size > 0, "the server closed a connection");
+    require(nghttp2_session_mem_recv(session_, bytes, static_cast<std::size_t>(size)) >= 0,
+            "not HTTP/2");
+    return std::exchange(is_over_, false);
+  }
+  bool has_succeeded() const {
+    return status_ == "0" && reply_.size() > 5 && reply_.find(value_) != std::string::npos;
+  }
+  const std::string& status() const { return status_; }
+
+  std::int64_t began = 0;
+
+ private:
+  static Client& self(void* client) { return *static_cast<Client*>(client); }
+  static int on_header(nghttp2_session*, const nghttp2_frame*, const std::uint8_t* name,
+                       std::size_t name_size, const std::uint8_t* value, std::size_t size,
+                       std::uint8_t, void* client) {
+    if (text(name, name_size) == "grpc-status") self(client).status_ = text(value, size);
+    return 0;
+  }
+  static int on_data(nghttp2_session*, std::uint8_t, std::int32_t, const std::uint8_t* data,
+                     std::size_t size, void* client) {
+    self(client).reply_ += text(data, size);
+    return 0;
+  }
+  static int on_close(nghttp2_session*, std::int32_t, std::uint32_t, void* client) {
+    self(client).is_over_ = true;
+    return 0;
+  }
+  static ssize_t on_read(nghttp2_session*, std::int32_t, std::uint8_t* to, std::size_t most,
+                         std::uint32_t* flags, nghttp2_data_source*, void* client) {
+    const std::size_t size = self(client).request_.copy(reinterpret_cast<char*>(to), most);
+    if (self(client).request_.erase(0, size).empty()) *flags = NGHTTP2_DATA_FLAG_EOF;
+    return static_cast<ssize_t>(size);
+  }
+
+  int socket_;
+  nghttp2_session* session_ = nullptr;
+  std::string request_, output_, reply_, status_;
+  std::string value_;  // that the reply must contain
+  bool is_over_ = false;
 };
 
 struct Results {
-  std::vector<std::int64_t> latencies_ns;  // of the successful requests
+  std::deque<std::pair<std::int64_t, std::int64_t>> times;  // of the successful requests
   std::uint64_t errors = 0;
-  std::string told;  // the first error
+  std::string told;
+
+  void add(const Client& client) {
+    if (client.has_succeeded()) return times.push_back({client.began, now_ns()});
+    if (errors++ == 0) told = "a wrong reply, with gRPC status " + client.status();
+  }
+  void print(std::int64_t took_ns) const {
+    std::vector<double> ms;
+    for (const auto& [start, end] : times) ms.push_back(static_cast<double>(end - start) / 1e6);
+    std::sort(ms.begin(), ms.end());
+    const auto at = [&](std::size_t percent) {
+      return ms.empty() ? 0 : ms[ms.size() * percent / 100];
+    };
+    fmt::print(R"({{"per_second":{:.1f},"p50_ms":{:.3f},"p99_ms":{:.3f},)",
+               static_cast<double>(ms.size()) * 1e9 / static_cast<double>(took_ns), at(50), at(99));
+    fmt::print(R"("ok":{},"errors":{},"told":"{}"}}{})", ms.size(), errors, told, '\n');
+  }
 };
-
-// The same keys and values as in load.lua.
-std::string key_of(int index) {
-  return fmt::format("key-{:08}", index);
-}
-
-std::string value_of(int index, int size) {
-  return fmt::format("{:v<{}}", key_of(index), size);
-}
-
-// One connection with one request in progress. Only its worker's thread uses it, except while it
-// connects.
-class Client {
- public:
-  Client(const Options& options, grpc::CompletionQueue& queue) : options_(options), queue_(queue) {
-    grpc::ChannelArguments arguments;
-    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // otherwise all share one connection
-    // Both features are off: with them, etcd answers about 15 % fewer requests of this client.
-    arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
-    arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-    channel_ =
-        grpc::CreateCustomChannel(options.address, grpc::InsecureChannelCredentials(), arguments);
-    stub_ = etcdserverpb::KV::NewStub(channel_);
-  }
-
-  void begin_connecting() { channel_->GetState(true); }
-
-  bool connect() {
-    return channel_->WaitForConnected(std::chrono::system_clock::now() + kConnectTimeMax);
-  }
-
-  void send(int index) {
-    context_ = std::make_unique<grpc::ClientContext>();
-    context_->set_deadline(std::chrono::system_clock::now() + kAnswerTimeMax);
-    begin_ = Clock::now();
-    if (options_.op == "put") {
-      etcdserverpb::PutRequest request;
-      request.set_key(key_of(index));
-      request.set_value(value_of(index, options_.value_size));
-      put_ = stub_->AsyncPut(context_.get(), request, &queue_);
-      put_->Finish(&put_response_, &status_, this);
-    } else {
-      etcdserverpb::RangeRequest request;
-      request.set_key(key_of(index));
-      range_ = stub_->AsyncRange(context_.get(), request, &queue_);
-      range_->Finish(&range_response_, &status_, this);
-    }
-  }
-
-  void on_answer(Clock::time_point now, Results& results) {
-    if (is_success()) {
-      results.latencies_ns.push_back(std::chrono::nanoseconds(now - begin_).count());
-      return;
-    }
-    results.errors++;
-    if (results.told.empty()) {
-      results.told = status_.ok() ? "a reply without what was asked for" : status_.error_message();
-    }
-  }
-
- private:
-  bool is_success() const {
-    if (!status_.ok()) return false;
-    if (options_.op == "put") return put_response_.header().revision() > 0;
-    return range_response_.header().revision() > 0 && range_response_.kvs_size() == 1 &&
-           range_response_.kvs(0).value().size() == static_cast<std::size_t>(options_.value_size);
-  }
-
-  const Options& options_;
-  grpc::CompletionQueue& queue_;
-  std::shared_ptr<grpc::Channel> channel_;
-  std::unique_ptr<etcdserverpb::KV::Stub> stub_;
-  std::unique_ptr<grpc::ClientContext> context_;
-  std::unique_ptr<grpc::ClientAsyncResponseReader<etcdserverpb::PutResponse>> put_;
-  std::unique_ptr<grpc::ClientAsyncResponseReader<etcdserverpb::RangeResponse>> range_;
-  etcdserverpb::PutResponse put_response_;
-  etcdserverpb::RangeResponse range_response_;
-  grpc::Status status_;
-  Clock::time_point begin_;
-};
-
-// The clients of one thread.
-class Worker {
- public:
-  Worker(const Options& options, int number)
-      : keys_(0, options.keys - 1), random_(static_cast<std::uint64_t>(1000 + number)) {
-    for (int client = number; client < options.clients; client += options.threads) {
-      clients_.push_back(std::make_unique<Client>(options, queue_));
-    }
-  }
-
-  void begin_connecting() {
-    for (auto& client : clients_) client->begin_connecting();
-  }
-
-  bool connect() {
-    return std::all_of(clients_.begin(), clients_.end(),
-                       [](auto& client) { return client->connect(); });
-  }
-
-  // Replies after `end` do not count, except errors.
-  void run(Clock::time_point end) {
-    for (auto& client : clients_) client->send(keys_(random_));
-    Results late;
-    std::size_t under_way = clients_.size();
-    void* tag = nullptr;
-    bool ok = false;
-    while (under_way > 0 && queue_.Next(&tag, &ok)) {
-      auto* client = static_cast<Client*>(tag);
-      const auto now = Clock::now();
-      client->on_answer(now, now < end ? results_ : late);
-      if (now < end) {
-        client->send(keys_(random_));
-      } else {
-        under_way--;
-      }
-    }
-    results_.errors += late.errors;
-    if (results_.told.empty()) results_.told = late.told;
-  }
-
-  const Results& results() const { return results_; }
-
- private:
-  grpc::CompletionQueue queue_;
-  std::vector<std::unique_ptr<Client>> clients_;
-  std::uniform_int_distribution<int> keys_;
-  std::mt19937_64 random_;
-  Results results_;
-};
-
-double percentile_ms(const std::vector<std::int64_t>& sorted_ns, std::size_t percent) {
-  if (sorted_ns.empty()) return 0;
-  return static_cast<double>(sorted_ns[(sorted_ns.size() - 1) * percent / 100]) / 1e6;
-}
-
-std::string json_string(const std::string& text) {
-  std::string out;
-  for (const char letter : text)
-    out += letter == '"' || letter == '\\' || letter < ' ' ? '\'' : letter;
-  return '"' + out + '"';
-}
-
-void print_results(const std::vector<std::unique_ptr<Worker>>& workers, int seconds) {
-  Results all;
-  for (const auto& worker : workers) {
-    const Results& its = worker->results();
-    all.latencies_ns.insert(all.latencies_ns.end(), its.latencies_ns.begin(),
-                            its.latencies_ns.end());
-    all.errors += its.errors;
-    if (all.told.empty()) all.told = its.told;
-  }
-  std::sort(all.latencies_ns.begin(), all.latencies_ns.end());
-  const std::size_t ok = all.latencies_ns.size();
-  fmt::print(
-      R"({{"per_second":{:.1f},"p50_ms":{:.3f},"p99_ms":{:.3f},"ok":{},"errors":{},"told":{}}})"
-      "\n",
-      static_cast<double>(ok) / seconds, percentile_ms(all.latencies_ns, 50),
-      percentile_ms(all.latencies_ns, 99), ok, all.errors, json_string(all.told));
-}
-
-int load(const Options& options) {
-  std::vector<std::unique_ptr<Worker>> workers;
-  for (int number = 0; number < options.threads; ++number) {
-    workers.push_back(std::make_unique<Worker>(options, number));
-  }
-  for (auto& worker : workers) worker->begin_connecting();
-  for (auto& worker : workers) {
-    if (worker->connect()) continue;
-    fmt::print(stderr, "etcd_load: no connection to {}\n", options.address);
-    return 1;
-  }
-  const auto end = Clock::now() + std::chrono::seconds(options.seconds);
-  std::vector<std::thread> threads;
-  for (auto& worker : workers) threads.emplace_back([&worker, end] { worker->run(end); });
-  for (auto& thread : threads) thread.join();
-  print_results(workers, options.seconds);
-  return 0;
-}
 
 }  // namespace
-}  // namespace vesper
 
 int main(int argc, char** argv) {
-  vesper::Options options;
-  CLI::App app{
-      "A load of etcd by gRPC. Prints one line of JSON. Exit status 0, 1 without a connection."};
-  app.add_option("address", options.address, "host:port")->required();
-  app.add_option("--op", options.op, "put or get")
-      ->check(CLI::IsMember({"put", "get"}))
-      ->capture_default_str();
-  app.add_option("--clients", options.clients)
-      ->check(CLI::Range(1, 100'000))
-      ->capture_default_str();
-  app.add_option("--seconds", options.seconds)->check(CLI::Range(1, 3600))->capture_default_str();
-  app.add_option("--keys", options.keys)->check(CLI::Range(1, 10'000'000))->capture_default_str();
-  app.add_option("--value-size", options.value_size)
-      ->check(CLI::Range(1, 1'000'000))
-      ->capture_default_str();
-  app.add_option("--threads", options.threads)->check(CLI::Range(1, 64))->capture_default_str();
-  CLI11_PARSE(app, argc, argv);
-  return vesper::load(options);
+  require(argc >= 6, "usage: IPV4:PORT put|get|fill CLIENTS SECONDS KEYS [PREFIX [FILE]]");
+  const std::string address = argv[1];
+  const std::string op = argv[2];
+  const std::uint64_t keys = std::stoull(argv[5]);
+  const std::size_t colon = address.find(':');
+  const sockaddr_in to{AF_INET,
+                       htons(static_cast<std::uint16_t>(std::stoi(address.substr(colon + 1)))),
+                       {::inet_addr(address.substr(0, colon).c_str())}};
+  const int epoll = ::epoll_create1(0);
+  std::deque<Client> clients;
+  while (clients.size() < std::stoull(argv[3])) clients.emplace_back(to, epoll);
+
+  const std::int64_t start = now_ns();
+  const std::int64_t end = start + std::stoll(argv[4]) * 1'000'000'000;
+  std::mt19937_64 random;
+  std::uint64_t asked = 0;
+  const auto ask_next = [&](Client& client) {
+    if (now_ns() >= end || (op == "fill" && asked == keys)) return;
+    const std::uint64_t key = op == "fill" ? asked : random() % keys;
+    client.ask(op == "get", fmt::format("{}{:08}", argc > 6 ? argv[6] : "key-", key));
+    ++asked;
+  };
+  for (Client& client : clients) {
+    ask_next(client);
+    client.send();
+  }
+  Results results;
+  while (results.times.size() + results.errors < asked) {
+    epoll_event events[256];
+    const int count = ::epoll_wait(epoll, events, std::size(events), 20'000);
+    require(count != 0, "no reply for 20 seconds");
+    for (int i = 0; i < count; ++i) {
+      Client& client = *static_cast<Client*>(events[i].data.ptr);
+      if (client.receive()) {
+        results.add(client);
+        ask_next(client);
+      }
+      client.send();
+    }
+  }
+  results.print(now_ns() - start);
+  if (argc <= 7) return 0;
+  auto file = fmt::output_file(argv[7]);
+  for (const auto& [began, ended] : results.times) file.print("{} {}\n", began, ended);
 }

@@ -28,20 +28,16 @@ HISTORY_KEYS = 50
 HISTORY_SECONDS_MAX = 600
 
 
-def missing(programs, native=False):
-    wanted = [*programs, *(["protoc", "grpc_cpp_plugin"] if native else [])]
-    lacking = [program for program in wanted if shutil.which(program) is None]
-    if native and subprocess.run(["pkg-config", "--exists", "grpc++", "protobuf"], check=False).returncode != 0:
-        lacking.append("libgrpc++-dev")
-    return lacking
+def missing(programs):
+    return [program for program in programs if shutil.which(program) is None]
 
 
-def install(programs, native=False):
-    lacking = missing(programs, native)
+def install(programs):
+    lacking = missing(programs)
     if lacking:
         print(f"not installed: {', '.join(lacking)}", flush=True)
         done = subprocess.run([ROOT / "apps" / "install-packages", "compare"], check=False)
-        check(done.returncode == 0 and not missing(programs, native), "run apps/install-packages compare")
+        check(done.returncode == 0 and not missing(programs), "run apps/install-packages compare")
 
 
 def build(folder, name):
@@ -76,8 +72,7 @@ def wrk(system, address, op, clients, seconds, *, keys=KEYS, value_size=VALUE_SI
 
 
 def native(program, address, op, clients, seconds):
-    command = [program, address.removeprefix("http://"), "--op", op, "--clients", clients, "--seconds", seconds,
-               "--keys", KEYS, "--value-size", VALUE_SIZE, "--threads", min(2, clients)]
+    command = [program, address.removeprefix("http://"), op, clients, seconds, KEYS]
     return last_json(run(command, timeout=seconds + 60), "etcd_load")
 
 
