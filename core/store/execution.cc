@@ -66,6 +66,28 @@ struct ComesFirst {
   }
 };
 
+// Like std::push_heap and std::pop_heap, whose number of comparisons differs between libraries.
+// That number decides where a slice ends, so it must be the same everywhere.
+void heap_push(std::span<Record> heap, ComesFirst comes_first) {
+  for (std::size_t at = heap.size() - 1; at > 0; at = (at - 1) / 2) {
+    Record& parent = heap[(at - 1) / 2];
+    if (!comes_first(parent, heap[at])) return;
+    std::swap(parent, heap[at]);
+  }
+}
+
+void heap_pop(std::span<Record> heap, ComesFirst comes_first) {
+  const std::size_t rest = heap.size() - 1;
+  if (rest == 0) return;
+  std::swap(heap.front(), heap.back());
+  std::size_t at = 0;
+  for (std::size_t child = 1; child < rest; at = child, child = 2 * at + 1) {
+    if (child + 1 < rest && !comes_first(heap[child + 1], heap[child])) ++child;
+    std::swap(heap[at], heap[child]);
+  }
+  heap_push(heap.first(at + 1), comes_first);
+}
+
 // Requires: the range has an end, and contains a key.
 std::int64_t live_in(const KeyTree& tree, const KeyRange& keys) {
   return (keys.end == kNoEnd ? tree.live() : tree.live_before(keys.end)) -
@@ -218,8 +240,8 @@ void Execution::collect(const Range& range, const Record& record, Work& work) {
   const bool is_surplus = ++scan_.matches > range.limit && range.limit > 0;
   records.push_back(record);
   if (needs_sorting(range)) {
-    std::push_heap(records.begin(), records.end(), ComesFirst{range, work});
-    if (is_surplus) std::pop_heap(records.begin(), records.end(), ComesFirst{range, work});
+    heap_push(records, {range, work});
+    if (is_surplus) heap_pop(records, {range, work});
   }
   if (is_surplus) return records.pop_back();
   if (++collected_ > limits::kAnswerRecords) drop_outcome();
@@ -246,8 +268,7 @@ std::optional<Part> Execution::take(const Range& range, Store& store, Work& work
   for (auto& all = scan_.records; needs_sorting(range) && scan_.sorted < all.size();
        ++scan_.sorted) {
     if (!work.is_left()) return std::nullopt;
-    std::pop_heap(all.begin(), all.end() - static_cast<std::ptrdiff_t>(scan_.sorted),
-                  ComesFirst{range, work});
+    heap_pop(std::span(all).first(all.size() - scan_.sorted), {range, work});
   }
   return Ranged{.revision = outcome_.revision,
                 .records = std::move(scan_.records),
