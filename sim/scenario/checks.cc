@@ -130,13 +130,13 @@ std::optional<Violation> Checks::unnoticed_alteration(const World& world) const 
   const Duration interval = scenario_.cluster.check_interval.value();
   if (interval == Duration()) return std::nullopt;
   const Altered& altered = safety_.applied().altered();
+  const Instant late = world.now() - bounds_of(scenario_).elect - interval * 3;
   std::vector<NodeId> sound;
   for (std::uint32_t i = 0; i < world.config().all_nodes(); ++i) {
-    if (takes_part(world, NodeId(i)) && !altered.is_altered(NodeId(i))) sound.emplace_back(i);
+    if (takes_part(world, NodeId(i)) && altered.is_witness(NodeId(i), late)) sound.emplace_back(i);
   }
   if (!are_connected_majority(world, sound, &World::stays_connected)) return std::nullopt;
   const Instant quiet_since = std::max(world.last_fault_at(), undisturbed_since_);
-  const Instant late = world.now() - bounds_of(scenario_).elect - interval * 3;
   for (std::uint32_t i = 0; i < world.config().nodes; ++i) {
     const auto since = altered.unnoticed(NodeId(i), quiet_since, late);
     if (!since || !can_vote(world, NodeId(i))) continue;
