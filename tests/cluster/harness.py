@@ -202,9 +202,9 @@ class Cluster:
         self.processes[node] = process
         return process
 
-    def start_all(self):
+    def start_all(self, *options):
         for node in range(len(self.addresses)):
-            self.start(node)
+            self.start(node, *options)
         return self.wait_leader()
 
     def kill(self, node):

@@ -9,8 +9,10 @@ SECONDS = 8
 SMALL_P99_MS_MAX = 1000  # normal are some tens of ms: this finds a stall
 SMALL_LEAST = 200
 LARGE_LEAST = 10
-# The log from one snapshot to the next (64 MiB) and before it (16 MiB), the values, a snapshot that is being sent, and
-# messages to four followers (4 MiB each). This is far less than the size of all puts.
+# The default history would keep nearly all puts of this test, and hide what a paused follower costs.
+HISTORY_MIB = 8
+# The log from one snapshot to the next (64 MiB) and before it (16 MiB), the values and their history, a snapshot
+# that is being sent, and messages to four followers (4 MiB each). This is far less than the size of all puts.
 LEADER_MIB_MAX = 300
 
 
@@ -21,7 +23,7 @@ def peak_mib(pid):
 
 def small_requests_go_on_beside_large_values_and_a_follower_that_stands_still(programs):
     with Cluster(programs) as cluster:
-        cluster.start_all()
+        cluster.start_all("--history-size", str(HISTORY_MIB))
         leader = cluster.wait_settled()
         stands_still = cluster.follower_of(leader)
         term = cluster.status(leader)["term"]
