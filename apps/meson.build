@@ -21,7 +21,10 @@ vesperctl = executable('vesperctl',
   dependencies: [net, httplib, cli11, rapidjson])
 # A node allocates and frees in bursts, for which mimalloc needs less time than the system's allocator. Sanitizers bring
 # their own.
-allocator = get_option('b_sanitize') == 'none' ? [cpp.find_library('mimalloc')] : []
+allocator = []
+if get_option('b_sanitize') == 'none'
+  allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: cpp.find_library('mimalloc'))
+endif
 vesperd = executable('vesperd',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/options.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', source_id,

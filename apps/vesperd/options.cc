@@ -97,7 +97,7 @@ void add_log_options(CLI::App& app, node::NodeConfig& node) {
 void add_store_options(CLI::App& app, node::StoreOptions& store) {
   add_mib(app, "--max-store-size", limits::kStoreMemory >> 20, 1024 * 1024, store.memory_max,
           "Refuse writes that would make the current keys and values larger than this, in MiB. "
-          "Deletes continue. The log and the history need memory too: allow three times as much");
+          "Deletes continue. A node may need five times the memory of its keys and their history");
   add_mib(app, "--history-size", limits::kHistoryMemory >> 20, 1024 * 1024,
           store.history_memory_max,
           "Compact old revisions when they take more memory than this, in MiB");
