@@ -8,6 +8,6 @@ net_lib = static_library('vesper_net',
   'http/base64.cc', 'http/grpc.cc', 'http/reply.cc', 'http/server.cc', 'http/server_pieces.cc', 'http/server_requests.cc',
   'loop/event_loop.cc',
   'peers/address_book.cc', 'peers/handshake.cc', 'peers/host_lookup.cc', 'peers/ip_list.cc', 'peers/link.cc',
-  'peers/links.cc', 'peers/member_list.cc', 'peers/seal.cc', 'peers/stream.cc',
+  'peers/links.cc', 'peers/member_list.cc', 'peers/pacing.cc', 'peers/seal.cc', 'peers/stream.cc',
   dependencies: [core, crypto, nghttp2, rapidjson, threads])
 net = declare_dependency(link_with: net_lib, dependencies: [core, threads])

@@ -180,6 +180,11 @@ void Runtime::take_turn() {
   is_fed_ = false;
   if (recorder_) recorder_->begin_turn();
   node_->run_turn();
+  if (leader() != nullptr) {
+    for (const raft::Progress& follower : leader()->progress) {
+      if (pacing_.has_synced(follower)) peers_.hurry(follower.member());
+    }
+  }
   deadline_ = node_->next_deadline();
   if (recorder_) {
     recorder_->seen(node_->view(), deadline_);
@@ -199,6 +204,22 @@ void Runtime::on_stop() {
   if (std::exchange(has_ended_, true)) return;
   if (asker_ != nullptr) asker_->ended();
   if (recorder_) recorder_->end();
+}
+
+const raft::Leader* Runtime::leader() const {
+  return node_->raft() == nullptr ? nullptr : std::get_if<raft::Leader>(&node_->raft()->role());
+}
+
+// Comes right before the message's frame. A recorder does not pass it on: then nothing waits.
+void Runtime::on_send(const node::NodeView& view, const raft::Message& message) {
+  if (leader() == nullptr) return;
+  const Pacing::Leadership leadership{node_->raft()->configuration(), leader()->progress,
+                                      view.last.value() - view.commit.value()};
+  patience_ = pacing_.patience(message, leadership, loop_.now());
+}
+
+void Runtime::send(NodeId to, ByteView frame) {
+  peers_.send(to, frame, std::exchange(patience_, {}));
 }
 
 void Runtime::meet(const raft::Configuration& configuration) {

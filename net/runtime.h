@@ -19,6 +19,7 @@
 #include "net/loop/file_descriptor.h"
 #include "net/peers/address_book.h"
 #include "net/peers/links.h"
+#include "net/peers/pacing.h"
 
 namespace vesper::net {
 
@@ -97,6 +98,7 @@ class Runtime : private node::Network,
   Status open_node(Random random);
   void begin_recording(const node::Environment& environment);
   void take_turn();
+  const raft::Leader* leader() const;
   void end();
   void watch_recording();
 
@@ -104,7 +106,8 @@ class Runtime : private node::Network,
   LoopTime next_deadline() const override;
   void on_stop() override;
 
-  void send(NodeId to, ByteView frame) override { peers_.send(to, frame); }
+  void send(NodeId to, ByteView frame) override;
+  void on_send(const node::NodeView& view, const raft::Message& message) override;
   void meet(const raft::Configuration& configuration) override;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_event(const node::NodeEvent& event) override { logger_.event(event); }
@@ -129,7 +132,9 @@ class Runtime : private node::Network,
   // After leave(): the latest time to end, and whether another node leads now.
   std::optional<LoopTime> leaves_at_;
   bool has_handed_over_ = false;
-  PeerLinks peers_;  // its end_round() runs after Runtime's
+  Pacing pacing_;
+  std::chrono::milliseconds patience_{0};  // of the next frame
+  PeerLinks peers_;                        // its end_round() runs after Runtime's
 
   std::mutex done_mutex_;
   std::vector<storage::DiskDone> done_;   // guarded by done_mutex_

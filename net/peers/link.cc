@@ -32,6 +32,8 @@ constexpr std::chrono::seconds kLogPause{60};
 constexpr std::size_t kLoggedBytes = 300;
 // An empty buffer with more capacity than this is freed.
 constexpr std::size_t kKeptBytes = 1024 * 1024;
+// So many bytes gain nothing from waiting for more.
+constexpr std::size_t kPatientBytes = 128 * 1024;
 
 constexpr std::string_view kWelcome = "HTTP/1.1 101 ";
 
@@ -70,7 +72,12 @@ PeerLink::PeerLink(const OwnIdentity& own, NodeId to, NodeAddress address, Event
       logger_(logger),
       backoff_(kBackoffMin) {}
 
-void PeerLink::send(ByteView frame) {
+void PeerLink::hurry() {
+  if (state_ == State::kOpen) deadline_ = loop_.now();
+}
+
+void PeerLink::send(ByteView frame, milliseconds patience) {
+  if (state_ == State::kOpen) deadline_ = std::min(deadline_, loop_.now() + patience);
   const std::size_t most = kPeerWaitingBytes - FrameSeal::kBytes;
   if (waiting_.size() + frame.size() > most) empty(waiting_, kKeptBytes);
   if (waiting_.empty() || waiting_.size() - last_piece_ >= kPieceBytes) {
@@ -79,6 +86,7 @@ void PeerLink::send(ByteView frame) {
   }
   waiting_.insert(waiting_.end(), frame.begin(), frame.end());
   FrameSeal::set_size(std::span(waiting_).subspan(last_piece_));
+  if (waiting_.size() > kPatientBytes) hurry();
 }
 
 void PeerLink::end_round() {
@@ -102,7 +110,8 @@ void PeerLink::end_round() {
       if (is_late) fail();
       return;
     case State::kOpen:
-      return flush();
+      if (is_late || !sending_.empty()) flush();
+      return;
     case State::kClosed:
       return;
   }
@@ -210,6 +219,7 @@ void PeerLink::seal_all(std::vector<std::byte>& pieces) {
 }
 
 void PeerLink::flush() {
+  deadline_ = kNever;
   while (sent_ < sending_.size() || !waiting_.empty()) {
     if (sent_ == sending_.size()) {
       empty(sending_, kKeptBytes);

@@ -37,8 +37,11 @@ class PeerLink : public EventLoop::Source {
   PeerLink(const PeerLink&) = delete;
   PeerLink& operator=(const PeerLink&) = delete;
 
-  // Copies the frame. It is sent at the end of the round, after earlier frames.
-  void send(ByteView frame);
+  // Copies the frame. It is sent after earlier frames, at the end of the round. With `patience` it
+  // waits that long for more frames, unless one of them has less.
+  void send(ByteView frame, std::chrono::milliseconds patience = {});
+  // Ends that wait.
+  void hurry();
   const NodeAddress& address() const { return address_; }
   void end_round();
   LoopTime next_deadline() const { return deadline_; }
@@ -79,7 +82,7 @@ class PeerLink : public EventLoop::Source {
   std::size_t tried_ = 0;  // attempts so far; they use the host's addresses in turn
   FileDescriptor socket_;
   std::uint32_t watched_ = 0;
-  LoopTime deadline_ = kNever;
+  LoopTime deadline_ = kNever;  // in State::kOpen: when the waiting frames are due
   std::chrono::milliseconds backoff_;
   PeerCall call_;  // of the last attempt
   std::string greeting_;

@@ -87,8 +87,11 @@ class Sender : private net::EventLoop::User {
     REQUIRE(loop_.start().ok());
   }
   ~Sender() override { loop_.stop(); }
-  void send(std::vector<std::byte> frame) {
-    loop_.post([this, frame = std::move(frame)] { link_.send(frame); });
+  void send(std::vector<std::byte> frame, milliseconds patience = {}) {
+    loop_.post([this, frame = std::move(frame), patience] { link_.send(frame, patience); });
+  }
+  void hurry() {
+    loop_.post([this] { link_.hurry(); });
   }
 
  private:
@@ -151,6 +154,31 @@ TEST_CASE("frames of all sizes arrive over one connection, to a host name or an 
     CHECK(handler.bytes.load() == bytes);
     CHECK(handler.connections.load() == 1);
   }
+}
+
+TEST_CASE("a patient frame waits for more frames") {
+  FrameHandler handler;
+  LoopServer test(handler, {});
+  Sender sender(test.server.port());
+  sender.send(short_frame());
+  REQUIRE(becomes_true([&] { return handler.frames.load() == 1; }));
+  sender.send(short_frame(), seconds(60));
+  std::this_thread::sleep_for(milliseconds(50));
+  CHECK(handler.frames.load() == 1);
+  SUBCASE("until one cannot wait") {
+    sender.send(short_frame());
+  }
+  SUBCASE("until the shortest patience ends") {
+    sender.send(short_frame(), milliseconds(5));
+  }
+  SUBCASE("until many bytes wait") {
+    sender.send(long_frame(200'000), seconds(60));
+  }
+  SUBCASE("until the link must hurry") {
+    sender.send(short_frame(), seconds(60));
+    sender.hurry();
+  }
+  CHECK(becomes_true([&] { return handler.frames.load() == 3; }));
 }
 
 TEST_CASE("a link connects again when its peer is back") {

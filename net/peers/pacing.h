@@ -1,0 +1,42 @@
+// Decides which appends of a busy leader may wait for later ones. A follower pays for each wake-up
+// and each sync, however few entries it gets, so fewer and larger deliveries leave time for more
+// writes. To Raft this is a slower network, and safety does not depend on it. Runtime owns it.
+#pragma once
+
+#include <chrono>
+#include <map>
+
+#include "core/raft/raft.h"
+#include "net/loop/event_loop.h"
+
+namespace vesper::net {
+
+class Pacing {
+ public:
+  // A leader is busy for kBusyTime after it had this many uncommitted entries.
+  static constexpr std::uint64_t kBusyEntries = 16;
+  static constexpr std::chrono::milliseconds kBusyTime{20};
+  // For a follower that has not acknowledged its last entries: it cannot sync new ones yet.
+  static constexpr std::chrono::milliseconds kWhileSyncing{1};
+  // For a follower that a majority is ahead of: commits do not need it. If one of the majority
+  // slows down, this follower overtakes it, and the two change places.
+  static constexpr std::chrono::milliseconds kWhileSpare{4};
+
+  struct Leadership {
+    const raft::Configuration& configuration;
+    const std::vector<raft::Progress>& progress;  // in the order of the configuration
+    std::uint64_t uncommitted = 0;
+  };
+
+  // How long this message of a leader may wait.
+  std::chrono::milliseconds patience(const raft::Message& message, const Leadership& leader,
+                                     LoopTime now);
+  // True once when the follower has acknowledged what its appends were waiting for.
+  bool has_synced(const raft::Progress& follower);
+
+ private:
+  LoopTime busy_until_;
+  std::map<NodeId, Index> syncing_;
+};
+
+}  // namespace vesper::net
