@@ -2,7 +2,7 @@ sim_sources = files(
   'check/altered.cc', 'check/applied.cc', 'check/coverage.cc', 'check/history.cc', 'check/history_checker.cc',
   'check/linearizability.cc', 'check/logs.cc', 'check/marker.cc', 'check/memberships.cc', 'check/progress.cc',
   'check/promotions.cc', 'check/reads.cc', 'check/recovery.cc', 'check/room.cc', 'check/safety.cc', 'check/sessions.cc',
-  'check/calls.cc', 'check/store_model.cc', 'check/terms.cc', 'check/witness.cc',
+  'check/calls.cc', 'check/leases.cc', 'check/store_model.cc', 'check/terms.cc', 'check/watches.cc', 'check/witness.cc',
   'faults/clients.cc', 'faults/fault.cc', 'faults/links.cc', 'faults/list.cc', 'faults/messages.cc', 'faults/stage.cc',
   'picture/pack.cc', 'picture/picture.cc',
   'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
@@ -18,6 +18,7 @@ sim_sources = files(
   'world/answers.cc', 'world/crowd.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/links.cc',
   'world/old_frames.cc', 'world/session_client.cc', 'world/tamper.cc', 'world/world.cc', 'world/world_faults.cc',
   'world/calls.cc', 'world/world_frames.cc', 'world/world_members.cc', 'world/world_nodes.cc', 'world/world_traffic.cc',
+  'world/watch_client.cc',
 )
 # The page of a picture, as C++.
 picture_page = custom_target('picture_page', input: 'picture/page.html', output: 'picture_page.cc',

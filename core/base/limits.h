@@ -33,6 +33,13 @@ inline constexpr std::uint64_t kSliceKeys = 1024;
 inline constexpr std::size_t kAnswerRecords = 16 * 1024 * 1024;
 // Reads of many keys that are in progress at the same time. Full: the others wait.
 inline constexpr std::size_t kLongReads = 8;
+// A watcher's message ends with the revision that reaches one of these. The rest follows.
+inline constexpr std::size_t kWatchEvents = 1000;
+inline constexpr std::uint64_t kWatchBytes = 4 * 1024 * 1024;
+// Keep-alives in one frame to the leader; the others wait. And all that wait in one node; more are
+// refused as overloaded.
+inline constexpr std::size_t kLeaseBatch = 1024;
+inline constexpr std::size_t kWaitingKeepAlives = 64 * 1024;
 // Bytes of operations that wait in one node until they are applied. Full: refused as overloaded.
 inline constexpr std::size_t kWaitingWriteBytes = 256 * 1024 * 1024;
 

@@ -147,7 +147,7 @@ void Node::run_turn() {
   }
   // The node may have stopped in this turn, and this may be its last one.
   if (stopped()) waiters_.fail_all();
-  if (stopped() && running()) std::get<Running>(phase_).expire_calls(Instant::never());
+  if (stopped() && running()) std::get<Running>(phase_).end_calls();
   // Clients must not call back, so the list does not change in this loop.
   for (const Waiters::Answered& answered : waiters_.answers()) {
     environment_.clients.answer(answered.request, answered.answer);

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "core/raft/configuration.h"
-#include "core/store/operation.h"
+#include "core/store/change_reader.h"
 #include "core/store/sessions.h"
 
 namespace vesper::node {
@@ -37,6 +37,40 @@ struct Call {
 struct Cancel {
   RequestId call;
 };
+// Asks how long a lease lives, and gives it its full time again. Every member takes it.
+struct KeepAlive {
+  kv::LeaseId lease = 0;
+  bool renews = true;  // false: only asks
+};
+
+// Opens a stream of watchers at any member. The id of this request names the stream. It lasts until
+// it is closed or the node ends; requests for an unknown stream are Rejected.
+struct OpenStream {
+  bool needs_leader = false;  // polls are Rejected when the node has had no leader for a while
+};
+struct CloseStream {
+  RequestId stream;
+};
+using WatchId = std::int64_t;  // within a stream
+struct Watch {
+  RequestId stream;
+  WatchId id = 0;
+  kv::Interest interest;
+  kv::Revision from = 0;  // 0: the next revision
+};
+struct Unwatch {
+  RequestId stream;
+  WatchId id = 0;
+};
+// Waits for News, at most for the time of a Call. A stream has one at a time.
+struct Poll {
+  RequestId stream;
+};
+// A poll is answered as soon as its News has a progress, even without an event.
+struct WantProgress {
+  RequestId stream;
+};
+
 // Opens a client session (core/store/sessions.h).
 struct Register {
   OwnerId owner;
@@ -64,7 +98,8 @@ struct ReadSnapshot {
 };
 
 using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
-                             MakeSnapshot, ReadSnapshot, Call, Cancel>;
+                             MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream,
+                             CloseStream, Watch, Unwatch, Poll, WantProgress>;
 
 // --- Results ---
 
@@ -77,6 +112,28 @@ struct Called {
   Index applied;  // its place in the log: the entry of a write, or the last one before a read
 };
 struct Cancelled {};
+// In seconds. Both are 0 if there is no such lease.
+struct LeaseTime {
+  std::int64_t granted = 0;
+  std::int64_t left = 0;
+};
+// Of every request for a stream, except Poll.
+struct Watching {
+  kv::Revision revision = 0;  // of the node's store
+};
+// For one watcher.
+struct Delivery {
+  WatchId id = 0;
+  std::vector<kv::Event> events;
+  kv::Revision until = 0;      // with these, it has all its events up to this revision
+  kv::Revision compacted = 0;  // not 0: it has ended, because its next events may be gone
+};
+struct News {
+  std::vector<Delivery> deliveries;
+  // Not 0: the node's revision. With these, all watchers of the stream have their events up to it.
+  kv::Revision progress = 0;
+};
+using Polled = std::shared_ptr<const News>;
 // The write is durable on a majority and applied (for a session, perhaps by an earlier attempt).
 struct PutDone {};
 struct Registered {
@@ -141,6 +198,6 @@ struct Impossible {
 using Answer =
     std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused, Impossible, Got,
                  PutDone, Registered, LeaderMoved, MembersChanged, MembersListed, SnapshotPromised,
-                 SnapshotRead, Called, Failed, Cancelled>;
+                 SnapshotRead, Called, Failed, Cancelled, LeaseTime, Watching, Polled>;
 
 }  // namespace vesper::node

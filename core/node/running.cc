@@ -86,6 +86,10 @@ void Running::on_frame(Frame& frame) {
   if (const auto* forward = std::get_if<Forward>(&frame.body)) {
     return writes_.on_forward(frame.from, forward->command.view());
   }
+  if (auto* request = std::get_if<LeaseRequest>(&frame.body)) {
+    return lease_timers_.on_request(frame.from, std::move(*request));
+  }
+  if (auto* reply = std::get_if<LeaseReply>(&frame.body)) return keep_alives_.on_reply(*reply);
   auto& message = std::get<raft::Message>(frame.body);
   if (!wal_.is_limited() || disk_health_.takes(message)) raft_.step(node_.now(), message);
   if (raft_.contradiction()) stop_contradicted();
@@ -115,6 +119,8 @@ void Running::run_turn(Instant now) {
   if (node_.waiters().has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
   upkeep_.run_turn(now);
+  keep_alives_.send(now);
+  lease_timers_.run_turn(now);
   writes_.send(now);
   reads_.ask(now);
   const bool keeps_snapshots = !snapshots_.is_idle() || !intake_.is_idle();
@@ -162,10 +168,18 @@ void Running::carry_out() {
   for (const raft::ChunkWanted& wanted : ready_.chunks_wanted) snapshots_.read(wanted);
   for (const raft::ChunkReceived& chunk : ready_.chunks_received) take_chunk(chunk);
   for (const raft::GrantedRead& read : ready_.reads) {
-    Reads::owns(read.request) ? reads_.on_granted(read) : node_.waiters().on_read_granted(read);
+    if (LeaseTimers::owns(read.request)) {
+      lease_timers_.on_granted(read);
+    } else {
+      Reads::owns(read.request) ? reads_.on_granted(read) : node_.waiters().on_read_granted(read);
+    }
   }
   for (const RequestId read : ready_.lost_reads) {
-    Reads::owns(read) ? reads_.on_lost(read) : node_.waiters().on_read_lost(read);
+    if (LeaseTimers::owns(read)) {
+      lease_timers_.on_lost(read);
+    } else {
+      Reads::owns(read) ? reads_.on_lost(read) : node_.waiters().on_read_lost(read);
+    }
   }
 }
 
@@ -210,7 +224,7 @@ void Running::apply_committed() {
   }
   // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
   kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
-  machine_.free(reads_.oldest_revision(), freeing);
+  machine_.free(oldest_revision(), freeing);
 }
 
 // False: the work is used up, and the entry is not done.
@@ -234,7 +248,7 @@ bool Running::apply(const raft::Entry& entry, kv::Work& work) {
     if (machine_.is_busy()) return false;
     verdict = kv::Verdict::kApplied;
     if (is_awaited) writes_.on_done(answer_of(machine_.execution(), entry.index()));
-    if (lease != 0) upkeep_.on_lease(lease);
+    if (lease != 0) lease_timers_.on_lease(lease);
   }
   on_applied(entry, verdict);
   return true;
@@ -254,15 +268,20 @@ void Running::work_on_store(Instant now) {
   const StoreOptions& options = node_.config().store;
   expire_calls(now);
   const bool has_reads = reads_.serve();
+  const bool has_watches = watches_.serve(now);
+  watches_.expire(now);
+  const bool has_leases = lease_timers_.serve(now);
   kv::Work work(options.slice_keys / 16 + 1);
-  const bool has_garbage = machine_.free(reads_.oldest_revision(), work);
+  const bool has_garbage = machine_.free(oldest_revision(), work);
   next_slice_ = has_garbage ? now + kFreeingPause : Instant::never();
-  if (has_reads || !unapplied_.empty()) next_slice_ = now + options.slice_pause;
+  if (has_reads || has_watches || has_leases || !unapplied_.empty())
+    next_slice_ = now + options.slice_pause;
 }
 
 void Running::expire_calls(Instant now) {
   writes_.expire(now);
   reads_.expire(now);
+  keep_alives_.expire(now);
 }
 
 void Running::report_role() {
@@ -278,7 +297,7 @@ Instant Running::next_deadline() const {
   }
   return std::min({raft_.next_deadline(), node_.waiters().next_deadline(),
                    disk_health_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
-                   next_slice_});
+                   keep_alives_.next_deadline(), watches_.next_deadline(), next_slice_});
 }
 
 // --- The view ---

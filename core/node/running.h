@@ -1,7 +1,8 @@
 // A running node: Raft, its log, the state machine, and the turn that connects them. Tasks with
-// their own state have their own classes: Writes and Reads (calls of clients), Upkeep (compaction
-// and leases), Membership, DiskHealth (a full or hanging disk), StateCheck (whether the state is
-// correct) and HeldMessages (messages that wait for the disk).
+// their own state have their own classes: Writes, Reads, KeepAlives and Watches (for clients),
+// Upkeep and LeaseTimers (what a leader proposes by itself), Membership, DiskHealth (a full or
+// hanging disk), StateCheck (whether the state is correct) and HeldMessages (messages that wait for
+// the disk).
 #pragma once
 
 #include <algorithm>
@@ -14,10 +15,13 @@
 
 #include "core/node/consistency.h"
 #include "core/node/disk_health.h"
+#include "core/node/keep_alives.h"
+#include "core/node/lease_timers.h"
 #include "core/node/membership.h"
 #include "core/node/reads.h"
 #include "core/node/upkeep.h"
 #include "core/node/waiters.h"
+#include "core/node/watches.h"
 #include "core/node/writes.h"
 #include "core/offline/stored_state.h"
 #include "core/snapshot/intake.h"
@@ -112,8 +116,11 @@ class Running {
   void run_turn(Instant now);
   // Checks memory and compares the nodes' states. Call it after a turn.
   void check_state(Instant now) { state_check_.run_turn(now); }
-  // Answers the calls whose time is over.
-  void expire_calls(Instant now);
+  // The node has stopped: answers all calls and polls.
+  void end_calls() {
+    expire_calls(Instant::never());
+    watches_.reject_polls();
+  }
   Instant next_deadline() const;
 
   void look(NodeView& view) const;
@@ -127,6 +134,8 @@ class Running {
   storage::Wal& wal() { return wal_; }
   kv::StateMachine& machine() { return machine_; }
   Snapshots& snapshots() { return snapshots_; }
+  KeepAlives& keep_alives() { return keep_alives_; }
+  LeaseTimers& lease_timers() { return lease_timers_; }
   Index applied() const { return applied_; }
   bool is_disk_full() const {
     return wal_.is_full() || snapshots_.was_refused() || intake_.was_refused();
@@ -135,6 +144,8 @@ class Running {
   bool may_serve(RequestId id);
   // Appends the command to the log, or returns why not. Requires: this node is the leader.
   std::optional<Answer> propose(ByteView command, Instant now);
+  // The leader's own. True: it will be committed, or this node's term as the leader ends.
+  bool propose(const kv::Operation& operation, Instant now);
   // Asks Raft to grant this read. Requires: `now` was read after the request arrived.
   bool ask_read_index(RequestId read, Instant now);
 
@@ -152,6 +163,8 @@ class Running {
   void take(RequestId id, const ListMembers& request) { members_.take(id, request); }
   void take(RequestId id, const AddMember& request) { members_.take(id, request); }
   void take(RequestId id, const ChangeMembers& request) { members_.take(id, request); }
+  void take(RequestId id, const KeepAlive& request) { keep_alives_.add(id, request); }
+  void take(RequestId id, const auto& for_stream) { watches_.take(id, for_stream); }
   void propose(RequestId id, Waiters::Proposed what);
   void read(RequestId id, std::string_view key);
   void follow_transfer();
@@ -166,6 +179,10 @@ class Running {
   bool apply(const raft::Entry& entry, kv::Work& work);
   void on_applied(const raft::Entry& entry, kv::Verdict verdict);
   void work_on_store(Instant now);
+  void expire_calls(Instant now);
+  kv::Revision oldest_revision() const {
+    return std::min(reads_.oldest_revision(), watches_.oldest_revision());
+  }
   void look_at_machine(NodeView& view) const;
   void report_role();
   void take_chunk(const raft::ChunkReceived& chunk);
@@ -210,6 +227,9 @@ class Running {
   Writes writes_;
   Reads reads_;
   Upkeep upkeep_;
+  KeepAlives keep_alives_{*this};
+  LeaseTimers lease_timers_{*this};
+  Watches watches_{*this};
   std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer
   Reported reported_;
   Index reported_snapshot_;

@@ -92,6 +92,14 @@ std::optional<Answer> Running::propose(ByteView command, Instant now) {
   return std::nullopt;
 }
 
+bool Running::propose(const kv::Operation& operation, Instant now) {
+  std::vector<std::byte> bytes;
+  kv::encode_operation(operation, bytes);
+  scratch_.clear();
+  kv::encode_call({.operation = bytes}, scratch_);
+  return !propose(scratch_, now);
+}
+
 // Proposes the command in scratch_.
 void Running::propose(RequestId id, Waiters::Proposed what) {
   const Instant now = node_.now();

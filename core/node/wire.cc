@@ -24,6 +24,8 @@ enum class Kind : std::uint8_t {
   kForm = 3,
   kRefusal = 4,
   kForward = 5,
+  kLeaseRequest = 6,
+  kLeaseReply = 7,
   kFingerprint = 16
 };
 
@@ -114,6 +116,31 @@ Status decode_body(ByteReader in, Fingerprint& fingerprint) {
   return {};
 }
 
+Status decode_body(ByteReader in, LeaseRequest& request) {
+  request.batch = in.u64();
+  while (in.ok() && in.remaining() > 0 && request.questions.size() < limits::kLeaseBatch) {
+    const auto lease = static_cast<kv::LeaseId>(in.u64());
+    const std::uint8_t renews = in.u8();
+    if (renews > 1) return invalid("a LeaseRequest with an unknown question");
+    request.questions.push_back({lease, renews == 1});
+  }
+  if (!in.ok() || in.remaining() > 0) return invalid("a LeaseRequest of the wrong length");
+  return {};
+}
+
+Status decode_body(ByteReader in, LeaseReply& reply) {
+  reply.batch = in.u64();
+  while (in.ok() && in.remaining() > 0 && reply.times.size() < limits::kLeaseBatch) {
+    const std::uint8_t is_decided = in.u8();
+    if (is_decided > 1) return invalid("a LeaseReply with an unknown answer");
+    auto& time = reply.times.emplace_back();
+    if (is_decided == 0) continue;
+    time = LeaseTime{static_cast<std::int64_t>(in.u64()), static_cast<std::int64_t>(in.u64())};
+  }
+  if (!in.ok() || in.remaining() > 0) return invalid("a LeaseReply of the wrong length");
+  return {};
+}
+
 Status decode_raft(const SharedBytes& bytes, Frame& frame) {
   // A new frame already holds a Raft message: it is filled in place.
   auto& message = std::get<raft::Message>(frame.body);
@@ -127,6 +154,10 @@ Status decode_other(std::uint8_t kind, const SharedBytes& bytes, FrameBody& body
   switch (static_cast<Kind>(kind)) {
     case Kind::kRaft:
       break;
+    case Kind::kLeaseRequest:
+      return decode_body(in, body.emplace<LeaseRequest>());
+    case Kind::kLeaseReply:
+      return decode_body(in, body.emplace<LeaseReply>());
     case Kind::kHello:
       return decode_body(in, body.emplace<Hello>());
     case Kind::kForm:
@@ -168,6 +199,22 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
   } else if (const auto* forward = std::get_if<Forward>(&frame.body)) {
     start = begin(Kind::kForward);
     writer.bytes(forward->command.view());
+  } else if (const auto* request = std::get_if<LeaseRequest>(&frame.body)) {
+    start = begin(Kind::kLeaseRequest);
+    writer.u64(request->batch);
+    for (const KeepAlive& each : request->questions) {
+      writer.u64(static_cast<std::uint64_t>(each.lease));
+      writer.u8(each.renews ? 1 : 0);
+    }
+  } else if (const auto* reply = std::get_if<LeaseReply>(&frame.body)) {
+    start = begin(Kind::kLeaseReply);
+    writer.u64(reply->batch);
+    for (const std::optional<LeaseTime>& time : reply->times) {
+      writer.u8(time ? 1 : 0);
+      if (!time) continue;
+      writer.u64(static_cast<std::uint64_t>(time->granted));
+      writer.u64(static_cast<std::uint64_t>(time->left));
+    }
   } else {
     const auto& founders = std::get<Form>(frame.body).founders;
     VESPER_CHECK(founders.size() <= limits::kNodes);

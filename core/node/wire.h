@@ -1,6 +1,7 @@
 // The frames that nodes send to each other, over their connections or the simulator's network.
 //   0  u32 magic "VSP2": the last digit is the version of the whole format, body included
-//   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 16 Fingerprint; 3 zeros
+//   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
+//          7 LeaseReply, 16 Fingerprint; 3 zeros
 //   8  u32 body length                    16  u64 cluster id (0: not formed)
 //  12  u32 CRC-32C of all other bytes     24  u64 sender's incarnation
 //  32  u32 from, 36 u32 to                40  body
@@ -11,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/node/requests.h"
 #include "core/raft/message.h"
 
 namespace vesper::node {
@@ -48,7 +50,18 @@ struct Forward {
   SharedBytes command;
 };
 
-using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward>;
+// Keep-alives, to the leader (core/node/keep_alives.h).
+struct LeaseRequest {
+  std::uint64_t batch = 0;
+  std::vector<KeepAlive> questions;
+};
+struct LeaseReply {
+  std::uint64_t batch = 0;
+  std::vector<std::optional<LeaseTime>> times;  // none: not decided yet, ask again
+};
+
+using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward,
+                               LeaseRequest, LeaseReply>;
 struct Frame {
   ClusterId cluster;
   Incarnation incarnation;

@@ -148,6 +148,19 @@ void request_fields(auto& to, Is<ReadSnapshot> auto& request) {
   auto& [snapshot, offset] = request;
   fields(to, snapshot, offset);
 }
+void request_fields(auto& to, Is<KeepAlive> auto& request) {
+  auto& [lease, renews] = request;
+  fields(to, lease, renews);
+}
+void request_fields(auto& to, Is<Watch> auto& request) {
+  auto& [stream, id, interest, from] = request;
+  auto& [keys, wants_previous, skips_puts, skips_deletes] = interest;
+  fields(to, stream, id, from, keys.key, keys.end, wants_previous, skips_puts, skips_deletes);
+}
+void request_fields(auto& to, Is<Unwatch> auto& request) {
+  auto& [stream, id] = request;
+  fields(to, stream, id);
+}
 // The others have one field, or none.
 void request_fields(auto& to, auto& request) {
   if constexpr (!std::is_empty_v<std::remove_reference_t<decltype(request)>>) {
@@ -257,6 +270,15 @@ struct HashFields {
   void operator()(const Failed& answer) const { fields(hash, answer.why, answer.applied); }
   void operator()(const Called& answer) const {
     fields(hash, kv::hash_of(*answer.outcome), answer.applied);
+  }
+  void operator()(const LeaseTime& answer) const { fields(hash, answer.granted, answer.left); }
+  void operator()(const Polled& answer) const {
+    hash.field(answer->progress);
+    for (const auto& [id, events, until, compacted] : answer->deliveries) {
+      fields(hash, id, until, compacted);
+      for (const auto& [record, before] : events)
+        fields(hash, record.hash(), before ? before.hash() : 0);
+    }
   }
   void operator()(const MembersListed& answer) const {
     const auto& [cluster, configuration, index, is_committed, last, matches, leader] = *answer;

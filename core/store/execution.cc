@@ -320,4 +320,11 @@ std::optional<Part> Execution::take(const Revoke& revoke, Store& store, Work& wo
   return Done();
 }
 
+std::optional<Part> Execution::take(const List& list, Store& store, Work& work) {
+  const bool has_more = list.lease == 0 ? store.list_leases(scan_.passed, work, scan_.records)
+                                        : store.list_keys(list.lease, work, scan_.records);
+  if (has_more) return std::nullopt;
+  return Ranged{.revision = outcome_.revision, .records = std::move(scan_.records)};
+}
+
 }  // namespace vesper::kv

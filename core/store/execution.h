@@ -28,7 +28,7 @@ class Execution {
   Outcome take_outcome() { return std::move(outcome_); }
 
  private:
-  using Step = std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke>;
+  using Step = std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke, List>;
   // How far the current compare or step has come.
   struct Scan {
     Record passed;
@@ -56,6 +56,7 @@ class Execution {
   std::optional<Part> take(const Compact& compact, Store& store, Work& work);
   std::optional<Part> take(const Grant& grant, Store& store, Work& work);
   std::optional<Part> take(const Revoke& revoke, Store& store, Work& work);
+  std::optional<Part> take(const List& list, Store& store, Work& work);
 
   Revision began_at_ = 0;
   Revision compacted_ = 0;  // at that time

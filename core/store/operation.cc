@@ -41,6 +41,7 @@ struct FindFlaw {
   }
   Flaw operator()(const Compact&) const { return if_nested(); }
   Flaw operator()(const Revoke&) const { return if_nested(); }
+  Flaw operator()(const List&) const { return if_nested(); }
   Flaw operator()(const Grant& grant) const {
     if (grant.lease == 0 || grant.seconds <= 0) return Failure::kMalformed;
     return grant.seconds > limits::kLeaseSeconds ? Failure::kLeaseTooLong : if_nested();
@@ -127,6 +128,7 @@ bool has_duplicate_key(const Operation& operation) {
 }
 
 Access access_of(const Operation& operation) {
+  if (std::holds_alternative<List>(operation.what)) return Access::kRead;
   if (const auto* range = std::get_if<Range>(&operation.what)) {
     return range->serializable ? Access::kLocalRead : Access::kRead;
   }

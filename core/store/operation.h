@@ -82,9 +82,14 @@ struct Revoke {
   LeaseId lease = 0;
   Revision serial = 0;  // if not 0, the lease must have this one
 };
+// The keys of a lease, or with 0 all leases, as the records of a Ranged. What changes while a long
+// list is made may be in it or not.
+struct List {
+  LeaseId lease = 0;
+};
 
 struct Operation {
-  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke> what;
+  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke, List> what;
 };
 
 // Why an operation changed nothing.
@@ -162,6 +167,7 @@ std::optional<Failure> decode_operation(ByteView bytes, Operation& operation);
 
 // For people: traces, pictures and dumps of the log.
 std::string describe(const Operation& operation);
+std::string describe(const KeyRange& keys);
 std::string describe(const Outcome& outcome);
 // etcd's words. Its clients compare them.
 const char* describe(Failure failure);

@@ -40,6 +40,9 @@ void list_fields(auto& codec, Like<Grant> auto& of) {
 void list_fields(auto& codec, Like<Revoke> auto& of) {
   each_of(codec, of.lease, of.serial);
 }
+void list_fields(auto& codec, Like<List> auto& of) {
+  each_of(codec, of.lease);
+}
 
 struct OperationWriter {
   ByteWriter out;

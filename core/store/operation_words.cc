@@ -1,7 +1,7 @@
 // Operations and their results as text for people.
 #include <fmt/core.h>
 
-#include "core/store/operation.h"
+#include "core/store/change_reader.h"
 
 namespace vesper::kv {
 
@@ -72,12 +72,21 @@ struct StoreWords {
   std::string of(const Revoke& revoke) const {
     return fmt::format("{} lease {}", revoke.serial == 0 ? "revoke" : "expire", revoke.lease);
   }
+  std::string of(const List& list) const {
+    return list.lease == 0 ? "list leases" : fmt::format("list keys of lease {}", list.lease);
+  }
 
   std::string of(const Record& record) const {
+    if (record.is_tombstone()) {
+      return fmt::format("{} deleted (revision {})", printable(record.key()), record.revision());
+    }
     const KeyValue all = record.fields();
     return fmt::format("{} {} (revision {} created {} version {}{})", printable(all.key),
                        printable(all.value), all.revision, all.created, all.version,
                        option("lease", all.lease));
+  }
+  std::string of(const Event& event) const {
+    return of(event.record) + (event.previous ? " after " + of(event.previous) : "");
   }
   std::string of(const Ranged& found) const {
     return fmt::format("{}{} of {}", of(found.records), option("and more", found.has_more),
@@ -98,6 +107,14 @@ struct StoreWords {
 
 std::string describe(const Operation& operation) {
   return std::visit([](const auto& each) { return StoreWords().of(each); }, operation.what);
+}
+
+std::string describe(const KeyRange& keys) {
+  return StoreWords().of(keys);
+}
+
+std::string describe(const std::vector<Event>& events) {
+  return StoreWords().of(events);
 }
 
 std::string describe(const Outcome& outcome) {

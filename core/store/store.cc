@@ -10,12 +10,12 @@ std::string key_of_lease(LeaseId id) {
   return std::string(as_text(key.view()));
 }
 
+}  // namespace
+
 Lease lease_in(const Record& record) {
   const KeyValue fields = record.fields();
   return {.id = fields.lease, .seconds = fields.version, .serial = fields.revision};
 }
-
-}  // namespace
 
 // --- Keys ---
 
@@ -61,11 +61,20 @@ std::optional<Lease> Store::lease(LeaseId id) const {
   return record == nullptr ? std::nullopt : std::optional(lease_in(*record));
 }
 
-bool Store::list_leases(Record& passed, Work& work, std::vector<Lease>& out) const {
+bool Store::list_leases(Record& passed, Work& work, std::vector<Record>& out) const {
   for (auto place = leases_.resume(passed); place.get() != nullptr; place.advance(), work.spend()) {
     if (!work.is_left()) return true;
     passed = place.get()->newest();
-    if (place.get()->is_live()) out.push_back(lease_in(passed));
+    if (place.get()->is_live()) out.push_back(passed);
+  }
+  return false;
+}
+
+bool Store::list_keys(LeaseId id, Work& work, std::vector<Record>& out) const {
+  auto each = attached_.upper_bound({id, out.empty() ? std::string_view() : out.back().key()});
+  for (; each != attached_.end() && each->first == id; ++each, work.spend()) {
+    if (!work.is_left()) return true;
+    out.push_back(keys_.tree().find(each->second).get()->newest());
   }
   return false;
 }

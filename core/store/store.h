@@ -14,6 +14,8 @@ struct Lease {
   std::int64_t seconds = 0;  // to live
   Revision serial = 0;       // tells leases apart that had the same id
 };
+// Requires: the record is from Store::list_leases.
+Lease lease_in(const Record& record);
 
 class Store {
  public:
@@ -40,7 +42,9 @@ class Store {
 
   std::optional<Lease> lease(LeaseId id) const;
   // Appends the leases after `passed`, and moves it on. True: there are more.
-  bool list_leases(Record& passed, Work& work, std::vector<Lease>& out) const;
+  bool list_leases(Record& passed, Work& work, std::vector<Record>& out) const;
+  // Appends the lease's keys after the last one in `out`. True: there are more.
+  bool list_keys(LeaseId id, Work& work, std::vector<Record>& out) const;
   // Requires: there is no such lease.
   void grant(LeaseId id, std::int64_t seconds);
   // Erases the lease's keys, and then the lease. False: call it again. Requires: it exists.

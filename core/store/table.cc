@@ -19,6 +19,15 @@ KeyTree::Place Table::resume(const Record& passed, std::string_view start) const
   return place;
 }
 
+std::size_t Table::first_change(Revision from) const {
+  const auto is_before = [from](const Change& each) { return each.revision() < from; };
+  std::ptrdiff_t back = 4;
+  while (back < std::ssize(changes_) && !is_before(*(changes_.end() - back))) back *= 8;
+  const auto start = changes_.end() - std::min(back, std::ssize(changes_));
+  return static_cast<std::size_t>(std::partition_point(start, changes_.end(), is_before) -
+                                  changes_.begin());
+}
+
 // --- Changes ---
 
 void Table::add(KeyTree::Place place, Record record) {
@@ -100,6 +109,7 @@ Revision Table::compaction_for(std::uint64_t memory) const {
 bool Table::free(Revision kept, Work& work) {
   if (freed_ == compacted_) return false;
   const Revision floor = std::min(kept, capture_ ? capture_->compacted : compacted_);
+  oldest_ = std::max(oldest_, floor);
   for (; work.is_left(); work.spend()) {
     const bool has_doom = !dooms_.empty() && dooms_.front().revision <= compacted_;
     if (has_doom) dooms_.pop_front();
@@ -233,7 +243,7 @@ Result<Record> Table::next_to_load(ByteView& bytes) {
     if (bytes.size() < kHeadBytes) return Record();
     ByteReader in(bytes);
     newest_ = revision_ = static_cast<Revision>(in.u64());
-    compacted_ = static_cast<Revision>(in.u64());
+    oldest_ = compacted_ = static_cast<Revision>(in.u64());
     to_load_ = in.u64();
     bytes = bytes.subspan(kHeadBytes);
     if (revision_ < 1 || revision_ > INT64_MAX / 2 || compacted_ < 0 || compacted_ > revision_) {

@@ -24,6 +24,12 @@ class Table {
   const Record* get(std::string_view key, Revision at) const;
   // The place after this record's key, or without a record the place of `start`.
   KeyTree::Place resume(const Record& passed, std::string_view start = {}) const;
+  // Oldest first. From oldest() on, all changes are here and all revisions can be read: that is
+  // compacted(), or less while freeing lags. The last ones may not be committed yet.
+  const std::deque<Change>& changes() const { return changes_; }
+  Revision oldest() const { return oldest_; }
+  // The place of the first change at or after this revision. Fastest for recent ones.
+  std::size_t first_change(Revision from) const;
 
   // --- Changes ---
 
@@ -114,6 +120,7 @@ class Table {
   Revision revision_ = 1;
   Revision newest_ = 1;
   Revision compacted_ = 0;
+  Revision oldest_ = 0;
   Revision freed_ = 0;              // nothing is left to free for a compaction at this revision
   std::deque<Change> changes_;      // oldest first
   std::uint64_t first_change_ = 0;  // how many were removed from the front

@@ -9,6 +9,16 @@ void CallChecker::on_call_taken(Instant /*at*/, RequestId request, OperationId i
   taken_.emplace(request, Taken{.id = id, .call = call, .newest = last()});
 }
 
+void CallChecker::on_other_taken(Instant at, const node::Node& node, RequestId id,
+                                 const node::Request& request) {
+  if (const auto* asked = std::get_if<node::KeepAlive>(&request)) {
+    return leases_.on_taken(at, id, *asked, last());
+  }
+  const node::NodeView& view = node.view();
+  applied_[view.id] = view.applied;
+  watches_.on_taken(id, request, state_of(view.id));
+}
+
 void CallChecker::report(const char* invariant, NodeId node, const Taken& taken,
                          const std::string& what) {
   Evidence evidence{.nodes = {node}, .operations = {taken.id}};
@@ -23,7 +33,9 @@ void CallChecker::report(const char* invariant, NodeId node, const Taken& taken,
 
 void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                              const node::Applied& applied) {
+  applied_[view.id] = entry.index();
   if (entry.index() != last().next()) return;
+  term_ = entry.term();
   violations_.set_now(at);
   moments_.push_back(model_.now());
   if (applied.verdict != kv::Verdict::kApplied || kv::registers(entry.payload())) return;
@@ -55,33 +67,26 @@ void CallChecker::apply_write(Instant at, NodeId node, RequestId request) {
   taken.entry = last();
   taken.expected = model_.write(taken.call->operation, memory_max_);
   if (taken.is_rejected) report("rejected-write", node, taken, "applies it after it was rejected");
-  const auto* grant = std::get_if<kv::Grant>(&taken.call->operation.what);
-  if (grant != nullptr && fastest_ && std::holds_alternative<kv::Outcome>(taken.expected)) {
-    const Duration time = Duration::seconds(grant->seconds) - Duration::microseconds(1);
-    lease_ends_[grant->lease] = at + time / (1'000'000 + fastest_->ppm) * 1'000'000;
-  }
+  if (!std::holds_alternative<kv::Outcome>(taken.expected)) return;
+  leases_.on_done(at, node, {term_, last()}, taken.call->operation, true);
 }
 
 void CallChecker::apply_upkeep(Instant at, NodeId node, ByteView bytes) {
   kv::Operation operation;
   VESPER_CHECK(!kv::decode_operation(bytes, operation));
   const bool is_done = std::holds_alternative<kv::Outcome>(model_.write(operation, 0));
-  const auto* revoke = std::get_if<kv::Revoke>(&operation.what);
-  if (revoke == nullptr || !is_done || at >= lease_ends_[revoke->lease]) return;
-  violations_.report(
-      "lease-time",
-      fmt::format("entry {} ends lease {} {} us too early", last().value(), revoke->lease,
-                  (lease_ends_[revoke->lease] - at).nanoseconds() / 1000),
-      {.nodes = {node}, .entries = {last()}});
+  if (is_done) leases_.on_done(at, node, {term_, last()}, operation, false);
 }
 
 // --- The answers ---
 
 void CallChecker::on_request_answered(Instant at, NodeId node, RequestId request,
                                       const node::Answer& answer) {
+  violations_.set_now(at);
+  leases_.on_answer(at, node, request, answer);
+  if (!altered_.is_altered(node)) watches_.on_answer(node, request, answer, state_of(node));
   const auto found = taken_.find(request);
   if (found == taken_.end()) return;
-  violations_.set_now(at);
   Taken& taken = found->second;
   if (const auto* called = std::get_if<node::Called>(&answer)) {
     judge(node, taken, called->applied, *called->outcome);

@@ -5,11 +5,12 @@
 //   stale-read      unless it is serializable, a read sees all that any node had applied before
 //   exactly-once    a write takes effect at most once, and only if a client sent it
 //   lost-write, rejected-write  as in applied.h
-//   lease-time      a lease does not expire before its time
+// leases.h and watches.h list more.
 #pragma once
 
 #include "sim/check/altered.h"
-#include "sim/check/store_model.h"
+#include "sim/check/leases.h"
+#include "sim/check/watches.h"
 #include "sim/world/calls.h"
 
 namespace vesper::sim {
@@ -17,12 +18,23 @@ namespace vesper::sim {
 class CallChecker final : public Checker {
  public:
   // `fastest`: the highest drift of a clock; nullopt: a clock may jump. `altered` must outlive
-  // this.
-  CallChecker(const Altered& altered, std::uint64_t memory_max, std::optional<Drift> fastest)
-      : altered_(altered), memory_max_(memory_max), fastest_(fastest) {}
+  // this. `is_prompt`: see WatchChecker.
+  CallChecker(const Altered& altered, std::uint64_t memory_max, std::optional<Drift> fastest,
+              bool is_prompt)
+      : altered_(altered),
+        memory_max_(memory_max),
+        leases_(fastest, violations_),
+        watches_(model_, violations_, is_prompt) {}
+
+  const LeaseChecker& leases() const { return leases_; }
 
   void on_call_taken(Instant at, RequestId request, OperationId id,
                      const SharedCall& call) override;
+  void on_other_taken(Instant at, const node::Node& node, RequestId id,
+                      const node::Request& request) override;
+  void on_restored(Instant, const node::NodeView& view, LogPosition last, std::uint64_t) override {
+    applied_[view.id] = last.index;
+  }
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                   const node::Applied& applied) override;
   void on_request_answered(Instant at, NodeId node, RequestId request,
@@ -39,6 +51,9 @@ class CallChecker final : public Checker {
   };
 
   Index last() const { return Index(moments_.size() - 1); }
+  StoreModel::Moment state_of(NodeId node) {
+    return moments_[static_cast<std::size_t>(std::min(applied_[node], last()).value())];
+  }
   void apply_write(Instant at, NodeId node, RequestId request);
   void apply_upkeep(Instant at, NodeId node, ByteView bytes);
   void judge(NodeId node, Taken& taken, Index place, const StoreModel::Expected& answer);
@@ -46,11 +61,13 @@ class CallChecker final : public Checker {
 
   const Altered& altered_;
   const std::uint64_t memory_max_;
-  const std::optional<Drift> fastest_;
   StoreModel model_;
   std::vector<StoreModel::Moment> moments_{1};  // by index: after that entry
   std::map<RequestId, Taken> taken_;            // until nothing more may happen to them
-  std::map<kv::LeaseId, Instant> lease_ends_;   // at the earliest
+  std::map<NodeId, Index> applied_;
+  Term term_;  // of the last entry
+  LeaseChecker leases_;
+  WatchChecker watches_;
 };
 
 }  // namespace vesper::sim

@@ -107,6 +107,24 @@ std::vector<kv::KeyValue> StoreModel::find(kv::KeyRange range, kv::Revision at) 
   return found;
 }
 
+std::vector<kv::Event> StoreModel::events(const kv::Interest& interest, kv::Revision from,
+                                          kv::Revision to) const {
+  std::vector<kv::Event> found;
+  const auto [first, end] = interest.keys;
+  auto each = std::partition_point(changes_.begin(), changes_.end(),
+                                   [from](const kv::Record& one) { return one.revision() < from; });
+  for (; each != changes_.end() && each->revision() <= to; ++each) {
+    const std::string_view key = each->key();
+    if (end.empty() ? key != first : key < first || (end != kv::kNoEnd && key >= end)) continue;
+    if (each->is_tombstone() ? interest.skips_deletes : interest.skips_puts) continue;
+    found.push_back({*each, {}});
+    if (!interest.wants_previous) continue;
+    for (const auto& old : find({key, {}}, each->revision() - 1))
+      found.back().previous = kv::Record(old);
+  }
+  return found;
+}
+
 bool StoreModel::succeeds(const kv::Transaction& transaction, kv::Revision at) const {
   for (const kv::Compare& compare : transaction.compares) {
     std::vector<kv::KeyValue> found = find(compare.keys, at);
@@ -176,6 +194,11 @@ void StoreModel::add(kv::KeyValue fields, Run& run) {
     ++keys_;
     memory_ += kv::kRecordOverhead + fields.key.size() + fields.value.size();
   }
+  kv::KeyValue whole = version.numbers;
+  std::tie(whole.key, whole.value) = std::tie(fields.key, fields.value);
+  const bool is_deleted = fields.form == kv::Form::kTombstone;
+  changes_.push_back(is_deleted ? kv::Record::tombstone(whole.key, whole.revision)
+                                : kv::Record(whole));
   auto& versions = history_[std::string(fields.key)];
   versions.insert_or_assign(versions.end(), now_.revision, std::move(version));
 }

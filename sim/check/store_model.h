@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "core/store/operation.h"
+#include "core/store/change_reader.h"
 
 namespace vesper::sim {
 
@@ -25,6 +25,9 @@ class StoreModel {
   Expected read(const kv::Operation& operation, Moment at);
   // Of /request.
   void put(std::string_view key, std::string_view value, kv::Form form);
+  // Both revisions are included.
+  std::vector<kv::Event> events(const kv::Interest& interest, kv::Revision from,
+                                kv::Revision to) const;
 
   Moment now() const { return now_; }
   std::uint64_t keys() const { return keys_; }
@@ -60,7 +63,9 @@ class StoreModel {
   void carry_out(const kv::Compact& compact, Run& run);
   void carry_out(const kv::Grant& grant, Run& run);
   void carry_out(const kv::Revoke& revoke, Run& run);
+  void carry_out(const kv::List&, Run&) { VESPER_UNREACHABLE(); }  // it has no one place in the log
 
+  std::vector<kv::Record> changes_;  // in the order in which they were made
   std::map<std::string, std::map<kv::Revision, Version>, std::less<>> history_;
   std::map<kv::LeaseId, kv::Revision> leases_;  // their serials
   kv::Revision serial_ = 1;                     // each grant and each revocation takes one

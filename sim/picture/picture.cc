@@ -336,7 +336,7 @@ void Picture::on_frame(Instant at, const FrameStep& step) {
 void Picture::on_invoke(Instant at, const Operation& operation) {
   add(Kind::kInvoke, at, operation.id.value(), operation.client.value(), operation.node,
       static_cast<std::uint64_t>(operation.kind),
-      shortened(operation.call ? kv::describe(*operation.call) : operation.key),
+      shortened(operation.call ? describe(*operation.call) : operation.key),
       shortened(operation.value));
 }
 

@@ -30,11 +30,11 @@ void Narrator::received(const SharedBytes& frame) {
 
 void Narrator::asked(RequestId id, const node::Request& request) const {
   Operation operation{.id = OperationId(id.value()), .node = node_};
-  kv::Operation decoded;
-  if (const auto* call = std::get_if<node::Call>(&request)) {
-    if (observer_ == nullptr || kv::decode_operation(as_bytes(call->operation), decoded)) return;
+  if (std::holds_alternative<node::Call>(request) ||
+      std::holds_alternative<node::KeepAlive>(request) ||
+      std::holds_alternative<node::Watch>(request) || std::holds_alternative<node::Poll>(request)) {
     operation.kind = OperationKind::kCall;
-    operation.call = &decoded;
+    operation.call = &request;
   } else if (const auto* get = std::get_if<node::Get>(&request)) {
     operation.key = get->key;
   } else if (const auto* put = std::get_if<node::Put>(&request)) {

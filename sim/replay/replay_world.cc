@@ -43,30 +43,6 @@ std::string text_of(const Status& status) {
   return status.ok() ? "success" : status.error().message;
 }
 
-struct RequestText {
-  std::string operator()(const node::Call& call) const {
-    return kv::describe(kv::CallCommand{.operation = as_bytes(call.operation)});
-  }
-  std::string operator()(const node::Cancel& cancel) const {
-    return fmt::format("cancel request {}", cancel.call.value());
-  }
-  std::string operator()(const node::Get& get) const { return fmt::format("get {}", get.key); }
-  std::string operator()(const node::Put& put) const {
-    return fmt::format("put {} {}", put.key, put.value);
-  }
-  std::string operator()(const node::Register&) const { return "register"; }
-  std::string operator()(const node::MoveLeader&) const { return "move the leader"; }
-  std::string operator()(const node::AddMember& add) const {
-    return fmt::format("add a member at {}", add.address);
-  }
-  std::string operator()(const node::ChangeMembers&) const { return "change the members"; }
-  std::string operator()(const node::ListMembers&) const { return "list the members"; }
-  std::string operator()(const node::MakeSnapshot&) const { return "make a snapshot"; }
-  std::string operator()(const node::ReadSnapshot& read) const {
-    return fmt::format("read a snapshot at {}", read.offset);
-  }
-};
-
 struct OpText {
   std::string operator()(const storage::CreateFile& op) const {
     return fmt::format(" create {} of {}", op.name, op.size);
@@ -203,8 +179,7 @@ bool ReplayWorld::take_request(RequestId& id, node::Request& request) {
   ++result_.requests;
   narrator_of_input().asked(id, request);
   if (options_.trace != nullptr) {
-    line("<",
-         one_line(fmt::format("request {}: {}", id.value(), std::visit(RequestText{}, request))));
+    line("<", one_line(fmt::format("request {}: {}", id.value(), describe(request))));
   }
   return true;
 }

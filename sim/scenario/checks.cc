@@ -44,7 +44,7 @@ bool asks_steadily(const ClientsSpec& clients, Parts share) {
   constexpr std::uint64_t kLeast = 2;  // per second
   const bool is_heard = clients.lose_requests.value().per_million == 0 &&
                         clients.lose_answers.value().per_million == 0;
-  if (!is_heard || clients.calls) return false;
+  if (!is_heard || clients.uses_store()) return false;
   return clients.rate.value().per_kilosecond / 1'000 * share.per_million >= kLeast * 1'000'000;
 }
 
@@ -70,7 +70,8 @@ Checks::Checks(const Scenario& scenario)
       safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
               scenario.cluster.sessions_max.value()),
       calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
-             fastest_clock_of(scenario)),
+             fastest_clock_of(scenario),
+             scenario.cluster.store.slice_keys.value() >= limits::kSliceKeys),
       reads_(scenario.cluster.machines(), scenario.cluster.lease_reads),
       promotions_(scenario.cluster.machines(), promotion_gap_of(scenario)),
       room_(scenario.cluster.machines(),
@@ -90,7 +91,7 @@ Checks::Checks(const Scenario& scenario)
 Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
   // Only if it is needed: the model's memory grows with the length of the run.
-  const auto calls = [](const ClientsSpec& clients) { return clients.calls; };
+  const auto calls = [](const ClientsSpec& clients) { return clients.uses_store(); };
   if (std::any_of(scenario_.clients.begin(), scenario_.clients.end(), calls)) all.add(calls_);
   return all;
 }
@@ -114,6 +115,11 @@ void Checks::observe(const World& world, bool disturbed) {
 
 std::optional<Violation> Checks::at_end(const World& world) const {
   if (auto unnoticed = unnoticed_alteration(world)) return unnoticed;
+  // An old keep-alive that is replayed renews its lease, and a swamped leader commits late.
+  if (!world.config().remembers_frames && !may_be_swamped(scenario_)) {
+    if (auto late = calls_.leases().late(std::max(world.last_fault_at(), undisturbed_since_)))
+      return late;
+  }
   if (!scenario_.at_end.linearizable) return std::nullopt;
   const Linearizability judged = history_.judged();
   if (judged.ok()) return std::nullopt;

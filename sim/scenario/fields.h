@@ -88,6 +88,8 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field("timeout", clients.timeout);
   visitor.field("stray", clients.stray);
   visitor.field("calls", clients.calls);
+  visitor.field("keepers", clients.keepers);
+  visitor.field("watchers", clients.watchers);
   visitor.field("sessions", clients.sessions);
   visitor.field("twice", clients.twice);
   visitor.field("follower_reads", clients.follower_reads);

@@ -64,6 +64,8 @@ constexpr Counter kCounters[] = {
     {"operations", &WorldCounts::answered},
     {"successes", &WorldCounts::successes},
     {"calls", &WorldCounts::calls},
+    {"keep_alives", &WorldCounts::keep_alives},
+    {"watched", &WorldCounts::watched},
     {"faults", &WorldCounts::faults},
     {"redirects", &WorldCounts::redirects},  // answers that name another node
     {"unknown", &WorldCounts::unknown},      // puts whose result the node did not know in time

@@ -62,6 +62,46 @@ struct BodyText {
   }
 };
 
+struct RequestText {
+  std::string operator()(const node::Call& call) const {
+    kv::Operation operation;
+    const auto failure = kv::decode_operation(as_bytes(call.operation), operation);
+    return failure ? kv::describe(*failure) : kv::describe(operation);
+  }
+  std::string operator()(const node::Cancel& cancel) const {
+    return fmt::format("cancel request {}", cancel.call.value());
+  }
+  std::string operator()(const node::Get& get) const { return fmt::format("get {}", get.key); }
+  std::string operator()(const node::Put& put) const {
+    return fmt::format("put {} {}", put.key, put.value);
+  }
+  std::string operator()(const node::Register&) const { return "register"; }
+  std::string operator()(const node::MoveLeader&) const { return "move the leader"; }
+  std::string operator()(const node::AddMember& add) const {
+    return fmt::format("add a member at {}", add.address);
+  }
+  std::string operator()(const node::ChangeMembers&) const { return "change the members"; }
+  std::string operator()(const node::ListMembers&) const { return "list the members"; }
+  std::string operator()(const node::MakeSnapshot&) const { return "make a snapshot"; }
+  std::string operator()(const node::ReadSnapshot& read) const {
+    return fmt::format("read a snapshot at {}", read.offset);
+  }
+  std::string operator()(const node::KeepAlive& asked) const {
+    return fmt::format("{} lease {}", asked.renews ? "renew" : "time of", asked.lease);
+  }
+  std::string operator()(const node::OpenStream&) const { return "open a stream"; }
+  std::string operator()(const node::CloseStream&) const { return "close the stream"; }
+  std::string operator()(const node::Watch& watch) const {
+    return fmt::format("watch {}: {} from revision {}", watch.id, kv::describe(watch.interest.keys),
+                       watch.from);
+  }
+  std::string operator()(const node::Unwatch& end) const {
+    return fmt::format("unwatch {}", end.id);
+  }
+  std::string operator()(const node::Poll&) const { return "poll"; }
+  std::string operator()(const node::WantProgress&) const { return "want progress"; }
+};
+
 // "success 1.5", "redirect "
 struct AnswerText {
   std::string operator()(const node::Got& got) const { return text(got.value); }
@@ -77,6 +117,18 @@ struct AnswerText {
   }
   std::string operator()(const node::Called& called) const { return kv::describe(*called.outcome); }
   std::string operator()(const node::Failed& failed) const { return kv::describe(failed.why); }
+  std::string operator()(const node::LeaseTime& time) const {
+    return fmt::format("{} of {} s", time.left, time.granted);
+  }
+  std::string operator()(const node::Polled& news) const {
+    std::string all;
+    for (const auto& [id, events, until, compacted] : news->deliveries) {
+      all += compacted != 0
+                 ? fmt::format("watch {}: compacted {}, ", id, compacted)
+                 : fmt::format("watch {}: {} until {}, ", id, kv::describe(events), until);
+    }
+    return fmt::format("{}progress {}", all, news->progress);
+  }
   template <class Done>
   std::string operator()(const Done& /*done*/) const {
     return "success ";
@@ -139,6 +191,12 @@ struct FrameText {
     const auto call = kv::decode_call(body.command.view());
     return "Forward " + (call ? kv::describe(*call) : "invalid");
   }
+  std::string operator()(const node::LeaseRequest& body) const {
+    return fmt::format("LeaseRequest batch {} leases {}", body.batch, body.questions.size());
+  }
+  std::string operator()(const node::LeaseReply& body) const {
+    return fmt::format("LeaseReply batch {}", body.batch);
+  }
   std::string operator()(const node::Fingerprint& body) const {
     return fmt::format("Fingerprint index {} state {:016x}", body.index.value(), body.state_hash);
   }
@@ -183,6 +241,10 @@ std::string describe(const node::NodeEvent& event) {
                               name_of(event.view.leader), event.view.term.value());
   }
   return what + " " + node::describe(event.body);
+}
+
+std::string describe(const node::Request& request) {
+  return std::visit(RequestText(), request);
 }
 
 std::string describe(const node::Answer& answer) {
@@ -283,7 +345,7 @@ void Trace::on_invoke(Instant at, const Operation& operation) {
   if (operation.call != nullptr) {
     return line(at, fmt::format("c{}", operation.client.value()),
                 fmt::format("asks {}: {} (operation {})", name_of(operation.node),
-                            kv::describe(*operation.call), operation.id.value()));
+                            describe(*operation.call), operation.id.value()));
   }
   const bool put = operation.kind == OperationKind::kPut;
   line(at, fmt::format("c{}", operation.client.value()),

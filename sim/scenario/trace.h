@@ -62,6 +62,7 @@ std::string_view describe_loss(FrameStep::Kind kind);
 std::string describe(const node::NodeEvent& event);
 // "success 1.5", "redirect ".
 std::string describe(const node::Answer& answer);
+std::string describe(const node::Request& request);
 // "12.345678901s".
 std::string format_instant(Instant at);
 

@@ -215,6 +215,12 @@ void draw_calls(RandomStream draws, Scenario& scenario) {
                               .put = Parts{draws.between(400'000, 800'000)},
                               .timeout = ms(draws.between(200, 3000)),
                               .calls = true});
+  const Range<std::uint64_t> keys = scenario.clients.back().keys;
+  // Rates are per 1,000 seconds.
+  scenario.clients.push_back(
+      {.count = 2, .rate = Rate{draws.between(500, 4'000)}, .keepers = true});
+  scenario.clients.push_back(
+      {.count = 2, .keys = keys, .rate = Rate{draws.between(1'000, 10'000)}, .watchers = true});
 }
 
 }  // namespace

@@ -6,7 +6,6 @@ namespace vesper::sim {
 
 namespace {
 
-constexpr std::uint64_t kLeaseIds = 3;
 constexpr int kNesting = 3;
 constexpr std::uint64_t kLongestValue = 4096;  // so that the largest transaction is still valid
 

@@ -11,6 +11,8 @@
 
 namespace vesper::sim {
 
+inline constexpr std::uint64_t kLeaseIds = 3;  // from 1
+
 struct DrawnCall {
   std::forward_list<std::string> texts;  // `operation` has views into them
   kv::Operation operation;

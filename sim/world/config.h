@@ -171,6 +171,9 @@ struct ClientsSpec {
   // Instead of gets and puts, the clients send any operation to any node (calls.h). `put` is the
   // share that may write, and `value_bytes` is a maximum.
   bool calls = false;
+  // Instead, they keep alive the leases of such a group, or watch its keys (watch_client.h).
+  bool keepers = false;
+  bool watchers = false;
   // Clients register a session, and retry a put under its number until they know its outcome.
   bool sessions = false;
   // How often such a client sends an attempt twice at once, to the same node or a random one.
@@ -182,6 +185,8 @@ struct ClientsSpec {
   Range<Parts> lose_answers;
   // Between client and node, in each direction; nullopt: the same as between nodes.
   std::optional<DelaySpec> delay;
+
+  bool uses_store() const { return calls || keepers || watchers; }
   bool operator==(const ClientsSpec&) const = default;
 };
 

@@ -80,18 +80,29 @@ std::uint32_t Crowd::next_operation(std::uint32_t client_index) {
 
   const std::uint32_t slot = open_request(client_index);
   OpenOperation& operation = operations_[slot];
-  if (crowd.sessions && !crowd.calls && !client.session.is_registered()) {
+  if (crowd.sessions && !crowd.uses_store() && !client.session.is_registered()) {
     operation.kind = OperationKind::kRegister;
     operation.owner = client_index / kClientsAtOneAddress;  // 0: not known
     return slot;
   }
   operation.id = OperationId(next_id_++);
   RandomStream what = draws(operation.drawn_for, operation.number, Concern::kWhat);
-  if (crowd.calls) {
+  if (crowd.uses_store()) {
     operation.kind = OperationKind::kCall;
     operation.node = NodeId(static_cast<std::uint32_t>(what.below(nodes_)));
-    operation.call = draw_call(what, {crowd.keys.value(), crowd.put.value().per_million,
-                                      crowd.value_bytes.value(), revision_});
+    const CallMix mix{crowd.keys.value(), crowd.put.value().per_million, crowd.value_bytes.value(),
+                      revision_};
+    if (crowd.watchers) {
+      operation.other = client.watch.next(what, mix, nodes_);
+      operation.node = client.watch.node();
+    } else if (crowd.keepers) {
+      // In phases, so that leases that were kept alive expire too.
+      const std::uint64_t lease = 1 + what.below(kLeaseIds);
+      operation.other = node::KeepAlive{static_cast<kv::LeaseId>(lease),
+                                        (operation.number / 24 + lease) % 3 != 0};
+    } else {
+      operation.call = draw_call(what, mix);
+    }
     return slot;
   }
   operation.key = "k" + std::to_string(what.below(crowd.keys.value()));
@@ -251,6 +262,9 @@ Crowd::Closed Crowd::close(std::uint32_t slot, const node::Answer* answer) {
 
   Client& client = clients_[operation.client.value()];
   learn(client, operation, answer);
+  if (crowds_[client.crowd].watchers) {
+    client.watch.on_end(request_id(slot, operation.generation - 1), *operation.other, answer);
+  }
   if (operation.once) return close_try(client, slot, answer);
   client.is_waiting = false;
   if (operation.kind == OperationKind::kRegister) {

@@ -16,6 +16,7 @@
 #include "sim/world/config.h"
 #include "sim/world/observer.h"
 #include "sim/world/session_client.h"
+#include "sim/world/watch_client.h"
 
 namespace vesper::sim {
 
@@ -30,6 +31,7 @@ struct OpenOperation {
   std::string value;
   std::optional<kv::IdempotencyKey> once;
   SharedCall call;
+  std::optional<node::Request> other;  // instead: a keep-alive, or a request for a stream
   std::uint32_t generation = 0;
   // The key of its random draws: its client, and how many requests that client made before.
   std::uint64_t drawn_for = 0;
@@ -50,7 +52,7 @@ struct OpenOperation {
       case OperationKind::kPut:
         return node::Put{.key = key, .value = value, .once = once};
       case OperationKind::kCall:
-        return node::Call{as_text(call->encoded)};
+        return other ? *other : node::Call{as_text(call->encoded)};
       case OperationKind::kRegister:
         return node::Register{OwnerId(owner)};
     }
@@ -122,6 +124,7 @@ class Crowd {
     std::uint64_t puts = 0;
     bool is_waiting = false;
     SessionClient session;  // used in a crowd with sessions
+    WatchClient watch;      // used in a crowd of watchers
   };
   // The purpose of a random draw for one operation. Each purpose has its own stream.
   enum class Concern : std::uint8_t { kWhat, kThere, kBack };

@@ -35,7 +35,7 @@ struct Operation {
   std::string_view key;
   std::string_view value;  // kPut
   std::optional<kv::IdempotencyKey> once;
-  const kv::Operation* call = nullptr;  // kCall
+  const node::Request* call = nullptr;  // kCall
 };
 
 // One step of a frame's way from node to node.
@@ -99,6 +99,9 @@ class WorldObserver {
   virtual void on_request_taken(Instant /*at*/, NodeId /*node*/, RequestId /*request*/) {}
   virtual void on_call_taken(Instant /*at*/, RequestId /*request*/, OperationId /*id*/,
                              const SharedCall& /*call*/) {}
+  // A keep-alive, or a request for a stream.
+  virtual void on_other_taken(Instant /*at*/, const node::Node& /*node*/, RequestId /*id*/,
+                              const node::Request& /*request*/) {}
   virtual void on_request_answered(Instant /*at*/, NodeId /*node*/, RequestId /*request*/,
                                    const node::Answer& /*answer*/) {}
 

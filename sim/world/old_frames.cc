@@ -16,6 +16,7 @@ constexpr std::size_t kFrameBytes = 16 * 1024;
 
 std::string_view type_of(const node::Frame& frame) {
   if (std::holds_alternative<node::Forward>(frame.body)) return "Forward";
+  if (std::holds_alternative<node::LeaseReply>(frame.body)) return "LeaseReply";
   const auto* message = std::get_if<raft::Message>(&frame.body);
   return message == nullptr ? std::string_view("other") : raft::message_name(message->body);
 }

@@ -50,6 +50,8 @@ struct WorldCounts {
   std::uint64_t put_successes = 0;
   std::uint64_t get_successes = 0;
   std::uint64_t calls = 0;           // that the store carried out or refused
+  std::uint64_t keep_alives = 0;     // that found their lease
+  std::uint64_t watched = 0;         // events that watchers got
   std::uint64_t found = 0;           // gets that were answered with a value
   std::uint64_t redirects = 0;       // answers that name another leader
   std::uint64_t unknown = 0;         // the outcome is unknown; not part of `answered`

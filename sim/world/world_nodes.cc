@@ -216,6 +216,9 @@ void WorldImpl::feed(Member& member, Member::Input input) {
     if (operation.call) {
       observers.tell<&WorldObserver::on_call_taken>(now, id, operation.id, operation.call);
     }
+    if (operation.other) {
+      observers.tell<&WorldObserver::on_other_taken>(now, *member.node, id, *operation.other);
+    }
     member.node->on_request(id, operation.request());
   }
 }

@@ -1,6 +1,7 @@
 // Requests and answers between clients and nodes.
 #include <utility>
 
+#include "core/record/values.h"
 #include "sim/world/answers.h"
 #include "sim/world/world_impl.h"
 
@@ -67,6 +68,7 @@ void WorldImpl::send_retry(std::uint32_t slot) {
 OperationId WorldImpl::invoke(std::uint32_t slot, Duration timeout) {
   ++counts.operations;
   const OpenOperation& operation = crowd.operation(slot);
+  const node::Request request = operation.request();
   const Operation told{.id = operation.id,
                        .client = operation.client,
                        .node = operation.node,
@@ -74,7 +76,7 @@ OperationId WorldImpl::invoke(std::uint32_t slot, Duration timeout) {
                        .key = operation.key,
                        .value = operation.value,
                        .once = operation.once,
-                       .call = operation.call ? &operation.call->operation : nullptr};
+                       .call = operation.kind == OperationKind::kCall ? &request : nullptr};
   observers.tell<&WorldObserver::on_invoke>(now, told);
   send_request(slot, timeout);
   return told.id;
@@ -158,6 +160,7 @@ void WorldImpl::on_answer_arrive(const Event& event) {
   const SharedBytes* value = value_of(answer);
   stir(number_of(answer) << 32 ^ hash64(value == nullptr ? ByteView() : value->view()));
   if (const auto* called = std::get_if<node::Called>(&answer)) stir(kv::hash_of(*called->outcome));
+  if (operation.other) stir(node::hash_of_answer({}, answer));
   end_request(event.what, &answer);
 }
 
@@ -202,6 +205,13 @@ void WorldImpl::count_answer(const OpenOperation& operation, const node::Answer&
   }
   ++counts.answered;
   if (leader_in(answer)) ++counts.redirects;
+  if (const auto* time = std::get_if<node::LeaseTime>(&answer); time && time->granted > 0) {
+    ++counts.keep_alives;
+  }
+  if (const auto* news = std::get_if<node::Polled>(&answer)) {
+    for (const node::Delivery& each : (*news)->deliveries) counts.watched += each.events.size();
+  }
+  if (operation.other) return;
   if (operation.call) {
     if (is_done(answer) || std::holds_alternative<node::Failed>(answer)) ++counts.calls;
     return;

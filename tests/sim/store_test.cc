@@ -234,7 +234,7 @@ TEST_CASE("all leases are listed in slices, and an expiry spares a newer lease w
   apply({expiry});
   apply({kv::Revoke{4}});
 
-  std::vector<kv::Lease> all;
+  std::vector<kv::Record> all;
   kv::Record passed;
   int turns = 1;
   for (kv::Work work(10); machine.store().list_leases(passed, work, all); work = kv::Work(10))
@@ -242,7 +242,7 @@ TEST_CASE("all leases are listed in slices, and an expiry spares a newer lease w
 
   CHECK(turns == 5);
   CHECK(all.size() == 49);
-  for (const kv::Lease& lease : all) CHECK(lease.seconds == 100 + lease.id);
+  for (const auto& each : all) CHECK(kv::lease_in(each).seconds == 100 + kv::lease_in(each).id);
 }
 
 kv::StateMachine sample_state() {

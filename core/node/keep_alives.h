@@ -1,0 +1,44 @@
+// The KeepAlive requests of one node's clients, from their arrival to their answer. Only the leader
+// counts the time of leases (lease_timers.h), so they go to it: one batch at a time, again after a
+// loss or an election. Nothing is written to the log. Running owns this class.
+#pragma once
+
+#include <deque>
+
+#include "core/base/time.h"
+#include "core/node/requests.h"
+#include "core/node/wire.h"
+
+namespace vesper::node {
+
+class Running;
+
+class KeepAlives {
+ public:
+  explicit KeepAlives(Running& running);
+
+  void add(RequestId request, KeepAlive asked);
+  // Call it before Raft's work is collected.
+  void send(Instant now);
+  void on_reply(const LeaseReply& reply);
+  void expire(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  struct Waiting {
+    RequestId request;
+    KeepAlive asked;
+    Instant deadline;
+  };
+
+  Running& running_;
+  std::deque<Waiting> waiting_;  // oldest first
+  // Begins at a random number, so that a reply to an earlier life of the node does not count.
+  std::uint64_t batch_;
+  std::size_t sent_ = 0;                           // so many at the front are the end of that batch
+  std::pair<Term, std::optional<NodeId>> leader_;  // that it was sent to
+  std::vector<KeepAlive> questions_;               // of that batch
+  Instant send_at_;
+};
+
+}  // namespace vesper::node

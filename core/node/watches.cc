@@ -1,0 +1,283 @@
+#include "core/node/watches.h"
+
+#include "core/node/node.h"
+
+namespace vesper::node {
+
+namespace {
+
+// A watcher has at least this long to read a change, even if a compaction follows it at once.
+constexpr Duration kWatchGrace = Duration::milliseconds(500);
+// A node has lost the leader after so many of the longest election timeouts without one.
+constexpr std::int64_t kLeaderlessElections = 3;
+
+}  // namespace
+
+const kv::Table& Watches::table() const {
+  return running_.machine().store().keys();
+}
+
+// --- Requests ---
+
+// Nullptr: there is no such stream, and the request is answered.
+Watches::Stream* Watches::find(RequestId stream, RequestId asked) {
+  if (const auto found = streams_.find(stream); found != streams_.end()) return &found->second;
+  running_.node().waiters().answer(asked, Rejected());
+  return nullptr;
+}
+
+void Watches::confirm(RequestId id) {
+  running_.node().waiters().answer(id, Watching{table().revision()});
+}
+
+void Watches::take(RequestId id, const OpenStream& open) {
+  if (streams_.empty()) {
+    announced_ = table().revision();
+    passed_ = 0;
+    led_at_ = running_.node().now();
+    has_lost_leader_ = false;
+    kept_ = {announced_, announced_, led_at_};
+  }
+  streams_.emplace(id, Stream{.id = id, .needs_leader = open.needs_leader});
+  confirm(id);
+}
+
+void Watches::take(RequestId id, const CloseStream& close) {
+  Stream* const stream = find(close.stream, id);
+  if (stream == nullptr) return;
+  if (stream->poll) answer_poll(*stream, Rejected());
+  early_.erase({stream->awaited, stream->id});
+  closed_.push_back(streams_.extract(close.stream));
+  confirm(id);
+}
+
+void Watches::take(RequestId id, const Watch& watch) {
+  Stream* const stream = find(watch.stream, id);
+  if (stream == nullptr) return;
+  const auto [place, is_new] = stream->watchers.try_emplace(watch.id);
+  if (!is_new) return running_.node().waiters().answer(id, Impossible{"the watch id is in use"});
+  const auto [key, end] = watch.interest.keys;
+  const kv::Revision from = watch.from == 0 ? table().revision() + 1 : watch.from;
+  Watcher& watcher = place->second;
+  watcher = {.stream = stream,
+             .id = watch.id,
+             .serial = ++serials_,
+             .bytes = std::string(key).append(end),
+             .interest = watch.interest,
+             .from = from,
+             .next = from,
+             .is_too_late = from < table().compacted()};
+  const std::string_view bytes = watcher.bytes;
+  watcher.interest.keys = {bytes.substr(0, key.size()), bytes.substr(key.size())};
+  stream->starts.insert(from);
+  from > table().revision() ? idle_.add(watcher) : queue(watcher);
+  confirm(id);
+}
+
+void Watches::take(RequestId id, const Unwatch& unwatch) {
+  Stream* const stream = find(unwatch.stream, id);
+  if (stream == nullptr) return;
+  const auto found = stream->watchers.find(unwatch.id);
+  if (found != stream->watchers.end()) remove(found->second);
+  make_ready(*stream);
+  confirm(id);
+}
+
+void Watches::take(RequestId id, const Poll& poll) {
+  Stream* const stream = find(poll.stream, id);
+  if (stream == nullptr) return;
+  Node& node = running_.node();
+  if (stream->poll || (stream->needs_leader && has_lost_leader_)) {
+    return node.waiters().answer(id, Rejected());
+  }
+  stream->poll = id;
+  stream->deadline = node.now() + node.config().store.call_timeout;
+  stream->in_polls = polls_.insert(polls_.end(), stream);
+  make_ready(*stream);
+}
+
+void Watches::take(RequestId id, const WantProgress& want) {
+  Stream* const stream = find(want.stream, id);
+  if (stream == nullptr) return;
+  stream->wants_progress = true;
+  make_ready(*stream);
+  confirm(id);
+}
+
+void Watches::remove(Watcher& watcher) {
+  Stream& stream = *watcher.stream;
+  if (!watcher.behind) {
+    idle_.remove(watcher);
+  } else {
+    if (stream.behind.front() == &watcher) stream.reader.reset();
+    stream.behind.erase(*watcher.behind);
+  }
+  stream.starts.erase(stream.starts.find(watcher.from));
+  stream.watchers.erase(stream.watchers.find(watcher.id));
+}
+
+// --- From idle to behind ---
+
+void Watches::wake(Watcher& watcher) {
+  idle_.remove(watcher);
+  watcher.next = std::max(watcher.next, announced_ + 1);
+  queue(watcher);
+}
+
+void Watches::queue(Watcher& watcher) {
+  Stream& stream = *watcher.stream;
+  watcher.behind = stream.behind.insert(stream.behind.end(), &watcher);
+  make_ready(stream);
+}
+
+void Watches::make_ready(Stream& stream) {
+  const bool has_work = stream.poll && (stream.wants_progress || !stream.behind.empty());
+  if (has_work && !std::exchange(stream.is_ready, true)) ready_.push_back(stream.id);
+}
+
+void Watches::announce(kv::Work work) {
+  if (announced_ + 1 < table().oldest()) wake_all();
+  if (announced_ == table().revision()) return;
+  const auto& changes = table().changes();
+  std::size_t at = table().first_change(announced_ + 1) + passed_;
+  std::vector<Watcher*> found;
+  for (; announced_ < table().revision(); ++announced_, passed_ = 0) {
+    for (; at < changes.size() && changes[at].revision() == announced_ + 1; ++at, ++passed_) {
+      found.clear();
+      const bool has_all = work.is_left() && idle_.find(changes[at], work, found);
+      for (Watcher* const watcher : found) wake(*watcher);
+      if (!has_all) return;
+      work.spend();
+    }
+  }
+}
+
+// Changes are gone before they were announced, as after a snapshot from the leader. Nobody knows
+// which watchers have missed one.
+void Watches::wake_all() {
+  for (auto& [id, stream] : streams_) {
+    for (auto& [watch, watcher] : stream.watchers) {
+      if (!watcher.behind) wake(watcher);
+    }
+  }
+  announced_ = table().revision();
+  passed_ = 0;
+}
+
+// --- From behind to idle ---
+
+bool Watches::serve(Instant now) {
+  const std::uint64_t slice = running_.node().config().store.slice_keys;
+  for (kv::Work work(slice); !closed_.empty() && work.is_left(); work.spend()) {
+    auto& watchers = closed_.back().mapped().watchers;
+    watchers.empty() ? closed_.pop_back() : remove(watchers.begin()->second);
+  }
+  if (streams_.empty()) return !closed_.empty();
+  follow_leader(now);
+  announce(kv::Work(4 * slice));  // more than a turn applies
+  if (now - kept_.sampled >= kWatchGrace) kept_ = {kept_.newer, table().revision(), now};
+  for (; !early_.empty() && early_.begin()->first <= announced_; early_.erase(early_.begin())) {
+    make_ready(streams_.at(early_.begin()->second));
+  }
+  serve(ready_, kv::Work(slice));
+  serve(long_, kv::Work(slice));
+  return !closed_.empty() || !ready_.empty() || !long_.empty() || announced_ < table().revision();
+}
+
+void Watches::serve(std::deque<RequestId>& streams, kv::Work work) {
+  for (; !streams.empty() && work.is_left(); work.spend()) {
+    const auto found = streams_.find(streams.front());
+    streams.pop_front();
+    if (found == streams_.end()) continue;
+    Stream& stream = found->second;
+    if (stream.poll) serve(stream, work);
+    stream.is_ready = stream.poll && !stream.behind.empty();
+    if (!stream.is_ready) continue;
+    if (!stream.reader || stream.reader->passed() < running_.node().config().store.slice_keys) {
+      ready_.push_back(stream.id);
+    } else {
+      long_.insert(&streams == &long_ ? long_.begin() : long_.end(), stream.id);
+    }
+  }
+}
+
+void Watches::serve(Stream& stream, kv::Work& work) {
+  std::vector<Delivery> deliveries;
+  for (; !stream.behind.empty() && work.is_left(); work.spend()) {
+    std::optional<Delivery> delivery = read(stream, work);
+    if (!delivery) continue;
+    for (const kv::Event& event : delivery->events) {
+      if (!work.is_left()) break;
+      work.spend_bytes(event.memory());
+    }
+    deliveries.push_back(std::move(*delivery));
+  }
+  const kv::Revision progress = progress_of(stream);
+  if (!deliveries.empty() || (stream.wants_progress && progress != 0)) {
+    if (progress != 0) stream.wants_progress = false;
+    return answer_poll(stream, std::make_shared<const News>(News{std::move(deliveries), progress}));
+  }
+  if (!stream.behind.empty() || !stream.wants_progress) return;
+  early_.erase({stream.awaited, stream.id});
+  stream.awaited = least_progress(stream);
+  early_.emplace(stream.awaited, stream.id);
+}
+
+// Gives the first watcher its turn. Nullopt: there is nothing to send for it yet.
+std::optional<Delivery> Watches::read(Stream& stream, kv::Work& work) {
+  Watcher& watcher = *stream.behind.front();
+  kv::ChangeReader& reader = stream.reader ? *stream.reader : stream.reader.emplace(watcher.next);
+  if (watcher.is_too_late || reader.next() < table().oldest()) {
+    const Delivery last{.id = watcher.id,
+                        .compacted = std::max<kv::Revision>(table().compacted(), 1)};
+    remove(watcher);
+    return last;
+  }
+  if (!reader.run(table(), watcher.interest, work)) return std::nullopt;
+  watcher.next = reader.next();
+  Delivery delivery{.id = watcher.id, .events = reader.take_events(), .until = watcher.next - 1};
+  stream.reader.reset();
+  stream.behind.pop_front();
+  watcher.behind.reset();
+  watcher.next > table().revision() ? idle_.add(watcher) : queue(watcher);
+  if (delivery.events.empty()) return std::nullopt;
+  return delivery;
+}
+
+// A client continues after the last progress that it has heard. If that were before one of its
+// events, or before the start of a watcher, it would see changes twice.
+kv::Revision Watches::least_progress(const Stream& stream) const {
+  const kv::Revision start = stream.starts.empty() ? 0 : *stream.starts.rbegin();
+  return start > table().revision() ? start - 1 : table().revision();
+}
+
+kv::Revision Watches::progress_of(const Stream& stream) const {
+  return stream.behind.empty() && announced_ >= least_progress(stream) ? announced_ : 0;
+}
+
+// --- Polls ---
+
+void Watches::answer_poll(Stream& stream, Answer answer) {
+  running_.node().waiters().answer(*stream.poll, std::move(answer));
+  stream.poll.reset();
+  polls_.erase(stream.in_polls);
+}
+
+void Watches::expire(Instant now) {
+  while (!polls_.empty() && polls_.front()->deadline <= now) {
+    Stream& stream = *polls_.front();
+    answer_poll(stream, std::make_shared<const News>(News{{}, progress_of(stream)}));
+  }
+}
+
+void Watches::follow_leader(Instant now) {
+  if (running_.raft().leader()) led_at_ = now;
+  const Duration election = running_.node().config().raft.election_timeout_max;
+  const bool is_lost = now - led_at_ >= election * kLeaderlessElections;
+  if (std::exchange(has_lost_leader_, is_lost) || !is_lost) return;
+  for (auto& [id, stream] : streams_) {
+    if (stream.needs_leader && stream.poll) answer_poll(stream, Rejected());
+  }
+}
+
+}  // namespace vesper::node

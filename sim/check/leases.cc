@@ -1,0 +1,87 @@
+#include "sim/check/leases.h"
+
+#include <fmt/core.h>
+
+namespace vesper::sim {
+
+void LeaseChecker::promise(Life& life, Instant from, std::int64_t seconds) const {
+  if (!fastest_) return;
+  const Duration time = Duration::seconds(seconds) - Duration::microseconds(1);
+  life.promised = std::max(life.promised, from + time / (1'000'000 + fastest_->ppm) * 1'000'000);
+}
+
+void LeaseChecker::check(NodeId node, kv::LeaseId id, const Life& life) {
+  if (!life.expired || *life.expired >= life.promised) return;
+  violations_.report("lease-time",
+                     fmt::format("entry {} ends lease {} {} us too early", life.ended->value(), id,
+                                 (life.promised - *life.expired).nanoseconds() / 1000),
+                     {.nodes = {node}, .entries = {*life.ended}});
+}
+
+void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
+                           const kv::Operation& operation, bool is_of_client) {
+  if (std::exchange(term_, entry.term) != entry.term) term_began_ = at;
+  last_write_ = at;
+  if (const auto* grant = std::get_if<kv::Grant>(&operation.what)) {
+    lives_[grant->lease].push_back(
+        {.seconds = grant->seconds, .granted = entry.index, .touched = at});
+    promise(lives_[grant->lease].back(), at, grant->seconds);
+  } else if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what)) {
+    Life& life = lives_.at(revoke->lease).back();
+    life.ended = entry.index;
+    if (!is_of_client) life.expired = at;
+    check(node, revoke->lease, life);
+  }
+}
+
+void LeaseChecker::on_taken(Instant at, RequestId id, node::KeepAlive asked, Index last) {
+  asked_[id] = {asked, at, last};
+  if (auto& lives = lives_[asked.lease]; asked.renews && !lives.empty()) lives.back().touched = at;
+}
+
+void LeaseChecker::on_answer(Instant at, NodeId node, RequestId id, const node::Answer& answer) {
+  const auto found = asked_.extract(id);
+  if (!found) return;
+  const Asked& asked = found.mapped();
+  std::vector<Life>& lives = lives_[asked.what.lease];
+  if (asked.what.renews && !lives.empty()) lives.back().touched = at;
+  const auto* time = std::get_if<node::LeaseTime>(&answer);
+  if (time == nullptr) return;
+  std::vector<Life*> meant;
+  for (auto life = lives.rbegin(); life != lives.rend(); ++life) {
+    if (life->ended && *life->ended <= asked.last) break;
+    if (life->seconds == time->granted) meant.push_back(&*life);
+  }
+  const bool has_lived =
+      !lives.empty() && !lives.back().ended && lives.back().granted <= asked.last;
+  const bool fits = asked.what.renews ? time->left == time->granted : time->left <= time->granted;
+  if (!fits || (time->granted == 0 ? has_lived : meant.empty())) {
+    violations_.report(
+        "lease-answer",
+        fmt::format("{} says that lease {} has {} of {} s, which was not true since entry {}",
+                    name_of(node), asked.what.lease, time->left, time->granted, asked.last.value()),
+        {.nodes = {node}});
+  }
+  if (meant.size() != 1) return;
+  promise(*meant.front(), asked.at, time->left);
+  check(node, asked.what.lease, *meant.front());
+}
+
+std::optional<Violation> LeaseChecker::late(Instant calm_since) const {
+  for (const auto& [id, lives] : lives_) {
+    if (!fastest_ || lives.empty() || lives.back().ended) continue;
+    const Life& life = lives.back();
+    const Duration age = last_write_ - std::max({life.touched, term_began_, calm_since});
+    // With time for a slow clock, and for the end to be committed.
+    if (age <= Duration::seconds(life.seconds) * 5 / 4 + Duration::seconds(4)) continue;
+    return Violation{
+        .invariant = "lease-late",
+        .detail = fmt::format("lease {} of {} s has not been renewed for {} ms, and lives", id,
+                              life.seconds, age.nanoseconds() / 1'000'000),
+        .at = last_write_,
+        .evidence = {.entries = {life.granted}}};
+  }
+  return std::nullopt;
+}
+
+}  // namespace vesper::sim

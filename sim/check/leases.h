@@ -1,0 +1,56 @@
+// Judges the times of the store's leases. CallChecker owns it, and tells it what the model does.
+//   lease-time    a lease does not expire before its time has passed on the fastest clock: since
+//                 its grant, and since a node took a keep-alive that it then answered
+//   lease-answer  a keep-alive tells the truth about some moment between question and answer
+//   lease-late    in a calm cluster that applies writes, a lease ends soon after its time
+// If a clock may jump or stop, only lease-answer is checked.
+#pragma once
+
+#include <map>
+
+#include "sim/check/violation.h"
+
+namespace vesper::sim {
+
+class LeaseChecker {
+ public:
+  // `fastest`: the highest drift of a clock; nullopt: a clock may jump.
+  LeaseChecker(std::optional<Drift> fastest, Violations& violations)
+      : fastest_(fastest), violations_(violations) {}
+
+  // A client's write or the leader's own has succeeded, on the first node.
+  void on_done(Instant at, NodeId node, LogPosition entry, const kv::Operation& operation,
+               bool is_of_client);
+  // `last`: the last entry that any node has applied.
+  void on_taken(Instant at, RequestId id, node::KeepAlive asked, Index last);
+  void on_answer(Instant at, NodeId node, RequestId id, const node::Answer& answer);
+  std::optional<Violation> late(Instant calm_since) const;
+
+ private:
+  // One lease. Its id may be used again.
+  struct Life {
+    std::int64_t seconds = 0;
+    Index granted;
+    Instant promised;  // it must not expire before
+    Instant touched;   // the last time that it may have been renewed
+    std::optional<Index> ended;
+    std::optional<Instant> expired;
+  };
+  struct Asked {
+    node::KeepAlive what;
+    Instant at;
+    Index last;
+  };
+  void promise(Life& life, Instant from, std::int64_t seconds) const;
+  void check(NodeId node, kv::LeaseId id, const Life& life);
+
+  const std::optional<Drift> fastest_;
+  Violations& violations_;
+  std::map<kv::LeaseId, std::vector<Life>> lives_;
+  std::map<RequestId, Asked> asked_;
+  Term term_;  // of the last write
+  Instant term_began_;
+  Instant last_write_;
+};
+
+}  // namespace vesper::sim
