@@ -190,6 +190,7 @@ void Runtime::take_turn() {
     recorder_->seen(node_->view(), deadline_);
     watch_recording();
   }
+  if (asker_ != nullptr) asker_->after_turn();
   if (node_->stopped()) end();
 }
 

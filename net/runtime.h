@@ -38,6 +38,8 @@ class Asker {
   virtual ~Asker() = default;
   // Once for each request, at the end of a round.
   virtual void answered(RequestId id, const node::Answer& answer) = 0;
+  // After the answers of a turn. Unlike `answered`, it may ask the node.
+  virtual void after_turn() {}
   // The node has ended; waiting requests get no answer.
   virtual void ended() = 0;
   virtual std::size_t waiting() const = 0;

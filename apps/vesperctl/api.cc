@@ -127,6 +127,28 @@ Reply Api::send(const std::string& address, const char* method, const char* path
   return reply;
 }
 
+void Api::stream(const std::string& address, const char* path, const std::string& body,
+                 std::chrono::milliseconds silence,
+                 const std::function<bool(const std::string&)>& take) {
+  httplib::Request request;
+  request.method = "POST";
+  request.path = path;
+  request.body = body;
+  request.set_header("Grpc-Metadata-Hasleader", "true");  // or a node that is cut off is silent
+  std::string line;
+  request.content_receiver = [&](const char* data, std::size_t size, std::uint64_t, std::uint64_t) {
+    for (const char c : std::string_view(data, size)) {
+      line += c;
+      if (c == '\n' && !take(std::exchange(line, {}))) return false;
+    }
+    return true;
+  };
+  // A refusal has no newline.
+  if (Connection(net::parse_address(address).value(), silence).client.send(request) &&
+      !line.empty())
+    take(line);
+}
+
 std::string get_body(std::string_view key) {
   return R"({"type":"get","payload":{"key":)" + json_string(key) + "}}";
 }

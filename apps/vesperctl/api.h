@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -47,6 +48,11 @@ class Api {
   // empty: no header.
   Reply send(const std::string& address, const char* method, const char* path,
              const std::string& body, const std::string& idempotency_key = {});
+  // A POST whose reply is a stream of lines. It ends when `take` returns false, the connection
+  // breaks, or the node is silent for this time.
+  static void stream(const std::string& address, const char* path, const std::string& body,
+                     std::chrono::milliseconds silence,
+                     const std::function<bool(const std::string&)>& take);
 
  private:
   struct Connection;

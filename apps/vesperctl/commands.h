@@ -39,6 +39,21 @@ struct TransactionOptions : StoreCommand {
 struct CompactOptions : StoreCommand {
   std::int64_t revision = 0;
 };
+struct WatchOptions : KeysOptions {
+  std::int64_t revision = 0;
+  std::uint64_t count = 0;  // of events; 0: no end
+};
+struct LeaseOptions : StoreCommand {
+  enum class Action : std::uint8_t { kGrant, kPut, kKeepAlive, kShow, kRevoke, kList };
+  Action action = Action::kList;
+  std::int64_t id = 0;
+  std::int64_t seconds = 0;
+  std::string key;
+  std::string value;
+  bool once = false;
+};
+int run_watch(const WatchOptions& options);
+int run_lease(const LeaseOptions& options);
 int run_range(const RangeOptions& options);
 int run_delete(const KeysOptions& options);
 int run_transaction(const TransactionOptions& options);

@@ -1,4 +1,5 @@
-// The commands that use etcd's API, in its JSON form: get with options, del, txn and compact.
+// The commands that use etcd's API, in its JSON form: get with options, del, txn, compact, watch
+// and lease.
 #include <fmt/format.h>
 #include <rapidjson/document.h>
 
@@ -6,6 +7,7 @@
 #include <iostream>
 #include <map>
 #include <sstream>
+#include <thread>
 
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
@@ -115,8 +117,10 @@ int ask_store(const StoreCommand& options, const std::string& method, const std:
               rapidjson::Document& parsed) {
   const Reply reply =
       Api(options.timeout)
-          .send(options.address, "POST", ("/v3/kv/" + method).c_str(), '{' + fields + '}');
-  const char* const doubt = method == "range" ? "" : "; the request may still take effect";
+          .send(options.address, "POST", ("/v3/" + method).c_str(), '{' + fields + '}');
+  const bool reads =
+      method == "kv/range" || method == "lease/timetolive" || method == "lease/leases";
+  const char* const doubt = reads ? "" : "; the request may still take effect";
   if (reply.delivery != Delivery::kAnswered) {
     const bool is_sent = reply.delivery == Delivery::kBroken;
     fail(options.address +
@@ -124,14 +128,143 @@ int ask_store(const StoreCommand& options, const std::string& method, const std:
     return kUnreachable;
   }
   parsed.Parse<rapidjson::kParseIterativeFlag>(reply.body.data(), reply.body.size());
-  if (options.json) std::cout << reply.body << '\n';
-  if (reply.status == 200 && field_in(parsed, "header").IsObject()) return kSuccess;
+  if (options.json) std::cout << reply.body << (reply.body.ends_with('\n') ? "" : "\n");
+  if (reply.status == 200 &&
+      (field_in(parsed, "header").IsObject() || field_in(parsed, "result").IsObject()))
+    return kSuccess;
   const bool is_unknown = reply.status == 503 && reply.outcome != "rejected";
   fail(text_in(parsed, "error", "the reply is not that of a node") + (is_unknown ? doubt : ""));
   return is_unknown ? kUnreachable : kFail;
 }
 
+std::int64_t number_in(const rapidjson::Value& object, const char* name) {
+  return std::strtoll(text_in(object, name).c_str(), nullptr, 10);
+}
+
+// --- Commands that go on: they wait for a node that restarts ---
+
+using SteadyClock = std::chrono::steady_clock;
+constexpr std::chrono::milliseconds kReconnectPause{200};
+
+struct WatchPrinter {
+  const WatchOptions& options;
+  std::int64_t next = options.revision;
+  std::uint64_t printed = 0;
+  bool is_heard = false;  // on this connection
+  std::string error = "it cannot be reached";
+  std::optional<int> status;
+
+  void take(const std::string& line) {
+    rapidjson::Document parsed;
+    parsed.Parse<rapidjson::kParseIterativeFlag>(line.data(), line.size());
+    const rapidjson::Value& result = field_in(parsed, "result");
+    error = text_in(parsed, "error", error.c_str());
+    if (!result.IsObject()) return;
+    is_heard = true;
+    if (field_in(result, "canceled").IsTrue()) {
+      const std::string gone = fmt::format(
+          "revision {} is compacted, and the oldest is {}: get the keys, and watch from there",
+          next, number_in(result, "compact_revision"));
+      fail(text_in(result, "cancel_reason", gone.c_str()));
+      status = kFail;
+    }
+    if (next == 0 || !field_in(result, "created").IsTrue())
+      next = number_in(field_in(result, "header"), "revision") + 1;
+    if (options.json && !list_in(result, "events").empty()) std::cout << line;
+    for (const rapidjson::Value& event : list_in(result, "events")) {
+      if (!status && !options.json) {
+        std::cout << text_in(event, "type", "PUT") << '\n';
+        for (const char* part : {"key", "value"}) {
+          std::cout << net::from_base64(text_in(field_in(event, "kv"), part)).value_or("") << '\n';
+        }
+      }
+      if (++printed == options.count) status = kSuccess;
+    }
+    if (!std::cout.flush()) status = kFail;
+  }
+};
+
+int no_such_lease(std::int64_t id) {
+  fail(fmt::format("lease {:x} has expired, or was never granted", id));
+  return kFail;
+}
+
+int keep_alive(const LeaseOptions& options) {
+  for (auto ends = SteadyClock::now();;) {
+    const auto asked = SteadyClock::now();
+    rapidjson::Document reply;
+    if (const int status =
+            ask_store(options, "lease/keepalive", fmt::format(R"("ID":{})", options.id), reply)) {
+      if (SteadyClock::now() >= ends) return status;
+      std::this_thread::sleep_for(kReconnectPause);
+      continue;
+    }
+    const std::int64_t seconds = number_in(field_in(reply, "result"), "TTL");
+    if (seconds <= 0) return no_such_lease(options.id);
+    if (!options.json) std::cout << fmt::format("lease {:x} lives for {} s\n", options.id, seconds);
+    if (!std::cout.flush() || options.once) return kSuccess;
+    ends = asked + std::chrono::seconds(std::min<std::int64_t>(seconds, 86'400));
+    std::this_thread::sleep_until(asked + (ends - asked) / 3);
+  }
+}
+
+// The method and its fields.
+std::pair<std::string, std::string> lease_request(const LeaseOptions& options) {
+  using enum LeaseOptions::Action;
+  const std::string id = fmt::format(R"("ID":{})", options.id);
+  if (options.action == kGrant)
+    return {"lease/grant", fmt::format(R"({},"TTL":{})", id, options.seconds)};
+  if (options.action == kShow) return {"lease/timetolive", id + R"(,"keys":true)"};
+  if (options.action == kRevoke) return {"lease/revoke", id};
+  if (options.action == kList) return {"lease/leases", ""};
+  return {"kv/put", fmt::format(R"({},{},"lease":{})", bytes_field("key", options.key),
+                                bytes_field("value", options.value), options.id)};
+}
+
 }  // namespace
+
+int run_watch(const WatchOptions& options) {
+  constexpr std::chrono::seconds kSilence{60};  // a node sends notices much more often
+  WatchPrinter printer{options};
+  for (auto gives_up = SteadyClock::now() + options.timeout;;) {
+    const std::string body =
+        fmt::format(R"({{"create_request":{{{},"start_revision":{},"progress_notify":true}}}})",
+                    keys_fields(options.key, options.is_prefix), printer.next);
+    Api::stream(options.address, "/v3/watch", body, kSilence, [&](const std::string& line) {
+      printer.take(line);
+      return !printer.status;
+    });
+    if (printer.status) return *printer.status;
+    if (std::exchange(printer.is_heard, false)) gives_up = SteadyClock::now() + options.timeout;
+    if (SteadyClock::now() >= gives_up) break;
+    std::this_thread::sleep_for(kReconnectPause);
+  }
+  fail(fmt::format("cannot watch at {}: {}; continue at another node with --rev {}",
+                   options.address, printer.error, printer.next));
+  return kUnreachable;
+}
+
+int run_lease(const LeaseOptions& options) {
+  using enum LeaseOptions::Action;
+  if (options.action == kKeepAlive) return keep_alive(options);
+  const auto [method, fields] = lease_request(options);
+  rapidjson::Document reply;
+  if (const int status = ask_store(options, method, fields, reply)) return status;
+  if (number_in(reply, "TTL") < 0) return no_such_lease(options.id);
+  if (options.json) return kSuccess;
+  if (options.action == kGrant) std::cout << fmt::format("{:x}\n", number_in(reply, "ID"));
+  if (options.action == kRevoke || options.action == kPut) std::cout << "OK\n";
+  if (options.action == kShow) {
+    std::cout << fmt::format("{} of {} s left\n", number_in(reply, "TTL"),
+                             number_in(reply, "grantedTTL"));
+  }
+  for (const rapidjson::Value& key : list_in(reply, "keys")) {
+    if (key.IsString()) std::cout << net::from_base64(key.GetString()).value_or("") << '\n';
+  }
+  for (const rapidjson::Value& each : list_in(reply, "leases"))
+    std::cout << fmt::format("{:x}\n", number_in(each, "ID"));
+  return kSuccess;
+}
 
 int run_range(const RangeOptions& options) {
   const std::string fields =
@@ -139,7 +272,7 @@ int run_range(const RangeOptions& options) {
                   keys_fields(options.key, options.is_prefix), options.revision, options.limit,
                   options.keys_only, options.count_only);
   rapidjson::Document reply;
-  if (const int status = ask_store(options, "range", fields, reply)) return status;
+  if (const int status = ask_store(options, "kv/range", fields, reply)) return status;
   const std::string count = text_in(reply, "count", "0");
   if (!options.json) print_keys(reply, options.keys_only);
   if (!options.json && options.count_only) std::cout << count << '\n';
@@ -149,7 +282,7 @@ int run_range(const RangeOptions& options) {
 int run_delete(const KeysOptions& options) {
   rapidjson::Document reply;
   const int status =
-      ask_store(options, "deleterange", keys_fields(options.key, options.is_prefix), reply);
+      ask_store(options, "kv/deleterange", keys_fields(options.key, options.is_prefix), reply);
   if (status == kSuccess && !options.json) std::cout << text_in(reply, "deleted", "0") << '\n';
   return status;
 }
@@ -157,7 +290,7 @@ int run_delete(const KeysOptions& options) {
 int run_compact(const CompactOptions& options) {
   rapidjson::Document reply;
   const int status =
-      ask_store(options, "compaction", fmt::format(R"("revision":{})", options.revision), reply);
+      ask_store(options, "kv/compaction", fmt::format(R"("revision":{})", options.revision), reply);
   if (status == kSuccess && !options.json)
     std::cout << "compacted revision " << options.revision << '\n';
   return status;
@@ -184,7 +317,7 @@ int run_transaction(const TransactionOptions& options) {
       fmt::format(R"("compare":[{}],"success":[{}],"failure":[{}])", fmt::join(lists[0], ","),
                   fmt::join(lists[1], ","), fmt::join(lists[2], ","));
   rapidjson::Document reply;
-  if (const int status = ask_store(options, "txn", fields, reply)) return status;
+  if (const int status = ask_store(options, "kv/txn", fields, reply)) return status;
   if (!options.json) print_transaction(reply);
   return field_in(reply, "succeeded").IsTrue() ? kSuccess : kFail;
 }

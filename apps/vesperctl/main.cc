@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
+#include <charconv>
 #include <csignal>
 #include <filesystem>
 #include <functional>
@@ -105,6 +106,48 @@ void add_keys(CLI::App& app, Work& work) {
                     compact)
       .add_option("REVISION", compact->revision, "The oldest revision to keep")
       ->required();
+}
+
+void add_watch(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<WatchOptions>();
+  CLI::App& watch =
+      add_store_command(app, work, "watch", "Print each change of keys", run_watch, options);
+  watch.add_option("--rev", options->revision, "Begin at this revision instead of the next one");
+  watch.add_option("--count", options->count, "End after this many changes");
+  watch.footer("If the node restarts within the timeout, the watch continues without a gap.");
+}
+
+void add_lease(CLI::App& app, Work& work) {
+  using enum LeaseOptions::Action;
+  CLI::App& lease = *app.add_subcommand("lease", "Keys that disappear unless they are kept alive");
+  lease.require_subcommand(1);
+  const auto add = [&](LeaseOptions::Action action, const char* name, const char* help) {
+    const auto options = std::make_shared<LeaseOptions>();
+    options->action = action;
+    CLI::App& command = add_store_command(lease, work, name, help, run_lease, options);
+    const auto set_id = [options](const std::string& text) {
+      const auto [end, error] =
+          std::from_chars(text.data(), text.data() + text.size(), options->id, 16);
+      if (error == std::errc() && *end == 0 && options->id != 0) return;
+      throw CLI::ValidationError("'" + text + "' is not the id of a lease; see lease list");
+    };
+    if (action == kList) return;
+    command
+        .add_option_function<std::string>(action == kGrant ? "--id" : "ID", set_id,
+                                          "The lease, in hexadecimal")
+        ->required(action != kGrant);
+    if (action == kGrant) command.add_option("SECONDS", options->seconds, "To live")->required();
+    if (action == kKeepAlive) command.add_flag("--once", options->once, "Renew it once, and end");
+    if (action != kPut) return;
+    command.add_option("KEY", options->key, "The key")->required();
+    command.add_option("VALUE", options->value, "Its value")->required();
+  };
+  add(kGrant, "grant", "Make a lease, and print its id");
+  add(kPut, "put", "Put a key that ends with the lease");
+  add(kKeepAlive, "keep-alive", "Renew a lease until this command is stopped");
+  add(kShow, "show", "Print the time that a lease has left, and its keys");
+  add(kRevoke, "revoke", "End a lease, and delete its keys");
+  add(kList, "list", "Print the ids of all leases");
 }
 
 void add_status(CLI::App& app, Work& work) {
@@ -342,8 +385,8 @@ int run_subcommand(int argc, char** argv) {
       "vesperctl");
   app.require_subcommand(1);
   Work work = [] { return kBadUsage; };
-  for (const auto add : {add_keys, add_status, add_move_leader, add_member, add_bench, add_cluster,
-                         add_wal, add_backup, add_restore, add_recover}) {
+  for (const auto add : {add_keys, add_watch, add_lease, add_status, add_move_leader, add_member,
+                         add_bench, add_cluster, add_wal, add_backup, add_restore, add_recover}) {
     add(app, work);
   }
   try {

@@ -17,6 +17,12 @@ constexpr std::size_t kEchoedBytes = 64 * 1024;
 // The maximum for a client's request.
 constexpr std::size_t kBodyBytes = 1024 * 1024;
 
+HttpReply version_reply(const HttpRequest& request) {
+  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+  return {.body =
+              fmt::format(R"({{"etcdserver":"{}","etcdcluster":"3.5.0"}})", etcd::kEtcdVersion)};
+}
+
 }  // namespace
 
 Service::Service(Runtime& runtime, std::vector<std::string> names)
@@ -58,6 +64,7 @@ std::optional<HttpReply> Service::refusal(const HttpHead& head) {
 std::optional<HttpReply> Service::handle(HttpTicket ticket, HttpRequest request) {
   const std::string_view path = path_of(request.target);
   if (path == "/status") return on_status(request);
+  if (path == "/version") return version_reply(request);
   if (path == "/peer") return on_peer(request);
   if (const etcd::Method* method = etcd::find_json_method(path)) {
     return etcd_.on_json(*method, request, *server_, ticket);

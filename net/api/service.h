@@ -30,6 +30,9 @@ class Service : public HttpHandler, private Asker {
   std::optional<HttpReply> refusal(const HttpHead& head) override;
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
   bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
+  std::shared_ptr<Dialog> open_dialog(const GrpcCall& call) override {
+    return etcd_.open_dialog(call);
+  }
   void on_call(const std::shared_ptr<GrpcCall>& call) override { etcd_.on_grpc(call); }
 
  private:
@@ -39,6 +42,7 @@ class Service : public HttpHandler, private Asker {
 
   // Asker
   void answered(RequestId id, const node::Answer& answer) override;
+  void after_turn() override { etcd_.after_turn(); }
   void ended() override;
   std::size_t waiting() const override {
     return waiting_.size() + etcd_.waiting() + server_->unfinished();

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "net/http/clients.h"
-#include "net/http/grpc.h"
+#include "net/http/dialog.h"
 #include "net/http/long_bodies.h"
 #include "net/http/message.h"
 #include "net/http/reader.h"
@@ -37,7 +37,7 @@ class HttpConnection : public EventLoop::Source {
     kBody,       // reads the body
     kWaiting,    // waits for the reply
     kAbandoned,  // the socket is closed, but its request still counts until it is answered
-    kMeasuring,  // finds the length of a long reply
+    kMeasuring,  // finds the length of a long reply, or waits for the first message of a dialog
     kProducing,  // sends it
     kGrpc,       // HTTP/2
     kStream,     // upgraded, no longer HTTP
@@ -105,6 +105,7 @@ class HttpConnection : public EventLoop::Source {
   std::optional<LongBodies::Place> place;  // its place, if its body is long
   std::shared_ptr<ByteStream> stream;      // in state kStream
   std::shared_ptr<LongReply> long_reply;   // in states kMeasuring and kProducing
+  std::shared_ptr<Dialog> dialog;          // instead of long_reply
   std::unique_ptr<GrpcSession> grpc;       // in state kGrpc
   LoopTime active_at;                      // when a request or a reply last made progress
   LoopTime deadline = kNever;

@@ -31,6 +31,7 @@ void HttpConnections::end(HttpConnection& connection) {
   connection.share.reset();
   connection.place.reset();
   connection.stream.reset();
+  connection.dialog.reset();
   connection.grpc.reset();
   connection.close();
   ended_.push_back(std::move(open_.extract(connection.ticket().connection).mapped()));

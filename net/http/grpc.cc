@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "net/buffers.h"
+#include "net/http/dialog.h"
 
 namespace vesper::net {
 
@@ -18,10 +19,7 @@ constexpr std::size_t kReplyBytes = INT32_MAX;
 constexpr std::uint32_t kStreams = 1024;
 // Large enough that a long request never waits for the window. The budgets limit the memory.
 constexpr std::int32_t kWindowBytes = 4 * 1024 * 1024;
-// What an open call counts in the budget for bodies, in addition to its request.
-constexpr std::size_t kCallBytes = 1024;
 constexpr std::size_t kMethodBytes = 256;
-constexpr std::size_t kPartBytes = 16 * 1024;  // of a long reply: one frame
 
 std::string_view text_at(const std::uint8_t* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
@@ -46,6 +44,14 @@ std::string percent_encoded(std::string_view text) {
   return encoded;
 }
 
+void send_trailer(nghttp2_session* h2, std::int32_t stream, const std::optional<GrpcError>& error) {
+  const std::string code = error ? std::to_string(static_cast<int>(error->code)) : "";
+  const std::string message = error ? percent_encoded(error->message) : "";
+  const std::array all{error ? header("grpc-status", code, false) : header("grpc-status", "0"),
+                       header("grpc-message", message, false)};
+  nghttp2_submit_trailer(h2, stream, all.data(), error ? 2 : 1);
+}
+
 // The header grpc-timeout: digits and a unit. Nullopt: invalid, or longer than a day.
 std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
   using namespace std::chrono_literals;
@@ -59,21 +65,23 @@ std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
   return kUnits[unit] * count;
 }
 
-// Requires: the message's prefix is there.
-std::size_t announced_length(std::string_view message) {
-  std::size_t length = 0;
-  for (const char c : message.substr(1, 4)) length = length << 8 | static_cast<unsigned char>(c);
-  return length;
+}  // namespace
+
+GrpcError too_many_requests() {
+  return {GrpcCode::kResourceExhausted, "etcdserver: too many requests"};
 }
 
 GrpcError not_one_message() {
   return {GrpcCode::kInternal, "grpc: the request must be exactly one message"};
 }
 
-}  // namespace
+GrpcError server_stopped() {
+  return {GrpcCode::kUnavailable, "etcdserver: server stopped"};
+}
 
-GrpcError too_many_requests() {
-  return {GrpcCode::kResourceExhausted, "etcdserver: too many requests"};
+void append_grpc_prefix(std::size_t size, std::string& out) {
+  out += '\0';
+  for (const int shift : {24, 16, 8, 0}) out += static_cast<char>(size >> shift);
 }
 
 // --- A call ---
@@ -109,7 +117,7 @@ struct GrpcSession::Callbacks {
   static GrpcSession& self(void* session) { return *static_cast<GrpcSession*>(session); }
   static GrpcCall* receiving(void* session, std::int32_t stream) {
     GrpcCall* const call = self(session).find(stream);
-    return call != nullptr && call->state_ == State::kReceiving ? call : nullptr;
+    return call != nullptr && (call->state_ == State::kReceiving || call->dialog_) ? call : nullptr;
   }
   static bool opens(const nghttp2_frame* frame) {
     return frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST;
@@ -142,6 +150,7 @@ struct GrpcSession::Callbacks {
     GrpcCall* const call = receiving(session, frame->hd.stream_id);
     if (call == nullptr) return 0;
     if (opens(frame)) self(session).on_headers_end(*call);
+    if (ends(frame) && call->dialog_) call->dialog_->on_requests_end();
     if (ends(frame) && call->state_ == State::kReceiving) self(session).on_request_end(*call);
     return 0;
   }
@@ -165,10 +174,13 @@ struct GrpcSession::Callbacks {
     const std::optional<std::string_view> part = self(session).next_part(call, most);
     if (!part) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     std::memcpy(to, part->data(), part->size());
-    if (call.sent_ == call.bytes_.size() && !call.rest_) {
+    const Dialog* const dialog = call.dialog_.get();
+    const bool has_more =
+        dialog ? dialog->has_output() || !dialog->is_finished() : bool(call.rest_);
+    if (has_more && part->empty()) return NGHTTP2_ERR_DEFERRED;
+    if (call.sent_ == call.bytes_.size() && !has_more) {
       *flags = NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-      const nghttp2_nv status = header("grpc-status", "0");
-      nghttp2_submit_trailer(h2, stream, &status, 1);
+      send_trailer(h2, stream, dialog ? dialog->error() : std::nullopt);
     }
     return static_cast<ssize_t>(part->size());
   }
@@ -230,6 +242,9 @@ bool GrpcSession::is_over() const {
 void GrpcSession::go_away() {
   const std::int32_t last = nghttp2_session_get_last_proc_stream_id(session_);
   nghttp2_submit_goaway(session_, 0, last, NGHTTP2_NO_ERROR, nullptr, 0);
+  for (const auto& [stream, call] : calls_) {
+    if (call->dialog_) call->dialog_->finish(server_stopped());
+  }
   context_.on_output();
 }
 
@@ -246,12 +261,21 @@ void GrpcSession::expire() {
       expires_at_ = std::min(expires_at_, ends);
       continue;
     }
-    const bool has_begun = call->state_ == State::kSending;
+    const GrpcError late{GrpcCode::kDeadlineExceeded, "context deadline exceeded"};
+    if (call->dialog_ && ends == call->deadline_) {
+      call->deadline_ = kNever;
+      call->dialog_->finish(late);
+      await_reader(*call);
+      continue;
+    }
+    const bool has_begun = call->state_ == State::kSending || call->dialog_;
+    // After CANCEL, clients would not continue their watchers.
+    const auto code = call->dialog_ ? NGHTTP2_INTERNAL_ERROR : NGHTTP2_CANCEL;
     cancel(*call);
     if (has_begun) {
-      nghttp2_submit_rst_stream(session_, 0, stream, NGHTTP2_CANCEL);
+      nghttp2_submit_rst_stream(session_, 0, stream, code);
     } else {
-      send_error(*call, {GrpcCode::kDeadlineExceeded, "context deadline exceeded"});
+      send_error(*call, late);
     }
   }
 }
@@ -262,8 +286,9 @@ GrpcCall* GrpcSession::find(std::int32_t stream) const {
 }
 
 void GrpcSession::enter(GrpcCall& call, State state) {
-  if (std::exchange(call.state_, state) == State::kWaiting) --waiting_;
-  if (state == State::kWaiting) ++waiting_;
+  const auto waits = [](State in) { return in == State::kWaiting || in == State::kTalking; };
+  if (waits(std::exchange(call.state_, state))) --waiting_;
+  if (waits(state)) ++waiting_;
   call.stalls_at_ = kNever;
   if (state == State::kReceiving) call.stalls_at_ = context_.loop.now() + context_.limits.body_time;
   if (state == State::kSending) call.stalls_at_ = context_.loop.now() + context_.limits.write_time;
@@ -272,10 +297,27 @@ void GrpcSession::enter(GrpcCall& call, State state) {
 
 void GrpcSession::cancel(GrpcCall& call) {
   if (call.state_ == State::kWaiting && call.on_cancel) call.on_cancel();
+  call.dialog_.reset();
   enter(call, State::kOver);
 }
 
 // --- Requests ---
+
+std::size_t GrpcSession::announced_length(std::string_view message) {
+  std::size_t length = 0;
+  for (const char c : message.substr(1, 4)) length = length << 8 | static_cast<unsigned char>(c);
+  return length;
+}
+
+std::optional<GrpcError> GrpcSession::refusal_of(std::string_view message) {
+  if (message[0] != 0)
+    return {{GrpcCode::kUnimplemented, "grpc: compressed requests are not supported"}};
+  const std::size_t length = announced_length(message);
+  if (length <= kRequestBytes) return std::nullopt;
+  return {
+      {GrpcCode::kResourceExhausted,
+       fmt::format("grpc: received message larger than max ({} vs. {})", length, kRequestBytes)}};
+}
 
 bool GrpcSession::on_open(std::int32_t stream) {
   auto call = std::make_shared<GrpcCall>(*this, stream);
@@ -311,25 +353,20 @@ void GrpcSession::on_headers_end(GrpcCall& call) {
     send_error(call, {GrpcCode::kInvalidArgument, "HTTP/2 is only for gRPC: use HTTP/1.1"}, "415");
   } else if (!context_.handler.has_method(call.method_)) {
     send_error(call, {GrpcCode::kUnimplemented, "unknown method " + call.method_});
+  } else if (auto dialog = context_.handler.open_dialog(call)) {
+    begin_dialog(call, std::move(dialog));
   }
 }
 
 void GrpcSession::on_data(GrpcCall& call, std::string_view bytes) {
+  if (call.dialog_) return feed_dialog(call, bytes);
   if (!call.body_.grow_to(kCallBytes + call.bytes_.size() + bytes.size())) {
     return send_error(call, too_many_requests());
   }
   call.bytes_ += bytes;
   if (call.bytes_.size() < GrpcCall::kPrefixBytes) return;
-  const std::size_t length = announced_length(call.bytes_);
-  if (call.bytes_[0] != 0) {
-    send_error(call, {GrpcCode::kUnimplemented, "grpc: compressed requests are not supported"});
-  } else if (length > kRequestBytes) {
-    send_error(call, {GrpcCode::kResourceExhausted,
-                      fmt::format("grpc: received message larger than max ({} vs. {})", length,
-                                  kRequestBytes)});
-  } else if (call.request().size() > length) {
-    send_error(call, not_one_message());
-  }
+  if (const auto refusal = refusal_of(call.bytes_)) return send_error(call, *refusal);
+  if (call.request().size() > announced_length(call.bytes_)) send_error(call, not_one_message());
 }
 
 void GrpcSession::on_request_end(GrpcCall& call) {
@@ -373,6 +410,7 @@ bool GrpcSession::hold_reply(GrpcCall& call) {
 void GrpcSession::measure_next() {
   GrpcCall* const call = find(measuring_.front());
   measuring_.pop_front();
+  if (call != nullptr && call->dialog_) nghttp2_session_resume_data(session_, call->stream_);
   if (call == nullptr || call->state_ != State::kMeasuring) return;
   const bool is_measured = call->rest_->measure();
   if (!hold_reply(*call)) return;
@@ -385,11 +423,15 @@ void GrpcSession::measure_next() {
 }
 
 void GrpcSession::begin_reply(GrpcCall& call, std::size_t size, std::string_view start) {
-  call.bytes_.assign(1, '\0');
-  for (const int shift : {24, 16, 8, 0}) call.bytes_ += static_cast<char>(size >> shift);
+  call.bytes_.clear();
+  append_grpc_prefix(size, call.bytes_);
   call.bytes_ += start;
   if (!hold_reply(call)) return;
   enter(call, State::kSending);
+  send_headers(call);
+}
+
+void GrpcSession::send_headers(GrpcCall& call) {
   const std::array headers{header(":status", "200"), header("content-type", "application/grpc")};
   const nghttp2_data_provider provider{.source = {}, .read_callback = Callbacks::on_read};
   nghttp2_submit_response(session_, call.stream_, headers.data(), headers.size(), &provider);
@@ -398,6 +440,7 @@ void GrpcSession::begin_reply(GrpcCall& call, std::size_t size, std::string_view
 
 // Nullopt: the stream must be reset.
 std::optional<std::string_view> GrpcSession::next_part(GrpcCall& call, std::size_t most) {
+  if (call.dialog_) return next_of_dialog(call, most);
   if (call.state_ != State::kSending) return std::nullopt;
   if (call.rest_ && call.bytes_.size() - call.sent_ < most) {
     enter(call, State::kSending);  // the client reads on

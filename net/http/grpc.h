@@ -1,6 +1,6 @@
-// gRPC on one HTTP/2 connection: calls with one request and one reply. nghttp2 does the framing,
-// header compression, flow control and pings. This class has no socket: HttpServer passes the bytes
-// in and out. Calls count in the same budgets as the requests of HTTP/1.
+// gRPC on one HTTP/2 connection: calls with one request and one reply, and dialogs (dialog.h).
+// nghttp2 does the framing, header compression, flow control and pings. This class has no socket:
+// HttpServer passes the bytes in and out. Calls count in the same budgets as requests of HTTP/1.
 #pragma once
 
 #include <deque>
@@ -18,6 +18,7 @@ namespace vesper::net {
 inline constexpr std::string_view kHttp2Start = "PRI * HTTP/2.0\r\n";
 
 enum class GrpcCode : std::uint8_t {
+  kUnknown = 2,
   kInvalidArgument = 3,
   kDeadlineExceeded = 4,
   kNotFound = 5,
@@ -35,6 +36,10 @@ struct GrpcError {
 };
 // Nothing was done. etcd's words, which its clients know.
 GrpcError too_many_requests();
+GrpcError server_stopped();
+GrpcError not_one_message();
+// What comes before a message of this size.
+void append_grpc_prefix(std::size_t size, std::string& out);
 
 class GrpcSession;
 
@@ -60,7 +65,7 @@ class GrpcCall {
  private:
   friend class GrpcSession;
   static constexpr std::size_t kPrefixBytes = 5;  // of a message: u8 compressed, u32 length
-  enum class State : std::uint8_t { kReceiving, kWaiting, kMeasuring, kSending, kOver };
+  enum class State : std::uint8_t { kReceiving, kWaiting, kMeasuring, kSending, kTalking, kOver };
 
   GrpcSession* session_;  // valid unless it is over
   const std::int32_t stream_;
@@ -79,6 +84,8 @@ class GrpcCall {
   std::string bytes_;           // the request; later the next part of the reply
   std::size_t sent_ = 0;        // of bytes_
   std::shared_ptr<LongReply> rest_;
+  std::shared_ptr<Dialog> dialog_;  // in kTalking
+  std::string input_;               // the start of its next request
 };
 
 class GrpcSession {
@@ -109,7 +116,7 @@ class GrpcSession {
   // Whether a call waits for the server.
   bool is_busy() const { return waiting_ > 0 || !measuring_.empty(); }
 
-  // Tells the client to begin no more calls here. Those in progress continue.
+  // Tells the client to begin no more calls here. Those in progress continue, except dialogs.
   void go_away();
   // Ends the calls whose time is over. No time ends before next_deadline().
   void expire();
@@ -119,7 +126,13 @@ class GrpcSession {
   friend class GrpcCall;
   struct Callbacks;
   using State = GrpcCall::State;
+  // What an open call counts in the budget for bodies, in addition to its request.
+  static constexpr std::size_t kCallBytes = 1024;
+  static constexpr std::size_t kPartBytes = 16 * 1024;  // of a long reply: one frame
 
+  // Both require that the message's prefix is there.
+  static std::size_t announced_length(std::string_view message);
+  static std::optional<GrpcError> refusal_of(std::string_view message);
   GrpcCall* find(std::int32_t stream) const;
   bool on_open(std::int32_t stream);
   void on_header(GrpcCall& call, std::string_view name, std::string_view value);
@@ -131,15 +144,22 @@ class GrpcSession {
   void enter(GrpcCall& call, State state);
   void send_error(GrpcCall& call, const GrpcError& error, std::string_view status = "200");
   void begin_reply(GrpcCall& call, std::size_t size, std::string_view start);
+  void send_headers(GrpcCall& call);
   bool hold_reply(GrpcCall& call);
   void measure_next();
   std::optional<std::string_view> next_part(GrpcCall& call, std::size_t most);
+
+  // grpc_dialogs.cc
+  void begin_dialog(GrpcCall& call, std::shared_ptr<Dialog> dialog);
+  void await_reader(GrpcCall& call);
+  void feed_dialog(GrpcCall& call, std::string_view bytes);
+  std::optional<std::string_view> next_of_dialog(GrpcCall& call, std::size_t most);
 
   const Context context_;
   nghttp2_session* session_ = nullptr;
   std::unordered_map<std::int32_t, std::shared_ptr<GrpcCall>> calls_;  // by stream
   std::deque<std::int32_t> measuring_;
-  std::size_t waiting_ = 0;  // calls in that state
+  std::size_t waiting_ = 0;  // calls in that state, and dialogs
   LoopTime progress_at_;     // when the client last took a part of a long reply
   LoopTime expires_at_ = kNever;
 };

@@ -83,6 +83,8 @@ class Framing {
     } else if (equals_ignoring_case(name, "idempotency-key")) {
       if (idempotency_key_) return invalid("two Idempotency-Key headers");
       idempotency_key_ = value;
+    } else if (equals_ignoring_case(name, "grpc-metadata-hasleader")) {
+      needs_leader_ = value == "true";
     }
     return {};
   }
@@ -98,6 +100,7 @@ class Framing {
     head.keep_alive = !close_ && (!head.is_http10 || keep_);
     head.expects_continue = expects_continue_ && !head.is_http10;
     head.host = host_.value_or(std::string_view());
+    head.needs_leader = needs_leader_;
     head.origin = origin_;
     head.idempotency_key = idempotency_key_;
     if (upgrades_ && !head.is_http10) head.upgrade = upgrade_;
@@ -123,6 +126,7 @@ class Framing {
   std::optional<std::string_view> origin_;
   std::optional<std::string_view> idempotency_key_;
   bool is_chunked_ = false;
+  bool needs_leader_ = false;
   bool close_ = false;
   bool keep_ = false;
   bool upgrades_ = false;

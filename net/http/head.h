@@ -23,7 +23,8 @@ struct HttpHead {
   std::string_view host;                   // empty: none, as HTTP/1.0 allows
   std::optional<std::string_view> origin;  // the site whose page sent it; only browsers say it
   std::optional<std::string_view> idempotency_key;
-  std::string_view upgrade;  // empty: none, or there is no `Connection: upgrade`
+  std::string_view upgrade;   // empty: none, or there is no `Connection: upgrade`
+  bool needs_leader = false;  // as GrpcCall::needs_leader
 };
 
 // Returns the length of the head with its empty line; npos if it is incomplete. `from`: where an

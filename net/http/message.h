@@ -24,8 +24,9 @@ struct HttpRequest {
   std::string target;  // path and query, not decoded
   std::string body;
   std::optional<std::string> idempotency_key;  // the header, if there was one
-  std::string upgrade;       // the protocol that the client wants to switch to; empty: none
-  std::uint64_t client = 0;  // a hash of its address, not 0
+  std::string upgrade;        // the protocol that the client wants to switch to; empty: none
+  std::uint64_t client = 0;   // a hash of its address, not 0
+  bool needs_leader = false;  // as GrpcCall::needs_leader
 };
 
 // Identifies a request. Its connection may be closed before the reply is ready.
@@ -62,10 +63,13 @@ struct HttpReply {
 HttpReply error_reply(int status, std::string_view why);
 // 503: nothing was done; the client may retry after a second.
 HttpReply overloaded_reply(std::string_view why);
+// The words after a status.
+const char* reason_of(int status);
 // The target without its query.
 std::string_view path_of(std::string_view target);
 
 class GrpcCall;
+class Dialog;
 
 class HttpHandler {
  public:
@@ -89,6 +93,8 @@ class HttpHandler {
 
   // gRPC (grpc.h). on_call gets only the methods that exist. It answers at once or later.
   virtual bool has_method(std::string_view /*path*/) const { return false; }
+  // Nullptr: the call has one request and one reply, and goes to on_call.
+  virtual std::shared_ptr<Dialog> open_dialog(const GrpcCall& /*call*/) { return nullptr; }
   virtual void on_call(const std::shared_ptr<GrpcCall>& /*call*/) {}
 };
 
@@ -111,6 +117,8 @@ struct HttpLimits {
   // Reply bytes not sent yet; a long value counts once, however many clients read it. Beyond the
   // limit, 503 replaces a reply with a long value, and a client that reads too slowly is closed.
   std::size_t reply_bytes = std::size_t{256} * 1024 * 1024;
+  // What dialogs hold: 4 KiB each, their watchers and their keep-alives. Beyond the limit: refused.
+  std::size_t dialog_bytes = std::size_t{256} * 1024 * 1024;
   // Request line and headers. Longer: 431 and closed.
   std::size_t head_bytes = 32 * 1024;
   // From a request's first byte to the end of its head. Later: 408 and closed.

@@ -9,8 +9,6 @@
 
 namespace vesper::net {
 
-namespace {
-
 const char* reason_of(int status) {
   switch (status) {
     case 101:
@@ -41,6 +39,8 @@ const char* reason_of(int status) {
       return "Too Many Requests";
     case 431:
       return "Request Header Fields Too Large";
+    case 500:
+      return "Internal Server Error";
     case 503:
       return "Service Unavailable";
     case 507:
@@ -49,6 +49,8 @@ const char* reason_of(int status) {
       return "Other";
   }
 }
+
+namespace {
 
 void append_header(std::string_view name, std::string_view value, std::string& out) {
   out.append(name).append(": ").append(value).append("\r\n");
@@ -74,6 +76,13 @@ void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
   }
   out.append("\r\n");
   if (!form.is_head) out.append(reply.body);
+}
+
+void append_stream_head(ReplyForm form, std::string& out) {
+  out += "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n";
+  if (form.close) append_header("Connection", "close", out);
+  if (!form.is_http10) append_header("Transfer-Encoding", "chunked", out);
+  out += "\r\n";
 }
 
 HttpReply error_reply(int status, std::string_view why) {

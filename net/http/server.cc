@@ -28,6 +28,7 @@ constexpr std::chrono::milliseconds kReadTimeARound{2};
 constexpr std::size_t kHeadReadBytes = 16 * 1024;
 constexpr std::size_t kPiecesARound = 256;
 constexpr int kAcceptsARound = 256;
+constexpr int kProbeSeconds = 60;  // of silence, until TCP asks whether the client is still there
 // What the system holds for a client that does not read. No budget counts these bytes.
 constexpr int kUnsentBytes = 32 * 1024;
 // If a new connection has no room, so many open ones are examined. One of them may be ended if it
@@ -55,7 +56,8 @@ HttpServer::HttpServer(EventLoop& loop, HttpLimits limits, HttpHandler& handler)
                .requests = Budget(limits.requests),
                .client_bodies = Budget(limits.body_bytes),
                .peer_bodies = Budget(limits.peer_body_bytes),
-               .replies = Budget(limits.reply_bytes)},
+               .replies = Budget(limits.reply_bytes),
+               .dialogs = Budget(limits.dialog_bytes)},
       values_(budgets_.replies),
       long_bodies_(limits.answer_time / 2),
       scratch_(kReadBytes) {
@@ -78,6 +80,11 @@ void HttpServer::use(FileDescriptor bound) {
 
 Status HttpServer::serve() {
   VESPER_CHECK(listener_.is_open());
+  // Connections inherit it. Without it, the watch of a vanished client would last for ever.
+  const int on = 1;
+  ::setsockopt(listener_.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  ::setsockopt(listener_.get(), IPPROTO_TCP, TCP_KEEPIDLE, &kProbeSeconds, sizeof kProbeSeconds);
+  ::setsockopt(listener_.get(), IPPROTO_TCP, TCP_KEEPINTVL, &kProbeSeconds, sizeof kProbeSeconds);
   if (::listen(listener_.get(), kBacklog) != 0 ||
       ::fcntl(listener_.get(), F_SETFL, O_NONBLOCK) != 0) {
     return Error{ErrorCode::kIo,
@@ -202,9 +209,9 @@ void HttpServer::refuse_connection(int socket) {
 
 void HttpServer::on_ready(HttpConnection& connection, std::uint32_t events) {
   if (!connection.is_open()) return;
-  if ((events & (EPOLLERR | EPOLLHUP)) != 0) return end(connection);
+  if ((events & (EPOLLERR | EPOLLHUP | EPOLLRDHUP)) != 0) return end(connection);
   if ((events & EPOLLOUT) != 0) {
-    const bool has_pieces = connection.grpc || connection.long_reply;
+    const bool has_pieces = connection.grpc || connection.long_reply || connection.dialog;
     if (!has_pieces || ++pieces_ <= kPiecesARound) touch(connection);
   }
   if ((events & EPOLLIN) == 0) return;
@@ -233,7 +240,7 @@ void HttpServer::read_postponed() {
 void HttpServer::on_bytes(HttpConnection& connection) {
   // Until the reply, further input stays in the system's buffer, even the connection's end.
   if (connection.state == State::kWaiting || connection.state == State::kPipelined ||
-      connection.long_reply) {
+      connection.long_reply || connection.dialog) {
     return pause(connection);
   }
   if (connection.state == State::kClosing || connection.state == State::kRefusing ||
@@ -365,6 +372,7 @@ void HttpServer::begin_long_reply() {
 // Sends all output. While the client does not accept it, its next request has to wait.
 void HttpServer::flush(HttpConnection& connection) {
   if (connection.grpc) return flush_grpc(connection);
+  if (connection.dialog) return flush_dialog(connection);
   if (connection.long_reply) return flush_long_reply(connection);
   const std::size_t before = connection.unsent_bytes();
   const bool has_value = connection.value != nullptr;

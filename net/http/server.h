@@ -49,7 +49,9 @@ class HttpServer : private EventLoop::User,
   bool may_wait(HttpTicket ticket);
   // Sends a reply that the handler did not return at once. Ignored if the client has disconnected.
   void answer(HttpTicket ticket, const HttpReply& reply);
-  // Call before a stop: tells the gRPC clients to send their next calls to other nodes.
+  // Instead of a reply, from within HttpHandler::handle: the messages of the dialog are the body.
+  void begin_dialog(HttpTicket ticket, std::shared_ptr<Dialog> dialog);
+  // Call before a stop: ends the dialogs, and tells gRPC clients to go to other nodes.
   void go_away();
   // The connections with a gRPC call or a long reply in progress. Takes linear time.
   std::size_t unfinished();
@@ -109,6 +111,8 @@ class HttpServer : private EventLoop::User,
   std::size_t piece_bytes() const;
   bool send_piece(HttpConnection& connection, std::size_t held);
   void flush_long_reply(HttpConnection& connection);
+  void flush_dialog(HttpConnection& connection);
+  void end_pieces(HttpConnection& connection);
   void begin_grpc(HttpConnection& connection);
   void feed_grpc(HttpConnection& connection);
   void flush_grpc(HttpConnection& connection);

@@ -1,5 +1,5 @@
 // Connections whose output is made in pieces, each when the one before is sent: gRPC, and long
-// replies of HTTP/1.
+// replies and dialogs of HTTP/1.
 #include "net/http/server.h"
 
 namespace vesper::net {
@@ -39,11 +39,57 @@ void HttpServer::flush_long_reply(HttpConnection& connection) {
     if (send_piece(connection, body.memory())) watch(connection, EPOLLOUT);
     return;
   }
+  end_pieces(connection);
+}
+
+void HttpServer::end_pieces(HttpConnection& connection) {
   connection.long_reply.reset();
+  connection.dialog.reset();
   connection.unsent.give_back();
   connection.state = State::kClosing;
   if (!connection.form.close) await_head(connection);
   flush(connection);
+}
+
+// --- Dialogs ---
+
+void HttpServer::begin_dialog(HttpTicket ticket, std::shared_ptr<Dialog> dialog) {
+  HttpConnection& connection = *connections_.find(ticket);
+  connection.share.reset();
+  connection.place.reset();
+  connection.state = State::kMeasuring;
+  connection.form.close |= connection.form.is_http10;
+  connection.dialog = std::move(dialog);
+  connection.dialog->begin(
+      connection.form.is_http10 ? Dialog::Framing::kNone : Dialog::Framing::kChunks, budgets_,
+      connection.client, [this, &connection] { touch(connection); });
+  if (is_leaving_) connection.dialog->finish(server_stopped());
+  touch(connection);
+}
+
+void HttpServer::flush_dialog(HttpConnection& connection) {
+  Dialog& dialog = *connection.dialog;
+  if (!connection.has_output()) {
+    connection.active_at = loop_.now();
+    if (connection.state == State::kMeasuring && (dialog.has_output() || dialog.is_finished())) {
+      connection.state = State::kProducing;
+      if (dialog.error() && !dialog.has_output()) {
+        append_reply(dialog.error_as_reply(), connection.form, connection.output);
+        return end_pieces(connection);
+      }
+      append_stream_head(connection.form, connection.output);
+    }
+    dialog.write(piece_bytes(), connection.output);
+    if (dialog.is_finished() && !dialog.has_output()) {
+      if (!connection.form.is_http10) connection.output += "0\r\n\r\n";
+      return end_pieces(connection);
+    }
+  }
+  if (!send_piece(connection, 0)) return;
+  const bool has_more = connection.has_output() || dialog.has_output() || dialog.is_finished();
+  connections_.set_deadline(connection,
+                            has_more ? connection.active_at + limits_.write_time : kNever);
+  watch(connection, has_more ? EPOLLOUT : EPOLLRDHUP);
 }
 
 // --- gRPC ---
@@ -87,7 +133,7 @@ void HttpServer::flush_grpc(HttpConnection& connection) {
 void HttpServer::on_grpc_late(HttpConnection& connection) {
   const auto silence = loop_.now() - connection.active_at;
   if (connection.has_output() && silence >= limits_.write_time) return end(connection);
-  if (silence >= limits_.idle_time) connection.grpc->go_away();
+  if (silence >= limits_.idle_time && !connection.grpc->is_busy()) connection.grpc->go_away();
   connection.grpc->expire();
   touch(connection);
 }
@@ -95,7 +141,9 @@ void HttpServer::on_grpc_late(HttpConnection& connection) {
 std::size_t HttpServer::unfinished() {
   std::size_t count = 0;
   connections_.for_each([&](const HttpConnection& each) {
-    if (each.long_reply || (each.grpc && (each.grpc->has_calls() || each.has_output()))) ++count;
+    if (each.long_reply || each.dialog ||
+        (each.grpc && (each.grpc->has_calls() || each.has_output())))
+      ++count;
   });
   return count;
 }
@@ -104,6 +152,7 @@ void HttpServer::go_away() {
   if (std::exchange(is_leaving_, true)) return;
   connections_.for_each([](HttpConnection& each) {
     if (each.grpc) each.grpc->go_away();
+    if (each.dialog) each.dialog->finish(server_stopped());
   });
 }
 

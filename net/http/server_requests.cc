@@ -127,7 +127,8 @@ void HttpServer::handle(HttpConnection& connection) {
                       .body = connection.reader.take_body(),
                       .idempotency_key = {},
                       .upgrade = std::string(head.upgrade),
-                      .client = connection.client->hash()};
+                      .client = connection.client->hash(),
+                      .needs_leader = head.needs_leader};
   if (head.idempotency_key) request.idempotency_key = std::string(*head.idempotency_key);
   connection.state = State::kWaiting;
   connections_.set_deadline(connection, kNever);

@@ -1,7 +1,9 @@
 // A light load generator for etcd's gRPC API, on one thread. Each client has its own connection and
 // one request in progress. Every reply is checked. Prints one line of JSON.
-//   etcd_load IPV4:PORT put|get|fill CLIENTS SECONDS KEYS [PREFIX [FILE]]
-// `fill` puts each key once. FILE gets the start and end of each request, in ns of CLOCK_MONOTONIC.
+//   etcd_load IPV4:PORT OP CLIENTS SECONDS KEYS [PREFIX [FILE]]
+// OP: `put`, `get`; `fill` puts each key once; `grant` makes leases 1 to KEYS for PREFIX
+// seconds; `renew` keeps them alive; `watch` gives each client one key, whose values are the times
+// of their puts. FILE gets the start and end of each request. Times are ns of CLOCK_MONOTONIC.
 #include <arpa/inet.h>
 #include <fmt/os.h>
 #include <netinet/tcp.h>
@@ -11,6 +13,7 @@
 #include <algorithm>
 #include <chrono>
 #include <deque>
+#include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 #include <random>
 #include <vector>
@@ -66,20 +69,49 @@ class Client {
     request_.assign(5, '\0');
     protozero::pbf_writer(request_).add_bytes(1, key);
     if (!is_get) protozero::pbf_writer(request_).add_bytes(2, value_);
-    request_[4] = static_cast<char>(request_.size() - 5);
     if (!is_get) value_.clear();
-    const nghttp2_nv headers[] = {
-        header(":method", "POST"),
-        header(":scheme", "http"),
-        header(":authority", "localhost"),
-        header(":path", is_get ? "/etcdserverpb.KV/Range" : "/etcdserverpb.KV/Put"),
-        header("content-type", "application/grpc"),
-        header("te", "trailers")};
+    begin(is_get ? "/etcdserverpb.KV/Range" : "/etcdserverpb.KV/Put");
+  }
+  void grant(std::uint64_t lease, std::uint64_t seconds) {
+    protozero::pbf_writer(request_.assign(5, '\0')).add_uint64(1, seconds);
+    protozero::pbf_writer(request_).add_uint64(2, lease);
+    begin("/etcdserverpb.Lease/LeaseGrant");
+  }
+  void renew(std::uint64_t lease) {
+    protozero::pbf_writer(request_.assign(5, '\0')).add_uint64(1, lease);
+    is_stream_ = true;
+    begin("/etcdserverpb.Lease/LeaseKeepAlive");
+  }
+  void watch(const std::string& key) {
+    std::string create;
+    protozero::pbf_writer(create).add_bytes(1, key);
+    protozero::pbf_writer(request_.assign(5, '\0')).add_message(1, create);
+    is_stream_ = true;
+    begin("/etcdserverpb.Watch/Watch");
+  }
+  // The next whole message of a stream; empty: none.
+  std::string take_message() {
+    std::uint32_t size = 0;
+    if (reply_.size() >= 5) std::memcpy(&size, &reply_[1], sizeof size);
+    if (reply_.size() < 5 + ntohl(size)) return {};
+    std::string message = reply_.substr(5, ntohl(size));
+    reply_.erase(0, 5 + message.size());
+    return message;
+  }
+  void begin(const char* method) {
+    request_[4] = static_cast<char>(request_.size() - 5);
+    began = now_ns();
+    if (is_stream_ && nghttp2_session_resume_data(session_, 1) == 0) return;
+    const nghttp2_nv headers[] = {header(":method", "POST"),
+                                  header(":scheme", "http"),
+                                  header(":authority", "localhost"),
+                                  header(":path", method),
+                                  header("content-type", "application/grpc"),
+                                  header("te", "trailers")};
     const nghttp2_data_provider provider{{}, on_read};
     nghttp2_submit_request(session_, nullptr, headers, std::size(headers), &provider, nullptr);
     reply_.clear();
     status_ = "none";
-    began = now_ns();
   }
   void send() {
     output_.clear();
@@ -125,7 +157,9 @@ class Client {
   static ssize_t on_read(nghttp2_session*, std::int32_t, std::uint8_t* to, std::size_t most,
                          std::uint32_t* flags, nghttp2_data_source*, void* client) {
     const std::size_t size = self(client).request_.copy(reinterpret_cast<char*>(to), most);
-    if (self(client).request_.erase(0, size).empty()) *flags = NGHTTP2_DATA_FLAG_EOF;
+    if (size == 0) return NGHTTP2_ERR_DEFERRED;
+    if (self(client).request_.erase(0, size).empty() && !self(client).is_stream_)
+      *flags = NGHTTP2_DATA_FLAG_EOF;
     return static_cast<ssize_t>(size);
   }
 
@@ -133,6 +167,7 @@ class Client {
   nghttp2_session* session_ = nullptr;
   std::string request_, output_, reply_, status_;
   std::string value_;  // that the reply must contain
+  bool is_stream_ = false;
   bool is_over_ = false;
 };
 
@@ -158,10 +193,30 @@ struct Results {
   }
 };
 
+// Of a keep-alive, or of a watcher. Adds each renewal and each event.
+void take_stream(Client& client, bool is_watch, Results& results) {
+  for (std::string message; !(message = client.take_message()).empty();) {
+    protozero::pbf_reader reply(message);
+    if (!is_watch) {
+      require(reply.next(3) && reply.get_int64() > 0, "a lease has ended");
+      results.times.push_back({client.began, now_ns()});
+    }
+    while (reply.next(11)) {
+      protozero::pbf_reader event = reply.get_message();
+      require(event.next(2), "an event without a key");
+      protozero::pbf_reader record = event.get_message();
+      require(record.next(5), "an event without a value");
+      const std::int64_t put_at = std::stoll(record.get_string());
+      require(std::exchange(client.began, put_at) < put_at, "an event is repeated or late");
+      results.times.push_back({put_at, now_ns()});
+    }
+  }
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
-  require(argc >= 6, "usage: IPV4:PORT put|get|fill CLIENTS SECONDS KEYS [PREFIX [FILE]]");
+  require(argc >= 6, "usage: IPV4:PORT OP CLIENTS SECONDS KEYS [PREFIX [FILE]]");
   const std::string address = argv[1];
   const std::string op = argv[2];
   const std::uint64_t keys = std::stoull(argv[5]);
@@ -175,26 +230,36 @@ int main(int argc, char** argv) {
 
   const std::int64_t start = now_ns();
   const std::int64_t end = start + std::stoll(argv[4]) * 1'000'000'000;
+  const bool is_watch = op == "watch";
   std::mt19937_64 random;
   std::uint64_t asked = 0;
   const auto ask_next = [&](Client& client) {
-    if (now_ns() >= end || (op == "fill" && asked == keys)) return;
-    const std::uint64_t key = op == "fill" ? asked : random() % keys;
-    client.ask(op == "get", fmt::format("{}{:08}", argc > 6 ? argv[6] : "key-", key));
+    const bool is_once = op == "fill" || op == "grant";
+    if (now_ns() >= end || (is_once && asked == keys)) return;
+    const std::uint64_t key = (is_once || is_watch ? asked : random()) % keys;
     ++asked;
+    if (op == "grant") return client.grant(key + 1, argc > 6 ? std::stoull(argv[6]) : 600);
+    if (op == "renew") return client.renew(key + 1);
+    const std::string name = fmt::format("{}{:08}", argc > 6 ? argv[6] : "key-", key);
+    is_watch ? client.watch(name) : client.ask(op == "get", name);
   };
   for (Client& client : clients) {
     ask_next(client);
     client.send();
   }
   Results results;
-  while (results.times.size() + results.errors < asked) {
+  while (is_watch ? now_ns() < end : results.times.size() + results.errors < asked) {
     epoll_event events[256];
-    const int count = ::epoll_wait(epoll, events, std::size(events), 20'000);
-    require(count != 0, "no reply for 20 seconds");
+    const int count = ::epoll_wait(epoll, events, std::size(events), is_watch ? 100 : 20'000);
+    require(is_watch || count != 0, "no reply for 20 seconds");
     for (int i = 0; i < count; ++i) {
       Client& client = *static_cast<Client*>(events[i].data.ptr);
-      if (client.receive()) {
+      if (is_watch || op == "renew") {
+        require(!client.receive(), "a stream has ended");
+        const std::size_t before = results.times.size();
+        take_stream(client, is_watch, results);
+        if (!is_watch && results.times.size() > before) ask_next(client);
+      } else if (client.receive()) {
         results.add(client);
         ask_next(client);
       }

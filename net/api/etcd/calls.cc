@@ -1,5 +1,6 @@
 #include "net/api/etcd/calls.h"
 
+#include "net/api/etcd/conversation.h"
 #include "net/api/routes.h"
 #include "net/http/json.h"
 
@@ -10,6 +11,8 @@ namespace {
 // A response within both limits is written at once.
 constexpr std::size_t kShortRecords = 32;
 constexpr std::size_t kShortBytes = 16 * 1024;
+// In the body of one stream.
+constexpr std::size_t kJsonRequests = 1024;
 
 // gRPC's own service, and its answer SERVING.
 constexpr std::string_view kHealthCheck = "/grpc.health.v1.Health/Check";
@@ -18,16 +21,6 @@ constexpr std::string_view kServing = "\x08\x01";
 // etcd's clients do not repeat a write after this error.
 GrpcError timed_out() {
   return {GrpcCode::kUnavailable, "etcdserver: request timed out"};
-}
-GrpcError no_leader() {
-  return {GrpcCode::kUnavailable, "etcdserver: no leader"};
-}
-
-GrpcError why_not(const node::Answer& answer, bool has_leader) {
-  if (const auto* failed = std::get_if<node::Failed>(&answer)) return error_of(failed->why);
-  if (std::holds_alternative<node::DiskFull>(answer)) return error_of(kv::Failure::kNoSpace);
-  if (std::holds_alternative<node::Overloaded>(answer)) return too_many_requests();
-  return std::holds_alternative<node::Rejected>(answer) && !has_leader ? no_leader() : timed_out();
 }
 
 int http_status_of(GrpcCode code) {
@@ -43,6 +36,7 @@ int http_status_of(GrpcCode code) {
       return 412;
     case GrpcCode::kResourceExhausted:
       return 429;
+    case GrpcCode::kUnknown:
     case GrpcCode::kInternal:
       return 500;
     case GrpcCode::kUnimplemented:
@@ -55,6 +49,19 @@ int http_status_of(GrpcCode code) {
   VESPER_UNREACHABLE();
 }
 
+}  // namespace
+
+GrpcError no_leader() {
+  return {GrpcCode::kUnavailable, "etcdserver: no leader"};
+}
+
+GrpcError why_not(const node::Answer& answer, bool has_leader) {
+  if (const auto* failed = std::get_if<node::Failed>(&answer)) return error_of(failed->why);
+  if (std::holds_alternative<node::DiskFull>(answer)) return error_of(kv::Failure::kNoSpace);
+  if (std::holds_alternative<node::Overloaded>(answer)) return too_many_requests();
+  return std::holds_alternative<node::Rejected>(answer) && !has_leader ? no_leader() : timed_out();
+}
+
 HttpReply json_error(const GrpcError& error) {
   std::string text;
   append_json_string(error.message, text);
@@ -62,8 +69,6 @@ HttpReply json_error(const GrpcError& error) {
           .body = fmt::format(R"({{"error":{0},"message":{0},"code":{1}}})", text,
                               static_cast<int>(error.code))};
 }
-
-}  // namespace
 
 // --- Requests ---
 
@@ -83,6 +88,10 @@ void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
 std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest& request,
                                         HttpServer& server, HttpTicket ticket) {
   if (request.method != "POST") return api::method_not_allowed(request.method, "POST");
+  if (std::holds_alternative<Method::Open>(method.how)) {
+    converse(method, request, {&server, ticket});
+    return std::nullopt;
+  }
   const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body);
   if (!protobuf.ok()) return json_error({GrpcCode::kInvalidArgument, protobuf.error().message});
   if (!server.may_wait(ticket)) return json_error(too_many_requests());
@@ -95,35 +104,97 @@ std::optional<GrpcError> Calls::ask(RequestId id, const Method& method, std::str
                                     Client client) {
   auto read = read_request(method, protobuf);
   if (auto* error = std::get_if<GrpcError>(&read)) return std::move(*error);
-  operation_.clear();
-  kv::encode_operation(std::get<kv::Operation>(read), operation_);
-  if (!runtime_.ask(id, node::Call{as_text(operation_)})) {
-    return GrpcError{GrpcCode::kUnavailable, "etcdserver: server stopped"};
-  }
+  if (!runtime_.ask(id, node::Call{encoded(std::get<kv::Operation>(read))}))
+    return server_stopped();
   waiting_.emplace(id.value(), std::move(client));
   return std::nullopt;
 }
 
+std::string_view Calls::encoded(const kv::Operation& operation) {
+  operation_.clear();
+  kv::encode_operation(operation, operation_);
+  return as_text(operation_);
+}
+
+// --- Conversations ---
+
+std::shared_ptr<Dialog> Calls::open_dialog(const GrpcCall& call) {
+  const Method* const method = find_grpc_method(call.method());
+  const auto* open = method == nullptr ? nullptr : std::get_if<Method::Open>(&method->how);
+  return open == nullptr ? nullptr : (*open)({*this, Encoding::kProtobuf, call.needs_leader()});
+}
+
+// The body has the requests one after another.
+void Calls::converse(const Method& method, const HttpRequest& request, JsonClient client) {
+  const auto conversation =
+      std::get<Method::Open>(method.how)({*this, Encoding::kJson, request.needs_leader});
+  client.server->begin_dialog(client.ticket, conversation);
+  std::string_view rest = request.body;
+  std::size_t count = 0;
+  do {
+    if (++count > kJsonRequests) return conversation->finish(too_many_requests());
+    JsonReader reader(rest);
+    std::string_view skipped;
+    const std::size_t size = reader.value(skipped) ? reader.offset() : rest.size();
+    const Result<std::string> protobuf = protobuf_of_json(*method.request, rest.substr(0, size));
+    if (!protobuf.ok())
+      return conversation->finish(GrpcError{GrpcCode::kInvalidArgument, protobuf.error().message});
+    conversation->on_request(protobuf.value());
+    rest.remove_prefix(size);
+  } while (rest.find_first_not_of(" \t\r\n") != std::string_view::npos);
+  conversation->on_requests_end();
+}
+
+RequestId Calls::ask_for(Conversation& asker, const node::Request& request, Then then,
+                         Then if_over) {
+  const RequestId id = runtime_.new_request();
+  if (runtime_.ask(id, request)) {
+    steps_.emplace(id.value(), Step{asker.weak_from_this(), std::move(then), std::move(if_over)});
+  } else {
+    asker.finish(server_stopped());
+  }
+  return id;
+}
+
+void Calls::after_turn() {
+  for (const auto& [step, answer] : due_) {
+    const auto conversation = step.conversation.lock();
+    if (conversation && !conversation->is_finished()) {
+      step.then(answer);
+    } else if (step.if_over) {
+      step.if_over(answer);
+    }
+  }
+  due_.clear();
+}
+
 // --- Answers ---
+
+Responder Calls::responder() const {
+  const node::NodeView& view = runtime_.view();
+  return {view.cluster.value(), member_id(view.id), view.term.value()};
+}
 
 void Calls::answered(RequestId id, const node::Answer& answer) {
   const auto waiting = waiting_.extract(id.value());
-  if (!waiting) return;  // a Cancel
+  if (!waiting) {
+    if (auto step = steps_.extract(id.value())) due_.emplace_back(std::move(step.mapped()), answer);
+    return;
+  }
   if (const auto* called = std::get_if<node::Called>(&answer))
     return reply(waiting.mapped(), *called);
   fail(waiting.mapped(), why_not(answer, runtime_.view().leader.has_value()));
 }
 
 void Calls::ended() {
+  steps_.clear();
   for (const auto& [id, client] : std::exchange(waiting_, {})) fail(client, timed_out());
 }
 
 void Calls::reply(const Client& client, const node::Called& called) {
   const auto* json = std::get_if<JsonClient>(&client);
-  const node::NodeView& view = runtime_.view();
-  // To etcd's clients, the member id 0 means none.
-  Response response(json != nullptr ? Encoding::kJson : Encoding::kProtobuf,
-                    {view.cluster.value(), view.id.value() + 1, view.term.value()}, called.outcome);
+  Response response(json != nullptr ? Encoding::kJson : Encoding::kProtobuf, responder(),
+                    called.outcome);
   if (response.records() <= kShortRecords && response.measure() && response.left() <= kShortBytes) {
     text_.clear();
     response.write(kShortBytes, text_);

@@ -13,12 +13,24 @@ namespace vesper::net::etcd {
 
 // Enough for the longest request, with its bytes in base64.
 inline constexpr std::size_t kJsonBytes = 3 * 1024 * 1024;
+// Clients choose their ways by it. Kubernetes asks for progress only from 3.5.13 on.
+inline constexpr std::string_view kEtcdVersion = "3.5.13";
+
+// To etcd's clients, the member id 0 means none.
+inline std::uint64_t member_id(NodeId node) {
+  return node.value() + 1;
+}
+GrpcError no_leader();
+GrpcError why_not(const node::Answer& answer, bool has_leader);
+HttpReply json_error(const GrpcError& error);
 
 class Calls {
  public:
   explicit Calls(Runtime& runtime) : runtime_(runtime) {}
 
   static bool has_method(std::string_view grpc_path);
+  // Nullptr: the method is a plain call.
+  std::shared_ptr<Dialog> open_dialog(const GrpcCall& call);
   void on_grpc(const std::shared_ptr<GrpcCall>& call);
   // Nullopt: the reply comes later.
   std::optional<HttpReply> on_json(const Method& method, const HttpRequest& request,
@@ -26,10 +38,25 @@ class Calls {
 
   // As in Asker.
   void answered(RequestId id, const node::Answer& answer);
+  void after_turn();
   void ended();
   std::size_t waiting() const { return waiting_.size(); }
 
+  // --- For conversations ---
+  using Then = std::function<void(const node::Answer&)>;
+  // `if_over` gets the answer instead of `then` if the conversation is over by then.
+  RequestId ask_for(Conversation& asker, const node::Request& request, Then then, Then if_over);
+  // Valid until the next call.
+  std::string_view encoded(const kv::Operation& operation);
+  Responder responder() const;
+  Runtime& runtime() { return runtime_; }
+
  private:
+  struct Step {
+    std::weak_ptr<Conversation> conversation;
+    Then then;
+    Then if_over;
+  };
   struct JsonClient {
     HttpServer* server;
     HttpTicket ticket;
@@ -38,11 +65,15 @@ class Calls {
 
   std::optional<GrpcError> ask(RequestId id, const Method& method, std::string_view protobuf,
                                Client client);
+  void converse(const Method& method, const HttpRequest& request, JsonClient client);
   void reply(const Client& client, const node::Called& called);
   static void fail(const Client& client, const GrpcError& error);
 
   Runtime& runtime_;
   std::unordered_map<std::uint64_t, Client> waiting_;  // by request
+  std::unordered_map<std::uint64_t, Step> steps_;      // by request
+  // They go on after the node's turn, because they may ask it again.
+  std::vector<std::pair<Step, node::Answer>> due_;
   std::vector<std::byte> operation_;
   std::string text_;
 };

@@ -11,7 +11,7 @@ namespace vesper::net::etcd {
 
 struct Message;
 
-enum class Type : std::uint8_t { kInt, kUnsigned, kBool, kEnum, kBytes, kMessage, kList };
+enum class Type : std::uint8_t { kInt, kUnsigned, kBool, kEnum, kBytes, kText, kMessage, kList };
 
 struct Field {
   std::uint32_t number = 0;
@@ -114,10 +114,67 @@ inline constexpr Field kGrantRequestFields[] = {
 };
 inline constexpr Message kGrantRequest{kGrantRequestFields};
 
-inline constexpr Field kRevokeRequestFields[] = {
+// To revoke, to keep alive, and for the time to live.
+inline constexpr Field kLeaseRequestFields[] = {
     {1, "ID"},
+    {2, "keys", Type::kBool},
 };
-inline constexpr Message kRevokeRequest{kRevokeRequestFields};
+inline constexpr Message kLeaseRequest{kLeaseRequestFields};
+
+inline constexpr Message kEmpty;
+
+inline constexpr std::string_view kFilters[] = {"NOPUT", "NODELETE"};
+inline constexpr Field kWatchCreateFields[] = {
+    {1, "key", Type::kBytes},
+    {2, "range_end", Type::kBytes},
+    {3, "start_revision"},
+    {4, "progress_notify", Type::kBool},
+    {5, "filters", Type::kList, nullptr, kFilters},
+    {6, "prev_kv", Type::kBool},
+    {7, "watch_id"},
+    {8, "fragment", Type::kBool},
+};
+inline constexpr Message kWatchCreate{kWatchCreateFields};
+
+inline constexpr Field kWatchCancelFields[] = {
+    {1, "watch_id"},
+};
+inline constexpr Message kWatchCancel{kWatchCancelFields};
+
+inline constexpr Field kWatchRequestFields[] = {
+    {1, "create_request", Type::kMessage, &kWatchCreate},
+    {2, "cancel_request", Type::kMessage, &kWatchCancel},
+    {3, "progress_request", Type::kMessage, &kEmpty},
+};
+inline constexpr Message kWatchRequest{kWatchRequestFields};
+
+// Lock, Leader and Observe have its first fields.
+inline constexpr Field kCampaignRequestFields[] = {
+    {1, "name", Type::kBytes},
+    {2, "lease"},
+    {3, "value", Type::kBytes},
+};
+inline constexpr Message kCampaignRequest{kCampaignRequestFields};
+
+inline constexpr Field kUnlockRequestFields[] = {
+    {1, "key", Type::kBytes},
+};
+inline constexpr Message kUnlockRequest{kUnlockRequestFields};
+
+inline constexpr Field kLeaderKeyFields[] = {
+    {1, "name", Type::kBytes},
+    {2, "key", Type::kBytes},
+    {3, "rev"},
+    {4, "lease"},
+};
+inline constexpr Message kLeaderKey{kLeaderKeyFields};
+
+// Resign has its first field.
+inline constexpr Field kProclaimRequestFields[] = {
+    {1, "leader", Type::kMessage, &kLeaderKey},
+    {2, "value", Type::kBytes},
+};
+inline constexpr Message kProclaimRequest{kProclaimRequestFields};
 
 // --- Responses. Each begins with the header ---
 
@@ -172,11 +229,60 @@ inline constexpr Field kResponseOpFields[] = {
 };
 inline constexpr Message kResponseOp{kResponseOpFields};
 
-inline constexpr Field kGrantResponseFields[] = {
+// Of the time to live. A grant and a keep-alive have its first fields.
+inline constexpr Field kLeaseResponseFields[] = {
     {2, "ID"},
     {3, "TTL"},
+    {4, "grantedTTL"},
+    {5, "keys", Type::kList},
 };
-inline constexpr Message kGrantResponse{kGrantResponseFields};
+inline constexpr Message kLeaseResponse{kLeaseResponseFields};
+
+inline constexpr std::string_view kEventTypes[] = {"PUT", "DELETE"};
+inline constexpr Field kEventFields[] = {
+    {1, "type", Type::kEnum, nullptr, kEventTypes},
+    {2, "kv", Type::kMessage},
+    {3, "prev_kv", Type::kMessage},
+};
+inline constexpr Message kEvent{kEventFields};
+
+inline constexpr Field kWatchResponseFields[] = {
+    {2, "watch_id"},
+    {3, "created", Type::kBool},
+    {4, "canceled", Type::kBool},
+    {5, "compact_revision"},
+    {6, "cancel_reason", Type::kText},
+    {7, "fragment", Type::kBool},
+    {11, "events", Type::kList},
+};
+inline constexpr Message kWatchResponse{kWatchResponseFields};
+
+inline constexpr Field kMemberFields[] = {
+    {1, "ID", Type::kUnsigned},
+    {2, "name", Type::kText},
+    {3, "peerURLs", Type::kList},
+    {4, "clientURLs", Type::kList},
+    {5, "isLearner", Type::kBool},
+};
+inline constexpr Message kMember{kMemberFields};
+
+inline constexpr Field kStatusResponseFields[] = {
+    {2, "version", Type::kText},
+    {3, "dbSize"},
+    {4, "leader", Type::kUnsigned},
+    {5, "raftIndex", Type::kUnsigned},
+    {6, "raftTerm", Type::kUnsigned},
+    {7, "raftAppliedIndex", Type::kUnsigned},
+    {9, "dbSizeInUse"},
+    {10, "isLearner", Type::kBool},
+};
+inline constexpr Message kStatusResponse{kStatusResponseFields};
+
+// The responses that have one field.
+inline constexpr Field kLeasesField{2, "leases", Type::kList};
+inline constexpr Field kMembersField{2, "members", Type::kList};
+inline constexpr Field kLockKeyField{2, "key", Type::kBytes};
+inline constexpr Field kLeaderField{2, "leader", Type::kMessage};
 
 // clang-format on
 

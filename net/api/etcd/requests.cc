@@ -2,9 +2,8 @@
 
 #include <openssl/rand.h>
 
-#include <protozero/pbf_reader.hpp>
-
 #include "core/base/limits.h"
+#include "net/api/etcd/conversation.h"
 
 namespace vesper::net::etcd {
 
@@ -13,42 +12,6 @@ namespace {
 // etcd's defaults.
 constexpr std::size_t kLongestRequest = 1536 * 1024;
 constexpr std::int64_t kLeastSeconds = 2;
-
-// The fields of one message. Like protozero, it throws if the bytes are not protobuf.
-class FieldReader {
- public:
-  explicit FieldReader(std::string_view bytes) : in_(bytes.data(), bytes.size()) {}
-
-  // Skips a field that was not read.
-  bool next() {
-    if (std::exchange(is_unread_, true)) in_.skip();
-    return in_.next();
-  }
-  // These read the current field if it is this one.
-  void read(const Field& field, std::int64_t& to) {
-    if (takes(field, protozero::pbf_wire_type::varint)) to = in_.get_int64();
-  }
-  void read(const Field& field, bool& to) {
-    if (takes(field, protozero::pbf_wire_type::varint)) to = in_.get_int64() != 0;
-  }
-  bool read(const Field& field, std::string_view& to) {
-    if (!takes(field, protozero::pbf_wire_type::length_delimited)) return false;
-    const protozero::data_view view = in_.get_view();
-    to = {view.data(), view.size()};
-    return true;
-  }
-
- private:
-  bool takes(const Field& field, protozero::pbf_wire_type type) {
-    if (in_.tag() != field.number) return false;
-    if (in_.wire_type() != type) throw protozero::unknown_pbf_wire_type_exception();
-    is_unread_ = false;
-    return true;
-  }
-
-  protozero::pbf_reader in_;
-  bool is_unread_ = false;
-};
 
 bool is_value_of(const Field& field, std::int64_t number) {
   return number >= 0 && number < std::ssize(field.values);
@@ -155,7 +118,7 @@ kv::Compare RequestReader::compare(std::string_view bytes) {
 
 kv::Operation RequestReader::nested(std::string_view bytes) {
   std::string_view inner;
-  decltype(Method::read) read = nullptr;
+  Method::Read read = nullptr;
   for (FieldReader in(bytes); in.next();) {
     if (in.read(kRequestOp["request_range"], inner)) read = &RequestReader::range;
     if (in.read(kRequestOp["request_put"], inner)) read = &RequestReader::put;
@@ -192,17 +155,13 @@ kv::Operation RequestReader::grant(std::string_view bytes) {
     in.read(kGrantRequest["ID"], grant.lease);
   }
   grant.seconds = std::max(grant.seconds, kLeastSeconds);
-  while (grant.lease == 0) {
-    VESPER_CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(&grant.lease), sizeof grant.lease) ==
-                 1);
-    grant.lease &= INT64_MAX;
-  }
+  if (grant.lease == 0) grant.lease = new_lease_id();
   return {grant};
 }
 
 kv::Operation RequestReader::revoke(std::string_view bytes) {
   kv::Revoke revoke;
-  for (FieldReader in(bytes); in.next();) in.read(kRevokeRequest["ID"], revoke.lease);
+  for (FieldReader in(bytes); in.next();) in.read(kLeaseRequest["ID"], revoke.lease);
   return {revoke};
 }
 
@@ -217,13 +176,16 @@ constexpr Method kMethods[] = {
     {"/etcdserverpb.KV/Txn", "kv/txn", &kTxnRequest, &RequestReader::transaction},
     {"/etcdserverpb.KV/Compact", "kv/compaction", &kCompactionRequest, &RequestReader::compact},
     {"/etcdserverpb.Lease/LeaseGrant", "lease/grant", &kGrantRequest, &RequestReader::grant},
-    {"/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", &kRevokeRequest, &RequestReader::revoke},
-    {"/etcdserverpb.Lease/LeaseRevoke", "kv/lease/revoke", &kRevokeRequest, &RequestReader::revoke},
+    {"/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", &kLeaseRequest, &RequestReader::revoke},
 };
 
 const Method* find_method(std::string_view Method::*by, std::string_view path) {
-  for (const Method& method : kMethods) {
-    if (method.*by == path) return &method;
+  static const std::span<const Method> services[] = {kMethods, watch_methods(), lease_methods(),
+                                                     election_methods(), cluster_methods()};
+  for (const auto service : services) {
+    for (const Method& method : service) {
+      if (method.*by == path) return &method;
+    }
   }
   return nullptr;
 }
@@ -261,8 +223,9 @@ const Method* find_grpc_method(std::string_view path) {
 
 const Method* find_json_method(std::string_view path) {
   for (const std::string_view prefix : {"/v3/", "/v3beta/"}) {
-    if (path.starts_with(prefix))
-      return find_method(&Method::json_path, path.substr(prefix.size()));
+    if (!path.starts_with(prefix)) continue;
+    path.remove_prefix(prefix.size());
+    return find_method(&Method::json_path, path.substr(path.starts_with("kv/lease/") ? 3 : 0));
   }
   return nullptr;
 }
@@ -272,13 +235,22 @@ std::variant<kv::Operation, GrpcError> read_request(const Method& method,
   if (protobuf.size() > kLongestRequest) return error_of(kv::Failure::kTooLarge);
   try {
     RequestReader reader;
-    kv::Operation operation = (reader.*method.read)(protobuf);
+    kv::Operation operation = (reader.*std::get<Method::Read>(method.how))(protobuf);
     if (reader.error) return std::move(*reader.error);
     return operation;
   } catch (const protozero::exception& error) {
-    return GrpcError{GrpcCode::kInternal,
-                     std::string("grpc: error unmarshalling request: ") + error.what()};
+    return not_protobuf(error);
   }
+}
+
+GrpcError not_protobuf(const std::exception& error) {
+  return {GrpcCode::kInternal, std::string("grpc: error unmarshalling request: ") + error.what()};
+}
+
+kv::LeaseId new_lease_id() {
+  kv::LeaseId id = 0;
+  while (id <= 0) VESPER_CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(&id), sizeof id) == 1);
+  return id;
 }
 
 GrpcError error_of(kv::Failure failure) {

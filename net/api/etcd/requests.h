@@ -11,12 +11,18 @@
 namespace vesper::net::etcd {
 
 class RequestReader;
+class Conversation;
+struct Opening;
 
 struct Method {
+  // It is one operation on the store, or a conversation (conversation.h).
+  using Read = kv::Operation (RequestReader::*)(std::string_view);
+  using Open = std::shared_ptr<Conversation> (*)(const Opening&);
+
   std::string_view grpc_path;
   std::string_view json_path;  // after /v3/
   const Message* request;
-  kv::Operation (RequestReader::*read)(std::string_view);
+  std::variant<Read, Open> how;
 };
 // Nullptr: there is no such method.
 const Method* find_grpc_method(std::string_view path);
@@ -29,5 +35,7 @@ std::variant<kv::Operation, GrpcError> read_request(const Method& method,
 Result<std::string> protobuf_of_json(const Message& message, std::string_view json);
 
 GrpcError error_of(kv::Failure failure);
+GrpcError not_protobuf(const std::exception& error);
+kv::LeaseId new_lease_id();
 
 }  // namespace vesper::net::etcd

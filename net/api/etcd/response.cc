@@ -1,48 +1,11 @@
 #include "net/api/etcd/response.h"
 
-#include <protozero/buffer_string.hpp>
-#include <protozero/varint.hpp>
-
 #include "core/store/work.h"
 #include "net/http/base64.h"
 
 namespace vesper::net::etcd {
 
 constexpr std::size_t kMeasuredAtOnce = 512;  // records
-
-// Appends fields in either encoding. Both leave out what is zero or empty.
-struct FieldOutput {
-  bool is_json;
-  std::string& out;
-
-  void varint(std::uint64_t number) const { protozero::add_varint_to_buffer(&out, number); }
-  void comma() const {
-    if (!out.ends_with('{') && !out.ends_with('[')) out += ',';
-  }
-  void name(const Field& field) const {
-    if (!is_json) return varint(field.number << 3 | (field.type >= Type::kBytes ? 2 : 0));
-    comma();
-    out.append(1, '"').append(field.name).append("\":");
-  }
-  void number(const Field& field, auto value) const {
-    if (!value) return;
-    name(field);
-    if (!is_json) return varint(static_cast<std::uint64_t>(value));
-    out += field.type == Type::kBool ? "true" : '"' + std::to_string(value) + '"';
-  }
-  // Bytes in three steps. All parts except the last must be a multiple of 3 long.
-  void begin_bytes(const Field& field, std::size_t size) const {
-    name(field);
-    is_json ? out.push_back('"') : varint(size);
-  }
-  void bytes(std::string_view part) const {
-    is_json ? append_base64(part, out) : void(out += part);
-  }
-  void end_bytes() const { json("\""); }
-  void json(std::string_view text) const {
-    if (is_json) out += text;
-  }
-};
 
 namespace {
 
@@ -66,7 +29,7 @@ class Response::FrameWriter {
   std::size_t write() {
     to_.out.reserve(64);
     to_.json("{");
-    header(response_.responder_, response_.outcome_->revision);
+    to_.header(response_.responder_, response_.outcome_->revision);
     std::visit([this](const auto& each) { this->fields(each); }, next_part());
     to_.json("}");
     return size();
@@ -79,12 +42,7 @@ class Response::FrameWriter {
   // One message, or one element of a list.
   template <class Content>
   void nest(const Field& field, Content content) {
-    if (to_.is_json) {
-      field.type == Type::kList ? to_.comma() : to_.name(field);
-      to_.json("{");
-      content();
-      return to_.json("}");
-    }
+    if (to_.is_json) return to_.message(field, content);
     const std::size_t offset = to_.out.size();
     const std::size_t begin = size();
     const std::size_t first_gap = gap_;
@@ -104,15 +62,6 @@ class Response::FrameWriter {
     if (is_list) to_.json("]");
   }
 
-  void header(const Responder& responder, kv::Revision revision) {
-    nest(kHeaderField, [&] {
-      to_.number(kHeader["cluster_id"], responder.cluster);
-      to_.number(kHeader["member_id"], responder.member);
-      to_.number(kHeader["revision"], revision);
-      to_.number(kHeader["raft_term"], responder.term);
-    });
-  }
-
   void fields(const kv::Ranged& part) {
     if (!part.records.empty()) gap();
     to_.number(kRangeResponse["more"], part.has_more);
@@ -126,16 +75,15 @@ class Response::FrameWriter {
     if (!part.previous.empty()) gap();
   }
   void fields(const kv::Granted& part) {
-    to_.number(kGrantResponse["ID"], part.lease);
-    to_.number(kGrantResponse["TTL"], part.seconds);
+    to_.number(kLeaseResponse["ID"], part.lease);
+    to_.number(kLeaseResponse["TTL"], part.seconds);
   }
   void fields(const kv::Done&) {}
   void fields(const kv::Decided& part) {
     to_.number(kTxnResponse["succeeded"], part.succeeded);
     if (part.operations == 0) return;
     const Field& list = kTxnResponse["responses"];
-    if (to_.is_json) to_.name(list);
-    to_.json("[");
+    to_.begin_list(list);
     for (std::size_t i = 0; i < part.operations; ++i)
       nest(list, [this] { operation(next_part()); });
     to_.json("]");
@@ -155,7 +103,7 @@ class Response::FrameWriter {
   template <class Part>
   void operation(const Field& field, const Part& part, kv::Revision revision) {
     nest(field, [&] {
-      header({}, revision);
+      to_.header({}, revision);
       fields(part);
     });
   }
@@ -195,12 +143,7 @@ std::string_view Response::split_record() {
   const FieldOutput before{encoding_ == Encoding::kJson, before_};
   const FieldOutput after{encoding_ == Encoding::kJson, after_};
   before.json(record_ == 0 ? "{" : ",{");
-  before.begin_bytes(kKeyValue["key"], record.key.size());
-  before.bytes(record.key);
-  before.end_bytes();
-  before.number(kKeyValue["create_revision"], record.created);
-  before.number(kKeyValue["mod_revision"], record.revision);
-  before.number(kKeyValue["version"], record.version);
+  before.before_value(record);
   if (!value.empty()) {
     before.begin_bytes(kKeyValue["value"], value.size());
     after.end_bytes();

@@ -6,19 +6,10 @@
 #include <memory>
 
 #include "core/store/operation.h"
-#include "net/api/etcd/messages.h"
+#include "net/api/etcd/fields.h"
 #include "net/http/long_reply.h"
 
 namespace vesper::net::etcd {
-
-enum class Encoding : std::uint8_t { kProtobuf, kJson };
-
-// Who answers.
-struct Responder {
-  std::uint64_t cluster = 0;
-  std::uint64_t member = 0;
-  std::uint64_t term = 0;
-};
 
 class Response final : public LongReply {
  public:

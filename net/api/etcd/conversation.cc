@@ -1,0 +1,160 @@
+#include "net/api/etcd/conversation.h"
+
+namespace vesper::net::etcd {
+
+// So much of a list is written in one go.
+constexpr std::size_t kListBytesAtOnce = 32 * 1024;
+
+// --- Requests ---
+
+Conversation::~Conversation() {
+  if (stream_) tell(node::CloseStream{*stream_});
+}
+
+void Conversation::on_request(std::string_view message) {
+  if (is_finished()) return;
+  const bool is_first = !std::exchange(has_request_, true);
+  if (!is_first && shape_ != Shape::kManyBothWays) return finish(not_one_message());
+  if (is_first && opening_.needs_leader && !runtime().view().leader) return finish(no_leader());
+  try {
+    take(message);
+  } catch (const protozero::exception& error) {
+    finish(not_protobuf(error));
+  }
+}
+
+void Conversation::on_requests_end() {
+  if (!has_request_) finish(not_one_message());
+}
+
+// --- The node ---
+
+kv::Revision Conversation::revision() const {
+  return runtime().store() == nullptr ? 0 : runtime().store()->keys().revision();
+}
+
+RequestId Conversation::ask_any(const node::Request& request, Calls::Then then,
+                                Calls::Then if_over) {
+  if (const auto* call = std::get_if<node::Call>(&request)) {
+    const auto counted = charge(1, call->operation.size());
+    if (!counted) {
+      finish(too_many_requests());
+      return {};
+    }
+    then = [counted, next = std::move(then)](const node::Answer& answer) { next(answer); };
+  }
+  return opening_.calls.ask_for(*this, request, std::move(then), std::move(if_over));
+}
+
+void Conversation::fail(const node::Answer& answer) {
+  finish(why_not(answer, runtime().view().leader.has_value()));
+}
+
+void Conversation::call(const kv::Operation& operation, std::function<void(const Outcome&)> then,
+                        Calls::Then if_over) {
+  const auto go_on = [this, then = std::move(then)](const node::Answer& answer) {
+    const auto* done = std::get_if<node::Called>(&answer);
+    done != nullptr ? then(done->outcome) : fail(answer);
+  };
+  ask_any(node::Call{opening_.calls.encoded(operation)}, go_on, std::move(if_over));
+}
+
+void Conversation::tell(const node::Request& request) {
+  Runtime& node = opening_.calls.runtime();
+  node.ask(node.new_request(), request);
+}
+
+RequestId Conversation::stream() {
+  if (!stream_) stream_ = ask<node::Watching>(node::OpenStream{opening_.needs_leader}, [](auto) {});
+  return *stream_;
+}
+
+// --- Replies ---
+
+// Writes each element twice: once to measure it.
+class Conversation::LongList final : public LongReply {
+ public:
+  LongList(bool is_json, std::string start, List list, std::size_t first, std::string end)
+      : is_json_(is_json),
+        start_(std::move(start)),
+        end_(std::move(end)),
+        list_(std::move(list)),
+        measured_(first),
+        written_(first),
+        left_(start_.size() + end_.size()) {}
+
+  bool measure() override {
+    std::string text(measured_ == 0 ? "[" : "");  // the first has no comma
+    left_ -= text.size();
+    while (measured_ < list_.size && text.size() < kListBytesAtOnce)
+      list_.element(measured_++, {is_json_, text});
+    left_ += text.size();
+    return measured_ == list_.size;
+  }
+  std::size_t left() const override { return left_; }
+  void write(std::size_t bytes, std::string& out) override {
+    std::string text = std::exchange(start_, {});
+    while (written_ < list_.size && text.size() < bytes)
+      list_.element(written_++, {is_json_, text});
+    if (written_ == list_.size) text += end_;
+    left_ -= text.size();
+    out += text;
+  }
+  std::size_t memory() const override {
+    return start_.size() + list_.size * sizeof(kv::Event) + list_.memory / 32;
+  }
+
+ private:
+  const bool is_json_;
+  std::string start_;
+  const std::string end_;
+  const List list_;
+  std::size_t measured_;
+  std::size_t written_;
+  std::size_t left_;
+};
+
+FieldOutput Conversation::begin_reply(kv::Revision revision, const Fields& fields,
+                                      std::string& text) const {
+  text.reserve(256);
+  const FieldOutput to{opening_.encoding == Encoding::kJson, text};
+  to.json(shape_ == Shape::kOneReply ? "{" : R"({"result":{)");
+  to.header(opening_.calls.responder(), revision);
+  if (fields) fields(to);
+  return to;
+}
+
+void Conversation::reply(kv::Revision revision, const Fields& fields) {
+  std::string text;
+  begin_reply(revision, fields, text).json(json_end());
+  send(text);
+  if (shape_ == Shape::kOneReply) finish();
+}
+
+void Conversation::reply(kv::Revision revision, const Fields& fields, List list) {
+  if (list.size == 0) return reply(revision, fields);
+  std::string text;
+  const FieldOutput to = begin_reply(revision, fields, text);
+  to.begin_list(list.field);
+  std::size_t written = 0;
+  const std::size_t most = list.memory > kListBytesAtOnce ? 0 : list.size;
+  while (written < most && text.size() < kListBytesAtOnce) list.element(written++, to);
+  const std::string end = to.is_json ? ']' + std::string(json_end()) : "";
+  if (written == list.size) {
+    send(text += end);
+  } else {
+    send(std::make_unique<LongList>(to.is_json, std::move(text), std::move(list), written, end));
+  }
+  if (shape_ == Shape::kOneReply) finish();
+}
+
+std::string Conversation::error_as_message() const {
+  const int status = error_as_reply().status;
+  std::string text =
+      fmt::format(R"({{"error":{{"grpc_code":{},"http_code":{},"http_status":"{}","message":)",
+                  static_cast<int>(error()->code), status, reason_of(status));
+  append_json_string(error()->message, text);
+  return text + "}}\n";
+}
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,94 @@
+// The methods of etcd's API that are more than one operation on the store: streams, and calls with
+// several steps. Each is a Conversation, the same for gRPC and JSON. It asks the node, and goes on
+// when the answer comes.
+#pragma once
+
+#include <fmt/core.h>
+
+#include "net/api/etcd/calls.h"
+#include "net/api/etcd/fields.h"
+#include "net/http/dialog.h"
+
+namespace vesper::net::etcd {
+
+struct Opening {
+  Calls& calls;
+  Encoding encoding;
+  bool needs_leader = false;
+};
+
+class Conversation : public Dialog, public std::enable_shared_from_this<Conversation> {
+ public:
+  enum class Shape : std::uint8_t { kOneReply, kManyReplies, kManyBothWays };
+  explicit Conversation(const Opening& opening, Shape shape = Shape::kOneReply)
+      : opening_(opening), shape_(shape) {}
+  ~Conversation() override;
+
+  void on_request(std::string_view message) final;
+  void on_requests_end() override;
+  HttpReply error_as_reply() const final { return json_error(*error()); }
+  std::string error_as_message() const final;
+
+ protected:
+  using Fields = std::function<void(const FieldOutput&)>;
+  // The last field of a reply. Its elements are written as fast as the client reads.
+  struct List {
+    const Field& field;
+    std::size_t size = 0;
+    std::function<void(std::size_t, const FieldOutput&)> element;  // owns what it writes
+    std::uint64_t memory = 0;  // of the records, which the store usually holds too
+  };
+
+  // A request. It may throw as FieldReader does.
+  virtual void take(std::string_view protobuf) = 0;
+  const Runtime& runtime() const { return opening_.calls.runtime(); }
+  // The node's own; it may be old.
+  kv::Revision revision() const;
+
+  // Any answer except a Wanted ends the conversation with an error. `then` is called only while the
+  // conversation lasts.
+  template <class Wanted, class Then>
+  RequestId ask(const node::Request& request, Then then) {
+    return ask_any(request, [this, then = std::move(then)](const node::Answer& answer) {
+      const auto* wanted = std::get_if<Wanted>(&answer);
+      wanted != nullptr ? then(*wanted) : fail(answer);
+    });
+  }
+  RequestId ask_any(const node::Request& request, Calls::Then then, Calls::Then if_over = {});
+  void fail(const node::Answer& answer);
+  using Outcome = std::shared_ptr<kv::Outcome>;
+  void call(const kv::Operation& operation, std::function<void(const Outcome&)> then,
+            Calls::Then if_over = {});
+  // Ignores the answer.
+  void tell(const node::Request& request);
+  // The conversation's stream of watchers; the first use opens it.
+  RequestId stream();
+
+  // With kOneReply, these end the conversation.
+  void reply(kv::Revision revision, const Fields& fields = {});
+  void reply(kv::Revision revision, const Fields& fields, List list);
+
+  const Opening opening_;
+
+ private:
+  class LongList;
+  FieldOutput begin_reply(kv::Revision revision, const Fields& fields, std::string& text) const;
+  std::string_view json_end() const { return shape_ == Shape::kOneReply ? "}" : "}}\n"; }
+
+  const Shape shape_;
+  bool has_request_ = false;
+  std::optional<RequestId> stream_;
+};
+
+template <class Kind, auto... kArguments>
+std::shared_ptr<Conversation> open_conversation(const Opening& opening) {
+  return std::make_shared<Kind>(opening, kArguments...);
+}
+
+// Each in the file of this name.
+std::span<const Method> watch_methods();
+std::span<const Method> lease_methods();
+std::span<const Method> election_methods();
+std::span<const Method> cluster_methods();
+
+}  // namespace vesper::net::etcd

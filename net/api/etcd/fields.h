@@ -1,0 +1,155 @@
+// Reads the fields of etcd's messages from protobuf, and writes them as protobuf or JSON.
+#pragma once
+
+#include <protozero/buffer_string.hpp>
+#include <protozero/pbf_reader.hpp>
+
+#include "core/store/record.h"
+#include "net/api/etcd/messages.h"
+#include "net/http/base64.h"
+#include "net/http/json.h"
+
+namespace vesper::net::etcd {
+
+enum class Encoding : std::uint8_t { kProtobuf, kJson };
+
+// Who answers.
+struct Responder {
+  std::uint64_t cluster = 0;
+  std::uint64_t member = 0;
+  std::uint64_t term = 0;
+};
+
+// The fields of one message. Like protozero, it throws if the bytes are not protobuf.
+class FieldReader {
+ public:
+  explicit FieldReader(std::string_view bytes) : in_(bytes.data(), bytes.size()) {}
+
+  // Skips a field that was not read.
+  bool next() {
+    if (std::exchange(is_unread_, true)) in_.skip();
+    return in_.next();
+  }
+  // These read the current field if it is this one.
+  void read(const Field& field, std::int64_t& to) {
+    if (takes(field, protozero::pbf_wire_type::varint)) to = in_.get_int64();
+  }
+  void read(const Field& field, bool& to) {
+    if (takes(field, protozero::pbf_wire_type::varint)) to = in_.get_int64() != 0;
+  }
+  bool read(const Field& field, std::string_view& to) {
+    if (!takes(field, protozero::pbf_wire_type::length_delimited)) return false;
+    const protozero::data_view view = in_.get_view();
+    to = {view.data(), view.size()};
+    return true;
+  }
+  // A list of numbers, packed or not.
+  void read_each(const Field& field, auto take) {
+    if (in_.tag() != field.number) return;
+    const bool is_one = in_.wire_type() == protozero::pbf_wire_type::varint;
+    takes(field, is_one ? in_.wire_type() : protozero::pbf_wire_type::length_delimited);
+    if (is_one) return take(in_.get_int64());
+    for (const std::int64_t each : in_.get_packed_int64()) take(each);
+  }
+
+ private:
+  bool takes(const Field& field, protozero::pbf_wire_type type) {
+    if (in_.tag() != field.number) return false;
+    if (in_.wire_type() != type) throw protozero::unknown_pbf_wire_type_exception();
+    is_unread_ = false;
+    return true;
+  }
+
+  protozero::pbf_reader in_;
+  bool is_unread_ = false;
+};
+
+// Appends fields in either encoding. Both leave out what is zero or empty.
+struct FieldOutput {
+  bool is_json;
+  std::string& out;
+
+  void varint(std::uint64_t number) const { protozero::add_varint_to_buffer(&out, number); }
+  void comma() const {
+    if (!out.ends_with('{') && !out.ends_with('[')) out += ',';
+  }
+  void name(const Field& field) const {
+    if (!is_json) return varint(field.number << 3 | (field.type >= Type::kBytes ? 2 : 0));
+    comma();
+    out.append(1, '"').append(field.name).append("\":");
+  }
+  void number(const Field& field, auto value) const {
+    if (!value) return;
+    name(field);
+    if (!is_json) return varint(static_cast<std::uint64_t>(value));
+    if (field.type == Type::kEnum)
+      return append_json_string(field.values[static_cast<std::size_t>(value)], out);
+    out += field.type == Type::kBool ? "true" : '"' + std::to_string(value) + '"';
+  }
+  // Bytes in three steps. All parts except the last must be a multiple of 3 long.
+  void begin_bytes(const Field& field, std::size_t size) const {
+    begin_value(field);
+    is_json ? out.push_back('"') : varint(size);
+  }
+  void bytes(std::string_view part) const {
+    is_json ? append_base64(part, out) : void(out += part);
+  }
+  void end_bytes() const { json("\""); }
+  void json(std::string_view text) const {
+    if (is_json) out += text;
+  }
+
+  // In JSON, a list has its name once, and ends with "]".
+  void begin_list(const Field& field) const {
+    if (is_json) name(field);
+    json("[");
+  }
+  void begin_value(const Field& field) const {
+    is_json&& field.type == Type::kList ? comma() : name(field);
+  }
+  void bytes(const Field& field, std::string_view all) const {
+    if (all.empty()) return;
+    begin_bytes(field, all.size());
+    bytes(all);
+    end_bytes();
+  }
+  void text(const Field& field, std::string_view all) const {
+    if (!is_json) return bytes(field, all);
+    begin_value(field);
+    append_json_string(all, out);
+  }
+  void message(const Field& field, auto content) const {
+    begin_value(field);
+    json("{");
+    const std::size_t start = out.size();
+    content();
+    if (is_json) return json("}");
+    std::string length;
+    protozero::add_varint_to_buffer(&length, out.size() - start);
+    out.insert(start, length);
+  }
+  void header(const Responder& responder, kv::Revision revision) const {
+    message(kHeaderField, [&] {
+      number(kHeader["cluster_id"], responder.cluster);
+      number(kHeader["member_id"], responder.member);
+      number(kHeader["revision"], revision);
+      number(kHeader["raft_term"], responder.term);
+    });
+  }
+  void record(const Field& field, const kv::Record& record) const {
+    const kv::KeyValue all = record.fields();
+    message(field, [&] {
+      before_value(all);
+      bytes(kKeyValue["value"], all.value);
+      number(kKeyValue["lease"], all.lease);
+    });
+  }
+  void before_value(const kv::KeyValue& all) const {
+    bytes(kKeyValue["key"], all.key);
+    number(kKeyValue["create_revision"], all.form == kv::Form::kTombstone ? 0 : all.created);
+    number(kKeyValue["mod_revision"], all.revision);
+    number(kKeyValue["version"], all.version);
+  }
+};
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,195 @@
+// The service Watch. The node decides what each watcher gets (core/node/watches.h). This file keeps
+// the client's ids and options, and polls only as fast as the client reads.
+#include "net/api/etcd/conversation.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+constexpr node::WatchId kNoWatch = -1;
+constexpr std::size_t kWatcherBytes = 512;  // here and in the node, without its keys
+constexpr std::size_t kUnreadBytes = 16 * 1024;
+constexpr std::uint64_t kFragmentBytes = 1536 * 1024;
+// A quiet watcher that wants notices gets one with the first poll that ends after this time.
+constexpr std::chrono::seconds kNoticeTime{5};
+
+void write_event(const kv::Event& event, const FieldOutput& to) {
+  to.message(kWatchResponse["events"], [&] {
+    to.number(kEvent["type"], event.record.is_tombstone());
+    to.record(kEvent["kv"], event.record);
+    if (event.previous) to.record(kEvent["prev_kv"], event.previous);
+  });
+}
+
+class WatchStream final : public Conversation {
+ public:
+  explicit WatchStream(const Opening& opening) : Conversation(opening, Shape::kManyBothWays) {}
+
+ private:
+  struct Watcher {
+    std::size_t memory = 0;
+    bool takes_fragments = false;
+  };
+
+  void take(std::string_view protobuf) override {
+    std::string_view inner;
+    void (WatchStream::*chosen)(std::string_view) = nullptr;
+    for (FieldReader in(protobuf); in.next();) {
+      if (in.read(kWatchRequest["create_request"], inner)) chosen = &WatchStream::create;
+      if (in.read(kWatchRequest["cancel_request"], inner)) chosen = &WatchStream::cancel;
+      if (in.read(kWatchRequest["progress_request"], inner)) chosen = &WatchStream::want_progress;
+    }
+    if (chosen != nullptr) (this->*chosen)(inner);
+    poll();
+  }
+
+  void create(std::string_view protobuf) {
+    node::Watch watch{.stream = stream()};
+    kv::KeyRange& keys = watch.interest.keys;
+    Watcher watcher;
+    bool wants_notices = false;
+    for (FieldReader in(protobuf); in.next();) {
+      in.read(kWatchCreate["key"], keys.key);
+      in.read(kWatchCreate["range_end"], keys.end);
+      in.read(kWatchCreate["start_revision"], watch.from);
+      in.read(kWatchCreate["progress_notify"], wants_notices);
+      in.read(kWatchCreate["prev_kv"], watch.interest.wants_previous);
+      in.read(kWatchCreate["watch_id"], watch.id);
+      in.read(kWatchCreate["fragment"], watcher.takes_fragments);
+      in.read_each(kWatchCreate["filters"], [&](std::int64_t filter) {
+        watch.interest.skips_puts |= filter == 0;
+        watch.interest.skips_deletes |= filter == 1;
+      });
+    }
+    if (keys.key.empty()) keys.key = kv::kNoEnd;  // the least key
+    if (!keys.reaches(keys.key)) return refuse("mvcc: watcher range is empty");
+    if (watch.id == 0) {
+      while (watchers_.contains(next_id_)) ++next_id_;
+      watch.id = next_id_++;
+    }
+    if (watchers_.contains(watch.id))
+      return refuse("mvcc: duplicate watch ID provided on the WatchStream");
+    watcher.memory = kWatcherBytes + keys.key.size() + keys.end.size();
+    if (!hold(memory_ + watcher.memory)) return refuse("etcdserver: too many watchers");
+    memory_ += watcher.memory;
+    watchers_.emplace(watch.id, watcher);
+    if (wants_notices) is_quiet_.emplace(watch.id, true);
+    confirm(watch, watch.id, kWatchResponse["created"]);
+  }
+
+  // Asks the node too, so that the replies keep the order of the requests.
+  void refuse(const char* why) {
+    ask<node::Watching>(node::WantProgress{stream()}, [this, why](node::Watching now) {
+      reply(now.revision, [why](const FieldOutput& to) {
+        to.number(kWatchResponse["watch_id"], kNoWatch);
+        to.number(kWatchResponse["created"], true);
+        to.number(kWatchResponse["canceled"], true);
+        to.text(kWatchResponse["cancel_reason"], why);
+      });
+    });
+  }
+
+  void confirm(const node::Request& request, node::WatchId id, const Field& flag) {
+    ask<node::Watching>(request, [this, id, &flag](node::Watching now) {
+      reply(now.revision, [&](const FieldOutput& to) {
+        to.number(kWatchResponse["watch_id"], id);
+        to.number(flag, true);
+      });
+    });
+  }
+
+  void cancel(std::string_view protobuf) {
+    node::WatchId id = 0;
+    for (FieldReader in(protobuf); in.next();) in.read(kWatchCancel["watch_id"], id);
+    if (!watchers_.contains(id)) return;
+    forget(id);
+    confirm(node::Unwatch{stream(), id}, id, kWatchResponse["canceled"]);
+  }
+
+  void forget(node::WatchId id) {
+    hold(memory_ -= watchers_.extract(id).mapped().memory);
+    is_quiet_.erase(id);
+  }
+
+  // One reply serves all requests that wait for it.
+  void want_progress(std::string_view /*protobuf*/) {
+    ask<node::Watching>(node::WantProgress{stream()}, [this](auto) { owes_progress_ = true; });
+  }
+
+  // --- From the node ---
+
+  void on_written() override { poll(); }
+
+  void poll() {
+    if (is_finished() || unsent() > kUnreadBytes || std::exchange(is_polling_, true)) return;
+    ask<node::Polled>(node::Poll{stream()}, [this](const node::Polled& news) {
+      is_polling_ = false;
+      for (const node::Delivery& delivery : news->deliveries) deliver(news, delivery);
+      if (news->progress != 0) on_progress(news->progress);
+      poll();
+    });
+  }
+
+  // The header has the watcher's revision, not the node's: some clients continue after it.
+  void deliver(const node::Polled& news, const node::Delivery& delivery) {
+    if (delivery.compacted != 0) {
+      forget(delivery.id);
+      return reply(0, [&](const FieldOutput& to) {
+        to.number(kWatchResponse["watch_id"], delivery.id);
+        to.number(kWatchResponse["canceled"], true);
+        to.number(kWatchResponse["compact_revision"], delivery.compacted);
+      });
+    }
+    if (is_quiet_.contains(delivery.id)) is_quiet_[delivery.id] = false;
+    const std::uint64_t most =
+        watchers_.at(delivery.id).takes_fragments ? kFragmentBytes : UINT64_MAX;
+    for (std::span rest(delivery.events); !rest.empty();) {
+      std::size_t count = 1;
+      std::uint64_t bytes = rest.front().memory();
+      while (count < rest.size() && bytes + rest[count].memory() <= most)
+        bytes += rest[count++].memory();
+      const auto part = rest.first(count);
+      rest = rest.subspan(part.size());
+      const auto fields = [&](const FieldOutput& to) {
+        to.number(kWatchResponse["watch_id"], delivery.id);
+        to.number(kWatchResponse["fragment"], !rest.empty());
+      };
+      const auto event = [news, part](std::size_t i, const FieldOutput& to) {
+        write_event(part[i], to);
+      };
+      reply(delivery.until, fields, {kWatchResponse["events"], count, event, bytes});
+    }
+  }
+
+  void on_progress(kv::Revision progress) {
+    const auto notify = [&](node::WatchId id) {
+      reply(progress, [id](const FieldOutput& to) { to.number(kWatchResponse["watch_id"], id); });
+    };
+    if (std::exchange(owes_progress_, false)) notify(kNoWatch);
+    if (is_quiet_.empty() || std::chrono::steady_clock::now() - noticed_at_ < kNoticeTime) return;
+    noticed_at_ = std::chrono::steady_clock::now();
+    for (auto& [id, is_quiet] : is_quiet_) {
+      if (std::exchange(is_quiet, true)) notify(id);
+    }
+  }
+
+  std::map<node::WatchId, Watcher> watchers_;
+  std::map<node::WatchId, bool> is_quiet_;  // of those that want notices: no event since the last
+  LoopTime noticed_at_ = std::chrono::steady_clock::now();
+  node::WatchId next_id_ = 0;
+  std::size_t memory_ = 0;
+  bool is_polling_ = false;
+  bool owes_progress_ = false;
+};
+
+constexpr Method kWatchMethods[] = {
+    {"/etcdserverpb.Watch/Watch", "watch", &kWatchRequest, open_conversation<WatchStream>},
+};
+
+}  // namespace
+
+std::span<const Method> watch_methods() {
+  return kWatchMethods;
+}
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,104 @@
+#include "net/http/dialog.h"
+
+#include <fmt/core.h>
+
+namespace vesper::net {
+
+constexpr std::size_t kDialogPieceBytes = 16 * 1024;
+
+void Dialog::begin(Framing framing, HttpBudgets& budgets,
+                   std::shared_ptr<HttpClients::Client> client, std::function<void()> on_output) {
+  framing_ = framing;
+  budgets_ = &budgets;
+  client_ = std::move(client);
+  held_.emplace(budgets.dialogs, client_->dialogs);
+  unsent_.emplace(budgets.replies, client_->replies);
+  on_output_ = std::move(on_output);
+  if (!hold(0)) finish(too_many_requests());
+}
+
+std::shared_ptr<void> Dialog::charge(std::size_t requests, std::size_t bytes) {
+  struct Charge {
+    Charge(HttpBudgets& of, std::shared_ptr<HttpClients::Client> to)
+        : client(std::move(to)),
+          waits(of.requests, client->requests),
+          held(of.dialogs, client->dialogs) {}
+    std::shared_ptr<HttpClients::Client> client;
+    Budget::Share waits;
+    Budget::Share held;
+  };
+  auto made = std::make_shared<Charge>(*budgets_, client_);
+  if (!made->waits.resize(requests) || !made->held.resize(bytes)) return nullptr;
+  return made;
+}
+
+void Dialog::begin_message(std::size_t size, std::string& out) const {
+  if (framing_ == Framing::kChunks) out += fmt::format("{:x}\r\n", size);
+  if (framing_ == Framing::kGrpc) append_grpc_prefix(size, out);
+}
+
+void Dialog::end_message(std::string& out) const {
+  if (framing_ == Framing::kChunks) out += "\r\n";
+}
+
+// Nullptr: the dialog is finished.
+Dialog::Piece* Dialog::make_room(std::size_t memory) {
+  if (!is_finished_ && !unsent_->resize(unsent_bytes_ + memory)) {
+    // With this code, clients continue in a new stream.
+    finish(GrpcError{GrpcCode::kUnavailable, "etcdserver: too many replies are not read"});
+  }
+  if (is_finished_) return nullptr;
+  if (queue_.empty()) on_output_();
+  if (queue_.empty() || queue_.back().rest || queue_.back().memory >= kDialogPieceBytes)
+    queue_.emplace_back();
+  has_sent_ = true;
+  unsent_bytes_ += memory;
+  queue_.back().memory += memory;
+  return &queue_.back();
+}
+
+void Dialog::append_message(std::string_view message, std::string& out) const {
+  begin_message(message.size(), out);
+  end_message(out += message);
+}
+
+void Dialog::send(std::string_view message) {
+  if (Piece* const piece = make_room(message.size())) append_message(message, piece->text);
+}
+
+void Dialog::send(std::unique_ptr<LongReply> message) {
+  if (Piece* const piece = make_room(message->memory())) piece->rest = std::move(message);
+}
+
+void Dialog::finish(std::optional<GrpcError> error) {
+  if (std::exchange(is_finished_, true)) return;
+  error_ = std::move(error);
+  if (error_ && has_sent_ && framing_ != Framing::kGrpc) {
+    append_message(error_as_message(), queue_.emplace_back().text);
+  }
+  on_output_();
+}
+
+void Dialog::write(std::size_t bytes, std::string& out) {
+  for (const std::size_t end = out.size() + bytes; !queue_.empty() && out.size() < end;) {
+    Piece& piece = queue_.front();
+    out += std::exchange(piece.text, {});
+    if (piece.rest) {
+      if (!piece.rest->measure()) return;
+      if (piece.rest->left() > INT32_MAX) {
+        queue_.clear();
+        return finish(GrpcError{GrpcCode::kResourceExhausted,
+                                "grpc: trying to send message larger than max"});
+      }
+      if (!std::exchange(piece.has_begun, true)) begin_message(piece.rest->left(), out);
+      piece.rest->write(bytes, out);
+      if (piece.rest->left() > 0) return;
+      end_message(out);
+    }
+    unsent_->resize(unsent_bytes_ -= piece.memory);
+    queue_.pop_front();
+    if (queue_.empty() && !is_finished_) on_written();
+  }
+}
+
+}  // namespace vesper::net

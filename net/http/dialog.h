@@ -1,0 +1,77 @@
+// A call that may last for ever, with any number of messages in both directions: a gRPC stream, or
+// a chunked reply of HTTP/1. A handler derives from it. The connection owns it, and destroys it
+// when the call is over or the client has left.
+#pragma once
+
+#include <deque>
+
+#include "net/http/grpc.h"
+
+namespace vesper::net {
+
+class Dialog {
+ public:
+  // How the client finds the end of a message. HTTP/1.0 has no way.
+  enum class Framing : std::uint8_t { kGrpc, kChunks, kNone };
+  virtual ~Dialog() = default;
+
+  // --- For the connection ---
+
+  // Call it first. `on_output`: there is something to write, or the dialog is over.
+  void begin(Framing framing, HttpBudgets& budgets, std::shared_ptr<HttpClients::Client> client,
+             std::function<void()> on_output);
+  virtual void on_request(std::string_view message) = 0;
+  virtual void on_requests_end() = 0;
+  bool has_output() const { return !queue_.empty(); }
+  // Appends about so many bytes. While a long message is measured, that may be none.
+  void write(std::size_t bytes, std::string& out);
+  // No more messages follow. Only the first call counts.
+  void finish(std::optional<GrpcError> error = {});
+  bool is_finished() const { return is_finished_; }
+  const std::optional<GrpcError>& error() const { return error_; }
+  // For HTTP/1: the error as a reply, and as a last message after others.
+  virtual HttpReply error_as_reply() const = 0;
+  virtual std::string error_as_message() const = 0;
+
+ protected:
+  // These do nothing after finish. If the client's share of replies is used up, the dialog fails.
+  void send(std::string_view message);
+  void send(std::unique_ptr<LongReply> message);
+  // The memory of the messages that are not written yet.
+  std::size_t unsent() const { return unsent_bytes_; }
+  // All messages are written.
+  virtual void on_written() {}
+  // Counts the memory that the dialog holds for its client. False: there is no room for so much.
+  bool hold(std::size_t bytes) { return held_->resize(kOwnBytes + bytes); }
+  // The same for work that goes on if the client leaves: it counts until the result is destroyed.
+  // Nullptr: there is no room.
+  std::shared_ptr<void> charge(std::size_t requests, std::size_t bytes);
+
+ private:
+  static constexpr std::size_t kOwnBytes = 4096;
+  // Short messages with their framing, and then perhaps a long one.
+  struct Piece {
+    std::string text;
+    std::unique_ptr<LongReply> rest;
+    bool has_begun = false;  // `rest`
+    std::size_t memory = 0;
+  };
+  Piece* make_room(std::size_t memory);
+  void begin_message(std::size_t size, std::string& out) const;
+  void end_message(std::string& out) const;
+  void append_message(std::string_view message, std::string& out) const;
+
+  Framing framing_ = Framing::kNone;
+  HttpBudgets* budgets_ = nullptr;
+  std::shared_ptr<HttpClients::Client> client_;
+  std::optional<Budget::Share> held_;
+  std::optional<Budget::Share> unsent_;
+  std::size_t unsent_bytes_ = 0;
+  std::function<void()> on_output_;
+  std::deque<Piece> queue_;
+  bool has_sent_ = false;
+  bool is_finished_ = false;
+  std::optional<GrpcError> error_;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,182 @@
+#!/usr/bin/python3
+"""Watches, keep-alives, locks and elections on real clusters. The simulator checks what the node decides; these tests
+check what lies between it and the client."""
+
+import base64
+import concurrent.futures
+import http.client
+import json
+import queue
+import subprocess
+import time
+
+from etcd3.etcdrpc import rpc_pb2 as pb
+
+from etcd_client import ALL, Client, error_of, started
+from harness import ask, check, check_equal, main, run, wait_for
+
+PROGRESS = pb.WatchRequest.FromString(b"\x1a\x00")  # the stubs are too old to know it
+
+
+def create(**fields):
+    return pb.WatchRequest(create_request=fields)
+
+
+def b64(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def post(client, path, **fields):
+    return ask(client.address, "POST", "/v3/" + path, json.dumps(fields), timeout=30).json
+
+
+def open_json(client, path, *requests):
+    connection = http.client.HTTPConnection(client.address.removeprefix("http://"), timeout=30)
+    connection.request("POST", "/v3/" + path, "\n".join(map(json.dumps, requests)))
+    return connection
+
+
+def a_watcher_gets_history_and_large_revisions_and_then_the_progress(programs):
+    with started(programs, 3) as (cluster, leader):
+        client = Client(cluster, cluster.follower_of(leader))
+        keys = [b"%05d" % i for i in range(6400)]
+        for first in range(0, len(keys), 128):
+            client.kv.Txn(pb.TxnRequest(success=[{"request_put": {"key": key, "value": key * 50}}
+                                                 for key in keys[first:first + 128]]))
+        last = client.kv.DeleteRange(pb.DeleteRangeRequest(**ALL)).header.revision
+        replies = client.watch.Watch(iter([create(start_revision=1, prev_kv=True, **ALL), PROGRESS]), timeout=30)
+        check(next(replies).created, "created")
+        events = []
+        while (reply := next(replies)).watch_id != -1:
+            check_equal(reply.header.revision, reply.events[-1].kv.mod_revision, "the revision of a header")
+            events += [(each.type, each.kv.key, each.prev_kv.value) for each in reply.events]
+        check(events == [(0, key, b"") for key in keys] + [(1, key, key * 50) for key in keys], "the events differ")
+        check_equal(reply.header.revision, last, "the progress")
+
+        wanted = {"key": b64("0"), "range_end": b64("1"), "start_revision": 1, "filters": ["NOPUT"], "progress_notify": True}
+        lines = open_json(client, "watch", {"create_request": wanted}, {"create_request": {**wanted, "key": b64("2")}}).getresponse()
+        _, refused, deleted, notice = (json.loads(lines.readline())["result"] for _ in range(4))
+        check_equal(refused["cancel_reason"], "mvcc: watcher range is empty", "an empty range")
+        check([base64.b64decode(each["kv"]["key"]) for each in deleted["events"]] == keys, "one revision is one message")
+        check_equal((list(notice), notice["header"]["revision"]), (["header"], str(last)), "a notice")
+
+
+def a_client_that_does_not_read_delays_nobody_and_learns_of_the_compaction(programs):
+    with started(programs, 1) as (cluster, node):
+        client = Client(cluster, node)
+        slow = open_json(client, "watch", {"create_request": {"key": b64("k")}}).getresponse()
+        fast = client.watch.Watch(iter([create(key=b"k")]), timeout=30)
+        next(fast)
+        for _ in range(40):
+            check_equal(last := client.put(b"k", bytes(500_000)), next(fast).events[0].kv.mod_revision, "the fast watcher")
+        client.kv.Compact(pb.CompactionRequest(revision=last))
+        time.sleep(2)  # the grace of watchers
+        revisions = []
+        while "canceled" not in (result := json.loads(slow.readline())["result"]):
+            revisions += [int(each["kv"]["mod_revision"]) for each in result.get("events", [])]
+        check_equal((revisions, result["compact_revision"]), (list(range(2, 2 + len(revisions))), str(last)), "the slow watcher")
+
+
+def streams_end_when_the_leader_is_lost_if_they_ask_for_it_and_when_the_node_stops(programs):
+    with started(programs, 2) as (cluster, leader):
+        client = Client(cluster, 1 - leader)
+        careful, plain = (client.watch.Watch(iter([create(key=b"k")]), timeout=30, metadata=metadata)
+                          for metadata in ([("hasleader", "true")], []))
+        lines = open_json(client, "watch", {"create_request": {"key": b64("k")}}).getresponse()
+        check(next(careful).created and next(plain).created and lines.readline(), "created")
+        cluster.kill(leader)
+        check_equal(error_of(next, careful), "UNAVAILABLE no leader", "hasleader")
+        cluster.start(leader)
+        check_equal(client.put(b"k"), next(plain).header.revision, "the other stream")
+        check_equal(cluster.terminate(1 - leader), 0, "the exit status")
+        check_equal(error_of(next, plain), "UNAVAILABLE server stopped", "gRPC")
+        check_equal(json.loads(lines.readlines()[-1])["error"]["grpc_code"], 14, "JSON")
+
+
+def keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader(programs):
+    with started(programs, 3) as (cluster, leader):
+        client = Client(cluster, cluster.follower_of(leader))
+        ids = range(2, 3000)
+        for each in [client.lease.LeaseGrant.future(pb.LeaseGrantRequest(ID=i, TTL=600 + i)) for i in ids]:
+            each.result()
+        replies = client.lease.LeaseKeepAlive((pb.LeaseKeepAliveRequest(ID=i) for i in [1, *ids]), timeout=30)
+        check([each.TTL for each in replies] == [0] + [600 + i for i in ids], "the answers, in order")
+        check(sorted(int(each["ID"]) for each in post(client, "lease/leases")["leases"]) == list(ids), "the list")
+
+        client.put(b"k", lease=client.lease.LeaseGrant(pb.LeaseGrantRequest(ID=1, TTL=3)).ID)
+        requests = queue.Queue()
+        replies = client.lease.LeaseKeepAlive(iter(requests.get, None), timeout=30)
+        cluster.kill(leader)
+        for _ in range(16):
+            time.sleep(0.25)
+            asked = time.monotonic()
+            requests.put(pb.LeaseKeepAliveRequest(ID=1))
+            check_equal(next(replies).TTL, 3, "the time to live")
+        requests.put(None)
+        wait_for(lambda: client.range(b"k").count == 0, 10, "the end of the lease")
+        check(time.monotonic() - asked >= 3, "the lease ended early")
+
+
+def a_lock_goes_to_the_next_client_that_still_waits_and_has_its_lease(programs):
+    with started(programs, 3) as (cluster, leader):
+        client = Client(cluster, cluster.follower_of(leader))
+        calls = []
+        for lease in (1, 2, 3, 4):
+            post(client, "lease/grant", ID=lease, TTL=600)
+            calls.append(open_json(client, "lock/lock", {"name": b64("l"), "lease": lease}))
+            wait_for(lambda: client.range(b"l/%d" % lease).count, 10, "the key of a candidate")
+        held = json.load(calls[0].getresponse())["key"]
+        cluster.kill(leader)
+        post(client, "lease/revoke", ID=3)
+        check_equal(json.load(calls[2].getresponse())["error"], "mutex: session is expired", "a candidate without a lease")
+        calls[1].close()
+        wait_for(lambda: client.range(b"l/2").count == 0, 10, "the client that left gives up its place")
+        unlocked = post(client, "lock/unlock", key=held)["header"]["revision"]
+        won = json.load(calls[3].getresponse())
+        check_equal((won["key"], won["header"]["revision"]), (b64("l/4"), unlocked), "the next holder")
+        calls[3].request("GET", "/version")
+        check("etcdserver" in json.load(calls[3].getresponse()), "the connection serves on")
+
+
+def an_observer_sees_each_leader_and_each_proclamation(programs):
+    with started(programs, 1) as (cluster, node), concurrent.futures.ThreadPoolExecutor() as pool:
+        client, name = Client(cluster, node), b64("e")
+        check_equal(post(client, "election/leader", name=name)["error"], "election: no leader", "nobody")
+        first = post(client, "election/campaign", name=name, value=b64("a"))["leader"]
+        lines = open_json(client, "election/observe", {"name": name}).getresponse()
+        second = pool.submit(post, client, "election/campaign", name=name, value=b64("d"))
+        for value in "bc":
+            post(client, "election/proclaim", leader=first, value=b64(value))
+        post(client, "election/resign", leader=first)
+        check_equal(second.result()["leader"]["key"], post(client, "election/leader", name=name)["kv"]["key"], "the next")
+        check_equal(post(client, "election/proclaim", leader=first)["error"], "election: not leader", "the old leader")
+        check_equal([json.loads(lines.readline())["result"]["kv"]["value"] for _ in "abcd"], list(map(b64, "abcd")), "values")
+
+
+def vesperctl_watches_over_a_restart_and_the_recording_replays(programs):
+    with started(programs, 1, "--record", "recording") as (cluster, node):
+        def lease(command, *words):
+            done = run([programs.vesperctl, "lease", command, cluster.addresses[node], *words])
+            return done.returncode, done.stdout.splitlines()
+        watch = cluster.spawn([programs.vesperctl, "watch", cluster.addresses[node], "k", "--prefix", "--rev", "1", "--count", "2"],
+                              stdout=subprocess.PIPE, text=True)
+        _, [own] = lease("grant", 600)
+        check_equal(lease("put", own, "k1", "v"), (0, ["OK"]), "put")
+        check_equal([watch.stdout.readline() for _ in range(3)], ["PUT\n", "k1\n", "v\n"], "the first event")
+        check_equal(lease("keep-alive", own, "--once"), (0, [f"lease {own} lives for 600 s"]), "keep-alive")
+        check_equal((lease("show", own)[1][1:], lease("list")[1]), (["k1"], [own]), "show and list")
+        cluster.terminate(node)
+        done = run([programs.vesper_sim, "replay", f"{cluster.dir}/recording", "--trace"], errors="replace")
+        check(done.returncode == 0 and "watch 0: ['k1' 'v'" in done.stdout, done.stdout[-500:] + done.stderr)
+        cluster.start_all()
+        check_equal(lease("revoke", own), (0, ["OK"]), "revoke")
+        check_equal(watch.communicate(timeout=20)[0], "DELETE\nk1\n\n", "the event after the restart")
+        check_equal([lease("keep-alive", own), lease("show", own), lease("show", "x")], [(1, []), (1, []), (2, [])], "errors")
+
+
+main([a_watcher_gets_history_and_large_revisions_and_then_the_progress,
+      a_client_that_does_not_read_delays_nobody_and_learns_of_the_compaction,
+      streams_end_when_the_leader_is_lost_if_they_ask_for_it_and_when_the_node_stops,
+      keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader,
+      a_lock_goes_to_the_next_client_that_still_waits_and_has_its_lease, an_observer_sees_each_leader_and_each_proclamation,
+      vesperctl_watches_over_a_restart_and_the_recording_replays])
