@@ -29,7 +29,10 @@ bool send_pieces(int socket, std::array<std::string_view, 3> pieces, std::size_t
   msghdr message{};
   message.msg_iov = left.data();
   message.msg_iovlen = left.size();
-  const ssize_t count = ::sendmsg(socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+  constexpr int kFlags = MSG_NOSIGNAL | MSG_DONTWAIT;
+  const bool is_one = pieces[1].empty() && pieces[2].empty();  // then the system copies no list
+  const ssize_t count = is_one ? ::send(socket, pieces[0].data(), pieces[0].size(), kFlags)
+                               : ::sendmsg(socket, &message, kFlags);
   if (count > 0) sent += static_cast<std::size_t>(count);
   return count >= 0 || errno == EAGAIN || errno == EINTR;
 }
