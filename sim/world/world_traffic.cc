@@ -1,7 +1,6 @@
 // Requests and answers between clients and nodes.
 #include <utility>
 
-#include "core/record/values.h"
 #include "sim/world/answers.h"
 #include "sim/world/world_impl.h"
 
@@ -160,7 +159,15 @@ void WorldImpl::on_answer_arrive(const Event& event) {
   const SharedBytes* value = value_of(answer);
   stir(number_of(answer) << 32 ^ hash64(value == nullptr ? ByteView() : value->view()));
   if (const auto* called = std::get_if<node::Called>(&answer)) stir(kv::hash_of(*called->outcome));
-  if (operation.other) stir(node::hash_of_answer({}, answer));
+  if (const auto* time = std::get_if<node::LeaseTime>(&answer)) {
+    stir(static_cast<std::uint64_t>(time->left));
+  }
+  if (const auto* news = std::get_if<node::Polled>(&answer)) {
+    stir(static_cast<std::uint64_t>((*news)->progress));
+    for (const node::Delivery& delivery : (*news)->deliveries) {
+      for (const kv::Event& each : delivery.events) stir(each.record.hash());
+    }
+  }
   end_request(event.what, &answer);
 }
 
