@@ -17,10 +17,9 @@ namespace vesper::sim {
 
 class CallChecker final : public Checker {
  public:
-  // `fastest`: the highest drift of a clock; nullopt: a clock may jump. `altered` must outlive
+  // `fastest`: the highest drift of a clock, at least 0. `altered` must outlive
   // this. `is_prompt`: see WatchChecker.
-  CallChecker(const Altered& altered, std::uint64_t memory_max, std::optional<Drift> fastest,
-              bool is_prompt)
+  CallChecker(const Altered& altered, std::uint64_t memory_max, Drift fastest, bool is_prompt)
       : altered_(altered),
         memory_max_(memory_max),
         leases_(fastest, violations_),
@@ -32,6 +31,7 @@ class CallChecker final : public Checker {
                      const SharedCall& call) override;
   void on_other_taken(Instant at, const node::Node& node, RequestId id,
                       const node::Request& request) override;
+  void on_clock_jumped(Instant /*at*/, Duration by) override { leases_.on_clock_jumped(by); }
   void on_restored(Instant, const node::NodeView& view, LogPosition last, std::uint64_t) override {
     applied_[view.id] = last.index;
   }

@@ -5,9 +5,8 @@
 namespace vesper::sim {
 
 void LeaseChecker::promise(Life& life, Instant from, std::int64_t seconds) const {
-  if (!fastest_) return;
   const Duration time = Duration::seconds(seconds) - Duration::microseconds(1);
-  life.promised = std::max(life.promised, from + time / (1'000'000 + fastest_->ppm) * 1'000'000);
+  life.promised = std::max(life.promised, from + time / (1'000'000 + fastest_.ppm) * 1'000'000);
 }
 
 void LeaseChecker::check(NodeId node, kv::LeaseId id, const Life& life) {
@@ -25,17 +24,17 @@ void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
   if (const auto* grant = std::get_if<kv::Grant>(&operation.what)) {
     lives_[grant->lease].push_back(
         {.seconds = grant->seconds, .granted = entry.index, .touched = at});
-    promise(lives_[grant->lease].back(), at, grant->seconds);
+    promise(lives_[grant->lease].back(), at + jumps_, grant->seconds);
   } else if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what)) {
     Life& life = lives_.at(revoke->lease).back();
     life.ended = entry.index;
-    if (!is_of_client) life.expired = at;
+    if (!is_of_client) life.expired = at + jumps_;
     check(node, revoke->lease, life);
   }
 }
 
 void LeaseChecker::on_taken(Instant at, RequestId id, node::KeepAlive asked, Index last) {
-  asked_[id] = {asked, at, last};
+  asked_[id] = {asked, at + jumps_, last};
   if (auto& lives = lives_[asked.lease]; asked.renews && !lives.empty()) lives.back().touched = at;
 }
 
@@ -69,7 +68,7 @@ void LeaseChecker::on_answer(Instant at, NodeId node, RequestId id, const node::
 
 std::optional<Violation> LeaseChecker::late(Instant calm_since) const {
   for (const auto& [id, lives] : lives_) {
-    if (!fastest_ || lives.empty() || lives.back().ended) continue;
+    if (lives.empty() || lives.back().ended) continue;
     const Life& life = lives.back();
     const Duration age = last_write_ - std::max({life.touched, term_began_, calm_since});
     // With time for a slow clock, and for the end to be committed.

@@ -3,7 +3,7 @@
 //                 its grant, and since a node took a keep-alive that it then answered
 //   lease-answer  a keep-alive tells the truth about some moment between question and answer
 //   lease-late    in a calm cluster that applies writes, a lease ends soon after its time
-// If a clock may jump or stop, only lease-answer is checked.
+// A jump of any clock counts as time that has passed.
 #pragma once
 
 #include <map>
@@ -14,8 +14,8 @@ namespace vesper::sim {
 
 class LeaseChecker {
  public:
-  // `fastest`: the highest drift of a clock; nullopt: a clock may jump.
-  LeaseChecker(std::optional<Drift> fastest, Violations& violations)
+  // `fastest`: the highest drift of a clock, at least 0.
+  LeaseChecker(Drift fastest, Violations& violations)
       : fastest_(fastest), violations_(violations) {}
 
   // A client's write or the leader's own has succeeded, on the first node.
@@ -24,6 +24,7 @@ class LeaseChecker {
   // `last`: the last entry that any node has applied.
   void on_taken(Instant at, RequestId id, node::KeepAlive asked, Index last);
   void on_answer(Instant at, NodeId node, RequestId id, const node::Answer& answer);
+  void on_clock_jumped(Duration by) { jumps_ = jumps_ + by; }
   std::optional<Violation> late(Instant calm_since) const;
 
  private:
@@ -31,21 +32,22 @@ class LeaseChecker {
   struct Life {
     std::int64_t seconds = 0;
     Index granted;
-    Instant promised;  // it must not expire before
+    Instant promised;  // it must not expire before; with jumps
     Instant touched;   // the last time that it may have been renewed
     std::optional<Index> ended;
-    std::optional<Instant> expired;
+    std::optional<Instant> expired;  // with jumps
   };
   struct Asked {
     node::KeepAlive what;
-    Instant at;
+    Instant at;  // with jumps
     Index last;
   };
   void promise(Life& life, Instant from, std::int64_t seconds) const;
   void check(NodeId node, kv::LeaseId id, const Life& life);
 
-  const std::optional<Drift> fastest_;
+  const Drift fastest_;
   Violations& violations_;
+  Duration jumps_;  // of all clocks so far
   std::map<kv::LeaseId, std::vector<Life>> lives_;
   std::map<RequestId, Asked> asked_;
   Term term_;  // of the last write

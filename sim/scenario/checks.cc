@@ -55,9 +55,13 @@ Duration promotion_gap_of(const Scenario& scenario) {
   return scenario.cluster.election_timeout_min.value() * 5 / 2;
 }
 
-std::optional<Drift> fastest_clock_of(const Scenario& scenario) {
-  if (has_step<actions::Clock>(scenario) || has_step<actions::Timeout>(scenario)) return {};
-  Drift fastest = scenario.clock.drift_ppm.value();
+Drift fastest_clock_of(const Scenario& scenario) {
+  Drift fastest = std::max(Drift(), scenario.clock.drift_ppm.value());
+  for (const Step& step : scenario.steps) {
+    const auto* clock = std::get_if<actions::Clock>(&step.action);
+    if (clock != nullptr && clock->drift_ppm)
+      fastest = std::max(fastest, clock->drift_ppm->value());
+  }
   for (const auto& [node, clock] : scenario.clocks)
     fastest = std::max(fastest, clock.drift_ppm.value());
   return fastest;

@@ -110,7 +110,8 @@ class WorldObserver {
   // The disk returned an injected error to the node.
   virtual void on_disk_error(Instant /*at*/, NodeId /*node*/, DiskOperation /*operation*/) {}
 
-  // --- The clock: it stopped, or runs again.
+  // --- The clock: it jumped ahead; it stopped, or runs again.
+  virtual void on_clock_jumped(Instant /*at*/, Duration /*by*/) {}
   virtual void on_clock_stopped(Instant /*at*/, NodeId /*node*/, bool /*stands_still*/) {}
 
   // --- The network

@@ -167,7 +167,9 @@ void World::fire_timer(NodeId node) {
   Member& member = WorldImpl::member(node);
   if (member.node == nullptr || member.is_paused || member.has_stopped) return;
   tell(ProcessFault{ProcessFault::Kind::kTimerFired, node});
+  const Instant before = member.clock.now();
   member.clock.jump_to(member.node->next_deadline());
+  observers.tell<&WorldObserver::on_clock_jumped>(now(), member.clock.now() - before);
   take_turn(member);
 }
 

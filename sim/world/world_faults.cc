@@ -91,6 +91,7 @@ void World::change_clock(NodeId node, const ClockChange& change) {
   const bool stood_still = member.clock.stands_still();
   member.clock.change(change);
   tell(ClockFault{.node = node, .change = change});
+  observers.tell<&WorldObserver::on_clock_jumped>(now(), change.jump);
   if (member.clock.stands_still() != stood_still) {
     observers.tell<&WorldObserver::on_clock_stopped>(now(), node, !stood_still);
   }
