@@ -25,6 +25,8 @@ class WatchIndex {
     if (--lengths_[std::get<0>(place)] == 0) lengths_.erase(std::get<0>(place));
     watchers_.erase(place);
   }
+  // Nullptr: there is none.
+  Watcher* first() const { return watchers_.empty() ? nullptr : watchers_.begin()->second; }
 
   // Appends the watchers that want the change. If many others share a stem with the key, it appends
   // them too, so that the next changes need not pass them again. False: the work is used up. Remove

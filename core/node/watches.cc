@@ -136,7 +136,6 @@ void Watches::make_ready(Stream& stream) {
 }
 
 void Watches::announce(kv::Work work) {
-  if (announced_ + 1 < table().oldest()) wake_all();
   if (announced_ == table().revision()) return;
   const auto& changes = table().changes();
   std::size_t at = table().first_change(announced_ + 1) + passed_;
@@ -153,15 +152,15 @@ void Watches::announce(kv::Work work) {
 }
 
 // Changes are gone before they were announced, as after a snapshot from the leader. Nobody knows
-// which watchers have missed one.
-void Watches::wake_all() {
-  for (auto& [id, stream] : streams_) {
-    for (auto& [watch, watcher] : stream.watchers) {
-      if (!watcher.behind) wake(watcher);
-    }
+// which watchers have missed one. False: call it again, and let no watcher read until then.
+bool Watches::wake_all(kv::Work work) {
+  for (; Watcher* const watcher = idle_.first(); work.spend()) {
+    if (!work.is_left()) return false;
+    wake(*watcher);
   }
   announced_ = table().revision();
   passed_ = 0;
+  return true;
 }
 
 // --- From behind to idle ---
@@ -174,6 +173,7 @@ bool Watches::serve(Instant now) {
   }
   if (streams_.empty()) return !closed_.empty();
   follow_leader(now);
+  if (announced_ + 1 < table().oldest() && !wake_all(kv::Work(slice))) return true;
   announce(kv::Work(4 * slice));  // more than a turn applies
   if (now - kept_.sampled >= kWatchGrace) kept_ = {kept_.newer, table().revision(), now};
   for (; !early_.empty() && early_.begin()->first <= announced_; early_.erase(early_.begin())) {

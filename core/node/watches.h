@@ -81,7 +81,7 @@ class Watches {
   void wake(Watcher& watcher);
   void queue(Watcher& watcher);
   void make_ready(Stream& stream);
-  void wake_all();
+  bool wake_all(kv::Work work);
   void announce(kv::Work work);
   void serve(std::deque<RequestId>& streams, kv::Work work);
   void serve(Stream& stream, kv::Work& work);
