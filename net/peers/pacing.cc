@@ -8,26 +8,47 @@ namespace vesper::net {
 
 namespace {
 
-bool is_spare(const raft::Progress& follower, NodeId self, const Pacing::Leadership& leader) {
-  if (follower.told < follower.awaited) return false;  // its own clients wait for these entries
-  const auto rank = [self](const raft::Progress& each) {
-    return std::tuple(each.match(), each.member() == self, each.member());
-  };
+// Whether a majority comes before the follower in this order.
+bool is_spare(const raft::Progress& follower, const Pacing::Leadership& leader, auto rank) {
   return raft::has_quorum(leader.configuration,
                           [&](std::size_t i) { return rank(leader.progress[i]) > rank(follower); });
 }
 
 }  // namespace
 
+// False also if the follower's own clients wait for the commit index.
+bool Pacing::may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
+                      LoopTime now) {
+  if (std::exchange(rounds_.last, heartbeat.round) != heartbeat.round) {
+    rounds_.are_frequent = now - std::exchange(rounds_.began, now) < kBetweenRounds;
+  }
+  Index& told = rounds_.told[follower.member()];
+  if (told >= follower.awaited) return rounds_.are_frequent;
+  told = heartbeat.commit;
+  return false;
+}
+
 std::chrono::milliseconds Pacing::patience(const raft::Message& message, const Leadership& leader,
                                            LoopTime now) {
   if (leader.uncommitted >= kBusyEntries) busy_until_ = now + kBusyTime;
-  const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
-  if (append == nullptr || now >= busy_until_) return {};
   const auto follower = std::find_if(leader.progress.begin(), leader.progress.end(),
                                      [&](const auto& each) { return each.member() == message.to; });
   if (follower == leader.progress.end() || follower->is_probing()) return {};
-  if (is_spare(*follower, message.from, leader)) {
+  if (const auto* const heartbeat = std::get_if<raft::HeartbeatRequest>(&message.body)) {
+    const auto by_round = [&](const raft::Progress& each) {
+      return std::tuple(each.member() == message.from, each.acked_round, each.member());
+    };
+    const bool waits =
+        may_wait(*heartbeat, *follower, now) && is_spare(*follower, leader, by_round);
+    return waits ? kBetweenRounds : std::chrono::milliseconds();
+  }
+  const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
+  if (append == nullptr || now >= busy_until_) return {};
+  const auto by_match = [&](const raft::Progress& each) {
+    return std::tuple(each.match(), each.member() == message.from, each.member());
+  };
+  // Its own clients may wait for these entries.
+  if (follower->told >= follower->awaited && is_spare(*follower, leader, by_match)) {
     syncing_.erase(message.to);
     return kWhileSpare;
   }

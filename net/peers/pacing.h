@@ -1,4 +1,4 @@
-// Decides which appends of a busy leader may wait for later ones. A follower pays for each wake-up
+// Decides which messages of a busy leader may wait for later ones. A follower pays for each wake-up
 // and each sync, however few entries it gets, so fewer and larger deliveries leave time for more
 // writes. To Raft this is a slower network, and safety does not depend on it. Runtime owns it.
 #pragma once
@@ -21,6 +21,8 @@ class Pacing {
   // For a follower that a majority is ahead of: commits do not need it. If one of the majority
   // slows down, this follower overtakes it, and the two change places.
   static constexpr std::chrono::milliseconds kWhileSpare{4};
+  // Reads need rounds of heartbeats, but only from a majority. While rounds follow each other within this time, the other followers get them together.
+  static constexpr std::chrono::milliseconds kBetweenRounds{10};
 
   struct Leadership {
     const raft::Configuration& configuration;
@@ -35,7 +37,17 @@ class Pacing {
   bool has_synced(const raft::Progress& follower);
 
  private:
+  struct Rounds {
+    Round last;
+    LoopTime began;
+    bool are_frequent = false;
+    std::map<NodeId, Index> told;  // the last commit index that each follower got at once
+  };
+  bool may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
+                LoopTime now);
+
   LoopTime busy_until_;
+  Rounds rounds_;
   std::map<NodeId, Index> syncing_;
 };
 

@@ -1,4 +1,4 @@
-// Which appends of a leader wait, and for how long.
+// Which messages of a leader wait, and for how long.
 #include "net/peers/pacing.h"
 
 #include <doctest/doctest.h>
@@ -72,9 +72,26 @@ TEST_CASE("entries wait for a follower's sync, but not beyond its acknowledgemen
   CHECK(!leader.pacing.has_synced(leader.progress[3]));
 }
 
-TEST_CASE("heartbeats never wait, and nothing waits once the load is light") {
+TEST_CASE("frequent rounds of heartbeats go at once only to the majority that is ahead") {
+  constexpr auto kLater = Pacing::kBetweenRounds;
+  PacedLeader leader({100, 100, 100, 100, 100});
+  const auto round = [&](std::uint64_t number) {
+    return leader.waits(raft::HeartbeatRequest{Index(100), Round(number)});
+  };
+  leader.now += kLater;
+  CHECK(round(1) == Waits(4, kAtOnce));
+  CHECK(round(2) == Waits{kLater, kLater, kAtOnce, kAtOnce});
+  leader.progress[1].acked_round = leader.progress[3].acked_round = Round(2);
+  CHECK(round(3) == Waits{kAtOnce, kLater, kAtOnce, kLater});
+  leader.progress[2].awaited = Index(100);
+  CHECK(round(4) == Waits{kAtOnce, kAtOnce, kAtOnce, kLater});
+  CHECK(round(5) == Waits{kAtOnce, kLater, kAtOnce, kLater});
+  leader.now += kLater;
+  CHECK(round(6) == Waits(4, kAtOnce));
+}
+
+TEST_CASE("nothing waits once the load is light") {
   PacedLeader leader({100, 90, 100, 80, 80});
-  CHECK(leader.waits(raft::HeartbeatRequest()) == Waits(4, kAtOnce));
   leader.uncommitted = Pacing::kBusyEntries - 1;
   CHECK(leader.waits().back() == kSpare);
   leader.now += Pacing::kBusyTime;
