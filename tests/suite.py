@@ -1,7 +1,7 @@
 """Builds vesper in several configurations and runs every test. tests/run installs missing packages and then calls this.
 
     --quick      only the usual build and its tests
-    --engines    also the tests that start GNU parallel and Slurm
+    --engines    also the tests that start GNU parallel, Slurm and etcd
     --jobs N     how many compilers and tests run at once
 
 If a step fails, the others still run, but the exit status is 1. The report before the last line lists what the tests
@@ -29,6 +29,8 @@ SANITIZED = ("-Doptimization=1", "-Ddebug=false", "-Dcpp_args=-g1")
 ADDRESS_SANITIZED = ("core", "raft", "storage", "sim", "net")
 # Compiles several files as one, in half of the time. The usual build does not, so it finds missing includes.
 UNITY = ("-Dunity=on", "-Dunity_size=8")
+# As in apps/quickstart. One build has it, and so finds files that use the same name for different things.
+WIDE_UNITY = ("-Dunity=on", "-Dunity_size=52")
 # Counts that the report must contain. Tests print them as lines `counts: <label>: <number> ...`.
 LABELS = ("rule tables", "paper sentences", "properties", "log cuts", "log flips", "torn tails", "raw-socket probes",
           "idle connections", "real-cluster tests", "shard files refused", "include arrows")
@@ -226,11 +228,11 @@ def planted(report):
 
 def compilers(usual_build, jobs, report):
     """g++ at -O0 and -O3, and clang++ at -O3: every scenario must run identically in all builds."""
-    plain = Build("o0", options=["-Doptimization=0", "-Ddebug=false", *UNITY])
+    plain = Build("o0", options=["-Doptimization=0", "-Ddebug=false", *WIDE_UNITY])
     optimised = Build("o3", options=["-Doptimization=3", "-Ddebug=false", *UNITY])
     clang = Build("clang-o3", compiler="clang++", options=["-Doptimization=3", "-Ddebug=false", *UNITY])
     programs = ["apps/vesper-sim", "apps/vesperd", "apps/vesperctl"]
-    made = [step(report, plain.make(programs[:1], jobs)), step(report, optimised.make(programs[:1], jobs)),
+    made = [step(report, plain.make(programs, jobs)), step(report, optimised.make(programs[:1], jobs)),
             step(report, clang.make(programs, jobs))]
     if all(made) and usual_build is not None:
         builds = [usual_build, plain, optimised, clang]
@@ -285,7 +287,7 @@ def main():
         scenarios(build, report)
         hunt(build, jobs, report)
     if not arguments.engines:
-        report.add("hunt engines: skipped; tests/run --engines runs them")
+        report.add("hunt engines, import from etcd: skipped; tests/run --engines runs them")
     if not arguments.quick:
         planted(report)
         compilers(build, jobs, report)

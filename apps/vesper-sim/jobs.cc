@@ -39,7 +39,7 @@ void report_end(const Ended& why) {
   _exit(3);
 }
 
-std::pair<std::size_t, sim::RunResult> read_line(std::string_view line) {
+std::pair<std::size_t, sim::RunResult> result_in(std::string_view line) {
   JsonMembers in(line);
   const std::size_t item = in.number("item");
   sim::RunResult result;
@@ -136,7 +136,7 @@ class Pool {
     if (count <= 0) return ended(index);
     worker.buffer.append(bytes, static_cast<std::size_t>(count));
     for (std::size_t end; (end = worker.buffer.find('\n')) != std::string::npos;) {
-      auto [item, result] = read_line(std::string_view(worker.buffer).substr(0, end));
+      auto [item, result] = result_in(std::string_view(worker.buffer).substr(0, end));
       worker.buffer.erase(0, end + 1);
       worker.next = item + options_.processes;
       deliver(item, std::move(result));

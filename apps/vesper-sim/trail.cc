@@ -53,7 +53,7 @@ std::vector<std::unique_ptr<char[]>> scatter_heap(std::uint64_t draw) {
 }
 
 // verify compares this line too: the other run must end in the same way.
-void report_end(const Ended& why) {
+void print_end(const Ended& why) {
   fmt::memory_buffer line;
   fmt::format_to(std::back_inserter(line), "{}FAIL violation={}: {}\n", kTrailEnds, why.violation,
                  why.detail);
@@ -75,7 +75,7 @@ int trail_command(const TrailCommand& command) {
   sim::Trail trail(writer);
   const std::uint64_t seed = command.seed.value_or(scenario.seed);
   LastEvent last;
-  watch_run(last, report_end);
+  watch_run(last, print_end);
   const sim::RunResult result =
       sim::run_scenario(scenario, {.seed = seed, .observers = {&trail, &last}});
   unwatch_run();

@@ -22,7 +22,7 @@ std::string name(NodeId id) {
   return fmt::format("n{}", id.value());
 }
 
-int fail(const Error& error) {
+int fail_with(const Error& error) {
   fmt::print(stderr, "vesperctl: {}\n", error.message);
   return error.code == ErrorCode::kIo ? kUnreachable : kFail;
 }
@@ -144,7 +144,7 @@ Status remove(Operator& cluster, const std::vector<std::uint32_t>& ids) {
 
 int run_member_list(const MemberOptions& options) {
   const auto list = Operator(options.address, options.timeout).list_of_anyone();
-  if (!list.ok()) return fail(list.error());
+  if (!list.ok()) return fail_with(list.error());
   if (options.json) {
     fmt::print("{}\n", net::to_json(list.value()));
   } else {
@@ -156,14 +156,14 @@ int run_member_list(const MemberOptions& options) {
 int run_member_add(const MemberOptions& options) {
   Operator cluster(options.address, options.timeout);
   const auto before = cluster.list();
-  if (!before.ok()) return fail(before.error());
+  if (!before.ok()) return fail_with(before.error());
   if (const MemberLine* there = before.value().find_at(options.new_address)) {
-    return fail(
+    return fail_with(
         {ErrorCode::kInvalid, name(there->id) + " is already a member at " + options.new_address});
   }
   NodeId id;
   const auto list = with_learner(cluster, options.new_address, id);
-  if (!list.ok()) return fail(list.error());
+  if (!list.ok()) return fail_with(list.error());
   say(fmt::format("{} is a learner at {}", name(id), options.new_address));
   print_command(list.value(), *list.value().find(id));
   return kSuccess;
@@ -172,14 +172,14 @@ int run_member_add(const MemberOptions& options) {
 int run_member_promote(const MemberOptions& options) {
   Operator cluster(options.address, options.timeout);
   const auto before = cluster.list();
-  if (!before.ok()) return fail(before.error());
+  if (!before.ok()) return fail_with(before.error());
   if (!are_voters(before.value(), options.ids)) {
     std::vector<std::uint32_t> learners;
     for (const std::uint32_t id : options.ids) {
       if (!is_voter(before.value(), id)) learners.push_back(id);
     }
     const Status promoted = promote(cluster, learners, {});
-    if (!promoted.ok()) return fail(promoted.error());
+    if (!promoted.ok()) return fail_with(promoted.error());
   }
   for (const std::uint32_t id : options.ids) say(name(NodeId(id)) + " is a voter");
   return kSuccess;
@@ -188,7 +188,7 @@ int run_member_promote(const MemberOptions& options) {
 int run_member_remove(const MemberOptions& options) {
   Operator cluster(options.address, options.timeout);
   const Status removed = remove(cluster, options.ids);
-  if (!removed.ok()) return fail(removed.error());
+  if (!removed.ok()) return fail_with(removed.error());
   for (const std::uint32_t id : options.ids) say(name(NodeId(id)) + " is removed");
   return kSuccess;
 }
@@ -198,21 +198,21 @@ int run_member_replace(const MemberOptions& options) {
   const NodeId old(options.ids.front());
   // An earlier run of this command may have been interrupted.
   auto list = cluster.settled_list();
-  if (!list.ok()) return fail(list.error());
+  if (!list.ok()) return fail_with(list.error());
   if (old.value() >= list.value().next_id) {
-    return fail(
+    return fail_with(
         {ErrorCode::kInvalid, name(old) + " is not a member of this cluster, and never was"});
   }
   // If both use the same address, the old node must leave first, to tell them apart.
   const MemberLine* leaving = list.value().find(old);
   if (leaving != nullptr && leaving->address == options.new_address) {
     const Status removed = remove(cluster, {old.value()});
-    if (!removed.ok()) return fail(removed.error());
+    if (!removed.ok()) return fail_with(removed.error());
     say(name(old) + " is removed");
   }
   NodeId id;
   list = with_learner(cluster, options.new_address, id);
-  if (!list.ok()) return fail(list.error());
+  if (!list.ok()) return fail_with(list.error());
   const MemberLine added = *list.value().find(id);
   const bool leaves = list.value().find(old) != nullptr;
   say(fmt::format("{} is a {} at {}", name(id), added.standing, added.address));
@@ -226,7 +226,7 @@ int run_member_replace(const MemberOptions& options) {
   } else if (leaves) {
     changed = remove(cluster, to_remove);
   }
-  if (!changed.ok()) return fail(changed.error());
+  if (!changed.ok()) return fail_with(changed.error());
   say(fmt::format("{} is a voter, {} is removed", name(id), name(old)));
   return kSuccess;
 }

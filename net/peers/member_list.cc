@@ -24,7 +24,7 @@ std::string sum_line(std::string_view text) {
   return fmt::format("{:08x}\n", crc32c(as_bytes(text)));
 }
 
-Error invalid(const std::string& why) {
+Error invalid_list(const std::string& why) {
   return {ErrorCode::kInvalid, "invalid list of members: " + why};
 }
 
@@ -144,8 +144,8 @@ Result<MemberList> parse_member_list(std::string_view json) {
   rapidjson::Document read;
   read.Parse<rapidjson::kParseIterativeFlag>(json.data(), json.size());
   if (read.HasParseError()) {
-    return invalid(fmt::format("{} at byte {}", rapidjson::GetParseError_En(read.GetParseError()),
-                               read.GetErrorOffset()));
+    return invalid_list(fmt::format(
+        "{} at byte {}", rapidjson::GetParseError_En(read.GetParseError()), read.GetErrorOffset()));
   }
   const Json& from = read;
   MemberList list;
@@ -154,16 +154,17 @@ Result<MemberList> parse_member_list(std::string_view json) {
       !take(from, "joint", list.is_joint) || !take(from, "next", list.next_id) ||
       !take(from, "leader", list.leader) || !take(from, "leader_address", list.leader_address) ||
       !take(from, "last", list.last)) {
-    return invalid("a value has the wrong type");
+    return invalid_list("a value has the wrong type");
   }
   const auto members = from.FindMember("members");
-  if (members == from.MemberEnd() || !members->value.IsArray()) return invalid("it has no members");
+  if (members == from.MemberEnd() || !members->value.IsArray())
+    return invalid_list("it has no members");
   for (const Json& each : members->value.GetArray()) {
     auto member = member_of(each);
-    if (!member) return invalid(fmt::format("element {} is invalid", list.members.size()));
+    if (!member) return invalid_list(fmt::format("element {} is invalid", list.members.size()));
     list.members.push_back(std::move(*member));
   }
-  if (list.members.empty()) return invalid("it has no members");
+  if (list.members.empty()) return invalid_list("it has no members");
   return list;
 }
 

@@ -12,7 +12,7 @@ namespace vesper::sim {
 
 namespace {
 
-constexpr std::size_t kMembers = 7;
+constexpr std::size_t kLineMembers = 7;
 constexpr const char* kOutcomes[] = {"ok", "fail", "unknown"};
 
 Error invalid(std::string what) {
@@ -70,8 +70,8 @@ Result<HistoryOperation> parse_line(std::string_view text) {
                                rapidjson::GetParseError_En(line.GetParseError())));
   }
   if (!line.IsObject()) return invalid("expected a JSON object");
-  if (line.MemberCount() != kMembers) {
-    return invalid(fmt::format("found {} members, expected {}", line.MemberCount(), kMembers));
+  if (line.MemberCount() != kLineMembers) {
+    return invalid(fmt::format("found {} members, expected {}", line.MemberCount(), kLineMembers));
   }
   LineReader in(line);
   HistoryOperation operation;

@@ -30,7 +30,7 @@ bool is_role(const ConditionValue& value) {
 }
 
 // "n0.commit is 57", "leader does not exist"
-std::string describe(const ConditionValue& value, std::optional<std::uint64_t> is) {
+std::string describe_value(const ConditionValue& value, std::optional<std::uint64_t> is) {
   using Kind = ConditionValue::Kind;
   std::string what;
   if (value.kind == Kind::kCounter) what = value.counter->name;
@@ -353,7 +353,7 @@ std::string Condition::values(const ConditionContext& context) const {
   for (const Op& op : program_) {
     for (const Value* value : {&op.left, &op.right}) {
       if (value->kind == Value::Kind::kNumber) continue;
-      std::string text = describe(*value, evaluate(*value, context));
+      std::string text = describe_value(*value, evaluate(*value, context));
       if (std::find(said.begin(), said.end(), text) == said.end()) said.push_back(std::move(text));
     }
   }

@@ -9,7 +9,7 @@ namespace {
 using Value = std::optional<std::uint64_t>;
 using View = node::NodeView;
 
-Value number_of(const std::optional<NodeId>& node) {
+Value id_value(const std::optional<NodeId>& node) {
   return node ? Value(node->value()) : std::nullopt;
 }
 
@@ -23,8 +23,8 @@ constexpr Field kFields[] = {
     {"role", [](const View& of) -> Value { return static_cast<std::uint64_t>(of.role); }},
     {"hash", [](const View& of) -> Value { return of.state_hash; }},
     // The node that it follows.
-    {"leader", [](const View& of) { return number_of(of.leader); }},
-    {"vote", [](const View& of) { return number_of(of.vote); }},
+    {"leader", [](const View& of) { return id_value(of.leader); }},
+    {"vote", [](const View& of) { return id_value(of.vote); }},
     // The only field of a node that is down; then it is 0.
     {"up", [](const View&) -> Value { return 1; }},
     // Torn tails of its log that it removed when it started.

@@ -10,66 +10,66 @@ namespace vesper::sim {
 
 namespace {
 
-const ClusterSpec kCluster;
-const LinkSpec kNetwork;
-const DiskSpec kDisk;
+const ClusterSpec kUsualCluster;
+const LinkSpec kUsualNetwork;
+const DiskSpec kUsualDisk;
 
 const std::vector<Simplification> kUsualSettings = {
     {"the network's losses", [](Scenario& s) { s.network.drop = Parts{}; }},
     {"the network's repetitions", [](Scenario& s) { s.network.duplicate = Parts{}; }},
-    {"the network's delays", [](Scenario& s) { s.network.delay = kNetwork.delay; }},
+    {"the network's delays", [](Scenario& s) { s.network.delay = kUsualNetwork.delay; }},
     {"bursts of loss", [](Scenario& s) { s.network.burst = {}; }},
     {"corrupted frames", [](Scenario& s) { s.network.corrupt = Parts{}; }},
     {"old frames",
      [](Scenario& s) {
        s.network.replay = Parts{};
-       s.network.replay_age = kNetwork.replay_age;
+       s.network.replay_age = kUsualNetwork.replay_age;
      }},
     {"settings of single links", [](Scenario& s) { s.links.clear(); }},
     {"settings of single disks", [](Scenario& s) { s.disks.clear(); }},
-    {"the disks' delays", [](Scenario& s) { s.disk.sync = kDisk.sync; }},
+    {"the disks' delays", [](Scenario& s) { s.disk.sync = kUsualDisk.sync; }},
     {"the disks' spikes",
      [](Scenario& s) {
-       s.disk.spikes = kDisk.spikes;
-       s.disk.spike = kDisk.spike;
+       s.disk.spikes = kUsualDisk.spikes;
+       s.disk.spike = kUsualDisk.spike;
      }},
-    {"the effect of crashes on disks", [](Scenario& s) { s.disk.on_crash = kDisk.on_crash; }},
+    {"the effect of crashes on disks", [](Scenario& s) { s.disk.on_crash = kUsualDisk.on_crash; }},
     {"settings of single clocks", [](Scenario& s) { s.clocks.clear(); }},
     {"the clocks' drift", [](Scenario& s) { s.clock = {}; }},
     {"late turns", [](Scenario& s) { s.cluster.turn_delay_max = Duration(); }},
     {"leases", [](Scenario& s) { s.cluster.lease_reads = false; }},
     {"the limit of clock drift",
-     [](Scenario& s) { s.cluster.lease_drift_ppm = kCluster.lease_drift_ppm; }},
+     [](Scenario& s) { s.cluster.lease_drift_ppm = kUsualCluster.lease_drift_ppm; }},
     {"comparisons of states", [](Scenario& s) { s.cluster.check_interval = Duration(); }},
     {"the speed of memory checks",
-     [](Scenario& s) { s.cluster.scrub_pairs = kCluster.scrub_pairs; }},
-    {"limits of the store", [](Scenario& s) { s.cluster.store = kCluster.store; }},
+     [](Scenario& s) { s.cluster.scrub_pairs = kUsualCluster.scrub_pairs; }},
+    {"limits of the store", [](Scenario& s) { s.cluster.store = kUsualCluster.store; }},
     {"limits of messages",
      [](Scenario& s) {
-       s.cluster.append_entries_max = kCluster.append_entries_max;
-       s.cluster.append_bytes_max = kCluster.append_bytes_max;
-       s.cluster.inflight_appends_max = kCluster.inflight_appends_max;
-       s.cluster.uncommitted_bytes_max = kCluster.uncommitted_bytes_max;
+       s.cluster.append_entries_max = kUsualCluster.append_entries_max;
+       s.cluster.append_bytes_max = kUsualCluster.append_bytes_max;
+       s.cluster.inflight_appends_max = kUsualCluster.inflight_appends_max;
+       s.cluster.uncommitted_bytes_max = kUsualCluster.uncommitted_bytes_max;
      }},
     {"limits of sessions",
      [](Scenario& s) {
-       s.cluster.sessions_max = kCluster.sessions_max;
-       s.cluster.session_numbers_max = kCluster.session_numbers_max;
+       s.cluster.sessions_max = kUsualCluster.sessions_max;
+       s.cluster.session_numbers_max = kUsualCluster.session_numbers_max;
      }},
     {"snapshots",
      [](Scenario& s) {
-       s.cluster.snapshot_entries = kCluster.snapshot_entries;
-       s.cluster.snapshot_bytes = kCluster.snapshot_bytes;
-       s.cluster.trailing_entries = kCluster.trailing_entries;
-       s.cluster.snapshot_chunk_bytes = kCluster.snapshot_chunk_bytes;
+       s.cluster.snapshot_entries = kUsualCluster.snapshot_entries;
+       s.cluster.snapshot_bytes = kUsualCluster.snapshot_bytes;
+       s.cluster.trailing_entries = kUsualCluster.trailing_entries;
+       s.cluster.snapshot_chunk_bytes = kUsualCluster.snapshot_chunk_bytes;
      }},
-    {"small segments", [](Scenario& s) { s.cluster.segment_bytes = kCluster.segment_bytes; }},
+    {"small segments", [](Scenario& s) { s.cluster.segment_bytes = kUsualCluster.segment_bytes; }},
     {"the cluster's times",
      [](Scenario& s) {
-       s.cluster.election_timeout_min = kCluster.election_timeout_min;
-       s.cluster.election_timeout_max = kCluster.election_timeout_max;
-       s.cluster.heartbeat_interval = kCluster.heartbeat_interval;
-       s.cluster.request_timeout = kCluster.request_timeout;
+       s.cluster.election_timeout_min = kUsualCluster.election_timeout_min;
+       s.cluster.election_timeout_max = kUsualCluster.election_timeout_max;
+       s.cluster.heartbeat_interval = kUsualCluster.heartbeat_interval;
+       s.cluster.request_timeout = kUsualCluster.request_timeout;
      }},
     {"the forming of the cluster", [](Scenario& s) { s.cluster.preformed = true; }},
 };
