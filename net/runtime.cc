@@ -136,7 +136,7 @@ bool Runtime::ask(RequestId id, const node::Request& request) {
 void Runtime::note_sender(NodeId id, const std::string& line) {
   const Status noted = book_.note_sender(id, line);
   VESPER_CHECK(noted.ok());
-  peers_.follow(id);
+  peers_.follow(id, parse_address(line).value());
 }
 
 void Runtime::deliver(const SharedBytes& frame) {
@@ -224,8 +224,20 @@ void Runtime::send(NodeId to, ByteView frame) {
 }
 
 void Runtime::meet(const raft::Configuration& configuration) {
+  const std::string before = book_.line_of(options_.node.id);
   book_.meet(configuration);
   peers_.meet(configuration);
+  if (const std::string own = book_.line_of(options_.node.id);
+      own != before && own != own_address().line) {
+    logger_.line(LogLevel::kWarning, "the cluster knows this node as " + own + ", but it runs at " +
+                                         own_address().line + ": if it was moved, start it there");
+  }
+}
+
+void Runtime::on_event(const node::NodeEvent& event) {
+  logger_.event(event);
+  if (event.view.leader && leaders_.last < event.view.term)
+    leaders_ = {leaders_.count + 1, event.view.term};
 }
 
 void Runtime::answer(RequestId request, const node::Answer& answer) {

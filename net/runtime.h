@@ -79,6 +79,10 @@ class Runtime : private node::Network,
   // Call before a stop. A leader first transfers leadership. The node answers waiting requests
   // and ends, at the latest after this time.
   void leave(std::chrono::milliseconds at_most);
+  EventLoop& loop() { return loop_; }
+  const node::NodeConfig& config() const { return options_.node; }
+  const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
+  std::uint64_t leaders_seen() const { return leaders_.count; }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }
   const OwnIdentity& own() const { return peers_.own(); }
@@ -112,7 +116,7 @@ class Runtime : private node::Network,
   void on_send(const node::NodeView& view, const raft::Message& message) override;
   void meet(const raft::Configuration& configuration) override;
   void answer(RequestId request, const node::Answer& answer) override;
-  void on_event(const node::NodeEvent& event) override { logger_.event(event); }
+  void on_event(const node::NodeEvent& event) override;
 
   Options options_;
   EventLoop& loop_;
@@ -134,6 +138,10 @@ class Runtime : private node::Network,
   // After leave(): the latest time to end, and whether another node leads now.
   std::optional<LoopTime> leaves_at_;
   bool has_handed_over_ = false;
+  struct {
+    std::uint64_t count = 0;
+    Term last;
+  } leaders_;
   Pacing pacing_;
   std::chrono::milliseconds patience_{0};  // of the next frame
   PeerLinks peers_;                        // its end_round() runs after Runtime's

@@ -119,6 +119,14 @@ struct BackupOptions {
 // durable.
 int run_backup(const BackupOptions& options);
 
+struct ImportOptions {
+  std::vector<std::string> source;  // members of the old cluster
+  std::vector<std::string> target;
+  std::optional<std::chrono::milliseconds> until_quiet;
+  std::chrono::milliseconds timeout{30'000};
+};
+int run_import(const ImportOptions& options);
+
 // These two create the data directories of all nodes of a new cluster, or none.
 struct RestoreOptions {
   std::string file;

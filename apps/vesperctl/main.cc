@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -318,6 +319,32 @@ void add_backup(CLI::App& app, Work& work) {
   add_timeout(backup, options->timeout, "Give up after this time without progress, in ms");
 }
 
+void add_import(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<ImportOptions>();
+  CLI::App& command = add_command(
+      app, work, "import",
+      "Copy the keys and leases of a running etcd, follow its changes, and say when to switch",
+      run_import, options);
+  const auto add_members = [&](const char* name, std::vector<std::string>& to, const char* help) {
+    const auto set = [&to](const std::string& list) {
+      std::istringstream in(list + ',');
+      for (std::string each; std::getline(in, each, ',');) {
+        to.push_back(each.find("://") == std::string::npos ? "http://" + each : each);
+        if (!Api::is_address(to.back())) throw CLI::ValidationError(check_address(each));
+      }
+    };
+    command.add_option_function<std::string>(name, set, help)->required();
+  };
+  add_members("ENDPOINT", options->source, "Members of etcd, as http://host:port, with commas");
+  add_members("ADDRESS", options->target, "Members of an empty vesper cluster, in the same way");
+  const auto set_quiet = [options](int ms) { options->until_quiet.emplace(ms); };
+  command
+      .add_option_function<int>("--until-quiet", set_quiet,
+                                "Finish without Ctrl-C, when etcd has not changed for so many ms")
+      ->check(CLI::Range(0, 86'400'000));
+  add_timeout(command, options->timeout, "Give up if a cluster does not serve for so many ms");
+}
+
 void add_new_cluster(CLI::App& command, const char* directory, NewCluster& cluster) {
   command
       .add_option(directory, cluster.directory,
@@ -341,7 +368,10 @@ void add_restore(CLI::App& app, Work& work) {
   CLI::App& restore =
       add_command(app, work, "restore", "Make the data directories of a new cluster from a backup",
                   run_restore, options);
-  restore.add_option("FILE", options->file, "File written by vesperctl backup")->required();
+  restore
+      .add_option("FILE", options->file,
+                  "File from vesperctl backup, or from etcdctl snapshot save")
+      ->required();
   add_new_cluster(restore, "DIR", options->cluster);
 }
 
@@ -385,8 +415,9 @@ int run_subcommand(int argc, char** argv) {
       "vesperctl");
   app.require_subcommand(1);
   Work work = [] { return kBadUsage; };
-  for (const auto add : {add_keys, add_watch, add_lease, add_status, add_move_leader, add_member,
-                         add_bench, add_cluster, add_wal, add_backup, add_restore, add_recover}) {
+  for (const auto add :
+       {add_keys, add_watch, add_lease, add_status, add_move_leader, add_member, add_bench,
+        add_cluster, add_wal, add_backup, add_import, add_restore, add_recover}) {
     add(app, work);
   }
   try {

@@ -10,6 +10,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
 #include "core/offline/survivor.h"
+#include "net/api/etcd/saved_snapshot.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
@@ -26,7 +27,16 @@ Status restore(const RestoreOptions& options) {
   }
   auto bytes = net::read_whole(file, options.file);
   if (!bytes.ok()) return bytes.error();
-  auto backup = verified_backup(std::move(bytes.value()), options.file);
+  constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";  // after a page header of 16 bytes
+  if (bytes.value().text().substr(0, 20).ends_with(kBoltMagic)) {
+    return Error{ErrorCode::kMismatch,
+                 options.file + " is from etcd: restore it there, and use vesperctl import"};
+  }
+  auto snapshot = net::etcd::unwrap_snapshot(bytes.value());
+  if (!snapshot.ok()) {
+    return Error{snapshot.error().code, options.file + " is damaged: " + snapshot.error().message};
+  }
+  auto backup = verified_backup(std::move(snapshot.value()), options.file);
   if (!backup.ok()) return backup.error();
   return make_cluster(options.cluster, std::move(backup.value()));
 }

@@ -46,7 +46,18 @@ void Membership::take(RequestId id, const AddMember& request) {
   Node& node = running_.node();
   raft::Raft& raft = running_.raft();
   const NodeId next = raft.configuration().next_id();
-  await_change(id, raft.add_learner(node.now(), request.address, node.config().addresses), next);
+  await_change(
+      id,
+      raft.add_learner(node.now(), request.address, node.config().addresses, request.becomes_voter),
+      next);
+}
+
+void Membership::take(RequestId id, const MoveMember& request) {
+  if (!running_.may_serve(id)) return;
+  Node& node = running_.node();
+  raft::Raft& raft = running_.raft();
+  await_change(
+      id, raft.move_member(node.now(), request.id, request.address, node.config().addresses), {});
 }
 
 void Membership::take(RequestId id, const ChangeMembers& request) {
@@ -87,6 +98,17 @@ void Membership::follow_change() {
   waiters.end(Pending::kChange, MembersChanged{change_.added});
 }
 
+// If Raft refuses, a later turn tries again.
+void Membership::promote_learners(Instant now) {
+  raft::Raft& raft = running_.raft();
+  if (!raft.is_leader() || running_.is_disk_full()) return;
+  if (running_.node().waiters().has(Pending::kChange)) return;  // its answer would wait for this
+  for (const raft::Member& member : raft.configuration().members()) {
+    if (!member.becomes_voter || member.incarnation == Incarnation()) continue;
+    if (raft.change_members(now, {.promote = {member.id}}, {}).ok()) return;
+  }
+}
+
 // --- The configuration in force ---
 
 void Membership::follow() {
@@ -111,19 +133,23 @@ void Membership::follow_configuration() {
                .is_voter = configuration.is_voter(node.config().id),
                .count = static_cast<std::uint32_t>(configuration.members().size())};
   judged_commit_.reset();
+  met_.reset();
   node.environment().observer.on_configuration(node.view(), index, configuration);
   if (index > Index(0)) node.emit(MembersInForce{configuration});
 }
 
-// The network uses the committed members' addresses: an uncommitted addition may be rolled back,
-// and its id then given to a node at another address.
+// The network uses the committed members: an uncommitted addition may be rolled back, and its id
+// then given to a node at another address. But a move counts at once: after a restart, a node may
+// need the moved member to learn that the move is committed.
 void Membership::meet_members() {
   const raft::Raft& raft = running_.raft();
   const Index latest = raft.configurations().latest_index();
   const auto known = std::pair(latest, latest <= raft.commit());
   if (met_ == known) return;
   met_ = known;
-  running_.node().environment().network.meet(committed_members());
+  raft::Configuration members = committed_members();
+  members.take_addresses(raft.configuration());
+  running_.node().environment().network.meet(members);
 }
 
 void Membership::on_restored(Index last) {

@@ -32,6 +32,7 @@ class Membership {
 
   void take(RequestId id, const ListMembers& request);
   void take(RequestId id, const AddMember& request);
+  void take(RequestId id, const MoveMember& request);
   void take(RequestId id, const ChangeMembers& request);
 
   // --- Frames ---
@@ -46,6 +47,8 @@ class Membership {
 
   // --- Parts of a turn ---
 
+  // Call it before Raft's work is collected.
+  void promote_learners(Instant now);
   // Handles changes of Raft's configuration.
   void follow();
   void speak(Instant now);

@@ -83,6 +83,12 @@ struct MoveLeader {
 // Adds a learner, which the other nodes will reach at this address.
 struct AddMember {
   std::string_view address;
+  bool becomes_voter = false;  // without a further request, when it has caught up
+};
+// Gives a member another address.
+struct MoveMember {
+  NodeId id;
+  std::string_view address;
 };
 struct ChangeMembers {
   raft::Configuration::Change change;
@@ -99,7 +105,7 @@ struct ReadSnapshot {
 
 using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
                              MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream,
-                             CloseStream, Watch, Unwatch, Poll, WantProgress>;
+                             CloseStream, Watch, Unwatch, Poll, WantProgress, MoveMember>;
 
 // --- Results ---
 

@@ -116,6 +116,7 @@ void Running::on_disk_done(storage::DiskDone done) {
 
 void Running::run_turn(Instant now) {
   raft_.tick(now);
+  members_.promote_learners(now);
   if (node_.waiters().has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
   upkeep_.run_turn(now);

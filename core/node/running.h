@@ -162,6 +162,7 @@ class Running {
   void take(RequestId id, const ReadSnapshot& request);
   void take(RequestId id, const ListMembers& request) { members_.take(id, request); }
   void take(RequestId id, const AddMember& request) { members_.take(id, request); }
+  void take(RequestId id, const MoveMember& request) { members_.take(id, request); }
   void take(RequestId id, const ChangeMembers& request) { members_.take(id, request); }
   void take(RequestId id, const KeepAlive& request) { keep_alives_.add(id, request); }
   void take(RequestId id, const auto& for_stream) { watches_.take(id, for_stream); }

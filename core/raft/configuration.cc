@@ -14,6 +14,8 @@ Error invalid(const char* what) {
   return {ErrorCode::kInvalid, std::string("configuration: ") + what};
 }
 
+constexpr std::uint8_t kBecomesVoter = 128;
+
 using IsVoter = bool (*)(Standing);
 
 std::vector<NodeId> those(const Configuration& configuration, IsVoter is_voter) {
@@ -66,7 +68,29 @@ void Configuration::settle_flags() {
 
 // --- Changes ---
 
-Result<Configuration> Configuration::with_learner(std::string_view address) const {
+Status Configuration::check_address(NodeId id, std::string_view address) const {
+  if (address.size() > limits::kAddressBytes) {
+    return Error{ErrorCode::kLimit, "the address is too long"};
+  }
+  for (const Member& member : members_) {
+    if (!address.empty() && member.address == address && member.id != id) {
+      return impossible(name_of(member.id) + " already has the address " + std::string(address));
+    }
+  }
+  return {};
+}
+
+Result<Configuration> Configuration::with_address(NodeId id, std::string_view address) const {
+  VESPER_CHECK(!joint_);
+  if (find(id) == nullptr) return impossible(name_of(id) + " is not a member of this cluster");
+  VESPER_TRY(check_address(id, address));
+  Configuration next = *this;
+  next.find(id)->address = address;
+  return next;
+}
+
+Result<Configuration> Configuration::with_learner(std::string_view address,
+                                                  bool becomes_voter) const {
   VESPER_CHECK(!joint_);
   if (members_.size() >= limits::kNodes) {
     return Error{ErrorCode::kLimit, "the cluster already has the maximum number of members"};
@@ -74,16 +98,10 @@ Result<Configuration> Configuration::with_learner(std::string_view address) cons
   if (next_id_.value() >= limits::kNodeIds) {
     return Error{ErrorCode::kLimit, "the cluster has used all its node ids"};
   }
-  if (address.size() > limits::kAddressBytes) {
-    return Error{ErrorCode::kLimit, "the address is too long"};
-  }
-  for (const Member& member : members_) {
-    if (!address.empty() && member.address == address) {
-      return impossible(name_of(member.id) + " already has the address " + std::string(address));
-    }
-  }
+  VESPER_TRY(check_address(next_id_, address));
   Configuration next = *this;
-  next.members_.push_back({next_id_, Standing::kLearner, Incarnation(), std::string(address)});
+  next.members_.push_back(
+      {next_id_, Standing::kLearner, Incarnation(), std::string(address), becomes_voter});
   next.next_id_ = next_id_.next();
   return next;
 }
@@ -129,6 +147,7 @@ Result<Configuration> Configuration::with_change(const Change& change) const {
   for (Member& member : next.members_) {
     if (has(change.promote, member.id)) member.standing = Standing::kIncoming;
     if (has(change.remove, member.id)) member.standing = Standing::kOutgoing;
+    if (member.standing != Standing::kLearner) member.becomes_voter = false;
   }
   if (those(next, is_new_voter).empty())
     return impossible("the cluster would be left without voters");
@@ -156,6 +175,12 @@ void Configuration::fill_addresses(const std::vector<std::string>& addresses) {
   }
 }
 
+void Configuration::take_addresses(const Configuration& later) {
+  for (Member& member : members_) {
+    if (const Member* same = later.find(member.id)) member.address = same->address;
+  }
+}
+
 bool Configuration::may_precede(const Configuration& next) const {
   if (next.next_id_ < next_id_ || (joint_ && next.joint_)) return false;
   // Every majority of one must overlap every majority of the other. So a joint configuration keeps
@@ -173,7 +198,8 @@ void Configuration::encode(std::vector<std::byte>& out) const {
   writer.u32(static_cast<std::uint32_t>(members_.size()));
   for (const Member& member : members_) {
     writer.u32(member.id.value());
-    writer.u8(static_cast<std::uint8_t>(member.standing));
+    const auto standing = static_cast<std::uint8_t>(member.standing);
+    writer.u8(member.becomes_voter ? standing | kBecomesVoter : standing);
     writer.u64(member.incarnation.value());
     writer.u16(static_cast<std::uint16_t>(member.address.size()));
     writer.bytes(as_bytes(member.address));
@@ -190,7 +216,9 @@ Result<Configuration> Configuration::decode(ByteView bytes) {
   for (std::uint32_t i = 0; i < count; ++i) {
     Member member;
     member.id = NodeId(in.u32());
-    const std::uint8_t standing = in.u8();
+    std::uint8_t standing = in.u8();
+    member.becomes_voter = standing == kBecomesVoter + static_cast<int>(Standing::kLearner);
+    if (member.becomes_voter) standing -= kBecomesVoter;
     member.incarnation = Incarnation(in.u64());
     const std::uint16_t length = in.u16();
     if (!in.ok() || length > limits::kAddressBytes) return invalid("a member cut short");

@@ -44,6 +44,8 @@ struct Member {
   Incarnation incarnation;
   // Empty: use the address in the list that the cluster was started from.
   std::string address;
+  // Of a learner: the leader promotes it by itself, as soon as it has caught up.
+  bool becomes_voter = false;
   bool operator==(const Member&) const = default;
 };
 
@@ -73,7 +75,8 @@ class Configuration {
   // These return the configuration after one change. Requires: this one is not joint. Errors:
   // kInvalid, kLimit; the message says why the change is impossible.
   // Adds a learner with the next id.
-  Result<Configuration> with_learner(std::string_view address) const;
+  Result<Configuration> with_learner(std::string_view address, bool becomes_voter = false) const;
+  Result<Configuration> with_address(NodeId id, std::string_view address) const;
   // The learner has joined: from now on its id belongs to this data directory only.
   Result<Configuration> with_incarnation(NodeId id, Incarnation incarnation) const;
   // Promotes learners and removes members. The result is joint if the voters change.
@@ -86,13 +89,15 @@ class Configuration {
   Configuration settled() const;
   // Sets the address of members that have none yet. `addresses` is indexed by node id.
   void fill_addresses(const std::vector<std::string>& addresses);
+  // Members that are in `later` too get the address that they have there.
+  void take_addresses(const Configuration& later);
 
   // Whether `next` may directly follow this one in a log: every majority of one must overlap every
   // majority of the other.
   bool may_precede(const Configuration& next) const;
 
   // Appends, little-endian: u32 next id, u32 member count, then for each member by rising id: u32
-  // id, u8 standing, u64 incarnation, u16 address length, address.
+  // id, u8 standing (plus 128 if becomes_voter), u64 incarnation, u16 address length, address.
   void encode(std::vector<std::byte>& out) const;
   // `bytes` must be exactly one encoding. Errors: kInvalid.
   static Result<Configuration> decode(ByteView bytes);
@@ -102,6 +107,7 @@ class Configuration {
  private:
   const Member* search(NodeId id) const;
   Member* find(NodeId id);
+  Status check_address(NodeId id, std::string_view address) const;
   Status check_change(const Change& change) const;
   void settle_flags();
 

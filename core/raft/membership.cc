@@ -38,13 +38,27 @@ void Raft::note_configuration(const Entry& entry) {
 // --- Changes ---
 
 Result<LogPosition> Raft::add_learner(Instant now, std::string_view address,
+                                      const std::vector<std::string>& addresses,
+                                      bool becomes_voter) {
+  now_ = std::max(now_, now);
+  VESPER_TRY(may_change_members());
+  Configuration known = configuration();
+  known.fill_addresses(addresses);
+  auto next = known.with_learner(address, becomes_voter);
+  if (!next.ok()) return next.error();
+  return append_configuration(std::move(next.value()));
+}
+
+Result<LogPosition> Raft::move_member(Instant now, NodeId id, std::string_view address,
                                       const std::vector<std::string>& addresses) {
   now_ = std::max(now_, now);
   VESPER_TRY(may_change_members());
   Configuration known = configuration();
   known.fill_addresses(addresses);
-  auto next = known.with_learner(address);
+  auto next = known.with_address(id, address);
   if (!next.ok()) return next.error();
+  VESPER_TRY(may_move(id));
+  progress_of(std::get<Leader>(role_), id)->moves_until = now_ + config_.election_timeout_min;
   return append_configuration(std::move(next.value()));
 }
 
@@ -115,6 +129,7 @@ Status Raft::may_promote(const std::vector<NodeId>& learners) const {
   for (const NodeId id : learners) {
     const Progress* const progress = progress_of(std::get<Leader>(role_), id);
     VESPER_CHECK(progress != nullptr);
+    if (progress->is_moving()) return Error{ErrorCode::kUnavailable, name_of(id) + " is moving"};
     if (!progress->is_intact()) {
       return Error{ErrorCode::kUnavailable, name_of(id) + " lost a part of its log"};
     }
@@ -132,19 +147,41 @@ Status Raft::may_promote(const std::vector<NodeId>& learners) const {
   return {};
 }
 
+bool Raft::answers(NodeId id) const {
+  if (id == config_.id) return true;
+  const Progress* const progress = progress_of(std::get<Leader>(role_), id);
+  VESPER_CHECK(progress != nullptr);
+  if (progress->is_moving()) return false;
+  // heard_at alone is not enough: a new leader sets it for all members.
+  const bool has_answered = progress->acked_round > Round() || progress->match() > Index();
+  return has_answered && now_ - progress->heard_at < config_.election_timeout_min;
+}
+
+// Nobody reaches the member until it runs at its new address, and that address may be wrong.
+Status Raft::may_move(NodeId id) const {
+  const std::vector<Member>& members = configuration().members();
+  if (members.size() == 1) return {};
+  if (!has_quorum(configuration(), [&](std::size_t i) { return members[i].id != id; })) {
+    return Error{ErrorCode::kInvalid,
+                 "the cluster has no majority while " + name_of(id) + " moves: add a voter first"};
+  }
+  if (id == config_.id) {
+    return Error{ErrorCode::kInvalid,
+                 name_of(id) + " is the leader: stop it, or move the leader first"};
+  }
+  for (const Member& other : members) {
+    if (other.id == id || other.standing == Standing::kLearner || answers(other.id)) continue;
+    return Error{
+        ErrorCode::kUnavailable,
+        name_of(other.id) + " has not answered recently, and would not learn the new address"};
+  }
+  return {};
+}
+
 // If no majority answers, the change would never commit and the cluster would stop.
 Status Raft::can_commit_by(const Configuration& next) const {
-  const auto& leader = std::get<Leader>(role_);
   std::string silent;
-  const auto is_heard = [&](std::size_t i) {
-    const Member& member = next.members()[i];
-    if (member.id == config_.id) return true;
-    const Progress* const progress = progress_of(leader, member.id);
-    VESPER_CHECK(progress != nullptr);
-    // heard_at alone is not enough: a new leader sets it for all members.
-    const bool has_answered = progress->acked_round > Round() || progress->match() > Index();
-    return has_answered && now_ - progress->heard_at < config_.election_timeout_min;
-  };
+  const auto is_heard = [&](std::size_t i) { return answers(next.members()[i].id); };
   if (has_quorum(next, is_heard)) return {};
   for (std::size_t i = 0; i < next.members().size(); ++i) {
     const Member& member = next.members()[i];

@@ -59,6 +59,9 @@ class Progress {
   // acknowledged (ReadIndex).
   Instant heard_at;
   Round acked_round;
+  // The member got another address. What is heard before this time may come from the old one.
+  std::optional<Instant> moves_until;
+  bool is_moving() const { return moves_until && heard_at < *moves_until; }
   // See Raft::tell_commit; and the highest commit index that was sent to the member.
   Index awaited;
   Index told;

@@ -161,6 +161,9 @@ class Raft {
   // impossible; the message says why). `addresses` is the list that the cluster was started from,
   // by node id; it becomes part of the configuration.
   Result<LogPosition> add_learner(Instant now, std::string_view address,
+                                  const std::vector<std::string>& addresses,
+                                  bool becomes_voter = false);
+  Result<LogPosition> move_member(Instant now, NodeId id, std::string_view address,
                                   const std::vector<std::string>& addresses);
   Result<LogPosition> set_incarnation(Instant now, NodeId learner, Incarnation incarnation);
   Result<LogPosition> change_members(Instant now, const Configuration::Change& change,
@@ -346,6 +349,8 @@ class Raft {
   void begin_round(Progress& progress);
   Status may_promote(const std::vector<NodeId>& learners) const;
   Status can_commit_by(const Configuration& next) const;
+  Status may_move(NodeId id) const;
+  bool answers(NodeId id) const;
   LogPosition append_configuration(Configuration configuration);
   void rebuild_progress();
   void continue_membership();

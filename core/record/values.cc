@@ -140,6 +140,14 @@ void request_fields(auto& to, Is<Put> auto& request) {
   auto& [key, value, once, is_json] = request;
   fields(to, key, value, once, is_json);
 }
+void request_fields(auto& to, Is<AddMember> auto& request) {
+  auto& [address, becomes_voter] = request;
+  fields(to, address, becomes_voter);
+}
+void request_fields(auto& to, Is<MoveMember> auto& request) {
+  auto& [id, address] = request;
+  fields(to, id, address);
+}
 void request_fields(auto& to, Is<ChangeMembers> auto& request) {
   auto& [promote, remove] = request.change;
   fields(to, promote, remove);

@@ -211,6 +211,8 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
     const std::optional<Lease> lease = store.lease(revoke->lease);
     if (!lease) return Failure::kLeaseNotFound;
     if (revoke->serial != 0 && revoke->serial != lease->serial) return Failure::kLeaseNotFound;
+  } else if (const auto* skip = std::get_if<Skip>(&step)) {
+    if (skip->to <= began_at_) return Failure::kCompacted;
   }
   return std::nullopt;
 }
@@ -309,6 +311,12 @@ std::optional<Part> Execution::take(const Compact& compact, Store& store, Work& 
   return Done();
 }
 
+std::optional<Part> Execution::take(const Skip& skip, Store& store, Work& /*work*/) {
+  store.skip(skip.to - began_at_);
+  outcome_.revision = skip.to;
+  return Done();
+}
+
 std::optional<Part> Execution::take(const Grant& grant, Store& store, Work& /*work*/) {
   store.grant(grant.lease, grant.seconds);
   return Granted{grant.lease, grant.seconds};
@@ -321,6 +329,11 @@ std::optional<Part> Execution::take(const Revoke& revoke, Store& store, Work& wo
 }
 
 std::optional<Part> Execution::take(const List& list, Store& store, Work& work) {
+  // The keys of a lease have no history, so a change in progress would show.
+  if (list.lease != 0) {
+    if (store.keys().newest() != store.keys().revision()) return std::nullopt;
+    outcome_.revision = store.keys().revision();
+  }
   const bool has_more = list.lease == 0 ? store.list_leases(scan_.passed, work, scan_.records)
                                         : store.list_keys(list.lease, work, scan_.records);
   if (has_more) return std::nullopt;

@@ -28,7 +28,7 @@ class Execution {
   Outcome take_outcome() { return std::move(outcome_); }
 
  private:
-  using Step = std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke, List>;
+  using Step = std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke, List, Skip>;
   // How far the current compare or step has come.
   struct Scan {
     Record passed;
@@ -54,6 +54,7 @@ class Execution {
   std::optional<Part> take(const Delete& erase, Store& store, Work& work);
   std::optional<Part> take(const Decided& decided, Store&, Work&) { return decided; }
   std::optional<Part> take(const Compact& compact, Store& store, Work& work);
+  std::optional<Part> take(const Skip& skip, Store& store, Work& work);
   std::optional<Part> take(const Grant& grant, Store& store, Work& work);
   std::optional<Part> take(const Revoke& revoke, Store& store, Work& work);
   std::optional<Part> take(const List& list, Store& store, Work& work);

@@ -42,6 +42,10 @@ struct FindFlaw {
   Flaw operator()(const Compact&) const { return if_nested(); }
   Flaw operator()(const Revoke&) const { return if_nested(); }
   Flaw operator()(const List&) const { return if_nested(); }
+  Flaw operator()(const Skip& skip) const {
+    constexpr Revision kHighest = Revision{1} << 52;  // JavaScript's numbers are exact up to 2^53
+    return skip.to > kHighest ? Failure::kMalformed : if_nested();
+  }
   Flaw operator()(const Grant& grant) const {
     if (grant.lease == 0 || grant.seconds <= 0) return Failure::kMalformed;
     return grant.seconds > limits::kLeaseSeconds ? Failure::kLeaseTooLong : if_nested();

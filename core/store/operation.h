@@ -87,9 +87,14 @@ struct Revoke {
 struct List {
   LeaseId lease = 0;
 };
+// Raises the revision to this one, and compacts everything before it. Then a client that brings a
+// revision from another cluster is told that it is compacted, instead of waiting for it.
+struct Skip {
+  Revision to = 0;
+};
 
 struct Operation {
-  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke, List> what;
+  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke, List, Skip> what;
 };
 
 // Why an operation changed nothing.
@@ -139,7 +144,7 @@ struct Granted {
   LeaseId lease = 0;
   std::int64_t seconds = 0;
 };
-// Of Compact and Revoke.
+// Of Compact, Revoke and Skip.
 struct Done {};
 
 using Part = std::variant<Ranged, Written, Deleted, Decided, Granted, Done>;

@@ -34,6 +34,9 @@ void list_fields(auto& codec, Like<Transaction> auto& of) {
 void list_fields(auto& codec, Like<Compact> auto& of) {
   each_of(codec, of.revision);
 }
+void list_fields(auto& codec, Like<Skip> auto& of) {
+  each_of(codec, of.to);
+}
 void list_fields(auto& codec, Like<Grant> auto& of) {
   each_of(codec, of.lease, of.seconds);
 }

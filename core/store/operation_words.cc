@@ -66,6 +66,7 @@ struct StoreWords {
     return "if " + of(all.compares) + " then " + of(all.success) + " else " + of(all.failure);
   }
   std::string of(const Compact& to) const { return fmt::format("compact {}", to.revision); }
+  std::string of(const Skip& skip) const { return fmt::format("skip to revision {}", skip.to); }
   std::string of(const Grant& grant) const {
     return fmt::format("grant lease {} for {} s", grant.lease, grant.seconds);
   }

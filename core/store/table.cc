@@ -94,6 +94,7 @@ void Table::compact(Revision to) {
 void Table::skip(Revision revisions) {
   newest_ = revision_ += revisions;
   compact(revision_);
+  oldest_ = revision_;  // or watchers would walk through the gap
 }
 
 // --- Memory ---

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "core/base/limits.h"
@@ -13,11 +14,11 @@ namespace vesper::net::api {
 
 namespace {
 
-Status read_address(JsonReader& reader, std::string& address) {
+Status read_address(JsonReader& reader, const std::string& name, std::string& address) {
   const bool is_string = reader.peek() == JsonReader::Kind::kString;
   const std::size_t at = reader.offset();
   if (!reader.ok()) return {};
-  if (!is_string) return invalid(fmt::format("\"add\" is not a string at byte {}", at));
+  if (!is_string) return invalid(fmt::format("\"{}\" is not a string at byte {}", name, at));
   if (!reader.string(address)) return {};
   const auto parsed = parse_address(address);
   if (!parsed.ok()) return invalid(fmt::format("{} at byte {}", parsed.error().message, at));
@@ -55,22 +56,22 @@ Status read_ids(JsonReader& reader, const std::string& name, std::vector<NodeId>
   return {};
 }
 
-// The parts of the body; nullopt if absent.
+// The fields of the body, by name.
 struct Body {
-  std::optional<std::string> add;
-  std::optional<std::vector<NodeId>> promote;
-  std::optional<std::vector<NodeId>> remove;
+  std::map<std::string, std::string> addresses;
+  std::map<std::string, std::vector<NodeId>> ids;
+
+  bool has(const std::string& name) const { return addresses.contains(name) || ids.contains(name); }
 };
 
 Status read_member(JsonReader& reader, const std::string& name, Body& body) {
   const std::size_t at = reader.offset();
-  const auto second = [&] { return invalid(fmt::format("a second \"{}\" at byte {}", name, at)); };
-  if (name == "add") return body.add ? second() : read_address(reader, body.add.emplace());
-  if (name == "promote") {
-    return body.promote ? second() : read_ids(reader, name, body.promote.emplace());
+  if (body.has(name)) return invalid(fmt::format("a second \"{}\" at byte {}", name, at));
+  if (name == "add" || name == "add_voter" || name == "to") {
+    return read_address(reader, name, body.addresses[name]);
   }
-  if (name == "remove") {
-    return body.remove ? second() : read_ids(reader, name, body.remove.emplace());
+  if (name == "promote" || name == "remove" || name == "move") {
+    return read_ids(reader, name, body.ids[name]);
   }
   return invalid(fmt::format("unknown field \"{}\" at byte {}", name, at));
 }
@@ -94,21 +95,45 @@ Result<ChangeMembers> ChangeMembers::parse(std::string_view body) {
   JsonReader reader(body);
   Body read;
   VESPER_TRY(read_body(reader, read));
-  const bool changes = read.promote || read.remove;
-  if (read.add && changes) {
-    return invalid("\"add\" cannot be combined with \"promote\" or \"remove\": send two requests");
+  const bool changes = read.has("promote") || read.has("remove");
+  const bool moves = read.has("move") || read.has("to");
+  const int kinds = changes + moves + read.has("add") + read.has("add_voter");
+  if (kinds > 1) return invalid("these fields cannot be combined: send two requests");
+  if (kinds == 0)
+    return invalid(R"(the body needs "add", "add_voter", "move", "promote" or "remove")");
+  if (changes)
+    return ChangeMembers{raft::Configuration::Change{read.ids["promote"], read.ids["remove"]}};
+  if (!moves) return ChangeMembers{Add{read.addresses.begin()->second, read.has("add_voter")}};
+  if (read.ids["move"].size() != 1 || !read.has("to")) {
+    return invalid(R"("move" needs one node id, and its new address in "to")");
   }
-  if (read.add) return ChangeMembers{std::move(*read.add)};
-  if (!changes) {
-    return invalid("the body needs \"add\", \"promote\" or \"remove\"");
+  return ChangeMembers{Move{read.ids["move"].front(), read.addresses["to"]}};
+}
+
+std::string ChangeMembers::body() const {
+  const auto ending_with = [](std::string text, const std::string& address) {
+    append_json_string(address, text);
+    return text + '}';
+  };
+  const auto list = [](const std::vector<NodeId>& ids) {
+    std::string text;
+    for (const NodeId id : ids) text += fmt::format("{}{}", text.empty() ? "" : ",", id.value());
+    return text;
+  };
+  if (const auto* add = std::get_if<Add>(&what)) {
+    return ending_with(add->becomes_voter ? R"({"add_voter":)" : R"({"add":)", add->address);
   }
-  return ChangeMembers{
-      raft::Configuration::Change{.promote = read.promote.value_or(std::vector<NodeId>()),
-                                  .remove = read.remove.value_or(std::vector<NodeId>())}};
+  if (const auto* move = std::get_if<Move>(&what)) {
+    return ending_with(fmt::format(R"({{"move":[{}],"to":)", move->id.value()), move->address);
+  }
+  const auto& [promote, remove] = std::get<raft::Configuration::Change>(what);
+  return fmt::format(R"({{"promote":[{}],"remove":[{}]}})", list(promote), list(remove));
 }
 
 node::Request ChangeMembers::asked() const {
-  if (const auto* address = std::get_if<std::string>(&what)) return node::AddMember{*address};
+  if (const auto* add = std::get_if<Add>(&what))
+    return node::AddMember{add->address, add->becomes_voter};
+  if (const auto* move = std::get_if<Move>(&what)) return node::MoveMember{move->id, move->address};
   return node::ChangeMembers{std::get<raft::Configuration::Change>(what)};
 }
 

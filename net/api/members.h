@@ -12,14 +12,20 @@ struct ListMembers {
   HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const;
 };
 
-// The address of a new member, or a change of existing ones.
 struct ChangeMembers {
-  std::variant<std::string, raft::Configuration::Change> what;
+  struct Add {
+    std::string address;
+    bool becomes_voter;
+  };
+  struct Move {
+    NodeId id;
+    std::string address;
+  };
+  std::variant<Add, Move, raft::Configuration::Change> what;
 
-  // {"add": "http://host:port"} or {"promote": [ID, ...], "remove": [ID, ...]}. Unknown members are
-  // an error, so that a misspelt one is not ignored. Errors: kInvalid, with the reason and the
-  // place.
+  // {"add": ADDRESS}, {"add_voter": ADDRESS}, {"move": [ID], "to": ADDRESS}, or {"promote": [ID, ...], "remove": [ID, ...]}. Unknown fields are an error, so that a misspelt one is not ignored. Errors: kInvalid, with the reason and the place.
   static Result<ChangeMembers> parse(std::string_view body);
+  std::string body() const;
   node::Request asked() const;
   HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const;
 };

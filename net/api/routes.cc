@@ -39,6 +39,14 @@ Begun begin_snapshot(const HttpRequest& request) {
   if (request.method == "POST") return Call(MakeSnapshot());
   return method_not_allowed(request.method, "GET, POST");
 }
+// A probe that restarts the node must not depend on the other nodes.
+Begun begin_health(const HttpRequest& request, std::string_view path) {
+  if (request.method != "GET") return method_not_allowed(request.method, "GET");
+  const CheckHealth check{.is_json = path == "/health"};
+  const bool is_local =
+      path == "/livez" || request.target.find("serializable=true") != std::string::npos;
+  return is_local ? Begun(check.healthy()) : Call(check);
+}
 
 }  // namespace
 
@@ -55,6 +63,8 @@ Begun begin(HttpRequest request, const ClientNumbers& clients) {
   if (path == "/move-leader") return begin_move_leader(request);
   if (path == "/members") return begin_members(request);
   if (path == "/snapshot") return begin_snapshot(request);
+  if (path == "/health" || path == "/readyz" || path == "/livez")
+    return begin_health(request, path);
   return error_reply(404, "no such path: " + std::string(path));
 }
 

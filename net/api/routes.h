@@ -4,6 +4,7 @@
 
 #include <variant>
 
+#include "net/api/health.h"
 #include "net/api/members.h"
 #include "net/api/move_leader.h"
 #include "net/api/request.h"
@@ -13,7 +14,7 @@
 namespace vesper::net::api {
 
 using Call = std::variant<GetKey, PutKey, OpenSession, MoveLeader, ListMembers, ChangeMembers,
-                          MakeSnapshot, ReadSnapshot>;
+                          MakeSnapshot, ReadSnapshot, CheckHealth>;
 
 // Returns what to ask the node, or an error reply: unknown path, wrong method or invalid body.
 // `clients` must outlive the call.

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "net/api/metrics.h"
 #include "net/api/status.h"
 #include "net/peers/links.h"
 #include "net/peers/stream.h"
@@ -65,6 +66,7 @@ std::optional<HttpReply> Service::handle(HttpTicket ticket, HttpRequest request)
   const std::string_view path = path_of(request.target);
   if (path == "/status") return on_status(request);
   if (path == "/version") return version_reply(request);
+  if (path == "/metrics") return on_metrics(request);
   if (path == "/peer") return on_peer(request);
   if (const etcd::Method* method = etcd::find_json_method(path)) {
     return etcd_.on_json(*method, request, *server_, ticket);
@@ -101,6 +103,10 @@ void Service::answered(RequestId id, const node::Answer& answer) {
 void Service::ended() {
   etcd_.ended();
   for (const auto& [id, waiting] : std::exchange(waiting_, {})) {
+    if (const auto* check = std::get_if<api::CheckHealth>(&waiting.call)) {
+      server_->answer(waiting.ticket, check->reply(node::Rejected(), runtime_.addresses()));
+      continue;
+    }
     const bool only_reads = std::holds_alternative<api::GetKey>(waiting.call) ||
                             std::holds_alternative<api::ListMembers>(waiting.call) ||
                             std::holds_alternative<api::ReadSnapshot>(waiting.call);
@@ -123,6 +129,11 @@ HttpReply Service::on_status(const HttpRequest& request) {
                             .connections = server_->connections(),
                             .pid = ::getpid(),
                             .store = runtime_.store()});
+}
+
+HttpReply Service::on_metrics(const HttpRequest& request) {
+  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+  return api::metrics_reply(runtime_, etcd_.totals(), server_->connections());
 }
 
 HttpReply Service::on_peer(const HttpRequest& request) {

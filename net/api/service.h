@@ -34,10 +34,12 @@ class Service : public HttpHandler, private Asker {
     return etcd_.open_dialog(call);
   }
   void on_call(const std::shared_ptr<GrpcCall>& call) override { etcd_.on_grpc(call); }
+  void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }
 
  private:
   std::optional<HttpReply> ask(HttpTicket ticket, api::Call call);
   HttpReply on_status(const HttpRequest& request);
+  HttpReply on_metrics(const HttpRequest& request);
   HttpReply on_peer(const HttpRequest& request);
 
   // Asker

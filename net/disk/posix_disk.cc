@@ -23,7 +23,9 @@ using storage::DiskOp;
 constexpr const char* kLockName = "lock";
 // The system may cache each of these writes as one page, which every later sync then walks.
 constexpr std::size_t kZerosBytes = 32 * 1024;
-constexpr std::size_t kPieceBytes = 64 * 1024;
+// The disk gets the zeros in such parts. Syncs of the log would wait behind a whole segment.
+constexpr std::size_t kWriteBackBytes = 1024 * 1024;
+constexpr std::size_t kReadPieceBytes = 64 * 1024;
 
 Error io_error(const std::string& operation, const std::string& name, int error = errno) {
   return {ErrorCode::kIo, operation + " " + name + ": " + std::strerror(error)};
@@ -52,6 +54,13 @@ Status write_at(int file, const std::string& name, ByteView bytes, std::uint64_t
     offset += static_cast<std::uint64_t>(written);
   }
   return {};
+}
+
+// Waits until the disk has taken what was written so far. It is not durable yet.
+Status write_back(int file, const std::string& name) {
+  if (::sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0)
+    return {};
+  return errno == ENOSYS ? Status() : room_error("write", name);
 }
 
 // 0, or the error if not everything could be read.
@@ -88,7 +97,7 @@ Status read_what_is_left(int file, const std::string& name, std::span<std::byte>
 
 // Does not write zeros over zeros, so that the unused end of a log file takes no memory.
 Status read_over(int file, const std::string& name, std::span<std::byte> zeros) {
-  std::vector<std::byte> room(std::min(kPieceBytes, zeros.size()));
+  std::vector<std::byte> room(std::min(kReadPieceBytes, zeros.size()));
   for (std::size_t at = 0; at < zeros.size(); at += room.size()) {
     const auto piece = std::span(room).first(std::min(room.size(), zeros.size() - at));
     VESPER_TRY(read_what_is_left(file, name, piece, at));
@@ -109,7 +118,8 @@ Status keep_what_is_durable(int file, const std::string& name) {
 // syncs the same segment.
 class Executor {
  public:
-  Executor(int directory, const std::string& name) : directory_(directory), name_(name) {}
+  Executor(int directory, const std::string& name, Histogram& syncs)
+      : directory_(directory), name_(name), syncs_(syncs) {}
 
   Status run_all(std::vector<DiskOp>& ops) {
     for (DiskOp& op : ops) VESPER_TRY(std::visit([this](auto& what) { return run(what); }, op));
@@ -135,6 +145,7 @@ class Executor {
     for (std::uint64_t at = 0; at < op.size && op.is_written; at += zeros.size()) {
       const auto count = std::min<std::uint64_t>(zeros.size(), op.size - at);
       VESPER_TRY(write_at(file.get(), op.name, ByteView(zeros).first(count), at));
+      if ((at + count) % kWriteBackBytes == 0) VESPER_TRY(write_back(file.get(), op.name));
     }
     open_name_ = op.name;
     open_ = std::move(file);
@@ -186,7 +197,9 @@ class Executor {
 
   Status run(const storage::SyncFile& op) {
     VESPER_TRY(use(op.name));
+    const auto began = std::chrono::steady_clock::now();
     if (::fdatasync(open_.get()) != 0) return io_error("sync", op.name);
+    syncs_.add(std::chrono::steady_clock::now() - began);
     return {};
   }
 
@@ -209,6 +222,7 @@ class Executor {
 
   int directory_;
   const std::string& name_;
+  Histogram& syncs_;
   FileDescriptor open_;
   std::string open_name_;
 };
@@ -273,7 +287,7 @@ void PosixDisk::start(OnDone on_done) {
 
 Status PosixDisk::run(std::vector<DiskOp> ops) {
   VESPER_CHECK(on_done_ == nullptr && options_.writes);
-  return Executor(directory_.get(), options_.directory).run_all(ops);
+  return Executor(directory_.get(), options_.directory, lanes_[0].syncs).run_all(ops);
 }
 
 void PosixDisk::submit(storage::DiskBatch batch) {
@@ -286,7 +300,7 @@ void PosixDisk::submit(storage::DiskBatch batch) {
 }
 
 void PosixDisk::run_lane(Lane& lane) {
-  Executor executor(directory_.get(), options_.directory);
+  Executor executor(directory_.get(), options_.directory, lane.syncs);
   std::unique_lock lock(lane.mutex);
   while (true) {
     lane.submitted.wait(lock, [&lane] { return lane.stop || !lane.batches.empty(); });

@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "core/storage/disk.h"
+#include "net/histogram.h"
 #include "net/loop/file_descriptor.h"
 
 namespace vesper::net {
@@ -44,6 +45,9 @@ class PosixDisk : public storage::Disk {
   // Errors: kCorruption (the disk cannot read the file any more), kIo (the file may be intact).
   Result<SharedBytes> read(const std::string& name) override;
   void submit(storage::DiskBatch batch) override;
+  const Histogram& syncs(storage::DiskLane lane) const {
+    return lanes_[static_cast<std::size_t>(lane)].syncs;
+  }
 
  private:
   struct Lane {
@@ -51,6 +55,7 @@ class PosixDisk : public storage::Disk {
     std::condition_variable submitted;
     std::deque<storage::DiskBatch> batches;  // guarded by mutex
     bool stop = false;                       // guarded by mutex
+    Histogram syncs;
     std::thread thread;
   };
   PosixDisk(Options options, FileDescriptor directory, FileDescriptor lock)

@@ -92,7 +92,8 @@ GrpcCall::GrpcCall(GrpcSession& session, std::int32_t stream)
       client_(session.context_.client),
       body_(session.context_.budgets.client_bodies, client_->bodies),
       waits_(session.context_.budgets.requests, client_->requests),
-      unsent_(session.context_.budgets.replies, client_->replies) {}
+      unsent_(session.context_.budgets.replies, client_->replies),
+      began_(session.context_.loop.now()) {}
 
 void GrpcCall::reply(std::string_view message) {
   if (state_ == State::kWaiting) session_->begin_reply(*this, message.size(), message);
@@ -163,8 +164,10 @@ struct GrpcSession::Callbacks {
   }
   static int on_close(nghttp2_session*, std::int32_t stream, std::uint32_t /*code*/,
                       void* session) {
-    if (const auto call = self(session).calls_.extract(stream))
+    if (const auto call = self(session).calls_.extract(stream)) {
       self(session).cancel(*call.mapped());
+      self(session).context_.handler.on_call_end(*call.mapped());
+    }
     return 0;
   }
   static ssize_t on_read(nghttp2_session* h2, std::int32_t stream, std::uint8_t* to,
@@ -180,6 +183,7 @@ struct GrpcSession::Callbacks {
     if (has_more && part->empty()) return NGHTTP2_ERR_DEFERRED;
     if (call.sent_ == call.bytes_.size() && !has_more) {
       *flags = NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
+      call.code_ = dialog && dialog->error() ? dialog->error()->code : GrpcCode::kOk;
       send_trailer(h2, stream, dialog ? dialog->error() : std::nullopt);
     }
     return static_cast<ssize_t>(part->size());
@@ -212,7 +216,10 @@ GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
 
 GrpcSession::~GrpcSession() {
   nghttp2_session_del(session_);
-  for (const auto& [stream, call] : calls_) cancel(*call);
+  for (const auto& [stream, call] : calls_) {
+    cancel(*call);
+    context_.handler.on_call_end(*call);
+  }
 }
 
 bool GrpcSession::receive(std::string_view bytes) {
@@ -384,6 +391,7 @@ void GrpcSession::on_request_end(GrpcCall& call) {
 
 void GrpcSession::send_error(GrpcCall& call, const GrpcError& error, std::string_view status) {
   enter(call, State::kOver);
+  call.code_ = error.code;
   call.rest_.reset();
   empty(call.bytes_, 0);
   const std::string code = std::to_string(static_cast<int>(error.code));

@@ -18,6 +18,8 @@ namespace vesper::net {
 inline constexpr std::string_view kHttp2Start = "PRI * HTTP/2.0\r\n";
 
 enum class GrpcCode : std::uint8_t {
+  kOk = 0,
+  kCancelled = 1,
   kUnknown = 2,
   kInvalidArgument = 3,
   kDeadlineExceeded = 4,
@@ -30,6 +32,7 @@ enum class GrpcCode : std::uint8_t {
   kInternal = 13,
   kUnavailable = 14,
 };
+inline constexpr std::size_t kGrpcCodes = 15;
 struct GrpcError {
   GrpcCode code = GrpcCode::kInternal;
   std::string message;
@@ -54,6 +57,9 @@ class GrpcCall {
   std::string_view request() const { return std::string_view(bytes_).substr(kPrefixBytes); }
   // The client wants an error at once if the node knows no leader.
   bool needs_leader() const { return needs_leader_; }
+  LoopTime began() const { return began_; }
+  // How it has ended.
+  GrpcCode code() const { return code_; }
 
   // These do nothing if the call is over.
   void reply(std::string_view message);
@@ -73,6 +79,8 @@ class GrpcCall {
   Budget::Share body_;
   Budget::Share waits_;
   Budget::Share unsent_;
+  const LoopTime began_;
+  GrpcCode code_ = GrpcCode::kCancelled;
   State state_ = State::kReceiving;
   std::string method_;
   bool is_post_ = false;

@@ -96,6 +96,8 @@ class HttpHandler {
   // Nullptr: the call has one request and one reply, and goes to on_call.
   virtual std::shared_ptr<Dialog> open_dialog(const GrpcCall& /*call*/) { return nullptr; }
   virtual void on_call(const std::shared_ptr<GrpcCall>& /*call*/) {}
+  // For every call, also for dialogs and unknown methods.
+  virtual void on_call_end(const GrpcCall& /*call*/) {}
 };
 
 // What clients use together. One client address gets at most 8/9 of each (net/http/budget.h).

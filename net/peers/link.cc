@@ -31,7 +31,7 @@ constexpr std::size_t kGreetingBytes = 4 * 1024;
 constexpr std::chrono::seconds kLogPause{60};
 constexpr std::size_t kLoggedBytes = 300;
 // An empty buffer with more capacity than this is freed.
-constexpr std::size_t kKeptBytes = 1024 * 1024;
+constexpr std::size_t kKeptFrameBytes = 1024 * 1024;
 // So many bytes gain nothing from waiting for more.
 constexpr std::size_t kPatientBytes = 128 * 1024;
 
@@ -79,7 +79,7 @@ void PeerLink::hurry() {
 void PeerLink::send(ByteView frame, milliseconds patience) {
   if (state_ == State::kOpen) deadline_ = std::min(deadline_, loop_.now() + patience);
   const std::size_t most = kPeerWaitingBytes - FrameSeal::kBytes;
-  if (waiting_.size() + frame.size() > most) empty(waiting_, kKeptBytes);
+  if (waiting_.size() + frame.size() > most) empty(waiting_, kKeptFrameBytes);
   if (waiting_.empty() || waiting_.size() - last_piece_ >= kPieceBytes) {
     last_piece_ = waiting_.size();
     waiting_.resize(waiting_.size() + FrameSeal::kBytes);
@@ -118,7 +118,8 @@ void PeerLink::end_round() {
 }
 
 void PeerLink::begin() {
-  lookup_.begin(address_.host, address_.port);
+  const NodeAddress& to = tried_++ % 2 == 0 ? address_ : announced_;
+  lookup_.begin(to.host, to.port);
   state_ = State::kLookingUp;
   deadline_ = loop_.now() + kLookPause;
   if (lookup_.is_over()) connect();
@@ -126,7 +127,7 @@ void PeerLink::begin() {
 
 void PeerLink::connect() {
   if (lookup_.found().empty()) return fail();
-  const HostAddress& to = lookup_.found()[tried_++ % lookup_.found().size()];
+  const HostAddress& to = lookup_.found()[(tried_ - 1) / 2 % lookup_.found().size()];
   socket_ =
       FileDescriptor(::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!socket_.is_open()) return fail();
@@ -222,7 +223,7 @@ void PeerLink::flush() {
   deadline_ = kNever;
   while (sent_ < sending_.size() || !waiting_.empty()) {
     if (sent_ == sending_.size()) {
-      empty(sending_, kKeptBytes);
+      empty(sending_, kKeptFrameBytes);
       std::swap(sending_, waiting_);
       seal_all(sending_);
       sent_ = 0;
@@ -232,7 +233,7 @@ void PeerLink::flush() {
   }
   const bool is_done = sent_ == sending_.size();
   if (is_done) {
-    empty(sending_, kKeptBytes);
+    empty(sending_, kKeptFrameBytes);
     sent_ = 0;
   }
   const std::uint32_t events = is_done ? EPOLLIN : EPOLLIN | EPOLLOUT;
@@ -264,8 +265,8 @@ void PeerLink::fail(std::string_view why) {
 
 void PeerLink::drop_connection() {
   socket_.close();
-  empty(waiting_, kKeptBytes);
-  empty(sending_, kKeptBytes);
+  empty(waiting_, kKeptFrameBytes);
+  empty(sending_, kKeptFrameBytes);
   sent_ = 0;
 }
 

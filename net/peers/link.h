@@ -43,6 +43,9 @@ class PeerLink : public EventLoop::Source {
   // Ends that wait.
   void hurry();
   const NodeAddress& address() const { return address_; }
+  // The peer has proved itself, and says that it is here. This node may have missed its move, so it
+  // tries both addresses in turn until one works.
+  void also_try(const NodeAddress& announced) { announced_ = announced; }
   void end_round();
   LoopTime next_deadline() const { return deadline_; }
   // Sends what it can without blocking, then closes the connection.
@@ -74,12 +77,13 @@ class PeerLink : public EventLoop::Source {
   const OwnIdentity& own_;
   const NodeId to_;
   const NodeAddress address_;
+  NodeAddress announced_ = address_;
+  std::size_t tried_ = 0;  // attempts so far; they use both, and each host's addresses, in turn
   EventLoop& loop_;
   Logger& logger_;
   LoopTime log_again_at_;
   State state_ = State::kIdle;
   HostLookup lookup_;
-  std::size_t tried_ = 0;  // attempts so far; they use the host's addresses in turn
   FileDescriptor socket_;
   std::uint32_t watched_ = 0;
   LoopTime deadline_ = kNever;  // in State::kOpen: when the waiting frames are due

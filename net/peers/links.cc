@@ -10,7 +10,7 @@ void PeerLinks::meet(const raft::Configuration& configuration) {
   for (const raft::Member& member : configuration.members()) members_.push_back(member.id);
   for (auto at = peers_.begin(); at != peers_.end();) {
     auto& [id, peer] = *at;
-    // Happens when an addition was rolled back and another node got the same id.
+    // It was moved, or an addition was rolled back and another node got the same id.
     if (has_moved(id, peer)) {
       at = drop(at);
       continue;
@@ -24,8 +24,9 @@ void PeerLinks::meet(const raft::Configuration& configuration) {
   }
 }
 
-void PeerLinks::follow(NodeId id) {
+void PeerLinks::follow(NodeId id, const NodeAddress& announced) {
   if (const auto at = peers_.find(id); at != peers_.end() && has_moved(id, at->second)) drop(at);
+  if (Peer* peer = peer_of(id)) peer->link->also_try(announced);
 }
 
 bool PeerLinks::has_moved(NodeId id, const Peer& peer) const {

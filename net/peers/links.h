@@ -33,7 +33,7 @@ class PeerLinks : public EventLoop::User {
   // Closes links whose peer has a new address. Requires: the book already has this configuration.
   void meet(const raft::Configuration& configuration);
   // Closes the node's link if the book has a new address for it.
-  void follow(NodeId id);
+  void follow(NodeId id, const NodeAddress& announced);
   // Drops the frame if the node's address is unknown.
   void send(NodeId to, ByteView frame, std::chrono::milliseconds patience = {});
   void hurry(NodeId to);

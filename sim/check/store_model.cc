@@ -170,6 +170,8 @@ std::optional<kv::Failure> StoreModel::check(const kv::Operation& operation, Mom
     const bool is_it =
         lease != leases_.end() && (!revoke->serial || revoke->serial == lease->second);
     if (!is_it) return Failure::kLeaseNotFound;
+  } else if (const auto* skip = std::get_if<kv::Skip>(&operation.what)) {
+    if (skip->to <= at.revision) return Failure::kCompacted;
   }
   return std::nullopt;
 }
@@ -256,6 +258,11 @@ void StoreModel::carry_out(const kv::Transaction& transaction, Run& run) {
 
 void StoreModel::carry_out(const kv::Compact& compact, Run& run) {
   now_.compacted = compact.revision;
+  run.outcome.parts.emplace_back(kv::Done());
+}
+
+void StoreModel::carry_out(const kv::Skip& skip, Run& run) {
+  now_.compacted = now_.revision = run.outcome.revision = skip.to;
   run.outcome.parts.emplace_back(kv::Done());
 }
 

@@ -61,6 +61,7 @@ class StoreModel {
   void carry_out(const kv::Delete& erase, Run& run);
   void carry_out(const kv::Transaction& transaction, Run& run);
   void carry_out(const kv::Compact& compact, Run& run);
+  void carry_out(const kv::Skip& skip, Run& run);
   void carry_out(const kv::Grant& grant, Run& run);
   void carry_out(const kv::Revoke& revoke, Run& run);
   void carry_out(const kv::List&, Run&) { VESPER_UNREACHABLE(); }  // it has no one place in the log

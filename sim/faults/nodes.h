@@ -114,12 +114,17 @@ struct Transfer {
 struct Members : OnNodes {
   static constexpr ActionWord kWord{"members", "an operator makes these nodes the voters",
                                     "node = [\"n0\", \"n1\", \"n2\"]"};
+  bool leader_promotes = false;
 
-  void keys(auto& visitor) { visitor.needs("node", nodes); }
+  void keys(auto& visitor) {
+    visitor.needs("node", nodes);
+    visitor.may("leader_promotes", leader_promotes);
+  }
   bool run(Stage& stage, const std::vector<NodeId>& voters) const {
-    stage.world.want_members(voters);
+    stage.world.want_members(voters, leader_promotes);
     return true;
   }
+  bool operator==(const Members&) const = default;
 };
 
 struct Clock : OnNodes {

@@ -80,6 +80,9 @@ struct RequestText {
   std::string operator()(const node::AddMember& add) const {
     return fmt::format("add a member at {}", add.address);
   }
+  std::string operator()(const node::MoveMember& move) const {
+    return fmt::format("move {} to {}", name_of(move.id), move.address);
+  }
   std::string operator()(const node::ChangeMembers&) const { return "change the members"; }
   std::string operator()(const node::ListMembers&) const { return "list the members"; }
   std::string operator()(const node::MakeSnapshot&) const { return "make a snapshot"; }

@@ -97,6 +97,10 @@ void draw_hunt_members(RandomStream draws, FaultWindow window, Scenario& scenari
       changes.change(at);
     }
   });
+  if (!draws.chance_ppm(150'000)) return;
+  for (Step& step : scenario.steps) {
+    if (auto* change = std::get_if<actions::Members>(&step.action)) change->leader_promotes = true;
+  }
 }
 
 }  // namespace vesper::sim

@@ -24,7 +24,7 @@ class CallDrawer {
 
   kv::Operation any() {
     if (!draws_.chance_ppm(mix_.writes_ppm)) return operation({}, kNesting);
-    if (one_in(16)) return {kv::Compact{revision()}};
+    if (one_in(16)) return compaction(revision());
     if (one_in(10)) return {kv::Grant{lease(), 1 + number(8)}};
     if (one_in(30)) return {kv::Revoke{lease()}};
     return operation({0, mix_.keys}, kNesting);
@@ -52,6 +52,11 @@ class CallDrawer {
     return keys;
   }
   kv::Range::Bounds bounds() { return {one_in(8) ? revision() : 0, one_in(8) ? revision() : 0}; }
+
+  // Seldom a skip: it ends all watchers.
+  static kv::Operation compaction(kv::Revision to) {
+    return to % 32 == 31 ? kv::Operation{kv::Skip{to + 20}} : kv::Operation{kv::Compact{to}};
+  }
 
   kv::Operation operation(KeySpan span, int depth) {
     if (depth > 0 && one_in(depth == kNesting ? 3 : 6)) return {transaction(span, depth - 1)};

@@ -247,7 +247,7 @@ class WorldImpl {
   bool put_in_inbox(Member& member, Member::Input input);
 
   // world_members.cc
-  void want_members(std::vector<NodeId> voters);
+  void want_members(std::vector<NodeId> voters, bool leader_promotes = false);
   void on_operator(const Event& event);
   void start_spares();
   bool go_on_with_members();
@@ -296,6 +296,7 @@ class WorldImpl {
   struct Wanted {
     std::vector<NodeId> voters;
     Instant until;
+    bool leader_promotes = false;  // the new members; otherwise the operator does
   };
   Wanted wanted;
   std::uint32_t operator_generation = 0;

@@ -22,9 +22,11 @@ bool has(const std::vector<NodeId>& nodes, NodeId node) {
 
 }  // namespace
 
-void WorldImpl::want_members(std::vector<NodeId> voters) {
+void WorldImpl::want_members(std::vector<NodeId> voters, bool leader_promotes) {
   tell(MembersWanted{voters});
-  wanted = {.voters = std::move(voters), .until = now + kOperatorPatience};
+  wanted = {.voters = std::move(voters),
+            .until = now + kOperatorPatience,
+            .leader_promotes = leader_promotes};
   queue.push({.at = now, .generation = ++operator_generation, .kind = EventKind::kOperator});
 }
 
@@ -63,12 +65,14 @@ bool WorldImpl::go_on_with_members() {
     if (latest.find(node) != nullptr) continue;
     if (latest.next_id().value() >= members.size()) return true;
     const std::string address = fmt::format("n{}", latest.next_id().value());
-    ask_as_operator(*leader, node::AddMember{address});
+    const bool becomes_voter = wanted.leader_promotes && has(wanted.voters, latest.next_id());
+    ask_as_operator(*leader, node::AddMember{address, becomes_voter});
     return false;
   }
   raft::Configuration::Change change;
   for (const raft::Member& each : latest.members()) {
     const bool is_wanted = has(wanted.voters, each.id);
+    if (is_wanted && each.becomes_voter) return false;
     if (!is_wanted) change.remove.push_back(each.id);
     if (is_wanted && each.standing == raft::Standing::kLearner) change.promote.push_back(each.id);
   }

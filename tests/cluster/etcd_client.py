@@ -14,8 +14,9 @@ ALL = {"key": b"\0", "range_end": b"\0"}
 class Client:
     def __init__(self, cluster, node):
         self.address = cluster.addresses[node]
-        channel = grpc.insecure_channel(self.address.removeprefix("http://"), [
+        self.channel = channel = grpc.insecure_channel(self.address.removeprefix("http://"), [
             ("grpc.max_receive_message_length", -1), ("grpc.use_local_subchannel_pool", 1)])
+        self.members, self.maintenance = stubs.ClusterStub(channel), stubs.MaintenanceStub(channel)
         self.kv, self.lease, self.watch = stubs.KVStub(channel), stubs.LeaseStub(channel), stubs.WatchStub(channel)
 
     def put(self, key, value=b"v", **more):

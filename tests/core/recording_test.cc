@@ -178,7 +178,7 @@ Request any_request(const std::string& key, const std::string& value) {
     case 3:
       return MoveLeader{NodeId(*rc::gen::inRange(0U, 1000U))};
     case 4:
-      return AddMember{value};
+      return AddMember{value, *rc::gen::arbitrary<bool>()};
     case 5: {
       ChangeMembers request;
       for (std::uint32_t i = *rc::gen::inRange(0U, 4U); i > 0; --i) {
@@ -191,6 +191,8 @@ Request any_request(const std::string& key, const std::string& value) {
       return ListMembers();
     case 7:
       return MakeSnapshot();
+    case 8:
+      return MoveMember{NodeId(*rc::gen::inRange(0U, 1000U)), value};
     default:
       return ReadSnapshot{.snapshot = Index(*rc::gen::arbitrary<std::uint64_t>()),
                           .offset = *rc::gen::arbitrary<std::uint64_t>()};

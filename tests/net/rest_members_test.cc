@@ -62,6 +62,8 @@ TEST_CASE("the body of POST /members adds a node, changes members, or is refused
       {R"({"add":")" + long_address + R"("})", "more than 512 bytes"},
       {R"({"add":"http://a:1","add":"http://a:1"})", "a second \"add\" at byte 26"},
       {R"({"add":"http://a:1","remove":[1]})", "cannot be combined"},
+      {R"({"move":[1]})", "its new address"},
+      {R"({"to":"http://a:1"})", "needs one node id"},
       {R"({"remove":1})", "\"remove\" is not an array at byte 10"},
       {R"({"remove":["1"]})", "not a node id at byte 11"},
       {R"({"remove":[-1]})", "not a node id"},
@@ -86,9 +88,11 @@ TEST_CASE("the body of POST /members adds a node, changes members, or is refused
   const auto& said = std::get<raft::Configuration::Change>(change.value().what);
   CHECK(said.promote == std::vector<NodeId>{NodeId(5)});
   CHECK(said.remove == std::vector<NodeId>{NodeId(0), NodeId(1)});
-  CHECK(std::get<std::string>(
-            net::api::ChangeMembers::parse(R"({"add":"http://A:1"})").value().what) ==
-        "http://A:1");
+  for (const std::string body :
+       {R"({"add":"http://A:1"})", R"({"add_voter":"http://A:1"})",
+        R"({"move":[2],"to":"http://A:1"})", R"({"promote":[],"remove":[0,1]})"}) {
+    CHECK(net::api::ChangeMembers::parse(body).value().body() == body);
+  }
 }
 
 TEST_CASE("the list shows the members that the node knows, and on a leader also how far each is") {

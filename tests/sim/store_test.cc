@@ -245,6 +245,21 @@ TEST_CASE("all leases are listed in slices, and an expiry spares a newer lease w
   for (const auto& each : all) CHECK(kv::lease_in(each).seconds == 100 + kv::lease_in(each).id);
 }
 
+TEST_CASE("the keys of a lease are not listed in the middle of a delete") {
+  kv::StateMachine machine = with_keys(10);
+  REQUIRE(machine.begin(Index(1), command_of({kv::Delete{kAll}})).ok());
+  kv::Work half(5), rest = kv::Work::unlimited();
+  machine.go_on(half);
+  kv::Execution list;
+  list.begin({kv::List{7}}, machine.store());
+
+  CHECK_FALSE(machine.read(list, rest));
+  machine.go_on(rest);
+
+  REQUIRE(machine.read(list, rest));
+  CHECK(std::get<kv::Ranged>(list.take_outcome().parts.front()).records.empty());
+}
+
 kv::StateMachine sample_state() {
   kv::StateMachine machine = with_keys(4);
   for (const kv::Operation& each :

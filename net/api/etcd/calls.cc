@@ -36,6 +36,8 @@ int http_status_of(GrpcCode code) {
       return 412;
     case GrpcCode::kResourceExhausted:
       return 429;
+    case GrpcCode::kOk:
+    case GrpcCode::kCancelled:
     case GrpcCode::kUnknown:
     case GrpcCode::kInternal:
       return 500;
@@ -85,6 +87,14 @@ void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
     call->fail(*error);
 }
 
+void Calls::on_grpc_end(const GrpcCall& call) {
+  const Method* const method = find_grpc_method(call.method());
+  if (method == nullptr) return;
+  Ended& ended = totals_[method];
+  ++ended.by_code[static_cast<std::size_t>(call.code())];
+  ended.times.add(std::chrono::steady_clock::now() - call.began());
+}
+
 std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest& request,
                                         HttpServer& server, HttpTicket ticket) {
   if (request.method != "POST") return api::method_not_allowed(request.method, "POST");
@@ -121,13 +131,15 @@ std::string_view Calls::encoded(const kv::Operation& operation) {
 std::shared_ptr<Dialog> Calls::open_dialog(const GrpcCall& call) {
   const Method* const method = find_grpc_method(call.method());
   const auto* open = method == nullptr ? nullptr : std::get_if<Method::Open>(&method->how);
-  return open == nullptr ? nullptr : (*open)({*this, Encoding::kProtobuf, call.needs_leader()});
+  return open == nullptr
+             ? nullptr
+             : (*open)({*this, method->shape, Encoding::kProtobuf, call.needs_leader()});
 }
 
 // The body has the requests one after another.
 void Calls::converse(const Method& method, const HttpRequest& request, JsonClient client) {
-  const auto conversation =
-      std::get<Method::Open>(method.how)({*this, Encoding::kJson, request.needs_leader});
+  const auto conversation = std::get<Method::Open>(method.how)(
+      {*this, method.shape, Encoding::kJson, request.needs_leader});
   client.server->begin_dialog(client.ticket, conversation);
   std::string_view rest = request.body;
   std::size_t count = 0;
@@ -166,6 +178,20 @@ void Calls::after_turn() {
     }
   }
   due_.clear();
+}
+
+void Calls::wake(Conversation& sleeper, std::chrono::milliseconds after,
+                 std::function<void()> then) {
+  sleepers_.emplace(runtime_.loop().now() + after,
+                    Sleeper{sleeper.weak_from_this(), std::move(then)});
+}
+
+// One in a round, because each may do a slice of work.
+void Calls::end_round() {
+  if (next_deadline() > runtime_.loop().now()) return;
+  const auto first = sleepers_.extract(sleepers_.begin());
+  const auto conversation = first.mapped().conversation.lock();
+  if (conversation && !conversation->is_finished()) first.mapped().then();
 }
 
 // --- Answers ---

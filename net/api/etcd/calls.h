@@ -2,10 +2,12 @@
 // and turns the node's answer into a response or an error. Service owns it.
 #pragma once
 
+#include <map>
 #include <unordered_map>
 
 #include "net/api/etcd/requests.h"
 #include "net/api/etcd/response.h"
+#include "net/api/relay.h"
 #include "net/http/server.h"
 #include "net/runtime.h"
 
@@ -24,9 +26,9 @@ GrpcError no_leader();
 GrpcError why_not(const node::Answer& answer, bool has_leader);
 HttpReply json_error(const GrpcError& error);
 
-class Calls {
+class Calls : private EventLoop::User {
  public:
-  explicit Calls(Runtime& runtime) : runtime_(runtime) {}
+  explicit Calls(Runtime& runtime) : runtime_(runtime) { runtime.loop().add(*this); }
 
   static bool has_method(std::string_view grpc_path);
   // Nullptr: the method is a plain call.
@@ -35,6 +37,14 @@ class Calls {
   // Nullopt: the reply comes later.
   std::optional<HttpReply> on_json(const Method& method, const HttpRequest& request,
                                    HttpServer& server, HttpTicket ticket);
+
+  struct Ended {
+    std::array<std::uint64_t, kGrpcCodes> by_code{};
+    Histogram times;
+  };
+  using Totals = std::map<const Method*, Ended>;
+  void on_grpc_end(const GrpcCall& call);
+  const Totals& totals() const { return totals_; }
 
   // As in Asker.
   void answered(RequestId id, const node::Answer& answer);
@@ -46,6 +56,8 @@ class Calls {
   using Then = std::function<void(const node::Answer&)>;
   // `if_over` gets the answer instead of `then` if the conversation is over by then.
   RequestId ask_for(Conversation& asker, const node::Request& request, Then then, Then if_over);
+  void wake(Conversation& sleeper, std::chrono::milliseconds after, std::function<void()> then);
+  api::Relay& relay() { return relay_; }
   // Valid until the next call.
   std::string_view encoded(const kv::Operation& operation);
   Responder responder() const;
@@ -56,6 +68,10 @@ class Calls {
     std::weak_ptr<Conversation> conversation;
     Then then;
     Then if_over;
+  };
+  struct Sleeper {
+    std::weak_ptr<Conversation> conversation;
+    std::function<void()> then;
   };
   struct JsonClient {
     HttpServer* server;
@@ -69,11 +85,20 @@ class Calls {
   void reply(const Client& client, const node::Called& called);
   static void fail(const Client& client, const GrpcError& error);
 
+  void end_round() override;
+  LoopTime next_deadline() const override {
+    return sleepers_.empty() ? kNever : sleepers_.begin()->first;
+  }
+  void on_stop() override {}
+
   Runtime& runtime_;
   std::unordered_map<std::uint64_t, Client> waiting_;  // by request
   std::unordered_map<std::uint64_t, Step> steps_;      // by request
   // They go on after the node's turn, because they may ask it again.
   std::vector<std::pair<Step, node::Answer>> due_;
+  std::multimap<LoopTime, Sleeper> sleepers_;
+  api::Relay relay_;
+  Totals totals_;
   std::vector<std::byte> operation_;
   std::string text_;
 };

@@ -14,7 +14,7 @@ Conversation::~Conversation() {
 void Conversation::on_request(std::string_view message) {
   if (is_finished()) return;
   const bool is_first = !std::exchange(has_request_, true);
-  if (!is_first && shape_ != Shape::kManyBothWays) return finish(not_one_message());
+  if (!is_first && opening_.shape != Shape::kManyBothWays) return finish(not_one_message());
   if (is_first && opening_.needs_leader && !runtime().view().leader) return finish(no_leader());
   try {
     take(message);
@@ -118,7 +118,7 @@ FieldOutput Conversation::begin_reply(kv::Revision revision, const Fields& field
                                       std::string& text) const {
   text.reserve(256);
   const FieldOutput to{opening_.encoding == Encoding::kJson, text};
-  to.json(shape_ == Shape::kOneReply ? "{" : R"({"result":{)");
+  to.json(opening_.shape == Shape::kOneReply ? "{" : R"({"result":{)");
   to.header(opening_.calls.responder(), revision);
   if (fields) fields(to);
   return to;
@@ -128,7 +128,7 @@ void Conversation::reply(kv::Revision revision, const Fields& fields) {
   std::string text;
   begin_reply(revision, fields, text).json(json_end());
   send(text);
-  if (shape_ == Shape::kOneReply) finish();
+  if (opening_.shape == Shape::kOneReply) finish();
 }
 
 void Conversation::reply(kv::Revision revision, const Fields& fields, List list) {
@@ -145,7 +145,7 @@ void Conversation::reply(kv::Revision revision, const Fields& fields, List list)
   } else {
     send(std::make_unique<LongList>(to.is_json, std::move(text), std::move(list), written, end));
   }
-  if (shape_ == Shape::kOneReply) finish();
+  if (opening_.shape == Shape::kOneReply) finish();
 }
 
 std::string Conversation::error_as_message() const {

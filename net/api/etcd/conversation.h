@@ -13,15 +13,14 @@ namespace vesper::net::etcd {
 
 struct Opening {
   Calls& calls;
+  Shape shape;
   Encoding encoding;
   bool needs_leader = false;
 };
 
 class Conversation : public Dialog, public std::enable_shared_from_this<Conversation> {
  public:
-  enum class Shape : std::uint8_t { kOneReply, kManyReplies, kManyBothWays };
-  explicit Conversation(const Opening& opening, Shape shape = Shape::kOneReply)
-      : opening_(opening), shape_(shape) {}
+  explicit Conversation(const Opening& opening) : opening_(opening) {}
   ~Conversation() override;
 
   void on_request(std::string_view message) final;
@@ -59,6 +58,10 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
   using Outcome = std::shared_ptr<kv::Outcome>;
   void call(const kv::Operation& operation, std::function<void(const Outcome&)> then,
             Calls::Then if_over = {});
+  // Goes on in a later round of the loop, if the conversation lasts that long.
+  void after(std::chrono::milliseconds pause, std::function<void()> then) {
+    opening_.calls.wake(*this, pause, std::move(then));
+  }
   // Ignores the answer.
   void tell(const node::Request& request);
   // The conversation's stream of watchers; the first use opens it.
@@ -73,9 +76,8 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
  private:
   class LongList;
   FieldOutput begin_reply(kv::Revision revision, const Fields& fields, std::string& text) const;
-  std::string_view json_end() const { return shape_ == Shape::kOneReply ? "}" : "}}\n"; }
+  std::string_view json_end() const { return opening_.shape == Shape::kOneReply ? "}" : "}}\n"; }
 
-  const Shape shape_;
   bool has_request_ = false;
   std::optional<RequestId> stream_;
 };
@@ -90,5 +92,7 @@ std::span<const Method> watch_methods();
 std::span<const Method> lease_methods();
 std::span<const Method> election_methods();
 std::span<const Method> cluster_methods();
+std::span<const Method> maintenance_methods();
+std::span<const Method> saved_snapshot_methods();
 
 }  // namespace vesper::net::etcd

@@ -206,8 +206,7 @@ class AsLeader final : public Conversation {
 // Leader and Observe.
 class WhoLeads final : public Election {
  public:
-  WhoLeads(const Opening& opening, bool observes)
-      : Election(opening, observes ? Shape::kManyReplies : Shape::kOneReply), observes_(observes) {}
+  using Election::Election;
 
  private:
   void take(std::string_view protobuf) override {
@@ -233,7 +232,8 @@ class WhoLeads final : public Election {
   }
 
   void on_leader(const kv::Record& leader) {
-    if (!leader && !observes_) return finish(GrpcError{GrpcCode::kUnknown, "election: no leader"});
+    const bool observes = opening_.shape == Shape::kManyReplies;
+    if (!leader && !observes) return finish(GrpcError{GrpcCode::kUnknown, "election: no leader"});
     if (!leader || std::exchange(told_, leader.hash()) == leader.hash()) return on_written();
     reply(seen_, [&](const FieldOutput& to) { to.record(kEvent["kv"], leader); });
   }
@@ -242,7 +242,6 @@ class WhoLeads final : public Election {
     await({{first_created().keys}}, seen_ + 1, [this](kv::Revision at) { look_at(at); });
   }
 
-  const bool observes_;
   kv::Revision seen_ = 0;
   std::uint64_t told_ = 0;  // the hash of the last leader's record
 };
@@ -257,9 +256,9 @@ constexpr Method kElectionMethods[] = {
     {"/v3electionpb.Election/Resign", "election/resign", &kProclaimRequest,
      open_conversation<AsLeader, true>},
     {"/v3electionpb.Election/Leader", "election/leader", &kCampaignRequest,
-     open_conversation<WhoLeads, false>},
+     open_conversation<WhoLeads>},
     {"/v3electionpb.Election/Observe", "election/observe", &kCampaignRequest,
-     open_conversation<WhoLeads, true>},
+     open_conversation<WhoLeads>, Shape::kManyReplies},
 };
 
 }  // namespace

@@ -84,6 +84,7 @@ struct FieldOutput {
     if (!is_json) return varint(static_cast<std::uint64_t>(value));
     if (field.type == Type::kEnum)
       return append_json_string(field.values[static_cast<std::size_t>(value)], out);
+    if (field.type == Type::kUnsigned32) return json(std::to_string(value));
     out += field.type == Type::kBool ? "true" : '"' + std::to_string(value) + '"';
   }
   // Bytes in three steps. All parts except the last must be a multiple of 3 long.

@@ -15,7 +15,7 @@ const std::vector<kv::Record>& listed_in(const kv::Outcome& outcome) {
 
 class KeepAliveStream final : public Conversation {
  public:
-  explicit KeepAliveStream(const Opening& opening) : Conversation(opening, Shape::kManyBothWays) {}
+  using Conversation::Conversation;
 
  private:
   static constexpr std::size_t kWindow = 256;  // so many wait at the node
@@ -111,7 +111,7 @@ class ListLeases final : public Conversation {
 
 constexpr Method kLeaseMethods[] = {
     {"/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", &kLeaseRequest,
-     open_conversation<KeepAliveStream>},
+     open_conversation<KeepAliveStream>, Shape::kManyBothWays},
     {"/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive", &kLeaseRequest,
      open_conversation<TimeToLive>},
     {"/etcdserverpb.Lease/LeaseLeases", "lease/leases", &kEmpty, open_conversation<ListLeases>},

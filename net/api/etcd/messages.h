@@ -11,14 +11,24 @@ namespace vesper::net::etcd {
 
 struct Message;
 
-enum class Type : std::uint8_t { kInt, kUnsigned, kBool, kEnum, kBytes, kText, kMessage, kList };
+enum class Type : std::uint8_t {
+  kInt,
+  kUnsigned,
+  kUnsigned32,
+  kBool,
+  kEnum,
+  kBytes,
+  kText,
+  kMessage,
+  kList
+};
 
 struct Field {
   std::uint32_t number = 0;
   std::string_view name;
   Type type = Type::kInt;
   const Message* message = nullptr;          // of a request's kMessage or kList
-  std::span<const std::string_view> values;  // of a kEnum, from 0
+  std::span<const std::string_view> values;  // of a kEnum, from 0. A kList without both has texts
 };
 
 struct Message {
@@ -176,6 +186,42 @@ inline constexpr Field kProclaimRequestFields[] = {
 };
 inline constexpr Message kProclaimRequest{kProclaimRequestFields};
 
+inline constexpr Field kMemberListRequestFields[] = {
+    {1, "linearizable", Type::kBool},
+};
+inline constexpr Message kMemberListRequest{kMemberListRequestFields};
+
+inline constexpr Field kMemberAddRequestFields[] = {
+    {1, "peerURLs", Type::kList},
+    {2, "isLearner", Type::kBool},
+};
+inline constexpr Message kMemberAddRequest{kMemberAddRequestFields};
+
+// To update. To promote and to remove have its first field.
+inline constexpr Field kMemberRequestFields[] = {
+    {1, "ID", Type::kUnsigned},
+    {2, "peerURLs", Type::kList},
+};
+inline constexpr Message kMemberRequest{kMemberRequestFields};
+
+inline constexpr Field kMoveLeaderRequestFields[] = {
+    {1, "targetID", Type::kUnsigned},
+};
+inline constexpr Message kMoveLeaderRequest{kMoveLeaderRequestFields};
+
+inline constexpr Field kHashRequestFields[] = {
+    {1, "revision"},
+};
+inline constexpr Message kHashRequest{kHashRequestFields};
+
+inline constexpr std::string_view kAlarmActions[] = {"GET", "ACTIVATE", "DEACTIVATE"};
+inline constexpr std::string_view kAlarmTypes[] = {"NONE", "NOSPACE", "CORRUPT"};
+inline constexpr Field kAlarmRequestFields[] = {
+    {1, "action", Type::kEnum, nullptr, kAlarmActions},
+    {3, "alarm", Type::kEnum, nullptr, kAlarmTypes},
+};
+inline constexpr Message kAlarmRequest{kAlarmRequestFields};
+
 // --- Responses. Each begins with the header ---
 
 inline constexpr Field kHeaderField{1, "header", Type::kMessage};
@@ -278,7 +324,33 @@ inline constexpr Field kStatusResponseFields[] = {
 };
 inline constexpr Message kStatusResponse{kStatusResponseFields};
 
+inline constexpr Field kMemberAddResponseFields[] = {
+    {2, "member", Type::kMessage},
+    {3, "members", Type::kList},
+};
+inline constexpr Message kMemberAddResponse{kMemberAddResponseFields};
+
+inline constexpr Field kAlarmFields[] = {
+    {1, "memberID", Type::kUnsigned},
+    {2, "alarm", Type::kEnum, nullptr, kAlarmTypes},
+};
+inline constexpr Message kAlarm{kAlarmFields};
+
+inline constexpr Field kHashResponseFields[] = {
+    {2, "hash", Type::kUnsigned32},
+    {3, "compact_revision"},
+    {4, "hash_revision"},
+};
+inline constexpr Message kHashResponse{kHashResponseFields};
+
+inline constexpr Field kSnapshotResponseFields[] = {
+    {2, "remaining_bytes", Type::kUnsigned},
+    {3, "blob", Type::kBytes},
+};
+inline constexpr Message kSnapshotResponse{kSnapshotResponseFields};
+
 // The responses that have one field.
+inline constexpr Field kAlarmsField{2, "alarms", Type::kList};
 inline constexpr Field kLeasesField{2, "leases", Type::kList};
 inline constexpr Field kMembersField{2, "members", Type::kList};
 inline constexpr Field kLockKeyField{2, "key", Type::kBytes};

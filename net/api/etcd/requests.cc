@@ -26,6 +26,7 @@ class RequestReader {
   kv::Operation erase(std::string_view bytes);
   kv::Operation transaction(std::string_view bytes);
   kv::Operation compact(std::string_view bytes);
+  kv::Operation skip(std::string_view bytes);
   kv::Operation grant(std::string_view bytes);
   kv::Operation revoke(std::string_view bytes);
 
@@ -148,6 +149,10 @@ kv::Operation RequestReader::compact(std::string_view bytes) {
   return {compact};
 }
 
+kv::Operation RequestReader::skip(std::string_view bytes) {
+  return {kv::Skip{std::get<kv::Compact>(compact(bytes).what).revision}};
+}
+
 kv::Operation RequestReader::grant(std::string_view bytes) {
   kv::Grant grant;
   for (FieldReader in(bytes); in.next();) {
@@ -177,11 +182,13 @@ constexpr Method kMethods[] = {
     {"/etcdserverpb.KV/Compact", "kv/compaction", &kCompactionRequest, &RequestReader::compact},
     {"/etcdserverpb.Lease/LeaseGrant", "lease/grant", &kGrantRequest, &RequestReader::grant},
     {"/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", &kLeaseRequest, &RequestReader::revoke},
+    {"/vesper.KV/Skip", "vesper/skip", &kCompactionRequest, &RequestReader::skip},
 };
 
 const Method* find_method(std::string_view Method::*by, std::string_view path) {
-  static const std::span<const Method> services[] = {kMethods, watch_methods(), lease_methods(),
-                                                     election_methods(), cluster_methods()};
+  static const std::span<const Method> services[] = {
+      kMethods,          watch_methods(),       lease_methods(),         election_methods(),
+      cluster_methods(), maintenance_methods(), saved_snapshot_methods()};
   for (const auto service : services) {
     for (const Method& method : service) {
       if (method.*by == path) return &method;

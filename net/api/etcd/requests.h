@@ -14,6 +14,8 @@ class RequestReader;
 class Conversation;
 struct Opening;
 
+enum class Shape : std::uint8_t { kOneReply, kManyReplies, kManyBothWays };
+
 struct Method {
   // It is one operation on the store, or a conversation (conversation.h).
   using Read = kv::Operation (RequestReader::*)(std::string_view);
@@ -23,6 +25,7 @@ struct Method {
   std::string_view json_path;  // after /v3/
   const Message* request;
   std::variant<Read, Open> how;
+  Shape shape = Shape::kOneReply;
 };
 // Nullptr: there is no such method.
 const Method* find_grpc_method(std::string_view path);

@@ -74,6 +74,9 @@ class Transcoder {
       const auto bytes = is_text ? from_base64(std::move(text)) : std::nullopt;
       if (!bytes) return is_not(field, "a string in base64");
       writer.add_bytes(field.number, *bytes);
+    } else if (field.type == Type::kList && field.values.empty()) {
+      if (in_.peek() != JsonReader::Kind::kString) return is_not(field, "a list of strings");
+      if (in_.string(text)) writer.add_bytes(field.number, text);
     } else {
       const Result<std::int64_t> found = number(field, raw_value());
       if (!found.ok()) return found.error();
@@ -91,7 +94,12 @@ class Transcoder {
     const auto named = std::find(field.values.begin(), field.values.end(), raw);
     if (named != field.values.end()) return named - field.values.begin();
     std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(raw.data(), raw.data() + raw.size(), number);
+    const auto parse = [raw](auto& to) {
+      return std::from_chars(raw.data(), raw.data() + raw.size(), to);
+    };
+    const auto [end, error] = field.type == Type::kUnsigned
+                                  ? parse(reinterpret_cast<std::uint64_t&>(number))
+                                  : parse(number);
     if (error == std::errc() && end == raw.data() + raw.size()) return number;
     return is_not(field, field.type == Type::kEnum ? "a known name" : "an integer of 64 bits");
   }

@@ -23,7 +23,7 @@ void write_event(const kv::Event& event, const FieldOutput& to) {
 
 class WatchStream final : public Conversation {
  public:
-  explicit WatchStream(const Opening& opening) : Conversation(opening, Shape::kManyBothWays) {}
+  using Conversation::Conversation;
 
  private:
   struct Watcher {
@@ -183,7 +183,8 @@ class WatchStream final : public Conversation {
 };
 
 constexpr Method kWatchMethods[] = {
-    {"/etcdserverpb.Watch/Watch", "watch", &kWatchRequest, open_conversation<WatchStream>},
+    {"/etcdserverpb.Watch/Watch", "watch", &kWatchRequest, open_conversation<WatchStream>,
+     Shape::kManyBothWays},
 };
 
 }  // namespace

@@ -1,0 +1,218 @@
+#include "apps/vesperctl/grpc_client.h"
+
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+#include <nghttp2/nghttp2.h>
+#include <poll.h>
+
+#include <algorithm>
+
+#include "net/peers/host_lookup.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+constexpr std::size_t kMessagePrefix = 5;
+constexpr std::size_t kCallsAtOnce = 512;
+constexpr std::int32_t kReceiveWindow = 16 * 1024 * 1024;
+constexpr int kWaitMs = 20;
+
+nghttp2_nv request_header(const char* name, const char* value) {
+  const auto bytes = [](const char* of) {
+    return reinterpret_cast<std::uint8_t*>(const_cast<char*>(of));
+  };
+  return {bytes(name), bytes(value), std::strlen(name), std::strlen(value), NGHTTP2_NV_FLAG_NONE};
+}
+
+std::string_view chars(const std::uint8_t* data, std::size_t size) {
+  return {reinterpret_cast<const char*>(data), size};
+}
+
+bool may_pass(const net::GrpcError& error) {
+  using enum net::GrpcCode;
+  return error.code == kUnavailable || error.code == kDeadlineExceeded ||
+         error.code == kCancelled || error.message == net::too_many_requests().message;
+}
+
+}  // namespace
+
+std::optional<std::string> GrpcClient::Call::take_message() {
+  std::uint32_t size = 0;
+  if (received.size() - taken >= kMessagePrefix)
+    std::memcpy(&size, &received[taken + 1], sizeof size);
+  size = ntohl(size);
+  if (received.size() - taken < kMessagePrefix + size) {
+    received.erase(0, std::exchange(taken, 0));
+    return std::nullopt;
+  }
+  taken += kMessagePrefix + size;
+  return received.substr(taken - size, size);
+}
+
+// nghttp2 calls them only for streams that this client has opened.
+struct GrpcClient::Callbacks {
+  static auto& calls(void* client) { return static_cast<GrpcClient*>(client)->calls_; }
+
+  static int on_header(nghttp2_session*, const nghttp2_frame* frame, const std::uint8_t* name,
+                       std::size_t name_size, const std::uint8_t* value, std::size_t size,
+                       std::uint8_t /*flags*/, void* client) {
+    net::GrpcError& status = calls(client).at(frame->hd.stream_id)->status;
+    const std::string text(chars(value, size));
+    if (chars(name, name_size) == "grpc-status")
+      status.code = static_cast<net::GrpcCode>(std::atoi(text.c_str()));
+    if (chars(name, name_size) == "grpc-message") status.message = text;
+    return 0;
+  }
+  static int on_data(nghttp2_session*, std::uint8_t /*flags*/, std::int32_t stream,
+                     const std::uint8_t* data, std::size_t size, void* client) {
+    calls(client).at(stream)->received += chars(data, size);
+    return 0;
+  }
+  static int on_close(nghttp2_session*, std::int32_t stream, std::uint32_t /*code*/, void* client) {
+    if (const auto call = calls(client).extract(stream)) call.mapped()->is_over = true;
+    return 0;
+  }
+  static ssize_t on_read(nghttp2_session*, std::int32_t stream, std::uint8_t* to, std::size_t most,
+                         std::uint32_t* flags, nghttp2_data_source*, void* client) {
+    std::string& unsent = calls(client).at(stream)->unsent;
+    const std::size_t size = unsent.copy(reinterpret_cast<char*>(to), most);
+    if (unsent.erase(0, size).empty()) *flags = NGHTTP2_DATA_FLAG_EOF;
+    return static_cast<ssize_t>(size);
+  }
+};
+
+GrpcClient::GrpcClient(std::vector<std::string> members, Times times)
+    : members_(std::move(members)), times_(times) {}
+
+// --- The connection ---
+
+bool GrpcClient::connect() {
+  const net::NodeAddress member = net::parse_address(members_.front()).value();
+  net::HostLookup lookup;
+  for (lookup.begin(member.host, member.port); !lookup.is_over();) wait();
+  const auto connects = [this](const net::HostAddress& to) {
+    socket_ = net::FileDescriptor(::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const timeval limit{0, 500'000};
+    const int on = 1;
+    ::setsockopt(socket_.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+    ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    return ::connect(socket_.get(), reinterpret_cast<const sockaddr*>(&to.storage), to.size) == 0;
+  };
+  if (std::none_of(lookup.found().begin(), lookup.found().end(), connects)) return false;
+  nghttp2_session_callbacks* callbacks = nullptr;
+  VESPER_CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
+  nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::on_header);
+  nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, Callbacks::on_data);
+  nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
+  VESPER_CHECK(nghttp2_session_client_new(&session_, callbacks, this) == 0);
+  nghttp2_session_callbacks_del(callbacks);
+  const nghttp2_settings_entry settings[] = {
+      {NGHTTP2_SETTINGS_ENABLE_PUSH, 0}, {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kReceiveWindow}};
+  nghttp2_submit_settings(session_, 0, settings, std::size(settings));
+  nghttp2_session_set_local_window_size(session_, 0, 0, kReceiveWindow);
+  return true;
+}
+
+void GrpcClient::disconnect(const std::string& why) {
+  nghttp2_session_del(std::exchange(session_, nullptr));
+  socket_.close();
+  output_.clear();
+  for (const auto& [stream, call] : std::exchange(calls_, {})) {
+    call->is_over = true;
+    call->status = {net::GrpcCode::kUnavailable, why};
+  }
+}
+
+void GrpcClient::produce() {
+  const std::uint8_t* frame = nullptr;
+  for (ssize_t size = 0; (size = nghttp2_session_mem_send(session_, &frame)) > 0;) {
+    output_ += chars(frame, static_cast<std::size_t>(size));
+  }
+}
+
+void GrpcClient::wait() {
+  meanwhile();
+  pollfd watched{session_ ? socket_.get() : -1,
+                 static_cast<short>(output_.empty() ? POLLIN : POLLIN | POLLOUT), 0};
+  if (::poll(&watched, 1, kWaitMs) <= 0) {
+    if (Clock::now() - active_at_ > times_.silence) disconnect("it does not answer");
+    return;
+  }
+  active_at_ = Clock::now();
+  const ssize_t sent =
+      ::send(watched.fd, output_.data(), output_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (sent > 0) output_.erase(0, static_cast<std::size_t>(sent));
+  std::array<std::uint8_t, 64 * 1024> bytes;
+  const ssize_t size = ::recv(watched.fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
+  if (size < 0 && errno == EAGAIN) return;
+  if (size <= 0 ||
+      nghttp2_session_mem_recv(session_, bytes.data(), static_cast<std::size_t>(size)) < 0) {
+    return disconnect("it has closed the connection, or does not speak gRPC without TLS");
+  }
+  produce();
+}
+
+// --- Calls ---
+
+std::shared_ptr<GrpcClient::Call> GrpcClient::open(const char* method, std::string_view request) {
+  const auto call = std::make_shared<Call>();
+  net::append_grpc_prefix(request.size(), call->unsent);
+  call->unsent += request;
+  const std::array headers{request_header(":method", "POST"),
+                           request_header(":scheme", "http"),
+                           request_header(":authority", &members_.front()[std::strlen("http://")]),
+                           request_header(":path", method),
+                           request_header("content-type", "application/grpc"),
+                           request_header("te", "trailers"),
+                           request_header("hasleader", "true")};
+  const nghttp2_data_provider provider{{}, Callbacks::on_read};
+  const std::int32_t stream = session_ || connect()
+                                  ? nghttp2_submit_request(session_, nullptr, headers.data(),
+                                                           headers.size(), &provider, nullptr)
+                                  : -1;
+  calls_[stream] = call;
+  stream < 0 ? disconnect("it cannot be reached") : produce();
+  active_at_ = Clock::now();
+  while (!call->unsent.empty() && !call->is_over) wait();  // or a shorter request would overtake it
+  return call;
+}
+
+Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
+                                                     std::span<const std::string> requests,
+                                                     net::GrpcCode harmless) {
+  std::vector<std::string> replies;
+  std::deque<std::shared_ptr<Call>> sent;
+  for (auto gives_up = Clock::now() + times_.patience; replies.size() < requests.size();) {
+    while (replies.size() + sent.size() < requests.size() && sent.size() < kCallsAtOnce &&
+           (session_ || sent.empty())) {
+      sent.push_back(open(method, requests[replies.size() + sent.size()]));
+    }
+    Call& first = *sent.front();
+    // The messages of a stream may keep the connection busy.
+    while (!first.is_over) Clock::now() < gives_up ? wait() : disconnect("it does not answer");
+    if (first.status.code == net::GrpcCode::kOk || first.status.code == harmless) {
+      replies.push_back(first.take_message().value_or(""));
+      sent.pop_front();
+      gives_up = Clock::now() + times_.patience;
+      continue;
+    }
+    const Error error{ErrorCode::kUnavailable, members_.front() + ": " + first.status.message};
+    const bool may_repeat = may_pass(first.status);
+    disconnect({});
+    wait();
+    if (!may_repeat || Clock::now() >= gives_up) return error;
+    sent.clear();
+    std::rotate(members_.begin(), members_.begin() + 1, members_.end());
+  }
+  return replies;
+}
+
+Result<std::string> GrpcClient::ask(const char* method, const std::string& request,
+                                    net::GrpcCode harmless) {
+  auto replies = ask_all(method, {&request, 1}, harmless);
+  if (!replies.ok()) return replies.error();
+  return std::move(replies.value().front());
+}
+
+}  // namespace vesper::ctl

@@ -1,0 +1,68 @@
+// A gRPC client of etcd's API, for one thread. It sends many calls at once and in order, which the
+// JSON form cannot do. After a failure it continues at the next member.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <span>
+
+#include "net/http/grpc.h"
+#include "net/loop/file_descriptor.h"
+#include "net/peers/ip_list.h"
+
+namespace vesper::ctl {
+
+class GrpcClient {
+ public:
+  using Clock = std::chrono::steady_clock;
+  struct Times {
+    std::chrono::milliseconds silence;   // of a member, until the next one is asked
+    std::chrono::milliseconds patience;  // without a reply from any, until a request fails
+  };
+  // Requires: the addresses are valid.
+  GrpcClient(std::vector<std::string> members, Times times);
+  ~GrpcClient() { disconnect({}); }
+  GrpcClient(const GrpcClient&) = delete;
+  GrpcClient& operator=(const GrpcClient&) = delete;
+
+  // Returns the replies. It repeats requests, so they must allow that. A call that fails with
+  // `harmless` has an empty reply. Errors: kUnavailable, naming the member and its words.
+  Result<std::vector<std::string>> ask_all(const char* method,
+                                           std::span<const std::string> requests,
+                                           net::GrpcCode harmless = net::GrpcCode::kOk);
+  Result<std::string> ask(const char* method, const std::string& request,
+                          net::GrpcCode harmless = net::GrpcCode::kOk);
+
+  struct Call {
+    std::string unsent;
+    std::string received;
+    std::size_t taken = 0;
+    bool is_over = false;
+    net::GrpcError status{net::GrpcCode::kUnavailable, "the call was reset"};
+
+    std::optional<std::string> take_message();
+  };
+  // Its messages arrive while ask or wait runs.
+  std::shared_ptr<Call> open(const char* method, std::string_view request);
+  // Returns when something was sent or received, or after a few milliseconds.
+  void wait();
+  // Called at each wait. It must not use this client.
+  std::function<void()> meanwhile = [] {};
+
+ private:
+  struct Callbacks;
+  bool connect();
+  void disconnect(const std::string& why);
+  void produce();
+
+  std::vector<std::string> members_;  // the first is in use
+  const Times times_;
+  net::FileDescriptor socket_;
+  nghttp2_session* session_ = nullptr;
+  std::map<std::int32_t, std::shared_ptr<Call>> calls_;  // by stream
+  std::string output_;
+  Clock::time_point active_at_;
+};
+
+}  // namespace vesper::ctl

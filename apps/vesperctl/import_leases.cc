@@ -1,0 +1,122 @@
+#include "apps/vesperctl/import_leases.h"
+
+#include <fmt/core.h>
+
+namespace vesper::ctl::importing {
+
+namespace {
+
+// Renewals wait for at most so many other requests.
+constexpr std::size_t kLeasesAtOnce = 1024;
+// For a lease that has ended before its keys were copied. Their deletion follows.
+constexpr std::int64_t kEndedLeaseSeconds = 60;
+
+std::vector<std::string> lease_requests(const std::vector<kv::LeaseId>& ids) {
+  std::vector<std::string> all;
+  for (const kv::LeaseId id : ids) all.push_back(Protobuf().with(kLeaseRequest["ID"], id).text);
+  return all;
+}
+
+}  // namespace
+
+Status LeaseCopies::need(const std::set<kv::LeaseId>& ids) {
+  std::vector<kv::LeaseId> missing;
+  for (const kv::LeaseId id : ids) {
+    ended_.erase(id);  // the id may be in use again
+    if (!leases_.contains(id)) missing.push_back(id);
+    if (missing.size() == kLeasesAtOnce) VESPER_TRY(grant(std::exchange(missing, {})));
+  }
+  return grant(missing);
+}
+
+Status LeaseCopies::grant(const std::vector<kv::LeaseId>& ids) {
+  const auto times = source_.ask_all("/etcdserverpb.Lease/LeaseTimeToLive", lease_requests(ids));
+  if (!times.ok()) return times.error();
+  std::vector<std::string> grants;
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    const std::int64_t seconds = number_at(times.value()[i], kLeaseResponse["grantedTTL"]);
+    grants.push_back(Protobuf()
+                         .with(kGrantRequest["TTL"], seconds > 0 ? seconds : kEndedLeaseSeconds)
+                         .with(kGrantRequest["ID"], ids[i])
+                         .text);
+  }
+  // If it exists, an earlier attempt has made it.
+  const auto granted =
+      target_.ask_all("/etcdserverpb.Lease/LeaseGrant", grants, net::GrpcCode::kFailedPrecondition);
+  return granted.ok() ? renew(ids) : granted.error();
+}
+
+Status LeaseCopies::follow() {
+  const auto listed = source_.ask("/etcdserverpb.Lease/LeaseLeases", {});
+  if (!listed.ok()) return listed.error();
+  std::set<kv::LeaseId> live;
+  for (const std::string_view each : list_at(listed.value(), kLeasesField)) {
+    live.insert(number_at(each, kLeaseRequest["ID"]));
+  }
+  std::vector<kv::LeaseId> unlisted;
+  for (const auto& [id, due] : leases_) {
+    if (!live.contains(id) && !ended_.contains(id)) unlisted.push_back(id);
+  }
+  // etcd's list may be old, but its leader answers this question.
+  const auto times =
+      source_.ask_all("/etcdserverpb.Lease/LeaseTimeToLive", lease_requests(unlisted));
+  if (!times.ok()) return times.error();
+  for (std::size_t i = 0; i < unlisted.size(); ++i) {
+    const std::string& time = times.value()[i];
+    if (number_at(time, kLeaseResponse["grantedTTL"]) <= 0) ended_[unlisted[i]] = revision_of(time);
+  }
+  return need(live);
+}
+
+Status LeaseCopies::revoke_ended(kv::Revision copied) {
+  std::vector<kv::LeaseId> ids;
+  for (const auto& [id, revision] : ended_) {
+    if (revision <= copied) ids.push_back(id);
+  }
+  for (const kv::LeaseId id : ids) {
+    due_.erase({leases_.extract(id).mapped(), id});
+    ended_.erase(id);
+  }
+  const auto revoked = target_.ask_all("/etcdserverpb.Lease/LeaseRevoke", lease_requests(ids),
+                                       net::GrpcCode::kNotFound);
+  return revoked.ok() ? Status() : revoked.error();
+}
+
+const Status& LeaseCopies::renew() {
+  std::vector<kv::LeaseId> ids;
+  for (const auto& [due, id] : due_) {
+    if (due > GrpcClient::Clock::now()) break;
+    ids.push_back(id);
+  }
+  if (renewed_.ok()) renewed_ = renew(ids);
+  return renewed_;
+}
+
+Status LeaseCopies::renew_all() {
+  std::vector<kv::LeaseId> ids;
+  for (const auto& [due, id] : due_) ids.push_back(id);
+  return renew(ids);
+}
+
+Status LeaseCopies::renew(const std::vector<kv::LeaseId>& ids) {
+  const Time asked = GrpcClient::Clock::now();
+  const auto times = target_.ask_all("/etcdserverpb.Lease/LeaseKeepAlive", lease_requests(ids));
+  if (!times.ok()) return times.error();
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    const std::chrono::milliseconds time =
+        std::chrono::seconds(number_at(times.value()[i], kLeaseResponse["TTL"]));
+    if (time.count() <= 0) {
+      return Error{
+          ErrorCode::kUnavailable,
+          fmt::format(
+              "lease {:x} could not be renewed in time, so the new cluster has deleted its keys",
+              ids[i])};
+    }
+    Time& due = leases_[ids[i]];
+    due_.erase({due, ids[i]});
+    due_.emplace(due = asked + time / 4, ids[i]);
+  }
+  return {};
+}
+
+}  // namespace vesper::ctl::importing

@@ -1,0 +1,46 @@
+// What the parts of vesperctl import share. Like FieldReader, these throw if a reply is not protobuf.
+#pragma once
+
+#include "core/store/operation.h"
+#include "net/api/etcd/fields.h"
+
+namespace vesper::ctl::importing {
+
+using namespace net::etcd;
+
+// Builds a message.
+struct Protobuf {
+  std::string text;
+
+  Protobuf& with(const Field& field, std::int64_t number) {
+    FieldOutput{false, text}.number(field, number);
+    return *this;
+  }
+  Protobuf& with(const Field& field, std::string_view bytes) {
+    FieldOutput{false, text}.bytes(field, bytes);
+    return *this;
+  }
+};
+
+inline std::int64_t number_at(std::string_view message, const Field& field) {
+  std::int64_t number = 0;
+  for (FieldReader in(message); in.next();) in.read(field, number);
+  return number;
+}
+inline std::string_view bytes_at(std::string_view message, const Field& field) {
+  std::string_view bytes;
+  for (FieldReader in(message); in.next();) in.read(field, bytes);
+  return bytes;
+}
+inline std::vector<std::string_view> list_at(std::string_view message, const Field& field) {
+  std::vector<std::string_view> all;
+  for (FieldReader in(message); in.next();) {
+    if (std::string_view each; in.read(field, each)) all.push_back(each);
+  }
+  return all;
+}
+inline kv::Revision revision_of(std::string_view reply) {
+  return number_at(bytes_at(reply, kHeaderField), kHeader["revision"]);
+}
+
+}  // namespace vesper::ctl::importing

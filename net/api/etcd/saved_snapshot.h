@@ -1,0 +1,15 @@
+// The file that `etcdctl snapshot save` writes. etcd's clients want whole sectors, and their hash:
+//   a snapshot (core/storage/snapshot_format.h)
+//   zeros, u64 length of the snapshot, "VSPSAVED": up to a multiple of 512 bytes
+//   the SHA-256 of all that
+#pragma once
+
+#include "core/base/bytes.h"
+#include "core/base/result.h"
+
+namespace vesper::net::etcd {
+
+// Returns the snapshot in such a file, and any other file as it is. Errors: kCorruption.
+Result<SharedBytes> unwrap_snapshot(const SharedBytes& file);
+
+}  // namespace vesper::net::etcd

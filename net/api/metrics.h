@@ -1,0 +1,11 @@
+// GET /metrics, in the text format of Prometheus. A metric has etcd's name if it means the same.
+#pragma once
+
+#include "net/api/etcd/calls.h"
+
+namespace vesper::net::api {
+
+HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls,
+                        std::size_t connections);
+
+}  // namespace vesper::net::api
