@@ -1,4 +1,5 @@
-// What the parts of vesperctl import share. Like FieldReader, these throw if a reply is not protobuf.
+// What the parts of vesperctl import share. Like FieldReader, these throw if a reply is not
+// protobuf.
 #pragma once
 
 #include "core/store/operation.h"

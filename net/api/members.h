@@ -23,7 +23,9 @@ struct ChangeMembers {
   };
   std::variant<Add, Move, raft::Configuration::Change> what;
 
-  // {"add": ADDRESS}, {"add_voter": ADDRESS}, {"move": [ID], "to": ADDRESS}, or {"promote": [ID, ...], "remove": [ID, ...]}. Unknown fields are an error, so that a misspelt one is not ignored. Errors: kInvalid, with the reason and the place.
+  // {"add": ADDRESS}, {"add_voter": ADDRESS}, {"move": [ID], "to": ADDRESS}, or {"promote": [ID,
+  // ...], "remove": [ID, ...]}. Unknown fields are an error, so that a misspelt one is not ignored.
+  // Errors: kInvalid, with the reason and the place.
   static Result<ChangeMembers> parse(std::string_view body);
   std::string body() const;
   node::Request asked() const;

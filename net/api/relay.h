@@ -1,6 +1,6 @@
 // Passes a change of the members to the leader, as POST /members, because etcd's clients follow no
-// redirect. The links between nodes cannot do it: the change may remove either end before the answer
-// is sent. It runs on a thread of its own, one change at a time.
+// redirect. The links between nodes cannot do it: the change may remove either end before the
+// answer is sent. It runs on a thread of its own, one change at a time.
 #pragma once
 
 #include <future>
