@@ -174,7 +174,7 @@ TEST_CASE("if an unknown node sends a new address, frames go to the new address"
     const std::string line = "http://127.0.0.1:" + std::to_string(test.server.port());
     loop.post([&, line] {
       CHECK(book.note_sender(NodeId(1), line).ok());
-      links.follow(NodeId(1));
+      links.follow(NodeId(1), book.find(NodeId(1)).value());
       links.send(NodeId(1), short_frame());
     });
   };
