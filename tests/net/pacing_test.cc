@@ -92,6 +92,7 @@ TEST_CASE("frequent rounds of heartbeats go at once only to the majority that is
 
 TEST_CASE("nothing waits once the load is light") {
   PacedLeader leader({100, 90, 100, 80, 80});
+  CHECK(leader.waits().back() == kSpare);
   leader.uncommitted = Pacing::kBusyEntries - 1;
   CHECK(leader.waits().back() == kSpare);
   leader.now += Pacing::kBusyTime;
