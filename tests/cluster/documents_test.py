@@ -56,7 +56,7 @@ def pattern_of(line):
             words.append(re.escape(word))
         else:
             parts = re.split(r"([0-9a-f]{16}|\d+)", word)  # every second one is a number
-            parts[1::2] = ["[0-9a-f]{16}" if len(part) == 16 else r"\d+" for part in parts[1::2]]
+            parts[1::2] = [r"\d+" if part.isdigit() else "[0-9a-f]{16}" for part in parts[1::2]]
             parts[::2] = [re.escape(part) for part in parts[::2]]
             words.append("".join(parts))
     return re.compile(r"\s+".join(words) + ("" if line.endswith("...") else r"\s*$"))

@@ -298,6 +298,27 @@ TEST_CASE("a capture with any bit flipped is refused, or does not have the hash 
   }
 }
 
+TEST_CASE("a capture of many compacted keys comes in small pieces") {
+  kv::StateMachine machine = with_keys(100, 1000);
+  REQUIRE(machine.apply(Index(1), command_of({kv::Compact{101}})).ok());
+  Bytes piece;
+  machine.begin_capture(piece);
+
+  for (piece.clear(); machine.capture_next(4000, piece); piece.clear()) CHECK(piece.size() < 5100);
+}
+
+TEST_CASE("the check of memory reaches the old versions of every key") {
+  kv::StateMachine machine = with_keys(3);
+  REQUIRE(machine.apply(Index(1), command_of({kv::Put{call_key(2), "new"}})).ok());
+  const kv::Record& old = machine.store().keys().tree().find(call_key(2)).get()->older().front();
+  *const_cast<char*>(old.value().data()) ^= 1;
+
+  int steps = 0;
+  while (steps < 100 && machine.scrub(1)) ++steps;
+
+  CHECK(steps < 100);
+}
+
 TEST_CASE("sessions that are cut short are refused") {
   CHECK_FALSE(kv::StateMachine().load_sessions(Bytes(3), {}, Index(1)).ok());
 }
