@@ -23,7 +23,7 @@ constexpr int kBacklog = 65'535;
 // rest waits for the next rounds, so that the node and its peers do not wait.
 constexpr std::size_t kBodyBytesARound = 1024 * 1024;
 // After this time, a round postpones reading, except from nodes and once from each client.
-constexpr std::chrono::milliseconds kReadTimeARound{2};
+constexpr std::chrono::milliseconds kReadTimeARound{1};
 // Read size for a head, in which most requests fit. The rest of a long body may not be needed.
 constexpr std::size_t kHeadReadBytes = 16 * 1024;
 constexpr std::size_t kPiecesARound = 256;

@@ -107,7 +107,10 @@ void HttpServer::begin_grpc(HttpConnection& connection) {
 void HttpServer::feed_grpc(HttpConnection& connection) {
   if (!connection.grpc->receive(connection.reader.waiting())) return end(connection);
   connection.reader.drop_all();
-  touch(connection);
+  // Most requests only wait for the node now, and their reply will touch the connection.
+  const GrpcSession& session = *connection.grpc;
+  const bool only_waits = session.is_busy() && !session.has_more() && !session.is_over();
+  if (!only_waits || session.next_deadline() < connection.deadline) touch(connection);
 }
 
 void HttpServer::flush_grpc(HttpConnection& connection) {

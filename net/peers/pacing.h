@@ -20,7 +20,7 @@ class Pacing {
   static constexpr std::chrono::milliseconds kWhileSyncing{1};
   // For a follower that a majority is ahead of: commits do not need it. If one of the majority
   // slows down, this follower overtakes it, and the two change places.
-  static constexpr std::chrono::milliseconds kWhileSpare{4};
+  static constexpr std::chrono::milliseconds kWhileSpare{10};
   // Reads need rounds of heartbeats, but only from a majority. While rounds follow each other
   // within this time, the other followers get them together.
   static constexpr std::chrono::milliseconds kBetweenRounds{10};

@@ -2,8 +2,9 @@
 // one request in progress. Every reply is checked. Prints one line of JSON.
 //   etcd_load IPV4:PORT OP CLIENTS SECONDS KEYS [PREFIX [FILE]]
 // OP: `put`, `get`; `fill` puts each key once; `grant` makes leases 1 to KEYS for PREFIX
-// seconds; `renew` keeps them alive; `watch` gives each client one key, whose values are the times
-// of their puts. FILE gets the start and end of each request. Times are ns of CLOCK_MONOTONIC.
+// seconds; `renew` keeps them alive, and `renew-many` with 16 in progress for each client; `watch`
+// gives each client one key, whose values are the times of their puts. FILE gets the start and end
+// of each request. Times are ns of CLOCK_MONOTONIC.
 #include <arpa/inet.h>
 #include <fmt/os.h>
 #include <netinet/tcp.h>
@@ -78,7 +79,8 @@ class Client {
     begin("/etcdserverpb.Lease/LeaseGrant");
   }
   void renew(std::uint64_t lease) {
-    protozero::pbf_writer(request_.assign(5, '\0')).add_uint64(1, lease);
+    last_ = request_.size();
+    protozero::pbf_writer(request_.append(5, '\0')).add_uint64(1, lease);
     is_stream_ = true;
     begin("/etcdserverpb.Lease/LeaseKeepAlive");
   }
@@ -99,9 +101,12 @@ class Client {
     return message;
   }
   void begin(const char* method) {
-    request_[4] = static_cast<char>(request_.size() - 5);
+    request_[last_ + 4] = static_cast<char>(request_.size() - last_ - 5);
     began = now_ns();
-    if (is_stream_ && nghttp2_session_resume_data(session_, 1) == 0) return;
+    if (is_stream_ && std::exchange(is_open_, true)) {
+      nghttp2_session_resume_data(session_, 1);
+      return;
+    }
     const nghttp2_nv headers[] = {header(":method", "POST"),
                                   header(":scheme", "http"),
                                   header(":authority", "localhost"),
@@ -166,8 +171,10 @@ class Client {
   int socket_;
   nghttp2_session* session_ = nullptr;
   std::string request_, output_, reply_, status_;
-  std::string value_;  // that the reply must contain
+  std::string value_;     // that the reply must contain
+  std::size_t last_ = 0;  // where the last message in request_ begins
   bool is_stream_ = false;
+  bool is_open_ = false;
   bool is_over_ = false;
 };
 
@@ -231,6 +238,7 @@ int main(int argc, char** argv) {
   const std::int64_t start = now_ns();
   const std::int64_t end = start + std::stoll(argv[4]) * 1'000'000'000;
   const bool is_watch = op == "watch";
+  const bool is_renew = op.starts_with("renew");
   std::mt19937_64 random;
   std::uint64_t asked = 0;
   const auto ask_next = [&](Client& client) {
@@ -239,12 +247,12 @@ int main(int argc, char** argv) {
     const std::uint64_t key = (is_once || is_watch ? asked : random()) % keys;
     ++asked;
     if (op == "grant") return client.grant(key + 1, argc > 6 ? std::stoull(argv[6]) : 600);
-    if (op == "renew") return client.renew(key + 1);
+    if (is_renew) return client.renew(key + 1);
     const std::string name = fmt::format("{}{:08}", argc > 6 ? argv[6] : "key-", key);
     is_watch ? client.watch(name) : client.ask(op == "get", name);
   };
   for (Client& client : clients) {
-    ask_next(client);
+    for (int i = op == "renew-many" ? 16 : 1; i > 0; --i) ask_next(client);
     client.send();
   }
   Results results;
@@ -254,11 +262,12 @@ int main(int argc, char** argv) {
     require(is_watch || count != 0, "no reply for 20 seconds");
     for (int i = 0; i < count; ++i) {
       Client& client = *static_cast<Client*>(events[i].data.ptr);
-      if (is_watch || op == "renew") {
+      if (is_watch || is_renew) {
         require(!client.receive(), "a stream has ended");
         const std::size_t before = results.times.size();
         take_stream(client, is_watch, results);
-        if (!is_watch && results.times.size() > before) ask_next(client);
+        for (auto left = results.times.size() - before; is_renew && left > 0; --left)
+          ask_next(client);
       } else if (client.receive()) {
         results.add(client);
         ask_next(client);
