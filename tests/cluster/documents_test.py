@@ -15,7 +15,7 @@ import tempfile
 import threading
 import time
 
-from harness import check, die_with_parent, free_ports, main
+from harness import check, dying_with_parent, free_ports, main
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMAND_SECONDS = 60
@@ -73,9 +73,9 @@ class Shell:
         pathlib.Path(folder, "scenarios").symlink_to(ROOT / "scenarios")
         self.lines = queue.Queue()
         self.replaced = {}
-        self.process = subprocess.Popen(["bash"], cwd=folder, text=True, stdin=subprocess.PIPE,
+        self.process = subprocess.Popen(dying_with_parent(["bash"]), cwd=folder, text=True, stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
-                                        preexec_fn=die_with_parent, process_group=0)
+                                        process_group=0)
         threading.Thread(target=self.read, daemon=True).start()
 
     def __enter__(self):

@@ -5,7 +5,6 @@ killed, the kernel ends them."""
 
 import argparse
 import contextlib
-import ctypes
 import http.client
 import json
 import os
@@ -19,12 +18,10 @@ import tempfile
 import time
 import traceback
 
-PR_SET_PDEATHSIG = 1
 # The documented client waits for one second, so the server must answer before that.
 ANSWER_SECONDS_MAX = 1.0
 FIRST_PORT = 20000
 PORTS = 10000
-LIBC = ctypes.CDLL(None)
 
 
 class Failure(Exception):
@@ -49,8 +46,9 @@ def flip(path, offset):
         file.write(bytes([byte ^ 0x10]))
 
 
-def die_with_parent():
-    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+def dying_with_parent(command):
+    """Not by preexec_fn: that needs a fork, and gRPC sometimes hangs when it stops its threads for one."""
+    return ["setpriv", "--pdeathsig", "KILL", *map(str, command)]
 
 
 def free_ports(count):
@@ -196,9 +194,8 @@ class Cluster:
         command = [self.programs.vesperd, str(node), *place,
                    "--data-dir", data_dir or self.data_dir(node), *options]
         with open(self.log_file(node), "a") as log:
-            process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self.dir,
-                                       env={**os.environ, **(environment or {})},
-                                       stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+            process = subprocess.Popen(dying_with_parent(command), stdout=log, stderr=log, cwd=self.dir,
+                                       env={**os.environ, **(environment or {})}, stdin=subprocess.DEVNULL)
         self.processes[node] = process
         return process
 
@@ -231,7 +228,7 @@ class Cluster:
         self.paused.discard(node)
 
     def spawn(self, command, **options):
-        process = subprocess.Popen(command, preexec_fn=die_with_parent, **options)
+        process = subprocess.Popen(dying_with_parent(command), **options)
         self.others.append(process)
         return process
 
@@ -322,8 +319,7 @@ def thread_states(pid):
 
 def run(command, timeout=30.0, **options):
     """Runs a program to its end. Returns its CompletedProcess with text output."""
-    return subprocess.run([str(part) for part in command], capture_output=True, text=True,
-                          timeout=timeout, preexec_fn=die_with_parent, **options)
+    return subprocess.run(dying_with_parent(command), capture_output=True, text=True, timeout=timeout, **options)
 
 
 def main(tests):

@@ -8,7 +8,7 @@ import pathlib
 import subprocess
 import types
 
-from harness import Cluster, Failure, ask, die_with_parent, wait_for
+from harness import Cluster, Failure, ask, dying_with_parent, wait_for
 
 TICKS = os.sysconf("SC_CLK_TCK")
 START_SECONDS_MAX = 60
@@ -47,9 +47,8 @@ class Etcd(Cluster):
         assert not options and not others
         environment = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
         with open(self.log_file(node), "a") as log:
-            self.processes[node] = subprocess.Popen(self.command(node), stdout=log, stderr=log, cwd=self.dir,
-                                                    env=environment, stdin=subprocess.DEVNULL,
-                                                    preexec_fn=die_with_parent)
+            self.processes[node] = subprocess.Popen(dying_with_parent(self.command(node)), stdout=log, stderr=log,
+                                                    cwd=self.dir, env=environment, stdin=subprocess.DEVNULL)
         return self.processes[node]
 
     def status(self, node):

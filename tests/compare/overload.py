@@ -9,7 +9,7 @@ import time
 import loads
 import nodes
 from growing import Cell
-from harness import Failure, die_with_parent
+from harness import Failure, dying_with_parent
 
 PEAK_CLIENTS = 256
 NEEDED, BEYOND = 10 * PEAK_CLIENTS, 20_480
@@ -51,10 +51,10 @@ def send(program, address, clients, seconds, warm_up, *more):
     host, port = address.removeprefix("http://").split(":")
     count = math.ceil(clients / CLIENTS_A_PROCESS_MAX)
     begin = round(1000 * time.monotonic()) + 300 if count > 1 else 0
-    processes = [subprocess.Popen(
+    processes = [subprocess.Popen(dying_with_parent(
         [program, host, port, "--clients", str(clients // count), "--seconds", str(seconds), "--warm-up", str(warm_up),
-         "--begin", str(begin), "--seed", str(1000 + number), *more],
-        stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent) for number in range(count)]
+         "--begin", str(begin), "--seed", str(1000 + number), *more]),
+        stdout=subprocess.PIPE, text=True) for number in range(count)]
     try:
         told = [process.communicate(timeout=seconds + 60)[0] for process in processes]
     finally:
