@@ -33,7 +33,7 @@ tomlplusplus = dependency('tomlplusplus')
 cli11 = dependency('CLI11')
 rapidjson = dependency('RapidJSON')
 httplib = dependency('cpp-httplib')
-crypto = dependency('libcrypto')
+openssl = dependency('openssl', version: '>=3.0')
 nghttp2 = dependency('libnghttp2')
 cpp.has_header('protozero/pbf_reader.hpp', required: true)
 

@@ -18,8 +18,8 @@ vesperctl = executable('vesperctl',
   'vesperctl/new_cluster.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc', 'vesperctl/ports.cc',
   'vesperctl/recover.cc', 'vesperctl/request.cc', 'vesperctl/status.cc', 'vesperctl/wal.cc',
   'vesperctl/keys.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
-  'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
-  dependencies: [net, httplib, nghttp2, cli11, rapidjson])
+  'vesperctl/certs.cc', 'vesperctl/tls_options.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
+  dependencies: [net, httplib, openssl, nghttp2, cli11, rapidjson])
 # A node allocates and frees in bursts, for which mimalloc needs less time than the system's allocator. Sanitizers bring
 # their own.
 allocator = []
@@ -29,4 +29,4 @@ endif
 vesperd = executable('vesperd',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/options.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', source_id,
-  dependencies: [allocator, net, httplib, cli11, rapidjson])
+  dependencies: [allocator, net, httplib, openssl, cli11, rapidjson])

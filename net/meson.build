@@ -8,9 +8,10 @@ net_lib = static_library('vesper_net',
   'disk/posix_disk.cc', 'disk/record_file.cc',
   'http/connection.cc', 'http/connections.cc', 'http/head.cc', 'http/json.cc', 'http/listener.cc', 'http/reader.cc',
   'http/base64.cc', 'http/grpc.cc', 'http/reply.cc', 'http/server.cc', 'http/server_pieces.cc', 'http/server_requests.cc',
-  'http/dialog.cc', 'http/grpc_dialogs.cc',
+  'http/client.cc', 'http/dialog.cc', 'http/grpc_dialogs.cc',
   'loop/event_loop.cc',
+  'tls/certificates.cc', 'tls/channel.cc', 'tls/node_tls.cc', 'tls/session.cc',
   'peers/address_book.cc', 'peers/handshake.cc', 'peers/host_lookup.cc', 'peers/ip_list.cc', 'peers/link.cc',
   'peers/links.cc', 'peers/member_list.cc', 'peers/pacing.cc', 'peers/seal.cc', 'peers/stream.cc',
-  dependencies: [core, crypto, httplib, nghttp2, rapidjson, threads])
+  dependencies: [core, openssl, httplib, nghttp2, rapidjson, threads])
 net = declare_dependency(link_with: net_lib, dependencies: [core, threads])

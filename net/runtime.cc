@@ -36,10 +36,10 @@ Runtime::Runtime(Options options, EventLoop& loop, Logger& logger)
     : options_(std::move(options)),
       loop_(loop),
       logger_(logger),
-      book_(options_.addresses),
+      book_(options_.addresses, options_.tls != nullptr),
       ended_(::eventfd(0, EFD_CLOEXEC)),
-      peers_({options_.node.id, book_.line_of(options_.node.id), options_.secret}, book_, loop,
-             logger) {
+      peers_({options_.node.id, book_.line_of(options_.node.id), options_.secret, options_.tls},
+             book_, loop, logger) {
   VESPER_CHECK(options_.addresses.contains(options_.node.id));
   loop.add(*this);
   loop.add(peers_);

@@ -20,6 +20,7 @@
 #include "net/peers/address_book.h"
 #include "net/peers/links.h"
 #include "net/peers/pacing.h"
+#include "net/tls/node_tls.h"
 
 namespace vesper::net {
 
@@ -52,8 +53,9 @@ class Runtime : private node::Network,
  public:
   struct Options {
     node::NodeConfig node;
-    Addresses addresses;  // known at the start; this node must be included
-    Secret secret;        // of the cluster
+    Addresses addresses;     // known at the start; this node must be included
+    Secret secret;           // of the cluster
+    NodeTls* tls = nullptr;  // none: plain text. It must outlive the runtime
     PosixDisk::Options disk;
     RecordFile::Options record;  // no path: nothing is recorded
     std::string sources;         // a hash of the program's sources, for the recording

@@ -1,13 +1,16 @@
 #include "apps/vesperctl/api.h"
 
-#include <httplib.h>
+#include <fmt/core.h>
 #include <rapidjson/document.h>
 #include <rapidjson/stringbuffer.h>
 #include <rapidjson/writer.h>
 
 #include <algorithm>
+#include <mutex>
+#include <set>
 #include <utility>
 
+#include "net/http/client.h"
 #include "net/peers/ip_list.h"
 
 namespace vesper::ctl {
@@ -54,36 +57,56 @@ void read_body(Reply& reply) {
   if (!reply.is_success) reply.redirect = text(member(member(document, "payload"), "message"));
 }
 
-bool is_not_sent(httplib::Error error) {
-  return error == httplib::Error::Connection || error == httplib::Error::ConnectionTimeout ||
-         error == httplib::Error::BindIPAddress;
+net::TlsContext tls_of_process;
+
+void say_once(const std::string& text) {
+  static std::mutex mutex;
+  static std::set<std::string> said;
+  const std::lock_guard lock(mutex);
+  if (said.insert(text).second) fmt::print(stderr, "{}\n", text);
 }
 
 }  // namespace
 
 struct Api::Connection {
-  // Host and port are passed separately: the library accepts no letters in an IPv6 address.
   Connection(const net::NodeAddress& to, std::chrono::milliseconds answer_timeout)
-      : address(to.line), client(to.host, to.port) {
-    client.set_keep_alive(true);
-    client.set_tcp_nodelay(true);
+      : address(to.line), client(to, to.is_tls() ? tls().get() : nullptr) {
+    client->set_keep_alive(true);
     set_answer_timeout(answer_timeout);
   }
   void set_answer_timeout(std::chrono::milliseconds timeout) {
-    client.set_connection_timeout(std::min(timeout, kConnectTimeout));
-    client.set_read_timeout(timeout);
-    client.set_write_timeout(timeout);
+    client->set_connection_timeout(std::min(timeout, kConnectTimeout));
+    client->set_read_timeout(timeout);
+    client->set_write_timeout(timeout);
+  }
+  httplib::Result send(const httplib::Request& request) {
+    httplib::Result result = client->send(request);
+    if (!result && !client.problem().empty()) say_once("TLS: " + address + ' ' + client.problem());
+    return result;
   }
   std::string address;
-  httplib::Client client;
+  net::HttpClient client;
 };
+
+Status Api::use_tls(const net::TlsFiles& files) {
+  auto made = net::make_context(files);
+  if (!made.ok()) return made.error();
+  tls_of_process = std::move(made.value());
+  return {};
+}
+
+const net::TlsContext& Api::tls() {
+  if (tls_of_process) return tls_of_process;
+  static const net::TlsContext of_the_system = net::make_context({}).value();
+  return of_the_system;
+}
 
 Api::Api(std::chrono::milliseconds answer_timeout)
     : answer_timeout_(answer_timeout), watchdog_([this] { stop(); }) {}
 Api::~Api() = default;
 
 void Api::stop() {
-  connection_->client.stop();
+  connection_->client->stop();
 }
 
 bool Api::is_address(std::string_view text) {
@@ -109,12 +132,13 @@ Reply Api::send(const std::string& address, const char* method, const char* path
   if (!body.empty()) request.set_header("Content-Type", "application/json");
   if (!idempotency_key.empty()) request.set_header("Idempotency-Key", idempotency_key);
   watchdog_.arm(Watchdog::Clock::now() + answer_timeout_);
-  const httplib::Result result = connection_->client.send(request);
+  const httplib::Result result = connection_->send(request);
   watchdog_.disarm();
 
   Reply reply;
   if (!result) {
-    reply.delivery = is_not_sent(result.error()) ? Delivery::kNotSent : Delivery::kBroken;
+    reply.delivery =
+        net::HttpClient::is_not_sent(result.error()) ? Delivery::kNotSent : Delivery::kBroken;
     connection_.reset();
     return reply;
   }
@@ -144,8 +168,7 @@ void Api::stream(const std::string& address, const char* path, const std::string
     return true;
   };
   // A refusal has no newline.
-  if (Connection(net::parse_address(address).value(), silence).client.send(request) &&
-      !line.empty())
+  if (Connection(net::parse_address(address).value(), silence).send(request) && !line.empty())
     take(line);
 }
 

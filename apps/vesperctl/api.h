@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "apps/vesperctl/watchdog.h"
+#include "net/tls/certificates.h"
 
 namespace vesper::ctl {
 
@@ -36,6 +37,11 @@ class Api {
   ~Api();
   Api(const Api&) = delete;
   Api& operator=(const Api&) = delete;
+
+  // Who this process is, for all addresses with https://. Call before any thread starts. Errors:
+  // kInvalid. A connection that fails because of TLS says why on standard error, once.
+  static Status use_tls(const net::TlsFiles& files);
+  static const net::TlsContext& tls();
 
   // For later requests, each from its beginning to the last byte of the reply. (A resolver may take
   // longer.)

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "apps/vesperctl/new_cluster.h"
+#include "net/tls/certificates.h"
 
 namespace vesper::ctl {
 
@@ -121,11 +122,23 @@ int run_backup(const BackupOptions& options);
 
 struct ImportOptions {
   std::vector<std::string> source;  // members of the old cluster
+  net::TlsFiles source_tls;
   std::vector<std::string> target;
   std::optional<std::chrono::milliseconds> until_quiet;
   std::chrono::milliseconds timeout{30'000};
 };
 int run_import(const ImportOptions& options);
+
+struct CertsOptions {
+  enum class Kind : std::uint8_t { kAuthority, kNode, kClient };
+  Kind kind = Kind::kAuthority;
+  std::string directory;           // of the authority
+  std::string name;                // of the files, and the common name
+  std::vector<std::string> hosts;  // of a node
+  int days = 0;
+  bool renews = false;  // may replace the files
+};
+int run_certs(const CertsOptions& options);
 
 // These two create the data directories of all nodes of a new cluster, or none.
 struct RestoreOptions {

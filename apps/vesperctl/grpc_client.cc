@@ -82,8 +82,8 @@ struct GrpcClient::Callbacks {
   }
 };
 
-GrpcClient::GrpcClient(std::vector<std::string> members, Times times)
-    : members_(std::move(members)), times_(times) {}
+GrpcClient::GrpcClient(std::vector<std::string> members, net::TlsContext tls, Times times)
+    : members_(std::move(members)), tls_(std::move(tls)), times_(times) {}
 
 // --- The connection ---
 
@@ -91,15 +91,19 @@ bool GrpcClient::connect() {
   const net::NodeAddress member = net::parse_address(members_.front()).value();
   net::HostLookup lookup;
   for (lookup.begin(member.host, member.port); !lookup.is_over();) wait();
-  const auto connects = [this](const net::HostAddress& to) {
-    socket_ = net::FileDescriptor(::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  net::FileDescriptor socket;
+  const auto connects = [&socket](const net::HostAddress& to) {
+    socket = net::FileDescriptor(::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
     const timeval limit{0, 500'000};
     const int on = 1;
-    ::setsockopt(socket_.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-    ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    return ::connect(socket_.get(), reinterpret_cast<const sockaddr*>(&to.storage), to.size) == 0;
+    ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+    ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    return ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&to.storage), to.size) == 0;
   };
   if (std::none_of(lookup.found().begin(), lookup.found().end(), connects)) return false;
+  channel_ = net::Channel(
+      std::move(socket),
+      member.is_tls() ? std::make_unique<net::TlsSession>(*tls_, member.host, "h2") : nullptr);
   nghttp2_session_callbacks* callbacks = nullptr;
   VESPER_CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
   nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::on_header);
@@ -116,7 +120,7 @@ bool GrpcClient::connect() {
 
 void GrpcClient::disconnect(const std::string& why) {
   nghttp2_session_del(std::exchange(session_, nullptr));
-  socket_.close();
+  channel_.close();
   output_.clear();
   for (const auto& [stream, call] : std::exchange(calls_, {})) {
     call->is_over = true;
@@ -133,22 +137,26 @@ void GrpcClient::produce() {
 
 void GrpcClient::wait() {
   meanwhile();
-  pollfd watched{session_ ? socket_.get() : -1,
-                 static_cast<short>(output_.empty() ? POLLIN : POLLIN | POLLOUT), 0};
+  const bool has_output = channel_.held() > 0 || (channel_.is_established() && !output_.empty());
+  pollfd watched{channel_.socket(), static_cast<short>(has_output ? POLLIN | POLLOUT : POLLIN), 0};
   if (::poll(&watched, 1, kWaitMs) <= 0) {
     if (Clock::now() - active_at_ > times_.silence) disconnect("it does not answer");
     return;
   }
   active_at_ = Clock::now();
-  const ssize_t sent =
-      ::send(watched.fd, output_.data(), output_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-  if (sent > 0) output_.erase(0, static_cast<std::size_t>(sent));
-  std::array<std::uint8_t, 64 * 1024> bytes;
-  const ssize_t size = ::recv(watched.fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
-  if (size < 0 && errno == EAGAIN) return;
-  if (size <= 0 ||
-      nghttp2_session_mem_recv(session_, bytes.data(), static_cast<std::size_t>(size)) < 0) {
-    return disconnect("it has closed the connection, or does not speak gRPC without TLS");
+  std::size_t sent = 0;
+  channel_.send({output_}, sent);
+  output_.erase(0, sent);
+  std::array<char, 64 * 1024> scratch;
+  std::string input;
+  const bool goes_on = channel_.receive(scratch, input);
+  const auto* const bytes = reinterpret_cast<const std::uint8_t*>(input.data());
+  if (nghttp2_session_mem_recv(session_, bytes, input.size()) < 0 || !goes_on) {
+    const net::TlsSession* const tls = channel_.tls();
+    if (tls != nullptr && !tls->problem().empty()) return disconnect("it " + tls->problem());
+    return disconnect(tls != nullptr
+                          ? "it has closed the connection"
+                          : "it has closed the connection, or does not speak gRPC without TLS");
   }
   produce();
 }
@@ -159,13 +167,16 @@ std::shared_ptr<GrpcClient::Call> GrpcClient::open(const char* method, std::stri
   const auto call = std::make_shared<Call>();
   net::append_grpc_prefix(request.size(), call->unsent);
   call->unsent += request;
-  const std::array headers{request_header(":method", "POST"),
-                           request_header(":scheme", "http"),
-                           request_header(":authority", &members_.front()[std::strlen("http://")]),
-                           request_header(":path", method),
-                           request_header("content-type", "application/grpc"),
-                           request_header("te", "trailers"),
-                           request_header("hasleader", "true")};
+  const std::string& member = members_.front();
+  const std::string scheme = member.substr(0, member.find(':'));
+  const std::array headers{
+      request_header(":method", "POST"),
+      request_header(":scheme", scheme.c_str()),
+      request_header(":authority", &member[scheme.size() + std::strlen("://")]),
+      request_header(":path", method),
+      request_header("content-type", "application/grpc"),
+      request_header("te", "trailers"),
+      request_header("hasleader", "true")};
   const nghttp2_data_provider provider{{}, Callbacks::on_read};
   const std::int32_t stream = session_ || connect()
                                   ? nghttp2_submit_request(session_, nullptr, headers.data(),

@@ -8,8 +8,9 @@
 #include <span>
 
 #include "net/http/grpc.h"
-#include "net/loop/file_descriptor.h"
 #include "net/peers/ip_list.h"
+#include "net/tls/certificates.h"
+#include "net/tls/channel.h"
 
 namespace vesper::ctl {
 
@@ -20,8 +21,8 @@ class GrpcClient {
     std::chrono::milliseconds silence;   // of a member, until the next one is asked
     std::chrono::milliseconds patience;  // without a reply from any, until a request fails
   };
-  // Requires: the addresses are valid.
-  GrpcClient(std::vector<std::string> members, Times times);
+  // Requires: the addresses are valid. `tls`: for those with https://.
+  GrpcClient(std::vector<std::string> members, net::TlsContext tls, Times times);
   ~GrpcClient() { disconnect({}); }
   GrpcClient(const GrpcClient&) = delete;
   GrpcClient& operator=(const GrpcClient&) = delete;
@@ -57,8 +58,9 @@ class GrpcClient {
   void produce();
 
   std::vector<std::string> members_;  // the first is in use
+  const net::TlsContext tls_;
   const Times times_;
-  net::FileDescriptor socket_;
+  net::Channel channel_;
   nghttp2_session* session_ = nullptr;
   std::map<std::int32_t, std::shared_ptr<Call>> calls_;  // by stream
   std::string output_;

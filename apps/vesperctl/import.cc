@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <csignal>
 
+#include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/import_leases.h"
 #include "apps/vesperctl/request.h"
@@ -75,10 +76,12 @@ void say(const std::string& line) {
 
 class Import {
  public:
-  explicit Import(const ImportOptions& options)
+  Import(const ImportOptions& options, net::TlsContext source_tls)
       : options_(options),
-        source_(options.source, {.silence = 10s, .patience = options.timeout}),
-        target_(options.target, {.silence = kTargetSilence, .patience = options.timeout}) {
+        source_(options.source, std::move(source_tls),
+                {.silence = 10s, .patience = options.timeout}),
+        target_(options.target, Api::tls(),
+                {.silence = kTargetSilence, .patience = options.timeout}) {
     source_.meanwhile = [this] { static_cast<void>(leases_.renew().ok()); };
   }
 
@@ -320,7 +323,9 @@ int vesper::ctl::run_import(const ImportOptions& options) {
     importing::is_asked_to_finish = 1;
     std::signal(SIGINT, SIG_DFL);
   });
-  importing::Import copy(options);
+  const auto source_tls = net::make_context(options.source_tls);
+  if (!source_tls.ok()) return fail(source_tls.error().message);
+  importing::Import copy(options, source_tls.value());
   Status done;
   try {
     done = copy.run();

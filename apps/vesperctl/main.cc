@@ -16,16 +16,18 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
 #include "apps/vesperctl/status.h"
+#include "apps/vesperctl/tls_options.h"
 #include "apps/vesperctl/words.h"
 #include "core/base/limits.h"
 
 namespace {
 
 using namespace vesper::ctl;
+namespace net = vesper::net;
 
 std::string check_address(const std::string& text) {
   if (Api::is_address(text)) return {};
-  return "'" + text + "' is not an address of the form http://host:port";
+  return "'" + text + "' is not an address of the form http://host:port or https://host:port";
 }
 
 // Executes the command and returns the exit status.
@@ -337,12 +339,41 @@ void add_import(CLI::App& app, Work& work) {
   };
   add_members("ENDPOINT", options->source, "Members of etcd, as http://host:port, with commas");
   add_members("ADDRESS", options->target, "Members of an empty vesper cluster, in the same way");
+  net::TlsFiles& tls = options->source_tls;
+  command.add_option("--etcd-cacert", tls.authority, "As etcdctl's --cacert, for etcd with TLS");
+  command.add_option("--etcd-cert", tls.certificate, "As etcdctl's --cert");
+  command.add_option("--etcd-key", tls.key, "As etcdctl's --key");
   const auto set_quiet = [options](int ms) { options->until_quiet.emplace(ms); };
   command
       .add_option_function<int>("--until-quiet", set_quiet,
                                 "Finish without Ctrl-C, when etcd has not changed for so many ms")
       ->check(CLI::Range(0, 86'400'000));
   add_timeout(command, options->timeout, "Give up if a cluster does not serve for so many ms");
+}
+
+void add_certs(CLI::App& app, Work& work) {
+  using enum CertsOptions::Kind;
+  CLI::App& certs = *app.add_subcommand("certs", "Make the certificates for TLS");
+  certs.require_subcommand(1);
+  const auto add = [&](CertsOptions::Kind kind, const char* name, int days, const char* help) {
+    const auto options = std::make_shared<CertsOptions>(CertsOptions{.kind = kind, .days = days});
+    CLI::App& command = add_command(certs, work, name, help, run_certs, options);
+    command.add_option("DIR", options->directory, "The authority's folder")->required();
+    command.add_option("--days", options->days, "How long the certificate is valid")
+        ->check(CLI::Range(1, 36'500))
+        ->capture_default_str();
+    if (kind == kAuthority) return;
+    command.add_option("NAME", options->name, "Writes DIR/NAME.crt and DIR/NAME.key")->required();
+    command.add_flag("--renew", options->renews, "Replace NAME.crt by a new one for the same key");
+    if (kind == kClient) return;
+    command
+        .add_option("HOST", options->hosts, "Each name and IP address by which the node is reached")
+        ->required();
+  };
+  add(kAuthority, "authority", 3650,
+      "Make the authority that signs for one cluster: DIR/ca.crt and DIR/ca.key");
+  add(kNode, "node", 730, "Make the certificate and the key of a node");
+  add(kClient, "client", 730, "Make the certificate and the key of a client");
 }
 
 void add_new_cluster(CLI::App& command, const char* directory, NewCluster& cluster) {
@@ -396,7 +427,7 @@ void add_recover(CLI::App& app, Work& work) {
 
 int run_get_or_put(const std::vector<std::string>& words) {
   if (is_request_help(words)) {
-    fmt::print("{}", kRequestUsage);
+    fmt::print("{}\n{}\n", kRequestUsage, kTlsUsage);
     return kSuccess;
   }
   const auto options = parse_request(words);
@@ -405,7 +436,7 @@ int run_get_or_put(const std::vector<std::string>& words) {
   return kBadUsage;
 }
 
-int run_subcommand(int argc, char** argv) {
+int run_subcommand(const std::vector<std::string>& words) {
   CLI::App app(
       "Reads and writes keys of a vesper cluster, and operates it.\n\n"
       "vesperctl ADDRESS KEY          gets a key\n"
@@ -413,15 +444,16 @@ int run_subcommand(int argc, char** argv) {
       "Exit status: 0 success, 1 failed or the key does not exist, 2 wrong usage,\n"
       "3 no node could be reached, or none answered",
       "vesperctl");
+  app.footer(kTlsUsage);
   app.require_subcommand(1);
   Work work = [] { return kBadUsage; };
   for (const auto add :
        {add_keys, add_watch, add_lease, add_status, add_move_leader, add_member, add_bench,
-        add_cluster, add_wal, add_backup, add_import, add_restore, add_recover}) {
+        add_cluster, add_wal, add_backup, add_import, add_certs, add_restore, add_recover}) {
     add(app, work);
   }
   try {
-    app.parse(argc, argv);
+    app.parse(std::vector(words.rbegin(), words.rend()));
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kSuccess : kBadUsage;
   }
@@ -432,6 +464,10 @@ int run_subcommand(int argc, char** argv) {
 
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // writing to a node that has ended is an error to report
-  const std::vector<std::string> words(argv + 1, argv + argc);
-  return is_request(words) ? run_get_or_put(words) : run_subcommand(argc, argv);
+  std::vector<std::string> words(argv + 1, argv + argc);
+  if (const vesper::Status used = take_tls_options(words); !used.ok()) {
+    fail(used.error().message);
+    return kBadUsage;
+  }
+  return is_request(words) ? run_get_or_put(words) : run_subcommand(words);
 }

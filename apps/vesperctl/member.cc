@@ -82,7 +82,9 @@ void print_command(const MemberList& list, const MemberLine& added) {
       named.push_back(member.address);
     }
   }
-  say(fmt::format("start it with: vesperd {} --join {}", added.id.value(), fmt::join(named, ",")));
+  const bool is_tls = added.address.starts_with("https:");
+  say(fmt::format("start it with: vesperd {} --join {}{}", added.id.value(), fmt::join(named, ","),
+                  is_tls ? " --cacert FILE --cert FILE --key FILE" : ""));
 }
 
 // Adds a learner at this address unless a member is there. Sets its id, and returns the list.

@@ -9,6 +9,7 @@
 
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/part_file.h"
+#include "net/peers/address_book.h"
 #include "net/peers/member_list.h"
 
 namespace vesper {
@@ -68,10 +69,13 @@ std::optional<net::MemberList> ask_for_leader(ctl::Api& api, const std::string& 
   return of_leader ? of_leader : list;
 }
 
-Result<Join> join_by(const net::MemberList& list, NodeId id, bool is_kept) {
+Result<Join> join_by(const net::MemberList& list, const JoinOptions& options, bool is_kept) {
+  const NodeId id = options.id;
+  // A stored list may be from before the cluster got TLS.
+  const net::AddressBook scheme({}, net::parse_address(options.ask.front()).value().is_tls());
   Join join{.addresses = {}, .others = {}, .record = net::to_json(list), .is_kept = is_kept};
   for (const net::MemberLine& member : list.members) {
-    auto address = net::parse_address(member.address);
+    auto address = net::parse_address(scheme.spelt(member.address));
     if (member.id == id && !address.ok()) return address.error();
     if (address.ok()) join.addresses.emplace(member.id, std::move(address.value()));
     if (member.id != id) join.others.push_back(member.id);
@@ -111,7 +115,7 @@ Result<Join> ask_members(const JoinOptions& options, net::Logger& logger) {
               " belongs to another cluster than this data directory; to join it, use an empty one";
         continue;
       }
-      if (list->find(options.id) != nullptr) return join_by(*list, options.id, is_known);
+      if (list->find(options.id) != nullptr) return join_by(*list, options, is_known);
       why = refusal(*list, options).message;
       // With a stored list, a removed node starts, and the members tell it about its removal.
       if (list->is_of_leader() && list->is_committed && !is_known) return refusal(*list, options);
@@ -120,7 +124,7 @@ Result<Join> ask_members(const JoinOptions& options, net::Logger& logger) {
     said = why;
     if (is_known) {
       logger.line(LogLevel::kInfo, "starts with the stored list of members");
-      return join_by(*kept, options.id, is_known);
+      return join_by(*kept, options, is_known);
     }
     if (Clock::now() + kPause >= end) {
       return Error{ErrorCode::kUnavailable,

@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "apps/source_id.h"
+#include "apps/vesperctl/api.h"
 #include "apps/vesperd/join.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/stop.h"
@@ -88,6 +89,7 @@ bool wait_for_stop(int requested, int ended) {
 // Asks the members where this node belongs, because it has no ip list.
 vesper::Result<vesper::Join> find_place(vesper::VesperdOptions& options,
                                         vesper::net::Logger& logger) {
+  if (options.is_tls()) VESPER_TRY(vesper::ctl::Api::use_tls(options.tls.files));
   auto join = vesper::ask_members({.id = options.node.id,
                                    .ask = options.join,
                                    .timeout = options.join_timeout,
@@ -97,6 +99,14 @@ vesper::Result<vesper::Join> find_place(vesper::VesperdOptions& options,
   options.addresses = join.value().addresses;
   options.node.join_by = join.value().others;
   return join;
+}
+
+vesper::Status keep_place(const vesper::Join& place, const std::string& directory,
+                          vesper::net::Logger& logger) {
+  const vesper::Status kept = vesper::keep_members(directory, place.record);
+  if (kept.ok() || !place.is_kept) return kept;
+  logger.line(LogLevel::kWarning, kept.error().message + ": keeps the older list of members");
+  return {};
 }
 
 struct Port {
@@ -109,6 +119,7 @@ vesper::Result<Port> take_port(const vesper::VesperdOptions& options,
   const std::string& host = options.bind_host.empty() ? own.host : options.bind_host;
   auto socket = vesper::net::bind_socket(host, own.port);
   if (!socket.ok()) return socket.error();
+  if (options.is_tls() && options.secret.file.empty()) return Port{std::move(socket.value()), {}};
   auto secret = vesper::find_secret(options.secret, vesper::net::is_loopback(socket.value()));
   if (!secret.ok()) return secret.error();
   return Port{std::move(socket.value()), std::move(secret.value())};
@@ -138,6 +149,9 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   const vesper::net::NodeAddress& own = options.addresses.at(options.node.id);
   logger.line(LogLevel::kInfo, "vesperd " + std::string(vesper::kVesperVersion) + " at " +
                                    own.line + ", data directory " + options.data_directory);
+  vesper::net::NodeTls tls(options.tls, own.host, logger);
+  if (const auto loaded = options.is_tls() ? tls.load() : vesper::Status(); !loaded.ok())
+    return cannot_start(loaded.error(), logger);
   // The port comes first: a process that cannot use it must not write an identity or vote.
   auto port = take_port(options, own);
   if (!port.ok()) return cannot_start(port.error(), logger);
@@ -145,6 +159,7 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   vesper::net::Runtime runtime({.node = options.node,
                                 .addresses = options.addresses,
                                 .secret = port.value().secret,
+                                .tls = options.is_tls() ? &tls : nullptr,
                                 .disk = {options.data_directory},
                                 .record = options.record,
                                 .sources = std::string(vesper::app::core_source_id())},
@@ -153,16 +168,10 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), service);
   service.set_server(server);
   server.use(std::move(port.value().socket));
+  if (options.is_tls()) server.use(tls);
   vesper::Status started = runtime.start();
   // Nobody can reach this node yet, so it cannot join before its list of members is on disk.
-  if (started.ok() && place) {
-    started = vesper::keep_members(options.data_directory, place->record);
-    if (!started.ok() && place->is_kept) {
-      logger.line(LogLevel::kWarning,
-                  started.error().message + ": keeps the older list of members");
-      started = {};
-    }
-  }
+  if (started.ok() && place) started = keep_place(*place, options.data_directory, logger);
   if (started.ok()) started = server.serve();
   if (started.ok()) started = loop.start();
   if (!started.ok()) return cannot_start(started.error(), logger);

@@ -79,6 +79,26 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
                "option, there are two clusters");
 }
 
+void add_tls_options(CLI::App& app, net::NodeTls::Options& tls) {
+  auto* authority =
+      app.add_option("--cacert", tls.files.authority,
+                     "Certificates of the authorities that sign for nodes and clients");
+  auto* key = app.add_option("--key", tls.files.key, "The key of --cert");
+  auto* certificate = app.add_option(
+      "--cert", tls.files.certificate,
+      "This node's certificate, from vesperctl certs node. With it, the node speaks only TLS, has "
+      "an address with https://, and needs no secret. It reads the three files again when they "
+      "change");
+  for (CLI::Option* other : {authority, key}) {
+    certificate->needs(other);
+    other->needs(certificate);
+  }
+  app.add_flag("--anonymous-clients", tls.serves_anonymous,
+               "With TLS, also serve clients that have no certificate. Whoever reaches the port "
+               "can then read, write and change the members")
+      ->needs(certificate);
+}
+
 void add_log_options(CLI::App& app, node::NodeConfig& node) {
   add_mib(app, "--segment-size", 16, 1024, node.wal.segment_bytes, "Size of a log file, in MiB");
   add_mib(app, "--snapshot-size", limits::kSnapshotBytesDue / (1024 * 1024), 1024 * 1024,
@@ -161,6 +181,13 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
       ->capture_default_str();
 }
 
+Status check_scheme(const net::NodeAddress& address, const VesperdOptions& options) {
+  if (address.is_tls() == options.is_tls()) return {};
+  return Error{ErrorCode::kInvalid,
+               address.line + (address.is_tls() ? " needs --cacert, --cert and --key"
+                                                : ": with --cert, addresses begin with https://")};
+}
+
 // Sets what the node needs to start a cluster from an ip list, or to join an existing one.
 Status place(const RawOptions& raw, VesperdOptions& options) {
   options.node.id = NodeId(raw.id);
@@ -177,6 +204,7 @@ Status place(const RawOptions& raw, VesperdOptions& options) {
       if (!parsed.ok()) {
         return Error{ErrorCode::kInvalid, "--join: " + parsed.error().message};
       }
+      VESPER_TRY(check_scheme(parsed.value(), options));
     }
     return {};
   }
@@ -192,6 +220,7 @@ Status place(const RawOptions& raw, VesperdOptions& options) {
                                           raw.ip_list + ", which has " + std::to_string(count) +
                                           " nodes, counted from 0"};
   }
+  VESPER_TRY(check_scheme(list.value()[raw.id], options));
   options.addresses = net::by_id(std::move(list.value()));
   options.node.cluster_size = count;
   for (const auto& [id, address] : options.addresses) {
@@ -231,6 +260,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   VesperdOptions options;
   app.set_version_flag("--version", std::string("vesperd ") + kVesperVersion);
   add_cluster_options(app, raw, options);
+  add_tls_options(app, options.tls);
   add_log_options(app, options.node);
   add_store_options(app, options.node.store);
   add_timing_options(app, options.node);

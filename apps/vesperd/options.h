@@ -11,6 +11,7 @@
 #include "net/disk/record_file.h"
 #include "net/http/message.h"
 #include "net/peers/ip_list.h"
+#include "net/tls/node_tls.h"
 
 namespace vesper {
 
@@ -23,6 +24,8 @@ struct VesperdOptions {
   std::string bind_host;  // empty: the host of this node's address
   std::vector<std::string> host_names;
   SecretOptions secret;
+  net::NodeTls::Options tls;  // without files: plain text
+  bool is_tls() const { return !tls.files.certificate.empty(); }
   net::HttpLimits http;
   net::RecordFile::Options record;
 };

@@ -93,7 +93,8 @@ Result<net::Secret> find_secret(const SecretOptions& options, bool is_local) {
   if (!is_local) {
     return Error{ErrorCode::kInvalid,
                  fmt::format("other machines can reach this node, so it needs a secret that only "
-                             "the nodes know. {}. If nobody else can reach the port, --insecure "
+                             "the nodes know, or a certificate (--cert). {}. If nobody else can "
+                             "reach the port, --insecure "
                              "starts the node without a secret",
                              kHowTo)};
   }

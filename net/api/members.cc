@@ -110,6 +110,12 @@ Result<ChangeMembers> ChangeMembers::parse(std::string_view body) {
   return ChangeMembers{Move{read.ids["move"].front(), read.addresses["to"]}};
 }
 
+std::string_view ChangeMembers::new_address() const {
+  if (const auto* add = std::get_if<Add>(&what)) return add->address;
+  if (const auto* move = std::get_if<Move>(&what)) return move->address;
+  return {};
+}
+
 std::string ChangeMembers::body() const {
   const auto ending_with = [](std::string text, const std::string& address) {
     append_json_string(address, text);
@@ -159,12 +165,11 @@ HttpReply ListMembers::reply(const node::Answer& answer, const AddressBook& addr
                   .last = seen.last.value(),
                   .members = {}};
   for (const raft::Member& member : seen.configuration.members()) {
-    MemberLine line{
-        .id = member.id,
-        .address = member.address.empty() ? addresses.line_of(member.id) : member.address,
-        .standing = raft::standing_name(member.standing),
-        .incarnation = {},
-        .match = {}};
+    MemberLine line{.id = member.id,
+                    .address = addresses.line_of(member),
+                    .standing = raft::standing_name(member.standing),
+                    .incarnation = {},
+                    .match = {}};
     if (member.incarnation != Incarnation()) {
       line.incarnation = fmt::format("{:016x}", member.incarnation.value());
     }

@@ -27,6 +27,8 @@ struct ChangeMembers {
   // ...], "remove": [ID, ...]}. Unknown fields are an error, so that a misspelt one is not ignored.
   // Errors: kInvalid, with the reason and the place.
   static Result<ChangeMembers> parse(std::string_view body);
+  // Empty: it names none.
+  std::string_view new_address() const;
   std::string body() const;
   node::Request asked() const;
   HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const;

@@ -1,7 +1,6 @@
 #include "net/api/relay.h"
 
-#include <httplib.h>
-
+#include "net/http/client.h"
 #include "net/http/json.h"
 
 namespace vesper::net::api {
@@ -27,24 +26,21 @@ node::Answer answer_in(const httplib::Response& reply) {
   return node::Unknown();
 }
 
-node::Answer post_members(const NodeAddress& leader, const std::string& body) {
-  httplib::Client client(leader.host, leader.port);
-  client.set_tcp_nodelay(true);
-  client.set_connection_timeout(std::chrono::milliseconds(500));
-  client.set_read_timeout(std::chrono::seconds(3));
-  const httplib::Result reply = client.Post("/members", body, "application/json");
+node::Answer post_members(const NodeAddress& leader, TlsContext tls, const std::string& body) {
+  HttpClient client(leader, tls.get());
+  client->set_connection_timeout(std::chrono::milliseconds(500));
+  client->set_read_timeout(std::chrono::seconds(3));
+  const httplib::Result reply = client->Post("/members", body, "application/json");
   if (reply) return answer_in(*reply);
-  const bool is_sent = reply.error() != httplib::Error::Connection &&
-                       reply.error() != httplib::Error::ConnectionTimeout;
-  return is_sent ? node::Answer(node::Unknown()) : node::Rejected();
+  return HttpClient::is_not_sent(reply.error()) ? node::Answer(node::Rejected()) : node::Unknown();
 }
 
 }  // namespace
 
-Relay::Pending Relay::send(const NodeAddress& leader, const ChangeMembers& change) {
+Relay::Pending Relay::send(const NodeAddress& leader, TlsContext tls, const ChangeMembers& change) {
   try {
     if (!last_.valid() || is_answered(last_)) {
-      return last_ = std::async(std::launch::async, post_members, leader, change.body());
+      return last_ = std::async(std::launch::async, post_members, leader, tls, change.body());
     }
   } catch (const std::system_error&) {
     // The system has no thread now.

@@ -6,6 +6,7 @@
 #include <future>
 
 #include "net/api/members.h"
+#include "net/tls/certificates.h"
 
 namespace vesper::net::api {
 
@@ -13,7 +14,7 @@ class Relay {
  public:
   // Holds Overloaded if the last change has no answer yet.
   using Pending = std::shared_future<node::Answer>;
-  Pending send(const NodeAddress& leader, const ChangeMembers& change);
+  Pending send(const NodeAddress& leader, TlsContext tls, const ChangeMembers& change);
   static bool is_answered(const Pending& pending) {
     return pending.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
   }

@@ -79,6 +79,10 @@ std::optional<HttpReply> Service::handle(HttpTicket ticket, HttpRequest request)
 // --- Routes that ask the node ---
 
 std::optional<HttpReply> Service::ask(HttpTicket ticket, api::Call call) {
+  if (const auto* change = std::get_if<api::ChangeMembers>(&call)) {
+    const Status fits = runtime_.addresses().check_scheme(change->new_address());
+    if (!fits.ok()) return error_reply(400, fits.error().message);
+  }
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
   const RequestId id = runtime_.new_request();
@@ -144,7 +148,7 @@ HttpReply Service::on_peer(const HttpRequest& request) {
     reply.headers = {{"Upgrade", kPeerProtocol}};
     return reply;
   }
-  return answer_call(runtime_.own(), request.target,
+  return answer_call(runtime_.own(), request,
                      {.meet = [this](const PeerCall& by) { runtime_.note_sender(by.from, by.at); },
                       .deliver = [this](const SharedBytes& frame) { runtime_.deliver(frame); }});
 }

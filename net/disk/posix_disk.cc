@@ -130,7 +130,7 @@ class Executor {
   Status run(const storage::CreateFile& op) {
     forget(op.name);
     FileDescriptor file(
-        ::openat(directory_, op.name.c_str(), O_CREAT | O_TRUNC | O_RDWR | O_CLOEXEC, 0644));
+        ::openat(directory_, op.name.c_str(), O_CREAT | O_TRUNC | O_RDWR | O_CLOEXEC, 0600));
     if (!file.is_open()) return room_error("create", op.name);
     VESPER_TRY(look_for_room(op));
     // Real zeros, not only reserved space: then a later sync changes no metadata.
@@ -228,7 +228,7 @@ class Executor {
 };
 
 Status make_directory(const std::string& directory) {
-  const bool is_new = ::mkdir(directory.c_str(), 0755) == 0;
+  const bool is_new = ::mkdir(directory.c_str(), 0700) == 0;
   if (!is_new && errno != EEXIST) return io_error("create the directory", directory);
   // The directory's name must be durable too, even if an earlier process created it and died.
   const std::size_t slash = directory.find_last_of('/');
@@ -254,7 +254,7 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::open(Options options) {
   if (!directory.is_open()) return io_error("open the directory", options.directory);
   const std::string lock_path = options.directory + "/" + kLockName;
   const int how = options.writes ? O_CREAT | O_RDWR : O_RDONLY;
-  FileDescriptor lock(::openat(directory.get(), kLockName, how | O_CLOEXEC, 0644));
+  FileDescriptor lock(::openat(directory.get(), kLockName, how | O_CLOEXEC, 0600));
   if (!lock.is_open() && (options.writes || errno != ENOENT)) return io_error("open", lock_path);
   const int kind = options.writes ? LOCK_EX : LOCK_SH;
   if (lock.is_open() && ::flock(lock.get(), kind | LOCK_NB) != 0) {

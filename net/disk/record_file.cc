@@ -32,7 +32,7 @@ std::string numbered(const std::string& path, int number) {
 Result<std::unique_ptr<RecordFile>> RecordFile::create(const Options& options) {
   for (int number = 1; number <= kNamesMax; ++number) {
     const std::string path = numbered(options.path, number);
-    FileDescriptor file(::open(path.c_str(), O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0644));
+    FileDescriptor file(::open(path.c_str(), O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0600));
     if (!file.is_open() && errno == EEXIST) continue;
     if (!file.is_open()) return system_error("create", path, errno);
     std::unique_ptr<RecordFile> made(

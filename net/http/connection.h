@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 
 #include "net/http/clients.h"
@@ -17,7 +16,7 @@
 #include "net/http/reply.h"
 #include "net/http/unsent_values.h"
 #include "net/loop/event_loop.h"
-#include "net/loop/file_descriptor.h"
+#include "net/tls/channel.h"
 
 namespace vesper::net {
 
@@ -48,9 +47,10 @@ class HttpConnection : public EventLoop::Source {
   };
 
   using Client = std::shared_ptr<HttpClients::Client>;
-  HttpConnection(Owner& owner, HttpTicket ticket, FileDescriptor socket, const HttpLimits& limits,
+  HttpConnection(Owner& owner, HttpTicket ticket, Channel accepted, const HttpLimits& limits,
                  HttpBudgets& budgets, Client from, bool is_in_kept_place)
-      : reader(limits),
+      : channel(std::move(accepted)),
+        reader(limits),
         client(std::move(from)),
         seat(is_in_kept_place ? budgets.peer_connections : budgets.connections,
              is_in_kept_place ? client->peer_connections : client->connections),
@@ -58,31 +58,19 @@ class HttpConnection : public EventLoop::Source {
         unsent(budgets.replies, client->replies),
         ticket_(ticket),
         is_in_kept_place_(is_in_kept_place),
-        owner_(&owner),
-        socket_(std::move(socket)) {}
+        owner_(&owner) {}
 
   void on_ready(std::uint32_t events) override { owner_->on_ready(*this, events); }
 
-  enum class Received : std::uint8_t { kBytes, kNothing, kEnd };
-  // Reads once from the socket, through `scratch`, into `reader`.
-  Received receive(std::span<char> scratch);
-  // Whether the socket has unread input.
-  bool has_input() const;
-  // Discards the input. False: the connection has ended.
-  bool discard();
-  // Sends as much of the replies as the socket accepts. False: the connection has ended.
-  bool send();
-  bool has_output() const { return unsent_bytes() > 0; }
-  std::size_t unsent_bytes() const {
-    return output.size() + (value ? value->bytes.size() : 0) + rest.size() - sent_;
+  // Sends as much of the replies as the socket accepts. Returns as Channel::send.
+  std::optional<std::size_t> send();
+  bool has_output() const {
+    return channel.held() > 0 ||
+           sent_ < output.size() + (value ? value->bytes.size() : 0) + rest.size();
   }
-  // Shuts down the sending direction. The client can still read what was sent.
-  void end_output();
-  // From now on close() drops unsent bytes. Otherwise the system would keep them for minutes.
-  void drop_output();
-  void close() { socket_.close(); }
-  bool is_open() const { return socket_.is_open(); }
-  int socket() const { return socket_.get(); }
+  // The memory of the replies that are not sent, without a long value.
+  std::size_t output_memory() const { return output.size() + channel.held(); }
+  bool is_open() const { return channel.is_open(); }
   // Identifies the connection; its `request` is 0.
   HttpTicket ticket() const { return ticket_; }
 
@@ -92,6 +80,7 @@ class HttpConnection : public EventLoop::Source {
   bool is_trusted() const { return stream != nullptr && stream->is_trusted(); }
 
   State state = State::kHead;
+  Channel channel;
   HttpReader reader;
   std::string output;
   std::shared_ptr<const UnsentValues::Value> value;  // the last reply's long value, after `output`
@@ -120,7 +109,6 @@ class HttpConnection : public EventLoop::Source {
   HttpTicket ticket_;
   bool is_in_kept_place_;
   Owner* owner_;
-  FileDescriptor socket_;
   std::size_t sent_ = 0;  // bytes of output, value and rest
 };
 

@@ -33,7 +33,7 @@ void HttpConnections::end(HttpConnection& connection) {
   connection.stream.reset();
   connection.dialog.reset();
   connection.grpc.reset();
-  connection.close();
+  connection.channel.close();
   ended_.push_back(std::move(open_.extract(connection.ticket().connection).mapped()));
 }
 

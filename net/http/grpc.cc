@@ -351,8 +351,8 @@ void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_v
   }
 }
 
-// The host is not checked: etcd's clients name one endpoint to all, and no browser speaks HTTP/2
-// without TLS.
+// The host is not checked: etcd's clients name one endpoint to all, and browsers get HTTP/1.1,
+// also with TLS.
 void GrpcSession::on_headers_end(GrpcCall& call) {
   if (call.has_origin_) {
     send_error(call, {GrpcCode::kPermissionDenied, "a web page sent this request"}, "403");

@@ -138,10 +138,12 @@ class Framing {
 // host does not matter here. A path must follow: "http://h?x=/y" has none, but a careless parser
 // finds one.
 bool remove_authority(std::string_view& target) {
-  constexpr std::string_view kScheme = "http://";
-  if (!equals_ignoring_case(target.substr(0, kScheme.size()), kScheme)) return true;
-  const std::size_t end = target.find_first_of("/?#", kScheme.size());
-  if (end == std::string_view::npos || end == kScheme.size() || target[end] != '/') return false;
+  const std::size_t host = target.find("://") + 3;
+  const std::string_view scheme = target.substr(0, host);
+  if (!equals_ignoring_case(scheme, "http://") && !equals_ignoring_case(scheme, "https://"))
+    return true;
+  const std::size_t end = target.find_first_of("/?#", host);
+  if (end == std::string_view::npos || end == host || target[end] != '/') return false;
   target.remove_prefix(end);
   return true;
 }

@@ -19,14 +19,17 @@
 
 namespace vesper::net {
 
+class TlsSession;
+
 struct HttpRequest {
   std::string method;
   std::string target;  // path and query, not decoded
   std::string body;
   std::optional<std::string> idempotency_key;  // the header, if there was one
-  std::string upgrade;        // the protocol that the client wants to switch to; empty: none
-  std::uint64_t client = 0;   // a hash of its address, not 0
-  bool needs_leader = false;  // as GrpcCall::needs_leader
+  std::string upgrade;              // the protocol that the client wants to switch to; empty: none
+  std::uint64_t client = 0;         // a hash of its address, not 0
+  bool needs_leader = false;        // as GrpcCall::needs_leader
+  const TlsSession* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns
 };
 
 // Identifies a request. Its connection may be closed before the reply is ready.
@@ -123,7 +126,8 @@ struct HttpLimits {
   std::size_t dialog_bytes = std::size_t{256} * 1024 * 1024;
   // Request line and headers. Longer: 431 and closed.
   std::size_t head_bytes = 32 * 1024;
-  // From a request's first byte to the end of its head. Later: 408 and closed.
+  // From a request's first byte to the end of its head. Later: 408 and closed. A handshake of TLS
+  // has as much time.
   std::chrono::milliseconds head_time{10'000};
   // The target time for a reply. The server reads only as many long bodies at a time as it can
   // answer in half of this time (long_bodies.h has the maximum). The others wait; after three

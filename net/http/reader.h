@@ -22,6 +22,8 @@ class HttpReader {
   enum class Got : std::uint8_t { kMore, kHead, kWhole, kRefused };
 
   void append(std::string_view bytes) { buffer_.append(bytes); }
+  // The same, for a caller that appends itself.
+  std::string& input() { return buffer_; }
   // Whether any unparsed bytes are buffered.
   bool has_bytes() const { return at_ < buffer_.size(); }
 

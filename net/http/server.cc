@@ -24,6 +24,8 @@ constexpr int kBacklog = 65'535;
 constexpr std::size_t kBodyBytesARound = 1024 * 1024;
 // After this time, a round postpones reading, except from nodes and once from each client.
 constexpr std::chrono::milliseconds kReadTimeARound{1};
+// After this time it postpones all handshakes of TLS: each takes about a millisecond.
+constexpr std::chrono::milliseconds kHandshakeTimeARound{4};
 // Read size for a head, in which most requests fit. The rest of a long body may not be needed.
 constexpr std::size_t kHeadReadBytes = 16 * 1024;
 constexpr std::size_t kPiecesARound = 256;
@@ -137,13 +139,14 @@ void HttpServer::take_in(FileDescriptor socket, const sockaddr_storage& from) {
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
   HttpConnection::Owner& owner = *this;
   HttpConnection& connection = connections_.add([&](HttpTicket ticket) {
-    return std::make_unique<HttpConnection>(owner, ticket, std::move(socket), limits_, budgets_,
+    Channel channel(std::move(socket), tls_ == nullptr ? nullptr : tls_->answer());
+    return std::make_unique<HttpConnection>(owner, ticket, std::move(channel), limits_, budgets_,
                                             std::move(client), !has_room);
   });
   VESPER_CHECK(connection.seat.grow_to(1));
   if (!has_room) note_unproven(connection);
   connection.watched = EPOLLIN;
-  if (!loop_.watch(connection.socket(), EPOLLIN, connection).ok()) return end(connection);
+  if (!loop_.watch(connection.channel.socket(), EPOLLIN, connection).ok()) return end(connection);
   await_head(connection);
 }
 
@@ -152,9 +155,9 @@ bool HttpServer::is_idle(const HttpConnection& connection) const {
   if (connection.is_in_kept_place() || loop_.now() - connection.active_at < kIdleTime) return false;
   if (connection.state == State::kWaiting || connection.state == State::kAbandoned) return false;
   if (connection.watched == EPOLLOUT) return true;
-  if (connection.grpc) return !connection.grpc->is_busy() && !connection.has_input();
+  if (connection.grpc) return !connection.grpc->is_busy() && !connection.channel.has_input();
   const bool reads = connection.state == State::kHead || connection.state == State::kBody;
-  return reads && !connection.has_output() && !connection.has_input();
+  return reads && !connection.has_output() && !connection.channel.has_input();
 }
 
 // Ends idle connections of clients that have at least as many as this one. False: there is no room.
@@ -195,8 +198,9 @@ bool HttpServer::make_peer_room(const HttpClients::Client& client) {
   return true;
 }
 
-// For connections beyond the limit.
-void HttpServer::refuse_connection(int socket) {
+// For connections beyond the limit. They are not worth a handshake.
+void HttpServer::refuse_connection(int socket) const {
+  if (tls_ != nullptr) return;
   std::string text;
   append_reply(overloaded_reply("too many connections"), {.close = true}, text);
   ::send(socket, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -215,13 +219,15 @@ void HttpServer::on_ready(HttpConnection& connection, std::uint32_t events) {
     if (!has_pieces || ++pieces_ <= kPiecesARound) touch(connection);
   }
   if ((events & EPOLLIN) == 0) return;
-  if (connection.is_trusted() || has_time_for(*connection.client)) return on_bytes(connection);
+  if (connection.is_trusted() || has_time_for(connection)) return on_bytes(connection);
   if (!std::exchange(connection.is_postponed, true)) postponed_.push_back(connection.ticket());
 }
 
-bool HttpServer::has_time_for(HttpClients::Client& client) const {
-  if (std::exchange(client.read_at, loop_.now()) != loop_.now()) return true;
-  return postponed_.empty() && std::chrono::steady_clock::now() - loop_.now() < kReadTimeARound;
+bool HttpServer::has_time_for(const HttpConnection& connection) const {
+  const auto used = [this] { return std::chrono::steady_clock::now() - loop_.now(); };
+  if (std::exchange(connection.client->read_at, loop_.now()) != loop_.now())
+    return connection.channel.is_established() || used() < kHandshakeTimeARound;
+  return postponed_.empty() && used() < kReadTimeARound;
 }
 
 // In their own order: that of epoll would favour the same connections in every round.
@@ -245,21 +251,10 @@ void HttpServer::on_bytes(HttpConnection& connection) {
   }
   if (connection.state == State::kClosing || connection.state == State::kRefusing ||
       connection.state == State::kLingering) {
-    if (!connection.discard()) end(connection);
+    if (!connection.channel.discard()) end(connection);
     return;
   }
-  const bool is_body = connection.state == State::kBody;
-  if (is_body && body_bytes_ >= kBodyBytesARound) return;
-  const std::size_t before = connection.reader.waiting().size();
-  const bool is_head = connection.state == State::kHead;
-  const auto received =
-      connection.receive(std::span(scratch_).first(is_head ? kHeadReadBytes : kReadBytes));
-  const std::size_t count = connection.reader.waiting().size() - before;
-  if (is_body) body_bytes_ += count;
-  if (count >= kProgressBytes) connection.active_at = loop_.now();
-  if (received == HttpConnection::Received::kNothing) return;
-  // A client that ended only its sending side has all replies: nothing is read while one is due.
-  if (received == HttpConnection::Received::kEnd) return end(connection);
+  if (!receive(connection)) return;
   switch (connection.state) {
     case State::kHead:
     case State::kBody:
@@ -271,6 +266,42 @@ void HttpServer::on_bytes(HttpConnection& connection) {
     default:
       return;
   }
+}
+
+bool HttpServer::receive(HttpConnection& connection) {
+  const bool is_body = connection.state == State::kBody;
+  if (is_body && body_bytes_ >= kBodyBytesARound) return false;
+  Channel& channel = connection.channel;
+  const bool was_established = channel.is_established();
+  const std::size_t before = connection.reader.waiting().size();
+  const std::size_t most = connection.state == State::kHead ? kHeadReadBytes : kReadBytes;
+  const bool goes_on = channel.receive(std::span(scratch_).first(most), connection.reader.input());
+  const std::size_t count = connection.reader.waiting().size() - before;
+  if (is_body) body_bytes_ += count;
+  if (count >= kProgressBytes) connection.active_at = loop_.now();
+  if (channel.tls() != nullptr && !channel.tls()->problem().empty()) {
+    was_established ? end(connection) : refuse_handshake(connection);
+    return false;
+  }
+  // A client that ended only its sending side has all replies: nothing is read while one is due.
+  if (!goes_on && count == 0) {
+    end(connection);
+    return false;
+  }
+  if (was_established != channel.is_established()) set_reading_deadline(connection);
+  if (channel.held() > 0) touch(connection);
+  return count > 0;
+}
+
+// The client gets TLS's alert, or words that it can read.
+void HttpServer::refuse_handshake(HttpConnection& connection) {
+  if (TlsSession& tls = *connection.channel.tls(); tls.is_plain_text()) {
+    append_reply(error_reply(400, "this node speaks only TLS: use https://"), {.close = true},
+                 tls.output());
+  }
+  connection.reader.drop_all();
+  connection.state = State::kRefusing;
+  touch(connection);
 }
 
 void HttpServer::end_round() {
@@ -336,13 +367,13 @@ void HttpServer::on_late(HttpConnection& connection) {
 }
 
 void HttpServer::end(HttpConnection& connection) {
-  if (connection.has_output() && connection.is_open()) connection.drop_output();
+  if (connection.has_output() && connection.is_open()) connection.channel.drop_output();
   if (connection.state == State::kQueued) turns_.remove(connection);
   if (connection.state != State::kWaiting) return connections_.end(connection);
   // The node still works on the request. If the client got its share back now, it could fill the
   // node with requests that it abandons.
   connection.state = State::kAbandoned;
-  connection.close();
+  connection.channel.close();
   connections_.set_deadline(connection, kNever);
 }
 
@@ -353,7 +384,7 @@ void HttpServer::pause(HttpConnection& connection) {
 void HttpServer::watch(HttpConnection& connection, std::uint32_t events) {
   if (connection.watched == events) return;
   connection.watched = events;
-  loop_.change(connection.socket(), events, connection);
+  loop_.change(connection.channel.socket(), events, connection);
 }
 
 void HttpServer::touch(HttpConnection& connection) {
@@ -374,15 +405,14 @@ void HttpServer::flush(HttpConnection& connection) {
   if (connection.grpc) return flush_grpc(connection);
   if (connection.dialog) return flush_dialog(connection);
   if (connection.long_reply) return flush_long_reply(connection);
-  const std::size_t before = connection.unsent_bytes();
   const bool has_value = connection.value != nullptr;
   const bool must_wait = has_value && value_bytes_ >= kValueBytesARound;
-  if (!must_wait && !connection.send()) return end(connection);
-  const std::size_t count = before - connection.unsent_bytes();
-  if (has_value) value_bytes_ += count;
-  if (must_wait || count >= kProgressBytes) connection.active_at = loop_.now();
+  const std::optional<std::size_t> count = must_wait ? 0 : connection.send();
+  if (!count) return end(connection);
+  if (has_value) value_bytes_ += *count;
+  if (must_wait || *count >= kProgressBytes) connection.active_at = loop_.now();
   if (connection.has_output()) {
-    if (!connection.unsent.grow_to(connection.output.size())) return end(connection);
+    if (!connection.unsent.resize(connection.output_memory())) return end(connection);
     if (connection.watched != EPOLLOUT) set_deadline(connection, limits_.write_time);
     return watch(connection, EPOLLOUT);
   }
@@ -394,10 +424,10 @@ void HttpServer::flush(HttpConnection& connection) {
   switch (connection.state) {
     case State::kClosing:
       // Closing with unread input resets the connection, and the client may lose the reply.
-      if (!connection.has_input()) return end(connection);
+      if (!connection.channel.has_input()) return end(connection);
       [[fallthrough]];
     case State::kRefusing:
-      connection.end_output();
+      connection.channel.end_output();
       connection.state = State::kLingering;
       set_deadline(connection, kDeafTime);
       return watch(connection, 0);

@@ -20,6 +20,7 @@
 #include "net/http/turns.h"
 #include "net/http/unsent_values.h"
 #include "net/loop/event_loop.h"
+#include "net/tls/node_tls.h"
 
 namespace vesper::net {
 
@@ -38,6 +39,8 @@ class HttpServer : private EventLoop::User,
   Status bind(const std::string& host, std::uint16_t port);
   // The same with a socket from bind_socket().
   void use(FileDescriptor bound);
+  // From now on it speaks only TLS. `tls` must outlive the server.
+  void use(NodeTls& tls) { tls_ = &tls; }
   // Starts to listen. Clients are served while the loop runs. Requires: bound, and the loop's
   // thread is not running. Call once. Errors: kIo.
   Status serve();
@@ -78,10 +81,13 @@ class HttpServer : private EventLoop::User,
   bool is_idle(const HttpConnection& connection) const;
   bool make_room(const HttpClients::Client& client);
   bool make_peer_room(const HttpClients::Client& client);
-  static void refuse_connection(int socket);
-  bool has_time_for(HttpClients::Client& client) const;
+  void refuse_connection(int socket) const;
+  bool has_time_for(const HttpConnection& connection) const;
   void read_postponed();
   void on_bytes(HttpConnection& connection);
+  // False: there is nothing new to work on.
+  bool receive(HttpConnection& connection);
+  void refuse_handshake(HttpConnection& connection);
   void on_late(HttpConnection& connection);
   // Stops reading from the connection for now.
   void pause(HttpConnection& connection);
@@ -129,6 +135,7 @@ class HttpServer : private EventLoop::User,
   EventLoop& loop_;
   const HttpLimits limits_;
   HttpHandler& handler_;
+  NodeTls* tls_ = nullptr;
   HttpBudgets budgets_;
   HttpClients clients_;
   UnsentValues values_;

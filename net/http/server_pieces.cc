@@ -11,14 +11,12 @@ std::size_t HttpServer::piece_bytes() const {
 
 // `held`: other memory of the reply. False: the connection has ended.
 bool HttpServer::send_piece(HttpConnection& connection, std::size_t held) {
-  const std::size_t before = connection.unsent_bytes();
-  const bool is_sent = connection.send();
-  held += connection.output.size();
-  if (!is_sent || !connection.unsent.resize(held)) {
+  const std::optional<std::size_t> count = connection.send();
+  if (!count || !connection.unsent.resize(held + connection.output_memory())) {
     end(connection);
     return false;
   }
-  value_bytes_ += before - connection.unsent_bytes();
+  value_bytes_ += *count;
   return true;
 }
 

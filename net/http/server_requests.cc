@@ -9,6 +9,7 @@ namespace vesper::net {
 namespace {
 
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
+constexpr std::string_view kTlsStart = "\x16\x03";
 constexpr const char* kTooManyBodies = "too many requests with long bodies in progress";
 // About a millisecond of work. One read can bring hundreds of requests.
 constexpr int kPipelinedARound = 128;
@@ -47,7 +48,8 @@ void HttpServer::set_reading_deadline(HttpConnection& connection) {
                         connection.is_trusted() ? limits_.idle_time : limits_.peer_time);
   }
   if (connection.state != State::kHead) return connections_.set_deadline(connection, kNever);
-  set_deadline(connection, in_place(connection.has_begun ? limits_.head_time : limits_.idle_time));
+  const bool has_begun = connection.has_begun || !connection.channel.is_established();
+  set_deadline(connection, in_place(has_begun ? limits_.head_time : limits_.idle_time));
 }
 
 void HttpServer::work(HttpConnection& connection) {
@@ -58,6 +60,8 @@ void HttpServer::work(HttpConnection& connection) {
   }
   const bool is_new = connection.state == State::kHead && connection.requests == 0;
   if (is_new && connection.reader.waiting().starts_with(kHttp2Start)) return begin_grpc(connection);
+  if (is_new && connection.reader.waiting().starts_with(kTlsStart))
+    return refuse(connection, error_reply(400, "this node has no certificate: use http://"));
   if (connection.state == State::kBody || work_on_head(connection)) work_on_body(connection);
 }
 
@@ -128,7 +132,8 @@ void HttpServer::handle(HttpConnection& connection) {
                       .idempotency_key = {},
                       .upgrade = std::string(head.upgrade),
                       .client = connection.client->hash(),
-                      .needs_leader = head.needs_leader};
+                      .needs_leader = head.needs_leader,
+                      .tls = connection.channel.tls()};
   if (head.idempotency_key) request.idempotency_key = std::string(*head.idempotency_key);
   connection.state = State::kWaiting;
   connections_.set_deadline(connection, kNever);

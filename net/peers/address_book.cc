@@ -18,7 +18,7 @@ void AddressBook::meet(const raft::Configuration& configuration) {
   for (const raft::Member& member : configuration.members()) {
     members.push_back(member.id);
     // A failure means that the member has no address: POST /members accepts only valid ones.
-    auto address = parse_address(member.address);
+    auto address = parse_address(spelt(member.address));
     if (address.ok()) configured.emplace(member.id, std::move(address.value()));
   }
   members_ = std::move(members);
@@ -40,6 +40,22 @@ Status AddressBook::note_sender(NodeId id, std::string_view line) {
   strangers_.emplace(id, std::move(address.value()));
   strangers_order_.push_back(id);
   return {};
+}
+
+Status AddressBook::check_scheme(std::string_view line) const {
+  if (spelt(line) == line) return {};
+  return Error{ErrorCode::kInvalid,
+               std::string("the addresses of this cluster begin with ") + spelt("://")};
+}
+
+std::string AddressBook::spelt(std::string_view line) const {
+  const std::size_t rest = line.find("://");
+  if (rest == std::string_view::npos) return std::string(line);
+  return (is_tls_ ? "https" : "http") + std::string(line.substr(rest));
+}
+
+std::string AddressBook::line_of(const raft::Member& member) const {
+  return member.address.empty() ? line_of(member.id) : spelt(member.address);
 }
 
 const NodeAddress* AddressBook::look_up(NodeId id) const {

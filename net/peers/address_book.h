@@ -17,7 +17,9 @@ namespace vesper::net {
 
 class AddressBook {
  public:
-  explicit AddressBook(Addresses list) : list_(std::move(list)) {}
+  // `is_tls`: of this node, and so of all.
+  explicit AddressBook(Addresses list, bool is_tls = false)
+      : list_(std::move(list)), is_tls_(is_tls) {}
   AddressBook(const AddressBook&) = delete;
   AddressBook& operator=(const AddressBook&) = delete;
 
@@ -25,6 +27,13 @@ class AddressBook {
   // Stores the address of a sender that is in neither the configuration nor the list. Keeps only
   // the last few of these. Errors: kInvalid; what is wrong with the address.
   Status note_sender(NodeId id, std::string_view line);
+
+  // Whether a new member can have this address. Errors: kInvalid.
+  Status check_scheme(std::string_view line) const;
+  // With the scheme of this cluster. The log may have an address from before it got TLS.
+  std::string spelt(std::string_view line) const;
+  // Of a member of any configuration.
+  std::string line_of(const raft::Member& member) const;
 
   std::optional<NodeAddress> find(NodeId id) const;
   // The address as its source spells it; empty if unknown.
@@ -37,6 +46,7 @@ class AddressBook {
   const NodeAddress* look_up(NodeId id) const;
 
   const Addresses list_;
+  const bool is_tls_;
   std::vector<NodeId> members_;
   Addresses configured_;  // addresses in the configuration
   Addresses strangers_;

@@ -9,6 +9,9 @@
 // and the caller's address. So they are worth nothing on another connection, for another node, or
 // sent back to the node that made them. Somebody may stand between the two and pass on what they
 // say, but does not learn the key. Pure, except that new_nonce() asks the system for random bytes.
+//
+// With TLS, all this happens inside it, and each side must have shown a node's certificate for its
+// host (net/tls/certificates.h). Then the secret may be the one that everybody knows.
 #pragma once
 
 #include <cstdint>
@@ -66,11 +69,14 @@ class Secret {
   std::vector<std::string> keys_{""};
 };
 
+class NodeTls;
+
 // This node, as it shows itself to others.
 struct OwnIdentity {
   NodeId id;
   std::string address;  // http://host:port
   Secret secret;
+  NodeTls* tls = nullptr;  // none: plain text
 };
 
 }  // namespace vesper::net

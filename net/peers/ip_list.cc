@@ -14,8 +14,6 @@ namespace vesper::net {
 
 namespace {
 
-constexpr std::string_view kScheme = "http://";
-
 std::string_view without_blanks(std::string_view text) {
   constexpr std::string_view kBlanks = " \t\r";
   const std::size_t first = text.find_first_not_of(kBlanks);
@@ -57,8 +55,9 @@ Addresses by_id(std::vector<NodeAddress> list) {
 }
 
 Result<NodeAddress> parse_address(std::string_view text) {
-  if (!text.starts_with(kScheme)) return invalid(text, "it does not begin with http://");
-  const std::string_view rest = text.substr(kScheme.size());
+  if (!text.starts_with("http://") && !text.starts_with("https://"))
+    return invalid(text, "it does not begin with http:// or https://");
+  const std::string_view rest = text.substr(text.find('/') + 2);
   const std::size_t colon = rest.rfind(':');
   if (colon == std::string_view::npos || rest.ends_with(']')) return invalid(text, "no port");
 
@@ -99,6 +98,8 @@ Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::strin
       return Error{ErrorCode::kInvalid, place + "\"" + std::string(line) + "\" repeats line " +
                                             std::to_string(line_number)};
     }
+    if (!addresses.empty() && addresses.front().is_tls() != address.value().is_tls())
+      return Error{ErrorCode::kInvalid, place + "use https:// for all nodes, or for none"};
     if (addresses.size() == limits::kNodes) {
       return Error{ErrorCode::kLimit,
                    place + "more than " + std::to_string(limits::kNodes) + " nodes"};

@@ -1,5 +1,5 @@
-// The ip list: one `http://host:port` per line. The first address is node 0, the next is node 1,
-// and so on. vesperd and vesperctl read it once, at start.
+// The ip list: one `http://host:port` per line, or with TLS one `https://host:port`. The first
+// address is node 0, the next is node 1, and so on. vesperd and vesperctl read it once, at start.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,7 @@ struct NodeAddress {
   std::string line;  // as written in the list; redirects contain it
   std::string host;  // without the brackets of an IPv6 address
   std::uint16_t port = 0;
+  bool is_tls() const { return line.starts_with("https:"); }
   bool operator==(const NodeAddress&) const = default;
 };
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "net/buffers.h"
+#include "net/tls/node_tls.h"
 
 namespace vesper::net {
 
@@ -44,19 +45,6 @@ std::string_view header_in(std::string_view reply, const std::string& name) {
   if (at == std::string_view::npos) return {};
   reply.remove_prefix(at + begin.size());
   return reply.substr(0, reply.find('\r'));
-}
-
-// Sends as much of `bytes` from offset `sent` on as the socket accepts now, and increases `sent`.
-// False: the connection has ended.
-bool send_now(int socket, ByteView bytes, std::size_t& sent) {
-  while (sent < bytes.size()) {
-    const ssize_t count =
-        ::send(socket, bytes.data() + sent, bytes.size() - sent, MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (count < 0 && errno == EINTR) continue;
-    if (count <= 0) return count < 0 && errno == EAGAIN;
-    sent += static_cast<std::size_t>(count);
-  }
-  return true;
 }
 
 }  // namespace
@@ -118,8 +106,8 @@ void PeerLink::end_round() {
 }
 
 void PeerLink::begin() {
-  const NodeAddress& to = tried_++ % 2 == 0 ? address_ : announced_;
-  lookup_.begin(to.host, to.port);
+  ++tried_;
+  lookup_.begin(dialled().host, dialled().port);
   state_ = State::kLookingUp;
   deadline_ = loop_.now() + kLookPause;
   if (lookup_.is_over()) connect();
@@ -128,20 +116,21 @@ void PeerLink::begin() {
 void PeerLink::connect() {
   if (lookup_.found().empty()) return fail();
   const HostAddress& to = lookup_.found()[(tried_ - 1) / 2 % lookup_.found().size()];
-  socket_ =
-      FileDescriptor(::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (!socket_.is_open()) return fail();
+  FileDescriptor socket(
+      ::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (!socket.is_open()) return fail();
+  channel_ = Channel(std::move(socket), own_.tls ? own_.tls->call(dialled().host) : nullptr);
   const int on = 1;
-  ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  ::setsockopt(channel_.socket(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   const auto patience = static_cast<unsigned>(kReplyTime.count());
-  ::setsockopt(socket_.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
+  ::setsockopt(channel_.socket(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
   state_ = State::kConnecting;
   deadline_ = loop_.now() + kConnectTime;
   watched_ = EPOLLOUT;
   const auto* address = reinterpret_cast<const sockaddr*>(&to.storage);
   const bool is_on_its_way =
-      ::connect(socket_.get(), address, to.size) == 0 || errno == EINPROGRESS;
-  if (!is_on_its_way || !loop_.watch(socket_.get(), EPOLLOUT, *this).ok()) fail();
+      ::connect(channel_.socket(), address, to.size) == 0 || errno == EINPROGRESS;
+  if (!is_on_its_way || !loop_.watch(channel_.socket(), EPOLLOUT, *this).ok()) fail();
 }
 
 void PeerLink::on_ready(std::uint32_t events) {
@@ -152,10 +141,10 @@ void PeerLink::on_ready(std::uint32_t events) {
       return read_greeting();
     case State::kOpen: {
       // The peer never sends anything: only the end of the connection matters.
-      std::array<char, 256> ignored;
+      std::array<char, 256> scratch;
+      std::string ignored;
       const bool has_ended = (events & (EPOLLERR | EPOLLHUP)) != 0 ||
-                             ((events & EPOLLIN) != 0 && ::recv(socket_.get(), ignored.data(),
-                                                                ignored.size(), MSG_DONTWAIT) == 0);
+                             ((events & EPOLLIN) != 0 && !channel_.receive(scratch, ignored));
       if (has_ended) fail();
       return;  // the end of the round sends the rest
     }
@@ -170,30 +159,38 @@ void PeerLink::on_ready(std::uint32_t events) {
 void PeerLink::greet() {
   int error = 0;
   socklen_t size = sizeof error;
-  ::getsockopt(socket_.get(), SOL_SOCKET, SO_ERROR, &error, &size);
+  ::getsockopt(channel_.socket(), SOL_SOCKET, SO_ERROR, &error, &size);
   if (error != 0) return fail();
   call_ = {.from = own_.id, .to = to_, .nonce = new_nonce(), .at = own_.address};
-  const std::string request = "GET " + peer_target(call_) + " HTTP/1.1\r\nHost: " + address_.host +
-                              "\r\nConnection: Upgrade\r\nUpgrade: " + kPeerProtocol + "\r\n\r\n";
-  // A new connection always has room for so few bytes.
-  const ssize_t sent = ::send(socket_.get(), request.data(), request.size(), MSG_NOSIGNAL);
-  if (sent != static_cast<ssize_t>(request.size())) return fail();
+  greeted_ = 0;
+  if (!send_greeting()) return fail();
   state_ = State::kGreeting;
   greeting_.clear();
   deadline_ = loop_.now() + kReplyTime;
   watched_ = EPOLLIN;
-  loop_.change(socket_.get(), EPOLLIN, *this);
+  loop_.change(channel_.socket(), EPOLLIN, *this);
+}
+
+// With TLS, the request follows the handshake. A new connection always has room for so few bytes.
+bool PeerLink::send_greeting() {
+  const std::string request = "GET " + peer_target(call_) + " HTTP/1.1\r\nHost: " + address_.host +
+                              "\r\nConnection: Upgrade\r\nUpgrade: " + kPeerProtocol + "\r\n\r\n";
+  return channel_.send({request}, greeted_).has_value();
 }
 
 void PeerLink::read_greeting() {
-  std::array<char, kGreetingBytes> piece;
-  const ssize_t count = ::recv(socket_.get(), piece.data(), piece.size(), MSG_DONTWAIT);
-  if (count < 0 && (errno == EAGAIN || errno == EINTR)) return;
-  if (count <= 0) return fail();
-  greeting_.append(piece.data(), static_cast<std::size_t>(count));
+  std::array<char, kGreetingBytes> scratch;
+  const bool goes_on = channel_.receive(scratch, greeting_);
+  if (const TlsSession* const tls = channel_.tls()) {
+    if (!tls->problem().empty()) return fail(tls->problem());
+    const Status is_node =
+        tls->is_established() ? tls->check_other_is_node(dialled().host) : Status();
+    if (!is_node.ok()) return fail("has a certificate that " + is_node.error().message);
+  }
+  if (greeting_.empty() && !(goes_on && send_greeting())) return fail();
   if (greeting_.size() > kGreetingBytes) return fail();
   const std::size_t end = greeting_.find("\r\n\r\n");
-  if (end == std::string::npos) return;
+  if (end == std::string::npos) return goes_on ? void() : fail();
   if (!greeting_.starts_with(kWelcome)) {
     return fail("refuses this node: " + greeting_.substr(end + 4));
   }
@@ -221,17 +218,17 @@ void PeerLink::seal_all(std::vector<std::byte>& pieces) {
 
 void PeerLink::flush() {
   deadline_ = kNever;
-  while (sent_ < sending_.size() || !waiting_.empty()) {
-    if (sent_ == sending_.size()) {
+  bool is_done = false;
+  do {
+    if (sent_ == sending_.size() && !waiting_.empty()) {
       empty(sending_, kKeptFrameBytes);
       std::swap(sending_, waiting_);
       seal_all(sending_);
       sent_ = 0;
     }
-    if (!send_now(socket_.get(), sending_, sent_)) return fail();
-    if (sent_ < sending_.size()) break;
-  }
-  const bool is_done = sent_ == sending_.size();
+    if (!channel_.send({as_text(sending_)}, sent_)) return fail();
+    is_done = sent_ == sending_.size() && channel_.held() == 0;
+  } while (is_done && !waiting_.empty());
   if (is_done) {
     empty(sending_, kKeptFrameBytes);
     sent_ = 0;
@@ -239,7 +236,7 @@ void PeerLink::flush() {
   const std::uint32_t events = is_done ? EPOLLIN : EPOLLIN | EPOLLOUT;
   if (watched_ == events) return;
   watched_ = events;
-  loop_.change(socket_.get(), events, *this);
+  loop_.change(channel_.socket(), events, *this);
 }
 
 // Drops all frames that are being sent or waiting, as a network may.
@@ -264,7 +261,7 @@ void PeerLink::fail(std::string_view why) {
 }
 
 void PeerLink::drop_connection() {
-  socket_.close();
+  channel_.close();
   empty(waiting_, kKeptFrameBytes);
   empty(sending_, kKeptFrameBytes);
   sent_ = 0;

@@ -19,10 +19,10 @@
 #include "core/base/limits.h"
 #include "net/logger.h"
 #include "net/loop/event_loop.h"
-#include "net/loop/file_descriptor.h"
 #include "net/peers/handshake.h"
 #include "net/peers/host_lookup.h"
 #include "net/peers/ip_list.h"
+#include "net/tls/channel.h"
 
 namespace vesper::net {
 
@@ -64,8 +64,10 @@ class PeerLink : public EventLoop::Source {
 
   void on_ready(std::uint32_t events) override;
   void begin();
+  const NodeAddress& dialled() const { return tried_ % 2 == 1 ? address_ : announced_; }
   void connect();
   void greet();
+  bool send_greeting();
   void read_greeting();
   void seal_all(std::vector<std::byte>& pieces);
   void flush();
@@ -84,12 +86,13 @@ class PeerLink : public EventLoop::Source {
   LoopTime log_again_at_;
   State state_ = State::kIdle;
   HostLookup lookup_;
-  FileDescriptor socket_;
+  Channel channel_;
   std::uint32_t watched_ = 0;
   LoopTime deadline_ = kNever;  // in State::kOpen: when the waiting frames are due
   std::chrono::milliseconds backoff_;
-  PeerCall call_;  // of the last attempt
-  std::string greeting_;
+  PeerCall call_;                   // of the last attempt
+  std::size_t greeted_ = 0;         // bytes of its request that are sent
+  std::string greeting_;            // the reply
   std::optional<FrameSeal> seal_;   // in State::kOpen
   std::vector<std::byte> waiting_;  // whole pieces, not sealed yet
   std::size_t last_piece_ = 0;      // its place in waiting_

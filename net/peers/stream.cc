@@ -4,6 +4,7 @@
 
 #include "core/node/wire.h"
 #include "net/peers/ip_list.h"
+#include "net/tls/session.h"
 
 namespace vesper::net {
 
@@ -18,11 +19,18 @@ Error invalid_stream(const char* why) {
 
 }  // namespace
 
-HttpReply answer_call(const OwnIdentity& own, std::string_view target, CalledNode node) {
-  auto parsed = parse_peer_target(target);
+HttpReply answer_call(const OwnIdentity& own, const HttpRequest& request, CalledNode node) {
+  auto parsed = parse_peer_target(request.target);
   if (!parsed.ok()) return error_reply(400, parsed.error().message);
   PeerCall& call = parsed.value();
-  if (const auto at = parse_address(call.at); !at.ok()) return error_reply(400, at.error().message);
+  const auto at = parse_address(call.at);
+  if (!at.ok()) return error_reply(400, at.error().message);
+  if (own.tls != nullptr) {
+    VESPER_CHECK(request.tls != nullptr);
+    const Status is_node = request.tls->check_other_is_node(at.value().host);
+    if (!is_node.ok())
+      return error_reply(403, "the caller's certificate " + is_node.error().message);
+  }
   if (call.to != own.id) {
     return error_reply(421, "this is " + name_of(own.id) + ", not " + name_of(call.to) +
                                 ": the nodes have different ip lists");

@@ -21,8 +21,8 @@ struct CalledNode {
   std::function<void(const SharedBytes&)> deliver;
 };
 
-// The reply to GET /peer with this target. Unless it is an error, it has a PeerStream.
-HttpReply answer_call(const OwnIdentity& own, std::string_view target, CalledNode node);
+// The reply to GET /peer. Unless it is an error, it has a PeerStream.
+HttpReply answer_call(const OwnIdentity& own, const HttpRequest& request, CalledNode node);
 
 class PeerStream : public ByteStream {
  public:

@@ -14,8 +14,13 @@ ALL = {"key": b"\0", "range_end": b"\0"}
 class Client:
     def __init__(self, cluster, node):
         self.address = cluster.addresses[node]
-        self.channel = channel = grpc.insecure_channel(self.address.removeprefix("http://"), [
-            ("grpc.max_receive_message_length", -1), ("grpc.use_local_subchannel_pool", 1)])
+        scheme, host = self.address.split("://")
+        options = [("grpc.max_receive_message_length", -1), ("grpc.use_local_subchannel_pool", 1)]
+        if scheme == "https":
+            channel = grpc.secure_channel(host, grpc.ssl_channel_credentials(*cluster.authority.texts_for_grpc()), options)
+        else:
+            channel = grpc.insecure_channel(host, options)
+        self.channel = channel
         self.members, self.maintenance = stubs.ClusterStub(channel), stubs.MaintenanceStub(channel)
         self.kv, self.lease, self.watch = stubs.KVStub(channel), stubs.LeaseStub(channel), stubs.WatchStub(channel)
 

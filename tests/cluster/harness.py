@@ -22,6 +22,8 @@ import traceback
 ANSWER_SECONDS_MAX = 1.0
 FIRST_PORT = 20000
 PORTS = 10000
+# Of the clients, for each address with https:// (certificates.py).
+TLS_CONTEXTS = {}
 
 
 class Failure(Exception):
@@ -114,8 +116,11 @@ def ask(address, method, path, body=None, headers=None, timeout=5.0):
         body = json.dumps(body)
     if isinstance(body, str):
         body = body.encode()
-    host, port = address.removeprefix("http://").rsplit(":", 1)
-    connection = http.client.HTTPConnection(host, int(port), timeout=timeout)
+    scheme, _, host = address.rpartition("://")
+    if scheme == "https":
+        connection = http.client.HTTPSConnection(host, timeout=timeout, context=TLS_CONTEXTS[address])
+    else:
+        connection = http.client.HTTPConnection(host, timeout=timeout)
     try:
         connection.request(method, path, body, headers or {"Content-Type": "application/json"})
         reply = connection.getresponse()

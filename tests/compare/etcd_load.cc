@@ -4,11 +4,13 @@
 // OP: `put`, `get`; `fill` puts each key once; `grant` makes leases 1 to KEYS for PREFIX
 // seconds; `renew` keeps them alive, and `renew-many` with 16 in progress for each client; `watch`
 // gives each client one key, whose values are the times of their puts. FILE gets the start and end
-// of each request. Times are ns of CLOCK_MONOTONIC.
+// of each request. Times are ns of CLOCK_MONOTONIC. If VESPERCTL_CERT is set, it speaks TLS with
+// that certificate and VESPERCTL_KEY, and does not check the server's.
 #include <arpa/inet.h>
 #include <fmt/os.h>
 #include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
+#include <openssl/ssl.h>
 #include <sys/epoll.h>
 
 #include <algorithm>
@@ -45,6 +47,19 @@ nghttp2_nv header(const char* name, const char* value) {
           NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
 }
 
+// Nullptr: plain text.
+SSL_CTX* make_tls() {
+  const char* const certificate = std::getenv("VESPERCTL_CERT");
+  const char* const key = std::getenv("VESPERCTL_KEY");
+  if (certificate == nullptr || key == nullptr) return nullptr;
+  SSL_CTX* const tls = SSL_CTX_new(TLS_client_method());
+  require(SSL_CTX_use_certificate_chain_file(tls, certificate) == 1 &&
+              SSL_CTX_use_PrivateKey_file(tls, key, SSL_FILETYPE_PEM) == 1,
+          "no certificate or key");
+  SSL_CTX_set_read_ahead(tls, 1);
+  return tls;
+}
+
 class Client {
  public:
   Client(const sockaddr_in& to, int epoll) : socket_(::socket(AF_INET, SOCK_STREAM, 0)) {
@@ -52,6 +67,10 @@ class Client {
             "no connection");
     const int on = 1;
     ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    if (static SSL_CTX* const tls = make_tls(); tls != nullptr) {
+      tls_ = SSL_new(tls);
+      require(SSL_set_fd(tls_, socket_) == 1 && SSL_connect(tls_) == 1, "no TLS");
+    }
     epoll_event event{EPOLLIN, {this}};
     ::epoll_ctl(epoll, EPOLL_CTL_ADD, socket_, &event);
     nghttp2_session_callbacks* callbacks = nullptr;
@@ -124,15 +143,20 @@ class Client {
     for (ssize_t size = 0; (size = nghttp2_session_mem_send(session_, &frame)) > 0;) {
       output_ += text(frame, static_cast<std::size_t>(size));
     }
-    if (!output_.empty()) ::send(socket_, output_.data(), output_.size(), MSG_NOSIGNAL);
+    if (output_.empty()) return;
+    tls_ ? SSL_write(tls_, output_.data(), static_cast<int>(output_.size()))
+         : ::send(socket_, output_.data(), output_.size(), MSG_NOSIGNAL);
   }
   // True: the request is over.
   bool receive() {
     std::uint8_t bytes[4096];
-    const ssize_t size = ::recv(socket_, bytes, sizeof bytes, 0);
-    require(size > 0, "the server closed a connection");
-    require(nghttp2_session_mem_recv(session_, bytes, static_cast<std::size_t>(size)) >= 0,
-            "not HTTP/2");
+    do {
+      const ssize_t size =
+          tls_ ? SSL_read(tls_, bytes, sizeof bytes) : ::recv(socket_, bytes, sizeof bytes, 0);
+      require(size > 0, "the server closed a connection");
+      require(nghttp2_session_mem_recv(session_, bytes, static_cast<std::size_t>(size)) >= 0,
+              "not HTTP/2");
+    } while (tls_ && SSL_has_pending(tls_));
     return std::exchange(is_over_, false);
   }
   bool has_succeeded() const {
@@ -169,6 +193,7 @@ class Client {
   }
 
   int socket_;
+  SSL* tls_ = nullptr;
   nghttp2_session* session_ = nullptr;
   std::string request_, output_, reply_, status_;
   std::string value_;     // that the reply must contain

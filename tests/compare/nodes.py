@@ -8,6 +8,7 @@ import pathlib
 import subprocess
 import types
 
+from certificates import SecureCluster
 from harness import Cluster, Failure, ask, dying_with_parent, wait_for
 
 TICKS = os.sysconf("SC_CLK_TCK")
@@ -25,6 +26,13 @@ class Vesper(Cluster):
         version = subprocess.run([self.programs.vesperd, "--version"], capture_output=True, text=True, check=True)
         return f"{version.stdout.splitlines()[0]}: {self.programs.vesperd} 0 {self.ip_list} " \
                f"--data-dir {self.data_dir(0)}"
+
+
+class VesperWithTls(SecureCluster):
+    name = "vesper-tls"
+
+    def __init__(self, build):
+        super().__init__(types.SimpleNamespace(vesperd=str(build / "vesperd"), vesperctl=str(build / "vesperctl")), NODES)
 
 
 class Etcd(Cluster):
@@ -108,13 +116,14 @@ def term(cluster):
     return max(view["term"] for node in range(cluster.founders) if (view := cluster.status(node)))
 
 
+def cpu_times(process):
+    """Its user and its system time so far, in seconds: fields 14 and 15 of proc(5)'s stat."""
+    fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return int(fields[11]) / TICKS, int(fields[12]) / TICKS
+
+
 def cpu_seconds(cluster):
-    """User and system time of all nodes so far: fields 14 and 15 of proc(5)'s stat."""
-    total = 0
-    for process in cluster.processes.values():
-        fields = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / TICKS
+    return sum(sum(cpu_times(process)) for process in cluster.processes.values())
 
 
 def memory_mib(cluster, node, field):

@@ -27,7 +27,7 @@ class FrameHandler : public net::HttpHandler {
   std::size_t body_bytes_max(std::string_view) const override { return 0; }
   std::optional<net::HttpReply> handle(net::HttpTicket, net::HttpRequest request) override {
     if (request.upgrade != net::kPeerProtocol) return net::error_reply(426, "no upgrade");
-    return net::answer_call(own_, request.target,
+    return net::answer_call(own_, request,
                             {.meet = [this](const net::PeerCall&) { connections.fetch_add(1); },
                              .deliver =
                                  [this](const SharedBytes& f) {

@@ -33,7 +33,7 @@ class AboutMembers : public Conversation {
     ask<node::MembersListed>(node::ListMembers(), [this, then](const node::MembersListed& seen) {
       members_ = seen->configuration.members();
       for (raft::Member& each : members_) {
-        if (each.address.empty()) each.address = runtime().addresses().line_of(each.id);
+        each.address = runtime().addresses().line_of(each);
       }
       then();
     });
@@ -102,7 +102,8 @@ class MemberChange : public AboutMembers {
   }
   // False: the conversation has failed.
   bool is_address_free() {
-    if (address_.size() > limits::kAddressBytes || !parse_address(address_).ok()) {
+    if (address_.size() > limits::kAddressBytes || !parse_address(address_).ok() ||
+        !runtime().addresses().check_scheme(address_).ok()) {
       refuse(GrpcCode::kInvalidArgument, "given member URLs are invalid");
     }
     for (const raft::Member& each : members_) {
@@ -117,7 +118,9 @@ class MemberChange : public AboutMembers {
       const auto* elsewhere = std::get_if<node::Elsewhere>(&answer);
       if (elsewhere == nullptr) return on_answer(answer);
       const auto leader = runtime().addresses().find(elsewhere->leader);
-      leader ? await(opening_.calls.relay().send(*leader, wanted_)) : on_answer(node::Rejected());
+      if (!leader) return on_answer(node::Rejected());
+      NodeTls* const tls = runtime().own().tls;
+      await(opening_.calls.relay().send(*leader, tls ? tls->context() : nullptr, wanted_));
     });
   }
 

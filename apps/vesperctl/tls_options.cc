@@ -1,0 +1,33 @@
+#include "apps/vesperctl/tls_options.h"
+
+#include <cstdlib>
+#include <map>
+
+#include "apps/vesperctl/api.h"
+
+namespace vesper::ctl {
+
+Status take_tls_options(std::vector<std::string>& words) {
+  const auto variable = [](const char* name) {
+    const char* const value = std::getenv(name);
+    return value == nullptr ? "" : value;
+  };
+  net::TlsFiles files{variable("VESPERCTL_CACERT"), variable("VESPERCTL_CERT"),
+                      variable("VESPERCTL_KEY")};
+  const std::map<std::string, std::string*> options{
+      {"--cacert", &files.authority}, {"--cert", &files.certificate}, {"--key", &files.key}};
+  while (!words.empty()) {
+    const std::size_t equals = words[0].find('=');
+    const auto option = options.find(words[0].substr(0, equals));
+    if (option == options.end()) break;
+    const bool is_one_word = equals != std::string::npos;
+    if (!is_one_word && words.size() == 1)
+      return Error{ErrorCode::kInvalid, words[0] + " needs a file"};
+    *option->second = is_one_word ? words[0].substr(equals + 1) : words[1];
+    words.erase(words.begin(), words.begin() + (is_one_word ? 1 : 2));
+  }
+  const bool has_none = files.authority.empty() && files.certificate.empty() && files.key.empty();
+  return has_none ? Status() : Api::use_tls(files);
+}
+
+}  // namespace vesper::ctl

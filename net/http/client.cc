@@ -1,0 +1,33 @@
+#include "net/http/client.h"
+
+namespace vesper::net {
+
+// Host and port are passed separately: the library accepts no letters in an IPv6 address.
+HttpClient::HttpClient(const NodeAddress& to, SSL_CTX* tls) {
+  if (!to.is_tls()) {
+    client_ = std::make_unique<httplib::ClientImpl>(to.host, to.port);
+  } else {
+    auto secure = std::make_unique<httplib::SSLClient>(to.host, to.port);
+    SSL_CTX* const context = secure->ssl_context();
+    VESPER_CHECK(context != nullptr && tls != nullptr);
+    // OpenSSL verifies during the handshake. The library's own check would switch that off.
+    secure->enable_server_certificate_verification(false);
+    copy_context(*tls, *context);
+    expect_host(to.host, *::SSL_CTX_get0_param(context));
+    SSL_CTX_set_app_data(context, &problem_);
+    ::SSL_CTX_set_info_callback(context, [](const SSL* ssl, int where, int value) {
+      auto& problem = *static_cast<std::string*>(SSL_CTX_get_app_data(::SSL_get_SSL_CTX(ssl)));
+      if (problem.empty()) problem = problem_in(*ssl, where, value);
+    });
+    client_ = std::move(secure);
+  }
+  client_->set_tcp_nodelay(true);
+}
+
+bool HttpClient::is_not_sent(httplib::Error error) {
+  using enum httplib::Error;
+  return error == Connection || error == ConnectionTimeout || error == BindIPAddress ||
+         error == SSLConnection;
+}
+
+}  // namespace vesper::net

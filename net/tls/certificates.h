@@ -1,0 +1,44 @@
+// Reads certificates and keys into OpenSSL, and says which certificates are those of nodes. Nodes
+// and vesperctl use it.
+#pragma once
+
+#include <openssl/types.h>
+
+#include <memory>
+#include <string>
+
+#include "core/base/result.h"
+
+namespace vesper::net {
+
+// Paths of PEM files. A client may leave the last two empty, and the first if the system knows the
+// authority.
+struct TlsFiles {
+  std::string authority;  // one certificate or more
+  std::string certificate;
+  std::string key;
+};
+
+// The organizational unit (OU) in the subject of every node's certificate. An authority may sign
+// for other servers too, and those must not pass as nodes.
+inline constexpr const char* kNodeUnit = "vesper node";
+
+// Its connections show the certificate, and verify the other side's. Errors: kInvalid, naming the
+// file.
+using TlsContext = std::shared_ptr<SSL_CTX>;
+Result<TlsContext> make_context(const TlsFiles& files);
+// The same for a context that a library has made. If the certificate is a node's, the other side's
+// must be one too.
+void copy_context(SSL_CTX& from, SSL_CTX& to);
+
+// `host`: a name or an IP address.
+void expect_host(const std::string& host, X509_VERIFY_PARAM& rules);
+// Does not check who has signed it. Errors: kInvalid; the text follows "the certificate".
+Status check_is_node(X509* certificate, const std::string& host);
+
+// Takes the calling thread's errors from OpenSSL, and returns the words of the first.
+std::string openssl_error();
+// For OpenSSL's info callback: why this event ends the connection. Empty: it does not.
+std::string problem_in(const SSL& connection, int where, int value);
+
+}  // namespace vesper::net

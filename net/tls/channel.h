@@ -1,0 +1,60 @@
+// One TCP connection, with or without TLS. It never blocks. The HTTP server, the links to other
+// nodes and vesperctl's gRPC client read and write through it.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "net/loop/file_descriptor.h"
+#include "net/tls/session.h"
+
+namespace vesper::net {
+
+class Channel {
+ public:
+  Channel() = default;
+  // `tls`: nullptr for plain text.
+  explicit Channel(FileDescriptor socket, std::unique_ptr<TlsSession> tls = nullptr)
+      : socket_(std::move(socket)), tls_(std::move(tls)) {}
+
+  // Reads once from the socket, through `scratch`, and appends to `plain`: perhaps nothing. With
+  // TLS, this may make output. False: the connection has ended, after what was appended.
+  bool receive(std::span<char> scratch, std::string& plain);
+  // Whether the socket has unread input.
+  bool has_input() const;
+  // Discards the input. False: the connection has ended.
+  bool discard();
+
+  // Sends what it holds, and then takes as much of the pieces as it can, from their byte `taken`
+  // on. Increases `taken`. Returns how many bytes the socket accepted; nullopt: the connection has
+  // ended. It takes nothing before is_established().
+  using Pieces = std::array<std::string_view, 3>;
+  std::optional<std::size_t> send(Pieces pieces, std::size_t& taken);
+  // Bytes of TLS that the socket has not accepted yet. Call send() when it has room.
+  std::size_t held() const { return tls_ ? tls_->output().size() : 0; }
+  // Shuts down the sending direction. The other side can still read what was sent.
+  void end_output();
+  // From now on close() drops unsent bytes. Otherwise the system would keep them for minutes.
+  void drop_output();
+  void close();
+
+  bool is_open() const { return socket_.is_open(); }
+  bool is_established() const { return !tls_ || tls_->is_established(); }
+  int socket() const { return socket_.get(); }
+  TlsSession* tls() const { return tls_.get(); }
+
+ private:
+  std::optional<std::size_t> send_plain(const Pieces& pieces);
+  bool send_held(std::size_t& count);
+  void say_goodbye();
+
+  FileDescriptor socket_;
+  std::unique_ptr<TlsSession> tls_;
+};
+
+}  // namespace vesper::net

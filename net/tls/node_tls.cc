@@ -1,0 +1,91 @@
+#include "net/tls/node_tls.h"
+
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <sys/stat.h>
+
+namespace vesper::net {
+
+namespace {
+
+// A new certificate may become valid a little later, without another change of its file.
+constexpr std::chrono::seconds kReloadPause{1};
+
+// HTTP/2 is only for gRPC here, whose clients offer nothing else. Browsers and curl offer both.
+int choose_protocol(SSL*, const unsigned char** chosen, unsigned char* size,
+                    const unsigned char* offered, unsigned offered_size, void*) {
+  static constexpr unsigned char kOwn[] = "\x08http/1.1\x02h2";
+  const int found = ::SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, kOwn,
+                                            sizeof kOwn - 1, offered, offered_size);
+  return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
+// Judges the context's own certificate as another node would.
+Status check_own_certificate(SSL_CTX& context, const std::string& host) {
+  X509* const own = ::SSL_CTX_get0_certificate(&context);
+  VESPER_TRY(check_is_node(own, host));
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(&context, &chain);
+  const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> check(::X509_STORE_CTX_new(),
+                                                                         ::X509_STORE_CTX_free);
+  VESPER_CHECK(check != nullptr &&
+               ::X509_STORE_CTX_init(check.get(), ::SSL_CTX_get_cert_store(&context), own, chain) ==
+                   1);
+  ::X509_STORE_CTX_set_purpose(check.get(), X509_PURPOSE_SSL_SERVER);
+  if (::X509_verify_cert(check.get()) == 1) return {};
+  const char* const why = ::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(check.get()));
+  return Error{ErrorCode::kInvalid, std::string("is not valid, or of another authority: ") + why};
+}
+
+}  // namespace
+
+Status NodeTls::load() {
+  versions_ = look_at_files();  // first, so that no change is missed
+  auto made = make_context(options_.files);
+  if (!made.ok()) return made.error();
+  SSL_CTX& context = *made.value();
+  if (const Status own = check_own_certificate(context, host_); !own.ok()) {
+    return Error{ErrorCode::kInvalid,
+                 "the certificate " + options_.files.certificate + " " + own.error().message};
+  }
+  if (!options_.serves_anonymous)
+    ::SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  ::SSL_CTX_set_alpn_select_cb(&context, choose_protocol, nullptr);
+  context_ = std::move(made.value());
+  return {};
+}
+
+NodeTls::Versions NodeTls::look_at_files() const {
+  const auto version_of = [](const std::string& file) -> Versions::value_type {
+    struct stat info {};
+    ::stat(file.c_str(), &info);
+    return {static_cast<std::int64_t>(info.st_ino), info.st_ctim.tv_sec, info.st_ctim.tv_nsec};
+  };
+  const TlsFiles& files = options_.files;
+  return {version_of(files.authority), version_of(files.certificate), version_of(files.key)};
+}
+
+// While the files cannot be used, as between the copies of a key and its certificate, the old stay.
+const TlsContext& NodeTls::context() {
+  const auto now = std::chrono::steady_clock::now();
+  if (look_at_files() == versions_ && (failure_.empty() || now < retry_at_)) return context_;
+  const Status loaded = load();
+  if (loaded.ok()) {
+    failure_.clear();
+    logger_.line(LogLevel::kInfo, "has read its certificates again");
+  } else if (std::exchange(failure_, loaded.error().message) != loaded.error().message) {
+    logger_.line(LogLevel::kWarning, "keeps its old certificates: " + failure_);
+  }
+  retry_at_ = now + kReloadPause;
+  return context_;
+}
+
+std::unique_ptr<TlsSession> NodeTls::answer() {
+  return std::make_unique<TlsSession>(*context());
+}
+
+std::unique_ptr<TlsSession> NodeTls::call(const std::string& host) {
+  return std::make_unique<TlsSession>(*context(), host, "http/1.1");
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,47 @@
+// The certificate of one node, its key and its authorities. It begins the TLS of the node's
+// connections, and first reads the files again if one has changed. Only the loop's thread calls it.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "net/logger.h"
+#include "net/tls/certificates.h"
+#include "net/tls/session.h"
+
+namespace vesper::net {
+
+class NodeTls {
+ public:
+  struct Options {
+    TlsFiles files;
+    bool serves_anonymous = false;  // clients need no certificate
+  };
+  // `host`: that of this node's address. The logger must outlive it.
+  NodeTls(Options options, std::string host, Logger& logger)
+      : options_(std::move(options)), host_(std::move(host)), logger_(logger) {}
+  // Call first. Errors: kInvalid, if the other nodes would not accept this one.
+  Status load();
+
+  std::unique_ptr<TlsSession> answer();
+  std::unique_ptr<TlsSession> call(const std::string& host);
+  // It never changes, so other threads may keep and use it.
+  const TlsContext& context();
+
+ private:
+  // Of each file: its inode and the time of its last change.
+  using Versions = std::array<std::array<std::int64_t, 3>, 3>;
+  Versions look_at_files() const;
+
+  const Options options_;
+  const std::string host_;
+  Logger& logger_;
+  TlsContext context_;
+  Versions versions_{};  // at the last attempt to load
+  std::string failure_;  // of that attempt
+  std::chrono::steady_clock::time_point retry_at_;
+};
+
+}  // namespace vesper::net

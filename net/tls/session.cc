@@ -1,0 +1,124 @@
+#include "net/tls/session.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <array>
+#include <utility>
+
+#include "net/tls/certificates.h"
+
+namespace vesper::net {
+
+// Each costs as much as a whole request, and thousands fit into one read.
+constexpr int kKeyUpdatesAtOnce = 8;
+
+// OpenSSL reads input_ and appends to output_.
+struct TlsSession::Callbacks {
+  static TlsSession& self(BIO* bio) { return *static_cast<TlsSession*>(::BIO_get_data(bio)); }
+
+  static int read(BIO* bio, char* to, std::size_t most, std::size_t* count) {
+    std::string_view& input = self(bio).input_;
+    if (!self(bio).problem_.empty()) input = {};
+    BIO_clear_retry_flags(bio);
+    if (input.empty()) BIO_set_retry_read(bio);
+    *count = input.copy(to, most);
+    input.remove_prefix(*count);
+    return *count > 0 ? 1 : 0;
+  }
+  static int write(BIO* bio, const char* bytes, std::size_t size, std::size_t* count) {
+    self(bio).output_.append(bytes, *count = size);
+    return 1;
+  }
+  static long control(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
+  static void on_event(const SSL* ssl, int where, int value) {
+    TlsSession& session = self(::SSL_get_rbio(ssl));
+    if ((where & SSL_CB_HANDSHAKE_DONE) != 0) session.is_handshake_done_ = true;
+    if (session.problem_.empty()) session.problem_ = problem_in(*ssl, where, value);
+  }
+  static void on_message(int is_written, int, int type, const void* bytes, std::size_t, SSL* ssl,
+                         void*) {
+    if (is_written != 0 || type != SSL3_RT_HANDSHAKE ||
+        *static_cast<const char*>(bytes) != SSL3_MT_KEY_UPDATE)
+      return;
+    TlsSession& session = self(::SSL_get_rbio(ssl));
+    if (++session.key_updates_ > kKeyUpdatesAtOnce) session.problem_ = "updates its keys too often";
+  }
+
+  static BIO_METHOD* make_method() {
+    BIO_METHOD* const method = ::BIO_meth_new(BIO_TYPE_SOURCE_SINK, "vesper");
+    VESPER_CHECK(method != nullptr);
+    ::BIO_meth_set_read_ex(method, read);
+    ::BIO_meth_set_write_ex(method, write);
+    ::BIO_meth_set_ctrl(method, control);
+    return method;
+  }
+};
+
+TlsSession::TlsSession(SSL_CTX& context) : ssl_(::SSL_new(&context), ::SSL_free) {
+  static BIO_METHOD* const method = Callbacks::make_method();
+  BIO* const bio = ::BIO_new(method);
+  VESPER_CHECK(ssl_ != nullptr && bio != nullptr);
+  ::BIO_set_data(bio, this);
+  ::BIO_set_init(bio, 1);
+  ::SSL_set_bio(ssl_.get(), bio, bio);
+  ::SSL_set_info_callback(ssl_.get(), Callbacks::on_event);
+  ::SSL_set_msg_callback(ssl_.get(), Callbacks::on_message);
+  ::SSL_set_accept_state(ssl_.get());
+}
+
+TlsSession::TlsSession(SSL_CTX& context, const std::string& host, std::string_view protocol)
+    : TlsSession(context) {
+  SSL* const ssl = ssl_.get();
+  ::SSL_set_connect_state(ssl);
+  expect_host(host, *::SSL_get0_param(ssl));
+  if (::X509_VERIFY_PARAM_get0_host(::SSL_get0_param(ssl), 0) != nullptr)
+    ::SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
+               const_cast<char*>(host.c_str()));
+  const std::string list = static_cast<char>(protocol.size()) + std::string(protocol);
+  ::SSL_set_alpn_protos(ssl, reinterpret_cast<const unsigned char*>(list.data()),
+                        static_cast<unsigned>(list.size()));
+  ::SSL_do_handshake(ssl);
+  ::ERR_clear_error();
+}
+
+bool TlsSession::decrypt(std::string_view bytes, std::string& plain) {
+  if (!std::exchange(has_heard_, true) && bytes[0] != SSL3_RT_HANDSHAKE &&
+      bytes[0] != SSL3_RT_ALERT) {
+    is_plain_text_ = true;
+    problem_ = "does not speak TLS";
+  }
+  key_updates_ = 0;
+  std::array<char, SSL3_RT_MAX_PLAIN_LENGTH> record;
+  for (input_ = bytes; !input_.empty() && problem_.empty();) {
+    ::ERR_clear_error();
+    const int count = ::SSL_read(ssl_.get(), record.data(), record.size());
+    if (count > 0) {
+      plain.append(record.data(), static_cast<std::size_t>(count));
+      continue;
+    }
+    const int error = ::SSL_get_error(ssl_.get(), count);
+    if (error == SSL_ERROR_ZERO_RETURN) return false;
+    if (error != SSL_ERROR_WANT_READ && problem_.empty())
+      problem_ = "does not speak TLS as expected: " + openssl_error();
+  }
+  return problem_.empty();
+}
+
+void TlsSession::encrypt(std::string_view plain) {
+  std::size_t count = 0;
+  if (::SSL_write_ex(ssl_.get(), plain.data(), plain.size(), &count) != 1)
+    problem_ = "cannot be written to: " + openssl_error();
+}
+
+void TlsSession::say_goodbye() {
+  if (is_established() && ::SSL_shutdown(ssl_.get()) < 0) ::ERR_clear_error();
+}
+
+Status TlsSession::check_other_is_node(const std::string& host) const {
+  VESPER_CHECK(is_handshake_done_ && ::SSL_get_verify_result(ssl_.get()) == X509_V_OK);
+  return check_is_node(::SSL_get0_peer_certificate(ssl_.get()), host);
+}
+
+}  // namespace vesper::net

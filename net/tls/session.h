@@ -1,0 +1,53 @@
+// TLS on one connection, as a filter of bytes: it has no socket, and never waits. Channel owns it.
+#pragma once
+
+#include <openssl/types.h>
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "core/base/result.h"
+
+namespace vesper::net {
+
+class TlsSession {
+ public:
+  // The side that answers.
+  explicit TlsSession(SSL_CTX& context);
+  // The side that calls. `protocol`: for ALPN.
+  TlsSession(SSL_CTX& context, const std::string& host, std::string_view protocol);
+  TlsSession(const TlsSession&) = delete;
+  TlsSession& operator=(const TlsSession&) = delete;
+
+  // Takes one byte or more, and appends every whole record to `plain`. So nothing that could be
+  // read stays in here, where no poll of the socket would find it. False: the session is over.
+  bool decrypt(std::string_view bytes, std::string& plain);
+  // Requires: is_established().
+  void encrypt(std::string_view plain);
+  void say_goodbye();
+  // What the owner must send.
+  std::string& output() { return output_; }
+
+  // The handshake is done, and nothing has failed since.
+  bool is_established() const { return is_handshake_done_ && problem_.empty(); }
+  // Why it is over, as words that follow the other side's name. Empty: it said goodbye.
+  const std::string& problem() const { return problem_; }
+  // The other side's first byte was not one of TLS.
+  bool is_plain_text() const { return is_plain_text_; }
+  // As check_is_node, for the other side.
+  Status check_other_is_node(const std::string& host) const;
+
+ private:
+  struct Callbacks;
+  std::string_view input_;  // valid during decrypt()
+  int key_updates_ = 0;     // in that input
+  std::string output_;
+  std::string problem_;
+  bool has_heard_ = false;
+  bool is_plain_text_ = false;
+  bool is_handshake_done_ = false;
+  const std::unique_ptr<SSL, void (*)(SSL*)> ssl_;
+};
+
+}  // namespace vesper::net
