@@ -281,7 +281,7 @@ def a_wrong_ip_list_is_named_by_file_and_line(programs):
             (f"{first}\nhttp://127.0.0.1:99999\n", 2, "an invalid port"),
             (f"{first}\nhttp://127.0.0.1:0\n", 2, "port 0"),
             (f"{first}\n{first}", 2, "a repeated line"),
-            (f"https://127.0.0.1:5000\n{first}", 1, "https"),
+            (f"https://127.0.0.1:5000\n{first}", 2, "only some with TLS"),
             (f"{first}\nhttp://127.0.0.1:5001/path\n", 2, "a path"),
         ]
         for text, line, why in cases:

@@ -108,7 +108,7 @@ def statuses_tell_success_fail_usage_and_no_node(programs):
             (["127.0.0.1:1", "k"], 2), (["get", "nowhere", "k"], 2), (["dance"], 2),
             (["http://127.0.0.1:99999", "k"], 2), (["http://127.0.0.1:0", "k"], 2),
             (["http://127.0.0.1/x:5000", "k"], 2), (["http://127.0.0.1 :5000", "k"], 2),
-            (["http://a b:5000", "k"], 2), (["https://127.0.0.1:5000", "k"], 2),
+            (["http://a b:5000", "k"], 2), (["httpx://127.0.0.1:5000", "k"], 2),
             (["cluster", "--dir", "/nowhere", "--base-port", "65533"], 2),
             (["bench", at, "--op", "dance"], 2), (["--help"], 0), ([at, "--help"], 0),
             (["get", "--help"], 0), (["put", "-h"], 0), ([at, "k", "--timeout", "1000"], 0),
