@@ -25,6 +25,8 @@ constexpr const char* kLockName = "lock";
 constexpr std::size_t kZerosBytes = 32 * 1024;
 // The disk gets the zeros in such parts. Syncs of the log would wait behind a whole segment.
 constexpr std::size_t kWriteBackBytes = 1024 * 1024;
+// What is durable leaves the system's cache in such parts.
+constexpr std::uint64_t kUncacheBytes = 1024 * 1024;
 constexpr std::size_t kReadPieceBytes = 64 * 1024;
 
 Error io_error(const std::string& operation, const std::string& name, int error = errno) {
@@ -147,8 +149,7 @@ class Executor {
       VESPER_TRY(write_at(file.get(), op.name, ByteView(zeros).first(count), at));
       if ((at + count) % kWriteBackBytes == 0) VESPER_TRY(write_back(file.get(), op.name));
     }
-    open_name_ = op.name;
-    open_ = std::move(file);
+    open_ = {op.name, std::move(file)};
     return {};
   }
 
@@ -164,17 +165,18 @@ class Executor {
   Status run(const storage::WriteFile& op) {
     VESPER_TRY(use(op.name));
     // Not fstat: after it, newer kernels update the file's time stamp with every write.
-    const off_t size = ::lseek(open_.get(), 0, SEEK_END);
+    const off_t size = ::lseek(open_.file.get(), 0, SEEK_END);
     if (size < 0) return io_error("write", op.name);
     if (op.offset + op.bytes.size() > static_cast<std::uint64_t>(size)) {
       return Error{ErrorCode::kIo, "write " + op.name + ": the file has become shorter"};
     }
-    return write_at(open_.get(), op.name, op.bytes, op.offset);
+    open_.written_to = op.offset + op.bytes.size();
+    return write_at(open_.file.get(), op.name, op.bytes, op.offset);
   }
 
   Status run(storage::ReadFile& op) {
     VESPER_TRY(use(op.name));
-    return read_at(open_.get(), op.name, op.bytes, op.offset);
+    return read_at(open_.file.get(), op.name, op.bytes, op.offset);
   }
 
   Status run(const storage::RenameFile& op) {
@@ -198,9 +200,19 @@ class Executor {
   Status run(const storage::SyncFile& op) {
     VESPER_TRY(use(op.name));
     const auto began = std::chrono::steady_clock::now();
-    if (::fdatasync(open_.get()) != 0) return io_error("sync", op.name);
+    if (::fdatasync(open_.file.get()) != 0) return io_error("sync", op.name);
     syncs_.add(std::chrono::steady_clock::now() - began);
+    uncache();
     return {};
+  }
+
+  // A node rarely reads what it wrote. In the cache it would take memory from other programs, and
+  // each write would need new pages.
+  void uncache() {
+    const std::uint64_t end = open_.written_to / kUncacheBytes * kUncacheBytes;
+    if (end <= open_.cached_from) return;
+    const auto from = static_cast<off_t>(std::exchange(open_.cached_from, end));
+    ::posix_fadvise(open_.file.get(), from, static_cast<off_t>(end) - from, POSIX_FADV_DONTNEED);
   }
 
   Status run(const storage::SyncDirectory&) {
@@ -209,22 +221,25 @@ class Executor {
   }
 
   Status use(const std::string& name) {
-    if (open_.is_open() && open_name_ == name) return {};
+    if (open_.name == name) return {};
     FileDescriptor file(::openat(directory_, name.c_str(), O_RDWR | O_CLOEXEC));
     if (!file.is_open()) return io_error("open", name);
-    open_ = std::move(file);
-    open_name_ = name;
+    open_ = {name, std::move(file)};
     return {};
   }
   void forget(const std::string& name) {
-    if (open_name_ == name) open_.close();
+    if (open_.name == name) open_ = {};
   }
 
   int directory_;
   const std::string& name_;
   Histogram& syncs_;
-  FileDescriptor open_;
-  std::string open_name_;
+  struct {
+    std::string name;  // empty: none
+    FileDescriptor file;
+    std::uint64_t written_to = 0;  // the end of the last write
+    std::uint64_t cached_from = 0;
+  } open_;
 };
 
 Status make_directory(const std::string& directory) {

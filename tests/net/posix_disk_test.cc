@@ -2,7 +2,10 @@
 
 #include <doctest/doctest.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -111,6 +114,28 @@ TEST_CASE("files are created, written, renamed, removed, and read after a restar
   REQUIRE(bytes.ok());
   CHECK(bytes.value().text().substr(8, 9) == std::string_view("\0\0hello\0\0", 9));
   CHECK(bytes.value().text().substr(4997) == std::string_view("\0zz", 3));
+}
+
+TEST_CASE("what is durable leaves the system's cache, and can still be read") {
+  constexpr std::size_t kSize = 8 * 1024 * 1024;
+  const std::vector<std::byte> bytes(kSize, std::byte{7});
+  TemporaryDirectory directory;
+  TestDisk test(directory.path());
+
+  REQUIRE(test.run({CreateFile{"a", kSize}, WriteFile{"a", 0, bytes}, SyncFile{"a"}}).status.ok());
+
+  const net::FileDescriptor file(::open((directory.path() + "/a").c_str(), O_RDONLY));
+  void* const mapped = ::mmap(nullptr, kSize, PROT_READ, MAP_SHARED, file.get(), 0);
+  std::vector<unsigned char> is_cached(kSize / static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)));
+  REQUIRE(::mincore(mapped, kSize, is_cached.data()) == 0);
+  ::munmap(mapped, kSize);
+  struct statfs system {};
+  REQUIRE(::fstatfs(file.get(), &system) == 0);
+  // Other file systems may ignore the advice, and some have no disk.
+  if (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC)
+    CHECK(std::count(is_cached.begin(), is_cached.end(), 0) > std::ssize(is_cached) / 2);
+  const DiskDone done = test.run({storage::ReadFile{"a", 0, std::vector<std::byte>(kSize)}});
+  CHECK(std::get<storage::ReadFile>(done.batch.ops.front()).bytes == bytes);
 }
 
 TEST_CASE("creating an existing file fills it with zeros") {
