@@ -21,8 +21,7 @@ class HttpReader {
   // kMore: more bytes are needed. kRefused: send take_refusal(), then close the connection.
   enum class Got : std::uint8_t { kMore, kHead, kWhole, kRefused };
 
-  void append(std::string_view bytes) { buffer_.append(bytes); }
-  // The same, for a caller that appends itself.
+  // Append to it what arrives.
   std::string& input() { return buffer_; }
   // Whether any unparsed bytes are buffered.
   bool has_bytes() const { return at_ < buffer_.size(); }

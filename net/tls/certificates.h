@@ -23,9 +23,9 @@ struct TlsFiles {
 // for other servers too, and those must not pass as nodes.
 inline constexpr const char* kNodeUnit = "vesper node";
 
+using TlsContext = std::shared_ptr<SSL_CTX>;
 // Its connections show the certificate, and verify the other side's. Errors: kInvalid, naming the
 // file.
-using TlsContext = std::shared_ptr<SSL_CTX>;
 Result<TlsContext> make_context(const TlsFiles& files);
 // The same for a context that a library has made. If the certificate is a node's, the other side's
 // must be one too.

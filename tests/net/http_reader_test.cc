@@ -30,7 +30,7 @@ std::vector<std::string> requests_of(std::string_view text, std::size_t piece) {
     }
     if (got == Got::kMore) {
       if (text.empty()) return requests;
-      reader.append(text.substr(0, piece));
+      reader.input().append(text.substr(0, piece));
       text.remove_prefix(std::min(piece, text.size()));
       continue;
     }
@@ -80,7 +80,7 @@ TEST_CASE("a bad request is refused however its bytes are split") {
 TEST_CASE("the bytes after an upgrade request are left for the new protocol") {
   const net::HttpLimits limits;
   net::HttpReader reader(limits);
-  reader.append(
+  reader.input().append(
       "GET /peer HTTP/1.1\r\nHost: h\r\nConnection: keep-alive, Upgrade\r\nUpgrade: "
       "x/1\r\n\r\nrest");
   REQUIRE(reader.read_head() == Got::kHead);
@@ -90,7 +90,7 @@ TEST_CASE("the bytes after an upgrade request are left for the new protocol") {
   CHECK(reader.waiting().empty());
 
   // Without "Connection: Upgrade" the header is ignored.
-  reader.append("GET /peer HTTP/1.1\r\nHost: h\r\nUpgrade: x/1\r\n\r\n");
+  reader.input().append("GET /peer HTTP/1.1\r\nHost: h\r\nUpgrade: x/1\r\n\r\n");
   REQUIRE(reader.read_head() == Got::kHead);
   CHECK(reader.head().upgrade.empty());
 }
