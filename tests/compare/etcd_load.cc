@@ -1,6 +1,7 @@
 // A light load generator for etcd's gRPC API, on one thread. Each client has its own connection and
 // one request in progress. Every reply is checked. Prints one line of JSON.
-//   etcd_load IPV4:PORT OP CLIENTS SECONDS KEYS [PREFIX [FILE]]
+//   etcd_load IPV4:PORT[,...] OP CLIENTS SECONDS KEYS [PREFIX [FILE]]
+// The clients take the addresses in turn.
 // OP: `put`, `get`; `fill` puts each key once; `grant` makes leases 1 to KEYS for PREFIX
 // seconds; `renew` keeps them alive, and `renew-many` with 16 in progress for each client; `watch`
 // gives each client one key, whose values are the times of their puts. FILE gets the start and end
@@ -19,6 +20,7 @@
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 #include <random>
+#include <sstream>
 #include <vector>
 
 namespace {
@@ -45,6 +47,17 @@ nghttp2_nv header(const char* name, const char* value) {
   };
   return {bytes(name), bytes(value), std::strlen(name), std::strlen(value),
           NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
+}
+
+std::vector<sockaddr_in> addresses_in(const char* list) {
+  std::vector<sockaddr_in> all;
+  std::istringstream in(list);
+  for (std::string host, port; std::getline(in, host, ':') && std::getline(in, port, ',');) {
+    all.push_back(
+        {AF_INET, htons(static_cast<std::uint16_t>(std::stoi(port))), {::inet_addr(host.c_str())}});
+  }
+  require(!all.empty(), "no address");
+  return all;
 }
 
 // Nullptr: plain text.
@@ -248,17 +261,14 @@ void take_stream(Client& client, bool is_watch, Results& results) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  require(argc >= 6, "usage: IPV4:PORT OP CLIENTS SECONDS KEYS [PREFIX [FILE]]");
-  const std::string address = argv[1];
+  require(argc >= 6, "usage: IPV4:PORT[,...] OP CLIENTS SECONDS KEYS [PREFIX [FILE]]");
+  const std::vector<sockaddr_in> members = addresses_in(argv[1]);
   const std::string op = argv[2];
   const std::uint64_t keys = std::stoull(argv[5]);
-  const std::size_t colon = address.find(':');
-  const sockaddr_in to{AF_INET,
-                       htons(static_cast<std::uint16_t>(std::stoi(address.substr(colon + 1)))),
-                       {::inet_addr(address.substr(0, colon).c_str())}};
   const int epoll = ::epoll_create1(0);
   std::deque<Client> clients;
-  while (clients.size() < std::stoull(argv[3])) clients.emplace_back(to, epoll);
+  while (clients.size() < std::stoull(argv[3]))
+    clients.emplace_back(members[clients.size() % members.size()], epoll);
 
   const std::int64_t start = now_ns();
   const std::int64_t end = start + std::stoll(argv[4]) * 1'000'000'000;
