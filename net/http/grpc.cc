@@ -35,17 +35,6 @@ nghttp2_nv header(std::string_view name, std::string_view value, bool is_constan
   return {bytes(name), bytes(value), name.size(), value.size(), static_cast<std::uint8_t>(flags)};
 }
 
-nghttp2_mem allocator_of(NearMemory& memory) {
-  static constexpr auto kAt = [](void* self) { return static_cast<NearMemory*>(self); };
-  return {&memory, [](std::size_t size, void* self) { return kAt(self)->allocate(size); },
-          [](void* given, void* self) { kAt(self)->free(given); },
-          [](std::size_t count, std::size_t size, void* self) {
-            void* const given = kAt(self)->allocate(count * size);
-            return given == nullptr ? nullptr : std::memset(given, 0, count * size);
-          },
-          [](void* given, std::size_t size, void* self) { return kAt(self)->resize(given, size); }};
-}
-
 std::string percent_encoded(std::string_view text) {
   std::string encoded;
   for (const char c : text) {
@@ -216,8 +205,7 @@ GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
   nghttp2_option_set_no_closed_streams(options, 1);
   // etcd's own client sends an :authority that is not a host, which these checks would refuse.
   nghttp2_option_set_no_http_messaging(options, 1);
-  nghttp2_mem allocator = allocator_of(memory_);
-  VESPER_CHECK(nghttp2_session_server_new3(&session_, callbacks, this, options, &allocator) == 0);
+  VESPER_CHECK(nghttp2_session_server_new2(&session_, callbacks, this, options) == 0);
   nghttp2_session_callbacks_del(callbacks);
   nghttp2_option_del(options);
   const nghttp2_settings_entry settings[] = {{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kStreams},

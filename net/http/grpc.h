@@ -9,7 +9,6 @@
 
 #include "net/http/clients.h"
 #include "net/http/message.h"
-#include "net/http/near_memory.h"
 
 struct nghttp2_session;
 
@@ -114,8 +113,6 @@ class GrpcSession {
   GrpcSession(const GrpcSession&) = delete;
   GrpcSession& operator=(const GrpcSession&) = delete;
 
-  // Call a moment before receive() or produce(), to make them faster.
-  void prefetch() const { memory_.prefetch(); }
   // False: close the connection at once.
   bool receive(std::string_view bytes);
   // Appends frames until `out` has about `bytes` bytes. False: close the connection at once.
@@ -173,7 +170,6 @@ class GrpcSession {
   std::size_t waiting_ = 0;  // calls in that state, and dialogs
   LoopTime progress_at_;     // when the client last took a part of a long reply
   LoopTime expires_at_ = kNever;
-  NearMemory memory_;
 };
 
 }  // namespace vesper::net

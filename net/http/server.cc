@@ -254,7 +254,6 @@ void HttpServer::on_bytes(HttpConnection& connection) {
     if (!connection.channel.discard()) end(connection);
     return;
   }
-  if (connection.grpc) connection.grpc->prefetch();
   if (!receive(connection)) return;
   switch (connection.state) {
     case State::kHead:
@@ -321,7 +320,6 @@ void HttpServer::end_round() {
       if (i == touched_.size()) break;
     }
     touched_[i]->is_touched = false;
-    if (i + 1 < touched_.size() && touched_[i + 1]->grpc) touched_[i + 1]->grpc->prefetch();
     if (touched_[i]->is_open()) flush(*touched_[i]);
   }
   touched_.clear();
