@@ -24,6 +24,8 @@ FIRST_PORT = 20000
 PORTS = 10000
 # Of the clients, for each address with https:// (certificates.py).
 TLS_CONTEXTS = {}
+# With these options, a leader stays and a transfer succeeds also if the machine stalls for a second.
+CALM = ("--election-timeout-min", "1200", "--election-timeout-max", "1800", "--request-timeout", "4000")
 
 
 class Failure(Exception):

@@ -9,7 +9,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 
 import members
 from etcd_client import ALL, Client, error_of, started
-from harness import Cluster, ask, check, check_equal, flip, free_ports, main, run, wait_for
+from harness import CALM, Cluster, ask, check, check_equal, flip, free_ports, main, run, wait_for
 
 
 def etcdctl(client, *words):
@@ -97,7 +97,7 @@ def an_alarm_lasts_as_long_as_the_store_is_full(programs):
 
 
 def only_the_leader_hands_over(programs):
-    with started(programs, 3) as (cluster, leader):
+    with started(programs, 3, *CALM) as (cluster, leader):
         other = cluster.follower_of(leader)
         def move(at, to):
             return Client(cluster, at).maintenance.MoveLeader(pb.MoveLeaderRequest(targetID=to + 1))

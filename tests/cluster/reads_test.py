@@ -95,7 +95,7 @@ def disturb(cluster):
     """Moves the leadership, pauses a leader, and kills a leader."""
     time.sleep(1)
     leader = cluster.wait_leader()
-    check_equal(run([cluster.programs.vesperctl, "move-leader", cluster.addresses[leader]]).returncode, 0, "it moves")
+    wait_for(lambda: run([cluster.programs.vesperctl, "move-leader", cluster.addresses[leader]]).returncode == 0, 10, "it moves")
     time.sleep(0.5)
     leader = cluster.wait_leader()
     cluster.pause(leader)

@@ -20,11 +20,9 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 
 from certificates import Authority, SecureCluster, must
 from etcd_client import ALL, Client
-from harness import ask, check, check_equal, get, main, put, run, wait_for
+from harness import CALM, ask, check, check_equal, get, main, put, run, wait_for
 
 BOTH = "serverAuth,clientAuth"
-# The leader stays also on a busy machine.
-CALM = ("--election-timeout-min", "1200", "--election-timeout-max", "1800", "--request-timeout", "4000")
 
 
 @contextlib.contextmanager

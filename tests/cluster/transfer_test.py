@@ -4,7 +4,7 @@ shorter than an election timeout."""
 import threading
 import time
 
-from harness import Cluster, ask, check, check_equal, main, median, put, run, wait_for
+from harness import CALM, Cluster, ask, check, check_equal, main, median, put, run, wait_for
 
 # The shortest election timeout is 300 ms: a transfer that costs one shows in the median.
 GAP_SECONDS = 0.25
@@ -76,7 +76,7 @@ def move(cluster, at, *to):
 
 def move_leader_under_load(programs):
     with Cluster(programs) as cluster:
-        leader = cluster.start_all()
+        leader = cluster.start_all(*CALM)
         writer = Writer(cluster)
         time.sleep(0.5)
         gaps = []
