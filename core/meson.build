@@ -14,7 +14,7 @@ core_sources = files(
   'storage/wal_format.cc', 'storage/wal_recovery.cc', 'storage/wal_salvage.cc', 'storage/wal_space.cc',
   'store/command.cc', 'store/execution.cc', 'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc',
   'store/operation_words.cc', 'store/origins.cc', 'store/record.cc', 'store/sessions.cc', 'store/state_machine.cc',
-  'store/change_reader.cc', 'store/store.cc', 'store/table.cc',
+  'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc',
 )
 core_lib = static_library('vesper_core', core_sources,
   include_directories: root, dependencies: [fmt, isal, xxhash])

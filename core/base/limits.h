@@ -16,13 +16,17 @@ inline constexpr std::size_t kValueBytes = 1024 * 1024;
 inline constexpr std::size_t kOperationBytes = (1536 + 32) * 1024;
 // One entry's payload: the longest operation, plus its framing. A longer record from a peer or a
 // disk is refused before any memory is allocated for it.
-inline constexpr std::size_t kEntryPayloadBytes = kOperationBytes + 128;
+inline constexpr std::size_t kEntryPayloadBytes = kOperationBytes + 512;
 // The compares of a transaction, and each of its branches, counted through the nesting. And all
 // its compares and operations together. More: it fails with too many operations.
 inline constexpr std::size_t kTransactionOperations = 128;
 inline constexpr std::size_t kTransactionParts = 1024;
 // A lease's time to live. Longer: the grant fails.
 inline constexpr std::int64_t kLeaseSeconds = 9'000'000'000;
+// The name of a user or a role, and what verifies a password. Longer: it fails as too large.
+inline constexpr std::size_t kNameBytes = 256;
+// All users, roles and permissions, as in a snapshot. Full: changes that add to them fail.
+inline constexpr std::size_t kRulesBytes = 1024 * 1024;
 // The memory of the current keys. Full: writes that need more fail.
 inline constexpr std::uint64_t kStoreMemory = std::uint64_t{4} << 30;
 // The memory of their older versions. Full: the leader compacts the oldest.

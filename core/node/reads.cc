@@ -4,10 +4,11 @@
 
 namespace vesper::node {
 
-void Reads::add(RequestId request, ByteView operation, kv::Access access) {
+void Reads::add(RequestId request, ByteView operation, kv::Access access, kv::Caller caller) {
   const Instant now = running_.node().now();
   Read read{request, SharedBytes::copy_of(operation),
-            now + running_.node().config().store.call_timeout, next_batch_};
+            now + running_.node().config().store.call_timeout, next_batch_,
+            kv::KeptCaller::of(caller)};
   expires_at_ = std::min(expires_at_, read.deadline);
   if (access == kv::Access::kLocalRead) return ready_.push_back(std::move(read));
   waiting_.push_back(std::move(read));
@@ -73,6 +74,7 @@ void Reads::begin(Read read, kv::Work& work) {
   VESPER_CHECK(!kv::decode_operation(read.operation.view(), operation));
   work.spend_decoding(read.operation.size());
   execution_.begin(std::move(operation), running_.machine().store());
+  execution_.check_rights(read.caller.view(), running_.machine().store());
   const std::uint64_t share = running_.node().config().store.slice_keys / 8 + 1;
   kv::Work own(share);
   if (running_.machine().read(execution_, own)) {

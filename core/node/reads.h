@@ -20,7 +20,7 @@ class Reads {
   explicit Reads(Running& running) : running_(running) {}
 
   // Requires: the operation is valid and does not write.
-  void add(RequestId request, ByteView operation, kv::Access access);
+  void add(RequestId request, ByteView operation, kv::Access access, kv::Caller caller);
   void cancel(RequestId request) { cancelled_.insert(request); }
   // Call it before Raft's work is collected.
   void ask(Instant now);
@@ -48,6 +48,7 @@ class Reads {
     SharedBytes operation;
     Instant deadline;
     RequestId batch;  // the read index of this batch, or of a later one, will do
+    kv::KeptCaller caller;
   };
   struct LongRead : Read {
     kv::Execution execution;

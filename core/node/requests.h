@@ -16,22 +16,26 @@
 
 namespace vesper::node {
 
-// --- Requests: the caller keeps their strings until on_request returns ---
+// --- Requests: the caller keeps their strings until on_request returns. A user's name is within
+// limits.h. For requests without a kv::Caller, the runtime checks the rights ---
 
 struct Get {
   std::string_view key;  // not empty
   // Answer the read on this node even if it is a follower. The read is still linearizable.
   bool at_follower = false;
+  kv::Caller caller;
 };
 struct Put {
   std::string_view key;  // not empty
   std::string_view value;
   std::optional<kv::IdempotencyKey> once;  // the session, and the number of this request in it
   bool is_json = true;                     // otherwise the value is plain text
+  kv::Caller caller;
 };
 // Any operation on the store. Every member takes it, and waits for a leader if it needs one.
 struct Call {
   std::string_view operation;  // from kv::encode_operation; any bytes are allowed
+  kv::Caller caller;
 };
 // The client of this Call no longer waits. The node stops what it can, and still answers the Call.
 struct Cancel {
@@ -57,6 +61,7 @@ struct Watch {
   WatchId id = 0;
   kv::Interest interest;
   kv::Revision from = 0;  // 0: the next revision
+  kv::Caller caller;
 };
 struct Unwatch {
   RequestId stream;
@@ -131,8 +136,9 @@ struct Watching {
 struct Delivery {
   WatchId id = 0;
   std::vector<kv::Event> events;
-  kv::Revision until = 0;      // with these, it has all its events up to this revision
-  kv::Revision compacted = 0;  // not 0: it has ended, because its next events may be gone
+  kv::Revision until = 0;              // with these, it has all its events up to this revision
+  kv::Revision compacted = 0;          // not 0: it has ended, because its next events may be gone
+  std::optional<kv::Failure> refusal;  // it has ended, because its caller may not read its keys
 };
 struct News {
   std::vector<Delivery> deliveries;

@@ -167,7 +167,7 @@ class Running {
   void take(RequestId id, const KeepAlive& request) { keep_alives_.add(id, request); }
   void take(RequestId id, const auto& for_stream) { watches_.take(id, for_stream); }
   void propose(RequestId id, Waiters::Proposed what);
-  void read(RequestId id, std::string_view key);
+  void read(RequestId id, std::string_view key, kv::Caller caller = {});
   void follow_transfer();
   void serve_snapshots();
 

@@ -34,8 +34,8 @@ void Running::take(RequestId id, const Call& call) {
   if (failure) return node_.waiters().answer(id, Failed{*failure, applied_});
   if (!has_place(id)) return;
   const kv::Access access = kv::access_of(operation);
-  if (access == kv::Access::kWrite) return writes_.add(id, bytes);
-  reads_.add(id, bytes, access);
+  if (access == kv::Access::kWrite) return writes_.add(id, bytes, call.caller);
+  reads_.add(id, bytes, access, call.caller);
 }
 
 void Running::take(RequestId id, const Cancel& cancel) {
@@ -60,7 +60,8 @@ void Running::take(RequestId id, const Put& put) {
   }
   scratch_.clear();
   kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once,
-                 put.is_json ? kv::Form::kJson : kv::Form::kText);
+                 put.is_json ? kv::Form::kJson : kv::Form::kText,
+                 store.users().for_log(put.caller));
   propose(id, Waiters::Proposed::kPut);
 }
 
@@ -113,16 +114,16 @@ void Running::propose(RequestId id, Waiters::Proposed what) {
 void Running::take(RequestId id, const Get& get) {
   VESPER_CHECK(!get.key.empty() && get.key.size() <= limits::kKeyBytes);
   const bool may_follow = get.at_follower && raft_.leader();
-  if (may_follow ? has_place(id) : may_serve(id)) read(id, get.key);
+  if (may_follow ? has_place(id) : may_serve(id)) read(id, get.key, get.caller);
 }
 
 // Begins a linearizable read of this key. An empty key asks for a snapshot instead.
-void Running::read(RequestId id, std::string_view key) {
+void Running::read(RequestId id, std::string_view key, kv::Caller caller) {
   // Read the clock again: the process may have been paused, and the lease may be over.
   const Instant now = node_.now();
   Waiters& waiters = node_.waiters();
   if (!ask_read_index(waiters.next_read(), now)) return waiters.answer(id, Overloaded());
-  waiters.add_read(id, key, now + node_.config().request_timeout);
+  waiters.add_read(id, key, now + node_.config().request_timeout, caller);
 }
 
 bool Running::ask_read_index(RequestId read, Instant now) {

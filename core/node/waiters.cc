@@ -1,13 +1,22 @@
 #include "core/node/waiters.h"
 
+#include "core/store/rights.h"
+
 namespace vesper::node {
 
 namespace {
 
 Answer answer_of(Waiters::Proposed what, Index index, kv::Verdict verdict) {
+  if (verdict == kv::Verdict::kDenied) return Failed{kv::Failure::kDenied, index};
   if (kv::is_refusal(verdict)) return PutRefused{verdict};
   if (what == Waiters::Proposed::kPut) return PutDone();
   return Registered{SessionId(index.value())};
+}
+
+std::optional<kv::Failure> refusal_to_get(std::string_view key, const kv::KeptCaller& caller,
+                                          const kv::Store& store) {
+  if (!store.users().is_enabled()) return std::nullopt;
+  return kv::refusal_of({kv::Range{{key, {}}}}, caller.view(), store);
 }
 
 }  // namespace
@@ -23,8 +32,9 @@ void Waiters::add_proposal(RequestId request, Proposed what, LogPosition positio
   proposals_.push_back({request, what, position, deadline});
 }
 
-void Waiters::add_read(RequestId request, std::string_view key, Instant deadline) {
-  reads_.push_back({request, std::string(key), deadline});
+void Waiters::add_read(RequestId request, std::string_view key, Instant deadline,
+                       kv::Caller caller) {
+  reads_.push_back({request, std::string(key), deadline, kv::KeptCaller::of(caller)});
 }
 
 void Waiters::add(Pending what, RequestId request, Instant deadline) {
@@ -69,6 +79,9 @@ void Waiters::serve_reads(Index applied, const kv::Store& store) {
     if (read != nullptr && read->key.empty()) {
       is_snapshot_wanted_ = true;
       answer_read(*read, SnapshotPromised{applied});
+    } else if (const auto why =
+                   read ? refusal_to_get(read->key, read->caller, store) : std::nullopt) {
+      answer_read(*read, Failed{*why, applied});
     } else if (read != nullptr) {
       const kv::Record* found = store.get(read->key);
       answer_read(*read, found == nullptr

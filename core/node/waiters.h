@@ -42,7 +42,7 @@ class Waiters {
   // The id to use when asking Raft for the next read.
   RequestId next_read() const { return RequestId(first_read_ + reads_.size()); }
   // Requires: Raft was asked for next_read(). An empty key asks for a snapshot.
-  void add_read(RequestId request, std::string_view key, Instant deadline);
+  void add_read(RequestId request, std::string_view key, Instant deadline, kv::Caller caller = {});
 
   // Requires: !has(what).
   void add(Pending what, RequestId request, Instant deadline);
@@ -83,6 +83,7 @@ class Waiters {
     RequestId request;
     std::string key;
     Instant deadline;
+    kv::KeptCaller caller;
     bool answered = false;
   };
   Read* find(RequestId read);

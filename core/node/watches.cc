@@ -1,6 +1,7 @@
 #include "core/node/watches.h"
 
 #include "core/node/node.h"
+#include "core/store/rights.h"
 
 namespace vesper::node {
 
@@ -66,11 +67,16 @@ void Watches::take(RequestId id, const Watch& watch) {
              .interest = watch.interest,
              .from = from,
              .next = from,
-             .is_too_late = from < table().compacted()};
+             .is_too_late = from < table().compacted(),
+             .caller = kv::KeptCaller::of(watch.caller)};
   const std::string_view bytes = watcher.bytes;
   watcher.interest.keys = {bytes.substr(0, key.size()), bytes.substr(key.size())};
   stream->starts.insert(from);
-  from > table().revision() ? idle_.add(watcher) : queue(watcher);
+  if (refusal_of(watcher)) {
+    queue(watcher);
+  } else {
+    from > table().revision() ? idle_.add(watcher) : queue(watcher);
+  }
   confirm(id);
 }
 
@@ -116,6 +122,12 @@ void Watches::remove(Watcher& watcher) {
   stream.watchers.erase(stream.watchers.find(watcher.id));
 }
 
+std::optional<kv::Failure> Watches::refusal_of(const Watcher& watcher) const {
+  const kv::Store& store = running_.machine().store();
+  if (!store.users().is_enabled()) return std::nullopt;
+  return kv::refusal_of({kv::Range{watcher.interest.keys}}, watcher.caller.view(), store);
+}
+
 // --- From idle to behind ---
 
 void Watches::wake(Watcher& watcher) {
@@ -151,8 +163,9 @@ void Watches::announce(kv::Work work) {
   }
 }
 
-// Changes are gone before they were announced, as after a snapshot from the leader. Nobody knows
-// which watchers have missed one. False: call it again, and let no watcher read until then.
+// The rules have changed, or changes are gone before they were announced, as after a snapshot from
+// the leader. Nobody knows which watchers that concerns. False: call it again, and let no watcher
+// read until then.
 bool Watches::wake_all(kv::Work work) {
   for (; Watcher* const watcher = idle_.first(); work.spend()) {
     if (!work.is_left()) return false;
@@ -160,6 +173,7 @@ bool Watches::wake_all(kv::Work work) {
   }
   announced_ = table().revision();
   passed_ = 0;
+  rules_ = running_.machine().store().users().revision();
   return true;
 }
 
@@ -173,6 +187,8 @@ bool Watches::serve(Instant now) {
   }
   if (streams_.empty()) return !closed_.empty();
   follow_leader(now);
+  if (rules_ != running_.machine().store().users().revision() && !wake_all(kv::Work(slice)))
+    return true;
   if (announced_ + 1 < table().oldest() && !wake_all(kv::Work(slice))) return true;
   announce(kv::Work(4 * slice));  // more than a turn applies
   if (now - kept_.sampled >= kWatchGrace) kept_ = {kept_.newer, table().revision(), now};
@@ -226,6 +242,11 @@ void Watches::serve(Stream& stream, kv::Work& work) {
 // Gives the first watcher its turn. Nullopt: there is nothing to send for it yet.
 std::optional<Delivery> Watches::read(Stream& stream, kv::Work& work) {
   Watcher& watcher = *stream.behind.front();
+  if (const auto refusal = refusal_of(watcher)) {
+    const Delivery last{.id = watcher.id, .refusal = refusal};
+    remove(watcher);
+    return last;
+  }
   kv::ChangeReader& reader = stream.reader ? *stream.reader : stream.reader.emplace(watcher.next);
   if (watcher.is_too_late || reader.next() < table().oldest()) {
     const Delivery last{.id = watcher.id,
@@ -252,6 +273,7 @@ kv::Revision Watches::least_progress(const Stream& stream) const {
 }
 
 kv::Revision Watches::progress_of(const Stream& stream) const {
+  if (rules_ != running_.machine().store().users().revision()) return 0;
   return stream.behind.empty() && announced_ >= least_progress(stream) ? announced_ : 0;
 }
 

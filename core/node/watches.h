@@ -51,6 +51,7 @@ class Watches {
     kv::Revision next = 0;     // it has all changes before; if it is idle, also up to announced_
     bool is_too_late = false;  // `from` was compacted when it began
     std::optional<std::list<Watcher*>::iterator> behind;
+    kv::KeptCaller caller;
   };
   struct Stream {
     RequestId id;
@@ -78,6 +79,7 @@ class Watches {
   Stream* find(RequestId stream, RequestId asked);
   void confirm(RequestId id);
   void remove(Watcher& watcher);
+  std::optional<kv::Failure> refusal_of(const Watcher& watcher) const;
   void wake(Watcher& watcher);
   void queue(Watcher& watcher);
   void make_ready(Stream& stream);
@@ -104,6 +106,7 @@ class Watches {
   std::set<std::pair<kv::Revision, RequestId>> early_;
   kv::Revision announced_ = 0;  // the changes up to here have woken their watchers
   std::size_t passed_ = 0;      // and so many of the next revision
+  std::uint64_t rules_ = 0;     // all idle watchers have their right at this revision of the rules
   Kept kept_;
   Instant led_at_;  // when the node last knew a leader
   bool has_lost_leader_ = false;

@@ -15,11 +15,12 @@ Writes::Writes(Running& running)
       self_(running.node().config().id),
       life_(running.node().environment().random.draw({Purpose::kLife}, 0)) {}
 
-void Writes::add(RequestId request, ByteView operation) {
+void Writes::add(RequestId request, ByteView operation, kv::Caller caller) {
   Node& node = running_.node();
   if (bytes_ > limits::kWaitingWriteBytes) return node.waiters().answer(request, Overloaded());
   const Instant deadline = node.now() + node.config().store.call_timeout;
-  queue_.push_back({request, SharedBytes::copy_of(operation), deadline});
+  queue_.push_back(
+      {request, SharedBytes::copy_of(operation), deadline, kv::KeptCaller::of(caller)});
   bytes_ += operation.size();
   expires_at_ = std::min(expires_at_, deadline);
 }
@@ -84,7 +85,8 @@ bool Writes::send_next() {
   command_.clear();
   kv::encode_call({.origin = kv::Origin{self_, life_, number, write.applied, write.request},
                    .memory_max = node.config().store.memory_max,
-                   .operation = write.operation.view()},
+                   .operation = write.operation.view(),
+                   .caller = running_.machine().store().users().for_log(write.caller.view())},
                   command_);
   if (leader_.second != self_) {
     node.send_frame(*leader_.second, Forward{SharedBytes::copy_of(command_)});
@@ -134,6 +136,11 @@ void Writes::number_anew(std::uint64_t up_to) {
 }
 
 void Writes::on_done(Answer answer) {
+  // This node knew of no rule yet, and sent the write without its user (Users::for_log).
+  const auto* failed = std::get_if<Failed>(&answer);
+  if (failed && failed->why == kv::Failure::kNoUser && !queue_.front().caller.user.empty()) {
+    return number_anew(queue_.front().number);
+  }
   running_.node().waiters().answer(take(0).request, std::move(answer));
 }
 

@@ -22,7 +22,7 @@ class Writes {
  public:
   explicit Writes(Running& running);
 
-  void add(RequestId request, ByteView operation);
+  void add(RequestId request, ByteView operation, kv::Caller caller);
   // From now on the write is not sent, or not again.
   void cancel(RequestId request);
   // A command that another node has sent to this one.
@@ -50,6 +50,7 @@ class Writes {
     RequestId request;
     SharedBytes operation;
     Instant deadline;
+    kv::KeptCaller caller;
     std::uint64_t number = 0;  // 0: no copy of it can take effect
     Index applied;             // when it got its number
     bool is_cancelled = false;

@@ -39,6 +39,10 @@ class Writer {
     field(key.session);
     field(key.number);
   }
+  void field(kv::Caller caller) {
+    field(caller.user);
+    field(caller.password);
+  }
 
  private:
   void number(std::uint64_t value) { out_.varint(value); }
@@ -88,6 +92,11 @@ class Reader {
     field(key.session);
     field(key.number);
   }
+  void field(kv::Caller& caller) {
+    field(caller.user);
+    field(caller.password);
+    is_good_ = is_good_ && caller.user.size() <= limits::kNameBytes;
+  }
 
   bool is_good() const { return is_good_ && in_.ok(); }
   bool is_done() const { return is_good() && in_.remaining() == 0; }
@@ -133,12 +142,16 @@ template <class Value, class Of>
 concept Is = std::same_as<std::remove_const_t<Value>, Of>;
 
 void request_fields(auto& to, Is<Get> auto& request) {
-  auto& [key, at_follower] = request;
-  fields(to, key, at_follower);
+  auto& [key, at_follower, caller] = request;
+  fields(to, key, at_follower, caller);
 }
 void request_fields(auto& to, Is<Put> auto& request) {
-  auto& [key, value, once, is_json] = request;
-  fields(to, key, value, once, is_json);
+  auto& [key, value, once, is_json, caller] = request;
+  fields(to, key, value, once, is_json, caller);
+}
+void request_fields(auto& to, Is<Call> auto& request) {
+  auto& [operation, caller] = request;
+  fields(to, operation, caller);
 }
 void request_fields(auto& to, Is<AddMember> auto& request) {
   auto& [address, becomes_voter] = request;
@@ -161,9 +174,10 @@ void request_fields(auto& to, Is<KeepAlive> auto& request) {
   fields(to, lease, renews);
 }
 void request_fields(auto& to, Is<Watch> auto& request) {
-  auto& [stream, id, interest, from] = request;
+  auto& [stream, id, interest, from, caller] = request;
   auto& [keys, wants_previous, skips_puts, skips_deletes] = interest;
-  fields(to, stream, id, from, keys.key, keys.end, wants_previous, skips_puts, skips_deletes);
+  fields(to, stream, id, from, keys.key, keys.end, wants_previous, skips_puts, skips_deletes,
+         caller);
 }
 void request_fields(auto& to, Is<Unwatch> auto& request) {
   auto& [stream, id] = request;
@@ -282,8 +296,9 @@ struct HashFields {
   void operator()(const LeaseTime& answer) const { fields(hash, answer.granted, answer.left); }
   void operator()(const Polled& answer) const {
     hash.field(answer->progress);
-    for (const auto& [id, events, until, compacted] : answer->deliveries) {
+    for (const auto& [id, events, until, compacted, refusal] : answer->deliveries) {
       fields(hash, id, until, compacted);
+      if (refusal) hash.field(*refusal);
       for (const auto& [record, before] : events)
         fields(hash, record.hash(), before ? before.hash() : 0);
     }

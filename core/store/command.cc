@@ -2,7 +2,6 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
-#include "core/store/operation.h"
 
 namespace vesper::kv {
 
@@ -16,6 +15,7 @@ constexpr std::uint8_t kRegisterFor = 5;
 constexpr std::uint8_t kPutText = 6;
 constexpr std::uint8_t kPutTextOnce = 7;
 constexpr std::uint8_t kCall = 8;
+constexpr std::uint8_t kPutBy = 9;
 constexpr std::size_t kPutHeaderBytes = 5;
 constexpr std::size_t kOnceBytes = 16;
 static_assert(kPutHeaderBytes + kOnceBytes + limits::kKeyBytes + limits::kValueBytes <=
@@ -26,10 +26,20 @@ Error invalid(std::string why) {
   return {ErrorCode::kInvalid, "command: " + std::move(why)};
 }
 
+void write_caller(Caller caller, ByteWriter& out) {
+  VESPER_CHECK(caller.user.size() <= limits::kNameBytes);
+  out.sized(as_bytes(caller.user));
+  out.varint(caller.password);
+}
+
+Caller read_caller(ByteReader& in) {
+  return {as_text(in.sized()), in.varint()};
+}
+
 }  // namespace
 
 void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
-                const std::optional<IdempotencyKey>& once, Form form) {
+                const std::optional<IdempotencyKey>& once, Form form, Caller caller) {
   VESPER_CHECK(!key.empty());
   VESPER_CHECK(key.size() <= limits::kKeyBytes);
   VESPER_CHECK(value.size() <= limits::kValueBytes);
@@ -37,6 +47,10 @@ void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
 
   out.reserve(out.size() + kPutHeaderBytes + kOnceBytes + key.size() + value.size());
   ByteWriter writer(out);
+  if (!caller.user.empty()) {
+    writer.u8(kPutBy);
+    write_caller(caller, writer);
+  }
   writer.u8(form == Form::kText ? (once ? kPutTextOnce : kPutText) : (once ? kPutOnce : kPut));
   if (once) {
     writer.u64(once->session.value());
@@ -73,7 +87,14 @@ bool is_check_point(ByteView payload) {
 Result<PutCommand> decode_put(ByteView payload) {
   ByteReader in(payload);
   PutCommand put;
-  const std::uint8_t operation = in.u8();
+  std::uint8_t operation = in.u8();
+  if (operation == kPutBy) {
+    put.caller = read_caller(in);
+    operation = in.u8();
+    if (put.caller.user.empty() || put.caller.user.size() > limits::kNameBytes) {
+      return invalid("an invalid user");
+    }
+  }
   if (operation == kPutText || operation == kPutTextOnce) {
     put.form = Form::kText;
   } else if (in.ok() && operation != kPut && operation != kPutOnce) {
@@ -112,8 +133,7 @@ void encode_call(const CallCommand& call, std::vector<std::byte>& out) {
     writer.varint(call.origin->request.value());
   }
   writer.varint(call.memory_max);
-  writer.sized({});
-  writer.varint(0);
+  write_caller(call.caller, writer);
   writer.bytes(call.operation);
 }
 
@@ -132,7 +152,8 @@ std::optional<CallCommand> decode_call(ByteView payload) {
                          Index(in.varint()), RequestId(in.varint())};
   }
   call.memory_max = in.varint();
-  if (!in.sized().empty() || in.varint() != 0 || !in.ok()) return std::nullopt;
+  call.caller = read_caller(in);
+  if (!in.ok() || call.caller.user.size() > limits::kNameBytes) return std::nullopt;
   call.operation = in.bytes(in.remaining());
   return call;
 }
@@ -142,7 +163,7 @@ std::string describe(const CallCommand& call) {
   const std::optional<Failure> failure = decode_operation(call.operation, operation);
   const std::string what = failure ? describe(*failure) : describe(operation);
   if (!call.origin) return what;
-  return what + " (write " + std::to_string(call.origin->number) + " of " +
+  return what + describe(call.caller) + " (write " + std::to_string(call.origin->number) + " of " +
          name_of(call.origin->node) + ")";
 }
 

@@ -6,9 +6,10 @@
 //   u8 5  registers a session:  u64 its owner, not 0
 //   u8 6, u8 7  as 1 and 2, but the value is plain text, not JSON
 //   u8 8  a call:               varint Origin::number; unless it is 0: varint node, u64 life,
-//                               varint applied, varint request. Then varint memory_max; a user's
-//                               name after its length and a varint revision of the access rules
-//                               (both 0 so far); the operation to the end (operation.h)
+//                               varint applied, varint request. Then varint memory_max; the caller,
+//                               as its name after its length and a varint password; the operation
+//                               to the end (operation.h)
+//   u8 9  a put by a user:      the caller as above, then a command 1, 2, 6 or 7
 #pragma once
 
 #include <optional>
@@ -17,7 +18,7 @@
 #include "core/base/bytes.h"
 #include "core/base/result.h"
 #include "core/base/types.h"
-#include "core/store/record.h"
+#include "core/store/operation.h"
 
 namespace vesper::kv {
 
@@ -34,6 +35,7 @@ struct PutCommand {
   std::size_t value_offset = 0;  // in the payload
   std::optional<IdempotencyKey> once;
   Form form = Form::kJson;
+  Caller caller;
 };
 
 // The node at which a client waits for a write (origins.h).
@@ -48,6 +50,7 @@ struct CallCommand {
   std::optional<Origin> origin;  // none: the leader's own (core/node/upkeep.h)
   std::uint64_t memory_max = 0;  // it is in the log, so that all nodes decide the same
   ByteView operation;
+  Caller caller;  // counts only with an origin
 };
 void encode_call(const CallCommand& call, std::vector<std::byte>& out);
 bool is_call(ByteView payload);
@@ -59,7 +62,8 @@ std::string describe(const CallCommand& call);
 // Appends the payload to `out`. Requires: the key is not empty; key and value are within limits.h;
 // the session and the number of `once` are not 0.
 void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
-                const std::optional<IdempotencyKey>& once = std::nullopt, Form form = Form::kJson);
+                const std::optional<IdempotencyKey>& once = std::nullopt, Form form = Form::kJson,
+                Caller caller = {});
 void encode_register(std::vector<std::byte>& out, OwnerId owner = OwnerId());
 void encode_check_point(std::vector<std::byte>& out);
 

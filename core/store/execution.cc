@@ -4,6 +4,7 @@
 #include <compare>
 
 #include "core/base/limits.h"
+#include "core/store/rights.h"
 
 namespace vesper::kv {
 
@@ -110,6 +111,10 @@ void Execution::begin(Operation operation, const Store& store, std::uint64_t mem
   outcome_ = {.revision = began_at_};
 }
 
+void Execution::check_rights(Caller caller, const Store& store) {
+  if (store.users().is_enabled()) failure_ = refusal_of(unplanned_.front(), caller, store);
+}
+
 bool Execution::run(Store& store, Work& work) {
   if (!unplanned_.empty() && !plan(store, work)) return false;
   if (failure_) return true;
@@ -213,6 +218,8 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
     if (revoke->serial != 0 && revoke->serial != lease->serial) return Failure::kLeaseNotFound;
   } else if (const auto* skip = std::get_if<Skip>(&step)) {
     if (skip->to <= began_at_) return Failure::kCompacted;
+  } else if (const auto* change = std::get_if<ChangeRules>(&step)) {
+    return store.users().check(*change);
   }
   return std::nullopt;
 }
@@ -338,6 +345,12 @@ std::optional<Part> Execution::take(const List& list, Store& store, Work& work) 
                                         : store.list_keys(list.lease, work, scan_.records);
   if (has_more) return std::nullopt;
   return Ranged{.revision = outcome_.revision, .records = std::move(scan_.records)};
+}
+
+std::optional<Part> Execution::take(const ChangeRules& change, Store& store, Work& work) {
+  store.users().apply(change);
+  work.spend_decoding(store.users().encoded().size());
+  return Done();
 }
 
 }  // namespace vesper::kv

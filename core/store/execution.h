@@ -15,6 +15,8 @@ class Execution {
   // A write fails if it would raise Store::memory above `memory_max`; 0: no limit. Requires: the
   // operation is valid, and its bytes stay until it is done.
   void begin(Operation operation, const Store& store, std::uint64_t memory_max = 0);
+  // Call it right after begin, unless the operation is the node's own.
+  void check_rights(Caller caller, const Store& store);
   // True: it is done.
   bool run(Store& store, Work& work);
   // Nobody waits for the outcome: from now on, only the changes are made.
@@ -28,7 +30,8 @@ class Execution {
   Outcome take_outcome() { return std::move(outcome_); }
 
  private:
-  using Step = std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke, List, Skip>;
+  using Step =
+      std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke, List, Skip, ChangeRules>;
   // How far the current compare or step has come.
   struct Scan {
     Record passed;
@@ -58,6 +61,7 @@ class Execution {
   std::optional<Part> take(const Grant& grant, Store& store, Work& work);
   std::optional<Part> take(const Revoke& revoke, Store& store, Work& work);
   std::optional<Part> take(const List& list, Store& store, Work& work);
+  std::optional<Part> take(const ChangeRules& change, Store& store, Work& work);
 
   Revision began_at_ = 0;
   Revision compacted_ = 0;  // at that time

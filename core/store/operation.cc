@@ -50,6 +50,31 @@ struct FindFlaw {
     if (grant.lease == 0 || grant.seconds <= 0) return Failure::kMalformed;
     return grant.seconds > limits::kLeaseSeconds ? Failure::kLeaseTooLong : if_nested();
   }
+  Flaw operator()(const ChangeRules& change) const {
+    const Flaw flaw = std::visit(*this, change.what);
+    return flaw ? flaw : if_nested();
+  }
+  Flaw operator()(const SetAuth&) const { return {}; }
+  Flaw operator()(const SetUser& set) const {
+    if (set.user.empty()) return Failure::kNoUser;
+    return if_longer({set.user, set.verifier}, limits::kNameBytes);
+  }
+  Flaw operator()(const DropUser&) const { return {}; }
+  Flaw operator()(const AddRole& add) const {
+    return add.role.empty() ? Failure::kNoRole : if_longer({add.role}, limits::kNameBytes);
+  }
+  Flaw operator()(const DropRole&) const { return {}; }
+  Flaw operator()(const Assign&) const { return {}; }
+  Flaw operator()(const Permit& permit) const {
+    const auto [key, end] = permit.keys;
+    const bool has_key = end.empty() ? !key.empty() : permit.keys.reaches(key);
+    if (!has_key && permit.rights != Rights::kNone) return Failure::kInvalidChange;
+    return if_longer({key, end}, limits::kKeyBytes);
+  }
+  static Flaw if_longer(std::initializer_list<std::string_view> texts, std::size_t most) {
+    const auto is_longer = [most](std::string_view text) { return text.size() > most; };
+    return std::any_of(texts.begin(), texts.end(), is_longer) ? Failure::kTooLarge : Flaw();
+  }
   Flaw if_nested() const {
     return room < limits::kTransactionOperations ? Failure::kMalformed : Flaw();
   }

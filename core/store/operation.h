@@ -93,8 +93,60 @@ struct Skip {
   Revision to = 0;
 };
 
+// --- Changes of the access rules (users.h) ---
+
+struct SetAuth {
+  bool is_enabled = false;
+};
+// Adds a user, or changes the password of one.
+struct SetUser {
+  std::string_view user;
+  std::string_view verifier;  // of the password; the core does not interpret it. Empty: none
+  bool is_new = true;
+};
+struct DropUser {
+  std::string_view user;
+};
+struct AddRole {
+  std::string_view role;
+};
+struct DropRole {
+  std::string_view role;
+};
+// Gives a role to a user, or takes it away.
+struct Assign {
+  std::string_view user;
+  std::string_view role;
+  bool is_granted = true;
+};
+enum class Rights : std::uint8_t { kNone, kRead, kWrite, kBoth };
+// Sets the permission of a role for exactly this range. kNone removes it.
+struct Permit {
+  std::string_view role;
+  KeyRange keys;
+  Rights rights = Rights::kNone;
+};
+struct ChangeRules {
+  std::variant<SetAuth, SetUser, DropUser, AddRole, DropRole, Assign, Permit> what;
+};
+
 struct Operation {
-  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke, List, Skip> what;
+  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke, List, Skip, ChangeRules>
+      what;
+};
+
+// Who asks. The runtime has checked the proof; the store checks that it still counts.
+struct Caller {
+  std::string_view user;       // empty: nobody has logged in
+  std::uint64_t password = 0;  // password_id of the one that was proved; 0: a certificate
+};
+// The same with its own bytes.
+struct KeptCaller {
+  std::string user;
+  std::uint64_t password = 0;
+
+  static KeptCaller of(Caller caller) { return {std::string(caller.user), caller.password}; }
+  Caller view() const { return {user, password}; }
 };
 
 // Why an operation changed nothing.
@@ -115,6 +167,22 @@ enum class Failure : std::uint8_t {
   kCompacted,
   kFutureRevision,
   kNoSpace,
+  // Of the caller:
+  kNoUser,
+  kOldPassword,
+  kDenied,
+  // Of a change of the rules:
+  kNoRole,
+  kUserExists,
+  kUserNotFound,
+  kRoleExists,
+  kRoleNotFound,
+  kRoleNotGranted,
+  kPermissionNotGranted,
+  kNoRootUser,
+  kNoRootRole,
+  kInvalidChange,
+  kTooManyRules,
 };
 
 // --- Results. `revision` is that of the store after this part of the operation ---
@@ -144,7 +212,7 @@ struct Granted {
   LeaseId lease = 0;
   std::int64_t seconds = 0;
 };
-// Of Compact, Revoke and Skip.
+// Of Compact, Revoke, Skip and ChangeRules.
 struct Done {};
 
 using Part = std::variant<Ranged, Written, Deleted, Decided, Granted, Done>;
@@ -173,6 +241,8 @@ std::optional<Failure> decode_operation(ByteView bytes, Operation& operation);
 // For people: traces, pictures and dumps of the log.
 std::string describe(const Operation& operation);
 std::string describe(const KeyRange& keys);
+// " as 'ann'", or nothing.
+std::string describe(const Caller& caller);
 std::string describe(const Outcome& outcome);
 // etcd's words. Its clients compare them.
 const char* describe(Failure failure);

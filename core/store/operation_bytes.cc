@@ -46,6 +46,30 @@ void list_fields(auto& codec, Like<Revoke> auto& of) {
 void list_fields(auto& codec, Like<List> auto& of) {
   each_of(codec, of.lease);
 }
+void list_fields(auto& codec, Like<ChangeRules> auto& of) {
+  each_of(codec, of.what);
+}
+void list_fields(auto& codec, Like<SetAuth> auto& of) {
+  each_of(codec, of.is_enabled);
+}
+void list_fields(auto& codec, Like<SetUser> auto& of) {
+  each_of(codec, of.user, of.verifier, of.is_new);
+}
+void list_fields(auto& codec, Like<DropUser> auto& of) {
+  each_of(codec, of.user);
+}
+void list_fields(auto& codec, Like<AddRole> auto& of) {
+  each_of(codec, of.role);
+}
+void list_fields(auto& codec, Like<DropRole> auto& of) {
+  each_of(codec, of.role);
+}
+void list_fields(auto& codec, Like<Assign> auto& of) {
+  each_of(codec, of.user, of.role, of.is_granted);
+}
+void list_fields(auto& codec, Like<Permit> auto& of) {
+  each_of(codec, of.role, of.keys.key, of.keys.end, of.rights);
+}
 
 struct OperationWriter {
   ByteWriter out;
@@ -56,9 +80,11 @@ struct OperationWriter {
   }
   void field(const std::string_view& text) { out.sized(as_bytes(text)); }
   void field(const Compare& compare) { list_fields(*this, compare); }
-  void field(const Operation& operation) {
-    field(operation.what.index());
-    std::visit([this](const auto& each) { list_fields(*this, each); }, operation.what);
+  void field(const Operation& operation) { field(operation.what); }
+  template <class... Types>
+  void field(const std::variant<Types...>& what) {
+    field(what.index());
+    std::visit([this](const auto& each) { list_fields(*this, each); }, what);
   }
   template <class Element>
   void field(const std::vector<Element>& list) {
@@ -76,9 +102,10 @@ struct OperationReader {
   void field(bool& flag) { flag = up_to(true); }
   void field(Target& target) { target = up_to(Target::kLease); }
   void field(Compare::Relation& relation) { relation = up_to(Compare::Relation::kNotEqual); }
+  void field(Rights& rights) { rights = up_to(Rights::kBoth); }
   void field(std::string_view& text) { text = as_text(in.sized()); }
   void field(Compare& compare) { list_fields(*this, compare); }
-  void field(Operation& operation) { read_type(in.varint(), operation.what); }
+  void field(Operation& operation) { field(operation.what); }
   template <class Element>
   void field(std::vector<Element>& list) {
     const std::uint64_t count = in.varint();
@@ -90,7 +117,8 @@ struct OperationReader {
   }
 
   template <class... Types>
-  void read_type(std::uint64_t index, std::variant<Types...>& what) {
+  void field(std::variant<Types...>& what) {
+    std::uint64_t index = in.varint();
     if (index >= sizeof...(Types)) return fail(Failure::kMalformed);
     ((index-- == 0 ? list_fields(*this, what.template emplace<Types>()) : void()), ...);
   }

@@ -8,6 +8,7 @@ namespace vesper::kv {
 namespace {
 
 constexpr std::array kTargetWords{"key", "version", "created", "revision", "value", "lease"};
+constexpr std::array kRightsWords{"not use", "read", "write", "read and write"};
 constexpr std::array kRelationWords{"=", ">", "<", "!="};
 
 std::string printable(std::string_view bytes) {
@@ -77,6 +78,28 @@ struct StoreWords {
     return list.lease == 0 ? "list leases" : fmt::format("list keys of lease {}", list.lease);
   }
 
+  std::string of(const ChangeRules& change) const {
+    return std::visit([this](const auto& each) { return this->of(each); }, change.what);
+  }
+  std::string of(const SetAuth& set) const {
+    return set.is_enabled ? "enable users" : "disable users";
+  }
+  // Never with the verifier.
+  std::string of(const SetUser& set) const {
+    return (set.is_new ? "add user " : "change the password of ") + printable(set.user);
+  }
+  std::string of(const DropUser& drop) const { return "delete user " + printable(drop.user); }
+  std::string of(const AddRole& add) const { return "add role " + printable(add.role); }
+  std::string of(const DropRole& drop) const { return "delete role " + printable(drop.role); }
+  std::string of(const Assign& assign) const {
+    return fmt::format("{} role {} of {}", assign.is_granted ? "grant" : "revoke",
+                       printable(assign.role), printable(assign.user));
+  }
+  std::string of(const Permit& permit) const {
+    return fmt::format("let role {} {} {}", printable(permit.role),
+                       kRightsWords[static_cast<std::size_t>(permit.rights)], of(permit.keys));
+  }
+
   std::string of(const Record& record) const {
     if (record.is_tombstone()) {
       return fmt::format("{} deleted (revision {})", printable(record.key()), record.revision());
@@ -112,6 +135,10 @@ std::string describe(const Operation& operation) {
 
 std::string describe(const KeyRange& keys) {
   return StoreWords().of(keys);
+}
+
+std::string describe(const Caller& caller) {
+  return caller.user.empty() ? "" : " as " + printable(caller.user);
 }
 
 std::string describe(const std::vector<Event>& events) {
@@ -152,6 +179,34 @@ const char* describe(Failure failure) {
       return "mvcc: required revision is a future revision";
     case Failure::kNoSpace:
       return "mvcc: database space exceeded";
+    case Failure::kNoUser:
+      return "user name is empty";
+    case Failure::kOldPassword:
+      return "invalid auth token";
+    case Failure::kDenied:
+      return "permission denied";
+    case Failure::kNoRole:
+      return "role name is empty";
+    case Failure::kUserExists:
+      return "user name already exists";
+    case Failure::kUserNotFound:
+      return "user name not found";
+    case Failure::kRoleExists:
+      return "role name already exists";
+    case Failure::kRoleNotFound:
+      return "role name not found";
+    case Failure::kRoleNotGranted:
+      return "role is not granted to the user";
+    case Failure::kPermissionNotGranted:
+      return "permission is not granted to the role";
+    case Failure::kNoRootUser:
+      return "root user does not exist";
+    case Failure::kNoRootRole:
+      return "root user does not have root role";
+    case Failure::kInvalidChange:
+      return "invalid auth management";
+    case Failure::kTooManyRules:
+      return "too many users, roles and permissions";
   }
   VESPER_UNREACHABLE();
 }

@@ -31,7 +31,7 @@ Error invalid(const char* why) {
 }  // namespace
 
 bool is_refusal(Verdict verdict) {
-  return verdict >= Verdict::kOtherBody;
+  return verdict >= Verdict::kOtherBody && verdict <= Verdict::kNeverIssued;
 }
 
 bool may_have_taken_effect(Verdict verdict) {

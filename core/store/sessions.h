@@ -38,8 +38,9 @@ enum class Verdict : std::uint8_t {
   kBelowWindow,
   kExpired,
   kNeverIssued,
+  kDenied,  // by the access rules, before the session is looked at
 };
-// True for the last four.
+// True for kOtherBody to kNeverIssued.
 bool is_refusal(Verdict verdict);
 // For a refusal: whether an earlier attempt with this body may have taken effect.
 bool may_have_taken_effect(Verdict verdict);
@@ -63,6 +64,12 @@ class Sessions {
   // Decides whether the put at `index` takes effect. kApplied: it does, and its number is kept.
   // `body` is pair_hash of its key and value. Requires: as open; session and number are not 0.
   Verdict judge(Index index, IdempotencyKey once, std::uint64_t body);
+
+  // Whether the session exists, and has another owner.
+  bool is_foreign(SessionId id, OwnerId owner) const {
+    const auto session = sessions_.find(id);
+    return session != sessions_.end() && session->second.owner != owner;
+  }
 
   std::size_t size() const { return sessions_.size(); }
   // A hash of the contents, updated in constant time; 0 if no session was ever opened.

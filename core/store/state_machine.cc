@@ -1,5 +1,7 @@
 #include "core/store/state_machine.h"
 
+#include "core/store/rights.h"
+
 namespace vesper::kv {
 
 Result<Verdict> StateMachine::apply(Index index, const SharedBytes& payload) {
@@ -22,6 +24,7 @@ Result<Verdict> StateMachine::begin(Index index, const SharedBytes& payload) {
   const auto decoded = decode_put(payload.view());
   if (!decoded.ok()) return decoded.error();
   const PutCommand& put = decoded.value();
+  if (store_.users().is_enabled() && !is_allowed(put)) return Verdict::kDenied;
   const ByteView value = payload.view().subspan(put.value_offset);
   if (put.once) {
     const std::uint64_t body = pair_hash(put.key, value) + (put.form == Form::kText ? 1 : 0);
@@ -32,6 +35,12 @@ Result<Verdict> StateMachine::begin(Index index, const SharedBytes& payload) {
   store_.put({.key = as_text(put.key), .value = as_text(value), .form = put.form});
   store_.commit();
   return Verdict::kApplied;
+}
+
+// In another user's session, the caller could use up the numbers of that user's next puts.
+bool StateMachine::is_allowed(const PutCommand& put) const {
+  if (put.once && sessions_.is_foreign(put.once->session, owner_of(put.caller.user))) return false;
+  return !refusal_of({Put{as_text(put.key)}}, put.caller, store_);
 }
 
 Result<Verdict> StateMachine::begin_call(Index index, const SharedBytes& payload) {
@@ -47,6 +56,7 @@ Result<Verdict> StateMachine::begin_call(Index index, const SharedBytes& payload
   if (const auto* revoke = std::get_if<Revoke>(&operation.what)) call_.lease = revoke->lease;
   payload_ = payload;
   execution_.begin(std::move(operation), store_, call->memory_max);
+  if (call->origin) execution_.check_rights(call->caller, store_);
   return Verdict::kApplied;
 }
 
@@ -56,10 +66,10 @@ void StateMachine::go_on(Work& work) {
 
 bool StateMachine::scrub(std::uint64_t keys) {
   if (!store_.scrub(keys)) return false;
-  // The sessions are checked all at once, and so less often if there are many.
-  if (++scrub_steps_ < sessions_.size()) return true;
+  // Sessions and users are checked all at once, and so less often if there are many.
+  if (++scrub_steps_ < sessions_.size() + store_.users().encoded().size() / 256) return true;
   scrub_steps_ = 0;
-  return sessions_.is_sound();
+  return sessions_.is_sound() && store_.users().is_sound();
 }
 
 std::uint64_t StateMachine::begin_capture(std::vector<std::byte>& out) {

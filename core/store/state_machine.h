@@ -66,6 +66,7 @@ class StateMachine {
   }
 
  private:
+  bool is_allowed(const PutCommand& put) const;
   Result<Verdict> begin_call(Index index, const SharedBytes& payload);
 
   Store store_;

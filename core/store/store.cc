@@ -101,6 +101,16 @@ bool Store::revoke(LeaseId id, Work& work) {
   return false;
 }
 
+bool Store::is_within(LeaseId id, const KeySet& keys) const {
+  for (std::string_view from; from != kNoEnd;) {
+    const auto next = attached_.lower_bound({id, from});
+    if (next == attached_.end() || next->first != id) break;
+    from = keys.reach(next->second);
+    if (from.empty()) return false;
+  }
+  return true;
+}
+
 // Nobody reads the history of the leases.
 void Store::commit_leases() {
   leases_.commit();
@@ -117,17 +127,26 @@ bool Store::discard(Work& work) {
 void Store::begin_capture() {
   keys_.begin_capture();
   leases_.begin_capture();
+  captured_users_ = users_.encoded();
+}
+
+bool Store::capture_next(std::size_t bytes, std::vector<std::byte>& out) {
+  if (keys_.capture_next(bytes, out) || leases_.capture_next(bytes, out)) return true;
+  ByteWriter(out).bytes(std::exchange(captured_users_, {}));
+  return false;
 }
 
 void Store::end_capture() {
   keys_.end_capture();
   leases_.end_capture();
+  captured_users_.clear();
 }
 
 Status Store::load(ByteView& bytes) {
   VESPER_TRY(keys_.load(bytes, [this](auto place, const Record& next) { attach(place, next); }));
   if (!keys_.is_loaded()) return {};
-  return leases_.load(bytes, [](auto /*place*/, const Record& /*next*/) {});
+  VESPER_TRY(leases_.load(bytes, [](auto /*place*/, const Record& /*next*/) {}));
+  return leases_.is_loaded() ? users_.load(bytes) : Status();
 }
 
 }  // namespace vesper::kv

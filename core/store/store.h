@@ -1,4 +1,4 @@
-// The replicated store: the keys, and the leases that own some of them. Deterministic: the same
+// The replicated store: the keys, the leases that own some of them, and the users. The same
 // changes in the same order give the same contents and the same hash on every node. StateMachine
 // owns it; execution.h turns operations into the steps that are offered here.
 #pragma once
@@ -6,6 +6,7 @@
 #include <set>
 
 #include "core/store/table.h"
+#include "core/store/users.h"
 
 namespace vesper::kv {
 
@@ -49,20 +50,27 @@ class Store {
   void grant(LeaseId id, std::int64_t seconds);
   // Erases the lease's keys, and then the lease. False: call it again. Requires: it exists.
   bool revoke(LeaseId id, Work& work);
+  // Whether all keys of the lease are in this set. The time depends on the set, not on the lease.
+  bool is_within(LeaseId id, const KeySet& keys) const;
 
-  // --- As in Table. A snapshot has the keys, then the leases ---
+  const Users& users() const { return users_; }
+  Users& users() { return users_; }
+
+  // --- As in Table. A snapshot has the keys, then the leases, then the users ---
 
   bool free(Revision kept, Work& work) {
     return leases_.free(INT64_MAX, work) || keys_.free(kept, work);
   }
   bool discard(Work& work);
   bool scrub(std::uint64_t keys) { return keys_.scrub(keys) && leases_.scrub(keys); }
-  std::uint64_t state_hash() const { return keys_.state_hash() + 3 * leases_.state_hash(); }
-  std::uint64_t capture_bytes() const { return keys_.capture_bytes() + leases_.capture_bytes(); }
-  void begin_capture();
-  bool capture_next(std::size_t bytes, std::vector<std::byte>& out) {
-    return keys_.capture_next(bytes, out) || leases_.capture_next(bytes, out);
+  std::uint64_t state_hash() const {
+    return keys_.state_hash() + 3 * leases_.state_hash() + users_.state_hash();
   }
+  std::uint64_t capture_bytes() const {
+    return keys_.capture_bytes() + leases_.capture_bytes() + users_.encoded().size();
+  }
+  void begin_capture();
+  bool capture_next(std::size_t bytes, std::vector<std::byte>& out);
   void end_capture();
   Status load(ByteView& bytes);
   bool is_loaded() const { return leases_.is_loaded(); }
@@ -76,6 +84,8 @@ class Store {
   Table leases_;
   // The keys that have a lease. They are views into the newest records.
   std::set<std::pair<LeaseId, std::string_view>> attached_;
+  Users users_;
+  std::vector<std::byte> captured_users_;
 };
 
 }  // namespace vesper::kv

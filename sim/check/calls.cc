@@ -16,6 +16,8 @@ void CallChecker::on_other_taken(Instant at, const node::Node& node, RequestId i
   }
   const node::NodeView& view = node.view();
   applied_[view.id] = view.applied;
+  if (const auto* get = std::get_if<node::Get>(&request))
+    gets_[id] = {std::string(get->key), get->caller};
   watches_.on_taken(id, request, state_of(view.id));
 }
 
@@ -24,9 +26,20 @@ void CallChecker::report(const char* invariant, NodeId node, const Taken& taken,
   Evidence evidence{.nodes = {node}, .operations = {taken.id}};
   if (taken.entry != Index()) evidence.entries = {taken.entry};
   violations_.report(invariant,
-                     fmt::format("operation {}, {}: {} {}", taken.id.value(),
-                                 kv::describe(taken.call->operation), name_of(node), what),
+                     fmt::format("operation {}, {}{}: {} {}", taken.id.value(),
+                                 kv::describe(taken.call->operation),
+                                 kv::describe(taken.call->caller), name_of(node), what),
                      std::move(evidence));
+}
+
+void CallChecker::judge_rights(NodeId node, const kv::Operation& operation, kv::Caller caller,
+                               StoreModel::Moment at, bool is_denied) {
+  if (model_.refusal(operation, caller, at).has_value() == is_denied) return;
+  violations_.report(
+      "rights",
+      fmt::format("{} {} {}{}, but the model does not", name_of(node),
+                  is_denied ? "denies" : "allows", kv::describe(operation), kv::describe(caller)),
+      {.nodes = {node}});
 }
 
 // --- The log ---
@@ -38,10 +51,16 @@ void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft:
   term_ = entry.term();
   violations_.set_now(at);
   moments_.push_back(model_.now());
+  const bool is_denied = applied.verdict == kv::Verdict::kDenied;
+  if (is_denied || (model_.now().rules > 0 && !kv::is_call(entry.payload()))) {
+    if (const auto put = kv::decode_put(entry.payload()); put.ok()) {
+      judge_rights(view.id, {kv::Put{as_text(put.value().key)}}, put.value().caller, model_.now(),
+                   is_denied);
+    }
+  }
   if (applied.verdict != kv::Verdict::kApplied || kv::registers(entry.payload())) return;
   if (const auto call = kv::decode_call(entry.payload())) {
-    call->origin ? apply_write(at, view.id, call->origin->request)
-                 : apply_upkeep(at, view.id, call->operation);
+    call->origin ? apply_write(at, view.id, *call) : apply_upkeep(at, view.id, call->operation);
   } else {
     const kv::PutCommand put = kv::decode_put(entry.payload()).value();
     model_.put(as_text(put.key), as_text(entry.payload().subspan(put.value_offset)), put.form);
@@ -54,8 +73,8 @@ void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft:
                      {.nodes = {view.id}, .entries = {last()}});
 }
 
-void CallChecker::apply_write(Instant at, NodeId node, RequestId request) {
-  const auto found = taken_.find(request);
+void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& call) {
+  const auto found = taken_.find(call.origin->request);
   if (found == taken_.end() || found->second.entry != Index()) {
     return violations_.report(
         "exactly-once",
@@ -64,11 +83,18 @@ void CallChecker::apply_write(Instant at, NodeId node, RequestId request) {
         {.nodes = {node}, .entries = {last()}});
   }
   Taken& taken = found->second;
+  const kv::Operation& operation = taken.call->operation;
+  // A node that knows no rule yet leaves out the user, and sends the write again if that matters.
+  if (call.caller.user.empty() && !taken.call->caller.user.empty() &&
+      model_.refusal(operation, {}, model_.now())) {
+    return;
+  }
   taken.entry = last();
-  taken.expected = model_.write(taken.call->operation, memory_max_);
+  const auto refusal = model_.refusal(operation, taken.call->caller, model_.now());
+  taken.expected = refusal ? *refusal : model_.write(operation, memory_max_);
   if (taken.is_rejected) report("rejected-write", node, taken, "applies it after it was rejected");
   if (!std::holds_alternative<kv::Outcome>(taken.expected)) return;
-  leases_.on_done(at, node, {term_, last()}, taken.call->operation, true);
+  leases_.on_done(at, node, {term_, last()}, operation, true);
 }
 
 void CallChecker::apply_upkeep(Instant at, NodeId node, ByteView bytes) {
@@ -85,6 +111,12 @@ void CallChecker::on_request_answered(Instant at, NodeId node, RequestId request
   violations_.set_now(at);
   leases_.on_answer(at, node, request, answer);
   if (!altered_.is_altered(node)) watches_.on_answer(node, request, answer, state_of(node));
+  if (const auto get = gets_.extract(request)) {
+    const bool is_denied = std::holds_alternative<node::Failed>(answer);
+    const auto& [key, caller] = get.mapped();
+    if (is_denied || std::holds_alternative<node::Got>(answer))
+      judge_rights(node, {kv::Range{{key, {}}}}, caller, state_of(node), is_denied);
+  }
   const auto found = taken_.find(request);
   if (found == taken_.end()) return;
   Taken& taken = found->second;
@@ -114,7 +146,9 @@ void CallChecker::judge(NodeId node, Taken& taken, Index place,
                   fmt::format("reads the state after entry {}, but entry {} was applied before",
                               place.value(), taken.newest.value()));
   } else {
-    taken.expected = model_.read(operation, moments_[static_cast<std::size_t>(place.value())]);
+    const StoreModel::Moment then = moments_[static_cast<std::size_t>(place.value())];
+    const auto refusal = model_.refusal(operation, taken.call->caller, then);
+    taken.expected = refusal ? *refusal : model_.read(operation, then);
   }
   if (altered_.is_altered(node) || StoreModel::is_same(answer, taken.expected)) return;
   report(

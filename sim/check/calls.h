@@ -4,6 +4,7 @@
 //   store-model     an answer is the model's, and a node has as many keys as the model
 //   stale-read      unless it is serializable, a read sees all that any node had applied before
 //   exactly-once    a write takes effect at most once, and only if a client sent it
+//   rights          GET and PUT /request are denied exactly if the model's rules deny them
 //   lost-write, rejected-write  as in applied.h
 // leases.h and watches.h list more.
 #pragma once
@@ -54,7 +55,9 @@ class CallChecker final : public Checker {
   StoreModel::Moment state_of(NodeId node) {
     return moments_[static_cast<std::size_t>(std::min(applied_[node], last()).value())];
   }
-  void apply_write(Instant at, NodeId node, RequestId request);
+  void apply_write(Instant at, NodeId node, const kv::CallCommand& call);
+  void judge_rights(NodeId node, const kv::Operation& operation, kv::Caller caller,
+                    StoreModel::Moment at, bool is_denied);
   void apply_upkeep(Instant at, NodeId node, ByteView bytes);
   void judge(NodeId node, Taken& taken, Index place, const StoreModel::Expected& answer);
   void report(const char* invariant, NodeId node, const Taken& taken, const std::string& what);
@@ -64,6 +67,7 @@ class CallChecker final : public Checker {
   StoreModel model_;
   std::vector<StoreModel::Moment> moments_{1};  // by index: after that entry
   std::map<RequestId, Taken> taken_;            // until nothing more may happen to them
+  std::map<RequestId, std::pair<std::string, kv::Caller>> gets_;
   std::map<NodeId, Index> applied_;
   Term term_;  // of the last entry
   LeaseChecker leases_;

@@ -195,6 +195,7 @@ void Marker::on_applied(Instant, const node::NodeView& view, const raft::Entry& 
   if (view.role != node::Role::kLeader || kv::is_call(entry.payload())) return;
   switch (applied.verdict) {
     case kv::Verdict::kNone:
+    case kv::Verdict::kDenied:
     case kv::Verdict::kApplied:
       return;
     case kv::Verdict::kRepeated:

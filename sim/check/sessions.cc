@@ -79,6 +79,7 @@ std::string SessionChecker::why_wrong(kv::IdempotencyKey once, std::uint64_t bod
                  ? std::string()
                  : "is refused as never issued, but its session was issued";
     case kv::Verdict::kNone:
+    case kv::Verdict::kDenied:
       return "is not a command for the node";
   }
   VESPER_UNREACHABLE();

@@ -83,6 +83,18 @@ StoreModel::Expected StoreModel::read(const kv::Operation& operation, Moment at)
   return expected;
 }
 
+std::optional<kv::Failure> StoreModel::refusal(const kv::Operation& operation, kv::Caller caller,
+                                               Moment at) const {
+  if (!rules_[at.rules].is_enabled()) return std::nullopt;
+  return rules_[at.rules].refusal(operation, caller, [&](kv::LeaseId lease) {
+    std::vector<std::string_view> keys;
+    for (const kv::KeyValue& each : find({{}, kv::kNoEnd}, at.revision)) {
+      if (each.lease == lease) keys.push_back(each.key);
+    }
+    return keys;
+  });
+}
+
 void StoreModel::put(std::string_view key, std::string_view value, kv::Form form) {
   Run run{now_};
   add({.key = key, .value = value, .form = form}, run);
@@ -172,6 +184,8 @@ std::optional<kv::Failure> StoreModel::check(const kv::Operation& operation, Mom
     if (!is_it) return Failure::kLeaseNotFound;
   } else if (const auto* skip = std::get_if<kv::Skip>(&operation.what)) {
     if (skip->to <= at.revision) return Failure::kCompacted;
+  } else if (const auto* change = std::get_if<kv::ChangeRules>(&operation.what)) {
+    return RulesModel(rules_.back()).change(*change);
   }
   return std::nullopt;
 }
@@ -279,6 +293,12 @@ void StoreModel::carry_out(const kv::Revoke& revoke, Run& run) {
   leases_.erase(revoke.lease);
   ++serial_;
   memory_ -= kLeaseMemory;
+  run.outcome.parts.emplace_back(kv::Done());
+}
+
+void StoreModel::carry_out(const kv::ChangeRules& change, Run& run) {
+  rules_.push_back(rules_.back());
+  rules_[++now_.rules].change(change);
   run.outcome.parts.emplace_back(kv::Done());
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/store/change_reader.h"
+#include "sim/check/rules_model.h"
 
 namespace vesper::sim {
 
@@ -17,12 +18,16 @@ class StoreModel {
   struct Moment {
     kv::Revision revision = 1;
     kv::Revision compacted = 0;
+    std::size_t rules = 0;  // changes of them
   };
   using Expected = std::variant<kv::Outcome, kv::Failure>;
 
   // Both require a valid operation. `memory_max`: 0 for no limit.
   Expected write(const kv::Operation& operation, std::uint64_t memory_max);
   Expected read(const kv::Operation& operation, Moment at);
+  // Ask this first, unless the operation is a node's own.
+  std::optional<kv::Failure> refusal(const kv::Operation& operation, kv::Caller caller,
+                                     Moment at) const;
   // Of /request.
   void put(std::string_view key, std::string_view value, kv::Form form);
   // Both revisions are included.
@@ -65,11 +70,13 @@ class StoreModel {
   void carry_out(const kv::Grant& grant, Run& run);
   void carry_out(const kv::Revoke& revoke, Run& run);
   void carry_out(const kv::List&, Run&) { VESPER_UNREACHABLE(); }  // it has no one place in the log
+  void carry_out(const kv::ChangeRules& change, Run& run);
 
   std::vector<kv::Record> changes_;  // in the order in which they were made
   std::map<std::string, std::map<kv::Revision, Version>, std::less<>> history_;
   std::map<kv::LeaseId, kv::Revision> leases_;  // their serials
   kv::Revision serial_ = 1;                     // each grant and each revocation takes one
+  std::vector<RulesModel> rules_{1};            // after each change
   Moment now_;
   std::uint64_t keys_ = 0;
   std::uint64_t memory_ = 0;

@@ -19,7 +19,8 @@ void WatchChecker::on_taken(RequestId id, const node::Request& request, StoreMod
     watcher = {.key = std::string(watch->interest.keys.key),
                .end = std::string(watch->interest.keys.end),
                .interest = watch->interest,
-               .next = watch->from == 0 ? state.revision + 1 : watch->from};
+               .next = watch->from == 0 ? state.revision + 1 : watch->from,
+               .caller = watch->caller};
     watcher.interest.keys = {};
     watcher.must_end = watcher.next < state.compacted;
     asked_[id] = {watch->stream, state.revision};
@@ -60,6 +61,7 @@ void WatchChecker::on_answer(NodeId node, RequestId id, const node::Answer& answ
   }
   if (progress < asked.mapped().revision || progress > state.revision) refuse(progress);
   for (auto& [watch, watcher] : stream) {
+    judge_rights(node, watcher, std::nullopt, state);
     if (watcher.must_end) report("watch-compacted", node, watcher, "is not told of the compaction");
     if (const auto missed = owed(watcher, progress);
         !missed.empty() || progress < watcher.next - 1) {
@@ -81,10 +83,22 @@ void WatchChecker::judge_silence(NodeId node, const Stream& stream, kv::Revision
                      {.nodes = {node}});
 }
 
+bool WatchChecker::judge_rights(NodeId node, const Watcher& watcher,
+                                std::optional<kv::Failure> told, StoreModel::Moment state) {
+  const auto due = model_.refusal({kv::Range{{watcher.key, watcher.end}}}, watcher.caller, state);
+  if (told != due) {
+    report("watch-rights", node, watcher,
+           fmt::format("{} is told {}; the model says {}", kv::describe(watcher.caller),
+                       told ? kv::describe(*told) : "news", due ? kv::describe(*due) : "news"));
+  }
+  return told.has_value();
+}
+
 void WatchChecker::judge(NodeId node, Stream& stream, const node::Delivery& delivery,
                          StoreModel::Moment state) {
   if (!stream.contains(delivery.id)) return report("watch-events", node, {}, "has ended before");
   Watcher& watcher = stream.at(delivery.id);
+  if (judge_rights(node, watcher, delivery.refusal, state)) return void(stream.erase(delivery.id));
   if (delivery.compacted != 0 || watcher.must_end) {
     if (watcher.next >= state.compacted ||
         delivery.compacted != std::max<kv::Revision>(state.compacted, 1)) {

@@ -5,6 +5,7 @@
 //                    node's revision at the poll, nor before anything that a watcher has passed
 //   watch-compacted  a watcher ends only if it needs a compacted revision, and always if it began
 //                    at one
+//   watch-rights     a watcher that may not read its keys ends, without an event or a progress
 //   watch-silent     a node with nothing else to do answers a poll with events or the progress
 // So a client that continues at another node, after the last revision that it has heard of, misses
 // and repeats nothing.
@@ -32,6 +33,7 @@ class WatchChecker {
     kv::Interest interest;  // without the keys
     kv::Revision next = 0;
     bool must_end = false;
+    kv::Caller caller;
   };
   using Stream = std::map<node::WatchId, Watcher>;
   struct Asked {
@@ -40,6 +42,9 @@ class WatchChecker {
   };
 
   std::vector<kv::Event> owed(const Watcher& watcher, kv::Revision until) const;
+  // True: it has ended. `told`: the reason that it was given.
+  bool judge_rights(NodeId node, const Watcher& watcher, std::optional<kv::Failure> told,
+                    StoreModel::Moment state);
   void judge(NodeId node, Stream& stream, const node::Delivery& delivery, StoreModel::Moment state);
   void judge_silence(NodeId node, const Stream& stream, kv::Revision asked_at,
                      StoreModel::Moment state);

@@ -90,6 +90,7 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field("calls", clients.calls);
   visitor.field("keepers", clients.keepers);
   visitor.field("watchers", clients.watchers);
+  visitor.field("users", clients.users);
   visitor.field("sessions", clients.sessions);
   visitor.field("twice", clients.twice);
   visitor.field("follower_reads", clients.follower_reads);

@@ -66,6 +66,7 @@ constexpr Counter kCounters[] = {
     {"calls", &WorldCounts::calls},
     {"keep_alives", &WorldCounts::keep_alives},
     {"watched", &WorldCounts::watched},
+    {"denied", &WorldCounts::denied},
     {"faults", &WorldCounts::faults},
     {"redirects", &WorldCounts::redirects},  // answers that name another node
     {"unknown", &WorldCounts::unknown},      // puts whose result the node did not know in time

@@ -66,14 +66,16 @@ struct RequestText {
   std::string operator()(const node::Call& call) const {
     kv::Operation operation;
     const auto failure = kv::decode_operation(as_bytes(call.operation), operation);
-    return failure ? kv::describe(*failure) : kv::describe(operation);
+    return failure ? kv::describe(*failure) : kv::describe(operation) + kv::describe(call.caller);
   }
   std::string operator()(const node::Cancel& cancel) const {
     return fmt::format("cancel request {}", cancel.call.value());
   }
-  std::string operator()(const node::Get& get) const { return fmt::format("get {}", get.key); }
+  std::string operator()(const node::Get& get) const {
+    return fmt::format("get {}{}", get.key, kv::describe(get.caller));
+  }
   std::string operator()(const node::Put& put) const {
-    return fmt::format("put {} {}", put.key, put.value);
+    return fmt::format("put {} {}{}", put.key, put.value, kv::describe(put.caller));
   }
   std::string operator()(const node::Register&) const { return "register"; }
   std::string operator()(const node::MoveLeader&) const { return "move the leader"; }
@@ -95,8 +97,8 @@ struct RequestText {
   std::string operator()(const node::OpenStream&) const { return "open a stream"; }
   std::string operator()(const node::CloseStream&) const { return "close the stream"; }
   std::string operator()(const node::Watch& watch) const {
-    return fmt::format("watch {}: {} from revision {}", watch.id, kv::describe(watch.interest.keys),
-                       watch.from);
+    return fmt::format("watch {}: {} from revision {}{}", watch.id,
+                       kv::describe(watch.interest.keys), watch.from, kv::describe(watch.caller));
   }
   std::string operator()(const node::Unwatch& end) const {
     return fmt::format("unwatch {}", end.id);
@@ -125,8 +127,9 @@ struct AnswerText {
   }
   std::string operator()(const node::Polled& news) const {
     std::string all;
-    for (const auto& [id, events, until, compacted] : news->deliveries) {
-      all += compacted != 0
+    for (const auto& [id, events, until, compacted, refusal] : news->deliveries) {
+      all += refusal ? fmt::format("watch {}: {}, ", id, kv::describe(*refusal))
+             : compacted != 0
                  ? fmt::format("watch {}: compacted {}, ", id, compacted)
                  : fmt::format("watch {}: {} until {}, ", id, kv::describe(events), until);
     }
@@ -159,6 +162,8 @@ const char* verdict_text(kv::Verdict verdict) {
       return ", refused: expired";
     case kv::Verdict::kNeverIssued:
       return ", refused: never issued";
+    case kv::Verdict::kDenied:
+      return ", denied";
   }
   VESPER_UNREACHABLE();
 }

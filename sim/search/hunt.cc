@@ -42,6 +42,7 @@ enum Concern : std::uint64_t {
   kReturnedSegments = 25,
   kSlowNodes = 26,
   kCalls = 27,
+  kUsers = 28,
 };
 
 template <std::size_t N>
@@ -258,6 +259,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_strays(stream(seed, kStrays), window, scenario);
   draw_hunt_slow_nodes(stream(seed, kSlowNodes), window, scenario);
   draw_calls(stream(seed, kCalls), scenario);
+  scenario.clients[1].users = stream(seed, kUsers).chance_ppm(500'000);
 
   Step calm;
   calm.time = calm_at;

@@ -2,12 +2,27 @@
 
 #include <algorithm>
 
+#include "core/store/users.h"
+
 namespace vesper::sim {
 
 namespace {
 
 constexpr int kNesting = 3;
 constexpr std::uint64_t kLongestValue = 4096;  // so that the largest transaction is still valid
+constexpr std::string_view kUserNames[] = {"ann", "ann", "bob", kv::kRoot};
+constexpr std::string_view kRoleNames[] = {"a", "a", "b", "b", kv::kRoot};
+constexpr std::string_view kVerifiers[] = {"old", "old", "new"};
+// Random changes alone would seldom come so far.
+const kv::ChangeRules kSetUp[] = {
+    {kv::SetUser{kv::kRoot, "old"}}, {kv::Assign{kv::kRoot, kv::kRoot}},
+    {kv::SetUser{"ann", "old"}},     {kv::AddRole{"a"}},
+    {kv::Assign{"ann", "a"}},        {kv::SetAuth{true}}};
+
+template <std::size_t kCount>
+std::string_view any_text(RandomStream& draws, const std::string_view (&texts)[kCount]) {
+  return texts[draws.below(kCount)];
+}
 
 // The keys that an operation may write, by number. The operations of one branch get different
 // ones, so that no key is written twice.
@@ -23,6 +38,15 @@ class CallDrawer {
       : draws_(draws), mix_(mix), call_(call) {}
 
   kv::Operation any() {
+    if (mix_.has_users) {
+      call_.caller = draw_caller(draws_);
+      if (mix_.set_up < std::size(kSetUp) && !one_in(4)) {
+        call_.set_up = mix_.set_up + 1;
+        call_.caller = {kv::kRoot};
+        return {kSetUp[mix_.set_up]};
+      }
+      if (one_in(5)) return {change_of_rules()};
+    }
     if (!draws_.chance_ppm(mix_.writes_ppm)) return operation({}, kNesting);
     if (one_in(16)) return compaction(revision());
     if (one_in(10)) return {kv::Grant{lease(), 1 + number(8)}};
@@ -52,6 +76,22 @@ class CallDrawer {
     return keys;
   }
   kv::Range::Bounds bounds() { return {one_in(8) ? revision() : 0, one_in(8) ? revision() : 0}; }
+
+  kv::ChangeRules change_of_rules() {
+    if (!one_in(4)) call_.caller = {kv::kRoot};
+    const std::string_view user = any_text(draws_, kUserNames);
+    const std::string_view role = any_text(draws_, kRoleNames);
+    if (one_in(10)) return {kv::SetAuth{!one_in(5)}};
+    if (one_in(7)) return {kv::SetUser{user, any_text(draws_, kVerifiers), !one_in(3)}};
+    if (one_in(30)) return {kv::DropUser{user}};
+    if (one_in(8)) return {kv::AddRole{role}};
+    if (one_in(30)) return {kv::DropRole{role}};
+    if (one_in(3))
+      return {kv::Assign{user, role, user == role || !one_in(role == kv::kRoot ? 2 : 5)}};
+    kv::Permit permit{role, any_keys(), static_cast<kv::Rights>(number(4))};
+    if (!permit.keys.reaches(permit.keys.key)) permit.keys.end = {};
+    return {permit};
+  }
 
   // Seldom a skip: it ends all watchers.
   static kv::Operation compaction(kv::Revision to) {
@@ -136,6 +176,13 @@ std::string call_key(std::uint64_t number) {
   key += digits;
   if (number % 3 != 0) key += number % 3 == 1 ? '\0' : '\xff';
   return key;
+}
+
+kv::Caller draw_caller(RandomStream& draws) {
+  if (draws.below(4) == 0) return {kv::kRoot};
+  if (draws.below(16) == 0) return {};
+  const std::string_view user = any_text(draws, kUserNames);
+  return {user, draws.below(2) == 0 ? 0 : kv::password_id(any_text(draws, kVerifiers))};
 }
 
 SharedCall draw_call(RandomStream& draws, const CallMix& mix) {

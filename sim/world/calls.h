@@ -17,6 +17,8 @@ struct DrawnCall {
   std::forward_list<std::string> texts;  // `operation` has views into them
   kv::Operation operation;
   std::vector<std::byte> encoded;
+  kv::Caller caller;
+  std::uint64_t set_up = 0;  // not 0: after it, so many steps of the users' set-up are done
 };
 using SharedCall = std::shared_ptr<const DrawnCall>;
 
@@ -25,8 +27,12 @@ struct CallMix {
   std::uint64_t writes_ppm = 0;
   std::uint64_t value_bytes = 0;  // at most
   kv::Revision revision = 1;      // the newest that is known: operations name revisions near it
+  bool has_users = false;         // calls have callers, and some change the rules
+  std::uint64_t set_up = 0;       // the steps that are known to be done
 };
 SharedCall draw_call(RandomStream& draws, const CallMix& mix);
+// Often root. Its name lives for ever.
+kv::Caller draw_caller(RandomStream& draws);
 
 // The key with this number. The order of the keys is that of their numbers.
 std::string call_key(std::uint64_t number);

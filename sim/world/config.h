@@ -174,6 +174,8 @@ struct ClientsSpec {
   // Instead, they keep alive the leases of such a group, or watch its keys (watch_client.h).
   bool keepers = false;
   bool watchers = false;
+  // With `calls`: some of them change users and roles, and all clients of the world have a user.
+  bool users = false;
   // Clients register a session, and retry a put under its number until they know its outcome.
   bool sessions = false;
   // How often such a client sends an attempt twice at once, to the same node or a random one.

@@ -24,6 +24,7 @@ Crowd::Crowd(const WorldConfig& config)
       crowds_(config.clients) {
   for (std::uint32_t crowd = 0; crowd < crowds_.size(); ++crowd) {
     VESPER_CHECK(crowds_[crowd].keys.value() > 0);
+    has_users_ = has_users_ || crowds_[crowd].users;
     for (std::uint64_t i = 0; i < crowds_[crowd].count.value(); ++i) {
       // Keyed by crowd and position, so that adding crowds or clients does not change the others.
       const std::uint64_t drawn_for = (std::uint64_t{crowd} + 1) << 32 | i;
@@ -83,6 +84,7 @@ std::uint32_t Crowd::next_operation(std::uint32_t client_index) {
   if (crowd.sessions && !crowd.uses_store() && !client.session.is_registered()) {
     operation.kind = OperationKind::kRegister;
     operation.owner = client_index / kClientsAtOneAddress;  // 0: not known
+    if (has_users_) operation.owner = kv::owner_of(kv::kRoot).value();
     return slot;
   }
   operation.id = OperationId(next_id_++);
@@ -90,8 +92,12 @@ std::uint32_t Crowd::next_operation(std::uint32_t client_index) {
   if (crowd.uses_store()) {
     operation.kind = OperationKind::kCall;
     operation.node = NodeId(static_cast<std::uint32_t>(what.below(nodes_)));
-    const CallMix mix{crowd.keys.value(), crowd.put.value().per_million, crowd.value_bytes.value(),
-                      revision_};
+    const CallMix mix{crowd.keys.value(),
+                      crowd.put.value().per_million,
+                      crowd.value_bytes.value(),
+                      revision_,
+                      has_users_,
+                      set_up_};
     if (crowd.watchers) {
       operation.other = client.watch.next(what, mix, nodes_);
       operation.node = client.watch.node();
@@ -117,6 +123,9 @@ std::uint32_t Crowd::next_operation(std::uint32_t client_index) {
   if (operation.at_follower) {
     operation.node = NodeId(static_cast<std::uint32_t>(what.below(nodes_)));
   }
+  // Seldom another user than root: the cluster's progress is judged by these operations.
+  if (has_users_ && !(is_put && crowd.sessions) && what.below(8) == 0)
+    operation.caller = draw_caller(what);
   if (is_put && crowd.sessions) {
     client.session.begin(operation.id, operation.key, operation.value);
     operation.once = client.session.put()->once;
@@ -232,6 +241,7 @@ std::uint32_t Crowd::open_slot(ClientId client) {
   OpenOperation& operation = operations_[slot];
   const std::uint32_t generation = operation.generation;
   operation = {.id = {}, .client = client, .node = {}, .generation = generation, .is_open = true};
+  if (has_users_) operation.caller = {kv::kRoot};
   ++open_;
   return slot;
 }
@@ -279,10 +289,14 @@ void Crowd::learn(Client& client, const OpenOperation& operation, const node::An
   if (const auto* called = std::get_if<node::Called>(answer)) {
     revision_ = std::max(revision_, called->outcome->revision);
   }
+  const bool has_failed = answer != nullptr && std::holds_alternative<node::Failed>(*answer);
+  if (operation.call && (has_failed || std::get_if<node::Called>(answer) != nullptr)) {
+    set_up_ = std::max(set_up_, operation.call->set_up);
+  }
   if (operation.at_follower) return;  // the answer does not tell who the leader is
   const bool is_served =
       answer != nullptr && (is_done(*answer) || std::holds_alternative<node::PutRefused>(*answer));
-  if (is_served) {
+  if (is_served || (has_failed && has_users_)) {
     client.leader = operation.node;
   } else if (answer != nullptr && leader_in(*answer)) {
     client.leader = *leader_in(*answer);

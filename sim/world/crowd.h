@@ -31,6 +31,7 @@ struct OpenOperation {
   std::string value;
   std::optional<kv::IdempotencyKey> once;
   SharedCall call;
+  kv::Caller caller;                   // of a get or a put
   std::optional<node::Request> other;  // instead: a keep-alive, or a request for a stream
   std::uint32_t generation = 0;
   // The key of its random draws: its client, and how many requests that client made before.
@@ -48,11 +49,11 @@ struct OpenOperation {
   node::Request request() const {
     switch (kind) {
       case OperationKind::kGet:
-        return node::Get{.key = key, .at_follower = at_follower};
+        return node::Get{.key = key, .at_follower = at_follower, .caller = caller};
       case OperationKind::kPut:
-        return node::Put{.key = key, .value = value, .once = once};
+        return node::Put{.key = key, .value = value, .once = once, .caller = caller};
       case OperationKind::kCall:
-        return other ? *other : node::Call{as_text(call->encoded)};
+        return other ? *other : node::Call{as_text(call->encoded), call->caller};
       case OperationKind::kRegister:
         return node::Register{OwnerId(owner)};
     }
@@ -66,6 +67,7 @@ class Crowd {
 
   // --- Clients ---
   std::size_t size() const { return clients_.size(); }
+  bool has_users() const { return has_users_; }
   bool is_idle(std::uint32_t client) const { return !clients_[client].is_waiting; }
   // The time until the client's next turn; kNever if the rate of its crowd is 0.
   Duration next_gap(std::uint32_t client);
@@ -155,6 +157,8 @@ class Crowd {
   std::uint64_t open_ = 0;
   std::uint64_t pausing_ = 0;  // puts that wait for their next attempt
   kv::Revision revision_ = 1;  // the newest in any answer
+  bool has_users_ = false;
+  std::uint64_t set_up_ = 0;  // as in CallMix
   bool may_lose_ = true;
 };
 

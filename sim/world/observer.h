@@ -99,7 +99,7 @@ class WorldObserver {
   virtual void on_request_taken(Instant /*at*/, NodeId /*node*/, RequestId /*request*/) {}
   virtual void on_call_taken(Instant /*at*/, RequestId /*request*/, OperationId /*id*/,
                              const SharedCall& /*call*/) {}
-  // A keep-alive, or a request for a stream.
+  // A keep-alive, a request for a stream, or a get in a world with users.
   virtual void on_other_taken(Instant /*at*/, const node::Node& /*node*/, RequestId /*id*/,
                               const node::Request& /*request*/) {}
   virtual void on_request_answered(Instant /*at*/, NodeId /*node*/, RequestId /*request*/,

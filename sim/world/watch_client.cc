@@ -17,6 +17,7 @@ WatchClient::Watcher WatchClient::draw(RandomStream& draws, const CallMix& mix) 
   watcher.interest = {{}, draws.below(2) == 0, draws.below(6) == 0, draws.below(6) == 0};
   if (draws.below(4) > 0)
     watcher.next = mix.revision + 8 - static_cast<kv::Revision>(draws.below(32));
+  if (mix.has_users) watcher.caller = draw_caller(draws);
   return watcher;
 }
 
@@ -30,7 +31,7 @@ node::Request WatchClient::next(RandomStream& draws, const CallMix& mix, std::ui
     watchers_.emplace(chosen, draw(draws, mix));
   for (const auto& [id, watcher] : watchers_) {
     if (watcher.stream == stream_) continue;
-    node::Watch watch{*stream_, id, watcher.interest, watcher.next};
+    node::Watch watch{*stream_, id, watcher.interest, watcher.next, watcher.caller};
     watch.interest.keys = {watcher.key, watcher.end};
     return watch;
   }
@@ -57,7 +58,7 @@ void WatchClient::on_end(RequestId id, const node::Request& request, const node:
 void WatchClient::on_news(const node::News& news) {
   for (const node::Delivery& delivery : news.deliveries) {
     watchers_[delivery.id].next = delivery.until + 1;
-    if (delivery.compacted != 0) watchers_.erase(delivery.id);
+    if (delivery.compacted != 0 || delivery.refusal) watchers_.erase(delivery.id);
   }
   if (news.progress == 0) return;
   for (auto& [id, watcher] : watchers_) watcher.next = news.progress + 1;

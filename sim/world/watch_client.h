@@ -26,6 +26,7 @@ class WatchClient {
     kv::Interest interest;  // without the keys
     kv::Revision next = 0;
     std::optional<RequestId> stream;  // that has it
+    kv::Caller caller;
   };
   static Watcher draw(RandomStream& draws, const CallMix& mix);
   void on_news(const node::News& news);

@@ -229,7 +229,7 @@ bool World::alter(NodeId node, std::string_view key, std::optional<std::string_v
   const kv::Record* held = machine.store().get(key);
   if (value) {
     std::vector<std::byte> payload;
-    kv::encode_put(as_bytes(key), as_bytes(*value), payload);
+    kv::encode_put(as_bytes(key), as_bytes(*value), payload, {}, kv::Form::kJson, {kv::kRoot});
     const Index last(machine.store().size());  // any index will do: the put has no session
     VESPER_CHECK(machine.apply(last, SharedBytes::copy_of(payload)).ok());
   } else {

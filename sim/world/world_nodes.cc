@@ -216,8 +216,8 @@ void WorldImpl::feed(Member& member, Member::Input input) {
     if (operation.call) {
       observers.tell<&WorldObserver::on_call_taken>(now, id, operation.id, operation.call);
     }
-    if (operation.other) {
-      observers.tell<&WorldObserver::on_other_taken>(now, *member.node, id, *operation.other);
+    if (operation.other || (operation.kind == OperationKind::kGet && crowd.has_users())) {
+      observers.tell<&WorldObserver::on_other_taken>(now, *member.node, id, operation.request());
     }
     member.node->on_request(id, operation.request());
   }

@@ -216,8 +216,13 @@ void WorldImpl::count_answer(const OpenOperation& operation, const node::Answer&
     ++counts.keep_alives;
   }
   if (const auto* news = std::get_if<node::Polled>(&answer)) {
-    for (const node::Delivery& each : (*news)->deliveries) counts.watched += each.events.size();
+    for (const node::Delivery& each : (*news)->deliveries) {
+      counts.watched += each.events.size();
+      if (each.refusal) ++counts.denied;
+    }
   }
+  const auto* failed = std::get_if<node::Failed>(&answer);
+  if (failed != nullptr && failed->why == kv::Failure::kDenied) ++counts.denied;
   if (operation.other) return;
   if (operation.call) {
     if (is_done(answer) || std::holds_alternative<node::Failed>(answer)) ++counts.calls;

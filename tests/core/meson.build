@@ -6,7 +6,7 @@ test_main = declare_dependency(
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
 foreach name : ['base', 'random', 'kv', 'sessions', 'full_sessions', 'operation', 'codec', 'wire', 'formation',
-                'consistency', 'recording', 'waiters']
+                'consistency', 'recording', 'waiters', 'users']
   test(name,
     executable(name + '_test', name + '_test.cc', dependencies: [core, test_main], override_options: test_code),
     suite: 'core', timeout: 60, env: property_env)

@@ -1,0 +1,73 @@
+// What the simulator's model does not reach: limits, damaged rules, and older builds.
+#include <doctest/doctest.h>
+
+#include "core/store/state_machine.h"
+
+namespace vesper::kv {
+namespace {
+
+void change(Users& users, const ChangeRules& wanted) {
+  REQUIRE_FALSE(validate({wanted}));
+  REQUIRE_FALSE(users.check(wanted));
+  users.apply(wanted);
+}
+
+TEST_CASE("permissions that touch each other cover a range together") {
+  KeySet keys;
+  for (const KeyRange range : {KeyRange{"a", "c"}, {"b", {}}, {"c", "e"}, {"e", {}}, {"x", kNoEnd}})
+    keys.append(range);
+  CHECK(keys.covers({"a", std::string_view("e\0", 2)}));
+  CHECK_FALSE(keys.covers({"a", "f"}));
+  CHECK_FALSE(keys.covers({"a", kNoEnd}));
+  CHECK_FALSE(keys.covers({"A", "b"}));
+  CHECK(keys.covers({"y", kNoEnd}));
+}
+
+TEST_CASE("full rules can shrink, and a password can still change") {
+  Users users;
+  change(users, {SetUser{"ann", "old"}});
+  change(users, {AddRole{"a"}});
+  std::string key(limits::kKeyBytes, 'k');
+  for (int i = 0; users.encoded().size() < limits::kRulesBytes; ++i) {
+    key.replace(0, 4, std::to_string(1000 + i));
+    change(users, {Permit{"a", {key, {}}, Rights::kRead}});
+  }
+  CHECK(users.check({AddRole{"b"}}) == Failure::kTooManyRules);
+  change(users, {SetUser{"ann", "new", false}});
+  change(users, {Permit{"a", {key, {}}, Rights::kNone}});
+  change(users, {AddRole{"b"}});
+}
+
+TEST_CASE("rules with a changed or a missing byte never load as the same rules") {
+  Users users;
+  for (const ChangeRules& each : {ChangeRules{SetUser{kRoot, "v"}},
+                                  {Assign{kRoot, kRoot}},
+                                  {AddRole{"a"}},
+                                  {Permit{"a", {"k", "m"}, Rights::kBoth}},
+                                  {SetAuth{true}}}) {
+    change(users, each);
+  }
+  const auto is_same = [&](ByteView bytes) {
+    Users loaded;
+    return loaded.load(bytes).ok() && loaded.state_hash() == users.state_hash();
+  };
+  CHECK(is_same(users.encoded()));
+  for (std::size_t at = 0; at < users.encoded().size(); ++at) {
+    std::vector<std::byte> bytes = users.encoded();
+    CHECK_FALSE(is_same(ByteView(bytes).first(at)));
+    bytes[at] ^= std::byte{1};
+    CHECK_FALSE(is_same(bytes));
+  }
+}
+
+TEST_CASE("without a rule, entries and snapshots are those of builds without users") {
+  Users users;
+  CHECK(users.encoded().empty());
+  CHECK(users.state_hash() == 0);
+  CHECK(users.for_log({"ann"}).user.empty());
+  change(users, {AddRole{"a"}});
+  CHECK(users.for_log({"ann"}).user == "ann");
+}
+
+}  // namespace
+}  // namespace vesper::kv
