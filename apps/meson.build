@@ -18,7 +18,7 @@ vesperctl = executable('vesperctl',
   'vesperctl/new_cluster.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc', 'vesperctl/ports.cc',
   'vesperctl/recover.cc', 'vesperctl/request.cc', 'vesperctl/status.cc', 'vesperctl/wal.cc',
   'vesperctl/keys.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
-  'vesperctl/certs.cc', 'vesperctl/tls_options.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
+  'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
   dependencies: [net, httplib, openssl, nghttp2, cli11, rapidjson])
 # A node allocates and frees in bursts, for which mimalloc needs less time than the system's allocator. Sanitizers bring
 # their own.

@@ -10,6 +10,6 @@ if get_option('b_sanitize') != 'none'
   test_code = ['optimization=0', 'unity=off']
 endif
 
-foreach area : ['core', 'raft', 'storage', 'sim', 'playground', 'net', 'ctl', 'cluster', 'engines', 'house', 'compare']
+foreach area : ['core', 'raft', 'storage', 'sim', 'playground', 'net', 'ctl', 'cluster', 'engines', 'house', 'compare', 'fuzz']
   subdir(area)
 endforeach

@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "net/http/base64.h"
 #include "net/http/client.h"
 #include "net/peers/ip_list.h"
 
@@ -58,6 +59,7 @@ void read_body(Reply& reply) {
 }
 
 net::TlsContext tls_of_process;
+std::string authorization_of_process;
 
 void say_once(const std::string& text) {
   static std::mutex mutex;
@@ -79,7 +81,8 @@ struct Api::Connection {
     client->set_read_timeout(timeout);
     client->set_write_timeout(timeout);
   }
-  httplib::Result send(const httplib::Request& request) {
+  httplib::Result send(httplib::Request& request) {
+    if (!authorization().empty()) request.set_header("Authorization", authorization());
     httplib::Result result = client->send(request);
     if (!result && !client.problem().empty()) say_once("TLS: " + address + ' ' + client.problem());
     return result;
@@ -99,6 +102,15 @@ const net::TlsContext& Api::tls() {
   if (tls_of_process) return tls_of_process;
   static const net::TlsContext of_the_system = net::make_context({}).value();
   return of_the_system;
+}
+
+void Api::use_password(std::string_view login) {
+  authorization_of_process = "Basic ";
+  net::append_base64(login, authorization_of_process);
+}
+
+const std::string& Api::authorization() {
+  return authorization_of_process;
 }
 
 Api::Api(std::chrono::milliseconds answer_timeout)

@@ -29,6 +29,9 @@ struct Reply {
   // From the body, if it has the documented form.
   bool is_success = false;
   std::optional<std::string> redirect;  // payload.message
+
+  // The cluster has users, and does not accept this one. A retry is useless.
+  bool is_denied() const { return status == 401 || status == 403; }
 };
 
 class Api {
@@ -42,6 +45,10 @@ class Api {
   // kInvalid. A connection that fails because of TLS says why on standard error, once.
   static Status use_tls(const net::TlsFiles& files);
   static const net::TlsContext& tls();
+  // The same for a password, as NAME:PASSWORD. It goes to every address.
+  static void use_password(std::string_view login);
+  // The header that has it; empty: there is none.
+  static const std::string& authorization();
 
   // For later requests, each from its beginning to the last byte of the reply. (A resolver may take
   // longer.)

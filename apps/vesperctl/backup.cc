@@ -73,6 +73,7 @@ class Backup {
         why = failed_.why;
       }
       if (const std::string error = text_of(reply.body, "error"); !error.empty()) why = error;
+      if (reply.is_denied()) return fails(why);
       if (!may_go_on(why)) {
         if (reply.delivery == Delivery::kNotSent) failed_.exit_status = kUnreachable;
         return false;

@@ -123,6 +123,7 @@ int run_backup(const BackupOptions& options);
 struct ImportOptions {
   std::vector<std::string> source;  // members of the old cluster
   net::TlsFiles source_tls;
+  std::string source_user;  // NAME or NAME:PASSWORD
   std::vector<std::string> target;
   std::optional<std::chrono::milliseconds> until_quiet;
   std::chrono::milliseconds timeout{30'000};

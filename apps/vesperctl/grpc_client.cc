@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+#include "net/api/etcd/auth_messages.h"
+#include "net/api/etcd/fields.h"
 #include "net/peers/host_lookup.h"
 
 namespace vesper::ctl {
@@ -169,14 +171,14 @@ std::shared_ptr<GrpcClient::Call> GrpcClient::open(const char* method, std::stri
   call->unsent += request;
   const std::string& member = members_.front();
   const std::string scheme = member.substr(0, member.find(':'));
-  const std::array headers{
-      request_header(":method", "POST"),
-      request_header(":scheme", scheme.c_str()),
-      request_header(":authority", &member[scheme.size() + std::strlen("://")]),
-      request_header(":path", method),
-      request_header("content-type", "application/grpc"),
-      request_header("te", "trailers"),
-      request_header("hasleader", "true")};
+  std::vector headers{request_header(":method", "POST"),
+                      request_header(":scheme", scheme.c_str()),
+                      request_header(":authority", &member[scheme.size() + std::strlen("://")]),
+                      request_header(":path", method),
+                      request_header("content-type", "application/grpc"),
+                      request_header("te", "trailers"),
+                      request_header("hasleader", "true")};
+  if (!authorization_.empty()) headers.push_back(request_header("token", authorization_.c_str()));
   const nghttp2_data_provider provider{{}, Callbacks::on_read};
   const std::int32_t stream = session_ || connect()
                                   ? nghttp2_submit_request(session_, nullptr, headers.data(),
@@ -224,6 +226,19 @@ Result<std::string> GrpcClient::ask(const char* method, const std::string& reque
   auto replies = ask_all(method, {&request, 1}, harmless);
   if (!replies.ok()) return replies.error();
   return std::move(replies.value().front());
+}
+
+Status GrpcClient::log_in(std::string_view login) {
+  std::string request;
+  const net::etcd::FieldOutput to{false, request};
+  to.text(net::etcd::kLoginRequest["name"], login.substr(0, login.find(':')));
+  to.text(net::etcd::kLoginRequest["password"], login.substr(login.find(':') + 1));
+  const Result<std::string> reply = ask("/etcdserverpb.Auth/Authenticate", request);
+  if (!reply.ok()) return reply.error();
+  std::string_view token;
+  for (net::etcd::FieldReader in(reply.value()); in.next();) in.read(net::etcd::kTokenField, token);
+  use(std::string(token));
+  return {};
 }
 
 }  // namespace vesper::ctl

@@ -27,6 +27,11 @@ class GrpcClient {
   GrpcClient(const GrpcClient&) = delete;
   GrpcClient& operator=(const GrpcClient&) = delete;
 
+  // Sends this header with each call.
+  void use(std::string authorization) { authorization_ = std::move(authorization); }
+  // Gets a token for NAME:PASSWORD, and uses it. Errors: as below.
+  Status log_in(std::string_view login);
+
   // Returns the replies. It repeats requests, so they must allow that. A call that fails with
   // `harmless` has an empty reply. Errors: kUnavailable, naming the member and its words.
   Result<std::vector<std::string>> ask_all(const char* method,
@@ -60,6 +65,7 @@ class GrpcClient {
   std::vector<std::string> members_;  // the first is in use
   const net::TlsContext tls_;
   const Times times_;
+  std::string authorization_;
   net::Channel channel_;
   nghttp2_session* session_ = nullptr;
   std::map<std::int32_t, std::shared_ptr<Call>> calls_;  // by stream

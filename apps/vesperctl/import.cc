@@ -11,6 +11,7 @@
 
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/credentials.h"
 #include "apps/vesperctl/import_leases.h"
 #include "apps/vesperctl/request.h"
 #include "core/base/limits.h"
@@ -83,9 +84,14 @@ class Import {
         target_(options.target, Api::tls(),
                 {.silence = kTargetSilence, .patience = options.timeout}) {
     source_.meanwhile = [this] { static_cast<void>(leases_.renew().ok()); };
+    target_.use(Api::authorization());
   }
 
   Status run() {
+    if (!options_.source_user.empty()) {
+      const Result<std::string> login = with_password(options_.source_user);
+      VESPER_TRY(login.ok() ? source_.log_in(login.value()) : login.error());
+    }
     VESPER_TRY(check_clusters());
     VESPER_TRY(read_keys());
     VESPER_TRY(begin());

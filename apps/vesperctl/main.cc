@@ -14,9 +14,9 @@
 
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/credentials.h"
 #include "apps/vesperctl/request.h"
 #include "apps/vesperctl/status.h"
-#include "apps/vesperctl/tls_options.h"
 #include "apps/vesperctl/words.h"
 #include "core/base/limits.h"
 
@@ -343,6 +343,7 @@ void add_import(CLI::App& app, Work& work) {
   command.add_option("--etcd-cacert", tls.authority, "As etcdctl's --cacert, for etcd with TLS");
   command.add_option("--etcd-cert", tls.certificate, "As etcdctl's --cert");
   command.add_option("--etcd-key", tls.key, "As etcdctl's --key");
+  command.add_option("--etcd-user", options->source_user, "As etcdctl's --user");
   const auto set_quiet = [options](int ms) { options->until_quiet.emplace(ms); };
   command
       .add_option_function<int>("--until-quiet", set_quiet,
@@ -427,7 +428,7 @@ void add_recover(CLI::App& app, Work& work) {
 
 int run_get_or_put(const std::vector<std::string>& words) {
   if (is_request_help(words)) {
-    fmt::print("{}\n{}\n", kRequestUsage, kTlsUsage);
+    fmt::print("{}\n{}\n", kRequestUsage, kCredentialsUsage);
     return kSuccess;
   }
   const auto options = parse_request(words);
@@ -444,7 +445,7 @@ int run_subcommand(const std::vector<std::string>& words) {
       "Exit status: 0 success, 1 failed or the key does not exist, 2 wrong usage,\n"
       "3 no node could be reached, or none answered",
       "vesperctl");
-  app.footer(kTlsUsage);
+  app.footer(kCredentialsUsage);
   app.require_subcommand(1);
   Work work = [] { return kBadUsage; };
   for (const auto add :
@@ -465,7 +466,7 @@ int run_subcommand(const std::vector<std::string>& words) {
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // writing to a node that has ended is an error to report
   std::vector<std::string> words(argv + 1, argv + argc);
-  if (const vesper::Status used = take_tls_options(words); !used.ok()) {
+  if (const vesper::Status used = take_credentials(words); !used.ok()) {
     fail(used.error().message);
     return kBadUsage;
   }

@@ -100,7 +100,7 @@ int Requester::report(const Reply& reply) const {
   if (reply.is_success) return kSuccess;
   if (may_have_effect_) {
     fmt::print(stderr, "vesperctl: the put was not committed in time and may still take effect\n");
-  } else if (!reply.outcome.empty()) {
+  } else if (!reply.outcome.empty() && !reply.is_denied()) {
     fmt::print(stderr, "vesperctl: no leader answered within {} ms; the request has no effect\n",
                options_.timeout.count());
   }

@@ -117,8 +117,11 @@ class Dumper final : public storage::LogVisitor {
     const ByteView stored = payload.subspan(put.value().value_offset);
     const std::string value =
         put.value().form == kv::Form::kText ? text_of_bytes(stored) : std::string(as_text(stored));
-    const std::string text = form(R"("command":"put","key":{},"value":{})", "put {} {}",
-                                  text_of_bytes(put.value().key), text_of_bytes(as_bytes(value)));
+    const std::string_view user = put.value().caller.user;
+    const std::string text =
+        form(R"("command":"put","key":{},"value":{})", "put {} {}", text_of_bytes(put.value().key),
+             text_of_bytes(as_bytes(value))) +
+        (user.empty() ? "" : form(R"(,"user":{})", " as {}", text_of_bytes(as_bytes(user))));
     const auto& once = put.value().once;
     if (!once) return text;
     return text + form(R"(,"session":{},"number":{})", " in session {}, number {}",

@@ -164,7 +164,7 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
                                 .record = options.record,
                                 .sources = std::string(vesper::app::core_source_id())},
                                loop, logger);
-  vesper::net::Service service(runtime, options.host_names);
+  vesper::net::Service service(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), service);
   service.set_server(server);
   server.use(std::move(port.value().socket));

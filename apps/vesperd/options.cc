@@ -68,7 +68,7 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
   app.add_flag("--insecure", options.secret.is_insecure,
                "Start without a secret. Whoever reaches the port can then take over the cluster")
       ->excludes(secret);
-  app.add_option("--host-name", options.host_names,
+  app.add_option("--host-name", options.service.names,
                  "Other names or addresses by which clients reach this node, separated by commas, "
                  "for example that of a load balancer. Requests for any other host are refused")
       ->delimiter(',');
@@ -93,9 +93,10 @@ void add_tls_options(CLI::App& app, net::NodeTls::Options& tls) {
     certificate->needs(other);
     other->needs(certificate);
   }
-  app.add_flag("--anonymous-clients", tls.serves_anonymous,
-               "With TLS, also serve clients that have no certificate. Whoever reaches the port "
-               "can then read, write and change the members")
+  app.add_flag(
+         "--anonymous-clients", tls.serves_anonymous,
+         "With TLS, also serve clients that have no certificate. Enable users first, or whoever "
+         "reaches the port can read, write and change the members")
       ->needs(certificate);
 }
 
@@ -163,6 +164,10 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
                  "still connect")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
+  add_number(
+      app, "--token-time", options.service.token_time.count(), CLI::Range(1, 1'000'000'000),
+      [&](std::int64_t seconds) { options.service.token_time = std::chrono::seconds(seconds); },
+      "How long the token of a login is valid, in seconds. A new password ends it earlier");
   options.node.waiting_requests_max = 4096;
   app.add_option("--max-requests", options.node.waiting_requests_max,
                  "Maximum number of requests in progress; further requests get 503 at once")

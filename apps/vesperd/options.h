@@ -8,6 +8,7 @@
 
 #include "apps/vesperd/secret.h"
 #include "core/node/node.h"
+#include "net/api/service.h"
 #include "net/disk/record_file.h"
 #include "net/http/message.h"
 #include "net/peers/ip_list.h"
@@ -22,7 +23,7 @@ struct VesperdOptions {
   node::NodeConfig node;
   std::string data_directory;
   std::string bind_host;  // empty: the host of this node's address
-  std::vector<std::string> host_names;
+  net::ServiceOptions service;
   SecretOptions secret;
   net::NodeTls::Options tls;  // without files: plain text
   bool is_tls() const { return !tls.files.certificate.empty(); }

@@ -1,6 +1,7 @@
 // GET /health and /readyz: whether this node can answer a linearizable read now.
 #pragma once
 
+#include "net/api/etcd/errors.h"
 #include "net/api/replies.h"
 
 namespace vesper::net::api {
@@ -10,7 +11,7 @@ struct CheckHealth {
 
   node::Request asked() const { return node::Get{.key = "health", .at_follower = true}; }
   HttpReply reply(const node::Answer& answer, const AddressBook& /*addresses*/) const {
-    if (std::holds_alternative<node::Got>(answer)) return healthy();
+    if (etcd::is_read(answer)) return healthy();
     // etcd's words.
     const std::string why = std::holds_alternative<node::Overloaded>(answer)
                                 ? "RANGE ERROR:etcdserver: too many requests"

@@ -8,9 +8,10 @@ namespace {
 
 // By GrpcCode.
 constexpr std::string_view kCodeNames[kGrpcCodes] = {
-    "OK",       "Canceled",      "Unknown",          "InvalidArgument",   "DeadlineExceeded",
-    "NotFound", "AlreadyExists", "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
-    "Aborted",  "OutOfRange",    "Unimplemented",    "Internal",          "Unavailable"};
+    "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
+    "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+    "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
+    "DataLoss", "Unauthenticated"};
 
 struct MetricsText {
   std::string text;

@@ -26,21 +26,26 @@ node::Answer answer_in(const httplib::Response& reply) {
   return node::Unknown();
 }
 
-node::Answer post_members(const NodeAddress& leader, TlsContext tls, const std::string& body) {
+node::Answer post_members(const NodeAddress& leader, TlsContext tls, const std::string& body,
+                          const std::string& authorization) {
   HttpClient client(leader, tls.get());
   client->set_connection_timeout(std::chrono::milliseconds(500));
   client->set_read_timeout(std::chrono::seconds(3));
-  const httplib::Result reply = client->Post("/members", body, "application/json");
+  httplib::Headers headers;
+  if (!authorization.empty()) headers.emplace("Authorization", authorization);
+  const httplib::Result reply = client->Post("/members", headers, body, "application/json");
   if (reply) return answer_in(*reply);
   return HttpClient::is_not_sent(reply.error()) ? node::Answer(node::Rejected()) : node::Unknown();
 }
 
 }  // namespace
 
-Relay::Pending Relay::send(const NodeAddress& leader, TlsContext tls, const ChangeMembers& change) {
+Relay::Pending Relay::send(const NodeAddress& leader, TlsContext tls, const ChangeMembers& change,
+                           std::string authorization) {
   try {
     if (!last_.valid() || is_answered(last_)) {
-      return last_ = std::async(std::launch::async, post_members, leader, tls, change.body());
+      return last_ = std::async(std::launch::async, post_members, leader, tls, change.body(),
+                                std::move(authorization));
     }
   } catch (const std::system_error&) {
     // The system has no thread now.

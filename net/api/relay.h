@@ -14,7 +14,9 @@ class Relay {
  public:
   // Holds Overloaded if the last change has no answer yet.
   using Pending = std::shared_future<node::Answer>;
-  Pending send(const NodeAddress& leader, TlsContext tls, const ChangeMembers& change);
+  // `authorization`: the client's header. Without one, this node's certificate counts as root.
+  Pending send(const NodeAddress& leader, TlsContext tls, const ChangeMembers& change,
+               std::string authorization);
   static bool is_answered(const Pending& pending) {
     return pending.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
   }

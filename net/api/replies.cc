@@ -3,6 +3,7 @@
 #include <charconv>
 #include <utility>
 
+#include "net/api/etcd/errors.h"
 #include "net/http/json.h"
 
 namespace vesper::net::api {
@@ -30,8 +31,8 @@ struct NotDoneReply {
     reply.headers.emplace_back(kOutcomeHeader, kRejected);
     return reply;
   }
-  // The only failure of the store that these routes can meet.
-  HttpReply operator()(const node::Failed&) const {
+  HttpReply operator()(const node::Failed& answer) const {
+    if (answer.why != kv::Failure::kNoSpace) return not_admitted_reply(etcd::error_of(answer.why));
     HttpReply reply =
         error_reply(507, "the store is full: delete keys, or raise vesperd --max-store-size");
     reply.headers.emplace_back(kOutcomeHeader, kRejected);
@@ -90,6 +91,23 @@ HttpReply elsewhere_reply(std::string_view leader, std::string_view echo) {
 HttpReply conflict_reply(std::string_view why, bool may_take_effect) {
   HttpReply reply = error_reply(409, why);
   reply.headers.emplace_back(kOutcomeHeader, may_take_effect ? kUnknown : kRejected);
+  return reply;
+}
+
+HttpReply not_admitted_reply(const GrpcError& error) {
+  if (error.code == GrpcCode::kUnavailable) return rejected_reply();
+  if (error.code == GrpcCode::kResourceExhausted)
+    return overloaded_reply("too many logins in progress");
+  const bool is_denied = error.code == GrpcCode::kPermissionDenied;
+  const char* why = "this cluster has users: send a password, a token or a user's certificate";
+  if (is_denied) why = "permission denied";
+  if (error.code == GrpcCode::kUnauthenticated)
+    why = "the token is invalid or has expired: log in again";
+  if (error.message == etcd::wrong_password().message) why = "the user or the password is wrong";
+  HttpReply reply = error_reply(is_denied ? 403 : 401, why);
+  reply.headers.emplace_back(kOutcomeHeader, kRejected);
+  // Not Basic: a browser would remember the password, and send it for any page.
+  if (!is_denied) reply.headers.emplace_back("WWW-Authenticate", "Bearer");
   return reply;
 }
 

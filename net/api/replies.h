@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "core/node/requests.h"
-#include "net/http/message.h"
+#include "net/http/grpc.h"
 #include "net/peers/address_book.h"
 
 namespace vesper::net::api {
@@ -30,6 +30,8 @@ HttpReply elsewhere_reply(std::string_view leader, std::string_view echo = {});
 // 409, with the reason and whether the request may still take effect.
 HttpReply conflict_reply(std::string_view why, bool may_take_effect);
 
+// For an error of the gate (net/auth/gate.h).
+HttpReply not_admitted_reply(const GrpcError& error);
 // The reply to any request that was not done.
 HttpReply not_done_reply(const node::Answer& answer, const AddressBook& addresses);
 

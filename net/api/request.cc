@@ -85,6 +85,7 @@ std::string why_refused(const ClientKey& once, kv::Verdict verdict) {
     case kv::Verdict::kNeverIssued:
       return fmt::format("client {} was never registered: register with POST /session", client);
     case kv::Verdict::kNone:
+    case kv::Verdict::kDenied:
     case kv::Verdict::kApplied:
     case kv::Verdict::kRepeated:
       break;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/store/users.h"
+
 namespace vesper::net::api {
 
 namespace {
@@ -22,7 +24,8 @@ Begun begin_request(HttpRequest request, const ClientNumbers& clients) {
   return method_not_allowed(request.method, "GET, PUT");
 }
 Begun begin_session(const HttpRequest& request, const ClientNumbers& clients) {
-  if (request.method == "POST") return Call(OpenSession{OwnerId(request.client), &clients});
+  if (request.method == "POST")
+    return Call(OpenSession{OwnerId(request.credentials.client), &clients});
   return method_not_allowed(request.method, "POST");
 }
 Begun begin_move_leader(const HttpRequest& request) {
@@ -54,6 +57,24 @@ HttpReply method_not_allowed(const std::string& method, const char* allowed) {
   HttpReply reply = error_reply(405, "the method " + method + " is not allowed for this path");
   reply.headers = {{"Allow", allowed}};
   return reply;
+}
+
+auth::Need need_of(const Call& call) {
+  if (std::holds_alternative<CheckHealth>(call) || std::holds_alternative<ListMembers>(call))
+    return auth::Need::kNothing;
+  const bool is_for_clients = std::holds_alternative<GetKey>(call) ||
+                              std::holds_alternative<PutKey>(call) ||
+                              std::holds_alternative<OpenSession>(call);
+  return is_for_clients ? auth::Need::kUser : auth::Need::kRoot;
+}
+
+node::Request asked_by(const Call& call, kv::Caller caller) {
+  node::Request request = std::visit([](const auto& each) { return each.asked(); }, call);
+  if (auto* get = std::get_if<node::Get>(&request)) get->caller = caller;
+  if (auto* put = std::get_if<node::Put>(&request)) put->caller = caller;
+  auto* const session = std::get_if<node::Register>(&request);
+  if (session != nullptr && !caller.user.empty()) session->owner = kv::owner_of(caller.user);
+  return request;
 }
 
 Begun begin(HttpRequest request, const ClientNumbers& clients) {

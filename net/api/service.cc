@@ -26,11 +26,12 @@ HttpReply version_reply(const HttpRequest& request) {
 
 }  // namespace
 
-Service::Service(Runtime& runtime, std::vector<std::string> names)
+Service::Service(Runtime& runtime, ServiceOptions options)
     : runtime_(runtime),
-      names_(std::move(names)),
+      names_(std::move(options.names)),
       clients_(runtime.own().secret),
-      started_(std::chrono::steady_clock::now()) {
+      started_(std::chrono::steady_clock::now()),
+      gate_(runtime, options.token_time) {
   names_.add(runtime.own_address().host);
   runtime.set_asker(*this);
 }
@@ -62,6 +63,11 @@ std::optional<HttpReply> Service::refusal(const HttpHead& head) {
   return names_.refusal(head);
 }
 
+std::string Service::user_of(const Credentials& credentials) {
+  if (!gate_.users().is_enabled()) return {};
+  return gate_.admit_now(credentials, auth::Need::kUser).value_or(kv::KeptCaller()).user;
+}
+
 std::optional<HttpReply> Service::handle(HttpTicket ticket, HttpRequest request) {
   const std::string_view path = path_of(request.target);
   if (path == "/status") return on_status(request);
@@ -71,32 +77,55 @@ std::optional<HttpReply> Service::handle(HttpTicket ticket, HttpRequest request)
   if (const etcd::Method* method = etcd::find_json_method(path)) {
     return etcd_.on_json(*method, request, *server_, ticket);
   }
+  Credentials credentials = request.credentials;
   auto begun = api::begin(std::move(request), clients_);
   if (auto* reply = std::get_if<HttpReply>(&begun)) return std::move(*reply);
-  return ask(ticket, std::get<api::Call>(std::move(begun)));
+  if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
+  admit(ticket, std::get<api::Call>(std::move(begun)), std::move(credentials));
+  return std::nullopt;
 }
 
 // --- Routes that ask the node ---
 
-std::optional<HttpReply> Service::ask(HttpTicket ticket, api::Call call) {
+void Service::admit(HttpTicket ticket, api::Call call, Credentials credentials) {
+  const auth::Need need = api::need_of(call);
+  if (const auto caller = gate_.admit_now(credentials, need))
+    return ask(ticket, std::move(call), caller->view());
+  // Not copied: it has views into itself.
+  const auto kept = std::make_shared<api::Call>(std::move(call));
+  gate_.admit(std::move(credentials), need, auth::Patience::kShort, [=, this](auto result) {
+    if (const auto* caller = std::get_if<kv::KeptCaller>(&result))
+      return ask(ticket, std::move(*kept), caller->view());
+    server_->answer(ticket, api::not_admitted_reply(std::get<GrpcError>(result)));
+  });
+}
+
+void Service::ask(HttpTicket ticket, api::Call call, kv::Caller caller) {
   if (const auto* change = std::get_if<api::ChangeMembers>(&call)) {
     const Status fits = runtime_.addresses().check_scheme(change->new_address());
-    if (!fits.ok()) return error_reply(400, fits.error().message);
+    if (!fits.ok()) return server_->answer(ticket, error_reply(400, fits.error().message));
   }
-  if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
+  const bool lacks_user = std::holds_alternative<api::PutKey>(call) &&
+                          gate_.users().for_log(caller).user != caller.user;
   const RequestId id = runtime_.new_request();
-  const api::Call& kept = waiting_.emplace(id, Waiting{ticket, std::move(call)}).first->second.call;
-  const node::Request asked = std::visit([](const auto& each) { return each.asked(); }, kept);
-  if (runtime_.ask(id, asked)) return std::nullopt;
+  const Waiting& kept =
+      waiting_.emplace(id, Waiting{ticket, std::move(call), lacks_user}).first->second;
+  if (runtime_.ask(id, api::asked_by(kept.call, caller))) return;
   waiting_.erase(id);
-  return overloaded_reply("overloaded");
+  server_->answer(ticket, overloaded_reply("overloaded"));
 }
 
 void Service::answered(RequestId id, const node::Answer& answer) {
   const auto found = waiting_.extract(id);
-  if (!found) return etcd_.answered(id, answer);
+  if (!found) {
+    if (!gate_.answered(id, answer)) etcd_.answered(id, answer);
+    return;
+  }
   const Waiting& waiting = found.mapped();
+  const auto* failed = std::get_if<node::Failed>(&answer);
+  if (waiting.lacks_user && failed != nullptr && failed->why == kv::Failure::kDenied)
+    return server_->answer(waiting.ticket, api::rejected_reply());
   server_->answer(
       waiting.ticket,
       std::visit([&](const auto& each) { return each.reply(answer, runtime_.addresses()); },
@@ -105,6 +134,7 @@ void Service::answered(RequestId id, const node::Answer& answer) {
 
 // Other nodes may still commit a put, or complete a leadership transfer or a membership change.
 void Service::ended() {
+  gate_.ended();
   etcd_.ended();
   for (const auto& [id, waiting] : std::exchange(waiting_, {})) {
     if (const auto* check = std::get_if<api::CheckHealth>(&waiting.call)) {

@@ -14,11 +14,15 @@
 
 namespace vesper::net {
 
+struct ServiceOptions {
+  std::vector<std::string> names;  // by which clients know this node too (net/api/own_names.h)
+  std::chrono::seconds token_time = std::chrono::hours(24);
+};
+
 class Service : public HttpHandler, private Asker {
  public:
-  // `names`: other names by which clients know this node (net/api/own_names.h). The runtime must
-  // outlive the service.
-  explicit Service(Runtime& runtime, std::vector<std::string> names = {});
+  // The runtime must outlive the service.
+  explicit Service(Runtime& runtime, ServiceOptions options = {});
 
   // Sends the later replies. Call before the loop starts. It must outlive the loop's thread.
   void set_server(HttpServer& server) { server_ = &server; }
@@ -28,6 +32,7 @@ class Service : public HttpHandler, private Asker {
   std::optional<HttpReply> reply_without_body(std::string_view method, std::string_view target,
                                               std::size_t bytes) override;
   std::optional<HttpReply> refusal(const HttpHead& head) override;
+  std::string user_of(const Credentials& credentials) override;
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
   bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
   std::shared_ptr<Dialog> open_dialog(const GrpcCall& call) override {
@@ -37,14 +42,18 @@ class Service : public HttpHandler, private Asker {
   void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }
 
  private:
-  std::optional<HttpReply> ask(HttpTicket ticket, api::Call call);
+  void admit(HttpTicket ticket, api::Call call, Credentials credentials);
+  void ask(HttpTicket ticket, api::Call call, kv::Caller caller);
   HttpReply on_status(const HttpRequest& request);
   HttpReply on_metrics(const HttpRequest& request);
   HttpReply on_peer(const HttpRequest& request);
 
   // Asker
   void answered(RequestId id, const node::Answer& answer) override;
-  void after_turn() override { etcd_.after_turn(); }
+  void after_turn() override {
+    gate_.after_turn();
+    etcd_.after_turn();
+  }
   void ended() override;
   std::size_t waiting() const override {
     return waiting_.size() + etcd_.waiting() + server_->unfinished();
@@ -57,11 +66,13 @@ class Service : public HttpHandler, private Asker {
   std::chrono::steady_clock::time_point started_;
   struct Waiting {
     HttpTicket ticket;
-    api::Call call;  // the node's request has views into it
+    api::Call call;           // the node's request has views into it
+    bool lacks_user = false;  // a put that went into the log without it (kv::Users::for_log)
   };
   std::map<RequestId, Waiting> waiting_;
   api::EscapedTexts texts_;
-  etcd::Calls etcd_{runtime_};
+  auth::Gate gate_;
+  etcd::Calls etcd_{runtime_, gate_};
 };
 
 }  // namespace vesper::net

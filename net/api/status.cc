@@ -70,6 +70,7 @@ HttpReply status_reply(const StatusFacts& facts) {
     fmt::format_to(out, R"(,"revision":{},"compacted":{},"store_size":{},"history_size":{})",
                    store->keys().revision(), store->keys().compacted(), store->memory(),
                    store->keys().history_memory());
+    fmt::format_to(out, R"(,"auth":{})", store->users().is_enabled());
   }
   append_doubt(view.doubt, reply.body);
   fmt::format_to(out, R"(,"state_hash":"{:016x}","cluster":"{:016x}","incarnation":"{:016x}")",

@@ -27,7 +27,7 @@ class Budget {
   // One connection's part. The destructor gives it back.
   class Share {
    public:
-    Share(Budget& budget, Account& account) : budget_(budget), account_(account) {}
+    Share(Budget& budget, Account& account) : budget_(budget), account_(&account) {}
     ~Share() { give_back(); }
     Share(const Share&) = delete;
     Share& operator=(const Share&) = delete;
@@ -36,9 +36,9 @@ class Budget {
     // Requires: `amount` is not less than before.
     bool grow_to(std::size_t amount) {
       const std::size_t more = amount - amount_;
-      if (!budget_.admits(account_, more)) return false;
+      if (!budget_.admits(*account_, more)) return false;
       budget_.free_ -= more;
-      account_.used += more;
+      account_->used += more;
       amount_ = amount;
       return true;
     }
@@ -47,16 +47,22 @@ class Budget {
     bool resize(std::size_t amount) {
       if (amount > amount_) return grow_to(amount);
       budget_.free_ += amount_ - amount;
-      account_.used -= amount_ - amount;
+      account_->used -= amount_ - amount;
       amount_ = amount;
       return true;
     }
 
     void give_back() { resize(0); }
+    // From now on it counts for another client, even beyond that client's share.
+    void move_to(Account& account) {
+      account_->used -= amount_;
+      account_ = &account;
+      account_->used += amount_;
+    }
 
    private:
     Budget& budget_;
-    Account& account_;
+    Account* account_;
     std::size_t amount_ = 0;
   };
 

@@ -1,5 +1,6 @@
 // What each client uses of the server's budgets. All connections from one IP address are one
 // client, and so are those from one IPv6 network of 64 bits: its owner can use any address in it.
+// A connection on which a user has proved itself counts for that user instead.
 #pragma once
 
 #include <netinet/in.h>
@@ -10,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <span>
+#include <variant>
 
 #include "core/base/hash.h"
 #include "net/http/budget.h"
@@ -31,16 +33,19 @@ struct HttpBudgets {
 class HttpClients {
  public:
   using Address = std::array<unsigned char, 16>;
+  using Name = std::variant<Address, std::string>;  // or a user
   struct Client {
-    Client(HttpClients& clients, const Address& from) : all(clients), address(from) {}
-    ~Client() { all.clients_.erase(address); }
+    Client(HttpClients& clients, const Name& from) : all(clients), name(from) {}
+    ~Client() { all.clients_.erase(name); }
     Client(const Client&) = delete;
     Client& operator=(const Client&) = delete;
 
     // Not 0.
     std::uint64_t hash() const {
-      return std::max<std::uint64_t>(1, hash64(std::as_bytes(std::span(address))));
+      const auto of = [](const auto& bytes) { return hash64(std::as_bytes(std::span(bytes))); };
+      return std::max<std::uint64_t>(1, std::visit(of, name));
     }
+    bool is(std::string_view user) const { return name.index() == 1 && std::get<1>(name) == user; }
 
     Budget::Account connections;
     Budget::Account peer_connections;
@@ -54,15 +59,15 @@ class HttpClients {
 
    private:
     HttpClients& all;
-    const Address address;
+    const Name name;
   };
 
   // Keep the result for as long as the client uses anything.
-  std::shared_ptr<Client> find(const sockaddr_storage& from) {
-    const Address address = address_of(from);
-    std::weak_ptr<Client>& known = clients_[address];
+  std::shared_ptr<Client> find(const sockaddr_storage& from) { return find(address_of(from)); }
+  std::shared_ptr<Client> find(const Name& name) {
+    std::weak_ptr<Client>& known = clients_[name];
     if (auto client = known.lock()) return client;
-    const auto client = std::make_shared<Client>(*this, address);
+    const auto client = std::make_shared<Client>(*this, name);
     known = client;
     return client;
   }
@@ -88,7 +93,7 @@ class HttpClients {
     return address;
   }
 
-  std::map<Address, std::weak_ptr<Client>> clients_;
+  std::map<Name, std::weak_ptr<Client>> clients_;
 };
 
 }  // namespace vesper::net

@@ -62,6 +62,14 @@ class HttpConnection : public EventLoop::Source {
 
   void on_ready(std::uint32_t events) override { owner_->on_ready(*this, events); }
 
+  // Requires: no request of HTTP/1 is in progress, and it is not in a kept place.
+  void count_for(Client other) {
+    seat.move_to(other->connections);
+    waits.move_to(other->requests);
+    unsent.move_to(other->replies);
+    client = std::move(other);
+  }
+
   // Sends as much of the replies as the socket accepts. Returns as Channel::send.
   std::optional<std::size_t> send();
   bool has_output() const {
@@ -85,7 +93,7 @@ class HttpConnection : public EventLoop::Source {
   std::string output;
   std::shared_ptr<const UnsentValues::Value> value;  // the last reply's long value, after `output`
   std::string rest;                                  // the text of that reply after `value`
-  const Client client;
+  Client client;
   Budget::Share seat;                      // 1 while it is open
   Budget::Share waits;                     // 1 while a request waits for its reply
   Budget::Share unsent;                    // budget of `output` for slow clients

@@ -343,6 +343,8 @@ void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_v
     call.is_grpc_ = value.starts_with("application/grpc");
   } else if (name == "origin") {
     call.has_origin_ = true;
+  } else if (name == "token" || name == "authorization") {
+    call.credentials_.authorization = value.substr(0, kAuthorizationBytes);
   } else if (name == "hasleader") {
     call.needs_leader_ = value == "true";
   } else if (name == "grpc-timeout") {
@@ -354,6 +356,13 @@ void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_v
 // The host is not checked: etcd's clients name one endpoint to all, and browsers get HTTP/1.1,
 // also with TLS.
 void GrpcSession::on_headers_end(GrpcCall& call) {
+  call.credentials_ = context_.identify(call.credentials_.authorization);
+  if (call.client_ != context_.client) {
+    call.body_.move_to(context_.client->bodies);
+    call.waits_.move_to(context_.client->requests);
+    call.unsent_.move_to(context_.client->replies);
+    call.client_ = context_.client;
+  }
   if (call.has_origin_) {
     send_error(call, {GrpcCode::kPermissionDenied, "a web page sent this request"}, "403");
   } else if (!call.is_post_ || !call.is_grpc_) {

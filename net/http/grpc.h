@@ -31,8 +31,9 @@ enum class GrpcCode : std::uint8_t {
   kUnimplemented = 12,
   kInternal = 13,
   kUnavailable = 14,
+  kUnauthenticated = 16,
 };
-inline constexpr std::size_t kGrpcCodes = 15;
+inline constexpr std::size_t kGrpcCodes = 17;
 struct GrpcError {
   GrpcCode code = GrpcCode::kInternal;
   std::string message;
@@ -57,6 +58,9 @@ class GrpcCall {
   std::string_view request() const { return std::string_view(bytes_).substr(kPrefixBytes); }
   // The client wants an error at once if the node knows no leader.
   bool needs_leader() const { return needs_leader_; }
+  const Credentials& credentials() const { return credentials_; }
+  // Whether the client still waits for the handler's answer.
+  bool is_waiting() const { return state_ == State::kWaiting; }
   LoopTime began() const { return began_; }
   // How it has ended.
   GrpcCode code() const { return code_; }
@@ -75,7 +79,7 @@ class GrpcCall {
 
   GrpcSession* session_;  // valid unless it is over
   const std::int32_t stream_;
-  const std::shared_ptr<HttpClients::Client> client_;
+  std::shared_ptr<HttpClients::Client> client_;
   Budget::Share body_;
   Budget::Share waits_;
   Budget::Share unsent_;
@@ -83,6 +87,7 @@ class GrpcCall {
   GrpcCode code_ = GrpcCode::kCancelled;
   State state_ = State::kReceiving;
   std::string method_;
+  Credentials credentials_;
   bool is_post_ = false;
   bool is_grpc_ = false;
   bool has_origin_ = false;
@@ -104,8 +109,9 @@ class GrpcSession {
     const HttpLimits& limits;
     HttpBudgets& budgets;
     HttpHandler& handler;
-    std::shared_ptr<HttpClients::Client> client;
-    std::function<void()> on_output;  // there is something to send
+    const std::shared_ptr<HttpClients::Client>& client;  // `identify` may change it
+    std::function<void()> on_output;                     // there is something to send
+    std::function<Credentials(std::string_view authorization)> identify;
   };
   explicit GrpcSession(Context context);
   // Cancels its calls.

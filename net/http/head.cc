@@ -83,6 +83,9 @@ class Framing {
     } else if (equals_ignoring_case(name, "idempotency-key")) {
       if (idempotency_key_) return invalid("two Idempotency-Key headers");
       idempotency_key_ = value;
+    } else if (equals_ignoring_case(name, "authorization")) {
+      if (!authorization_.empty()) return invalid("two Authorization headers");
+      authorization_ = value.substr(0, kAuthorizationBytes);
     } else if (equals_ignoring_case(name, "grpc-metadata-hasleader")) {
       needs_leader_ = value == "true";
     }
@@ -102,6 +105,7 @@ class Framing {
     head.host = host_.value_or(std::string_view());
     head.needs_leader = needs_leader_;
     head.origin = origin_;
+    head.authorization = authorization_;
     head.idempotency_key = idempotency_key_;
     if (upgrades_ && !head.is_http10) head.upgrade = upgrade_;
     return {};
@@ -131,6 +135,7 @@ class Framing {
   bool keep_ = false;
   bool upgrades_ = false;
   std::string_view upgrade_;
+  std::string_view authorization_;
   bool expects_continue_ = false;
 };
 

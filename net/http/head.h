@@ -12,6 +12,9 @@
 
 namespace vesper::net {
 
+// The header Authorization is cut to this length: no longer one is valid.
+inline constexpr std::size_t kAuthorizationBytes = 2048;
+
 struct HttpHead {
   std::string_view method;
   std::string_view target;
@@ -23,6 +26,7 @@ struct HttpHead {
   std::string_view host;                   // empty: none, as HTTP/1.0 allows
   std::optional<std::string_view> origin;  // the site whose page sent it; only browsers say it
   std::optional<std::string_view> idempotency_key;
+  std::string_view authorization;
   std::string_view upgrade;   // empty: none, or there is no `Connection: upgrade`
   bool needs_leader = false;  // as GrpcCall::needs_leader
 };

@@ -21,13 +21,20 @@ namespace vesper::net {
 
 class TlsSession;
 
+// Who a client says it is.
+struct Credentials {
+  std::string authorization;  // the header, or gRPC's token; not checked yet
+  std::string certificate;    // the user that its certificate names (TlsSession::other_user)
+  std::uint64_t client = 0;   // a hash of its address or its user, not 0
+};
+
 struct HttpRequest {
   std::string method;
   std::string target;  // path and query, not decoded
   std::string body;
   std::optional<std::string> idempotency_key;  // the header, if there was one
-  std::string upgrade;              // the protocol that the client wants to switch to; empty: none
-  std::uint64_t client = 0;         // a hash of its address, not 0
+  std::string upgrade;  // the protocol that the client wants to switch to; empty: none
+  Credentials credentials;
   bool needs_leader = false;        // as GrpcCall::needs_leader
   const TlsSession* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns
 };
@@ -84,6 +91,8 @@ class HttpHandler {
   // Called for each request when its body is complete. If it returns a reply, the server sends it
   // and does not handle the request.
   virtual std::optional<HttpReply> refusal(const HttpHead& /*head*/) { return std::nullopt; }
+  // The user that these prove without waiting; empty: none. It gets a client's share of the limits.
+  virtual std::string user_of(const Credentials& /*credentials*/) { return {}; }
   // Called before a long body is read. If it returns a reply, the server sends it without reading
   // the body and closes the connection. nullopt: the body is needed.
   virtual std::optional<HttpReply> reply_without_body(std::string_view /*method*/,
@@ -103,7 +112,7 @@ class HttpHandler {
   virtual void on_call_end(const GrpcCall& /*call*/) {}
 };
 
-// What clients use together. One client address gets at most 8/9 of each (net/http/budget.h).
+// What clients use together. One address or user gets at most 8/9 of each (net/http/budget.h).
 struct HttpLimits {
   // Open connections. A further one replaces an idle one of a client that has many. If there is
   // none, it gets 503 and is closed.

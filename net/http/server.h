@@ -104,6 +104,8 @@ class HttpServer : private EventLoop::User,
   // Parses what has arrived, and handles at most one request.
   void work(HttpConnection& connection);
   void work_on_pipelined();
+  // The connection counts for the user of these credentials from now on, if they prove one.
+  Credentials identify(HttpConnection& connection, std::string_view authorization);
   bool work_on_head(HttpConnection& connection);
   void work_on_body(HttpConnection& connection);
   void await_head(HttpConnection& connection);

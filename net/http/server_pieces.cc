@@ -95,9 +95,10 @@ void HttpServer::flush_dialog(HttpConnection& connection) {
 void HttpServer::begin_grpc(HttpConnection& connection) {
   if (connection.is_in_kept_place()) return end(connection);
   connection.state = State::kGrpc;
-  connection.grpc = std::make_unique<GrpcSession>(
-      GrpcSession::Context{loop_, limits_, budgets_, handler_, connection.client,
-                           [this, &connection] { touch(connection); }});
+  connection.grpc = std::make_unique<GrpcSession>(GrpcSession::Context{
+      loop_, limits_, budgets_, handler_, connection.client,
+      [this, &connection] { touch(connection); },
+      [this, &connection](std::string_view token) { return identify(connection, token); }});
   if (is_leaving_) connection.grpc->go_away();
   feed_grpc(connection);
 }

@@ -14,6 +14,12 @@ constexpr const char* kTooManyBodies = "too many requests with long bodies in pr
 // About a millisecond of work. One read can bring hundreds of requests.
 constexpr int kPipelinedARound = 128;
 
+Credentials credentials_of(const HttpConnection& connection, std::string_view authorization) {
+  TlsSession* const tls = connection.channel.tls();
+  return {std::string(authorization), tls ? tls->other_user() : std::string(),
+          connection.client->hash()};
+}
+
 }  // namespace
 
 // --- Requests ---
@@ -78,6 +84,15 @@ void HttpServer::work_on_pipelined() {
   }
 }
 
+Credentials HttpServer::identify(HttpConnection& connection, std::string_view authorization) {
+  Credentials found = credentials_of(connection, authorization);
+  if (found.authorization.empty() && found.certificate.empty()) return found;
+  std::string user = handler_.user_of(found);
+  if (!user.empty() && !connection.client->is(user))
+    connection.count_for(clients_.find(std::move(user)));
+  return found;
+}
+
 // True: the body may be read now.
 bool HttpServer::work_on_head(HttpConnection& connection) {
   const HttpReader::Got got = connection.reader.read_head();
@@ -100,6 +115,7 @@ bool HttpServer::work_on_head(HttpConnection& connection) {
   }
   connection.form = {
       .close = !head.keep_alive, .is_http10 = head.is_http10, .is_head = head.method == "HEAD"};
+  if (!is_peer) identify(connection, head.authorization);
   HttpClients::Client& client = *connection.client;
   connection.share.emplace(is_peer ? budgets_.peer_bodies : budgets_.client_bodies,
                            is_peer ? client.peer_bodies : client.bodies);
@@ -131,7 +147,7 @@ void HttpServer::handle(HttpConnection& connection) {
                       .body = connection.reader.take_body(),
                       .idempotency_key = {},
                       .upgrade = std::string(head.upgrade),
-                      .client = connection.client->hash(),
+                      .credentials = credentials_of(connection, head.authorization),
                       .needs_leader = head.needs_leader,
                       .tls = connection.channel.tls()};
   if (head.idempotency_key) request.idempotency_key = std::string(*head.idempotency_key);

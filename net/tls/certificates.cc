@@ -7,6 +7,9 @@
 
 #include <cstring>
 
+#include "core/base/limits.h"
+#include "core/store/users.h"
+
 namespace vesper::net {
 
 namespace {
@@ -119,6 +122,21 @@ Status check_is_node(X509* certificate, const std::string& host) {
                              X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr);
   }
   return fits == 1 ? Status() : Error{ErrorCode::kInvalid, "is not for the host " + host};
+}
+
+std::string user_in(X509* certificate) {
+  if (certificate == nullptr) return {};
+  if (is_of_a_node(*certificate)) return std::string(kv::kRoot);
+  const X509_NAME* const subject = ::X509_get_subject_name(certificate);
+  const int at = ::X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (at < 0 || ::X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0) return {};
+  unsigned char* bytes = nullptr;
+  const int size =
+      ::ASN1_STRING_to_UTF8(&bytes, ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, at)));
+  const std::string name(bytes, bytes + std::max(size, 0));
+  OPENSSL_free(bytes);
+  ::ERR_clear_error();
+  return name.size() <= limits::kNameBytes && name.find('\0') == std::string::npos ? name : "";
 }
 
 std::string openssl_error() {

@@ -35,6 +35,9 @@ void copy_context(SSL_CTX& from, SSL_CTX& to);
 void expect_host(const std::string& host, X509_VERIFY_PARAM& rules);
 // Does not check who has signed it. Errors: kInvalid; the text follows "the certificate".
 Status check_is_node(X509* certificate, const std::string& host);
+// Its common name, if it has exactly one that can be a user's; otherwise empty. A node is root: it
+// can change everything anyway. Does not check who has signed it.
+std::string user_in(X509* certificate);
 
 // Takes the calling thread's errors from OpenSSL, and returns the words of the first.
 std::string openssl_error();

@@ -121,4 +121,12 @@ Status TlsSession::check_other_is_node(const std::string& host) const {
   return check_is_node(::SSL_get0_peer_certificate(ssl_.get()), host);
 }
 
+const std::string& TlsSession::other_user() {
+  if (!other_user_) {
+    VESPER_CHECK(is_handshake_done_ && ::SSL_get_verify_result(ssl_.get()) == X509_V_OK);
+    other_user_ = user_in(::SSL_get0_peer_certificate(ssl_.get()));
+  }
+  return *other_user_;
+}
+
 }  // namespace vesper::net

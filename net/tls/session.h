@@ -4,6 +4,7 @@
 #include <openssl/types.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -37,6 +38,8 @@ class TlsSession {
   bool is_plain_text() const { return is_plain_text_; }
   // As check_is_node, for the other side.
   Status check_other_is_node(const std::string& host) const;
+  // As user_in, for the other side. Requires: is_established().
+  const std::string& other_user();
 
  private:
   struct Callbacks;
@@ -44,6 +47,7 @@ class TlsSession {
   int key_updates_ = 0;     // in that input
   std::string output_;
   std::string problem_;
+  std::optional<std::string> other_user_;
   bool has_heard_ = false;
   bool is_plain_text_ = false;
   bool is_handshake_done_ = false;

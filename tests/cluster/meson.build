@@ -5,7 +5,7 @@ alter_snapshot = executable('alter_snapshot', 'alter_snapshot.cc', dependencies:
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
-                'maintenance', 'tls']
+                'maintenance', 'tls', 'users']
   test('cluster_' + name, python,
     args: [files(name + '_test.py'),
            '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],

@@ -6,7 +6,7 @@
 // seconds; `renew` keeps them alive, and `renew-many` with 16 in progress for each client; `watch`
 // gives each client one key, whose values are the times of their puts. FILE gets the start and end
 // of each request. Times are ns of CLOCK_MONOTONIC. If VESPERCTL_CERT is set, it speaks TLS with
-// that certificate and VESPERCTL_KEY, and does not check the server's.
+// that certificate and VESPERCTL_KEY, and does not check the server's. TOKEN is that of a login.
 #include <arpa/inet.h>
 #include <fmt/os.h>
 #include <netinet/tcp.h>
@@ -139,14 +139,17 @@ class Client {
       nghttp2_session_resume_data(session_, 1);
       return;
     }
+    static const char* const token = std::getenv("TOKEN");
     const nghttp2_nv headers[] = {header(":method", "POST"),
                                   header(":scheme", "http"),
                                   header(":authority", "localhost"),
                                   header(":path", method),
                                   header("content-type", "application/grpc"),
-                                  header("te", "trailers")};
+                                  header("te", "trailers"),
+                                  header("token", token ? token : "")};
     const nghttp2_data_provider provider{{}, on_read};
-    nghttp2_submit_request(session_, nullptr, headers, std::size(headers), &provider, nullptr);
+    nghttp2_submit_request(session_, nullptr, headers, std::size(headers) - (token ? 0 : 1),
+                           &provider, nullptr);
     reply_.clear();
     status_ = "none";
   }

@@ -18,59 +18,7 @@ constexpr std::size_t kJsonRequests = 1024;
 constexpr std::string_view kHealthCheck = "/grpc.health.v1.Health/Check";
 constexpr std::string_view kServing = "\x08\x01";
 
-// etcd's clients do not repeat a write after this error.
-GrpcError timed_out() {
-  return {GrpcCode::kUnavailable, "etcdserver: request timed out"};
-}
-
-int http_status_of(GrpcCode code) {
-  switch (code) {
-    case GrpcCode::kInvalidArgument:
-    case GrpcCode::kOutOfRange:
-      return 400;
-    case GrpcCode::kPermissionDenied:
-      return 403;
-    case GrpcCode::kNotFound:
-      return 404;
-    case GrpcCode::kFailedPrecondition:
-      return 412;
-    case GrpcCode::kResourceExhausted:
-      return 429;
-    case GrpcCode::kOk:
-    case GrpcCode::kCancelled:
-    case GrpcCode::kUnknown:
-    case GrpcCode::kInternal:
-      return 500;
-    case GrpcCode::kUnimplemented:
-      return 501;
-    case GrpcCode::kUnavailable:
-      return 503;
-    case GrpcCode::kDeadlineExceeded:
-      return 504;
-  }
-  VESPER_UNREACHABLE();
-}
-
 }  // namespace
-
-GrpcError no_leader() {
-  return {GrpcCode::kUnavailable, "etcdserver: no leader"};
-}
-
-GrpcError why_not(const node::Answer& answer, bool has_leader) {
-  if (const auto* failed = std::get_if<node::Failed>(&answer)) return error_of(failed->why);
-  if (std::holds_alternative<node::DiskFull>(answer)) return error_of(kv::Failure::kNoSpace);
-  if (std::holds_alternative<node::Overloaded>(answer)) return too_many_requests();
-  return std::holds_alternative<node::Rejected>(answer) && !has_leader ? no_leader() : timed_out();
-}
-
-HttpReply json_error(const GrpcError& error) {
-  std::string text;
-  append_json_string(error.message, text);
-  return {.status = http_status_of(error.code),
-          .body = fmt::format(R"({{"error":{0},"message":{0},"code":{1}}})", text,
-                              static_cast<int>(error.code))};
-}
 
 // --- Requests ---
 
@@ -81,10 +29,7 @@ bool Calls::has_method(std::string_view grpc_path) {
 void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
   if (call->method() == kHealthCheck) return call->reply(kServing);
   if (call->needs_leader() && !runtime_.view().leader) return call->fail(no_leader());
-  const RequestId id = runtime_.new_request();
-  call->on_cancel = [this, id] { runtime_.ask(runtime_.new_request(), node::Cancel{id}); };
-  if (auto error = ask(id, *find_grpc_method(call->method()), call->request(), call))
-    call->fail(*error);
+  admit(*find_grpc_method(call->method()), call->request(), call->credentials(), call);
 }
 
 void Calls::on_grpc_end(const GrpcCall& call) {
@@ -105,19 +50,33 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
   const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body);
   if (!protobuf.ok()) return json_error({GrpcCode::kInvalidArgument, protobuf.error().message});
   if (!server.may_wait(ticket)) return json_error(too_many_requests());
-  const auto error =
-      ask(runtime_.new_request(), method, protobuf.value(), JsonClient{&server, ticket});
-  return error ? std::optional(json_error(*error)) : std::nullopt;
+  admit(method, protobuf.value(), request.credentials, JsonClient{&server, ticket});
+  return std::nullopt;
 }
 
-std::optional<GrpcError> Calls::ask(RequestId id, const Method& method, std::string_view protobuf,
-                                    Client client) {
-  auto read = read_request(method, protobuf);
-  if (auto* error = std::get_if<GrpcError>(&read)) return std::move(*error);
-  if (!runtime_.ask(id, node::Call{encoded(std::get<kv::Operation>(read))}))
-    return server_stopped();
+void Calls::admit(const Method& method, std::string_view protobuf, const Credentials& credentials,
+                  Client client) {
+  if (const auto caller = gate_.admit_now(credentials, method.need))
+    return ask(method, protobuf, caller->view(), std::move(client));
+  gate_.admit(credentials, method.need, auth::Patience::kLong,
+              [this, &method, kept = std::string(protobuf), client](auto result) {
+                const auto* caller = std::get_if<kv::KeptCaller>(&result);
+                if (caller == nullptr) return fail(client, std::get<GrpcError>(result));
+                ask(method, kept, caller->view(), client);
+              });
+}
+
+void Calls::ask(const Method& method, std::string_view protobuf, kv::Caller caller, Client client) {
+  const auto* call = std::get_if<std::shared_ptr<GrpcCall>>(&client);
+  if (call != nullptr && !(*call)->is_waiting()) return;
+  const auto read = read_request(method, protobuf);
+  if (const auto* error = std::get_if<GrpcError>(&read)) return fail(client, *error);
+  const RequestId id = runtime_.new_request();
+  if (!runtime_.ask(id, node::Call{encoded(std::get<kv::Operation>(read)), caller}))
+    return fail(client, server_stopped());
+  if (call != nullptr)
+    (*call)->on_cancel = [this, id] { runtime_.ask(runtime_.new_request(), node::Cancel{id}); };
   waiting_.emplace(id.value(), std::move(client));
-  return std::nullopt;
 }
 
 std::string_view Calls::encoded(const kv::Operation& operation) {
@@ -131,15 +90,16 @@ std::string_view Calls::encoded(const kv::Operation& operation) {
 std::shared_ptr<Dialog> Calls::open_dialog(const GrpcCall& call) {
   const Method* const method = find_grpc_method(call.method());
   const auto* open = method == nullptr ? nullptr : std::get_if<Method::Open>(&method->how);
-  return open == nullptr
-             ? nullptr
-             : (*open)({*this, method->shape, Encoding::kProtobuf, call.needs_leader()});
+  return open == nullptr ? nullptr
+                         : (*open)({*this, method->shape, Encoding::kProtobuf, call.needs_leader(),
+                                    method->need, call.credentials()});
 }
 
 // The body has the requests one after another.
 void Calls::converse(const Method& method, const HttpRequest& request, JsonClient client) {
-  const auto conversation = std::get<Method::Open>(method.how)(
-      {*this, method.shape, Encoding::kJson, request.needs_leader});
+  const auto conversation =
+      std::get<Method::Open>(method.how)({*this, method.shape, Encoding::kJson,
+                                          request.needs_leader, method.need, request.credentials});
   client.server->begin_dialog(client.ticket, conversation);
   std::string_view rest = request.body;
   std::size_t count = 0;

@@ -8,6 +8,7 @@
 #include "net/api/etcd/requests.h"
 #include "net/api/etcd/response.h"
 #include "net/api/relay.h"
+#include "net/auth/gate.h"
 #include "net/http/server.h"
 #include "net/runtime.h"
 
@@ -22,13 +23,12 @@ inline constexpr std::string_view kEtcdVersion = "3.5.13";
 inline std::uint64_t member_id(NodeId node) {
   return node.value() + 1;
 }
-GrpcError no_leader();
-GrpcError why_not(const node::Answer& answer, bool has_leader);
-HttpReply json_error(const GrpcError& error);
 
 class Calls : private EventLoop::User {
  public:
-  explicit Calls(Runtime& runtime) : runtime_(runtime) { runtime.loop().add(*this); }
+  Calls(Runtime& runtime, auth::Gate& gate) : runtime_(runtime), gate_(gate) {
+    runtime.loop().add(*this);
+  }
 
   static bool has_method(std::string_view grpc_path);
   // Nullptr: the method is a plain call.
@@ -62,6 +62,7 @@ class Calls : private EventLoop::User {
   std::string_view encoded(const kv::Operation& operation);
   Responder responder() const;
   Runtime& runtime() { return runtime_; }
+  auth::Gate& gate() { return gate_; }
 
  private:
   struct Step {
@@ -79,8 +80,9 @@ class Calls : private EventLoop::User {
   };
   using Client = std::variant<JsonClient, std::shared_ptr<GrpcCall>>;
 
-  std::optional<GrpcError> ask(RequestId id, const Method& method, std::string_view protobuf,
-                               Client client);
+  void admit(const Method& method, std::string_view protobuf, const Credentials& credentials,
+             Client client);
+  void ask(const Method& method, std::string_view protobuf, kv::Caller caller, Client client);
   void converse(const Method& method, const HttpRequest& request, JsonClient client);
   void reply(const Client& client, const node::Called& called);
   static void fail(const Client& client, const GrpcError& error);
@@ -92,6 +94,7 @@ class Calls : private EventLoop::User {
   void on_stop() override {}
 
   Runtime& runtime_;
+  auth::Gate& gate_;
   std::unordered_map<std::uint64_t, Client> waiting_;  // by request
   std::unordered_map<std::uint64_t, Step> steps_;      // by request
   // They go on after the node's turn, because they may ask it again.

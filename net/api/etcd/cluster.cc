@@ -40,7 +40,7 @@ class AboutMembers : public Conversation {
   }
   // With all changes that were complete before.
   void list_current(std::function<void()> then) {
-    call({kv::Transaction()}, [this, then](const Outcome&) { list(then); });
+    when_current([this, then] { list(then); });
   }
   void write_members(const Field& field, const FieldOutput& to) const {
     to.begin_list(field);
@@ -120,7 +120,8 @@ class MemberChange : public AboutMembers {
       const auto leader = runtime().addresses().find(elsewhere->leader);
       if (!leader) return on_answer(node::Rejected());
       NodeTls* const tls = runtime().own().tls;
-      await(opening_.calls.relay().send(*leader, tls ? tls->context() : nullptr, wanted_));
+      await(opening_.calls.relay().send(*leader, tls ? tls->context() : nullptr, wanted_,
+                                        opening_.credentials.authorization));
     });
   }
 
@@ -248,15 +249,15 @@ class RemoveEtcdMember final : public MemberChange {
 
 constexpr Method kClusterMethods[] = {
     {"/etcdserverpb.Cluster/MemberList", "cluster/member/list", &kMemberListRequest,
-     open_conversation<ListEtcdMembers>},
+     open_conversation<ListEtcdMembers>, auth::Need::kNothing},
     {"/etcdserverpb.Cluster/MemberAdd", "cluster/member/add", &kMemberAddRequest,
-     open_conversation<AddEtcdMember>},
+     open_conversation<AddEtcdMember>, auth::Need::kRoot},
     {"/etcdserverpb.Cluster/MemberUpdate", "cluster/member/update", &kMemberRequest,
-     open_conversation<UpdateEtcdMember>},
+     open_conversation<UpdateEtcdMember>, auth::Need::kRoot},
     {"/etcdserverpb.Cluster/MemberPromote", "cluster/member/promote", &kMemberRequest,
-     open_conversation<PromoteEtcdMember>},
+     open_conversation<PromoteEtcdMember>, auth::Need::kRoot},
     {"/etcdserverpb.Cluster/MemberRemove", "cluster/member/remove", &kMemberRequest,
-     open_conversation<RemoveEtcdMember>},
+     open_conversation<RemoveEtcdMember>, auth::Need::kRoot},
 };
 
 }  // namespace

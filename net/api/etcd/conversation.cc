@@ -4,6 +4,8 @@ namespace vesper::net::etcd {
 
 // So much of a list is written in one go.
 constexpr std::size_t kListBytesAtOnce = 32 * 1024;
+// What a request counts while it is held, in addition to its bytes.
+constexpr std::size_t kHeldBytes = 256;
 
 // --- Requests ---
 
@@ -16,14 +18,74 @@ void Conversation::on_request(std::string_view message) {
   const bool is_first = !std::exchange(has_request_, true);
   if (!is_first && opening_.shape != Shape::kManyBothWays) return finish(not_one_message());
   if (is_first && opening_.needs_leader && !runtime().view().leader) return finish(no_leader());
+  if (is_first) admit();
+  if (!is_paused_) return take_now(message);
+  if (auto held = hold_request(message)) held_.push_back(std::move(*held));
+}
+
+void Conversation::admit() {
+  if (auto known = gate().admit_now(opening_.credentials, opening_.need)) {
+    caller_ = std::move(*known);
+    return;
+  }
+  const auto counted = charge(1, 0);
+  if (!counted) return finish(too_many_requests());
+  is_paused_ = true;
+  gate().admit(opening_.credentials, opening_.need, auth::Patience::kLong,
+               [this, weak = weak_from_this(), counted](auth::Or<kv::KeptCaller> result) {
+                 const auto lasts = weak.lock();
+                 if (!lasts) return;
+                 auto* known = std::get_if<kv::KeptCaller>(&result);
+                 known ? void(caller_ = std::move(*known))
+                       : on_refused(std::get<GrpcError>(result));
+                 take_held();
+               });
+}
+
+std::optional<Conversation::Held> Conversation::hold_request(std::string_view protobuf) {
+  if (auto counted = charge(0, kHeldBytes + protobuf.size()))
+    return Held{std::string(protobuf), std::move(counted)};
+  finish(too_many_requests());
+  return std::nullopt;
+}
+
+void Conversation::take_held() {
+  for (is_paused_ = false; !is_paused_ && !held_.empty();) {
+    const Held next = std::move(held_.front());
+    held_.pop_front();
+    take_now(next.protobuf);
+    is_taken_again_ = false;
+  }
+  if (!is_paused_ && has_last_request_) on_last_request();
+}
+
+void Conversation::take_again_when_current(std::string_view protobuf) {
+  auto held = hold_request(protobuf);
+  if (!held) return;
+  held_.push_front(std::move(*held));
+  is_paused_ = true;
+  ask_any(node::Call{opening_.calls.encoded({kv::Transaction()})}, [this](const auto& answer) {
+    if (!is_read(answer)) return fail(answer);
+    is_taken_again_ = true;
+    take_held();
+  });
+}
+
+void Conversation::take_now(std::string_view protobuf) {
+  if (is_finished()) return;
   try {
-    take(message);
+    take(protobuf);
   } catch (const protozero::exception& error) {
     finish(not_protobuf(error));
   }
 }
 
 void Conversation::on_requests_end() {
+  has_last_request_ = true;
+  if (!is_paused_) on_last_request();
+}
+
+void Conversation::on_last_request() {
   if (!has_request_) finish(not_one_message());
 }
 
@@ -56,7 +118,28 @@ void Conversation::call(const kv::Operation& operation, std::function<void(const
     const auto* done = std::get_if<node::Called>(&answer);
     done != nullptr ? then(done->outcome) : fail(answer);
   };
-  ask_any(node::Call{opening_.calls.encoded(operation)}, go_on, std::move(if_over));
+  ask_any(node::Call{opening_.calls.encoded(operation), caller()}, go_on, std::move(if_over));
+}
+
+void Conversation::when_current(std::function<void()> then) {
+  const auto go_on = [this, then = std::move(then)](const node::Answer& answer) {
+    if (!is_read(answer)) return fail(answer);
+    const auto refusal = gate().refusal(caller(), opening_.need);
+    refusal ? finish(error_of(*refusal)) : then();
+  };
+  ask_any(node::Call{opening_.calls.encoded({kv::Transaction()})}, go_on);
+}
+
+auth::Then<std::string> Conversation::from_gate(std::size_t bytes,
+                                                std::function<void(const std::string&)> then) {
+  const auto counted = charge(1, bytes);
+  if (!counted) finish(too_many_requests());
+  return [this, weak = weak_from_this(), counted, then](auth::Or<std::string> result) {
+    const auto lasts = weak.lock();
+    if (!lasts || is_finished()) return;
+    const auto* text = std::get_if<std::string>(&result);
+    text != nullptr ? then(*text) : finish(std::get<GrpcError>(result));
+  };
 }
 
 void Conversation::tell(const node::Request& request) {

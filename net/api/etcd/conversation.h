@@ -5,6 +5,8 @@
 
 #include <fmt/core.h>
 
+#include <list>
+
 #include "net/api/etcd/calls.h"
 #include "net/api/etcd/fields.h"
 #include "net/http/dialog.h"
@@ -16,6 +18,8 @@ struct Opening {
   Shape shape;
   Encoding encoding;
   bool needs_leader = false;
+  auth::Need need = auth::Need::kUser;
+  Credentials credentials;
 };
 
 class Conversation : public Dialog, public std::enable_shared_from_this<Conversation> {
@@ -24,7 +28,7 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
   ~Conversation() override;
 
   void on_request(std::string_view message) final;
-  void on_requests_end() override;
+  void on_requests_end() final;
   HttpReply error_as_reply() const final { return json_error(*error()); }
   std::string error_as_message() const final;
 
@@ -40,6 +44,11 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
 
   // A request. It may throw as FieldReader does.
   virtual void take(std::string_view protobuf) = 0;
+  virtual void on_last_request();
+  // The gate has not admitted the client.
+  virtual void on_refused(GrpcError error) { finish(std::move(error)); }
+  auth::Gate& gate() const { return opening_.calls.gate(); }
+  kv::Caller caller() const { return caller_.view(); }
   const Runtime& runtime() const { return opening_.calls.runtime(); }
   // The node's own; it may be old.
   kv::Revision revision() const;
@@ -58,6 +67,15 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
   using Outcome = std::shared_ptr<kv::Outcome>;
   void call(const kv::Operation& operation, std::function<void(const Outcome&)> then,
             Calls::Then if_over = {});
+  // Goes on when the node has all that was committed before, if the caller still has the method's
+  // Need then.
+  void when_current(std::function<void()> then);
+  // From within take: takes this request again at such a moment. Later ones wait until then.
+  void take_again_when_current(std::string_view protobuf);
+  bool is_taken_again() const { return is_taken_again_; }
+  // For the gate: `then` gets a result while the conversation lasts, and an error ends it.
+  auth::Then<std::string> from_gate(std::size_t bytes,
+                                    std::function<void(const std::string&)> then);
   // Goes on in a later round of the loop, if the conversation lasts that long.
   void after(std::chrono::milliseconds pause, std::function<void()> then) {
     opening_.calls.wake(*this, pause, std::move(then));
@@ -75,10 +93,23 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
 
  private:
   class LongList;
+  struct Held {
+    std::string protobuf;
+    std::shared_ptr<void> counted;
+  };
+  void admit();
+  std::optional<Held> hold_request(std::string_view protobuf);
+  void take_now(std::string_view protobuf);
+  void take_held();
   FieldOutput begin_reply(kv::Revision revision, const Fields& fields, std::string& text) const;
   std::string_view json_end() const { return opening_.shape == Shape::kOneReply ? "}" : "}}\n"; }
 
+  kv::KeptCaller caller_;
+  std::list<Held> held_;  // requests that wait while is_paused_
+  bool is_paused_ = false;
+  bool is_taken_again_ = false;
   bool has_request_ = false;
+  bool has_last_request_ = false;
   std::optional<RequestId> stream_;
 };
 
@@ -88,6 +119,7 @@ std::shared_ptr<Conversation> open_conversation(const Opening& opening) {
 }
 
 // Each in the file of this name.
+std::span<const Method> auth_methods();
 std::span<const Method> watch_methods();
 std::span<const Method> lease_methods();
 std::span<const Method> election_methods();

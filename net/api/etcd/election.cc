@@ -22,13 +22,14 @@ kv::Operation only_if(std::string_view key, kv::Target target, kv::Revision is, 
 // A client that gives up leaves the queue. But another call with the same lease may hold the key.
 // So it is deleted only if no later call has put it, and no earlier one can have won: this call has
 // created it, or `ahead` is still before it.
-void leave(Calls& calls, std::string_view key, kv::Revision put_at, const kv::Record& ahead) {
+void leave(Calls& calls, std::string_view key, kv::Revision put_at, const kv::Record& ahead,
+           kv::Caller caller) {
   kv::Operation erase = only_if(key, kv::Target::kRevision, put_at, kv::Delete{{key, {}}});
   std::get<kv::Transaction>(erase.what)
       .compares.push_back({.keys = {ahead ? ahead.key() : key, {}},
                            .target = kv::Target::kCreated,
                            .number = ahead ? ahead.fields().created : put_at});
-  calls.runtime().ask(calls.runtime().new_request(), node::Call{calls.encoded(erase)});
+  calls.runtime().ask(calls.runtime().new_request(), node::Call{calls.encoded(erase), caller});
 }
 
 bool has_succeeded(const kv::Outcome& outcome) {
@@ -56,10 +57,11 @@ class Election : public Conversation {
   }
 
   // Waits until one of the watchers has an event, and ends them. `then` gets the event's revision,
-  // or 0 after a compaction.
+  // or 0 if a watcher has ended.
   void await(const std::vector<kv::Interest>& interests, kv::Revision from,
              std::function<void(kv::Revision)> then) {
-    for (const kv::Interest& each : interests) tell(node::Watch{stream(), watchers_++, each, from});
+    for (const kv::Interest& each : interests)
+      tell(node::Watch{stream(), watchers_++, each, from, caller()});
     poll(std::move(then));
   }
 
@@ -84,7 +86,8 @@ class Candidacy final : public Election {
  public:
   Candidacy(const Opening& opening, bool is_lock) : Election(opening), is_lock_(is_lock) {}
   ~Candidacy() override {
-    if (put_at_ != 0 && (!is_finished() || error())) leave(opening_.calls, key_, put_at_, ahead_);
+    if (put_at_ != 0 && (!is_finished() || error()))
+      leave(opening_.calls, key_, put_at_, ahead_, caller());
   }
 
  private:
@@ -108,9 +111,10 @@ class Candidacy final : public Election {
   void enter(std::string_view value) {
     key_ = fmt::format("{}{:x}", prefix(), lease_);
     const kv::Put put{.key = key_, .value = value, .lease = lease_, .wants_previous = true};
-    const auto if_over = [&calls = opening_.calls, key = key_](const node::Answer& answer) {
+    const auto if_over = [&calls = opening_.calls, key = key_,
+                          by = kv::KeptCaller::of(caller())](const node::Answer& answer) {
       if (const auto* done = std::get_if<node::Called>(&answer))
-        leave(calls, key, done->outcome->revision, {});
+        leave(calls, key, done->outcome->revision, {}, by.view());
     };
     const auto then = [this](const Outcome& done) {
       const kv::Record& before = std::get<kv::Written>(done->parts.front()).previous;
@@ -222,13 +226,15 @@ class WhoLeads final : public Election {
     kv::Range range = first_created();
     range.revision = at;
     range.serializable = at != 0;  // the node has it
-    ask_any(node::Call{opening_.calls.encoded({range})}, [this, at](const node::Answer& answer) {
-      if (at != 0 && std::holds_alternative<node::Failed>(answer)) return look_at(0);  // compacted
-      const auto* seen = std::get_if<node::Called>(&answer);
-      if (seen == nullptr) return fail(answer);
-      seen_ = at != 0 ? at : seen->outcome->revision;
-      on_leader(found_in(*seen->outcome));
-    });
+    ask_any(node::Call{opening_.calls.encoded({range}), caller()},
+            [this, at](const node::Answer& answer) {
+              if (at != 0 && std::holds_alternative<node::Failed>(answer))
+                return look_at(0);  // compacted
+              const auto* seen = std::get_if<node::Called>(&answer);
+              if (seen == nullptr) return fail(answer);
+              seen_ = at != 0 ? at : seen->outcome->revision;
+              on_leader(found_in(*seen->outcome));
+            });
   }
 
   void on_leader(const kv::Record& leader) {
@@ -258,7 +264,7 @@ constexpr Method kElectionMethods[] = {
     {"/v3electionpb.Election/Leader", "election/leader", &kCampaignRequest,
      open_conversation<WhoLeads>},
     {"/v3electionpb.Election/Observe", "election/observe", &kCampaignRequest,
-     open_conversation<WhoLeads>, Shape::kManyReplies},
+     open_conversation<WhoLeads>, auth::Need::kUser, Shape::kManyReplies},
 };
 
 }  // namespace

@@ -26,7 +26,7 @@ class KeepAliveStream final : public Conversation {
     queued_.push_back(id);
     go_on();
   }
-  void on_requests_end() override {
+  void on_last_request() override {
     has_all_ = true;
     go_on();
   }
@@ -111,7 +111,7 @@ class ListLeases final : public Conversation {
 
 constexpr Method kLeaseMethods[] = {
     {"/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", &kLeaseRequest,
-     open_conversation<KeepAliveStream>, Shape::kManyBothWays},
+     open_conversation<KeepAliveStream>, auth::Need::kUser, Shape::kManyBothWays},
     {"/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive", &kLeaseRequest,
      open_conversation<TimeToLive>},
     {"/etcdserverpb.Lease/LeaseLeases", "lease/leases", &kEmpty, open_conversation<ListLeases>},

@@ -140,32 +140,19 @@ class TransferLeadership final : public Conversation {
   static constexpr const char* kBadTarget = "bad leader transferee";
 };
 
-// There are no users. A client that has a password goes on without it after this error.
-class Authenticate final : public Conversation {
- public:
-  using Conversation::Conversation;
-
- private:
-  void take(std::string_view /*protobuf*/) override {
-    finish(GrpcError{GrpcCode::kFailedPrecondition, "etcdserver: authentication is not enabled"});
-  }
-};
-
 constexpr Method kMaintenanceMethods[] = {
     {"/etcdserverpb.Maintenance/Status", "maintenance/status", &kEmpty,
-     open_conversation<MemberStatus>},
+     open_conversation<MemberStatus>, auth::Need::kNothing},
     {"/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", &kAlarmRequest,
      open_conversation<Alarms>},
     {"/etcdserverpb.Maintenance/Hash", "maintenance/hash", &kHashRequest,
-     open_conversation<HashKeys, false>},
+     open_conversation<HashKeys, false>, auth::Need::kRoot},
     {"/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", &kHashRequest,
-     open_conversation<HashKeys, true>},
+     open_conversation<HashKeys, true>, auth::Need::kRoot},
     {"/etcdserverpb.Maintenance/Defragment", "maintenance/defragment", &kEmpty,
-     open_conversation<Defragment>},
+     open_conversation<Defragment>, auth::Need::kRoot},
     {"/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", &kMoveLeaderRequest,
-     open_conversation<TransferLeadership>},
-    {"/etcdserverpb.Auth/Authenticate", "auth/authenticate", &kEmpty,
-     open_conversation<Authenticate>},
+     open_conversation<TransferLeadership>, auth::Need::kRoot},
 };
 
 }  // namespace

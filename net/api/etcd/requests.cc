@@ -3,6 +3,7 @@
 #include <openssl/rand.h>
 
 #include "core/base/limits.h"
+#include "net/api/etcd/auth_requests.h"
 #include "net/api/etcd/conversation.h"
 
 namespace vesper::net::etcd {
@@ -17,10 +18,9 @@ bool is_value_of(const Field& field, std::int64_t number) {
   return number >= 0 && number < std::ssize(field.values);
 }
 
-}  // namespace
-
 class RequestReader {
  public:
+  using Read = kv::Operation (RequestReader::*)(std::string_view);
   kv::Operation range(std::string_view bytes);
   kv::Operation put(std::string_view bytes);
   kv::Operation erase(std::string_view bytes);
@@ -119,7 +119,7 @@ kv::Compare RequestReader::compare(std::string_view bytes) {
 
 kv::Operation RequestReader::nested(std::string_view bytes) {
   std::string_view inner;
-  Method::Read read = nullptr;
+  Read read = nullptr;
   for (FieldReader in(bytes); in.next();) {
     if (in.read(kRequestOp["request_range"], inner)) read = &RequestReader::range;
     if (in.read(kRequestOp["request_put"], inner)) read = &RequestReader::put;
@@ -172,54 +172,40 @@ kv::Operation RequestReader::revoke(std::string_view bytes) {
 
 // --- The methods ---
 
-namespace {
+template <RequestReader::Read kRead>
+Parsed read_by(std::string_view protobuf) {
+  RequestReader reader;
+  kv::Operation operation = (reader.*kRead)(protobuf);
+  if (reader.error) return std::move(*reader.error);
+  return operation;
+}
 
 constexpr Method kMethods[] = {
-    {"/etcdserverpb.KV/Range", "kv/range", &kRangeRequest, &RequestReader::range},
-    {"/etcdserverpb.KV/Put", "kv/put", &kPutRequest, &RequestReader::put},
-    {"/etcdserverpb.KV/DeleteRange", "kv/deleterange", &kDeleteRequest, &RequestReader::erase},
-    {"/etcdserverpb.KV/Txn", "kv/txn", &kTxnRequest, &RequestReader::transaction},
-    {"/etcdserverpb.KV/Compact", "kv/compaction", &kCompactionRequest, &RequestReader::compact},
-    {"/etcdserverpb.Lease/LeaseGrant", "lease/grant", &kGrantRequest, &RequestReader::grant},
-    {"/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", &kLeaseRequest, &RequestReader::revoke},
-    {"/vesper.KV/Skip", "vesper/skip", &kCompactionRequest, &RequestReader::skip},
+    {"/etcdserverpb.KV/Range", "kv/range", &kRangeRequest, read_by<&RequestReader::range>},
+    {"/etcdserverpb.KV/Put", "kv/put", &kPutRequest, read_by<&RequestReader::put>},
+    {"/etcdserverpb.KV/DeleteRange", "kv/deleterange", &kDeleteRequest,
+     read_by<&RequestReader::erase>},
+    {"/etcdserverpb.KV/Txn", "kv/txn", &kTxnRequest, read_by<&RequestReader::transaction>},
+    {"/etcdserverpb.KV/Compact", "kv/compaction", &kCompactionRequest,
+     read_by<&RequestReader::compact>},
+    {"/etcdserverpb.Lease/LeaseGrant", "lease/grant", &kGrantRequest,
+     read_by<&RequestReader::grant>},
+    {"/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", &kLeaseRequest,
+     read_by<&RequestReader::revoke>},
+    {"/vesper.KV/Skip", "vesper/skip", &kCompactionRequest, read_by<&RequestReader::skip>},
 };
 
 const Method* find_method(std::string_view Method::*by, std::string_view path) {
   static const std::span<const Method> services[] = {
-      kMethods,          watch_methods(),       lease_methods(),         election_methods(),
-      cluster_methods(), maintenance_methods(), saved_snapshot_methods()};
+      kMethods,          watch_methods(),       lease_methods(),          election_methods(),
+      cluster_methods(), maintenance_methods(), saved_snapshot_methods(), auth_methods(),
+      rules_methods()};
   for (const auto service : services) {
     for (const Method& method : service) {
       if (method.*by == path) return &method;
     }
   }
   return nullptr;
-}
-
-GrpcCode code_of(kv::Failure failure) {
-  switch (failure) {
-    case kv::Failure::kMalformed:
-    case kv::Failure::kTooLarge:
-    case kv::Failure::kNoKey:
-    case kv::Failure::kValueProvided:
-    case kv::Failure::kLeaseProvided:
-    case kv::Failure::kTooManyOperations:
-    case kv::Failure::kDuplicateKey:
-    case kv::Failure::kKeyNotFound:
-      return GrpcCode::kInvalidArgument;
-    case kv::Failure::kLeaseTooLong:
-    case kv::Failure::kCompacted:
-    case kv::Failure::kFutureRevision:
-      return GrpcCode::kOutOfRange;
-    case kv::Failure::kLeaseNotFound:
-      return GrpcCode::kNotFound;
-    case kv::Failure::kLeaseExists:
-      return GrpcCode::kFailedPrecondition;
-    case kv::Failure::kNoSpace:
-      return GrpcCode::kResourceExhausted;
-  }
-  VESPER_UNREACHABLE();
 }
 
 }  // namespace
@@ -237,14 +223,10 @@ const Method* find_json_method(std::string_view path) {
   return nullptr;
 }
 
-std::variant<kv::Operation, GrpcError> read_request(const Method& method,
-                                                    std::string_view protobuf) {
+Parsed read_request(const Method& method, std::string_view protobuf) {
   if (protobuf.size() > kLongestRequest) return error_of(kv::Failure::kTooLarge);
   try {
-    RequestReader reader;
-    kv::Operation operation = (reader.*std::get<Method::Read>(method.how))(protobuf);
-    if (reader.error) return std::move(*reader.error);
-    return operation;
+    return std::get<Method::Read>(method.how)(protobuf);
   } catch (const protozero::exception& error) {
     return not_protobuf(error);
   }
@@ -258,10 +240,6 @@ kv::LeaseId new_lease_id() {
   kv::LeaseId id = 0;
   while (id <= 0) VESPER_CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(&id), sizeof id) == 1);
   return id;
-}
-
-GrpcError error_of(kv::Failure failure) {
-  return {code_of(failure), std::string("etcdserver: ") + kv::describe(failure)};
 }
 
 }  // namespace vesper::net::etcd

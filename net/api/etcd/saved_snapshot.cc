@@ -31,7 +31,7 @@ class SaveSnapshot final : public Conversation {
     if (!hold(2 * limits::kSnapshotChunkBytes)) return finish(too_many_requests());
     VESPER_CHECK(hash_ && EVP_DigestInit(hash_.get(), EVP_sha256()) == 1);
     // Unlike MakeSnapshot, a call waits for a leader.
-    call({kv::Transaction()}, [this](const Outcome&) {
+    when_current([this] {
       ask<node::SnapshotPromised>(node::MakeSnapshot(), [this](auto made) { await(made.index); });
     });
   }
@@ -94,7 +94,7 @@ class SaveSnapshot final : public Conversation {
 
 constexpr Method kSnapshotMethods[] = {
     {"/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", &kEmpty,
-     open_conversation<SaveSnapshot>, Shape::kManyReplies},
+     open_conversation<SaveSnapshot>, auth::Need::kRoot, Shape::kManyReplies},
 };
 
 }  // namespace

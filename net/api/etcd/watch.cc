@@ -1,5 +1,6 @@
 // The service Watch. The node decides what each watcher gets (core/node/watches.h). This file keeps
 // the client's ids and options, and polls only as fast as the client reads.
+#include "core/store/rights.h"
 #include "net/api/etcd/conversation.h"
 
 namespace vesper::net::etcd {
@@ -21,6 +22,14 @@ void write_event(const kv::Event& event, const FieldOutput& to) {
   });
 }
 
+// Go's text of the error, which etcd's client compares to know when it must log in again.
+std::string cancel_reason(kv::Failure why) {
+  const char* const code =
+      why == kv::Failure::kOldPassword ? "Unauthenticated" : "PermissionDenied";
+  const GrpcError error = error_of(why == kv::Failure::kNoUser ? kv::Failure::kDenied : why);
+  return fmt::format("rpc error: code = {} desc = {}", code, error.message);
+}
+
 class WatchStream final : public Conversation {
  public:
   using Conversation::Conversation;
@@ -32,6 +41,7 @@ class WatchStream final : public Conversation {
   };
 
   void take(std::string_view protobuf) override {
+    request_ = protobuf;
     std::string_view inner;
     void (WatchStream::*chosen)(std::string_view) = nullptr;
     for (FieldReader in(protobuf); in.next();) {
@@ -43,8 +53,16 @@ class WatchStream final : public Conversation {
     poll();
   }
 
+  // As in etcd, the stream stays open, and each of its watchers is refused.
+  void on_refused(GrpcError error) override {
+    if (error.code != GrpcCode::kUnauthenticated &&
+        error.message != error_of(kv::Failure::kNoUser).message)
+      return finish(std::move(error));
+    has_bad_token_ = error.code == GrpcCode::kUnauthenticated;
+  }
+
   void create(std::string_view protobuf) {
-    node::Watch watch{.stream = stream()};
+    node::Watch watch{.stream = stream(), .caller = caller()};
     kv::KeyRange& keys = watch.interest.keys;
     Watcher watcher;
     bool wants_notices = false;
@@ -63,6 +81,12 @@ class WatchStream final : public Conversation {
     }
     if (keys.key.empty()) keys.key = kv::kNoEnd;  // the least key
     if (!keys.reaches(keys.key)) return refuse("mvcc: watcher range is empty");
+    const kv::Store* const store = runtime().store();
+    if (const auto why =
+            store ? kv::refusal_of({kv::Range{keys}}, caller(), *store) : std::nullopt) {
+      if (!is_taken_again()) return take_again_when_current(request_);
+      return refuse(cancel_reason(has_bad_token_ ? kv::Failure::kOldPassword : *why));
+    }
     if (watch.id == 0) {
       while (watchers_.contains(next_id_)) ++next_id_;
       watch.id = next_id_++;
@@ -78,9 +102,9 @@ class WatchStream final : public Conversation {
   }
 
   // Asks the node too, so that the replies keep the order of the requests.
-  void refuse(const char* why) {
+  void refuse(const std::string& why) {
     ask<node::Watching>(node::WantProgress{stream()}, [this, why](node::Watching now) {
-      reply(now.revision, [why](const FieldOutput& to) {
+      reply(now.revision, [&why](const FieldOutput& to) {
         to.number(kWatchResponse["watch_id"], kNoWatch);
         to.number(kWatchResponse["created"], true);
         to.number(kWatchResponse["canceled"], true);
@@ -132,12 +156,14 @@ class WatchStream final : public Conversation {
 
   // The header has the watcher's revision, not the node's: some clients continue after it.
   void deliver(const node::Polled& news, const node::Delivery& delivery) {
-    if (delivery.compacted != 0) {
+    if (delivery.compacted != 0 || delivery.refusal) {
       forget(delivery.id);
       return reply(0, [&](const FieldOutput& to) {
         to.number(kWatchResponse["watch_id"], delivery.id);
         to.number(kWatchResponse["canceled"], true);
         to.number(kWatchResponse["compact_revision"], delivery.compacted);
+        if (delivery.refusal)
+          to.text(kWatchResponse["cancel_reason"], cancel_reason(*delivery.refusal));
       });
     }
     if (is_quiet_.contains(delivery.id)) is_quiet_[delivery.id] = false;
@@ -178,13 +204,15 @@ class WatchStream final : public Conversation {
   LoopTime noticed_at_ = std::chrono::steady_clock::now();
   node::WatchId next_id_ = 0;
   std::size_t memory_ = 0;
+  std::string_view request_;  // during take
+  bool has_bad_token_ = false;
   bool is_polling_ = false;
   bool owes_progress_ = false;
 };
 
 constexpr Method kWatchMethods[] = {
     {"/etcdserverpb.Watch/Watch", "watch", &kWatchRequest, open_conversation<WatchStream>,
-     Shape::kManyBothWays},
+     auth::Need::kUser, Shape::kManyBothWays},
 };
 
 }  // namespace

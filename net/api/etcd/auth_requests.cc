@@ -1,0 +1,134 @@
+#include "net/api/etcd/auth_requests.h"
+
+#include "core/base/limits.h"
+#include "net/api/etcd/auth_messages.h"
+#include "net/api/etcd/fields.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+constexpr std::size_t kPasswordBytes = 1024;
+
+// Requests with one or two names have them in these fields.
+std::array<std::string_view, 2> names_in(std::string_view protobuf) {
+  std::array<std::string_view, 2> names;
+  for (FieldReader in(protobuf); in.next();) {
+    in.read(kGrantRoleRequest["user"], names[0]);
+    in.read(kGrantRoleRequest["role"], names[1]);
+  }
+  return names;
+}
+
+// Clients could not read a list that has it.
+std::optional<GrpcError> unless_utf8(std::string_view name) {
+  std::string escaped;
+  if (append_json_escaped(name, escaped)) return std::nullopt;
+  return GrpcError{GrpcCode::kInvalidArgument, "etcdserver: the name is not UTF-8"};
+}
+
+Parsed change_of(auto change) {
+  return kv::Operation{kv::ChangeRules{change}};
+}
+
+template <bool kIsEnabled>
+Parsed read_switch(std::string_view /*protobuf*/) {
+  return change_of(kv::SetAuth{kIsEnabled});
+}
+
+template <class Change>
+Parsed read_name(std::string_view protobuf) {
+  const std::string_view name = names_in(protobuf)[0];
+  if (auto error = unless_utf8(name)) return std::move(*error);
+  return change_of(Change{name});
+}
+
+template <bool kIsGranted>
+Parsed read_assignment(std::string_view protobuf) {
+  const auto [user, role] = names_in(protobuf);
+  return change_of(kv::Assign{user, role, kIsGranted});
+}
+
+Parsed read_grant(std::string_view protobuf) {
+  kv::Permit permit;
+  std::string_view permission;
+  for (FieldReader in(protobuf); in.next();) {
+    in.read(kGrantPermissionRequest["name"], permit.role);
+    in.read(kGrantPermissionRequest["perm"], permission);
+  }
+  if (permission.empty())
+    return GrpcError{GrpcCode::kInvalidArgument, "etcdserver: permission not given"};
+  std::int64_t type = 0;
+  for (FieldReader in(permission); in.next();) {
+    in.read(kPermission["permType"], type);
+    in.read(kPermission["key"], permit.keys.key);
+    in.read(kPermission["range_end"], permit.keys.end);
+  }
+  if (type < 0 || type >= std::ssize(kPermissionTypes))
+    return error_of(kv::Failure::kInvalidChange);
+  permit.rights = static_cast<kv::Rights>(type + 1);  // in the same order, after kNone
+  return change_of(permit);
+}
+
+Parsed read_revocation(std::string_view protobuf) {
+  kv::Permit permit;
+  for (FieldReader in(protobuf); in.next();) {
+    in.read(kRevokePermissionRequest["role"], permit.role);
+    in.read(kRevokePermissionRequest["key"], permit.keys.key);
+    in.read(kRevokePermissionRequest["range_end"], permit.keys.end);
+  }
+  return change_of(permit);
+}
+
+constexpr Method kRulesMethods[] = {
+    {"/etcdserverpb.Auth/AuthEnable", "auth/enable", &kEmpty, read_switch<true>, auth::Need::kRoot},
+    {"/etcdserverpb.Auth/AuthDisable", "auth/disable", &kEmpty, read_switch<false>,
+     auth::Need::kRoot},
+    {"/etcdserverpb.Auth/UserDelete", "auth/user/delete", &kNameRequest, read_name<kv::DropUser>,
+     auth::Need::kRoot},
+    {"/etcdserverpb.Auth/UserGrantRole", "auth/user/grant", &kGrantRoleRequest,
+     read_assignment<true>, auth::Need::kRoot},
+    {"/etcdserverpb.Auth/UserRevokeRole", "auth/user/revoke", &kRevokeRoleRequest,
+     read_assignment<false>, auth::Need::kRoot},
+    {"/etcdserverpb.Auth/RoleAdd", "auth/role/add", &kNameRequest, read_name<kv::AddRole>,
+     auth::Need::kRoot},
+    {"/etcdserverpb.Auth/RoleDelete", "auth/role/delete", &kRoleRequest, read_name<kv::DropRole>,
+     auth::Need::kRoot},
+    {"/etcdserverpb.Auth/RoleGrantPermission", "auth/role/grant", &kGrantPermissionRequest,
+     read_grant, auth::Need::kRoot},
+    {"/etcdserverpb.Auth/RoleRevokePermission", "auth/role/revoke", &kRevokePermissionRequest,
+     read_revocation, auth::Need::kRoot},
+};
+
+}  // namespace
+
+std::span<const Method> rules_methods() {
+  return kRulesMethods;
+}
+
+auth::Password read_login(std::string_view protobuf) {
+  const auto [user, password] = names_in(protobuf);
+  return {std::string(user.substr(0, limits::kNameBytes + 1)),
+          std::string(password.substr(0, kPasswordBytes + 1))};
+}
+
+std::variant<Account, GrpcError> read_account(std::string_view protobuf, bool is_new) {
+  auto [user, password] = read_login(protobuf);
+  std::string_view options;
+  std::string_view hashed;
+  for (FieldReader in(protobuf); in.next();) {
+    if (is_new) in.read(kUserAddRequest["options"], options);
+    in.read(is_new ? kUserAddRequest["hashedPassword"] : kPasswordRequest["hashedPassword"],
+            hashed);
+  }
+  bool has_none = false;
+  for (FieldReader in(options); in.next();) in.read(kUserOptions["no_password"], has_none);
+  if (!hashed.empty())
+    return GrpcError{GrpcCode::kUnimplemented,
+                     "etcdserver: hashedPassword is not supported: send the password"};
+  if (password.size() > kPasswordBytes) return error_of(kv::Failure::kTooLarge);
+  if (auto error = unless_utf8(user)) return std::move(*error);
+  return Account{std::move(user), has_none ? std::nullopt : std::optional(std::move(password))};
+}
+
+}  // namespace vesper::net::etcd

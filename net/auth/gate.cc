@@ -1,0 +1,171 @@
+#include "net/auth/gate.h"
+
+#include "net/api/etcd/errors.h"
+
+namespace vesper::net::auth {
+
+namespace {
+
+// Of tokens, and of logins. Full: all are forgotten, and proved again when they come.
+constexpr std::size_t kRemembered = 16 * 1024;
+
+std::uint64_t seconds_since_1970() {
+  return static_cast<std::uint64_t>(std::time(nullptr));
+}
+
+}  // namespace
+
+const kv::Users& Gate::users() const {
+  static const kv::Users kNone;
+  return runtime_.store() == nullptr ? kNone : runtime_.store()->users();
+}
+
+std::string_view Gate::verifier_of(std::string_view user) const {
+  const kv::Users::User* const known = users().user(user);
+  return known == nullptr ? std::string_view() : known->verifier;
+}
+
+std::optional<kv::Failure> Gate::refusal(kv::Caller caller, Need need) const {
+  if (need == Need::kNothing) return std::nullopt;
+  if (const auto why = users().refusal(caller)) return why;
+  if (need == Need::kUser || users().may_do_all(caller)) return std::nullopt;
+  return kv::Failure::kDenied;
+}
+
+// --- Without waiting ---
+
+std::optional<kv::KeptCaller> Gate::identify(const Credentials& credentials) {
+  const std::string& header = credentials.authorization;
+  if (header.empty()) return kv::KeptCaller{credentials.certificate};
+  auto known = tokens_.find(header);
+  if (known == tokens_.end()) {
+    const auto said = parse_authorization(header);
+    if (const auto* given = std::get_if<Password>(&said)) {
+      const Login* const login = known_login(*given, credentials.client);
+      if (login != nullptr) return kv::KeptCaller{given->user, kv::password_id(login->verifier)};
+    }
+    const auto* token = std::get_if<Token>(&said);
+    if (token == nullptr || !token->is_proved_by(verifier_of(token->user))) return std::nullopt;
+    if (tokens_.size() >= kRemembered) tokens_.clear();
+    const kv::KeptCaller caller{token->user, kv::password_id(verifier_of(token->user))};
+    known = tokens_.emplace(header, KnownToken{caller, token->expires}).first;
+  }
+  if (known->second.expires <= seconds_since_1970()) return std::nullopt;
+  return known->second.caller;
+}
+
+// A client whose guesses fill the queue learns nothing here either. Or it could guess at the speed
+// of the network, and only look for a quick success.
+const Gate::Login* Gate::known_login(const Password& given, std::uint64_t client) const {
+  const auto known = logins_.find(given.user);
+  if (known == logins_.end() || !hasher_.has_room(client)) return nullptr;
+  const Login& login = known->second;
+  const bool is_same = login.verifier == verifier_of(given.user) &&
+                       login.fingerprint == fingerprint(given.password, salt_of(login.verifier));
+  return is_same ? &login : nullptr;
+}
+
+std::optional<kv::KeptCaller> Gate::admit_now(const Credentials& credentials, Need need) {
+  if (need == Need::kNothing) return kv::KeptCaller();
+  // The node does not check an operator's rights again, and entries that wait may change them.
+  if (need == Need::kRoot && runtime_.view().applied < runtime_.view().commit) return std::nullopt;
+  std::optional<kv::KeptCaller> caller = identify(credentials);
+  if (caller && refusal(caller->view(), need)) caller.reset();
+  return caller;
+}
+
+// --- With waiting ---
+
+void Gate::admit(Credentials credentials, Need need, Patience patience, Then<kv::KeptCaller> then) {
+  when_current(patience, [=, this](std::optional<GrpcError> error) {
+    error ? then(std::move(*error)) : decide(credentials, need, then);
+  });
+}
+
+void Gate::decide(const Credentials& credentials, Need need, Then<kv::KeptCaller> then) {
+  const auto judge = [this, need, then](kv::KeptCaller caller) {
+    const auto why = refusal(caller.view(), need);
+    why ? then(etcd::error_of(*why)) : then(std::move(caller));
+  };
+  if (auto caller = identify(credentials)) return judge(std::move(*caller));
+  if (!users().is_enabled()) return then(kv::KeptCaller());
+  const auto said = parse_authorization(credentials.authorization);
+  const auto* given = std::get_if<Password>(&said);
+  if (given == nullptr) return then(etcd::error_of(kv::Failure::kOldPassword));
+  log_in(*given, credentials.client, [judge, then, user = given->user](Or<Login> result) {
+    const auto* login = std::get_if<Login>(&result);
+    login ? judge({user, kv::password_id(login->verifier)}) : then(std::get<GrpcError>(result));
+  });
+}
+
+void Gate::log_in(const Password& given, std::uint64_t client, Then<Login> then) {
+  if (const Login* const login = known_login(given, client)) return then(*login);
+  if (!hasher_.has_room(client)) return then(too_many_requests());
+  const std::string salt = salt_of(verifier_of(given.user));
+  const auto check = [=, this](const std::optional<Key>& key) {
+    if (!key) return then(too_many_requests());
+    const std::string verifier(verifier_of(given.user));
+    if (!is_verified(*key, verifier)) return then(etcd::wrong_password());
+    if (logins_.size() >= kRemembered) logins_.clear();
+    then(logins_[given.user] = {fingerprint(given.password, salt), *key, verifier});
+  };
+  hasher_.hash(given.password, salt, client, check);
+}
+
+void Gate::make_token(Password given, std::uint64_t client, Then<std::string> then) {
+  const auto issue = [this, user = given.user, then](Or<Login> result) {
+    const auto* login = std::get_if<Login>(&result);
+    if (login == nullptr) return then(std::get<GrpcError>(result));
+    // In steps, so that many logins give few different tokens.
+    const auto time = static_cast<std::uint64_t>(token_time_.count());
+    const std::uint64_t step = time / 100 + 1;
+    const std::uint64_t expires = (seconds_since_1970() + time) / step * step + step;
+    then(Token::make(user, expires, login->key, login->verifier).text());
+  };
+  when_current(Patience::kLong, [=, this](std::optional<GrpcError> error) {
+    if (!error && !users().is_enabled()) error = etcd::not_enabled();
+    error ? then(std::move(*error)) : log_in(given, client, issue);
+  });
+}
+
+void Gate::make_verifier(std::string password, std::uint64_t client, Then<std::string> then) {
+  if (!hasher_.has_room(client)) return then(too_many_requests());
+  const std::string salt = new_salt();
+  hasher_.hash(std::move(password), salt, client, [salt, then](const std::optional<Key>& key) {
+    key ? then(auth::verifier_of(*key, salt)) : then(too_many_requests());
+  });
+}
+
+// --- The node ---
+
+// Any linearizable read will do, even one that the rules deny.
+void Gate::when_current(Patience patience, WhenCurrent then) {
+  std::vector<std::byte> nothing;
+  kv::encode_operation({kv::Transaction()}, nothing);
+  const node::Request read = patience == Patience::kLong
+                                 ? node::Request(node::Call{as_text(nothing)})
+                                 : node::Get{.key = "health", .at_follower = true};
+  const RequestId id = runtime_.new_request();
+  runtime_.ask(id, read) ? void(waiting_.emplace(id, std::move(then))) : then(server_stopped());
+}
+
+bool Gate::answered(RequestId id, const node::Answer& answer) {
+  auto waiting = waiting_.extract(id);
+  if (!waiting) return false;
+  std::optional<GrpcError> error;
+  if (!etcd::is_read(answer)) error = etcd::no_leader();
+  if (std::holds_alternative<node::Overloaded>(answer)) error = too_many_requests();
+  due_.emplace_back(std::move(waiting.mapped()), std::move(error));
+  return true;
+}
+
+void Gate::after_turn() {
+  if (due_.empty()) return;
+  for (auto& [then, error] : std::exchange(due_, {})) then(std::move(error));
+}
+
+void Gate::ended() {
+  for (auto& [id, then] : std::exchange(waiting_, {})) then(server_stopped());
+}
+
+}  // namespace vesper::net::auth

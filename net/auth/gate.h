@@ -1,0 +1,75 @@
+// Finds out who sends a request, for all doors: by a token, a password or a certificate. What that
+// user may do with keys is decided by the store (core/store/rights.h), at the request's place in
+// the log. Service owns it; only the loop's thread calls it.
+//
+// This node's copy of the rules may be old. So the gate never refuses at once: it first waits until
+// the node has everything that was committed before the request.
+#pragma once
+
+#include <unordered_map>
+
+#include "net/auth/hasher.h"
+#include "net/auth/need.h"
+#include "net/http/grpc.h"
+#include "net/runtime.h"
+
+namespace vesper::net::auth {
+
+// How long the gate may wait for the node: as /request does, or through an election.
+enum class Patience : std::uint8_t { kShort, kLong };
+
+template <class Value>
+using Or = std::variant<Value, GrpcError>;
+template <class Value>
+using Then = std::function<void(Or<Value>)>;
+
+class Gate {
+ public:
+  Gate(Runtime& runtime, std::chrono::seconds token_time)
+      : runtime_(runtime), token_time_(token_time), hasher_(runtime.loop()) {}
+
+  // This node's copy.
+  const kv::Users& users() const;
+  std::optional<kv::Failure> refusal(kv::Caller caller, Need need) const;
+
+  // Nullopt: call admit.
+  std::optional<kv::KeptCaller> admit_now(const Credentials& credentials, Need need);
+  // These call `then` once, at once or later, and never within a turn of the node.
+  void admit(Credentials credentials, Need need, Patience patience, Then<kv::KeptCaller> then);
+  void make_token(Password given, std::uint64_t client, Then<std::string> then);
+  void make_verifier(std::string password, std::uint64_t client, Then<std::string> then);
+
+  // As in Asker. False: it is not the gate's request.
+  bool answered(RequestId id, const node::Answer& answer);
+  void after_turn();
+  void ended();
+
+ private:
+  using WhenCurrent = std::function<void(std::optional<GrpcError>)>;
+  struct Login {
+    Key fingerprint;
+    Key key;
+    std::string verifier;
+  };
+  struct KnownToken {
+    kv::KeptCaller caller;
+    std::uint64_t expires = 0;
+  };
+
+  void when_current(Patience patience, WhenCurrent then);
+  std::string_view verifier_of(std::string_view user) const;
+  std::optional<kv::KeptCaller> identify(const Credentials& credentials);
+  const Login* known_login(const Password& given, std::uint64_t client) const;
+  void log_in(const Password& given, std::uint64_t client, Then<Login> then);
+  void decide(const Credentials& credentials, Need need, Then<kv::KeptCaller> then);
+
+  Runtime& runtime_;
+  const std::chrono::seconds token_time_;
+  std::unordered_map<std::string, KnownToken> tokens_;  // that were proved; by header
+  std::map<std::string, Login, std::less<>> logins_;    // the last good one of each user
+  std::map<RequestId, WhenCurrent> waiting_;
+  std::vector<std::pair<WhenCurrent, std::optional<GrpcError>>> due_;
+  Hasher hasher_;
+};
+
+}  // namespace vesper::net::auth

@@ -1,0 +1,61 @@
+// Runs slow_key beside the event loop, one password at a time and with a low priority. Clients take
+// turns, and all who wait for the same password share the work. Gate owns it; only the loop's
+// thread calls it.
+#pragma once
+
+#include <condition_variable>
+#include <deque>
+#include <map>
+
+#include "net/auth/passwords.h"
+#include "net/http/budget.h"
+#include "net/loop/event_loop.h"
+
+namespace vesper::net::auth {
+
+class Hasher {
+ public:
+  explicit Hasher(EventLoop& loop);
+  // Requires: the loop's thread has ended.
+  ~Hasher();
+
+  // Whether this client may let another password wait.
+  bool has_room(std::uint64_t client) const;
+  // Called in a later round. Nullopt: the system has no memory.
+  using Then = std::function<void(const std::optional<Key>&)>;
+  // Requires: has_room(client).
+  void hash(std::string password, std::string salt, std::uint64_t client, Then then);
+
+ private:
+  static constexpr std::size_t kWaitingPasswords = 72;  // a few seconds of work
+  struct Input {
+    std::string password;
+    std::string salt;
+    bool is_last = false;  // instead: the thread ends
+  };
+  struct Job {
+    Input input;
+    std::vector<Then> waiting;
+  };
+  struct Queue {
+    explicit Queue(Budget& budget) : share(budget, account) {}
+    Budget::Account account;
+    Budget::Share share;
+    std::deque<Key> jobs;
+  };
+  void hand_over(Input input);
+  void work();
+  void end(const std::optional<Key>& key);
+
+  EventLoop& loop_;
+  Budget budget_{kWaitingPasswords};
+  std::map<Key, Job> jobs_;                // by fingerprint
+  std::map<std::uint64_t, Queue> queues_;  // by client
+  std::deque<std::uint64_t> turns_;        // the first job of the first client is in progress
+  std::mutex mutex_;
+  std::condition_variable has_next_;
+  std::optional<Input> next_;  // guarded by mutex_
+  std::thread thread_;
+};
+
+}  // namespace vesper::net::auth

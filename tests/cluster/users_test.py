@@ -1,0 +1,275 @@
+#!/usr/bin/python3
+"""Users, roles and permissions on all doors, with real clients and with users who try what they may not."""
+
+import base64
+import concurrent.futures
+import contextlib
+import http.client
+import os
+import pathlib
+import queue
+import time
+
+from etcd3.etcdrpc import rpc_pb2 as pb
+from etcd3.etcdrpc import rpc_pb2_grpc as stubs
+
+from certificates import SecureCluster, must
+from etcd_client import Client, error_of, started
+from harness import CALM, ask, check, check_equal, main, run, wait_for
+
+DENIED = "PERMISSION_DENIED permission denied"
+PASSWORDS = {"root": "the password of root", "ann": "the password of ann"}
+
+
+def b64(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def basic(user, password=None):
+    return {"Authorization": "Basic " + b64(f"{user}:{password or PASSWORDS[user]}")}
+
+
+ROOT, ANN = basic("root"), basic("ann")
+
+
+def post(address, path, headers=ROOT, **fields):
+    reply = ask(address, "POST", "/v3/" + path, fields, headers, timeout=30)
+    check(reply.status == 200, f"{path}: {reply}")
+    return reply.json
+
+
+def add_users(at):
+    """ann may read and write a/, and read b/."""
+    for name, password in PASSWORDS.items():
+        post(at, "auth/user/add", name=name, password=password)
+    post(at, "auth/role/add", name="staff")
+    for kind, prefix in (("READWRITE", "a"), ("READ", "b")):
+        post(at, "auth/role/grant", name="staff", perm={"permType": kind, "key": b64(prefix + "/"), "range_end": b64(prefix + "0")})
+    post(at, "auth/user/grant", user="ann", role="staff")
+    post(at, "auth/user/grant", user="root", role="root")
+    post(at, "auth/enable")
+
+
+@contextlib.contextmanager
+def with_users(programs, nodes, *options):
+    with started(programs, nodes, *CALM, *options) as (cluster, leader):
+        add_users(cluster.addresses[leader])
+        yield cluster, leader
+
+
+def token_of(at, user):
+    return post(at, "auth/authenticate", {}, name=user, password=PASSWORDS[user])["token"]
+
+
+def request(at, method, key, headers):
+    return ask(at, method, "/request", {"payload": {"key": key, "value": 1}}, headers, timeout=30)
+
+
+def every_door_checks_the_same_rights(programs):
+    with with_users(programs, 1) as (cluster, _):
+        at = cluster.addresses[0]
+        token = token_of(at, "ann")
+        for headers in (ANN, {"Authorization": token}, {"Authorization": "Bearer " + token}):
+            found = [request(at, method, key, headers).status for method in ("PUT", "GET") for key in ("a/1", "b/1", "c")]
+            check_equal(found, [200, 403, 403, 200, 200, 403], "/request")
+            check_equal(ask(at, "POST", "/v3/kv/put", {"key": b64("b/1")}, headers).status, 403, "JSON")
+        for headers in ({}, basic("ann", "wrong"), basic("nobody", "x"), {"Authorization": "A" * 80}, {"Authorization": "?"}):
+            check_equal(request(at, "GET", "a/1", headers).status, 401, f"with {headers}")
+        check_equal(ask(at, "POST", "/session").status, 401, "a session of nobody")
+        check_equal(post(at, "auth/user/get", ANN, name="ann")["roles"], ["staff"], "her roles")
+        check_equal(post(at, "auth/role/get", ANN, role="staff")["perm"][1], {"key": b64("b/"), "range_end": b64("b0")}, "her role")
+        for method, path, body in (
+                ("POST", "/snapshot", None), ("GET", "/snapshot?index=1&offset=0", None), ("POST", "/move-leader", None),
+                ("POST", "/members", {"add": "http://127.0.0.1:1"}), ("POST", "/v3/kv/compaction", {"revision": 1}),
+                ("POST", "/v3/vesper/skip", {"revision": 99}), ("POST", "/v3/auth/user/get", {"name": "root"}),
+                ("POST", "/v3/auth/user/changepw", {"name": "root", "password": "x"}), ("POST", "/v3/lock/lock", {"name": b64("b")}),
+                ("POST", "/v3/election/leader", {"name": b64("c")}),
+                *(("POST", "/v3/" + path, {}) for path in (
+                    "auth/disable", "auth/user/list", "auth/role/list", "maintenance/snapshot", "maintenance/hashkv",
+                    "maintenance/defragment", "maintenance/transfer-leadership", "cluster/member/add", "cluster/member/remove"))):
+            check_equal(ask(at, method, path, body, ANN).status, 403, f"{path} by ann")
+            check(ask(at, method, path, body).status in (400, 401), f"{path} by nobody")
+        for path in ("/status", "/health", "/metrics", "/members", "/version"):
+            check_equal(ask(at, "GET", path).status, 200, path)
+        check(post(at, "lock/lock", ANN, name=b64("a/lock"))["key"], "her own lock")
+
+
+def a_revoked_right_ends_a_watch_a_nested_transaction_and_a_forwarded_write(programs):
+    with SecureCluster(programs, 3, options=CALM) as cluster:
+        leader = cluster.start_all()
+        at = cluster.addresses[leader]
+        add_users(at)
+        client, ann = Client(cluster, cluster.follower_of(cluster.wait_settled())), [("token", token_of(at, "ann"))]
+        requests = queue.Queue()
+        news = client.watch.Watch(iter(requests.get, None), metadata=ann, timeout=60)
+        for key in (b"a/1", b"c"):
+            requests.put(pb.WatchRequest(create_request={"key": key}))
+        check_equal([(reply.created, reply.canceled) for reply in (next(news), next(news))], [(True, False), (True, True)], "watchers")
+        write = pb.PutRequest(key=b"a/1", value=b"allowed")
+        nested = pb.TxnRequest(failure=[{"request_txn": {"success": [{"request_put": write}]}}])
+        client.kv.Txn(nested, metadata=ann)
+        client.kv.Put(write, metadata=ann)
+        check_equal(next(news).events[0].kv.value, b"allowed", "the event")
+
+        post(at, "auth/user/revoke", name="ann", role="staff")
+        post(at, "kv/put", key=b64("a/1"), value=b64("secret"))
+        last = next(news)
+        check(last.canceled and not last.events and "permission denied" in last.cancel_reason, f"the watch: {last}")
+        check_equal(error_of(client.kv.Txn, nested, metadata=ann), DENIED, "the transaction")
+        check_equal(error_of(client.kv.Put, write, metadata=ann), DENIED, "the forwarded write")
+        check_equal(post(at, "kv/range", key=b64("a/1"))["kvs"][0]["value"], b64("secret"), "the value")
+        requests.put(None)
+
+
+def a_lease_does_not_reach_the_keys_of_others(programs):
+    with with_users(programs, 1) as (cluster, _):
+        at = cluster.addresses[0]
+        for lease, key, user in ((1, "c", ROOT), (2, "a/1", ANN)):
+            post(at, "lease/grant", user, ID=lease, TTL=600)
+            post(at, "kv/put", user, key=b64(key), lease=lease)
+        for path, body in (("lease/revoke", {"ID": 1}), ("lease/timetolive", {"ID": 1, "keys": True}),
+                           ("kv/put", {"key": b64("a/2"), "lease": 1})):
+            check_equal(ask(at, "POST", "/v3/" + path, body, ANN).status, 403, path)
+        check_equal(post(at, "lease/keepalive", basic("ann"), ID=2)["result"]["TTL"], "600", "her keep-alive")
+        check_equal(ask(at, "POST", "/v3/lease/keepalive", {"ID": 2}).status, 400, "a keep-alive of nobody")
+        post(at, "lease/revoke", ANN, ID=2)
+
+
+def a_session_belongs_to_its_user(programs):
+    with with_users(programs, 1) as (cluster, _):
+        at = cluster.addresses[0]
+        once = {"Idempotency-Key": f"{ask(at, 'POST', '/session', None, ROOT).json['payload']['client']}/1"}
+        check_equal(request(at, "PUT", "a/1", {**ANN, **once}).status, 403, "another user's put")
+        check_equal(request(at, "PUT", "c", {**ROOT, **once}).code, "success", "the owner's put")
+
+
+def a_token_works_at_a_node_that_lags_and_after_a_restart_and_a_restore(programs):
+    with started(programs, 3, *CALM) as (cluster, leader):
+        late, at = cluster.follower_of(leader), cluster.addresses[leader]
+        cluster.pause(late)
+        add_users(at)
+        ann = {"Authorization": token_of(at, "ann")}
+        cluster.resume(late)
+        post(cluster.addresses[late], "kv/put", ann, key=b64("a/1"))
+        done = run([programs.vesperctl, "--user", "ann:" + PASSWORDS["ann"], "backup", at, cluster.dir + "/backup"], timeout=20)
+        check(done.returncode == 1 and "permission denied" in done.stderr, f"ann's backup: {done}")
+        must([programs.vesperctl, "backup", at, cluster.dir + "/backup"], env={"VESPERCTL_USER": "root:" + PASSWORDS["root"]})
+        must([programs.vesperctl, "restore", "backup", "restored", "--nodes", 3, "--segment-size", 1], cwd=cluster.dir)
+        for folder in (cluster.data_dir, lambda node: f"{cluster.dir}/restored/n{node}"):
+            for node in range(3):
+                cluster.kill(node)
+            for node in range(3):
+                cluster.start(node, data_dir=folder(node))
+            at = cluster.addresses[cluster.wait_settled()]
+            check_equal(post(at, "kv/range", ann, key=b64("a/1"))["count"], "1", "her key")
+            check_equal(ask(at, "POST", "/v3/kv/range", {"key": b64("c")}, ann).status, 403, "another key")
+
+
+def a_token_ends_with_its_time_and_with_its_password(programs):
+    with with_users(programs, 1, "--token-time", "3") as (cluster, _):
+        def status(headers):
+            return request(at, "GET", "a/1", headers).status
+        at = cluster.addresses[0]
+        root, ann = (token_of(at, user) for user in PASSWORDS)
+        raw = base64.b64decode(ann)
+        for forged in (raw[:39] + b"\1" + raw[40:], raw[:40] + b"root"):  # a later time, another user
+            check_equal(status({"Authorization": base64.b64encode(forged).decode()}), 401, "a changed token")
+        check_equal(status({"Authorization": token_of(at, "ann")}), 200, "a new token")
+        post(at, "auth/user/changepw", name="ann", password="new")
+        check_equal([status(each) for each in ({"Authorization": ann}, ANN, basic("ann", "new"))], [401, 401, 200], "afterwards")
+        wait_for(lambda: status({"Authorization": root}) == 401, 10, "root's token expires")
+
+
+def a_certificate_names_its_user_for_every_client(programs):
+    with SecureCluster(programs, 3, spare=1, options=CALM) as cluster:
+        cluster.start_all()
+        leader, ours = cluster.wait_settled(), cluster.authority
+        at, other = cluster.addresses[leader], cluster.addresses[cluster.follower_of(leader)]
+        add_users(at)
+        for name in PASSWORDS:
+            ours.certs("client", name)
+        root, ann = ours.options(ours.pair("root")), ours.options(ours.pair("ann"))
+        password = [*cluster.client, "--user", "ann:" + PASSWORDS["ann"]]  # it counts before the certificate
+        for who, key, is_allowed in ((ann, "a/1", True), (ann, "c", False), (root, "c", True), (cluster.client, "a/1", False),
+                                     (password, "a/1", True), (password, "c", False),
+                                     (ours.options(ours.forge("two", "/CN=ann/CN=root", "clientAuth")), "a/1", False)):
+            for command in (["etcdctl", *who, "--endpoints", other, "put", key, "v"], [programs.vesperctl, *who, other, key, "v"],
+                            ["curl", "-sf", *who, other + "/v3/kv/put", "-d", f'{{"key":"{b64(key)}"}}']):
+                done = run(command, env={**os.environ, "ETCDCTL_API": "3"})
+                check_equal(done.returncode == 0, is_allowed, f"{done}")
+        client = Client(cluster, leader)
+        login = pb.AuthenticateRequest(name="ann", password=PASSWORDS["ann"])
+        client.kv.Put(pb.PutRequest(key=b"a/2"), metadata=[("token", stubs.AuthStub(client.channel).Authenticate(login).token)])
+        add = ["--endpoints", other, "member", "add", "n3", "--learner", "--peer-urls", cluster.spare[0]]
+        check("permission denied" in run(["etcdctl", *ann, *add]).stderr, "ann adds a member through a follower")
+        must(["etcdctl", *root, *add])
+
+
+def root_changes_the_members_through_a_follower_and_imports_with_passwords(programs):
+    with with_users(programs, 3) as (source, leader), with_users(programs, 1) as (target, _):
+        other = source.addresses[source.follower_of(leader)]
+        post(other, "cluster/member/add", peerURLs=["http://127.0.0.1:1"], isLearner=True)
+        post(other, "kv/put", key=b64("c"), value=b64("copied"))
+        login = "root:" + PASSWORDS["root"]
+        must([programs.vesperctl, "--user", login, "import", other, *target.addresses, "--until-quiet", 0, "--etcd-user", login])
+        check_equal(post(target.addresses[0], "kv/range", key=b64("c"))["kvs"][0]["value"], b64("copied"), "the copy")
+
+
+def no_file_and_no_error_has_a_password_or_a_token(programs):
+    with with_users(programs, 1, "--record", "recording") as (cluster, _):
+        at = cluster.addresses[0]
+        token = token_of(at, "ann")
+        replies = [request(at, "PUT", key, {"Authorization": each}) for key in ("a/1", "c") for each in (token, token[1:])]
+        replies += [ask(at, "POST", "/v3/auth/authenticate", f'{{"name":"root","password":"{PASSWORDS["ann"]}"{end}') for end in "}x"]
+        cluster.terminate(0)
+        dump = must([programs.vesperctl, "wal", "dump", cluster.data_dir(0)])
+        check("add user 'ann'" in dump and 'as "ann"' in dump, dump)
+        must([programs.vesper_sim, "replay", cluster.dir + "/recording"])
+        texts = [path.read_bytes() for path in pathlib.Path(cluster.dir).rglob("*") if path.is_file()]
+        for secret in (*(each.encode() for each in PASSWORDS.values()), token[1:].encode(), base64.b64decode(token)[:32]):
+            check(not any(secret in text for text in texts + [reply.body.encode() for reply in replies]), f"found {secret}")
+
+
+def wrong_passwords_of_one_address_keep_nobody_else_out(programs):
+    def log_in(password, source):
+        with contextlib.closing(http.client.HTTPConnection(at.removeprefix("http://"), timeout=120, source_address=(source, 0))) as link:
+            link.request("POST", "/v3/auth/authenticate", f'{{"name":"ann","password":"{password}"}}')
+            return link.getresponse().status
+    with with_users(programs, 1) as (cluster, _), concurrent.futures.ThreadPoolExecutor(90) as pool:
+        at = cluster.addresses[0]
+        guesses = [pool.submit(log_in, number, "127.0.0.2") for number in range(90)]
+        wait_for(lambda: any(each.done() and each.result() == 429 for each in guesses), 20, "a guess is refused")
+        check_equal(log_in(PASSWORDS["ann"], "127.0.0.3"), 200, "another address")
+        check(sum(not each.done() for each in guesses) > 30, "the other address has waited for the guesses")
+        start = time.monotonic()
+        check_equal({log_in(PASSWORDS["ann"], "127.0.0.3") for _ in range(200)}, {200}, "further logins")
+        check(time.monotonic() - start < 8, "logins are not remembered")
+        cluster.kill(0)
+
+
+def users_at_one_address_have_their_own_shares(programs):
+    with with_users(programs, 3, "--max-requests", "18") as (cluster, leader):
+        at = cluster.addresses[leader]
+        root, ann = ({"Authorization": token_of(at, user)} for user in PASSWORDS)
+        for node in set(cluster.up()) - {leader}:
+            cluster.pause(node)  # so that writes wait
+        with concurrent.futures.ThreadPoolExecutor(30) as pool:
+            writes = [pool.submit(ask, at, "POST", "/v3/kv/put", {"key": b64("a/1")}, ann, 30) for _ in range(30)]
+            wait_for(lambda: sum(each.done() for each in writes) == 14, 5, "ann has used up her share")
+            read = {"key": b64("a/1"), "serializable": True}
+            check_equal([ask(at, "POST", "/v3/kv/range", read, each).status for each in (ann, root)], [429, 200], "reads")
+            for node in list(cluster.paused):
+                cluster.resume(node)
+
+
+main([every_door_checks_the_same_rights,
+      a_revoked_right_ends_a_watch_a_nested_transaction_and_a_forwarded_write,
+      a_lease_does_not_reach_the_keys_of_others,
+      a_session_belongs_to_its_user,
+      a_token_works_at_a_node_that_lags_and_after_a_restart_and_a_restore,
+      a_token_ends_with_its_time_and_with_its_password,
+      a_certificate_names_its_user_for_every_client,
+      root_changes_the_members_through_a_follower_and_imports_with_passwords,
+      no_file_and_no_error_has_a_password_or_a_token,
+      wrong_passwords_of_one_address_keep_nobody_else_out,
+      users_at_one_address_have_their_own_shares])
