@@ -30,6 +30,17 @@ Result<Random> seeded_by_the_system() {
   return Random(seed);
 }
 
+// Index(): there is none after this one.
+Index last_change_of_rules(const raft::Log& log, Index after) {
+  // An operation begins with the index of its type.
+  const auto kind = static_cast<std::byte>(kv::Operation{kv::ChangeRules()}.what.index());
+  for (Index index = log.last_index(); index > after; index = index.previous()) {
+    const auto call = kv::decode_call(log.at(index).payload());
+    if (call && !call->operation.empty() && call->operation.front() == kind) return index;
+  }
+  return Index();
+}
+
 }  // namespace
 
 Runtime::Runtime(Options options, EventLoop& loop, Logger& logger)
@@ -78,6 +89,7 @@ Status Runtime::open_node(Random random) {
     if (recorder_) recorder_->end();
     return opened.error();
   }
+  if (node_->raft()) rules_at_ = last_change_of_rules(node_->raft()->log(), view().applied);
   deadline_ = node_->next_deadline();
   if (recorder_) recorder_->seen(node_->view(), deadline_);
   if (record_) record_->set_patience(kRecordingPatience);

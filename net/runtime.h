@@ -91,6 +91,8 @@ class Runtime : private node::Network,
   const node::NodeView& view() const { return node_->view(); }
   // Null until the cluster is formed.
   const kv::Store* store() const { return node_->machine() ? &node_->machine()->store() : nullptr; }
+  // Whether the log had a change of the access rules at the start that is not applied yet.
+  bool may_lack_rules() const { return rules_at_ != Index() && view().applied < rules_at_; }
   // Call before the loop starts. The asker must outlive the loop's thread.
   void set_asker(Asker& asker) { asker_ = &asker; }
   RequestId new_request() { return last_request_ = last_request_.next(); }
@@ -137,6 +139,7 @@ class Runtime : private node::Network,
   Instant deadline_ = Instant::never();  // of the next turn
   RequestId last_request_ = kHandOver;
   Asker* asker_ = nullptr;
+  Index rules_at_;  // the last such change
   // After leave(): the latest time to end, and whether another node leads now.
   std::optional<LoopTime> leaves_at_;
   bool has_handed_over_ = false;

@@ -8,6 +8,8 @@ namespace {
 
 // Of tokens, and of logins. Full: all are forgotten, and proved again when they come.
 constexpr std::size_t kRemembered = 16 * 1024;
+// About as many as scrypt allows. One wrong request counts up to four times.
+constexpr int kMissesASecond = 16;
 
 std::uint64_t seconds_since_1970() {
   return static_cast<std::uint64_t>(std::time(nullptr));
@@ -54,19 +56,24 @@ std::optional<kv::KeptCaller> Gate::identify(const Credentials& credentials) {
   return known->second.caller;
 }
 
-// A client whose guesses fill the queue learns nothing here either. Or it could guess at the speed
-// of the network, and only look for a quick success.
-const Gate::Login* Gate::known_login(const Password& given, std::uint64_t client) const {
+// After a few wrong passwords, a client learns nothing here for the rest of the second. Or it could
+// guess at the speed of the network, and only look for a quick success.
+const Gate::Login* Gate::known_login(const Password& given, std::uint64_t client) {
   const auto known = logins_.find(given.user);
-  if (known == logins_.end() || !hasher_.has_room(client)) return nullptr;
+  if (known == logins_.end() || known->second.verifier != verifier_of(given.user)) return nullptr;
+  if (std::exchange(missed_at_, seconds_since_1970()) != seconds_since_1970()) misses_.clear();
+  const auto missed = misses_.find(client);
+  if (missed != misses_.end() && missed->second >= kMissesASecond) return nullptr;
   const Login& login = known->second;
-  const bool is_same = login.verifier == verifier_of(given.user) &&
-                       login.fingerprint == fingerprint(given.password, salt_of(login.verifier));
-  return is_same ? &login : nullptr;
+  if (login.fingerprint == fingerprint(given.password, salt_of(login.verifier))) return &login;
+  ++misses_[client];
+  return nullptr;
 }
 
 std::optional<kv::KeptCaller> Gate::admit_now(const Credentials& credentials, Need need) {
   if (need == Need::kNothing) return kv::KeptCaller();
+  // After a restart, the node is not back yet at rules that it has enforced before.
+  if (!was_current_ && runtime_.may_lack_rules()) return std::nullopt;
   // The node does not check an operator's rights again, and entries that wait may change them.
   if (need == Need::kRoot && runtime_.view().applied < runtime_.view().commit) return std::nullopt;
   std::optional<kv::KeptCaller> caller = identify(credentials);
@@ -155,6 +162,7 @@ bool Gate::answered(RequestId id, const node::Answer& answer) {
   std::optional<GrpcError> error;
   if (!etcd::is_read(answer)) error = etcd::no_leader();
   if (std::holds_alternative<node::Overloaded>(answer)) error = too_many_requests();
+  was_current_ = was_current_ || !error;
   due_.emplace_back(std::move(waiting.mapped()), std::move(error));
   return true;
 }
@@ -165,6 +173,8 @@ void Gate::after_turn() {
 }
 
 void Gate::ended() {
+  after_turn();
+  hasher_.stop();
   for (auto& [id, then] : std::exchange(waiting_, {})) then(server_stopped());
 }
 

@@ -59,7 +59,7 @@ class Gate {
   void when_current(Patience patience, WhenCurrent then);
   std::string_view verifier_of(std::string_view user) const;
   std::optional<kv::KeptCaller> identify(const Credentials& credentials);
-  const Login* known_login(const Password& given, std::uint64_t client) const;
+  const Login* known_login(const Password& given, std::uint64_t client);
   void log_in(const Password& given, std::uint64_t client, Then<Login> then);
   void decide(const Credentials& credentials, Need need, Then<kv::KeptCaller> then);
 
@@ -67,6 +67,9 @@ class Gate {
   const std::chrono::seconds token_time_;
   std::unordered_map<std::string, KnownToken> tokens_;  // that were proved; by header
   std::map<std::string, Login, std::less<>> logins_;    // the last good one of each user
+  std::map<std::uint64_t, int> misses_;                 // wrong passwords in one second, by client
+  std::uint64_t missed_at_ = 0;                         // that second
+  bool was_current_ = false;                            // since the start
   std::map<RequestId, WhenCurrent> waiting_;
   std::vector<std::pair<WhenCurrent, std::optional<GrpcError>>> due_;
   Hasher hasher_;

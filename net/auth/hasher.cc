@@ -3,10 +3,15 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <utility>
+
 namespace vesper::net::auth {
 
 // About a tenth of a busy core.
 constexpr int kHashingNiceness = 10;
+// A few seconds of work. Beyond it, only a client with none waiting may add one.
+constexpr std::size_t kWaitingPasswords = 64;
+constexpr std::size_t kWaitingPasswordsMax = 1024;
 
 Hasher::Hasher(EventLoop& loop) : loop_(loop), thread_([this] { work(); }) {}
 
@@ -16,8 +21,15 @@ Hasher::~Hasher() {
 }
 
 bool Hasher::has_room(std::uint64_t client) const {
-  const auto queue = queues_.find(client);
-  return budget_.admits(queue == queues_.end() ? Budget::Account() : queue->second.account, 1);
+  if (has_stopped_) return false;
+  return jobs_.size() < (queues_.contains(client) ? kWaitingPasswords : kWaitingPasswordsMax);
+}
+
+void Hasher::stop() {
+  has_stopped_ = true;
+  for (auto& [name, job] : jobs_) {
+    for (const Then& then : std::exchange(job.waiting, {})) then(std::nullopt);
+  }
 }
 
 void Hasher::hash(std::string password, std::string salt, std::uint64_t client, Then then) {
@@ -25,10 +37,8 @@ void Hasher::hash(std::string password, std::string salt, std::uint64_t client, 
   const auto [job, is_new] = jobs_.try_emplace(name, Job{{std::move(password), std::move(salt)}});
   job->second.waiting.push_back(std::move(then));
   if (!is_new) return;
-  Queue& queue = queues_.try_emplace(client, budget_).first->second;
-  queue.jobs.push_back(name);
-  VESPER_CHECK(queue.share.grow_to(queue.jobs.size()));
-  if (queue.jobs.size() == 1) turns_.push_back(client);
+  queues_[client].push_back(name);
+  if (queues_[client].size() == 1) turns_.push_back(client);
   if (jobs_.size() == 1) hand_over(job->second.input);
 }
 
@@ -53,12 +63,11 @@ void Hasher::work() {
 void Hasher::end(const std::optional<Key>& key) {
   const std::uint64_t client = turns_.front();
   turns_.pop_front();
-  Queue& queue = queues_.at(client);
-  const auto job = jobs_.extract(queue.jobs.front());
-  queue.jobs.pop_front();
-  queue.share.resize(queue.jobs.size());
-  queue.jobs.empty() ? void(queues_.erase(client)) : turns_.push_back(client);
-  if (!jobs_.empty()) hand_over(jobs_.at(queues_.at(turns_.front()).jobs.front()).input);
+  std::deque<Key>& queue = queues_.at(client);
+  const auto job = jobs_.extract(queue.front());
+  queue.pop_front();
+  queue.empty() ? void(queues_.erase(client)) : turns_.push_back(client);
+  if (!jobs_.empty()) hand_over(jobs_.at(queues_.at(turns_.front()).front()).input);
   for (const Then& then : job.mapped().waiting) then(key);
 }
 

@@ -8,7 +8,6 @@
 #include <map>
 
 #include "net/auth/passwords.h"
-#include "net/http/budget.h"
 #include "net/loop/event_loop.h"
 
 namespace vesper::net::auth {
@@ -21,13 +20,14 @@ class Hasher {
 
   // Whether this client may let another password wait.
   bool has_room(std::uint64_t client) const;
-  // Called in a later round. Nullopt: the system has no memory.
+  // Called in a later round. Nullopt: the system has no memory, or it has stopped.
   using Then = std::function<void(const std::optional<Key>&)>;
   // Requires: has_room(client).
   void hash(std::string password, std::string salt, std::uint64_t client, Then then);
+  // Calls every Then now, and has no room from now on.
+  void stop();
 
  private:
-  static constexpr std::size_t kWaitingPasswords = 72;  // a few seconds of work
   struct Input {
     std::string password;
     std::string salt;
@@ -37,21 +37,15 @@ class Hasher {
     Input input;
     std::vector<Then> waiting;
   };
-  struct Queue {
-    explicit Queue(Budget& budget) : share(budget, account) {}
-    Budget::Account account;
-    Budget::Share share;
-    std::deque<Key> jobs;
-  };
   void hand_over(Input input);
   void work();
   void end(const std::optional<Key>& key);
 
   EventLoop& loop_;
-  Budget budget_{kWaitingPasswords};
-  std::map<Key, Job> jobs_;                // by fingerprint
-  std::map<std::uint64_t, Queue> queues_;  // by client
-  std::deque<std::uint64_t> turns_;        // the first job of the first client is in progress
+  bool has_stopped_ = false;
+  std::map<Key, Job> jobs_;                          // by fingerprint
+  std::map<std::uint64_t, std::deque<Key>> queues_;  // by client
+  std::deque<std::uint64_t> turns_;  // the first job of the first client is in progress
   std::mutex mutex_;
   std::condition_variable has_next_;
   std::optional<Input> next_;  // guarded by mutex_

@@ -88,8 +88,10 @@ Credentials HttpServer::identify(HttpConnection& connection, std::string_view au
   Credentials found = credentials_of(connection, authorization);
   if (found.authorization.empty() && found.certificate.empty()) return found;
   std::string user = handler_.user_of(found);
-  if (!user.empty() && !connection.client->is(user))
-    connection.count_for(clients_.find(std::move(user)));
+  if (user.empty() || connection.client->is(user)) return found;
+  // Beyond the user's share, it goes on counting for its address.
+  HttpConnection::Client other = clients_.find(std::move(user));
+  if (budgets_.connections.admits(other->connections, 0)) connection.count_for(std::move(other));
   return found;
 }
 

@@ -5,6 +5,7 @@ import base64
 import concurrent.futures
 import contextlib
 import http.client
+import json
 import os
 import pathlib
 import queue
@@ -165,6 +166,35 @@ def a_token_works_at_a_node_that_lags_and_after_a_restart_and_a_restore(programs
             check_equal(ask(at, "POST", "/v3/kv/range", {"key": b64("c")}, ann).status, 403, "another key")
 
 
+def a_node_that_restarts_alone_does_not_go_back_to_the_rules_of_its_snapshot(programs):
+    with started(programs, 2, *CALM) as (cluster, leader):
+        at = cluster.addresses[leader]
+        post(at, "kv/put", key=b64("c"))
+        index = ask(at, "POST", "/snapshot").json["index"]
+        wait_for(lambda: cluster.status(leader)["snapshot"] >= index, 10, "the snapshot")
+        add_users(at)
+        for node in range(2):
+            cluster.kill(node)
+        cluster.start(leader, "--call-timeout", "300")
+        index = wait_for(lambda: cluster.status(leader), 10, "it starts")["snapshot"]
+        check_equal(ask(at, "POST", "/v3/kv/range", {"key": b64("c"), "serializable": True}).status, 503, "a read")
+        check_equal(ask(at, "GET", f"/snapshot?index={index}&offset=0").outcome, "rejected", "the snapshot")
+
+
+def requests_behind_a_denied_watcher_keep_their_order(programs):
+    with with_users(programs, 1) as (cluster, _):
+        at = cluster.addresses[0]
+        post(at, "kv/put", key=b64("a/1"))
+        requests = [{"create_request": {"key": b64("a/1"), "start_revision": 1}}, {"create_request": {"key": b64("c")}},
+                    {"cancel_request": {}}]
+        with contextlib.closing(http.client.HTTPConnection(at.removeprefix("http://"), timeout=20)) as link:
+            link.request("POST", "/v3/watch", "".join(map(json.dumps, requests)), {"Authorization": token_of(at, "ann")})
+            stream = link.getresponse()
+            replies = [json.loads(stream.readline())["result"] for _ in range(4)]
+        check_equal([sorted(set(each) & {"created", "canceled", "events"}) for each in replies],
+                    [["created"], ["events"], ["canceled", "created"], ["canceled"]], "the replies")
+
+
 def a_token_ends_with_its_time_and_with_its_password(programs):
     with with_users(programs, 1, "--token-time", "3") as (cluster, _):
         def status(headers):
@@ -244,7 +274,9 @@ def wrong_passwords_of_one_address_keep_nobody_else_out(programs):
         start = time.monotonic()
         check_equal({log_in(PASSWORDS["ann"], "127.0.0.3") for _ in range(200)}, {200}, "further logins")
         check(time.monotonic() - start < 8, "logins are not remembered")
-        cluster.kill(0)
+        guesses = [pool.submit(log_in, number, "127.0.0.4") for number in range(90, 95)]
+        wait_for(lambda: any(each.done() for each in guesses), 60, "a guess is answered")
+        check_equal(cluster.terminate(0), 0, "the exit status while passwords wait")
 
 
 def users_at_one_address_have_their_own_shares(programs):
@@ -267,6 +299,8 @@ main([every_door_checks_the_same_rights,
       a_lease_does_not_reach_the_keys_of_others,
       a_session_belongs_to_its_user,
       a_token_works_at_a_node_that_lags_and_after_a_restart_and_a_restore,
+      a_node_that_restarts_alone_does_not_go_back_to_the_rules_of_its_snapshot,
+      requests_behind_a_denied_watcher_keep_their_order,
       a_token_ends_with_its_time_and_with_its_password,
       a_certificate_names_its_user_for_every_client,
       root_changes_the_members_through_a_follower_and_imports_with_passwords,

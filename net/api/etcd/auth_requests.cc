@@ -123,6 +123,7 @@ std::variant<Account, GrpcError> read_account(std::string_view protobuf, bool is
   }
   bool has_none = false;
   for (FieldReader in(options); in.next();) in.read(kUserOptions["no_password"], has_none);
+  has_none = has_none || (!is_new && password.empty());  // as in etcd
   if (!hashed.empty())
     return GrpcError{GrpcCode::kUnimplemented,
                      "etcdserver: hashedPassword is not supported: send the password"};

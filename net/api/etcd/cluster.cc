@@ -99,6 +99,8 @@ class MemberChange : public AboutMembers {
     if (!in.read(field, url)) return;
     if (!address_.empty()) refuse(GrpcCode::kInvalidArgument, "a member has only one URL");
     address_ = url.substr(0, limits::kAddressBytes + 1);
+    // Scripts for etcd often have TLS only for clients.
+    if (runtime().own().tls != nullptr) address_ = runtime().addresses().spelt(address_);
   }
   // False: the conversation has failed.
   bool is_address_free() {

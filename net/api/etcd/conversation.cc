@@ -66,8 +66,11 @@ void Conversation::take_again_when_current(std::string_view protobuf) {
   is_paused_ = true;
   ask_any(node::Call{opening_.calls.encoded({kv::Transaction()})}, [this](const auto& answer) {
     if (!is_read(answer)) return fail(answer);
-    is_taken_again_ = true;
-    take_held();
+    // Not now: other answers of this turn belong to the time before the held requests.
+    after({}, [this] {
+      is_taken_again_ = true;
+      take_held();
+    });
   });
 }
 
