@@ -35,6 +35,7 @@ rapidjson = dependency('RapidJSON')
 httplib = dependency('cpp-httplib')
 openssl = dependency('openssl', version: '>=3.0')
 nghttp2 = dependency('libnghttp2')
+systemd = dependency('libsystemd')
 cpp.has_header('protozero/pbf_reader.hpp', required: true)
 
 subdir('core')

@@ -9,7 +9,7 @@ vesper_sim = executable('vesper-sim',
   'vesper-sim/shrink.cc', 'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc',
   'vesper-sim/words.cc',
   source_id,
-  include_directories: root, dependencies: [sim, cli11, rapidjson])
+  include_directories: root, dependencies: [sim, cli11, rapidjson], install: true)
 # playground/build compiles it to WebAssembly. This build only checks that it still fits the simulator.
 static_library('playground', 'playground/simulator.cc', dependencies: [sim, rapidjson])
 vesperctl = executable('vesperctl',
@@ -18,8 +18,9 @@ vesperctl = executable('vesperctl',
   'vesperctl/new_cluster.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc', 'vesperctl/ports.cc',
   'vesperctl/recover.cc', 'vesperctl/request.cc', 'vesperctl/status.cc', 'vesperctl/wal.cc',
   'vesperctl/keys.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
+  'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc',
   'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
-  dependencies: [net, httplib, openssl, nghttp2, cli11, rapidjson])
+  dependencies: [net, httplib, openssl, nghttp2, cli11, rapidjson], install: true)
 # A node allocates and frees in bursts, for which mimalloc needs less time than the system's allocator. Sanitizers bring
 # their own.
 allocator = []
@@ -29,4 +30,5 @@ endif
 vesperd = executable('vesperd',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/options.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', source_id,
-  dependencies: [allocator, net, httplib, openssl, cli11, rapidjson])
+  dependencies: [allocator, net, httplib, openssl, cli11, rapidjson, systemd], install: true)
+subdir('packaging')

@@ -1,9 +1,10 @@
-// Counts durations for GET /metrics. One thread adds, and any thread reads.
+// Counts durations for /metrics and /status. One thread adds, and any thread reads.
 #pragma once
 
 #include <array>
 #include <atomic>
 #include <chrono>
+#include <numeric>
 
 namespace vesper::net {
 
@@ -15,6 +16,29 @@ class Histogram {
     return std::chrono::microseconds(125 << bucket);
   }
 
+  // By bucket: above the bound before, and up to its own. The bucket kBounds has the rest.
+  struct Counts {
+    std::array<std::uint64_t, kBounds + 1> of{};
+
+    std::uint64_t all() const { return std::accumulate(of.begin(), of.end(), std::uint64_t{0}); }
+    Counts since(const Counts& earlier) const {
+      Counts more = *this;
+      for (std::size_t i = 0; i <= kBounds; ++i) more.of[i] -= earlier.of[i];
+      return more;
+    }
+    // Estimated as Prometheus does: as if the times within a bucket were spread evenly.
+    double quantile_ms(double share) const {
+      const auto ms = [](std::size_t i) { return static_cast<double>(bound(i).count()) / 1e6; };
+      double wanted = share * static_cast<double>(all());
+      for (std::size_t i = 0; i <= kBounds; wanted -= static_cast<double>(of[i++])) {
+        const auto count = static_cast<double>(of[i]);
+        const double from = i == 0 ? 0 : ms(i - 1);
+        if (count > 0 && wanted <= count) return from + (ms(i) - from) * wanted / count;
+      }
+      return 0;
+    }
+  };
+
   void add(std::chrono::nanoseconds time) {
     std::size_t bucket = 0;
     while (bucket < kBounds && time > bound(bucket)) ++bucket;
@@ -22,8 +46,11 @@ class Histogram {
     seconds_.store(seconds_ + std::chrono::duration<double>(time).count(),
                    std::memory_order_relaxed);
   }
-  // Above the bound before, and up to this one. The bucket kBounds has the rest.
-  std::uint64_t count(std::size_t bucket) const { return counts_[bucket]; }
+  Counts counts() const {
+    Counts now;
+    std::copy(counts_.begin(), counts_.end(), now.of.begin());
+    return now;
+  }
   double seconds() const { return seconds_; }
 
  private:

@@ -5,16 +5,27 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <ctime>
 #include <utility>
+
+#include "net/http/json.h"
 
 namespace vesper::net {
 
 namespace {
 
 constexpr std::size_t kQueueBytes = 256 * 1024;
+constexpr std::size_t kRecentLines = 40;
+// In the order of node::EventBody.
+constexpr std::array kEventKinds{"waiting",       "formed",           "recovered",    "role",
+                                 "hands_over",    "hand_over_failed", "members",      "snapshot",
+                                 "state_differs", "in_doubt",         "doubt_over",   "ignored",
+                                 "stopped",       "disk_full",        "disk_has_room"};
+static_assert(kEventKinds.size() == std::variant_size_v<node::EventBody>);
 // The longest wait of write_out().
 constexpr std::chrono::milliseconds kPatience{200};
 
@@ -93,6 +104,16 @@ void write_whole(std::string_view bytes) {
   }
 }
 
+// A path, or what a stranger has sent, need not be UTF-8.
+std::string escaped_for_log(std::string_view text) {
+  std::string escaped;
+  if (append_json_escaped(text, escaped)) return escaped;
+  std::string ascii(text);
+  std::replace_if(
+      ascii.begin(), ascii.end(), [](char c) { return (c & 0x80) != 0; }, '?');
+  return escaped_for_log(ascii);
+}
+
 std::string time_text() {
   timeval now{};
   gettimeofday(&now, nullptr);
@@ -105,8 +126,8 @@ std::string time_text() {
 
 }  // namespace
 
-Logger::Logger(NodeId node, LogLevel level)
-    : node_(node), level_(level), queue_(std::make_shared<Queue>()) {
+Logger::Logger(NodeId node, LogLevel level, LogFormat format)
+    : node_(node), level_(level), format_(format), queue_(std::make_shared<Queue>()) {
   if (level_ != LogLevel::kOff) writer_ = std::thread([queue = queue_] { write_lines(*queue); });
 }
 
@@ -142,27 +163,47 @@ void Logger::write_out() {
                            [this] { return queue_->lines.empty() && !queue_->is_writing; });
 }
 
-void Logger::line(LogLevel level, Term term, Index index, std::string_view text) {
+void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
+                  std::string_view kind) {
   if (level < level_) return;
+  const std::string time = time_text();
+  const auto json_of = [&](LogLevel as, std::string_view event, std::string_view message) {
+    return fmt::format(R"({{"time":"{}","level":"{}","node":{},"term":{},"index":{},)"
+                       R"("event":"{}","message":"{}"}})",
+                       time, level_name(as), node_.value(), term.value(), index.value(), event,
+                       escaped_for_log(message));
+  };
+  const bool is_json = format_ == LogFormat::kJson;
+  const std::string json = json_of(level, kind, text);
   const std::string line =
-      fmt::format("{} {} n{} term {} index {}: {}\n", time_text(), level_name(level), node_.value(),
-                  term.value(), index.value(), text);
+      is_json ? json
+              : fmt::format("{} {} n{} term {} index {}: {}", time, level_name(level),
+                            node_.value(), term.value(), index.value(), text);
   const std::lock_guard lock(queue_->mutex);
+  queue_->recent.push_back(json);
+  if (queue_->recent.size() > kRecentLines) queue_->recent.pop_front();
   if (queue_->lines.size() + line.size() > kQueueBytes) {
     ++queue_->lost;
     return;
   }
   if (const std::size_t lost = std::exchange(queue_->lost, 0); lost > 0) {
-    queue_->lines +=
-        fmt::format("{} log lines are missing here: nothing read standard error in time\n", lost);
+    const std::string gap =
+        fmt::format("{} log lines are missing here: nothing read standard error in time", lost);
+    queue_->lines += (is_json ? json_of(LogLevel::kWarning, "lines_missing", gap) : gap) + '\n';
   }
-  queue_->lines += line;
+  queue_->lines += line + '\n';
   queue_->changed.notify_all();
+}
+
+std::string Logger::recent() const {
+  const std::lock_guard lock(queue_->mutex);
+  return fmt::format("[{}]", fmt::join(queue_->recent, ","));
 }
 
 void Logger::event(const node::NodeEvent& event) {
   const EventLine::Line begun = std::visit(EventLine{event.view}, event.body);
-  line(begun.level, event.view.term, event.view.last, begun.begins + node::describe(event.body));
+  line(begun.level, event.view.term, event.view.last, begun.begins + node::describe(event.body),
+       kEventKinds[event.body.index()]);
 }
 
 }  // namespace vesper::net

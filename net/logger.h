@@ -1,9 +1,11 @@
 // Writes log lines to standard error, one per state change: time, level, node, term and index, then
-// what happened. Any thread may log, and none waits for the output: the logger's own thread writes
-// the queued lines. When the queue is full, lines are dropped and counted.
+// what happened, as text or as JSON. Any thread may log, and none waits for the output: the
+// logger's own thread writes the queued lines. When the queue is full, lines are dropped and
+// counted.
 #pragma once
 
 #include <condition_variable>
+#include <deque>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -15,19 +17,25 @@
 namespace vesper::net {
 
 enum class LogLevel : std::uint8_t { kInfo, kWarning, kError, kOff };
+enum class LogFormat : std::uint8_t { kText, kJson };
 
 class Logger {
  public:
   // `level`: the lowest that is written.
-  explicit Logger(NodeId node, LogLevel level = LogLevel::kInfo);
+  explicit Logger(NodeId node, LogLevel level = LogLevel::kInfo,
+                  LogFormat format = LogFormat::kText);
   ~Logger();  // calls write_out()
   Logger(const Logger&) = delete;
   Logger& operator=(const Logger&) = delete;
 
   // For use when no term is known, e.g. before the log is read. Prints term and index 0.
   void line(LogLevel level, std::string_view text) { line(level, Term(), Index(), text); }
-  void line(LogLevel level, Term term, Index index, std::string_view text);
+  // `kind`: a name for programs, which does not change with the words.
+  void line(LogLevel level, Term term, Index index, std::string_view text,
+            std::string_view kind = "note");
   void event(const node::NodeEvent& event);
+  // The last few lines as a JSON array, oldest first.
+  std::string recent() const;
   // Waits until all lines are written, but only for a short time.
   void write_out();
 
@@ -40,11 +48,13 @@ class Logger {
     std::size_t lost = 0;     // lines dropped since the last one queued
     bool is_writing = false;  // lines that were taken from here
     bool is_closed = false;
+    std::deque<std::string> recent;
   };
   static void write_lines(Queue& queue);
 
   NodeId node_;
   LogLevel level_;
+  LogFormat format_;
   std::shared_ptr<Queue> queue_;
   std::thread writer_;
 };

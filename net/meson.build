@@ -1,7 +1,9 @@
-net_lib = static_library('vesper_net',
-  'logger.cc', 'runtime.cc',
+cluster_page = configure_file(input: 'page/page.cc.in', output: 'cluster_page.cc',
+  configuration: {'PAGE': import('fs').read('page/page.html')})
+net_lib = static_library('vesper_net', cluster_page,
+  'logger.cc', 'runtime.cc', 'vitals.cc',
   'api/client_numbers.cc', 'api/members.cc', 'api/move_leader.cc', 'api/own_names.cc', 'api/replies.cc', 'api/request.cc', 'api/routes.cc',
-  'api/metrics.cc', 'api/relay.cc', 'api/service.cc', 'api/snapshot.cc', 'api/status.cc',
+  'api/metrics.cc', 'api/relay.cc', 'api/service.cc', 'api/snapshot.cc', 'api/status.cc', 'api/survey.cc',
   'api/etcd/calls.cc', 'api/etcd/requests.cc', 'api/etcd/requests_json.cc', 'api/etcd/response.cc',
   'api/etcd/cluster.cc', 'api/etcd/conversation.cc', 'api/etcd/election.cc', 'api/etcd/lease.cc', 'api/etcd/watch.cc',
   'api/etcd/maintenance.cc', 'api/etcd/saved_snapshot.cc',

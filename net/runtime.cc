@@ -154,6 +154,7 @@ void Runtime::note_sender(NodeId id, const std::string& line) {
 void Runtime::deliver(const SharedBytes& frame) {
   if (has_ended_) return;
   if (recorder_) recorder_->on_message(frame);
+  vitals_.bytes_received += frame.size();
   node_->on_message(frame);
   is_fed_ = true;
 }
@@ -192,6 +193,7 @@ void Runtime::take_turn() {
   is_fed_ = false;
   if (recorder_) recorder_->begin_turn();
   node_->run_turn();
+  vitals_.after_turn(loop_.now(), node_->raft(), log_syncs());
   if (leader() != nullptr) {
     for (const raft::Progress& follower : leader()->progress) {
       if (pacing_.has_synced(follower)) peers_.hurry(follower.member());
@@ -232,6 +234,7 @@ void Runtime::on_send(const node::NodeView& view, const raft::Message& message) 
 }
 
 void Runtime::send(NodeId to, ByteView frame) {
+  vitals_.bytes_sent += frame.size();
   peers_.send(to, frame, std::exchange(patience_, {}));
 }
 
@@ -248,8 +251,7 @@ void Runtime::meet(const raft::Configuration& configuration) {
 
 void Runtime::on_event(const node::NodeEvent& event) {
   logger_.event(event);
-  if (event.view.leader && leaders_.last < event.view.term)
-    leaders_ = {leaders_.count + 1, event.view.term};
+  if (event.view.leader) vitals_.on_leader_known(event.view.term);
 }
 
 void Runtime::answer(RequestId request, const node::Answer& answer) {

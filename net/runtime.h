@@ -21,6 +21,7 @@
 #include "net/peers/links.h"
 #include "net/peers/pacing.h"
 #include "net/tls/node_tls.h"
+#include "net/vitals.h"
 
 namespace vesper::net {
 
@@ -84,7 +85,12 @@ class Runtime : private node::Network,
   EventLoop& loop() { return loop_; }
   const node::NodeConfig& config() const { return options_.node; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
-  std::uint64_t leaders_seen() const { return leaders_.count; }
+  const Vitals& vitals() const { return vitals_; }
+  Vitals& vitals() { return vitals_; }
+  const Logger& logger() const { return logger_; }
+  const std::string& data_directory() const { return options_.disk.directory; }
+  // Null until the cluster is formed.
+  const raft::Raft* raft() const { return node_->raft(); }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }
   const OwnIdentity& own() const { return peers_.own(); }
@@ -143,10 +149,7 @@ class Runtime : private node::Network,
   // After leave(): the latest time to end, and whether another node leads now.
   std::optional<LoopTime> leaves_at_;
   bool has_handed_over_ = false;
-  struct {
-    std::uint64_t count = 0;
-    Term last;
-  } leaders_;
+  Vitals vitals_;
   Pacing pacing_;
   std::chrono::milliseconds patience_{0};  // of the next frame
   PeerLinks peers_;                        // its end_round() runs after Runtime's

@@ -151,6 +151,7 @@ Reply Api::send(const std::string& address, const char* method, const char* path
   if (!result) {
     reply.delivery =
         net::HttpClient::is_not_sent(result.error()) ? Delivery::kNotSent : Delivery::kBroken;
+    reply.tls_problem = connection_->client.problem();
     connection_.reset();
     return reply;
   }

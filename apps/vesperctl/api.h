@@ -26,6 +26,7 @@ struct Reply {
   std::string body;
   std::string outcome;      // the header Vesper-Outcome: "", "rejected" or "unknown"
   std::string retry_after;  // the header Retry-After, in seconds
+  std::string tls_problem;  // as words that follow the node's address
   // From the body, if it has the documented form.
   bool is_success = false;
   std::optional<std::string> redirect;  // payload.message

@@ -60,6 +60,11 @@ int run_delete(const KeysOptions& options);
 int run_transaction(const TransactionOptions& options);
 int run_compact(const CompactOptions& options);
 
+struct DoctorOptions {
+  std::string place;  // an address, or a data directory
+};
+int run_doctor(const DoctorOptions& options);
+
 struct MoveLeaderOptions {
   std::string address;
   std::optional<std::uint32_t> to;  // nullopt: the leader chooses

@@ -161,6 +161,15 @@ void add_status(CLI::App& app, Work& work) {
       options->address);
 }
 
+void add_doctor(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<DoctorOptions>();
+  add_command(app, work, "doctor", "Say what is wrong and what to do. Exit status 0: nothing is",
+              run_doctor, options)
+      .add_option("PLACE", options->place,
+                  "Any node, as http://host:port, or the data directory of a stopped node")
+      ->required();
+}
+
 void add_move_leader(CLI::App& app, Work& work) {
   const auto options = std::make_shared<MoveLeaderOptions>();
   CLI::App& move =
@@ -448,9 +457,9 @@ int run_subcommand(const std::vector<std::string>& words) {
   app.footer(kCredentialsUsage);
   app.require_subcommand(1);
   Work work = [] { return kBadUsage; };
-  for (const auto add :
-       {add_keys, add_watch, add_lease, add_status, add_move_leader, add_member, add_bench,
-        add_cluster, add_wal, add_backup, add_import, add_certs, add_restore, add_recover}) {
+  for (const auto add : {add_keys, add_watch, add_lease, add_status, add_doctor, add_move_leader,
+                         add_member, add_bench, add_cluster, add_wal, add_backup, add_import,
+                         add_certs, add_restore, add_recover}) {
     add(app, work);
   }
   try {

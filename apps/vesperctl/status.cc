@@ -31,6 +31,28 @@ std::string text(const rapidjson::Value& from, const char* name) {
   return value.IsString() ? value.GetString() : "";
 }
 
+std::int64_t ms_since_1970() {
+  using namespace std::chrono;
+  return duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count();
+}
+
+// The node has read its clock between the question and now.
+NodeStatus::Machine machine_in(const rapidjson::Value& json, std::int64_t asked_at) {
+  const auto time = [&](const char* name) { return static_cast<std::int64_t>(number(json, name)); };
+  const rapidjson::Value& minute = find(json, "last_minute");
+  const rapidjson::Value& median = find(minute, "sync_median_ms");
+  const std::int64_t its = time("time_ms");
+  return {.clock_offset_ms = its - std::max(asked_at, std::min(its, ms_since_1970())),
+          .disk_free = number(json, "disk_free"),
+          .store_size = number(json, "store_size"),
+          .store_limit = number(json, "store_limit"),
+          .certificate_ends = time("certificate_ends"),
+          .authority_ends = time("authority_ends"),
+          .syncs = number(minute, "syncs"),
+          .sync_median_ms = median.IsNumber() ? median.GetDouble() : 0,
+          .leaders = number(minute, "leaders")};
+}
+
 void print_row(const NodeStatus& node) {
   if (!node.is_reachable) {
     fmt::print("{:<5} {:<28} unreachable\n", "-", node.address);
@@ -52,7 +74,10 @@ void print_row(const NodeStatus& node) {
 NodeStatus ask_status(const std::string& address, std::chrono::milliseconds timeout) {
   NodeStatus status;
   status.address = address;
+  const std::int64_t asked_at = ms_since_1970();
   const Reply reply = Api(timeout).send(address, "GET", "/status", "");
+  status.tls_problem = reply.tls_problem;
+  status.is_overloaded = reply.status == 503;
   if (reply.delivery != Delivery::kAnswered || reply.status != 200) return status;
   rapidjson::Document json;
   json.Parse<rapidjson::kParseIterativeFlag>(reply.body.data(), reply.body.size());
@@ -75,6 +100,9 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
   status.is_disk_full = find(json, "disk_full").IsTrue();
   status.lost = text(find(json, "doubt"), "where");
   status.is_learner = find(json, "voter").IsFalse();
+  status.version = text(json, "version");
+  status.differences = number(json, "differences");
+  if (json.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
   const rapidjson::Value& nodes = find(json, "nodes");
   for (rapidjson::SizeType i = 0; nodes.IsArray() && i < nodes.Size(); ++i) {
     if (nodes[i].IsString()) status.nodes.emplace_back(nodes[i].GetString());

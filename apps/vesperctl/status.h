@@ -13,6 +13,8 @@ namespace vesper::ctl {
 struct NodeStatus {
   std::string address;
   bool is_reachable = false;
+  std::string tls_problem;     // why it is not
+  bool is_overloaded = false;  // the same
   std::uint64_t id = 0;
   std::uint64_t pid = 0;
   std::string phase;
@@ -30,6 +32,22 @@ struct NodeStatus {
   std::uint64_t keys = 0;
   bool is_learner = false;
   std::vector<std::string> nodes;  // addresses of the members, as it knows them
+  std::string version;
+  std::uint64_t differences = 0;
+
+  struct Machine {
+    std::int64_t clock_offset_ms = 0;  // at least so far ahead of this machine's clock
+    std::uint64_t disk_free = 0;
+    std::uint64_t store_size = 0;
+    std::uint64_t store_limit = 0;
+    std::int64_t certificate_ends = 0;  // in seconds since 1970; 0: no TLS
+    std::int64_t authority_ends = 0;
+    // In the last minute:
+    std::uint64_t syncs = 0;
+    double sync_median_ms = 0;
+    std::uint64_t leaders = 0;
+  };
+  std::optional<Machine> machine;  // older builds do not tell it
 };
 
 NodeStatus ask_status(const std::string& address, std::chrono::milliseconds timeout);

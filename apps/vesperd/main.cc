@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <systemd/sd-daemon.h>
 
 #include <array>
 #include <cerrno>
@@ -136,7 +137,7 @@ int cannot_start(const vesper::Error& error, vesper::net::Logger& logger) {
 }
 
 int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
-  vesper::net::Logger logger(options.node.id);
+  vesper::net::Logger logger(options.node.id, LogLevel::kInfo, options.log_format);
   vesper::StopWatcher stop(signals, logger);
   if (const auto watched = stop.start(); !watched.ok())
     return cannot_start(watched.error(), logger);
@@ -175,7 +176,10 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   if (started.ok()) started = server.serve();
   if (started.ok()) started = loop.start();
   if (!started.ok()) return cannot_start(started.error(), logger);
+  // Not when there is a leader: the first node of a cluster would wait for the others.
+  ::sd_notify(0, "READY=1");
   const bool by_signal = wait_for_stop(stop.requested(), runtime.ended_descriptor());
+  ::sd_notify(0, "STOPPING=1");
   if (by_signal) {
     loop.post([&] {
       server.go_away();

@@ -159,6 +159,18 @@ void add_timing_options(CLI::App& app, node::NodeConfig& node) {
 }
 
 void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) {
+  app.set_config("--config", "",
+                 "File with further options, as lines name = value without the dashes. The command "
+                 "line overrides them");
+  app.allow_config_extras(CLI::config_extras_mode::error);
+  const auto set_format = [&](const std::string& name) {
+    options.log_format = name == "json" ? net::LogFormat::kJson : net::LogFormat::kText;
+  };
+  app.add_option_function<std::string>(
+         "--log-format", set_format,
+         "Form of the log on standard error; json has one object in each line")
+      ->check(CLI::IsMember({"text", "json"}))
+      ->default_str("text");
   app.add_option("--max-connections", options.http.connections,
                  "Maximum number of open connections; further clients get 503, but other nodes can "
                  "still connect")
@@ -272,6 +284,10 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   add_other_options(app, raw, options);
   try {
     app.parse(argc, argv);
+  } catch (const CLI::ConfigError& error) {
+    std::fprintf(stderr, "vesperd: %s: %s; the names are those in vesperd --help\n",
+                 app.get_config_ptr()->as<std::string>().c_str(), error.what());
+    return {std::nullopt, 2};
   } catch (const CLI::ParseError& error) {
     return {std::nullopt, app.exit(error) == 0 ? 0 : 2};
   }

@@ -28,6 +28,7 @@ struct VesperdOptions {
   net::NodeTls::Options tls;  // without files: plain text
   bool is_tls() const { return !tls.files.certificate.empty(); }
   net::HttpLimits http;
+  net::LogFormat log_format = net::LogFormat::kText;
   net::RecordFile::Options record;
 };
 

@@ -1,6 +1,12 @@
 #include "net/api/metrics.h"
 
 #include <fmt/core.h>
+#include <unistd.h>
+
+#include <fstream>
+
+#include "core/base/version.h"
+#include "net/api/status.h"
 
 namespace vesper::net::api {
 
@@ -31,11 +37,12 @@ struct MetricsText {
   }
   void buckets(const std::string& labels, const Histogram& times) {
     std::uint64_t count = 0;
+    const Histogram::Counts counts = times.counts();
     for (std::size_t i = 0; i <= Histogram::kBounds; ++i) {
       const std::chrono::duration<double> bound = Histogram::bound(i);
       const std::string le = i < Histogram::kBounds ? fmt::format("{}", bound.count()) : "+Inf";
       sample("_bucket", labels + (labels.empty() ? "le=\"" : ",le=\"") + le + '"',
-             count += times.count(i));
+             count += counts.of[i]);
     }
     sample("_sum", labels, times.seconds());
     sample("_count", labels, count);
@@ -47,10 +54,15 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
   to.number("etcd_server_has_leader", view.leader.has_value(), "Whether this node knows a leader.");
   to.number("etcd_server_is_leader", view.role == node::Role::kLeader, "Whether it is the leader.");
   to.number("etcd_server_is_learner", !view.is_voter, "Whether it has no vote.");
-  to.number("etcd_server_leader_changes_seen_total", runtime.leaders_seen(),
+  to.number("etcd_server_leader_changes_seen_total", runtime.vitals().leaders(),
             "Terms in which it has known a leader.");
   to.number("etcd_server_proposals_committed_total", view.commit.value(), "Committed entries.");
   to.number("etcd_server_proposals_applied_total", view.applied.value(), "Applied entries.");
+  to.number("etcd_server_proposals_pending", view.last.value() - view.applied.value(),
+            "Entries that are not applied yet.");
+  to.number("etcd_network_peer_sent_bytes_total", runtime.vitals().bytes_sent, "To other nodes.");
+  to.number("etcd_network_peer_received_bytes_total", runtime.vitals().bytes_received,
+            "From other nodes.");
   to.number("vesper_disk_full", view.disk_full, "Whether its disk has refused space.");
   to.number("vesper_log_in_doubt", view.doubt.has_value(),
             "Whether its disk has lost entries that are not repaired yet.");
@@ -58,6 +70,29 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "How often another node had a different state.");
   to.begin("etcd_disk_wal_fsync_duration_seconds", "histogram", "The time of a sync of the log.");
   to.buckets("", runtime.log_syncs());
+  to.begin("vesper_commit_duration_seconds", "histogram",
+           "From a leader's append of entries to their commit.");
+  to.buckets("", runtime.vitals().commits());
+  to.begin("vesper_request_duration_seconds", "histogram",
+           "From a client's request to its reply, on all doors; without streams.");
+  to.buckets("", runtime.vitals().requests());
+}
+
+void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
+  to.begin("vesper_build_info", "gauge", "The version of vesperd.");
+  to.sample("", fmt::format(R"(version="{}")", kVesperVersion), 1);
+  to.begin("process_cpu_seconds_total", "counter", "User and system time.");
+  to.sample("", "", static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
+  std::uint64_t pages = 0;
+  std::ifstream("/proc/self/statm") >> pages >> pages;  // the second number
+  to.number("process_resident_memory_bytes", pages * static_cast<std::uint64_t>(::getpagesize()),
+            "The memory in use.");
+  to.number("vesper_disk_free_bytes", free_bytes(runtime.data_directory()),
+            "Free space for the data directory.");
+  if (runtime.own().tls == nullptr) return;
+  const NodeTls::Ends ends = runtime.own().tls->ends();
+  to.number("vesper_certificate_expiry_timestamp_seconds", std::min(ends.own, ends.authority),
+            "When this node's certificate or its authority expires.");
 }
 
 void add_store_metrics(const kv::Store& store, std::uint64_t limit, MetricsText& to) {
@@ -81,6 +116,8 @@ std::string labels_of(const etcd::Method& method) {
 }
 
 void add_call_metrics(const etcd::Calls::Totals& calls, MetricsText& to) {
+  to.begin("grpc_server_started_total", "counter", "gRPC calls that have begun.");
+  for (const auto& [method, total] : calls) to.sample("", labels_of(*method), total.started);
   to.begin("grpc_server_handled_total", "counter", "gRPC calls that have ended.");
   for (const auto& [method, ended] : calls) {
     for (std::size_t code = 0; code < kGrpcCodes; ++code) {
@@ -99,6 +136,7 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
                         std::size_t connections) {
   MetricsText to;
   add_node_metrics(runtime, to);
+  add_machine_metrics(runtime, to);
   if (runtime.store()) add_store_metrics(*runtime.store(), runtime.config().store.memory_max, to);
   to.number("vesper_connections", connections, "Open connections from clients and other nodes.");
   add_call_metrics(calls, to);

@@ -1,11 +1,10 @@
 #include "net/api/service.h"
 
-#include <unistd.h>
-
 #include <utility>
 
 #include "net/api/metrics.h"
 #include "net/api/status.h"
+#include "net/page/page.h"
 #include "net/peers/links.h"
 #include "net/peers/stream.h"
 
@@ -22,6 +21,16 @@ HttpReply version_reply(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   return {.body =
               fmt::format(R"({{"etcdserver":"{}","etcdcluster":"3.5.0"}})", etcd::kEtcdVersion)};
+}
+
+HttpReply page_reply(const HttpRequest& request) {
+  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+  return {.body = kClusterPage,
+          .headers =
+              {{"Content-Security-Policy",
+                "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; "
+                "img-src data:; connect-src 'self'; form-action 'none'; frame-ancestors 'none'"}},
+          .content_type = "text/html; charset=utf-8"};
 }
 
 }  // namespace
@@ -71,6 +80,8 @@ std::string Service::user_of(const Credentials& credentials) {
 std::optional<HttpReply> Service::handle(HttpTicket ticket, HttpRequest request) {
   const std::string_view path = path_of(request.target);
   if (path == "/status") return on_status(request);
+  if (path == "/") return page_reply(request);
+  if (path == "/cluster") return on_cluster(ticket, request);
   if (path == "/version") return version_reply(request);
   if (path == "/metrics") return on_metrics(request);
   if (path == "/peer") return on_peer(request);
@@ -110,7 +121,8 @@ void Service::ask(HttpTicket ticket, api::Call call, kv::Caller caller) {
                           gate_.users().for_log(caller).user != caller.user;
   const RequestId id = runtime_.new_request();
   const Waiting& kept =
-      waiting_.emplace(id, Waiting{ticket, std::move(call), lacks_user}).first->second;
+      waiting_.emplace(id, Waiting{ticket, std::move(call), lacks_user, runtime_.loop().now()})
+          .first->second;
   if (runtime_.ask(id, api::asked_by(kept.call, caller))) return;
   waiting_.erase(id);
   server_->answer(ticket, overloaded_reply("overloaded"));
@@ -123,6 +135,8 @@ void Service::answered(RequestId id, const node::Answer& answer) {
     return;
   }
   const Waiting& waiting = found.mapped();
+  if (api::need_of(waiting.call) == auth::Need::kUser)
+    runtime_.vitals().on_request(std::chrono::steady_clock::now() - waiting.began);
   const auto* failed = std::get_if<node::Failed>(&answer);
   if (waiting.lacks_user && failed != nullptr && failed->why == kv::Failure::kDenied)
     return server_->answer(waiting.ticket, api::rejected_reply());
@@ -153,16 +167,22 @@ void Service::ended() {
 HttpReply Service::on_status(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   const std::chrono::duration<double> uptime = std::chrono::steady_clock::now() - started_;
-  const node::NodeView view = runtime_.view();
-  const AddressBook& book = runtime_.addresses();
-  return api::status_reply({.view = view,
-                            .address = book.line_of(view.id),
-                            .leader_address = book.line_of(view.leader),
-                            .nodes = book.lines(),
-                            .uptime_seconds = uptime.count(),
-                            .connections = server_->connections(),
-                            .pid = ::getpid(),
-                            .store = runtime_.store()});
+  return api::status_reply(
+      {runtime_, uptime.count(), server_->connections(), request.target.ends_with("?recent")});
+}
+
+// It must work without a leader, so it does not wait for the gate. Only users see the log.
+std::optional<HttpReply> Service::on_cluster(HttpTicket ticket, const HttpRequest& request) {
+  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+  if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
+  const auto caller = gate_.admit_now(request.credentials, auth::Need::kUser);
+  std::string start = fmt::format(R"({{"id":{},"log":{},"user":)", runtime_.view().id.value(),
+                                  caller ? runtime_.logger().recent() : "null");
+  api::append_address(caller && gate_.users().is_enabled() ? caller->user : "", start);
+  survey_.ask([this, ticket, start](const std::string& members) {
+    server_->answer(ticket, {.body = start + R"(,"members":)" + members + '}'});
+  });
+  return std::nullopt;
 }
 
 HttpReply Service::on_metrics(const HttpRequest& request) {

@@ -8,6 +8,7 @@
 #include "net/api/etcd/calls.h"
 #include "net/api/own_names.h"
 #include "net/api/routes.h"
+#include "net/api/survey.h"
 #include "net/http/message.h"
 #include "net/http/server.h"
 #include "net/runtime.h"
@@ -45,6 +46,7 @@ class Service : public HttpHandler, private Asker {
   void admit(HttpTicket ticket, api::Call call, Credentials credentials);
   void ask(HttpTicket ticket, api::Call call, kv::Caller caller);
   HttpReply on_status(const HttpRequest& request);
+  std::optional<HttpReply> on_cluster(HttpTicket ticket, const HttpRequest& request);
   HttpReply on_metrics(const HttpRequest& request);
   HttpReply on_peer(const HttpRequest& request);
 
@@ -68,9 +70,11 @@ class Service : public HttpHandler, private Asker {
     HttpTicket ticket;
     api::Call call;           // the node's request has views into it
     bool lacks_user = false;  // a put that went into the log without it (kv::Users::for_log)
+    LoopTime began;
   };
   std::map<RequestId, Waiting> waiting_;
   api::EscapedTexts texts_;
+  api::Survey survey_{runtime_};
   auth::Gate gate_;
   etcd::Calls etcd_{runtime_, gate_};
 };

@@ -1,6 +1,8 @@
 #include "net/api/status.h"
 
 #include <fmt/format.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <iterator>
 
@@ -42,19 +44,52 @@ void append_doubt(const std::optional<node::DoubtView>& doubt, std::string& body
   body += '}';
 }
 
+// What vesperctl doctor needs to know about the machine.
+void append_machine(const Runtime& runtime, std::string& body) {
+  using namespace std::chrono;
+  auto out = std::back_inserter(body);
+  const Vitals& vitals = runtime.vitals();
+  const Vitals::Period minute = vitals.period(std::min<std::size_t>(60, vitals.seconds()));
+  fmt::format_to(out, R"(,"time_ms":{},"disk_free":{},"store_limit":{})",
+                 duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count(),
+                 free_bytes(runtime.data_directory()), runtime.config().store.memory_max);
+  fmt::format_to(out, R"(,"last_minute":{{"syncs":{},"sync_median_ms":{:.2f},"leaders":{}}})",
+                 minute.syncs.all(), minute.syncs.quantile_ms(0.5), minute.leaders);
+  if (runtime.own().tls == nullptr) return;
+  const NodeTls::Ends ends = runtime.own().tls->ends();
+  fmt::format_to(out, R"(,"certificate_ends":{},"authority_ends":{})", ends.own, ends.authority);
+}
+
+// For each second, oldest first: the requests, and their median and p99 in ms.
+void append_recent(const Vitals& vitals, std::string& body) {
+  body += R"(,"recent":[)";
+  for (std::size_t ago = vitals.seconds(); ago-- > 0;) {
+    const Histogram::Counts times = vitals.period(1, ago).requests;
+    fmt::format_to(std::back_inserter(body), "[{},{:.2f},{:.2f}]{}", times.all(),
+                   times.quantile_ms(0.5), times.quantile_ms(0.99), ago > 0 ? "," : "");
+  }
+  body += ']';
+}
+
 }  // namespace
 
+std::uint64_t free_bytes(const std::string& directory) {
+  struct statvfs space {};
+  return ::statvfs(directory.c_str(), &space) == 0 ? space.f_bavail * space.f_frsize : 0;
+}
+
 HttpReply status_reply(const StatusFacts& facts) {
-  const node::NodeView& view = facts.view;
+  const node::NodeView& view = facts.runtime.view();
+  const AddressBook& book = facts.runtime.addresses();
   HttpReply reply;
   auto out = std::back_inserter(reply.body);
   fmt::format_to(out, R"({{"id":{},"address":)", view.id.value());
-  append_address(facts.address, reply.body);
+  append_address(book.line_of(view.id), reply.body);
   fmt::format_to(out, R"(,"phase":"{}","role":"{}","term":{},"vote":{},"leader":{})",
                  phase_name(view.phase), node::role_name(view.role), view.term.value(),
                  node_text(view.vote), node_text(view.leader));
   reply.body += R"(,"leader_address":)";
-  append_address(facts.leader_address, reply.body);
+  append_address(book.line_of(view.leader), reply.body);
   fmt::format_to(out, R"(,"commit":{},"applied":{},"last":{},"durable":{})", view.commit.value(),
                  view.applied.value(), view.last.value(), view.durable.value());
   fmt::format_to(out, R"(,"base":{},"snapshot":{},"restored":{},"keys":{},"sessions":{})",
@@ -66,19 +101,21 @@ HttpReply status_reply(const StatusFacts& facts) {
   fmt::format_to(out, R"(,"disk_full":{},"log_room":{},"snapshot_bytes":{})", view.disk_full,
                  view.log_room, view.snapshot_bytes);
   fmt::format_to(out, R"(,"checks":{},"differences":{})", view.checks, view.differences);
-  if (const kv::Store* store = facts.store) {
+  if (const kv::Store* store = facts.runtime.store()) {
     fmt::format_to(out, R"(,"revision":{},"compacted":{},"store_size":{},"history_size":{})",
                    store->keys().revision(), store->keys().compacted(), store->memory(),
                    store->keys().history_memory());
     fmt::format_to(out, R"(,"auth":{})", store->users().is_enabled());
   }
   append_doubt(view.doubt, reply.body);
+  append_machine(facts.runtime, reply.body);
+  if (facts.with_recent) append_recent(facts.runtime.vitals(), reply.body);
   fmt::format_to(out, R"(,"state_hash":"{:016x}","cluster":"{:016x}","incarnation":"{:016x}")",
                  view.state_hash, view.cluster.value(), view.incarnation.value());
   fmt::format_to(out, R"(,"version":"{}","pid":{},"uptime":{:.3f},"connections":{},"nodes":[)",
-                 kVesperVersion, facts.pid, facts.uptime_seconds, facts.connections);
-  for (const std::string& node : facts.nodes) {
-    if (&node != &facts.nodes.front()) reply.body += ',';
+                 kVesperVersion, ::getpid(), facts.uptime_seconds, facts.connections);
+  for (const std::string& node : book.lines()) {
+    if (!reply.body.ends_with('[')) reply.body += ',';
     append_json_string(node, reply.body);
   }
   reply.body += "]}";

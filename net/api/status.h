@@ -1,25 +1,20 @@
-// GET /status: the state of a node.
+// GET /status: the state of a node. With ?recent, also its requests second by second.
 #pragma once
 
-#include <string>
-#include <vector>
-
-#include "core/node/environment.h"
-#include "core/store/store.h"
 #include "net/http/message.h"
+#include "net/runtime.h"
 
 namespace vesper::net::api {
 
 struct StatusFacts {
-  node::NodeView view;
-  std::string address;             // this node's
-  std::string leader_address;      // empty: not known
-  std::vector<std::string> nodes;  // addresses of all members
+  const Runtime& runtime;
   double uptime_seconds = 0;
   std::size_t connections = 0;
-  std::int64_t pid = 0;              // lets the program that started the node recognize it
-  const kv::Store* store = nullptr;  // null: the cluster is not formed
+  bool with_recent = false;
 };
 HttpReply status_reply(const StatusFacts& facts);
+
+// What the node may still write to the file system of this directory; 0 if that is not known.
+std::uint64_t free_bytes(const std::string& directory);
 
 }  // namespace vesper::net::api

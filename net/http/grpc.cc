@@ -67,10 +67,6 @@ std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
 
 }  // namespace
 
-GrpcError too_many_requests() {
-  return {GrpcCode::kResourceExhausted, "etcdserver: too many requests"};
-}
-
 GrpcError not_one_message() {
   return {GrpcCode::kInternal, "grpc: the request must be exactly one message"};
 }

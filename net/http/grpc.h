@@ -39,7 +39,9 @@ struct GrpcError {
   std::string message;
 };
 // Nothing was done. etcd's words, which its clients know.
-GrpcError too_many_requests();
+inline GrpcError too_many_requests() {
+  return {GrpcCode::kResourceExhausted, "etcdserver: too many requests"};
+}
 GrpcError server_stopped();
 GrpcError not_one_message();
 // What comes before a message of this size.

@@ -20,8 +20,14 @@ int choose_protocol(SSL*, const unsigned char** chosen, unsigned char* size,
   return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
+std::int64_t end_of(const X509* certificate) {
+  tm parts{};
+  ::ASN1_TIME_to_tm(::X509_get0_notAfter(certificate), &parts);
+  return ::timegm(&parts);
+}
+
 // Judges the context's own certificate as another node would.
-Status check_own_certificate(SSL_CTX& context, const std::string& host) {
+Status check_own_certificate(SSL_CTX& context, const std::string& host, NodeTls::Ends& ends) {
   X509* const own = ::SSL_CTX_get0_certificate(&context);
   VESPER_TRY(check_is_node(own, host));
   STACK_OF(X509)* chain = nullptr;
@@ -32,7 +38,13 @@ Status check_own_certificate(SSL_CTX& context, const std::string& host) {
                ::X509_STORE_CTX_init(check.get(), ::SSL_CTX_get_cert_store(&context), own, chain) ==
                    1);
   ::X509_STORE_CTX_set_purpose(check.get(), X509_PURPOSE_SSL_SERVER);
-  if (::X509_verify_cert(check.get()) == 1) return {};
+  if (::X509_verify_cert(check.get()) == 1) {
+    STACK_OF(X509)* const path = ::X509_STORE_CTX_get0_chain(check.get());
+    ends = {end_of(own), INT64_MAX};
+    for (int i = std::min(1, sk_X509_num(path) - 1); i < sk_X509_num(path); ++i)
+      ends.authority = std::min(ends.authority, end_of(sk_X509_value(path, i)));
+    return {};
+  }
   const char* const why = ::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(check.get()));
   return Error{ErrorCode::kInvalid, std::string("is not valid, or of another authority: ") + why};
 }
@@ -44,7 +56,7 @@ Status NodeTls::load() {
   auto made = make_context(options_.files);
   if (!made.ok()) return made.error();
   SSL_CTX& context = *made.value();
-  if (const Status own = check_own_certificate(context, host_); !own.ok()) {
+  if (const Status own = check_own_certificate(context, host_, ends_); !own.ok()) {
     return Error{ErrorCode::kInvalid,
                  "the certificate " + options_.files.certificate + " " + own.error().message};
   }

@@ -29,6 +29,16 @@ class NodeTls {
   std::unique_ptr<TlsSession> call(const std::string& host);
   // It never changes, so other threads may keep and use it.
   const TlsContext& context();
+  // In seconds since 1970: of this node's certificate, and the first of those that sign it.
+  struct Ends {
+    std::int64_t own = 0;
+    std::int64_t authority = 0;
+  };
+  // Of the files as they are now.
+  Ends ends() {
+    context();
+    return ends_;
+  }
 
  private:
   // Of each file: its inode and the time of its last change.
@@ -39,6 +49,7 @@ class NodeTls {
   const std::string host_;
   Logger& logger_;
   TlsContext context_;
+  Ends ends_;
   Versions versions_{};  // at the last attempt to load
   std::string failure_;  // of that attempt
   std::chrono::steady_clock::time_point retry_at_;

@@ -32,12 +32,12 @@ class Command:
         self.expected = []
 
 
-def commands_of(page):
+def commands_of(page, marker="console"):
     """The commands in a page's console blocks, each with the lines that it must print."""
     commands, is_console = [], False
     for number, line in enumerate((ROOT / page).read_text().splitlines(), 1):
         if line.startswith("```"):
-            is_console = line == "```console"
+            is_console = line == "```" + marker
         elif is_console and line.startswith("$ "):
             commands.append(Command(page, number, line[2:]))
         elif is_console:
@@ -63,17 +63,10 @@ def pattern_of(line):
 
 
 class Shell:
-    """A shell in a folder that looks like a clone in which apps/quickstart has run."""
-
-    def __init__(self, programs, folder):
-        built = pathlib.Path(folder, "build-quickstart", "apps")
-        built.mkdir(parents=True)
-        for program in (programs.vesperd, programs.vesperctl, programs.vesper_sim):
-            (built / os.path.basename(program)).symlink_to(program)
-        pathlib.Path(folder, "scenarios").symlink_to(ROOT / "scenarios")
+    def __init__(self, folder, program=("bash",)):
         self.lines = queue.Queue()
         self.replaced = {}
-        self.process = subprocess.Popen(dying_with_parent(["bash"]), cwd=folder, text=True, stdin=subprocess.PIPE,
+        self.process = subprocess.Popen(dying_with_parent(program), cwd=folder, text=True, stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace",
                                         process_group=0)
         threading.Thread(target=self.read, daemon=True).start()
@@ -110,12 +103,12 @@ class Shell:
         if client := CLIENT.search(printed):
             self.replaced["client"] = client.group(1)
 
-    def run(self, command):
+    def run(self, command, seconds=COMMAND_SECONDS):
         text = self.with_real_numbers(command.text)
         self.process.stdin.write(f"{text}\nprintf '{END}%s\\n' $?\n")
         self.process.stdin.flush()
         printed, status, missing = [], None, list(command.expected)
-        deadline = time.monotonic() + COMMAND_SECONDS
+        deadline = time.monotonic() + seconds
         while status is None or missing:
             try:
                 line = self.lines.get(timeout=max(0.0, deadline - time.monotonic()))
@@ -123,6 +116,7 @@ class Shell:
                 break
             if END in line:
                 line, status = line.split(END)
+                deadline = min(deadline, time.monotonic() + COMMAND_SECONDS)
             printed.append(line)
             if missing and pattern_of(missing[0]).search(line):
                 self.learn(missing.pop(0), line)
@@ -135,7 +129,13 @@ class Shell:
 def run_page(programs, page):
     commands = commands_of(page)
     check(commands, f"{page} has no console block")
-    with tempfile.TemporaryDirectory(prefix="vesper-page-") as folder, Shell(programs, folder) as shell:
+    with tempfile.TemporaryDirectory(prefix="vesper-page-") as folder, Shell(folder) as shell:
+        # Like a clone in which apps/quickstart has run.
+        built = pathlib.Path(folder, "build-quickstart", "apps")
+        built.mkdir(parents=True)
+        for program in (programs.vesperd, programs.vesperctl, programs.vesper_sim):
+            (built / os.path.basename(program)).symlink_to(program)
+        pathlib.Path(folder, "scenarios").symlink_to(ROOT / "scenarios")
         for name, content in files_of(page):
             pathlib.Path(folder, name).write_text(content)
         for command in commands:

@@ -171,7 +171,7 @@ def other_methods_paths_and_sizes_are_refused(programs):
             check_equal((reply.status, reply.code), (405, "fail"), method)
             allowed = {one.strip() for one in reply.headers.get("Allow", "").split(",")}
             check({"GET", "PUT"} <= allowed, f"{method}: Allow names GET and PUT: {allowed}")
-        for path in ("/", "/requests", "/request/k", "/favicon.ico"):
+        for path in ("/index.html", "/requests", "/request/k", "/favicon.ico"):
             reply = ask(at, "GET", path, {"payload": {"key": "k"}})
             check_equal((reply.status, reply.code), (404, "fail"), path)
         reply = put(at, "k" * 4097, 1)

@@ -294,16 +294,17 @@ def users_at_one_address_have_their_own_shares(programs):
                 cluster.resume(node)
 
 
-main([every_door_checks_the_same_rights,
-      a_revoked_right_ends_a_watch_a_nested_transaction_and_a_forwarded_write,
-      a_lease_does_not_reach_the_keys_of_others,
-      a_session_belongs_to_its_user,
-      a_token_works_at_a_node_that_lags_and_after_a_restart_and_a_restore,
-      a_node_that_restarts_alone_does_not_go_back_to_the_rules_of_its_snapshot,
-      requests_behind_a_denied_watcher_keep_their_order,
-      a_token_ends_with_its_time_and_with_its_password,
-      a_certificate_names_its_user_for_every_client,
-      root_changes_the_members_through_a_follower_and_imports_with_passwords,
-      no_file_and_no_error_has_a_password_or_a_token,
-      wrong_passwords_of_one_address_keep_nobody_else_out,
-      users_at_one_address_have_their_own_shares])
+if __name__ == "__main__":
+    main([every_door_checks_the_same_rights,
+          a_revoked_right_ends_a_watch_a_nested_transaction_and_a_forwarded_write,
+          a_lease_does_not_reach_the_keys_of_others,
+          a_session_belongs_to_its_user,
+          a_token_works_at_a_node_that_lags_and_after_a_restart_and_a_restore,
+          a_node_that_restarts_alone_does_not_go_back_to_the_rules_of_its_snapshot,
+          requests_behind_a_denied_watcher_keep_their_order,
+          a_token_ends_with_its_time_and_with_its_password,
+          a_certificate_names_its_user_for_every_client,
+          root_changes_the_members_through_a_follower_and_imports_with_passwords,
+          no_file_and_no_error_has_a_password_or_a_token,
+          wrong_passwords_of_one_address_keep_nobody_else_out,
+          users_at_one_address_have_their_own_shares])

@@ -35,9 +35,11 @@ void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
 void Calls::on_grpc_end(const GrpcCall& call) {
   const Method* const method = find_grpc_method(call.method());
   if (method == nullptr) return;
-  Ended& ended = totals_[method];
+  Total& ended = totals_[method];
   ++ended.by_code[static_cast<std::size_t>(call.code())];
-  ended.times.add(std::chrono::steady_clock::now() - call.began());
+  const auto time = std::chrono::steady_clock::now() - call.began();
+  ended.times.add(time);
+  if (std::holds_alternative<Method::Read>(method->how)) runtime_.vitals().on_request(time);
 }
 
 std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest& request,
@@ -50,7 +52,8 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
   const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body);
   if (!protobuf.ok()) return json_error({GrpcCode::kInvalidArgument, protobuf.error().message});
   if (!server.may_wait(ticket)) return json_error(too_many_requests());
-  admit(method, protobuf.value(), request.credentials, JsonClient{&server, ticket});
+  admit(method, protobuf.value(), request.credentials,
+        JsonClient{&server, ticket, runtime_.loop().now()});
   return std::nullopt;
 }
 
@@ -89,6 +92,7 @@ std::string_view Calls::encoded(const kv::Operation& operation) {
 
 std::shared_ptr<Dialog> Calls::open_dialog(const GrpcCall& call) {
   const Method* const method = find_grpc_method(call.method());
+  if (method != nullptr) ++totals_[method].started;
   const auto* open = method == nullptr ? nullptr : std::get_if<Method::Open>(&method->how);
   return open == nullptr ? nullptr
                          : (*open)({*this, method->shape, Encoding::kProtobuf, call.needs_leader(),
@@ -177,6 +181,11 @@ void Calls::ended() {
   for (const auto& [id, client] : std::exchange(waiting_, {})) fail(client, timed_out());
 }
 
+void Calls::reply_json(const JsonClient& client, const HttpReply& reply) {
+  runtime_.vitals().on_request(std::chrono::steady_clock::now() - client.began);
+  client.server->answer(client.ticket, reply);
+}
+
 void Calls::reply(const Client& client, const node::Called& called) {
   const auto* json = std::get_if<JsonClient>(&client);
   Response response(json != nullptr ? Encoding::kJson : Encoding::kProtobuf, responder(),
@@ -184,17 +193,17 @@ void Calls::reply(const Client& client, const node::Called& called) {
   if (response.records() <= kShortRecords && response.measure() && response.left() <= kShortBytes) {
     text_.clear();
     response.write(kShortBytes, text_);
-    if (json != nullptr) return json->server->answer(json->ticket, {.body = text_});
+    if (json != nullptr) return reply_json(*json, {.body = text_});
     return std::get<1>(client)->reply(text_);
   }
   auto body = std::make_shared<Response>(std::move(response));
-  if (json != nullptr) return json->server->answer(json->ticket, {.long_body = std::move(body)});
+  if (json != nullptr) return reply_json(*json, {.long_body = std::move(body)});
   std::get<1>(client)->reply(std::move(body));
 }
 
 void Calls::fail(const Client& client, const GrpcError& error) {
   const auto* json = std::get_if<JsonClient>(&client);
-  if (json != nullptr) return json->server->answer(json->ticket, json_error(error));
+  if (json != nullptr) return reply_json(*json, json_error(error));
   std::get<1>(client)->fail(error);
 }
 

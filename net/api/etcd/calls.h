@@ -38,11 +38,12 @@ class Calls : private EventLoop::User {
   std::optional<HttpReply> on_json(const Method& method, const HttpRequest& request,
                                    HttpServer& server, HttpTicket ticket);
 
-  struct Ended {
+  struct Total {
+    std::uint64_t started = 0;
     std::array<std::uint64_t, kGrpcCodes> by_code{};
     Histogram times;
   };
-  using Totals = std::map<const Method*, Ended>;
+  using Totals = std::map<const Method*, Total>;
   void on_grpc_end(const GrpcCall& call);
   const Totals& totals() const { return totals_; }
 
@@ -77,6 +78,7 @@ class Calls : private EventLoop::User {
   struct JsonClient {
     HttpServer* server;
     HttpTicket ticket;
+    LoopTime began;
   };
   using Client = std::variant<JsonClient, std::shared_ptr<GrpcCall>>;
 
@@ -84,8 +86,9 @@ class Calls : private EventLoop::User {
              Client client);
   void ask(const Method& method, std::string_view protobuf, kv::Caller caller, Client client);
   void converse(const Method& method, const HttpRequest& request, JsonClient client);
+  void reply_json(const JsonClient& client, const HttpReply& reply);
   void reply(const Client& client, const node::Called& called);
-  static void fail(const Client& client, const GrpcError& error);
+  void fail(const Client& client, const GrpcError& error);
 
   void end_round() override;
   LoopTime next_deadline() const override {

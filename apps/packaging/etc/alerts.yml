@@ -1,0 +1,36 @@
+# Rules for Prometheus, for a job named vesper. When one fires, run vesperctl doctor.
+groups:
+  - name: vesper
+    rules:
+      - alert: VesperNodeDown
+        expr: up{job="vesper"} == 0
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} does not answer"}
+      - alert: VesperNoLeader
+        expr: etcd_server_has_leader{job="vesper"} == 0
+        for: 30s
+        annotations: {summary: "{{ $labels.instance }} has no leader"}
+      - alert: VesperLogInDoubt
+        expr: vesper_log_in_doubt == 1
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} has lost a part of its log"}
+      - alert: VesperStateDiffers
+        expr: increase(vesper_state_differences_total[1h]) > 0
+        for: 0s
+        annotations: {summary: "{{ $labels.instance }} has met a node with another state"}
+      - alert: VesperLittleRoom
+        expr: vesper_disk_full == 1 or vesper_disk_free_bytes < 1e9 + 2 * etcd_mvcc_db_total_size_in_bytes
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} has little room on its disk"}
+      - alert: VesperStoreNearlyFull
+        expr: etcd_mvcc_db_total_size_in_bytes{job="vesper"} > 0.9 * etcd_server_quota_backend_bytes
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} has a store that is nearly full"}
+      - alert: VesperSlowDisk
+        expr: histogram_quantile(0.5, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="vesper"}[5m])) > 0.02
+        for: 5m
+        annotations: {summary: "{{ $labels.instance }} has a slow disk"}
+      - alert: VesperCertificateExpires
+        expr: vesper_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} has a certificate that expires within 30 days"}

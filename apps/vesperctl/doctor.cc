@@ -1,0 +1,38 @@
+#include "apps/vesperctl/doctor.h"
+
+#include <fmt/core.h>
+
+#include "apps/vesperctl/api.h"
+#include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/request.h"
+
+namespace vesper::ctl {
+
+void check_room(const std::string& whose, std::uint64_t free_bytes, std::uint64_t snapshot_bytes,
+                std::vector<Finding>& findings) {
+  // The log grows by the size of a snapshot, and then the next one is written.
+  const std::uint64_t needed_mib = 256 + (2 * snapshot_bytes >> 20);
+  if (free_bytes >> 20 >= needed_mib) return;
+  findings.push_back(
+      {fmt::format(
+           "The disk of {} has only {} MiB free. The log and the next snapshot need about {}.",
+           whose, free_bytes >> 20, needed_mib),
+       "Free space on that disk, or make it larger. Do not delete files of the data directory."});
+}
+
+int run_doctor(const DoctorOptions& options) {
+  const Result<Diagnosis> found = Api::is_address(options.place) ? examine_cluster(options.place)
+                                                                 : examine_directory(options.place);
+  if (!found.ok()) {
+    fail(found.error().message);
+    return kUnreachable;
+  }
+  const auto& [subject, findings] = found.value();
+  fmt::print("{}\n", subject);
+  for (const auto& [problem, remedy] : findings)
+    fmt::print("\nProblem: {}\nRemedy:  {}\n", problem, remedy);
+  if (findings.empty()) fmt::print("Nothing is wrong.\n");
+  return findings.empty() ? kSuccess : kFail;
+}
+
+}  // namespace vesper::ctl

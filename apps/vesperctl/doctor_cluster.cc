@@ -1,0 +1,359 @@
+// The doctor's look at a cluster. It asks each member at least twice, so that it can tell a
+// state that lasts from an election or a burst of writes.
+#include <fmt/core.h>
+
+#include <future>
+#include <set>
+#include <thread>
+
+#include "apps/vesperctl/api.h"
+#include "apps/vesperctl/doctor.h"
+#include "apps/vesperctl/status.h"
+#include "net/peers/member_list.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+constexpr std::chrono::milliseconds kLookTimeout{2000};
+constexpr std::chrono::milliseconds kBetweenLooks{1000};
+constexpr double kSlowSyncMs = 20;
+constexpr std::uint64_t kEnoughSyncs = 5;
+constexpr std::uint64_t kManyLeaders = 4;  // in a minute
+constexpr std::int64_t kClockOffsetMs = 2000;
+constexpr std::int64_t kDaySeconds = 86'400;
+constexpr std::int64_t kRenewalDays = 30;
+constexpr const char* kCheckLinks =
+    "Check that the nodes can reach each other's ports, and that they have the same ip list, and "
+    "the same secret or authority. Their logs say why a connection is refused.";
+constexpr const char* kRenew =
+    "Run vesperctl certs node DIR NAME HOST... --renew, and copy the new .crt to the node. It "
+    "needs no restart.";
+
+struct Patient {
+  net::MemberLine member;
+  NodeStatus before;
+  NodeStatus now;
+  bool is_foreign = false;  // a node of another cluster answers there, which counts as no answer
+
+  std::string name() const { return name_of(member.id); }
+  bool is_voter() const { return member.standing != "learner"; }
+};
+
+// `first` is asked where the operator has found it, which may be a tunnel.
+void look(std::vector<Patient>& patients, const net::MemberList& list, const NodeStatus& first) {
+  std::vector<std::future<NodeStatus>> asked;
+  for (const Patient& each : patients) {
+    const std::string& at =
+        each.member.id.value() == first.id ? first.address : each.member.address;
+    asked.push_back(std::async(std::launch::async, ask_status, at, kLookTimeout));
+  }
+  for (std::size_t i = 0; i < patients.size(); ++i) {
+    Patient& node = patients[i];
+    node.before = std::exchange(node.now, asked[i].get());
+    node.is_foreign =
+        node.now.phase == "running" && !list.cluster.empty() && node.now.cluster != list.cluster;
+    if (node.is_foreign) node.now = {.address = node.now.address};
+  }
+}
+
+bool has_same_leader(const std::vector<Patient>& patients) {
+  return std::any_of(patients.begin(), patients.end(), [](const Patient& each) {
+    return each.now.role == "leader" && each.before.role == "leader";
+  });
+}
+
+// The leader's list, or this node's, or another member's. While they form, the ip list.
+std::optional<net::MemberList> members_of(const NodeStatus& node) {
+  const auto ask = [](const std::string& address) {
+    return net::parse_member_list(Api(kLookTimeout).send(address, "GET", "/members", {}).body);
+  };
+  std::vector<std::string> addresses = node.nodes;
+  addresses.insert(addresses.begin(), node.address);
+  for (const std::string& address : addresses) {
+    const auto own = ask(address);
+    if (!own.ok()) continue;
+    const auto led = ask(own.value().leader_address);
+    return (led.ok() && led.value().cluster == own.value().cluster ? led : own).value();
+  }
+  if (node.phase != "forming") return std::nullopt;
+  net::MemberList founders;
+  for (std::uint32_t id = 0; id < node.nodes.size(); ++id)
+    founders.members.push_back({NodeId(id), node.nodes[id], "voter"});
+  return founders;
+}
+
+Finding tls_fails(const NodeStatus& node) {
+  return {fmt::format("TLS fails: {} {}.", node.address, node.tls_problem),
+          fmt::format("Check the doctor's own --cacert, --cert and --key. Or the node needs a new "
+                      "certificate. {}",
+                      kRenew)};
+}
+
+Finding explain_silence(const Patient& node, const std::string& cluster_at) {
+  const NodeStatus& now = node.now;
+  const auto id = node.member.id.value();
+  const std::string replace =
+      fmt::format("vesperctl member replace {} {} NEW_ADDRESS", cluster_at, id);
+  if (node.is_foreign) {
+    return {fmt::format("The node at {} belongs to another cluster.", now.address),
+            fmt::format("Start it with the --data-dir of n{}. If that is lost: {}", id, replace)};
+  }
+  if (!now.tls_problem.empty()) return tls_fails(now);
+  if (now.is_overloaded) {
+    return {fmt::format("n{} has too many connections, and refuses the doctor's.", id),
+            "Let its clients open fewer, or restart it with a higher --max-connections."};
+  }
+  if (!node.member.has_joined()) {
+    return {fmt::format("n{} was added at {}, but has never started.", id, now.address),
+            fmt::format("Start it: vesperd {0} --join {1}. Or remove it: "
+                        "vesperctl member remove {1} {0}",
+                        id, cluster_at)};
+  }
+  return {fmt::format("n{} does not answer at {}.", id, now.address),
+          "Start it on its machine (systemctl start vesperd). If it runs, check the network. If "
+          "it ends again, run vesperctl doctor on its data directory. If the machine is lost: " +
+              replace};
+}
+
+class Examination {
+ public:
+  Examination(std::string address, std::vector<Patient> patients)
+      : address_(std::move(address)), patients_(std::move(patients)) {
+    for (const Patient& each : patients_) {
+      if (each.now.role == "leader" && (!leader_ || each.now.term > leader_->now.term))
+        leader_ = &each;
+    }
+  }
+
+  Diagnosis run() {
+    check_majority();
+    for (const Patient& each : patients_) {
+      if (!each.now.is_reachable) {
+        findings_.push_back(explain_silence(each, leader_ ? leader_->member.address : address_));
+        continue;
+      }
+      check_membership(each);
+      check_disk(each);
+      check_clock(each);
+    }
+    check_certificates();
+    check_whole();
+    const std::string state =
+        leader_ ? fmt::format("{} leads in term {}", leader_->name(), leader_->now.term)
+        : has_hidden_leader() ? "its leader does not answer"
+                              : "no leader";
+    return {fmt::format("A cluster of {}: {}", patients_.size(), state), std::move(findings_)};
+  }
+
+ private:
+  void add(std::string problem, std::string remedy) {
+    findings_.push_back({std::move(problem), std::move(remedy)});
+  }
+  std::size_t count(auto is_it) const {
+    return static_cast<std::size_t>(std::count_if(patients_.begin(), patients_.end(), is_it));
+  }
+  bool is_forming() const {
+    return count([](auto& each) { return each.now.is_reachable && each.now.phase != "forming"; }) ==
+           0;
+  }
+  bool is_cut_off(const Patient& node) const {
+    return leader_ && leader_->before.role == "leader" && !node.now.leader && !node.before.leader;
+  }
+  // Another node hears from it in both looks, though the doctor does not.
+  bool has_hidden_leader() const {
+    return !leader_ && count([](auto& each) {
+                         return each.now.leader && each.now.leader == each.before.leader;
+                       }) > 0;
+  }
+  // Nodes in doubt do not vote, and only a leader repairs them.
+  bool is_beyond_repair() const {
+    return !leader_ && !has_hidden_leader() &&
+           2 * count([](auto& each) { return each.is_voter() && each.now.lost.empty(); }) <=
+               count([](auto& each) { return each.is_voter(); });
+  }
+
+  void check_majority() {
+    const std::size_t voters = count([](auto& each) { return each.is_voter(); });
+    const std::size_t needed = voters / 2 + 1;
+    const std::size_t able = count([this](auto& each) {
+      return each.is_voter() && each.now.is_reachable && each.now.lost.empty() && !is_cut_off(each);
+    });
+    if (is_forming()) {
+      add("The cluster has not formed yet: that needs every node of the ip list.",
+          std::string(able < voters ? "Start the nodes that are named below." : kCheckLinks));
+    } else if (has_hidden_leader()) {
+      add("The cluster has a leader, but the doctor cannot reach it. It knows little without it.",
+          "Run the doctor on the machine of a member, before you act on what is said below.");
+    } else if (is_beyond_repair()) {
+      add("Too many disks have lost a part of the log, so there can be no leader. Reads and writes "
+          "fail, and waiting does not help.",
+          "Stop all nodes. Then restore a backup with vesperctl restore, or keep what is intact: "
+          "vesperctl recover-with-data-loss DIR... --accept-damaged --into NEWDIR --nodes " +
+              std::to_string(voters));
+    } else if (!leader_ && able < needed) {
+      add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "
+                      "and writes fail.",
+                      needed, voters, able),
+          "Bring back the nodes that are named below; nothing is lost then. Only if their data is "
+          "gone for good, see vesperctl recover-with-data-loss --help.");
+    } else if (!leader_) {
+      add("A majority answers the doctor, but it has no leader. Reads and writes fail.",
+          kCheckLinks);
+    } else if (able <= needed) {
+      add(fmt::format("One more failure would stop the cluster: it takes {} of the {} voters, and "
+                      "{} can vote.",
+                      needed, voters, able),
+          able < voters
+              ? "Mend the nodes that are named below, before any other work on the cluster."
+              : fmt::format(
+                    "Add nodes until there are three voters: vesperctl member add {} NEW_ADDRESS",
+                    address_));
+    }
+  }
+
+  void check_membership(const Patient& node) {
+    const NodeStatus& now = node.now;
+    if (!now.lost.empty()) {
+      add(fmt::format(
+              "{} is in doubt, and does not vote: its disk has lost a part of the log ({}).",
+              node.name(), now.lost),
+          is_beyond_repair() ? "See above. Check its disk before you use it again."
+                             : "Keep it running: it is repaired as soon as it hears from a leader. "
+                               "Check its disk, because it may lose more.");
+    }
+    if (is_cut_off(node)) {
+      add(fmt::format("{} runs, but does not hear from the leader.", node.name()), kCheckLinks);
+    } else if (leader_ && node.before.is_reachable && now.applied < leader_->before.commit) {
+      add(fmt::format("{} lags: it lacks {} entries, some of them for more than a second.",
+                      node.name(),
+                      leader_->now.commit - std::min(now.applied, leader_->now.commit)),
+          now.applied > node.before.applied ? "It makes progress, so wait. If the lag stays, its "
+                                              "disk or its network is too slow for the load."
+                                            : "Check its disk and its network. After a long "
+                                              "absence, wait: it may be receiving a snapshot.");
+    } else if (leader_ && !node.is_voter()) {
+      add(fmt::format(
+              "{} has caught up, but is still a learner: it does not count for the majority.",
+              node.name()),
+          fmt::format("Unless you want that: vesperctl member promote {} {}", address_,
+                      node.member.id.value()));
+    }
+    if (now.differences > 0) {
+      add(fmt::format("{} has met a node whose state differs from its own.", node.name()),
+          "Its log names that node after STATE DIFFERS. A node that a majority contradicts has "
+          "stopped: replace it. Then restart this one to end the report.");
+    }
+  }
+
+  void check_disk(const Patient& node) {
+    const NodeStatus& now = node.now;
+    if (now.is_disk_full) {
+      add(fmt::format("The disk of {} is full, so it takes no more writes.", node.name()),
+          "Free space on that disk; the node then continues by itself. Do not delete files of the "
+          "data directory.");
+    } else if (now.machine) {
+      check_room(node.name(), now.machine->disk_free, now.snapshot_bytes, findings_);
+    }
+    if (!now.machine || now.machine->syncs < kEnoughSyncs ||
+        now.machine->sync_median_ms < kSlowSyncMs)
+      return;
+    add(fmt::format("The disk of {} is slow: in the last minute, half of its syncs took more than "
+                    "{:.0f} ms.",
+                    node.name(), now.machine->sync_median_ms),
+        "Stop other programs that write to that disk, or stop the node and move its data directory "
+        "to an SSD.");
+  }
+
+  void check_clock(const Patient& node) {
+    if (!node.now.machine || std::abs(node.now.machine->clock_offset_ms) < kClockOffsetMs) return;
+    const std::int64_t offset = node.now.machine->clock_offset_ms;
+    add(fmt::format("The clock of {} is {} s {} this machine's. Your data is safe, but tokens and "
+                    "certificates expire at the wrong time.",
+                    node.name(), (std::abs(offset) + 500) / 1000,
+                    offset > 0 ? "ahead of" : "behind"),
+        "Set the clock that is wrong, and keep it right: timedatectl set-ntp true");
+  }
+
+  void check_certificates() {
+    const auto days_until = [](std::int64_t end) {
+      return (end - std::time(nullptr) + kDaySeconds - 1) / kDaySeconds;
+    };
+    const auto when = [](std::int64_t days) {
+      return days <= 0 ? "has expired" : fmt::format("expires within {} days", days);
+    };
+    std::int64_t of_authority = kRenewalDays + 1;
+    for (const Patient& node : patients_) {
+      if (!node.now.machine || node.now.machine->certificate_ends == 0) continue;
+      of_authority = std::min(of_authority, days_until(node.now.machine->authority_ends));
+      if (const std::int64_t days = days_until(node.now.machine->certificate_ends);
+          days <= kRenewalDays) {
+        add(fmt::format("The certificate of {} {}. Then nobody can connect to it.", node.name(),
+                        when(days)),
+            kRenew);
+      }
+    }
+    if (of_authority > kRenewalDays) return;
+    add(fmt::format("The certificate of the authority {}. Then all connections fail.",
+                    when(of_authority)),
+        "Make a new authority, and append its ca.crt to the old one everywhere. Then replace the "
+        "certificates of all nodes and clients.");
+  }
+
+  void check_whole() {
+    if (leader_ == nullptr || !leader_->now.machine) return;
+    const NodeStatus::Machine& machine = *leader_->now.machine;
+    if (machine.store_size > machine.store_limit / 10 * 9) {
+      add(fmt::format("The store is nearly full: {} of {} KiB. At the limit, writes that need more "
+                      "room fail.",
+                      machine.store_size >> 10, machine.store_limit >> 10),
+          "Delete keys, or restart the nodes one by one with a higher --max-store-size.");
+    }
+    if (machine.leaders >= kManyLeaders) {
+      add(fmt::format("There were {} leaders in the last minute. Each election delays requests.",
+                      machine.leaders),
+          "Unless you caused that, a machine or the network is overloaded. If it cannot be faster, "
+          "raise --election-timeout-min and --election-timeout-max on all nodes.");
+    }
+    std::set<std::string> versions;
+    for (const Patient& each : patients_) {
+      if (each.now.is_reachable) versions.insert(each.now.version);
+    }
+    if (versions.size() > 1) {
+      add(fmt::format("The nodes run different versions, such as {} and {}.", *versions.begin(),
+                      *versions.rbegin()),
+          "Finish the upgrade, one node after the other.");
+    }
+  }
+
+  const std::string address_;
+  const std::vector<Patient> patients_;
+  const Patient* leader_ = nullptr;
+  std::vector<Finding> findings_;
+};
+
+}  // namespace
+
+Result<Diagnosis> examine_cluster(const std::string& address) {
+  const NodeStatus first = ask_status(address, kLookTimeout);
+  if (!first.tls_problem.empty()) {
+    return Diagnosis{"The node at " + address, {tls_fails(first)}};
+  }
+  const auto list = first.is_reachable ? members_of(first) : std::nullopt;
+  if (!list) {
+    return Error{ErrorCode::kUnavailable,
+                 "no node tells the members at " + address +
+                     ". Ask another one, or run vesperctl doctor on this node's data directory"};
+  }
+  std::vector<Patient> patients;
+  for (const net::MemberLine& each : list->members) patients.push_back({each});
+  look(patients, *list, first);
+  // An election is no problem: it is over at the next look.
+  for (int looks = 1; looks < 2 || (looks < 4 && !has_same_leader(patients)); ++looks) {
+    std::this_thread::sleep_for(kBetweenLooks);
+    look(patients, *list, first);
+  }
+  return Examination(address, std::move(patients)).run();
+}
+
+}  // namespace vesper::ctl

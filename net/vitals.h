@@ -1,0 +1,54 @@
+// How one node is doing: what it has counted since its start, for /metrics, and second by second
+// for the last minutes, for /status. Runtime owns it; only the loop's thread calls it.
+#pragma once
+
+#include <deque>
+
+#include "core/raft/raft.h"
+#include "net/histogram.h"
+#include "net/loop/event_loop.h"
+
+namespace vesper::net {
+
+class Vitals {
+ public:
+  static constexpr std::size_t kSeconds = 180;
+  // In one second, or in several.
+  struct Period {
+    Histogram::Counts requests;
+    Histogram::Counts syncs;
+    std::uint64_t leaders = 0;
+  };
+
+  void on_request(std::chrono::nanoseconds time) { requests_.add(time); }
+  void on_leader_known(Term term);
+  // `raft`: nullptr until the cluster is formed.
+  void after_turn(LoopTime now, const raft::Raft* raft, const Histogram& syncs);
+
+  // Of clients, without streams.
+  const Histogram& requests() const { return requests_; }
+  // From a turn in which this node, as the leader, appended entries until they were committed.
+  const Histogram& commits() const { return commits_; }
+  // Terms in which it has known a leader.
+  std::uint64_t leaders() const { return leaders_; }
+  // How many whole seconds it remembers.
+  std::size_t seconds() const { return totals_.empty() ? 0 : totals_.size() - 1; }
+  // So many seconds, which ended `ago` seconds ago. Requires: length + ago <= seconds().
+  Period period(std::size_t length, std::size_t ago = 0) const;
+
+  std::uint64_t bytes_sent = 0;  // to other nodes
+  std::uint64_t bytes_received = 0;
+
+ private:
+  void time_commits(LoopTime now, const raft::Raft& raft);
+
+  Histogram requests_;
+  Histogram commits_;
+  std::deque<std::pair<Index, LoopTime>> uncommitted_;  // the last entry of each turn
+  std::uint64_t leaders_ = 0;
+  Term last_led_;
+  std::deque<Period> totals_;  // from the start to the end of each second
+  LoopTime second_ends_;
+};
+
+}  // namespace vesper::net

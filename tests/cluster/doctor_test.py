@@ -1,0 +1,296 @@
+"""Each test breaks a cluster or a data directory, reads the cause from vesperctl doctor, and does what it advises. Then the
+doctor must find nothing, and no key is lost."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+import members
+from certificates import SecureCluster, must
+from consistency_test import OPTIONS as OFTEN_COMPARED, alter_snapshot
+from damage_test import flip_first_record
+from harness import CALM, Cluster, check, check_equal, flip, main, run, wait_for
+from load import Load
+
+# Other programs of this machine can make its disk slow at any time.
+REAL_FAULT = re.compile(r"The disk of n\d is slow")
+
+
+def examine(cluster, place):
+    """The problems and their remedies."""
+    done = run([cluster.programs.vesperctl, *getattr(cluster, "client", []), "doctor", place])
+    found = dict(re.findall(r"^Problem: (.*)\nRemedy:  (.*)$", done.stdout, re.MULTILINE))
+    check_equal((done.returncode, "Nothing is wrong." in done.stdout), (int(bool(found)), not found), done.stdout + done.stderr)
+    return found
+
+
+def remedy_for(cluster, problem, place=None):
+    for _ in range(8):
+        found = examine(cluster, place or members.at(cluster))
+        for each, remedy in found.items():
+            if problem in each:
+                return remedy
+    return check(False, f"the doctor does not say {problem!r}, but {found}")
+
+
+def advises(cluster, problem, remedy, place=None):
+    said = remedy_for(cluster, problem, place)
+    check(remedy in said, f"the remedy for {problem!r}: {said}")
+
+
+def obey(cluster, remedy, **words):
+    """Runs the last command in a remedy."""
+    command = [words.get(word, word) for word in remedy.rpartition("vesperctl ")[2].split()]
+    must([cluster.programs.vesperctl, *command])
+
+
+def is_healthy(cluster):
+    cluster.wait_settled(20)
+    for _ in range(8):
+        found = [each for each in examine(cluster, members.at(cluster)) if not REAL_FAULT.match(each)]
+        if not found:
+            return check_equal(cluster.get_until_answered("kept").json["payload"]["value"], 1, "the key")
+    return check(False, f"after the remedy: {found}")
+
+
+@contextlib.contextmanager
+def patient(programs, *options, kind=Cluster):
+    """Three nodes, and a follower for the test to break. The block must leave them healthy."""
+    with kind(programs, 3, spare=1) as cluster:
+        cluster.start_all(*options)
+        cluster.put_done("kept", 1)
+        node = cluster.follower_of(cluster.wait_settled())
+        members.caught_up(cluster, node)
+        yield cluster, node
+        is_healthy(cluster)
+
+
+@contextlib.contextmanager
+def fault(cluster, node, name):
+    """During the block, the node's machine has this fault (faulty_machine.cc)."""
+    library = pathlib.Path(cluster.programs.vesperd).parents[1] / "tests/cluster/libfaulty_machine.so"
+    cluster.terminate(node)
+    cluster.start(node, *CALM, environment={"LD_PRELOAD": str(library), "FAULTS": cluster.dir})
+    members.caught_up(cluster, node)
+    pathlib.Path(cluster.dir, name).touch()
+    yield
+    pathlib.Path(cluster.dir, name).unlink()
+
+
+def a_healthy_cluster_under_load_and_its_directory_have_no_problem(programs):
+    with patient(programs, *CALM) as (cluster, node):
+        load = Load(cluster, seconds=2, op="put", clients=8)
+        check_equal([each for each in examine(cluster, members.at(cluster)) if not REAL_FAULT.match(each)], [], "problems")
+        load.finish()
+        advises(cluster, "A node is running in it", "stop the node", cluster.data_dir(node))
+        cluster.terminate(node)
+        check_equal(examine(cluster, cluster.data_dir(node)), {}, "problems of the directory")
+        check_equal(run([programs.vesperctl, "doctor", cluster.addresses[node]]).returncode, 3, "status without an answer")
+        cluster.start(node, *CALM)
+
+
+def a_node_of_the_list_was_never_started(programs):
+    with Cluster(programs, 3) as cluster:
+        cluster.start(0)
+        cluster.start(1)
+        wait_for(lambda: cluster.status(0) and cluster.status(1), 10, "two nodes")
+        advises(cluster, "has not formed yet", "Start the nodes")
+        advises(cluster, "n2 does not answer", "Start it")
+        cluster.start(2)
+        cluster.put_done("kept", 1)
+        is_healthy(cluster)
+
+
+def a_machine_is_lost(programs):
+    with patient(programs) as (cluster, node):
+        cluster.kill(node)
+        advises(cluster, "One more failure would stop the cluster", "Mend the nodes")
+        check(re.search(rf"member replace http\S+ {node} NEW_ADDRESS", remedy_for(cluster, f"n{node} does not answer")), "remedy")
+        members.replace(cluster, node)
+
+
+def the_majority_is_down(programs):
+    with patient(programs) as (cluster, node):
+        others = set(cluster.up()) - {node}
+        for other in others:
+            cluster.kill(other)
+        advises(cluster, "There is no majority: it takes 2 of the 3 voters, and 1 can vote", "Bring back the nodes")
+        for other in others:
+            cluster.start(other)
+
+
+def a_member_was_added_and_forgotten(programs):
+    with patient(programs) as (cluster, _):
+        members.add(cluster, start=False)
+        obey(cluster, remedy_for(cluster, "but has never started"))
+
+
+def a_learner_was_not_promoted(programs):
+    with patient(programs) as (cluster, _):
+        cluster.voters.add(members.add(cluster))
+        members.caught_up(cluster, 3)
+        obey(cluster, remedy_for(cluster, "n3 has caught up, but is still a learner"))
+
+
+def a_node_has_another_secret(programs):
+    with patient(programs) as (cluster, node):
+        secret = pathlib.Path(cluster.dir, "other.secret")
+        secret.touch(0o600)
+        secret.write_text(os.urandom(32).hex())
+        cluster.terminate(node)
+        cluster.start(node, "--secret-file", secret)
+        wait_for(lambda: cluster.status(node), 10, "the node")
+        advises(cluster, f"n{node} runs, but does not hear from the leader", "same secret", cluster.addresses[node])
+        cluster.terminate(node)
+        cluster.start(node)
+
+
+def a_node_of_another_cluster_has_a_members_address(programs):
+    with patient(programs) as (cluster, node):
+        cluster.terminate(node)
+        alone = pathlib.Path(cluster.dir, "alone.txt")
+        alone.write_text(cluster.addresses[node])
+        stranger = cluster.spawn([programs.vesperd, 0, alone, "--data-dir", f"{cluster.dir}/stranger"], stderr=subprocess.DEVNULL)
+        advises(cluster, f"{cluster.addresses[node]} belongs to another cluster", f"--data-dir of n{node}")
+        advises(cluster, "One more failure", "Mend")
+        stranger.terminate()
+        stranger.wait()
+        cluster.start(node)
+
+
+def a_disk_is_slow(programs):
+    with patient(programs, *CALM) as (cluster, node):
+        with fault(cluster, node, "slow-disk"):
+            load = Load(cluster, seconds=2, op="put", clients=1)
+            advises(cluster, f"The disk of n{node} is slow", "move its data directory")
+            load.finish()
+        cluster.terminate(node)
+        cluster.start(node, *CALM, data_dir=shutil.move(cluster.data_dir(node), f"{cluster.dir}/ssd"))
+
+
+def a_member_lags(programs):
+    with patient(programs, *CALM) as (cluster, node), fault(cluster, node, "stuck-disk"):
+        for number in range(100):
+            cluster.put_done("more", number)
+        advises(cluster, f"n{node} lags", "Check its disk")
+
+
+def a_clock_is_wrong(programs):
+    with patient(programs, *CALM) as (cluster, node), fault(cluster, node, "wrong-clock"):
+        advises(cluster, f"The clock of n{node} is 90 s ahead", "Set the clock")
+
+
+def a_disk_has_little_room(programs):
+    with patient(programs, *CALM) as (cluster, node), fault(cluster, node, "little-room"):
+        advises(cluster, f"The disk of n{node} has only 40 MiB free", "Free space")
+
+
+def the_store_is_nearly_full(programs):
+    with patient(programs, "--max-store-size", "1") as (cluster, _):
+        for number in range(10):
+            cluster.put_done(f"large/{number}", "x" * 96_000)
+        advises(cluster, "The store is nearly full", "Delete keys")
+        must([programs.vesperctl, "del", members.at(cluster), "large/", "--prefix"])
+
+
+def a_certificate_expires_soon(programs):
+    with patient(programs, kind=SecureCluster) as (cluster, _):
+        cluster.authority.certs("node", "node", "127.0.0.1", "--renew", "--days", "3")
+        advises(cluster, "The certificate of n0 expires within 3 days", "certs node DIR NAME HOST... --renew")
+        cluster.client = cluster.authority.options(cluster.authority.forge("client", "/CN=client", "clientAuth", days=-1))
+        advises(cluster, "TLS fails", "the doctor's own")
+        cluster.authority.certs("client", "client", "--renew")
+        cluster.authority.certs("node", "node", "127.0.0.1", "--renew")
+
+
+def a_record_of_the_log_is_damaged(programs):
+    with patient(programs) as (cluster, node):
+        others = set(cluster.up()) - {node}
+        for each in cluster.up():
+            cluster.kill(each)
+        flip_first_record(cluster, node)
+        advises(cluster, "The disk has lost a part of the log", "Start the node", cluster.data_dir(node))
+        cluster.start(node)
+        wait_for(lambda: cluster.status(node), 10, "the node")
+        advises(cluster, f"n{node} is in doubt", "Keep it running")
+        for other in others:
+            cluster.start(other)
+
+
+def the_logs_of_a_majority_are_damaged(programs):
+    with Cluster(programs, 3) as cluster:
+        cluster.start_all()
+        cluster.put_done("kept", 1)
+        for node in range(3):
+            members.caught_up(cluster, node)
+        for node in range(3):
+            cluster.kill(node)
+        for node in range(3):
+            if node > 0:
+                flip_first_record(cluster, node)
+            cluster.start(node)
+        wait_for(lambda: cluster.status(2), 10, "a node")
+        remedy = remedy_for(cluster, "waiting does not help").replace("DIR...", " ".join(map(cluster.data_dir, range(3))))
+        for node in range(3):
+            cluster.kill(node)
+        obey(cluster, remedy, NEWDIR=f"{cluster.dir}/new")
+        for node in range(3):
+            cluster.start(node, data_dir=f"{cluster.dir}/new/n{node}")
+        is_healthy(cluster)
+
+
+def the_identity_is_damaged_or_the_disk_is_empty(programs):
+    with patient(programs) as (cluster, node):
+        cluster.kill(node)
+        folder = cluster.data_dir(node)
+        flip(f"{folder}/identity", 20)
+        advises(cluster, "A node cannot start here", "member replace", folder)
+        shutil.rmtree(folder)
+        os.mkdir(folder)
+        advises(cluster, "It has no data of a node", "member replace", folder)
+        members.replace(cluster, node)
+
+
+def a_state_differs(programs):
+    with patient(programs, *OFTEN_COMPARED) as (cluster, node):
+        cluster.put_done("altered", "right")
+        Load(cluster, seconds=1, op="put", clients=16).finish()
+        wait_for(lambda: cluster.put_done("more", 0) is not None and cluster.status(node)["snapshot"] > 0, 30, "a snapshot")
+        cluster.terminate(node)
+        alter_snapshot(cluster, node)
+        cluster.start(node, *OFTEN_COMPARED)
+        cluster.put_done("more", 1)
+        wait_for(cluster.processes.pop(node).poll, 10, "the altered node stops")
+        advises(cluster, "differs", f"member replace ADDRESS {node} ", cluster.data_dir(node))
+        advises(cluster, "has met a node whose state differs", "restart")
+        witnesses = cluster.up()
+        members.replace(cluster, node)
+        for witness in witnesses:
+            cluster.terminate(witness)
+            cluster.start(witness)
+            members.caught_up(cluster, witness)
+
+
+def the_only_node_is_damaged(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        for key in ("kept", "this entry is damaged", "last"):
+            cluster.put_done(key, 1)
+        cluster.kill(0)
+        log = pathlib.Path(cluster.files(0, ".log")[0])
+        flip(log, log.read_bytes().index(b"is damaged"))
+        obey(cluster, remedy_for(cluster, "no other node has a copy", cluster.data_dir(0)), NEWDIR=f"{cluster.dir}/new")
+        cluster.start(0, data_dir=f"{cluster.dir}/new/n0")
+        check_equal(cluster.get_until_answered("kept").json["payload"]["value"], 1, "the key before the damage")
+
+
+if __name__ == "__main__":
+    main([a_healthy_cluster_under_load_and_its_directory_have_no_problem, a_node_of_the_list_was_never_started,
+          a_machine_is_lost, the_majority_is_down, a_member_was_added_and_forgotten, a_learner_was_not_promoted,
+          a_node_has_another_secret, a_disk_is_slow, a_member_lags, a_clock_is_wrong, a_disk_has_little_room,
+          the_store_is_nearly_full, a_certificate_expires_soon, a_record_of_the_log_is_damaged,
+          the_logs_of_a_majority_are_damaged, a_node_of_another_cluster_has_a_members_address,
+          the_identity_is_damaged_or_the_disk_is_empty, a_state_differs, the_only_node_is_damaged])

@@ -1,0 +1,40 @@
+// For LD_PRELOAD: gives a process the faults that have a file in the folder $FAULTS.
+#include <dlfcn.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <ctime>
+#include <string>
+
+namespace {
+
+bool has(const char* fault) {
+  return ::access((std::string(std::getenv("FAULTS")) + '/' + fault).c_str(), F_OK) == 0;
+}
+
+template <class Function>
+Function* real(Function*, const char* name) {
+  return reinterpret_cast<Function*>(::dlsym(RTLD_NEXT, name));
+}
+
+}  // namespace
+
+extern "C" int fdatasync(int file) {
+  if (has("slow-disk")) ::usleep(50'000);
+  while (has("stuck-disk")) ::usleep(10'000);
+  return real(fdatasync, "fdatasync")(file);
+}
+
+extern "C" int statvfs(const char* path, struct statvfs* space) noexcept {
+  const int result = real(statvfs, "statvfs64")(path, space);
+  if (result == 0 && has("little-room")) space->f_bavail = (40 << 20) / space->f_frsize;
+  return result;
+}
+
+extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
+  static const auto read = real(clock_gettime, "clock_gettime");
+  const int result = read(clock, time);
+  if (clock == CLOCK_REALTIME && has("wrong-clock")) time->tv_sec += 90;
+  return result;
+}

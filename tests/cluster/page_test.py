@@ -1,0 +1,124 @@
+"""Uses the page at / in Chromium, with real clicks and keys. With SCREENSHOTS=FOLDER, it saves what it sees."""
+
+import os
+import pathlib
+import sys
+
+from damage_test import flip_first_record
+from harness import CALM, Cluster, Failure, check, check_equal, main, wait_for
+from load import Load
+from users_test import PASSWORDS, b64, post, with_users
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "sim"))
+from browser import PROGRAM, Browser
+
+
+class Page(Browser):
+    def visit(self, address):
+        self.call("Page.navigate", url=address)
+        wait_for(lambda: self.value("document.querySelector('#members tr') !== null"), 60, "the page")
+
+    def shows(self, selector, *texts):
+        try:
+            wait_for(lambda: all(text in self.text(selector) for text in texts), 20, texts)
+        except Failure:
+            check(False, f"{selector} lacks {texts}: {self.text(selector)}")
+
+    def click(self, selector):
+        self.value(f"document.querySelector({selector!r}).scrollIntoView({{block: 'nearest'}})")
+        super().click(selector)
+
+    def enter(self, text):
+        """Replaces the text in the field that has the focus, and presses Enter."""
+        self.value("document.activeElement.select()")
+        self.call("Input.insertText", text=text)
+        self.call("Input.dispatchKeyEvent", type="keyDown", key="Enter", text="\r", windowsVirtualKeyCode=13)
+
+    def log_in(self, user, password):
+        self.click("#name")
+        self.value("$('name').select()")
+        self.call("Input.insertText", text=user)
+        self.call("Input.dispatchKeyEvent", type="keyDown", key="Tab", windowsVirtualKeyCode=9)
+        self.enter(password)
+
+    def look(self, state):
+        """On a phone in the dark, and on a desk."""
+        for width, scheme in ((390, "dark"), (1280, "light")):
+            self.call("Emulation.setDeviceMetricsOverride", width=width, height=900, deviceScaleFactor=1, mobile=width < 500)
+            self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+            check(self.value("document.documentElement.scrollWidth") <= width, f"{state} is wider than {width} pixels")
+            if folder := os.environ.get("SCREENSHOTS"):
+                self.screenshot(f"{folder}/{state}-{scheme}.png")
+
+
+def the_page_follows_a_cluster_through_its_states(programs):
+    with Cluster(programs, 3) as cluster, Page() as page:
+        leader = cluster.start_all(*CALM)
+        own, other = sorted({0, 1, 2} - {leader})
+        page.visit(cluster.addresses[own])
+        load = Load(cluster, seconds=4, op="put", clients=4)
+        page.shows("#verdict", "Healthy.", f"n{leader} leads", "It survives 1 failure.")
+        page.shows("#log", f"n{leader}")
+        wait_for(lambda: page.text("#rate") != "0", 10, "the leader's requests on a follower's page")
+        load.finish()
+        page.click("#search button")
+        page.look("healthy")
+
+        cluster.kill(other)
+        page.shows("#verdict", f"n{other} does not answer.", "One more failure would stop it.", "vesperctl doctor")
+        page.look("node-down")
+        cluster.kill(leader)
+        page.shows("#verdict", "No majority: reads and writes fail.")
+        check(int(page.text("#rate-top").replace(",", "")) >= 20, "the dead leader's requests are still drawn")
+        page.look("no-majority")
+        flip_first_record(cluster, other)
+        cluster.start(other, *CALM)
+        page.shows("#verdict", f"n{other} is in doubt")
+        page.shows("#members", "in doubt")
+        page.look("in-doubt")
+        cluster.start(leader, *CALM)
+        page.shows("#verdict", "Healthy.")
+
+        cluster.kill(own)
+        page.shows("#verdict", "This node does not answer.")
+        page.click(f"#members tr:nth-child({other + 1}) a")
+        wait_for(lambda: f"as n{other} sees it" in page.value("document.body?.innerText ?? ''"), 20, "another member's page")
+
+
+def a_user_browses_her_keys_and_no_others(programs):
+    with with_users(programs, 1) as (cluster, _), Page() as page:
+        at, attack = cluster.addresses[0], "<img src=x onerror=fail()>"
+        for key, value in (("a/" + attack, attack + " größer"), ("secret", "1"), *((f"b/{n:02}", "") for n in range(60))):
+            post(at, "kv/put", key=b64(key), value=b64(value))
+        page.visit(at)
+        page.shows("#found", "Log in to see keys.")
+        page.shows("#log", "Log in to see them.")
+        page.log_in("ann", "wrong")
+        page.shows("#refused", "authentication failed")
+        page.log_in("ann", PASSWORDS["ann"])
+        page.shows("#user", "ann")
+        page.shows("#found", "You may not read all keys")
+
+        page.click("h1")
+        page.press("/")
+        page.enter("b/")
+        page.shows("#found", "50 of 60 keys")
+        page.click("#more")
+        page.shows("#keys", "b/00", "b/59")
+        check_equal(page.text("#found"), "60 keys", "after More")
+        page.click("#prefix")
+        page.enter("a/")
+        page.shows("#keys", "a/" + attack)
+        page.click("#keys summary")
+        page.shows("#keys pre", attack + " größer", "version 1")
+        page.look("keys")
+        page.click("#logout")
+        page.shows("#found", "Log in to see keys.")
+        check_equal(page.text("#keys"), "", "the keys after she has left")
+
+
+if __name__ == "__main__":
+    if not PROGRAM:
+        print("NOT run: no chromium")  # the report of tests/run says so too
+        sys.exit(0)
+    main([the_page_follows_a_cluster_through_its_states, a_user_browses_her_keys_and_no_others])
