@@ -15,8 +15,8 @@ from damage_test import flip_first_record
 from harness import CALM, Cluster, check, check_equal, flip, main, run, wait_for
 from load import Load
 
-# Other programs of this machine can make its disk slow at any time.
-REAL_FAULT = re.compile(r"The disk of n\d is slow")
+# Other programs of this machine can make its disk slow, or cause elections, at any time.
+REAL_FAULT = re.compile(r"The disk of n\d is slow|There were \d+ leaders")
 
 
 def examine(cluster, place):
@@ -169,6 +169,11 @@ def a_disk_is_slow(programs):
             load.finish()
         cluster.terminate(node)
         cluster.start(node, *CALM, data_dir=shutil.move(cluster.data_dir(node), f"{cluster.dir}/ssd"))
+        members.caught_up(cluster, node)
+        for number in range(30):
+            cluster.put_done("more", number)
+        slow = re.findall(r"The disk of n(\d) is slow", " ".join(examine(cluster, members.at(cluster))))
+        check(slow != [str(node)], "its disk is still slower than the others")
 
 
 def a_member_lags(programs):

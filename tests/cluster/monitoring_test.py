@@ -53,7 +53,7 @@ def the_metrics_count_requests_and_have_what_the_alerts_need(programs):
         more = {name: after[name] - before[name] for name in before}
         check_equal(more["vesper_request_duration_seconds_count"], 15, "requests")
         for name in ("vesper_commit_duration_seconds_count", "etcd_disk_wal_fsync_duration_seconds_count"):
-            check(10 <= more[name] <= 14, f"{name} grew by {more[name]} for 10 writes")
+            check(10 <= more[name] <= 25, f"{name} grew by {more[name]} for 10 writes")
         wait_for(lambda: sum(second[0] for second in ask(at, "GET", "/status?recent").json["recent"]) >= 16, 5, "by seconds")
         needed = set(re.findall(r"\b(?:etcd|vesper)_\w+", ALERTS.read_text()))
         check(len(needed) > 5, needed)

@@ -41,6 +41,9 @@ class Page(Browser):
         self.call("Input.dispatchKeyEvent", type="keyDown", key="Tab", windowsVirtualKeyCode=9)
         self.enter(password)
 
+    def draws_load(self):
+        return int(self.text("#rate-top").replace(",", "")) >= 20
+
     def look(self, state):
         """On a phone in the dark, and on a desk."""
         for width, scheme in ((390, "dark"), (1280, "light")):
@@ -59,7 +62,7 @@ def the_page_follows_a_cluster_through_its_states(programs):
         load = Load(cluster, seconds=4, op="put", clients=4)
         page.shows("#verdict", "Healthy.", f"n{leader} leads", "It survives 1 failure.")
         page.shows("#log", f"n{leader}")
-        wait_for(lambda: page.text("#rate") != "0", 10, "the leader's requests on a follower's page")
+        wait_for(page.draws_load, 20, "the leader's requests on a follower's page")
         load.finish()
         page.click("#search button")
         page.look("healthy")
@@ -69,7 +72,7 @@ def the_page_follows_a_cluster_through_its_states(programs):
         page.look("node-down")
         cluster.kill(leader)
         page.shows("#verdict", "No majority: reads and writes fail.")
-        check(int(page.text("#rate-top").replace(",", "")) >= 20, "the dead leader's requests are still drawn")
+        check(page.draws_load(), "the dead leader's requests are still drawn")
         page.look("no-majority")
         flip_first_record(cluster, other)
         cluster.start(other, *CALM)

@@ -275,21 +275,25 @@ TEST_CASE("the recording of a later life contains what the node read from its di
 }
 
 TEST_CASE("a node whose recording has no more room behaves as it does without one") {
-  World full(50 * 1024);
   World other;
-  full.run(2000);
   other.run(2000);
-  full.recorded().end();
+  bool was_cut = false;  // the room may also end between two turns
+  for (std::size_t room = 50'000; room < 51'000; room += 125) {
+    World full(room);
+    full.run(2000);
+    full.recorded().end();
 
-  const Replayed replayed = replay_well(full.file());
+    const Replayed replayed = replay_well(full.file());
 
-  CHECK(full.recorded().view().state_hash == other.recorded().view().state_hash);
-  CHECK(full.recorded().view().applied == other.recorded().view().applied);
-  CHECK(what_differs(replayed) == "nothing");
-  CHECK(replayed.is_cut);
-  CHECK_FALSE(replayed.has_ended);
-  CHECK(replayed.turns > 100);
-  CHECK(replayed.turns < 2000);
+    CHECK(full.recorded().view().state_hash == other.recorded().view().state_hash);
+    CHECK(full.recorded().view().applied == other.recorded().view().applied);
+    CHECK(what_differs(replayed) == "nothing");
+    CHECK_FALSE(replayed.has_ended);
+    CHECK(replayed.turns > 100);
+    CHECK(replayed.turns < 2000);
+    was_cut |= replayed.is_cut;
+  }
+  CHECK(was_cut);
 }
 
 TEST_CASE("a changed byte of an input is reported with its turn") {
