@@ -196,6 +196,7 @@ Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
                                                      net::GrpcCode harmless) {
   std::vector<std::string> replies;
   std::deque<std::shared_ptr<Call>> sent;
+  std::optional<Error> error;  // of this request
   for (auto gives_up = Clock::now() + times_.patience; replies.size() < requests.size();) {
     while (replies.size() + sent.size() < requests.size() && sent.size() < kCallsAtOnce &&
            (session_ || sent.empty())) {
@@ -203,18 +204,23 @@ Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
     }
     Call& first = *sent.front();
     // The messages of a stream may keep the connection busy.
-    while (!first.is_over) Clock::now() < gives_up ? wait() : disconnect("it does not answer");
+    while (!first.is_over && Clock::now() < gives_up) wait();
+    const bool is_late = !first.is_over;
+    if (is_late) disconnect("it does not answer");
     if (first.status.code == net::GrpcCode::kOk || first.status.code == harmless) {
       replies.push_back(first.take_message().value_or(""));
       sent.pop_front();
       gives_up = Clock::now() + times_.patience;
+      error.reset();
       continue;
     }
-    const Error error{ErrorCode::kUnavailable, members_.front() + ": " + first.status.message};
+    // A try that had only the rest of the time says less than the one before it.
+    if (!is_late || !error)
+      error = Error{ErrorCode::kUnavailable, members_.front() + ": " + first.status.message};
     const bool may_repeat = may_pass(first.status);
     disconnect({});
     wait();
-    if (!may_repeat || Clock::now() >= gives_up) return error;
+    if (!may_repeat || Clock::now() >= gives_up) return *error;
     sent.clear();
     std::rotate(members_.begin(), members_.begin() + 1, members_.end());
   }

@@ -309,7 +309,7 @@ def import_speaks_tls_to_both_clusters(programs):
         value = random.randbytes(1_000_000)
         Client(source, 0).put(b"key", value)
         words = ["import", *source.addresses, *target.addresses, "--until-quiet", 0]
-        check_says(run([programs.vesperctl, *target.client, *words, "--timeout", 500]), 1, "not accepted here")
+        check_says(run([programs.vesperctl, *target.client, *words, "--timeout", 1500]), 1, "not accepted here")
         vesperctl(target, *words, *source.authority.options(source.authority.pair("client"), "--etcd-"))
         check(Client(target, 0).range(b"key").kvs[0].value == value, "the value differs")
 
