@@ -3,7 +3,6 @@
 
 import concurrent.futures
 import contextlib
-import itertools
 import pathlib
 import random
 import re
@@ -34,10 +33,9 @@ def contents(client, **more):
 def changes_since(client, revision):
     last, changes = client.range(b"k").header.revision, []
     watch = client.watch.Watch(iter([pb.WatchRequest(create_request={"start_revision": revision, **ALL})]), timeout=30)
-    for event in itertools.chain.from_iterable(reply.events for reply in watch):
-        if event.kv.key != b"vesper-import":
-            changes.append(change_of(event.kv, event.type == event.DELETE))
-        if event.kv.mod_revision == last:
+    for reply in watch:  # a reply has all events of its revisions
+        changes += [change_of(each.kv, each.type == each.DELETE) for each in reply.events if each.kv.key != b"vesper-import"]
+        if reply.events and reply.events[-1].kv.mod_revision == last:
             return changes
 
 
