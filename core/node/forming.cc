@@ -1,5 +1,7 @@
 #include "core/node/forming.h"
 
+#include <algorithm>
+
 #include "core/node/node.h"
 
 namespace vesper::node {
@@ -142,6 +144,7 @@ void Forming::say_hello(Instant now) {
     if (NodeId(i) != config.id) say_to(NodeId(i));
   }
   for (const NodeId member : config.join_by) say_to(member);
+  if (later_member_) say_to(*later_member_);
 
   const std::vector<NodeId> missing = formation_ ? formation_->waiting_for(now) : config.join_by;
   if (missing == reported_missing_) return;
@@ -154,6 +157,10 @@ void Forming::say_hello(Instant now) {
 void Forming::on_frame(const Frame& frame) {
   if (const auto* hello = std::get_if<Hello>(&frame.body)) return on_hello(frame, *hello);
   if (const auto* form = std::get_if<Form>(&frame.body)) return on_form(frame, *form);
+  // Only the leader can let this node in, and it may have been added after this node has started.
+  const std::vector<NodeId>& known = node_->config().join_by;
+  if (!formation_ && std::find(known.begin(), known.end(), frame.from) == known.end())
+    later_member_ = frame.from;
 }
 
 void Forming::on_hello(const Frame& frame, const Hello& hello) {

@@ -83,6 +83,7 @@ class Forming {
 
   Node* node_;
   std::optional<Formation> formation_;  // not set: the node joins a cluster
+  std::optional<NodeId> later_member_;  // the last one that has called, of those not in join_by
   std::optional<storage::Identity> to_write_;
   std::optional<storage::Identity> in_flight_;
   bool is_stored_ = false;  // the identity is on disk
