@@ -16,6 +16,9 @@ add_project_arguments(
                               '-Wno-missing-field-initializers'),
   language: 'cpp')
 
+# A unity build includes files by their full path. Programs must not depend on where they were built.
+add_project_arguments('-fmacro-prefix-map=' + meson.project_build_root() + '/=', language: 'cpp')
+
 if cpp.get_id() == 'gcc' and get_option('optimization') == '3'
   # After inlining at -O3, g++ often warns wrongly about the standard library's own code (one example is GCC bug
   # 105651). So at -O3 these warnings are off or do not stop the build.

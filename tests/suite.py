@@ -2,19 +2,19 @@
 
     --quick      only the usual build and its tests
     --engines    also the tests that start GNU parallel, Slurm and etcd
+    --each-file  the build without optimisation compiles each file alone, and so finds missing includes
     --jobs N     how many compilers and tests run at once
 
-If a step fails, the others still run, but the exit status is 1. The report before the last line lists what the tests
+If a test fails, the others still run, but the exit status is 1. The report before the last line lists what the tests
 have counted; a count that is missing or zero is a failure too."""
 
 import argparse
-import contextlib
+import concurrent.futures
 import json
 import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import time
@@ -25,11 +25,11 @@ HUNT_SEEDS = "1..300"
 COMPARED_SEEDS = "1..100"
 PLANTED = ("two_grants_in_one_term", "reply_before_sync", "local_read_without_round", "peers_in_hash_order")
 # A compromise between build time and run time. -g1 gives line numbers in reports.
-SANITIZED = ("-Doptimization=1", "-Ddebug=false", "-Dcpp_args=-g1")
+SANITIZED = ("-Doptimization=1", "-Db_lundef=false", "-Dcpp_args=-g1")
 ADDRESS_SANITIZED = ("core", "raft", "storage", "sim", "net")
-# Compiles several files as one, in half of the time. The usual build does not, so it finds missing includes.
-UNITY = ("-Dunity=on", "-Dunity_size=8")
-# As in apps/quickstart. One build has it, and so finds files that use the same name for different things.
+# Compiles several files as one, in a third of the time. As in planted_runs.py, where a bug changes one such group.
+UNITY = ("-Dunity=on", "-Dunity_size=13")
+# As in apps/quickstart. It is faster still, and finds files that use the same name for different things.
 WIDE_UNITY = ("-Dunity=on", "-Dunity_size=52")
 # Counts that the report must contain. Tests print them as lines `counts: <label>: <number> ...`.
 LABELS = ("rule tables", "paper sentences", "properties", "log cuts", "log flips", "torn tails", "raw-socket probes",
@@ -53,25 +53,30 @@ class Report:
 class Build:
     """One configuration in its own build folder, and the tests that run in it."""
 
-    def __init__(self, name, compiler="g++", options=(), environment=None, patience=2):
+    def __init__(self, name, options, programs=(), suites=(), compiler="g++", environment=None, patience=2):
+        """It makes `programs` and what `suites` need; without both, everything."""
         self.name = name
+        self.programs = [f"apps/{program}" for program in programs]
+        self.suites = suites
         self.patience = patience
         self.folder = ROOT / f"build-{name}"
         self.compiler = compiler
-        self.options = list(options)
-        self.environment = {**os.environ, **(environment or {})}
+        self.options = ["-Ddebug=false", *options]
+        self.environment = {**os.environ, "CCACHE_BASEDIR": str(ROOT), **(environment or {})}
 
     def configure(self):
-        if (self.folder / "build.ninja").exists():
-            return True
+        """A folder that was made with other options is made anew."""
         cache = "ccache " if shutil.which("ccache") else ""
+        wanted, used = " ".join([cache + self.compiler, *self.options]), self.folder / "options.txt"
+        if used.exists() and used.read_text() == wanted:
+            return True
+        shutil.rmtree(self.folder, ignore_errors=True)
         environment = {**self.environment, "CXX": cache + self.compiler}
-        return run(["meson", "setup", self.folder, ROOT, *self.options], f"{self.name}: configure", environment)
+        done = run(["meson", "setup", self.folder, ROOT, *self.options], f"{self.name}: configure", environment)
+        return done and used.write_text(wanted)
 
     def tests_of(self, suites):
         """The targets of all programs that these suites run, directly or from a test."""
-        if not self.configure():
-            return []
         asked = subprocess.run(["meson", "introspect", "--tests", "--targets", self.folder], text=True,
                                stdout=subprocess.PIPE, check=True)
         listed = json.loads(asked.stdout)
@@ -80,22 +85,11 @@ class Build:
         return sorted(str(pathlib.Path(target["filename"][0]).relative_to(self.folder))
                       for target in listed["targets"] if target["id"] in chosen)
 
-    def make(self, targets, jobs):
-        return self.configure() and run(["ninja", "-C", self.folder, f"-j{jobs}", *targets], f"{self.name}: build")
-
-    @contextlib.contextmanager
-    def begun(self, suites, jobs):
-        """While the block runs, builds the programs of these suites with idle CPU time, of which there is a lot while
-        tests wait for the timers of a cluster. `make` builds the rest and shows errors."""
-        targets = self.tests_of(suites)
-        worker = subprocess.Popen(["chrt", "--idle", "0", "ninja", "-C", self.folder, f"-j{jobs}", *targets],
-                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) if targets else None
-        try:
-            yield
-        finally:
-            if worker is not None:
-                worker.send_signal(signal.SIGINT)
-                worker.wait()
+    def make(self, jobs, launcher=()):
+        if not self.configure():
+            return None
+        command = [*launcher, "ninja", "-C", self.folder, f"-j{jobs}", *self.programs, *self.tests_of(self.suites)]
+        return run(command, f"{self.name}: build", self.environment)
 
     def program(self, name):
         return self.folder / "apps" / name
@@ -185,9 +179,9 @@ def verify(builds, report):
     report.add("event by event: " + "; ".join(said))
 
 
-def report_counts(build, report, labels):
+def report_counts(counts, report, labels):
     found = {}
-    for label, number, rest in build.counts():
+    for label, number, rest in counts:
         found.setdefault(label, []).append((int(number), rest.strip(" ,")))
     for label in [*labels, *sorted(set(found) - set(labels))]:
         numbers = found.get(label, [])
@@ -199,18 +193,15 @@ def report_counts(build, report, labels):
             print(f"FAILED no test has counted any {label}", flush=True)
 
 
-def usual(jobs, report, meanwhile, slow_suites):
-    """`meanwhile` is entered for the slow suites, which leave CPU time idle."""
-    build = Build("test", options=["-Ddebug=false"])
-    if not step(report, build.make([], jobs)):
-        return None
+def usual(build, jobs, report, engines):
     build.test(["house", "core", "raft", "storage", "sim", "net"], jobs, report)
     counts = build.counts()
-    with meanwhile:
-        build.test(slow_suites, 1, report)
-    counts += build.counts()
-    build.counts = lambda: counts
-    return build
+    build.test(["cluster", "engines"] if engines else ["cluster"], 1, report)
+    report_counts(counts + build.counts(), report, [*LABELS, "hunt engines"] if engines else LABELS)
+    if not engines:
+        report.add("hunt engines, import from etcd: skipped; tests/run --engines runs them")
+    scenarios(build, report)
+    hunt(build, jobs, report)
 
 
 def hunt(build, jobs, report):
@@ -220,79 +211,74 @@ def hunt(build, jobs, report):
 
 
 def planted(report):
-    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--pictures", *PLANTED], "planted bugs"))
+    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--unity", "--pictures", *PLANTED],
+                              "planted bugs"))
     found = re.search(r"^planted bugs: (.*)$", output or "", re.MULTILINE)
     report.add(f"planted bugs: {found.group(1) if found else 'FAILED'}")
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
 
 
-def compilers(usual_build, jobs, report):
-    """g++ at -O0 and -O3, and clang++ at -O3: every scenario must run identically in all builds."""
-    plain = Build("o0", options=["-Doptimization=0", "-Ddebug=false", *WIDE_UNITY])
-    optimised = Build("o3", options=["-Doptimization=3", "-Ddebug=false", *UNITY])
-    clang = Build("clang-o3", compiler="clang++", options=["-Doptimization=3", "-Ddebug=false", *UNITY])
-    programs = ["apps/vesper-sim", "apps/vesperd", "apps/vesperctl"]
-    made = [step(report, plain.make(programs, jobs)), step(report, optimised.make(programs[:1], jobs)),
-            step(report, clang.make(programs, jobs))]
-    if all(made) and usual_build is not None:
-        builds = [usual_build, plain, optimised, clang]
-        verify(builds, report)
-        compare_hunts(builds, jobs, report)
-
-
-def address_sanitized():
-    # clang++ needs half of g++'s time for this, and so a second compiler checks the tests.
+def other_builds(each_file):
+    """In the order in which their tests run."""
+    everything = ("vesper-sim", "vesperd", "vesperctl")
     undefined = f"halt_on_error=1:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp"
-    return Build("asan", compiler="clang++",
-                 options=["-Db_sanitize=address,undefined", "-Db_lundef=false", *UNITY, *SANITIZED],
-                 environment={"UBSAN_OPTIONS": undefined, "VESPER_FLIP_STEP": "11", "VESPER_SCENARIO_STEP": "4"},
-                 patience=5)
+    return [
+        Build("o0", ["-Doptimization=0", *(() if each_file else WIDE_UNITY)], everything),
+        Build("o3", ["-Doptimization=3", *WIDE_UNITY], ["vesper-sim"]),
+        Build("clang-o3", ["-Doptimization=3", *WIDE_UNITY], everything, compiler="clang++"),
+        # clang++ needs half of g++'s time for this, and so a second compiler checks the tests.
+        Build("asan", ["-Db_sanitize=address,undefined", *SANITIZED, *WIDE_UNITY], suites=ADDRESS_SANITIZED,
+              compiler="clang++", patience=5,
+              environment={"UBSAN_OPTIONS": undefined, "VESPER_FLIP_STEP": "11", "VESPER_SCENARIO_STEP": "4"}),
+        Build("tsan", ["-Db_sanitize=thread", *SANITIZED, *WIDE_UNITY], ["vesperd", "vesperctl"], ["net"], patience=5,
+              environment={"TSAN_OPTIONS": f"halt_on_error=1:suppressions={ROOT}/tests/tsan.supp"}),
+    ]
 
 
-def address_sanitizer(build, jobs, report):
-    suites = ADDRESS_SANITIZED
-    good = step(report, build.make(build.tests_of(suites), jobs)) and build.test(suites, jobs, report)
-    report.add(f"ASan+UBSan: {'clean' if good else 'FAILED'} over {', '.join(suites)}")
+def thread_sanitizer(build, usual_build, report):
+    # vesper-sim has no threads, so the usual build is enough.
+    build.program("vesper-sim").unlink(missing_ok=True)
+    build.program("vesper-sim").symlink_to(usual_build.program("vesper-sim"))
+    return build.test(["net"], 1, report) and build.test([], 1, report, only=["cluster_document"])
 
 
-def thread_sanitizer(usual_build, jobs, report):
-    build = Build("tsan", options=["-Db_sanitize=thread", "-Db_lundef=false", *UNITY, *SANITIZED],
-                  environment={"TSAN_OPTIONS": f"halt_on_error=1:suppressions={ROOT}/tests/tsan.supp"}, patience=5)
-    good = step(report, build.make(["apps/vesperd", "apps/vesperctl", *build.tests_of(["net"])], jobs))
-    if good and usual_build is not None:
-        # vesper-sim has no threads, so the usual build is enough.
-        build.program("vesper-sim").unlink(missing_ok=True)
-        build.program("vesper-sim").symlink_to(usual_build.program("vesper-sim"))
-    good = good and build.test(["net"], 1, report) and build.test([], 1, report, only=["cluster_document"])
-    report.add(f"TSan: {'clean' if good else 'FAILED'} over net and a cluster of five")
+def in_all_builds(build, arguments, report):
+    """The other builds are made with idle CPU time, of which there is a lot while tests wait for the timers of a
+    cluster, or use one core."""
+    jobs, others = arguments.jobs, other_builds(arguments.each_file)
+    *compared, address, thread = others
+    builder = concurrent.futures.ThreadPoolExecutor(1)
+    made = {other: builder.submit(other.make, jobs, ["chrt", "--idle", "0"]) for other in others}
+    try:
+        usual(build, jobs, report, arguments.engines)
+        planted(report)
+        if all([step(report, made[other].result()) for other in compared]):
+            verify([build, *compared], report)
+            compare_hunts([build, *compared], jobs, report)
+        good = step(report, made[address].result()) and address.test(address.suites, jobs, report)
+        report.add(f"ASan+UBSan: {'clean' if good else 'FAILED'} over {', '.join(address.suites)}")
+        good = step(report, made[thread].result()) and thread_sanitizer(thread, build, report)
+        report.add(f"TSan: {'clean' if good else 'FAILED'} over net and a cluster of five")
+    finally:
+        builder.shutdown(cancel_futures=True)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--engines", action="store_true")
+    parser.add_argument("--each-file", action="store_true")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
     arguments = parser.parse_args()
-    jobs, report, began = arguments.jobs, Report(), time.monotonic()
+    report, began = Report(), time.monotonic()
 
-    sanitized = address_sanitized()
-    begun = contextlib.nullcontext() if arguments.quick else sanitized.begun(ADDRESS_SANITIZED, jobs)
-    slow_suites, labels = ["cluster"], list(LABELS)
-    if arguments.engines:
-        slow_suites.append("engines")
-        labels.append("hunt engines")
-    build = usual(jobs, report, begun, slow_suites)
-    if build is not None:
-        report_counts(build, report, labels)
-        scenarios(build, report)
-        hunt(build, jobs, report)
-    if not arguments.engines:
-        report.add("hunt engines, import from etcd: skipped; tests/run --engines runs them")
-    if not arguments.quick:
-        planted(report)
-        compilers(build, jobs, report)
-        address_sanitizer(sanitized, jobs, report)
-        thread_sanitizer(build, jobs, report)
+    build = Build("test", UNITY)
+    if not step(report, build.make(arguments.jobs)):
+        report.add("no test has run, because the usual build failed")
+    elif arguments.quick:
+        usual(build, arguments.jobs, report, arguments.engines)
+    else:
+        in_all_builds(build, arguments, report)
 
     print(f"\nreport ({time.monotonic() - began:.0f} s)")
     for line in report.lines:

@@ -17,7 +17,7 @@
 #include "core/base/types.h"
 #include "tests/core/properties.h"
 
-namespace vesper {
+namespace vesper::base_test {
 namespace {
 
 static_assert(!std::is_convertible_v<std::uint64_t, Term>, "a number is not a term by accident");
@@ -267,4 +267,4 @@ TEST_CASE("mix64 depends on every word and on their order") {
 }
 
 }  // namespace
-}  // namespace vesper
+}  // namespace vesper::base_test

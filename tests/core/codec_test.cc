@@ -11,7 +11,7 @@
 #include "tests/core/generators.h"
 #include "tests/core/properties.h"
 
-namespace vesper::raft {
+namespace vesper::raft::codec_test {
 namespace {
 
 std::vector<std::byte> encode(const Message& message) {
@@ -311,4 +311,4 @@ TEST_CASE("errors say what is wrong and at which offset") {
 }
 
 }  // namespace
-}  // namespace vesper::raft
+}  // namespace vesper::raft::codec_test

@@ -8,7 +8,7 @@
 
 #include "core/store/state_machine.h"
 
-namespace vesper::node {
+namespace vesper::node::consistency_test {
 namespace {
 
 constexpr std::uint64_t kRight = 7;
@@ -204,4 +204,4 @@ TEST_CASE("only voters decide: a learner that differs is outvoted, but outvotes 
   CHECK(voter.take_differences().size() == 2);
 }
 
-}  // namespace vesper::node
+}  // namespace vesper::node::consistency_test

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace vesper::node {
+namespace vesper::node::formation_test {
 namespace {
 
 constexpr Incarnation kOwn{100};
@@ -79,4 +79,4 @@ TEST_CASE("the founders are the nodes that answered, and only node 0 decides") {
 }
 
 }  // namespace
-}  // namespace vesper::node
+}  // namespace vesper::node::formation_test

@@ -7,7 +7,7 @@
 #include "core/snapshot/loader.h"
 #include "core/snapshot/writer.h"
 
-namespace vesper::kv {
+namespace vesper::kv::full_sessions_test {
 namespace {
 
 TEST_CASE("a snapshot of the most sessions, each with an owner and the most numbers, is loaded") {
@@ -56,4 +56,4 @@ TEST_CASE("the time to open a session does not grow with the older sessions of o
 }
 
 }  // namespace
-}  // namespace vesper::kv
+}  // namespace vesper::kv::full_sessions_test

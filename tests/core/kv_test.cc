@@ -10,7 +10,7 @@
 #include "core/store/state_machine.h"
 #include "tests/core/properties.h"
 
-namespace vesper::kv {
+namespace vesper::kv::kv_test {
 namespace {
 
 SharedBytes put(std::string_view key, std::string_view value) {
@@ -160,4 +160,4 @@ TEST_CASE("different contents have different state hashes") {
 }
 
 }  // namespace
-}  // namespace vesper::kv
+}  // namespace vesper::kv::kv_test

@@ -5,9 +5,18 @@ test_main = declare_dependency(
   include_directories: root, dependencies: [rapidcheck])
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
-foreach name : ['base', 'random', 'kv', 'sessions', 'full_sessions', 'operation', 'codec', 'wire', 'formation',
-                'consistency', 'recording', 'waiters', 'users']
-  test(name,
-    executable(name + '_test', name + '_test.cc', dependencies: [core, test_main], override_options: test_code),
+names = ['base', 'codec', 'consistency', 'formation', 'full_sessions', 'kv', 'operation', 'random', 'recording',
+         'sessions', 'users', 'waiters']
+sources = []
+foreach name : names
+  sources += name + '_test.cc'
+endforeach
+core_test = executable('core_test', sources, dependencies: [core, test_main], override_options: test_code)
+foreach name : names
+  test('core_' + name, core_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'core', timeout: 60, env: property_env)
 endforeach
+
+# A program of its own, because it replaces operator new.
+test('core_wire', executable('wire_test', 'wire_test.cc', dependencies: [core, test_main], override_options: test_code),
+  suite: 'core', timeout: 60, env: property_env)

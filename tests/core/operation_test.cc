@@ -5,7 +5,7 @@
 
 #include "core/store/origins.h"
 
-namespace vesper::kv {
+namespace vesper::kv::operation_test {
 namespace {
 
 using List = std::vector<Operation>;
@@ -102,4 +102,4 @@ TEST_CASE("a node's writes take effect by rising number, and another life must h
 }
 
 }  // namespace
-}  // namespace vesper::kv
+}  // namespace vesper::kv::operation_test

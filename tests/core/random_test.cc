@@ -8,7 +8,7 @@
 
 #include "tests/core/properties.h"
 
-namespace vesper {
+namespace vesper::random_test {
 namespace {
 
 constexpr DrawKey kKey{Purpose::kTest, 3, 4};
@@ -101,4 +101,4 @@ TEST_CASE("chance_ppm is true as often as it says") {
 }
 
 }  // namespace
-}  // namespace vesper
+}  // namespace vesper::random_test

@@ -15,7 +15,7 @@
 #include "tests/core/memory_room.h"
 #include "tests/core/properties.h"
 
-namespace vesper::node {
+namespace vesper::node::recording_test {
 namespace {
 
 using testing::MemoryRoom;
@@ -454,4 +454,4 @@ TEST_CASE("numbers of any size are read back, and one that does not fit in 64 bi
 }
 
 }  // namespace
-}  // namespace vesper::node
+}  // namespace vesper::node::recording_test

@@ -13,7 +13,7 @@
 #include "core/store/state_machine.h"
 #include "tests/core/properties.h"
 
-namespace vesper::kv {
+namespace vesper::kv::sessions_test {
 namespace {
 
 constexpr std::uint64_t kBody = 77;
@@ -470,4 +470,4 @@ TEST_CASE("a registration names its owner, if there is one") {
 }
 
 }  // namespace
-}  // namespace vesper::kv
+}  // namespace vesper::kv::sessions_test

@@ -3,7 +3,7 @@
 
 #include "core/store/state_machine.h"
 
-namespace vesper::kv {
+namespace vesper::kv::users_test {
 namespace {
 
 void change(Users& users, const ChangeRules& wanted) {
@@ -70,4 +70,4 @@ TEST_CASE("without a rule, entries and snapshots are those of builds without use
 }
 
 }  // namespace
-}  // namespace vesper::kv
+}  // namespace vesper::kv::users_test

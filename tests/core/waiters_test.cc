@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace vesper::node {
+namespace vesper::node::waiters_test {
 namespace {
 
 TEST_CASE("a granted read that times out is rejected and forgotten") {
@@ -23,4 +23,4 @@ TEST_CASE("a granted read that times out is rejected and forgotten") {
 }
 
 }  // namespace
-}  // namespace vesper::node
+}  // namespace vesper::node::waiters_test

@@ -7,7 +7,7 @@
 #include "net/peers/address_book.h"
 #include "net/peers/links.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::address_book_test {
 
 namespace {
 
@@ -127,4 +127,4 @@ TEST_CASE("a link is created when something is sent, and the number of links is 
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::address_book_test

@@ -5,7 +5,7 @@
 
 #include "net/api/client_numbers.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::client_numbers_test {
 
 namespace {
 
@@ -45,4 +45,4 @@ TEST_SUITE_END();
 
 }  // namespace
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::client_numbers_test

@@ -13,7 +13,7 @@
 #include "tests/net/raw_client.h"
 #include "tests/net/temporary_directory.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::cluster_test {
 
 namespace {
 
@@ -295,4 +295,4 @@ TEST_CASE("a node stops at once, even while clients are connected and wait for r
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::cluster_test

@@ -18,7 +18,7 @@
 
 #include "tests/net/death.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::event_loop_test {
 
 namespace {
 
@@ -132,4 +132,4 @@ TEST_CASE("a wait that fails ends the process") {
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::event_loop_test

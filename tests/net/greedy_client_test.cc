@@ -10,7 +10,7 @@
 #include "tests/net/echo_server.h"
 #include "tests/net/raw_client.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::greedy_client_test {
 
 namespace {
 
@@ -162,4 +162,4 @@ TEST_CASE("a long value counts for the clients that have not read it, and for no
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::greedy_client_test

@@ -17,7 +17,7 @@
 #include "tests/net/echo_server.h"
 #include "tests/net/raw_client.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::http_bounds_test {
 
 namespace {
 
@@ -379,4 +379,4 @@ TEST_CASE("a thousand idle connections cost no CPU, and stop ends them at once")
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::http_bounds_test

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace vesper::net_test {
+namespace vesper::net_test::http_reader_test {
 
 namespace {
 
@@ -97,4 +97,4 @@ TEST_CASE("the bytes after an upgrade request are left for the new protocol") {
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::http_reader_test

@@ -19,7 +19,7 @@
 #include "tests/net/echo_server.h"
 #include "tests/net/raw_client.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::http_replies_test {
 
 namespace {
 
@@ -211,4 +211,4 @@ TEST_CASE("a client that sends requests but reads no replies is closed at the li
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::http_replies_test

@@ -15,7 +15,7 @@
 #include "tests/net/echo_server.h"
 #include "tests/net/raw_client.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::http_server_test {
 
 namespace {
 
@@ -342,4 +342,4 @@ TEST_CASE("binding a port a second time fails with the reason") {
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::http_server_test

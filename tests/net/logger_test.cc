@@ -11,7 +11,7 @@
 #include "net/loop/file_descriptor.h"
 #include "tests/net/death.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::logger_test {
 
 TEST_SUITE_BEGIN("logger");
 
@@ -59,4 +59,4 @@ TEST_CASE("an unread terminal or pipe does not block the logger, and is used aga
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::logger_test

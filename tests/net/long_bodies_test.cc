@@ -16,7 +16,7 @@
 #include "tests/net/echo_server.h"
 #include "tests/net/raw_client.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::long_bodies_test {
 
 namespace {
 
@@ -214,4 +214,4 @@ TEST_CASE("a reply that does not need the body is sent before it, and closes the
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::long_bodies_test

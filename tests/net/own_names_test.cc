@@ -7,7 +7,7 @@
 
 #include "tests/net/counts.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::own_names_test {
 
 namespace {
 
@@ -58,4 +58,4 @@ TEST_CASE("a node refuses requests from pages of other sites") {
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::own_names_test

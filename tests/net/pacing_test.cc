@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace vesper::net_test {
+namespace vesper::net_test::pacing_test {
 
 namespace {
 
@@ -101,4 +101,4 @@ TEST_CASE("nothing waits once the load is light") {
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::pacing_test

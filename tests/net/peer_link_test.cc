@@ -18,7 +18,7 @@
 #include "tests/net/link_ends.h"
 #include "tests/net/raw_client.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::peer_link_test {
 
 namespace {
 
@@ -443,4 +443,4 @@ TEST_CASE("bytes that are not frames are refused, and the node is told of anothe
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::peer_link_test

@@ -16,7 +16,7 @@
 #include "net/loop/file_descriptor.h"
 #include "tests/net/temporary_directory.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::posix_disk_test {
 
 namespace {
 
@@ -279,4 +279,4 @@ TEST_CASE("a large file is read as it was written, and its empty parts use no me
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::posix_disk_test

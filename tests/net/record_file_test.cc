@@ -12,7 +12,7 @@
 #include "core/record/reader.h"
 #include "tests/net/temporary_directory.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::record_file_test {
 
 namespace {
 
@@ -114,4 +114,4 @@ TEST_SUITE("record_file") {
   }
 }
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::record_file_test

@@ -12,7 +12,7 @@
 #include "net/peers/ip_list.h"
 #include "net/peers/member_list.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::rest_members_test {
 
 namespace {
 
@@ -209,4 +209,4 @@ TEST_CASE("a node's file of members is read back, or refused with the reason") {
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::rest_members_test

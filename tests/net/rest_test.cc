@@ -10,7 +10,7 @@
 #include "net/http/json.h"
 #include "net/peers/ip_list.h"
 
-namespace vesper::net_test {
+namespace vesper::net_test::rest_test {
 
 namespace {
 
@@ -484,4 +484,4 @@ TEST_CASE("the error about a missing list file names the file") {
 
 TEST_SUITE_END();
 
-}  // namespace vesper::net_test
+}  // namespace vesper::net_test::rest_test

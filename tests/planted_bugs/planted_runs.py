@@ -16,8 +16,8 @@ import browser
 
 WORK = ROOT / "build-planted"
 COPY = WORK / "source"
-# At the same depth and with the same options as the builds of tests/suite.py, so that ccache has the objects of all
-# files that the patches do not change.
+# As in tests/suite.py, and at the same depth, so that ccache has the objects that the patches do not change.
+UNITY = ("-Dunity=on", "-Dunity_size=13")
 BUILD = COPY / "build"
 PROGRAM = BUILD / "apps" / "vesper-sim"
 FOLDERS = ("core", "sim", "net", "apps", "tests", "scenarios")
@@ -81,13 +81,15 @@ def apply(planted, *options):
          f"{planted.path.name} no longer applies: the patch", cwd=COPY)
 
 
+def configure(is_unity):
+    environment = {**({"CXX": "ccache g++"} if shutil.which("ccache") else {}), **os.environ}
+    again = ["--reconfigure"] if (BUILD / "build.ninja").exists() else []
+    options = UNITY if is_unity else ["-Dunity=off"]
+    must(["meson", "setup", *again, "-Ddebug=false", *options, BUILD, COPY], "meson setup", env=environment)
+
+
 def build():
-    if not (BUILD / "build.ninja").exists():
-        environment = dict(os.environ)
-        if "CXX" not in environment and shutil.which("ccache"):
-            environment["CXX"] = "ccache g++"
-        must(["meson", "setup", "-Ddebug=false", BUILD, COPY], "meson setup", env=environment)
-    must(["ninja", "-C", BUILD, "apps/vesper-sim"], "the build")
+    must(["ninja", "-C", BUILD, "apps/vesper-sim"], "the build", env={**os.environ, "CCACHE_BASEDIR": str(COPY)})
 
 
 def simulate(*arguments):

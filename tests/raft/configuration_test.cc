@@ -10,7 +10,7 @@
 #include "core/raft/quorum.h"
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::configuration_test {
 namespace {
 
 using vesper::testing::holds;
@@ -247,4 +247,4 @@ TEST_CASE("the stack of configurations follows the log") {
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::configuration_test

@@ -9,7 +9,7 @@
 #include "tests/raft/bench.h"
 #include "tests/raft/sentence.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::dissertation_members_test {
 namespace {
 
 constexpr Duration kBound = Duration::milliseconds(500);  // one minimum election timeout
@@ -488,4 +488,4 @@ TEST_CASE("a membership change ends the lease") {
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::dissertation_members_test

@@ -5,7 +5,7 @@
 #include "tests/raft/bench.h"
 #include "tests/raft/sentence.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::dissertation_test {
 namespace {
 
 // A leader of term 1. Entry 1, its no-op, is committed. Voter 2 lacks entry 2.
@@ -128,4 +128,4 @@ SENTENCE(
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::dissertation_test

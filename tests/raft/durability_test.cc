@@ -3,7 +3,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::durability_test {
 namespace {
 
 TEST_CASE("a candidate's own vote counts only when it is durable") {
@@ -397,4 +397,4 @@ TEST_CASE("a leader sends only messages of its durable term") {
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::durability_test

@@ -3,7 +3,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::limits_test {
 namespace {
 
 // A leader of three nodes. Peers 1 and 2 have its no-op.
@@ -249,4 +249,4 @@ TEST_CASE("the leader asks for lost appends once per heartbeat interval, however
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::limits_test

@@ -5,7 +5,7 @@
 #include "tests/raft/bench.h"
 #include "tests/raft/sentence.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::paper_snapshot_test {
 namespace {
 
 const SnapshotId kSnapshot{.last = {Term(2), Index(4)}, .bytes = 20, .checksum = 1};
@@ -130,4 +130,4 @@ SENTENCE(
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::paper_snapshot_test

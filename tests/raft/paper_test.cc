@@ -7,7 +7,7 @@
 #include "tests/raft/bench.h"
 #include "tests/raft/sentence.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::paper_test {
 namespace {
 
 SENTENCE(
@@ -447,4 +447,4 @@ SENTENCE(
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::paper_test

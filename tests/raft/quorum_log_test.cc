@@ -12,7 +12,7 @@
 #include "core/raft/quorum.h"
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::quorum_log_test {
 namespace {
 
 using vesper::testing::holds;
@@ -319,4 +319,4 @@ TEST_CASE("the leader asks about unanswered requests: a probe, or a window with 
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::quorum_log_test

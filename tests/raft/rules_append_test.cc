@@ -4,7 +4,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::rules_append_test {
 namespace {
 
 TEST_CASE("AppendEntries, receiver 2 to 5: check, truncate at a conflict, append, commit") {
@@ -268,4 +268,4 @@ TEST_CASE("leaders: a heartbeat's commit index is at most that peer's match inde
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::rules_append_test

@@ -7,7 +7,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::rules_doubt_test {
 namespace {
 
 constexpr Duration kBeat = Duration::milliseconds(50);
@@ -403,4 +403,4 @@ TEST_CASE("a transfer to a voter in doubt is refused, and the leader does not ch
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::rules_doubt_test

@@ -4,7 +4,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::rules_read_test {
 namespace {
 
 Duration ms(std::int64_t count) {
@@ -336,4 +336,4 @@ TEST_CASE("lease: a node that acknowledged a round withholds its vote, even in a
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::rules_read_test

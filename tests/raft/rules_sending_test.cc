@@ -4,7 +4,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::rules_sending_test {
 namespace {
 
 constexpr std::uint64_t kPiece = 10;
@@ -273,4 +273,4 @@ TEST_CASE("leaders: an entry is committed without the voter that gets a snapshot
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::rules_sending_test

@@ -4,7 +4,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::rules_server_test {
 namespace {
 
 enum class Role { kFollower, kPreCandidate, kCandidate, kLeader };
@@ -273,4 +273,4 @@ TEST_CASE("hard state is a barrier: nothing is sent until it is durable") {
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::rules_server_test

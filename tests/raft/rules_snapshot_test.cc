@@ -5,7 +5,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::rules_snapshot_test {
 namespace {
 
 constexpr std::uint64_t kPiece = 10;
@@ -383,4 +383,4 @@ TEST_CASE("restore: a leader refuses it, because its own log is newer than any s
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::rules_snapshot_test

@@ -4,7 +4,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::rules_transfer_test {
 namespace {
 
 constexpr Duration kBound = Duration::milliseconds(500);  // one minimum election timeout
@@ -337,4 +337,4 @@ TEST_CASE("transfer: voters that hear a leader still process a marked request by
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::rules_transfer_test

@@ -4,7 +4,7 @@
 
 #include "tests/raft/bench.h"
 
-namespace vesper::raft::testing {
+namespace vesper::raft::testing::rules_vote_test {
 namespace {
 
 TEST_CASE("RequestVote, receiver 1 and 2: one vote per term, for a log at least as up to date") {
@@ -316,4 +316,4 @@ TEST_CASE("check-quorum: a leader that hears no majority for an election timeout
 }
 
 }  // namespace
-}  // namespace vesper::raft::testing
+}  // namespace vesper::raft::testing::rules_vote_test

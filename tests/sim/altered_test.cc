@@ -8,7 +8,7 @@
 
 #include "tests/sim/three_nodes.h"
 
-namespace vesper::sim {
+namespace vesper::sim::altered_test {
 namespace {
 
 Instant at(std::int64_t milliseconds) {
@@ -53,4 +53,4 @@ TEST_CASE("two nodes that differ do not have to find out which is wrong while th
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::altered_test

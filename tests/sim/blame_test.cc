@@ -7,7 +7,7 @@
 
 #include "tests/sim/three_nodes.h"
 
-namespace vesper::sim {
+namespace vesper::sim::blame_test {
 namespace {
 
 // Three nodes that have run for four seconds, and the ledger of their faults.
@@ -160,4 +160,4 @@ TEST_CASE("a stopped clock is not an excuse") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::blame_test

@@ -7,7 +7,7 @@
 
 #include "tests/sim/three_nodes.h"
 
-namespace vesper::sim {
+namespace vesper::sim::budget_test {
 namespace {
 
 // Three nodes that have run for a while and have entries.
@@ -94,4 +94,4 @@ TEST_CASE("a node that refuses its damaged directory is spent") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::budget_test

@@ -10,7 +10,7 @@
 #include "sim/check/safety.h"
 #include "tests/sim/fed_checker.h"
 
-namespace vesper::sim {
+namespace vesper::sim::check_damage_test {
 namespace {
 
 using testing::entry;
@@ -209,4 +209,4 @@ TEST_CASE("a node may refuse its disk as damaged only if a fault damaged it") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::check_damage_test

@@ -7,7 +7,7 @@
 #include "sim/check/logs.h"
 #include "tests/sim/fed_checker.h"
 
-namespace vesper::sim {
+namespace vesper::sim::check_members_test {
 namespace {
 
 using testing::entry;
@@ -188,4 +188,4 @@ TEST_CASE("a wiped disk counts for a commit only if it had the entry") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::check_members_test

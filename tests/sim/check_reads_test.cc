@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace vesper::sim {
+namespace vesper::sim::check_reads_test {
 namespace {
 
 constexpr std::size_t kNodes = 5;
@@ -136,4 +136,4 @@ TEST_CASE("a read by lease is valid only if no later leader was elected before i
   }
 }
 
-}  // namespace vesper::sim
+}  // namespace vesper::sim::check_reads_test

@@ -9,7 +9,7 @@
 #include "sim/check/room.h"
 #include "tests/sim/fed_checker.h"
 
-namespace vesper::sim {
+namespace vesper::sim::check_room_test {
 namespace {
 
 using testing::entry;
@@ -79,4 +79,4 @@ TEST_CASE("on a full disk, entries leave room for votes and for a new leader's f
   }
 }
 
-}  // namespace vesper::sim
+}  // namespace vesper::sim::check_room_test

@@ -8,7 +8,7 @@
 #include "sim/check/terms.h"
 #include "tests/sim/fed_checker.h"
 
-namespace vesper::sim {
+namespace vesper::sim::check_safety_test {
 namespace {
 
 using testing::entry;
@@ -430,4 +430,4 @@ TEST_CASE("a put with the answer success was applied, a rejected one is never ap
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::check_safety_test

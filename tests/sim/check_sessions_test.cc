@@ -9,7 +9,7 @@
 #include "sim/check/sessions.h"
 #include "tests/sim/fed_checker.h"
 
-namespace vesper::sim {
+namespace vesper::sim::check_sessions_test {
 namespace {
 
 using kv::Verdict;
@@ -198,4 +198,4 @@ TEST_CASE("a client that follows the rules is refused only because its session h
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::check_sessions_test

@@ -13,7 +13,7 @@
 #include "tests/sim/fed_checker.h"
 #include "tests/sim/three_nodes.h"
 
-namespace vesper::sim {
+namespace vesper::sim::check_settled_test {
 namespace {
 
 using testing::entry;
@@ -327,4 +327,4 @@ TEST_CASE("the memory of the checkers does not grow with the run") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::check_settled_test

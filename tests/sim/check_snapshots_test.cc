@@ -9,7 +9,7 @@
 #include "sim/check/safety.h"
 #include "tests/sim/fed_checker.h"
 
-namespace vesper::sim {
+namespace vesper::sim::check_snapshots_test {
 namespace {
 
 using testing::entry;
@@ -158,4 +158,4 @@ TEST_CASE("damage that a node finds without a fault of its disk is a violation")
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::check_snapshots_test

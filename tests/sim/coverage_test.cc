@@ -8,7 +8,7 @@
 #include "sim/scenario/parser.h"
 #include "sim/scenario/runner.h"
 
-namespace vesper::sim {
+namespace vesper::sim::coverage_test {
 namespace {
 
 Marks marks_of(const std::string& text) {
@@ -170,4 +170,4 @@ TEST_CASE("the report adds up the runs, and names the marks that no run reached"
   CHECK(json.find("\"never_reached\": [\"cluster formed\"") != std::string::npos);
 }
 
-}  // namespace vesper::sim
+}  // namespace vesper::sim::coverage_test

@@ -10,7 +10,7 @@
 #include "sim/world/clock.h"
 #include "sim/world/disk.h"
 
-namespace vesper::sim {
+namespace vesper::sim::disk_faults_test {
 namespace {
 
 using storage::DiskBatch;
@@ -304,4 +304,4 @@ TEST_CASE("a clock never goes back, whatever is done to it, and meets its deadli
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::disk_faults_test

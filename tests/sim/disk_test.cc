@@ -12,14 +12,14 @@
 
 #include "tests/core/properties.h"
 
-namespace vesper::sim {
+namespace vesper::sim::disk_test {
 namespace {
 
 using storage::DiskBatch;
 using storage::DiskDone;
 using storage::DiskLane;
 using storage::DiskOp;
-using testing::holds;
+using vesper::testing::holds;
 
 constexpr std::uint64_t kSectors = 4;
 constexpr std::array kLosses = {CrashLoss::kKeep, CrashLoss::kLoseAll, CrashLoss::kLoseRandom,
@@ -332,4 +332,4 @@ TEST_CASE("a write inside a file needs free space only with copy-on-write") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::disk_test

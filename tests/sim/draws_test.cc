@@ -4,7 +4,7 @@
 
 #include "sim/world/log2.h"
 
-namespace vesper::sim {
+namespace vesper::sim::draws_test {
 namespace {
 
 RandomStream stream(std::uint64_t seed) {
@@ -85,4 +85,4 @@ TEST_CASE("exponential of a zero mean is zero") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::draws_test

@@ -8,7 +8,7 @@
 
 #include "core/base/random.h"
 
-namespace vesper::sim {
+namespace vesper::sim::event_queue_test {
 namespace {
 
 // An event in the list, with the order that the queue must have.
@@ -59,4 +59,4 @@ TEST_CASE("events are ordered by time, and events of the same time by creation")
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::event_queue_test

@@ -16,7 +16,7 @@
 #include "sim/scenario/serializer.h"
 #include "sim/search/explore/to_scenario.h"
 
-namespace vesper::sim::explore {
+namespace vesper::sim::explore::explore_test {
 namespace {
 
 bool always(const Coverage&) {
@@ -309,4 +309,4 @@ TEST_CASE("a search that is stopped reports that the space is not exhausted") {
 }
 
 }  // namespace
-}  // namespace vesper::sim::explore
+}  // namespace vesper::sim::explore::explore_test

@@ -7,7 +7,7 @@
 
 #include "tests/sim/fed_checker.h"
 
-namespace vesper::sim {
+namespace vesper::sim::history_checker_test {
 namespace {
 
 using testing::entry;
@@ -140,4 +140,4 @@ TEST_CASE("operations that no later operation can contradict are discarded") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::history_checker_test

@@ -10,10 +10,10 @@
 
 #include "tests/core/properties.h"
 
-namespace vesper::sim {
+namespace vesper::sim::history_test {
 namespace {
 
-using testing::holds;
+using vesper::testing::holds;
 
 // Text with characters that JSON must escape, and with some non-ASCII characters.
 std::string any_text() {
@@ -184,4 +184,4 @@ TEST_CASE("a time that does not fit into an Instant is refused") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::history_test

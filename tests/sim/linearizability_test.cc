@@ -16,11 +16,11 @@
 #include "sim/check/witness.h"
 #include "tests/core/properties.h"
 
-namespace vesper::sim {
+namespace vesper::sim::linearizability_test {
 namespace {
 
 using Verdict = Linearizability::Verdict;
-using testing::holds;
+using vesper::testing::holds;
 
 Instant at(std::int64_t nanoseconds) {
   return Instant::from_nanoseconds(nanoseconds);
@@ -474,4 +474,4 @@ TEST_CASE("a put that is in the log twice, or was successful but is not in it, i
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::linearizability_test

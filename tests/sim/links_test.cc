@@ -13,7 +13,7 @@
 #include "sim/world/tamper.h"
 #include "sim/world/world.h"
 
-namespace vesper::sim {
+namespace vesper::sim::links_test {
 namespace {
 
 constexpr Duration kSecond = Duration::seconds(1);
@@ -295,4 +295,4 @@ TEST_CASE("a client whose requests are all lost changes nothing") {
   CHECK(world.view(*world.leader()).keys == 0);
 }
 
-}  // namespace vesper::sim
+}  // namespace vesper::sim::links_test

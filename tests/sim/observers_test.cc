@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace vesper::sim {
+namespace vesper::sim::observers_test {
 namespace {
 
 std::string calls;
@@ -54,4 +54,4 @@ TEST_CASE("add_all puts the new observers after the existing ones") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::observers_test

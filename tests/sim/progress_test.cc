@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace vesper::sim {
+namespace vesper::sim::progress_test {
 namespace {
 
 Instant at(std::int64_t milliseconds) {
@@ -224,4 +224,4 @@ TEST_CASE("a violation contains the time at which it was found") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::progress_test

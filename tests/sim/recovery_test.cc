@@ -7,7 +7,7 @@
 
 #include "tests/sim/three_nodes.h"
 
-namespace vesper::sim {
+namespace vesper::sim::recovery_test {
 namespace {
 
 Recovery recovery_of(const std::string& steps) {
@@ -82,4 +82,4 @@ TEST_CASE("with a single run, every percentile is its time") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::recovery_test

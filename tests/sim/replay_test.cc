@@ -16,11 +16,11 @@
 #include "tests/core/properties.h"
 #include "tests/storage/memory_disk.h"
 
-namespace vesper::sim {
+namespace vesper::sim::replay_test {
 namespace {
 
-using testing::MemoryDisk;
-using testing::MemoryRoom;
+using vesper::testing::MemoryDisk;
+using vesper::testing::MemoryRoom;
 
 constexpr std::uint32_t kNodes = 3;
 constexpr std::size_t kRoom = 16 * 1024 * 1024;
@@ -253,7 +253,7 @@ TEST_CASE("the replay of a node does the same as the node, from its first start 
   CHECK(replayed.requests > 300);
   CHECK(replayed.frames > 300);
   CHECK(replayed.completions > 100);
-  testing::count("turns replayed", replayed.turns);
+  vesper::testing::count("turns replayed", replayed.turns);
 }
 
 TEST_CASE("the recording of a later life contains what the node read from its directory") {
@@ -346,7 +346,7 @@ TEST_CASE("a recording that is cut off anywhere replays up to its last complete 
     CHECK_FALSE(result.value().damage.has_value());
     CHECK_FALSE(result.value().has_ended);
     most = std::max(most, result.value().turns);
-    testing::count("cuts replayed", 1);
+    vesper::testing::count("cuts replayed", 1);
   }
   CHECK(most > 1000);
 }
@@ -435,4 +435,4 @@ TEST_CASE("an incomplete last turn is replayed only on request") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::replay_test

@@ -1,6 +1,5 @@
 // Every scenario in the folder passes, gives the same hash twice, and is the same after it is
 // written and read back. And it can fail: each expectation, made wrong, fails the run.
-#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -18,7 +17,7 @@
 #include "sim/scenario/runner.h"
 #include "sim/scenario/serializer.h"
 
-namespace vesper::sim {
+namespace vesper::sim::scenario_files_test {
 namespace {
 
 std::vector<std::string> files() {
@@ -206,4 +205,4 @@ TEST_CASE("leases are safe up to the configured clock drift, and not far beyond 
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::scenario_files_test

@@ -1,6 +1,5 @@
 // The scenario language: which errors it reports and where, what it means, and that a scenario is
 // the same after it is written and read back.
-#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include <doctest/doctest.h>
 
 #include <fmt/format.h>
@@ -13,7 +12,7 @@
 #include "sim/scenario/serializer.h"
 #include "sim/scenario/text.h"
 
-namespace vesper::sim {
+namespace vesper::sim::scenario_language_test {
 namespace {
 
 constexpr const char* kHead = "version = 1\nname = \"a\"\n";
@@ -448,4 +447,4 @@ TEST_CASE("durations and rates read back exactly") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::scenario_language_test

@@ -1,6 +1,5 @@
 // Scenarios with faults of links, frames and exact moments: what they mean, what is refused,
 // writing and reading them back, and shrinking.
-#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include <doctest/doctest.h>
 
 #include <fmt/format.h>
@@ -16,7 +15,7 @@
 #include "sim/scenario/trace.h"
 #include "sim/search/shrink_parts.h"
 
-namespace vesper::sim {
+namespace vesper::sim::scenario_links_test {
 namespace {
 
 constexpr const char* kHead = "version = 1\nname = \"a\"\n";
@@ -356,4 +355,4 @@ delay = "3ms"
   CHECK(!scenario.clients.front().delay);
 }
 
-}  // namespace vesper::sim
+}  // namespace vesper::sim::scenario_links_test

@@ -1,6 +1,5 @@
 // What scenarios do in a run: delays of single messages, overrides of drawn values, and
 // expectations that are never checked.
-#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include <doctest/doctest.h>
 
 #include <set>
@@ -11,7 +10,7 @@
 #include "sim/scenario/runner.h"
 #include "sim/scenario/script.h"
 
-namespace vesper::sim {
+namespace vesper::sim::scenario_meaning_test {
 namespace {
 
 Scenario scenario_of(const std::string& body) {
@@ -165,4 +164,4 @@ TEST_CASE("a step that changed nothing is reported") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::scenario_meaning_test

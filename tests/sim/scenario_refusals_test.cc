@@ -1,6 +1,5 @@
 // What the scenario language refuses: values beyond their bounds, logs that Raft cannot produce,
 // puts that a checker cannot tell apart, and settings without effect.
-#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include <doctest/doctest.h>
 
 #include <fmt/format.h>
@@ -10,7 +9,7 @@
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/parser.h"
 
-namespace vesper::sim {
+namespace vesper::sim::scenario_refusals_test {
 namespace {
 
 constexpr const char* kHead = "version = 1\nname = \"a\"\n";
@@ -272,4 +271,4 @@ TEST_CASE("an empty text is an error in line 1") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::scenario_refusals_test

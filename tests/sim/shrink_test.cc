@@ -1,5 +1,4 @@
 // Shrinking of scenarios. Nothing is run: each test says which scenarios fail.
-#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include "sim/search/shrink.h"
 
 #include <doctest/doctest.h>
@@ -12,7 +11,7 @@
 #include "sim/scenario/serializer.h"
 #include "sim/search/shrink_parts.h"
 
-namespace vesper::sim {
+namespace vesper::sim::shrink_test {
 namespace {
 
 using Fails = std::function<bool(const Scenario&)>;
@@ -228,4 +227,4 @@ TEST_CASE("times are rounded to the nearest unit, and steps without a time do no
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::shrink_test

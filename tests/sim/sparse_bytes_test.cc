@@ -8,7 +8,7 @@
 
 #include "core/base/random.h"
 
-namespace vesper::sim {
+namespace vesper::sim::sparse_bytes_test {
 namespace {
 
 TEST_CASE("sparse bytes read as zeros where nothing was written, and as written elsewhere") {
@@ -39,4 +39,4 @@ TEST_CASE("sparse bytes read as zeros where nothing was written, and as written 
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::sparse_bytes_test

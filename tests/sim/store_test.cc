@@ -6,7 +6,7 @@
 #include "sim/check/store_model.h"
 #include "sim/world/calls.h"
 
-namespace vesper::sim {
+namespace vesper::sim::store_test {
 namespace {
 
 using Bytes = std::vector<std::byte>;
@@ -344,4 +344,4 @@ TEST_CASE("an operation with any byte changed is refused, or can be carried out"
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::store_test

@@ -7,7 +7,7 @@
 
 #include "sim/world/world.h"
 
-namespace vesper::sim {
+namespace vesper::sim::world_nodes_test {
 namespace {
 
 constexpr Duration kSecond = Duration::seconds(1);
@@ -181,4 +181,4 @@ TEST_CASE("a node that stops because it was removed does not stop again for anot
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::world_nodes_test

@@ -17,10 +17,10 @@
 #include "sim/world/links.h"
 #include "tests/core/properties.h"
 
-namespace vesper::sim {
+namespace vesper::sim::world_test {
 namespace {
 
-using testing::holds;
+using vesper::testing::holds;
 
 constexpr Duration kSecond = Duration::seconds(1);
 
@@ -422,4 +422,4 @@ TEST_CASE("an interceptor holds frames back until they are released") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::world_test

@@ -19,7 +19,7 @@
 #include "tests/storage/log_history.h"
 #include "tests/storage/still_world.h"
 
-namespace vesper::storage {
+namespace vesper::storage::data_directory_test {
 namespace {
 
 using testing::FrozenDisk;
@@ -213,4 +213,4 @@ TEST_CASE("a node in doubt votes for a leader that campaigns again, unless it ma
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::data_directory_test

@@ -16,7 +16,7 @@
 #include "core/storage/wal_format.h"
 #include "core/store/command.h"
 
-namespace vesper::storage {
+namespace vesper::storage::fixture_test {
 namespace {
 
 using testing::fixture_directory;
@@ -204,4 +204,4 @@ TEST_CASE("a node continues a doubt of format 2") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::fixture_test

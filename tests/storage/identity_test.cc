@@ -10,7 +10,7 @@
 #include "core/storage/wal.h"
 #include "tests/storage/log_history.h"
 
-namespace vesper::storage {
+namespace vesper::storage::identity_test {
 namespace {
 
 using testing::MemoryDisk;
@@ -205,4 +205,4 @@ TEST_CASE("a crash during forming leaves a formed directory with a log, or an un
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::identity_test

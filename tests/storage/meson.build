@@ -5,10 +5,16 @@ storage_testing = declare_dependency(
     include_directories: root, dependencies: [core], override_options: ['unity=off']),
   dependencies: [core, test_main])
 
-foreach name : ['identity', 'wal', 'wal_cut', 'wal_flip', 'wal_forged', 'wal_random', 'wal_removed', 'wal_repair', 'wal_salvage',
-    'wal_space', 'wal_visitor', 'restoration', 'snapshots', 'snapshot_format', 'data_directory', 'fixture', 'versions']
-  test(name,
-    executable(name + '_test', name + '_test.cc', dependencies: storage_testing, override_options: test_code),
+names = ['data_directory', 'fixture', 'identity', 'restoration', 'snapshot_format', 'snapshots', 'versions', 'wal',
+         'wal_cut', 'wal_flip', 'wal_forged', 'wal_random', 'wal_removed', 'wal_repair', 'wal_salvage', 'wal_space',
+         'wal_visitor']
+sources = []
+foreach name : names
+  sources += name + '_test.cc'
+endforeach
+storage_test = executable('storage_test', sources, dependencies: storage_testing, override_options: test_code)
+foreach name : names
+  test('storage_' + name, storage_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'storage', timeout: 600, env: property_env)
 endforeach
 

@@ -13,7 +13,7 @@
 #include "tests/storage/log_history.h"
 #include "tests/storage/memory_disk.h"
 
-namespace vesper::node {
+namespace vesper::node::restoration_test {
 namespace {
 
 constexpr ClusterId kOld(0x1111);
@@ -121,4 +121,4 @@ TEST_CASE("a restored log begins after the snapshot, in its term and without a v
 }
 
 }  // namespace
-}  // namespace vesper::node
+}  // namespace vesper::node::restoration_test

@@ -10,7 +10,7 @@
 #include "core/base/hash.h"
 #include "tests/core/properties.h"
 
-namespace vesper::storage {
+namespace vesper::storage::snapshot_format_test {
 namespace {
 
 std::uint64_t faults = 0;
@@ -304,4 +304,4 @@ TEST_CASE("the number of faults") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::snapshot_format_test

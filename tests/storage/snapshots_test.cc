@@ -10,7 +10,7 @@
 #include "core/store/command.h"
 #include "tests/storage/memory_disk.h"
 
-namespace vesper::node {
+namespace vesper::node::snapshots_test {
 namespace {
 
 using storage::DiskLane;
@@ -143,4 +143,4 @@ TEST_CASE("a discarded snapshot is removed, even while the node makes another on
 }
 
 }  // namespace
-}  // namespace vesper::node
+}  // namespace vesper::node::snapshots_test

@@ -13,7 +13,7 @@
 #include "core/storage/wal_format.h"
 #include "tests/storage/fixture.h"
 
-namespace vesper::storage {
+namespace vesper::storage::versions_test {
 namespace {
 
 using testing::MemoryDisk;
@@ -187,4 +187,4 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::versions_test

@@ -12,7 +12,7 @@
 #include "tests/core/properties.h"
 #include "tests/storage/sample_log.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_cut_test {
 namespace {
 
 using testing::FrozenDisk;
@@ -345,4 +345,4 @@ TEST_CASE("the number of cuts") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_cut_test

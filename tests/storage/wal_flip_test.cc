@@ -7,7 +7,7 @@
 #include "tests/core/properties.h"
 #include "tests/storage/sample_log.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_flip_test {
 namespace {
 
 using testing::FrozenDisk;
@@ -198,4 +198,4 @@ TEST_CASE("the number of flips") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_flip_test

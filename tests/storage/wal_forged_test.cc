@@ -6,7 +6,7 @@
 #include "core/storage/wal_format.h"
 #include "tests/storage/log_history.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_forged_test {
 namespace {
 
 using raft::HardState;
@@ -145,4 +145,4 @@ TEST_CASE("a mark with the wrong group offset is reported") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_forged_test

@@ -7,7 +7,7 @@
 #include "tests/core/properties.h"
 #include "tests/storage/log_history.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_random_test {
 namespace {
 
 using testing::History;
@@ -130,4 +130,4 @@ TEST_CASE("there were torn tails") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_random_test

@@ -12,7 +12,7 @@
 #include "tests/core/properties.h"
 #include "tests/storage/sample_log.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_removed_test {
 namespace {
 
 using testing::entry_of;
@@ -489,4 +489,4 @@ TEST_CASE("the number of faults") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_removed_test

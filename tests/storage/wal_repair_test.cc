@@ -11,7 +11,7 @@
 #include "tests/core/properties.h"
 #include "tests/storage/sample_log.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_repair_test {
 namespace {
 
 using testing::FrozenDisk;
@@ -263,4 +263,4 @@ TEST_CASE("a crash while a damaged empty segment is made again leaves no gap") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_repair_test

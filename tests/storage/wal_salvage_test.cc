@@ -10,7 +10,7 @@
 #include "tests/core/properties.h"
 #include "tests/storage/sample_log.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_salvage_test {
 namespace {
 
 using testing::FrozenDisk;
@@ -330,4 +330,4 @@ TEST_CASE("if a truncation is lost, the old entries are not joined to a newer sn
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_salvage_test

@@ -8,7 +8,7 @@
 #include "tests/storage/log_history.h"
 #include "tests/storage/memory_disk.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_space_test {
 namespace {
 
 using testing::entry_of;
@@ -344,4 +344,4 @@ TEST_CASE("a log that starts on a full disk limits its writes before it asks for
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_space_test

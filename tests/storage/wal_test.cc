@@ -10,7 +10,7 @@
 #include "core/base/limits.h"
 #include "tests/storage/sample_log.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_test {
 namespace {
 
 using testing::entry_of;
@@ -489,4 +489,4 @@ TEST_CASE("a misplaced group of this log is reported, not read, with or without 
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_test

@@ -9,7 +9,7 @@
 #include "tests/storage/log_history.h"
 #include "tests/storage/memory_disk.h"
 
-namespace vesper::storage {
+namespace vesper::storage::wal_visitor_test {
 namespace {
 
 using testing::History;
@@ -91,4 +91,4 @@ TEST_CASE("a visitor gets only records before the damage") {
 }
 
 }  // namespace
-}  // namespace vesper::storage
+}  // namespace vesper::storage::wal_visitor_test
