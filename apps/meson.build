@@ -1,6 +1,7 @@
-# Generated again when a source that it hashes changes.
-source_id = custom_target('source_id', output: 'source_id.cc', depfile: 'source_id.d',
-  command: [files('source-id'), '@OUTPUT@', '@DEPFILE@'])
+# Generated again when a source that it hashes changes. A library, so that a unity build compiles nothing else again.
+source_id = static_library('source_id', include_directories: root,
+  sources: custom_target('source_id.cc', output: 'source_id.cc', depfile: 'source_id.d',
+    command: [files('source-id'), '@OUTPUT@', '@DEPFILE@']))
 vesper_sim = executable('vesper-sim',
   'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/explore.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
   'vesper-sim/junit.cc', 'vesper-sim/main.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc', 'vesper-sim/plan.cc',
@@ -8,7 +9,7 @@ vesper_sim = executable('vesper-sim',
   'vesper-sim/result.cc', 'vesper-sim/run.cc', 'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc',
   'vesper-sim/shrink.cc', 'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc',
   'vesper-sim/words.cc',
-  source_id,
+  link_with: source_id,
   include_directories: root, dependencies: [sim, cli11, rapidjson], install: true)
 # playground/build compiles it to WebAssembly. This build only checks that it still fits the simulator.
 static_library('playground', 'playground/simulator.cc', dependencies: [sim, rapidjson])
@@ -29,6 +30,6 @@ if get_option('b_sanitize') == 'none'
 endif
 vesperd = executable('vesperd',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/options.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
-  'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', source_id,
+  'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', link_with: source_id,
   dependencies: [allocator, net, httplib, openssl, cli11, rapidjson, systemd], install: true)
 subdir('packaging')

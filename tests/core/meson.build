@@ -11,7 +11,8 @@ sources = []
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-core_test = executable('core_test', sources, dependencies: [core, test_main], override_options: test_code)
+cases = static_library('core_cases', sources, dependencies: [core, test_main], override_options: test_code)
+core_test = executable('core_test', link_whole: [core_lib, cases], dependencies: [core, test_main])
 foreach name : names
   test('core_' + name, core_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'core', timeout: 60, env: property_env)

@@ -6,7 +6,8 @@ sources = ['bench.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-raft_test = executable('raft_test', sources, dependencies: [core, test_main], override_options: test_code)
+cases = static_library('raft_cases', sources, dependencies: [core, test_main], override_options: test_code)
+raft_test = executable('raft_test', link_whole: [core_lib, cases], dependencies: [core, test_main])
 foreach name : names
   test('raft_' + name, raft_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'raft', timeout: 60, env: property_env)

@@ -11,7 +11,8 @@ sources = ['../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-sim_test = executable('sim_test', sources, dependencies: [sim, test_main, rapidjson], override_options: test_code)
+cases = static_library('sim_cases', sources, dependencies: [sim, test_main, rapidjson], override_options: test_code)
+sim_test = executable('sim_test', link_whole: [core_lib, sim_lib, cases], dependencies: [sim, test_main, rapidjson])
 foreach name : names
   test('sim_' + name, sim_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'sim', timeout: 300, env: sim_env, priority: name == 'scenario_files' ? 2 : 0)

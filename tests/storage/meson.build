@@ -12,7 +12,8 @@ sources = []
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-storage_test = executable('storage_test', sources, dependencies: storage_testing, override_options: test_code)
+cases = static_library('storage_cases', sources, dependencies: storage_testing, override_options: test_code)
+storage_test = executable('storage_test', link_whole: [core_lib, cases], dependencies: storage_testing)
 foreach name : names
   test('storage_' + name, storage_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'storage', timeout: 600, env: property_env)
