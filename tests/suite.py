@@ -9,14 +9,15 @@ If a test fails, the others still run, but the exit status is 1. The report befo
 have counted; a count that is missing or zero is a failure too."""
 
 import argparse
-import concurrent.futures
 import json
 import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
+import threading
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -85,11 +86,11 @@ class Build:
         return sorted(str(pathlib.Path(target["filename"][0]).relative_to(self.folder))
                       for target in listed["targets"] if target["id"] in chosen)
 
-    def make(self, jobs, launcher=()):
-        if not self.configure():
-            return None
-        command = [*launcher, "ninja", "-C", self.folder, f"-j{jobs}", *self.programs, *self.tests_of(self.suites)]
-        return run(command, f"{self.name}: build", self.environment)
+    def command(self, jobs):
+        return ["ninja", "-C", self.folder, f"-j{jobs}", *self.programs, *self.tests_of(self.suites)]
+
+    def make(self, jobs):
+        return self.configure() and run(self.command(jobs), f"{self.name}: build", self.environment)
 
     def program(self, name):
         return self.folder / "apps" / name
@@ -122,15 +123,56 @@ class Build:
         return re.findall(r"^counts: ([^:]+): (\d+)(.*)$", log, re.MULTILINE)
 
 
+class IdleBuilder:
+    """Makes builds, one after another, with idle CPU time. There is a lot of it while tests wait for the timers of a
+    cluster, or use one core."""
+
+    PATIENCE = 400  # seconds; a busy machine may have no idle time at all
+
+    def __init__(self, builds, jobs):
+        self.jobs = jobs
+        self.over = {build: threading.Event() for build in builds}
+        self.lock = threading.Lock()
+        self.ninja = None
+        self.is_stopped = False
+        commands = {build: build.configure() and build.command(jobs) for build in builds}
+        threading.Thread(target=self.work, args=[commands], daemon=True).start()
+
+    def work(self, commands):
+        for build, command in commands.items():
+            with self.lock:
+                if command and not self.is_stopped:
+                    self.ninja = subprocess.Popen(["chrt", "--idle", "0", *command], env=build.environment,
+                                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            if self.ninja:
+                self.ninja.wait()
+            self.over[build].set()
+
+    def stop(self):
+        with self.lock:
+            self.is_stopped = True
+            if self.ninja:
+                self.ninja.send_signal(signal.SIGINT)
+                self.ninja.wait()
+
+    def finish(self, build):
+        """Builds the rest, and shows errors."""
+        began = time.monotonic()
+        if not self.over[build].wait(self.PATIENCE):
+            self.stop()
+        return build.configure() and run(build.command(self.jobs), f"{build.name}: rest of the build",
+                                         build.environment, began)
+
+
 def say(is_good, text, began):
     print(f"{'ok    ' if is_good else 'FAILED'} {text} ({time.monotonic() - began:.0f} s)", flush=True)
 
 
-def run(command, what, environment=None, **options):
+def run(command, what, environment=None, began=None):
     """Runs a command. Prints the end of its output if it fails."""
-    began = time.monotonic()
+    began = began or time.monotonic()
     done = subprocess.run(command, env=environment, cwd=ROOT, text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, check=False, **options)
+                          stderr=subprocess.STDOUT, check=False)
     say(done.returncode == 0, what, began)
     if done.returncode != 0:
         print(done.stdout[-6000:], flush=True)
@@ -243,24 +285,21 @@ def thread_sanitizer(build, usual_build, report):
 
 
 def in_all_builds(build, arguments, report):
-    """The other builds are made with idle CPU time, of which there is a lot while tests wait for the timers of a
-    cluster, or use one core."""
     jobs, others = arguments.jobs, other_builds(arguments.each_file)
     *compared, address, thread = others
-    builder = concurrent.futures.ThreadPoolExecutor(1)
-    made = {other: builder.submit(other.make, jobs, ["chrt", "--idle", "0"]) for other in others}
+    builder = IdleBuilder(others, jobs)
     try:
         usual(build, jobs, report, arguments.engines)
         planted(report)
-        if all([step(report, made[other].result()) for other in compared]):
+        if all([step(report, builder.finish(other)) for other in compared]):
             verify([build, *compared], report)
             compare_hunts([build, *compared], jobs, report)
-        good = step(report, made[address].result()) and address.test(address.suites, jobs, report)
+        good = step(report, builder.finish(address)) and address.test(address.suites, jobs, report)
         report.add(f"ASan+UBSan: {'clean' if good else 'FAILED'} over {', '.join(address.suites)}")
-        good = step(report, made[thread].result()) and thread_sanitizer(thread, build, report)
+        good = step(report, builder.finish(thread)) and thread_sanitizer(thread, build, report)
         report.add(f"TSan: {'clean' if good else 'FAILED'} over net and a cluster of five")
     finally:
-        builder.shutdown(cancel_futures=True)
+        builder.stop()
 
 
 def main():
