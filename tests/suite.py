@@ -36,12 +36,16 @@ WIDE_UNITY = ("-Dunity=on", "-Dunity_size=52")
 LABELS = ("rule tables", "paper sentences", "properties", "log cuts", "log flips", "torn tails", "raw-socket probes",
           "idle connections", "real-cluster tests", "shard files refused", "include arrows")
 
+# A line in the output of a failed test that tells where or why it failed.
+CAUSE = r'^(?:FAIL.*|ERROR.*|SUMMARY.*|  File ".*_test.py".*|[\w.]*(?:Error|Failure|Expired)\b.*|.*: (?:FATAL )?ERROR: .*)$'
+
 
 class Report:
     def __init__(self):
         self.passed = 0
         self.failed = 0
         self.lines = []
+        self.failures = []
 
     def add(self, text):
         self.lines.append(text)
@@ -116,7 +120,16 @@ class Build:
         say(failed == 0, f"{self.name}: {passed} test programs of {', '.join(suites or only)}", began)
         if failed:
             print(done.stdout[-6000:], flush=True)
+            report.failures += self.failures()
         return failed == 0
+
+    def failures(self):
+        """For each failed test program, its name and the last lines that tell why."""
+        for line in (self.folder / "meson-logs" / "testlog.json").read_text(errors="replace").splitlines():
+            test = json.loads(line)
+            if test["result"] != "OK":
+                causes = re.findall(CAUSE, test["stdout"] + test.get("stderr", ""), re.MULTILINE)[-6:]
+                yield "\n    ".join([f"{self.name}: {test['name']}: {test['result']}", *(each[:300] for each in causes)])
 
     def counts(self):
         log = (self.folder / "meson-logs" / "testlog.txt").read_text(errors="replace")
@@ -128,6 +141,10 @@ class IdleBuilder:
     cluster, or use one core."""
 
     PATIENCE = 400  # seconds; a busy machine may have no idle time at all
+    # Linux first shares the CPUs between sessions (sched(7), "autogroup"), and each test is one. So without an idle
+    # session of its own, the builder would get as much as a whole cluster.
+    IDLY = ("setsid", "setpriv", "--pdeathsig", "INT", "sh", "-c",
+            'echo 19 >/proc/self/autogroup; exec chrt --idle 0 "$@"', "sh")
 
     def __init__(self, builds, jobs):
         self.jobs = jobs
@@ -142,7 +159,7 @@ class IdleBuilder:
         for build, command in commands.items():
             with self.lock:
                 if command and not self.is_stopped:
-                    self.ninja = subprocess.Popen(["chrt", "--idle", "0", *command], env=build.environment,
+                    self.ninja = subprocess.Popen([*self.IDLY, *command], env=build.environment,
                                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             if self.ninja:
                 self.ninja.wait()
@@ -322,6 +339,8 @@ def main():
     print(f"\nreport ({time.monotonic() - began:.0f} s)")
     for line in report.lines:
         print(f"  {line}")
+    for failure in report.failures:
+        print(f"  FAILED {failure}")
     print(f"{report.passed} passed, {report.failed} failed", flush=True)
     return 0 if report.failed == 0 and report.passed > 0 else 1
 

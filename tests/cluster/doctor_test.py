@@ -27,18 +27,18 @@ def examine(cluster, place):
     return found
 
 
-def remedy_for(cluster, problem, place=None):
+def remedy_for(cluster, problem, place=None, remedy=""):
+    """Asks several times, because a fault may need a moment to show."""
     for _ in range(8):
         found = examine(cluster, place or members.at(cluster))
-        for each, remedy in found.items():
-            if problem in each:
-                return remedy
-    return check(False, f"the doctor does not say {problem!r}, but {found}")
+        for each, said in found.items():
+            if problem in each and remedy in said:
+                return said
+    return check(False, f"the doctor does not say {problem!r} and {remedy!r}, but {found}")
 
 
 def advises(cluster, problem, remedy, place=None):
-    said = remedy_for(cluster, problem, place)
-    check(remedy in said, f"the remedy for {problem!r}: {said}")
+    remedy_for(cluster, problem, place, remedy)
 
 
 def obey(cluster, remedy, **words):
@@ -170,10 +170,12 @@ def a_disk_is_slow(programs):
         cluster.terminate(node)
         cluster.start(node, *CALM, data_dir=shutil.move(cluster.data_dir(node), f"{cluster.dir}/ssd"))
         members.caught_up(cluster, node)
-        for number in range(30):
-            cluster.put_done("more", number)
-        slow = re.findall(r"The disk of n(\d) is slow", " ".join(examine(cluster, members.at(cluster))))
-        check(slow != [str(node)], "its disk is still slower than the others")
+
+        def is_like_the_others():
+            for number in range(30):
+                cluster.put_done("more", number)
+            return re.findall(r"The disk of n(\d) is slow", " ".join(examine(cluster, members.at(cluster)))) != [str(node)]
+        wait_for(is_like_the_others, 20, "its disk is no slower than the others")
 
 
 def a_member_lags(programs):
