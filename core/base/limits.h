@@ -33,6 +33,9 @@ inline constexpr std::uint64_t kStoreMemory = std::uint64_t{4} << 30;
 inline constexpr std::uint64_t kHistoryMemory = 256 * 1024 * 1024;
 // Keys that one turn writes, and reads. The rest follows in later turns.
 inline constexpr std::uint64_t kSliceKeys = 1024;
+// Of the changes that may overtake a large delete, and of what they replace. Until it is swept,
+// they cannot be compacted; then one turn lists them all.
+inline constexpr std::uint64_t kUnlistedMemory = 16 * 1024 * 1024;
 // Records in the ranges of one answer. More: the client is told that the outcome is unknown.
 inline constexpr std::size_t kAnswerRecords = 16 * 1024 * 1024;
 // Reads of many keys that are in progress at the same time. Full: the others wait.

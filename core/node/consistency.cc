@@ -130,6 +130,7 @@ void StateCheck::propose_check_point(Instant now) {
   const NodeConfig& config = running_.node().config();
   storage::Wal& wal = running_.wal();
   if (!running_.raft().is_leader() || now < next_check_point_) return;
+  if (running_.machine().store().keys().is_sweeping()) return;  // writes would wait behind it
   next_check_point_ = now + config.check_interval;
   if (running_.applied() == consistency_.last()) return;
   if (wal.pending_bytes() > config.unwritten_bytes_max) return;

@@ -110,7 +110,8 @@ struct NodeEvent {
 // The result of applying one entry.
 struct Applied {
   kv::Verdict verdict = kv::Verdict::kNone;
-  std::uint64_t state_hash = 0;  // of store and sessions, after this entry
+  // Of store and sessions, after this entry. It is not known while deleted keys are swept.
+  std::optional<std::uint64_t> state_hash;
 };
 
 // The simulator's checkers and traces and the runtime's log lines are observers. Override only the

@@ -6,7 +6,7 @@ namespace vesper::node {
 
 namespace {
 
-// Nobody waits for the memory of compacted history, so an idle node frees it at leisure.
+// An idle node frees compacted history at leisure, and so it sweeps if nobody waits for that.
 constexpr Duration kFreeingPause = Duration::milliseconds(1);
 
 raft::RaftConfig raft_config(const NodeConfig& config, const Random& random,
@@ -228,10 +228,14 @@ void Running::apply_committed() {
   machine_.free(oldest_revision(), freeing);
 }
 
-// False: the work is used up, and the entry is not done.
+// False: the entry is not done. The work is used up, or it waits for a sweep.
 bool Running::apply(const raft::Entry& entry, kv::Work& work) {
   VESPER_CHECK(entry.index() == applied_.next());
   const auto& [origin, lease] = machine_.last_call();
+  if (!machine_.is_busy() && !machine_.is_settled() &&
+      (snapshots_.is_postponed() || !machine_.may_begin(entry.payload()))) {
+    return false;
+  }
   kv::Verdict verdict = kv::Verdict::kNone;
   if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
     // An invalid command changes nothing, on any node. Only a foreign peer can propose one.
@@ -261,21 +265,26 @@ void Running::on_applied(const raft::Entry& entry, kv::Verdict verdict) {
   snapshots_.on_applied(entry, raft_, machine_);
   NodeView& view = node_.last_view();
   look_at_machine(view);
-  node_.environment().observer.on_applied(view, entry, {verdict, view.state_hash});
+  const auto hash = machine_.is_settled() ? std::optional(view.state_hash) : std::nullopt;
+  node_.environment().observer.on_applied(view, entry, {verdict, hash});
   node_.waiters().on_applied(entry.position(), verdict);
 }
 
 void Running::work_on_store(Instant now) {
   const StoreOptions& options = node_.config().store;
   expire_calls(now);
+  // If so, one more turn follows its end, for a snapshot that has waited.
+  const bool sweeps = machine_.store().keys().is_sweeping();
+  const bool hurries = sweeps && (!unapplied_.empty() || watches_.has_streams());
+  machine_.sweep(kv::Work(hurries ? options.slice_keys : options.slice_keys / 8 + 1));
   const bool has_reads = reads_.serve();
   const bool has_watches = watches_.serve(now);
   watches_.expire(now);
   const bool has_leases = lease_timers_.serve(now);
   kv::Work work(options.slice_keys / 16 + 1);
   const bool has_garbage = machine_.free(oldest_revision(), work);
-  next_slice_ = has_garbage ? now + kFreeingPause : Instant::never();
-  if (has_reads || has_watches || has_leases || !unapplied_.empty())
+  next_slice_ = has_garbage || sweeps ? now + kFreeingPause : Instant::never();
+  if (has_reads || has_watches || has_leases || hurries || !unapplied_.empty())
     next_slice_ = now + options.slice_pause;
 }
 

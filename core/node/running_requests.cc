@@ -52,7 +52,8 @@ void Running::take(RequestId id, const Put& put) {
   if (!may_serve(id)) return;
   const kv::Store& store = machine_.store();
   const std::uint64_t most = node_.config().store.memory_max;
-  if (store.memory() + limits::kOperationBytes > most) {
+  // A sweep is making room. How much can overtake it is bounded.
+  if (store.memory() + limits::kOperationBytes > most && !store.keys().is_sweeping()) {
     const std::uint64_t growth = store.growth(put.key, put.value.size());
     if (growth > 0 && store.memory() + growth > most) {
       return node_.waiters().answer(id, Failed{kv::Failure::kNoSpace, applied_});

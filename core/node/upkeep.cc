@@ -29,6 +29,7 @@ void Upkeep::compact(Instant now) {
   kv::Revision to = old_revision_;
   // More than necessary, so that the next write does not need another compaction.
   if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(most / 4 * 3));
+  to = std::min(to, keys.listed());  // or it would wait for a sweep, and all writes behind it
   if (to <= std::max<kv::Revision>(keys.compacted(), 1) ||
       !running_.propose({kv::Compact{to}}, now))
     return;

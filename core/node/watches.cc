@@ -33,7 +33,7 @@ void Watches::confirm(RequestId id) {
 
 void Watches::take(RequestId id, const OpenStream& open) {
   if (streams_.empty()) {
-    announced_ = table().revision();
+    announced_ = table().listed();
     passed_ = 0;
     led_at_ = running_.node().now();
     has_lost_leader_ = false;
@@ -75,7 +75,7 @@ void Watches::take(RequestId id, const Watch& watch) {
   if (refusal_of(watcher)) {
     queue(watcher);
   } else {
-    from > table().revision() ? idle_.add(watcher) : queue(watcher);
+    from > table().listed() ? idle_.add(watcher) : queue(watcher);
   }
   confirm(id);
 }
@@ -148,11 +148,11 @@ void Watches::make_ready(Stream& stream) {
 }
 
 void Watches::announce(kv::Work work) {
-  if (announced_ == table().revision()) return;
+  if (announced_ == table().listed()) return;
   const auto& changes = table().changes();
   std::size_t at = table().first_change(announced_ + 1) + passed_;
   std::vector<Watcher*> found;
-  for (; announced_ < table().revision(); ++announced_, passed_ = 0) {
+  for (; announced_ < table().listed(); ++announced_, passed_ = 0) {
     for (; at < changes.size() && changes[at].revision() == announced_ + 1; ++at, ++passed_) {
       found.clear();
       const bool has_all = work.is_left() && idle_.find(changes[at], work, found);
@@ -171,7 +171,7 @@ bool Watches::wake_all(kv::Work work) {
     if (!work.is_left()) return false;
     wake(*watcher);
   }
-  announced_ = table().revision();
+  announced_ = table().listed();
   passed_ = 0;
   rules_ = running_.machine().store().users().revision();
   return true;
@@ -191,13 +191,13 @@ bool Watches::serve(Instant now) {
     return true;
   if (announced_ + 1 < table().oldest() && !wake_all(kv::Work(slice))) return true;
   announce(kv::Work(4 * slice));  // more than a turn applies
-  if (now - kept_.sampled >= kWatchGrace) kept_ = {kept_.newer, table().revision(), now};
+  if (now - kept_.sampled >= kWatchGrace) kept_ = {kept_.newer, table().listed(), now};
   for (; !early_.empty() && early_.begin()->first <= announced_; early_.erase(early_.begin())) {
     make_ready(streams_.at(early_.begin()->second));
   }
   serve(ready_, kv::Work(slice));
   serve(long_, kv::Work(slice));
-  return !closed_.empty() || !ready_.empty() || !long_.empty() || announced_ < table().revision();
+  return !closed_.empty() || !ready_.empty() || !long_.empty() || announced_ < table().listed();
 }
 
 void Watches::serve(std::deque<RequestId>& streams, kv::Work work) {
@@ -260,7 +260,7 @@ std::optional<Delivery> Watches::read(Stream& stream, kv::Work& work) {
   stream.reader.reset();
   stream.behind.pop_front();
   watcher.behind.reset();
-  watcher.next > table().revision() ? idle_.add(watcher) : queue(watcher);
+  watcher.next > table().listed() ? idle_.add(watcher) : queue(watcher);
   if (delivery.events.empty()) return std::nullopt;
   return delivery;
 }

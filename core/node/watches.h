@@ -31,6 +31,7 @@ class Watches {
   bool serve(Instant now);
   // The store must keep the changes after this revision, even if they are compacted.
   kv::Revision oldest_revision() const { return streams_.empty() ? INT64_MAX : kept_.oldest; }
+  bool has_streams() const { return !streams_.empty(); }
   void expire(Instant now);
   void reject_polls() {
     while (!polls_.empty()) answer_poll(*polls_.front(), Rejected());

@@ -109,8 +109,10 @@ class Snapshots {
   // Whether a turn has nothing to do here.
   bool is_idle() const {
     return files_.empty() && !making_ && leftovers_.empty() && !ends_capture_ && !tries_again_ &&
-           wanted_ == Index(0);
+           wanted_ == Index(0) && !is_postponed_;
   }
+  // One begins as soon as the state machine is settled.
+  bool is_postponed() const { return is_postponed_; }
   // Whether the next turn is due at once.
   bool has_more(const raft::Raft& raft) const {
     return !files_.empty() && cut(raft) > raft.log().base().index;
@@ -171,7 +173,7 @@ class Snapshots {
   bool was_refused_ = false;
   bool tries_again_ = false;
   bool ends_capture_ = false;  // of a snapshot that was given up
-  bool is_postponed_ = false;  // one begins when the entry in progress is applied
+  bool is_postponed_ = false;
   Index wanted_;
   std::uint64_t log_bytes_ = 0;
   LogPosition applied_;                 // last applied entry; {0, 0}: none

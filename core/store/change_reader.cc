@@ -64,7 +64,7 @@ bool ChangeReader::run(const Table& table, const Interest& interest, Work& work)
   }
   std::size_t at = 0;
   Revision placed = 0;  // `at` is its first change
-  while (next_ <= table.revision() && work.is_left()) {
+  while (next_ <= table.listed() && work.is_left()) {
     if (events_.size() >= limits::kWatchEvents || memory_ >= limits::kWatchBytes) break;
     const bool may_jump = interest.keys.end.empty() || misses_ >= patience_;
     if (may_jump && jump(table, interest, work)) continue;
@@ -97,7 +97,7 @@ bool ChangeReader::walk(const Table& table, const Interest& interest, std::size_
 // there are too many keys, or because only the list knows the order within that revision.
 bool ChangeReader::jump(const Table& table, const Interest& interest, Work& work) {
   if (next_ == table.oldest()) return false;  // a key keeps only its last version of that revision
-  EarliestChange earliest{.from = next_, .revision = table.revision()};
+  EarliestChange earliest{.from = next_, .revision = table.listed()};
   auto place = table.tree().find(interest.keys.key);
   for (std::size_t keys = 0; place.get() && interest.keys.reaches(place.get()->key()); ++keys) {
     if (keys == patience_) {

@@ -34,7 +34,7 @@ class ChangeReader {
  public:
   explicit ChangeReader(Revision from) : next_(from) {}
 
-  // Reads until it has all committed changes, has enough for one message, or the work is used up.
+  // Reads until it has all listed changes, has enough for one message, or the work is used up.
   // False: it is in the middle of a revision; call it again. Requires: table.oldest() <= next().
   bool run(const Table& table, const Interest& interest, Work& work);
   // It has the events of all revisions before this one.

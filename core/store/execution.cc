@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <compare>
+#include <utility>
 
 #include "core/base/limits.h"
 #include "core/store/rights.h"
@@ -89,7 +90,7 @@ void heap_pop(std::span<Record> heap, ComesFirst comes_first) {
   heap_push(heap.first(at + 1), comes_first);
 }
 
-// Requires: the range has an end, and contains a key.
+// Requires: the range has an end. If that is before its start, the result may be negative.
 std::int64_t live_in(const KeyTree& tree, const KeyRange& keys) {
   return (keys.end == kNoEnd ? tree.live() : tree.live_before(keys.end)) -
          tree.live_before(keys.key);
@@ -103,6 +104,7 @@ void Execution::begin(Operation operation, const Store& store, std::uint64_t mem
   memory_max_ = memory_max;
   unplanned_.clear();
   unplanned_.push_back(std::move(operation));
+  is_planned_ = false;
   steps_.clear();
   compare_ = step_ = collected_ = 0;
   scan_ = {};
@@ -116,7 +118,8 @@ void Execution::check_rights(Caller caller, const Store& store) {
 }
 
 bool Execution::run(Store& store, Work& work) {
-  if (!unplanned_.empty() && !plan(store, work)) return false;
+  is_planned_ = is_planned_ || plan(store, work);
+  if (!is_planned_) return false;
   if (failure_) return true;
   for (; step_ < steps_.size(); ++step_, work.spend()) {
     if (!work.is_left()) return false;
@@ -164,14 +167,26 @@ bool Execution::plan(const Store& store, Work& work) {
       }
     };
     const std::optional<Step> step = std::visit(step_of, unplanned_.back().what);
-    if (!step) return false;
+    if (!step || must_wait(*step, store.keys())) return false;
     compare_ = 0;
     failure_ = check(steps_.emplace_back(*step), store);
     unplanned_.pop_back();
     std::move(branch.rbegin(), branch.rend(), std::back_inserter(unplanned_));
   }
-  if (!failure_ && !has_space(store)) failure_ = Failure::kNoSpace;
+  if (failure_ || has_space(store)) return true;
+  if (store.keys().is_sweeping()) return false;  // that may make room
+  failure_ = Failure::kNoSpace;
   return true;
+}
+
+// The nodes sweep at different times, so no result may depend on how far this one is.
+bool Execution::must_wait(const Step& step, const Table& keys) {
+  if (!keys.is_sweeping()) return false;
+  if (const auto* put = std::get_if<Put>(&step)) return put->keeps_value || keys.is_swept(put->key);
+  if (const auto* erase = std::get_if<Delete>(&step))
+    return !erase->keys.end.empty() || keys.is_swept(erase->keys.key);
+  if (const auto* compact = std::get_if<Compact>(&step)) return compact->revision > keys.listed();
+  return std::holds_alternative<Revoke>(step) || std::holds_alternative<Skip>(step);
 }
 
 // Nullopt: the work is used up.
@@ -181,7 +196,7 @@ std::optional<bool> Execution::decide(const Transaction& transaction, const Tabl
     const Compare& compare = transaction.compares[compare_];
     bool is_true = true;
     const bool is_over = scan(keys, compare.keys, work, [&](KeyTree::Place place) {
-      const Record* const record = place.get()->at(began_at_);
+      const Record* const record = keys.get(*place.get(), began_at_);
       if (record == nullptr) return true;
       ++scan_.count;
       work.spend_bytes(compare.value.size());
@@ -263,10 +278,11 @@ std::optional<Part> Execution::take(const Range& range, Store& store, Work& work
   const auto has_more = [&] { return range.limit > 0 && scan_.matches > range.limit; };
   const bool is_over = scan(keys, range.keys, work, [&](KeyTree::Place place) {
     // The tree counts only its newest revision. That may be another one after this turn.
-    if (!scan_.total && at == keys.newest() && !range.keys.end.empty()) {
+    if (!scan_.total && at == keys.newest() && !range.keys.end.empty() &&
+        !keys.is_swept(range.keys)) {
       scan_.total = live_in(keys.tree(), range.keys);
     }
-    if (const Record* const record = place.get()->at(at)) {
+    if (const Record* const record = keys.get(*place.get(), at)) {
       ++scan_.count;
       collect(range, *record, work);
     }
@@ -300,6 +316,15 @@ std::optional<Part> Execution::take(const Put& put, Store& store, Work& work) {
 }
 
 std::optional<Part> Execution::take(const Delete& erase, Store& store, Work& work) {
+  const bool needs_only_count = !erase.wants_previous || !has_outcome_;
+  if (needs_only_count && !erase.keys.end.empty() && step_ + 1 == steps_.size()) {
+    const std::int64_t count = live_in(store.keys().tree(), erase.keys);
+    if (std::cmp_greater(count, work.left())) {
+      store.begin_sweep(erase.keys, count);
+      outcome_.revision = store.keys().newest();
+      return Deleted{outcome_.revision, scan_.count + count};
+    }
+  }
   const bool is_over = scan(store.keys(), erase.keys, work, [&](KeyTree::Place place) {
     const Record& record = place.get()->newest();
     if (!place.get()->is_live()) return true;

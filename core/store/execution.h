@@ -2,7 +2,8 @@
 // and finds every failure, so that a failed operation has changed nothing. Then it takes the steps.
 //
 // Any number of reads can be in progress, beside one write. A read sees the revision at which it
-// began; its owner must not let the store free what it needs (oldest_revision).
+// began; its owner must not let the store free what it needs (oldest_revision). A write
+// that depends on the end of a sweep (table.h) waits for it; its owner must go on sweeping.
 #pragma once
 
 #include "core/store/operation.h"
@@ -45,6 +46,7 @@ class Execution {
 
   bool plan(const Store& store, Work& work);
   std::optional<bool> decide(const Transaction& transaction, const Table& keys, Work& work);
+  static bool must_wait(const Step& step, const Table& keys);
   std::optional<Failure> check(const Step& step, const Store& store) const;
   bool has_space(const Store& store) const;
   template <class Visit>
@@ -68,6 +70,7 @@ class Execution {
   std::uint64_t memory_max_ = 0;
   std::vector<Operation> unplanned_;  // the next one is last
   std::size_t compare_ = 0;           // the next one of that operation
+  bool is_planned_ = false;
   std::vector<Step> steps_;
   std::size_t step_ = 0;
   Scan scan_;

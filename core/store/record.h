@@ -98,7 +98,7 @@ class Record {
 };
 
 // A record, or its deletion. A deletion refers to the record instead of making a tombstone, so that
-// deleting many keys allocates almost nothing: all later writes wait for it.
+// deleting many keys allocates almost nothing.
 struct Change {
   Record record;
   Revision deleted_at = 0;

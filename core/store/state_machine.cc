@@ -1,5 +1,6 @@
 #include "core/store/state_machine.h"
 
+#include "core/base/limits.h"
 #include "core/store/rights.h"
 
 namespace vesper::kv {
@@ -10,6 +11,15 @@ Result<Verdict> StateMachine::apply(Index index, const SharedBytes& payload) {
   execution_.drop_outcome();
   if (is_busy()) go_on(work);
   return verdict;
+}
+
+bool StateMachine::may_begin(ByteView payload) const {
+  const Table& keys = store_.keys();
+  if (!keys.is_sweeping()) return true;
+  if (is_check_point(payload) || keys.unlisted_memory() >= limits::kUnlistedMemory) return false;
+  if (is_call(payload)) return true;  // its execution knows whether to wait
+  const auto put = decode_put(payload);
+  return !put.ok() || !keys.is_swept(as_text(put.value().key));
 }
 
 Result<Verdict> StateMachine::begin(Index index, const SharedBytes& payload) {
@@ -73,7 +83,7 @@ bool StateMachine::scrub(std::uint64_t keys) {
 }
 
 std::uint64_t StateMachine::begin_capture(std::vector<std::byte>& out) {
-  VESPER_CHECK(!is_busy());
+  VESPER_CHECK(is_settled());
   const std::size_t before = out.size();
   origins_.encode(out);
   store_.begin_capture();

@@ -22,12 +22,17 @@ class StateMachine {
 
   // Applies the command of the entry at `index`. Invalid bytes change nothing and return an error,
   // on all nodes.
-  // Requires: index is above that of every earlier entry.
+  // Requires: index is above that of every earlier entry, and is_settled().
   Result<Verdict> apply(Index index, const SharedBytes& payload);
   // The same in slices: call begin, then go_on while is_busy(). Only a call needs go_on.
+  // Call sweep between all slices. Requires: may_begin(payload).
   Result<Verdict> begin(Index index, const SharedBytes& payload);
+  bool may_begin(ByteView payload) const;
   bool is_busy() const { return !payload_.empty(); }
   void go_on(Work& work);
+  void sweep(Work work) { store_.sweep(work); }
+  // Nothing is left to do for the entries that were begun.
+  bool is_settled() const { return !is_busy() && !store_.keys().is_sweeping(); }
   // About the command that was begun last.
   struct LastCall {
     std::optional<Origin> origin;
@@ -46,7 +51,7 @@ class StateMachine {
   bool scrub(std::uint64_t keys);
 
   // Captures the origins at once, and the store in pieces. Returns the size of both. (The sessions
-  // are a part of their own in a snapshot.) Requires: !is_busy().
+  // are a part of their own in a snapshot.) Requires: is_settled().
   std::uint64_t begin_capture(std::vector<std::byte>& out);
   void end_capture() { store_.end_capture(); }
   bool capture_next(std::size_t bytes, std::vector<std::byte>& out) {
@@ -60,7 +65,7 @@ class StateMachine {
   const Store& store() const { return store_; }
   const Sessions& sessions() const { return sessions_; }
   const Origins& origins() const { return origins_; }
-  // Covers all three. It can be compared with that of another node unless is_busy().
+  // Covers all three. It can be compared with that of another node if is_settled().
   std::uint64_t state_hash() const {
     return store_.state_hash() + sessions_.state_hash() + origins_.state_hash();
   }

@@ -43,9 +43,16 @@ Record Store::put(KeyValue fields) {
 }
 
 void Store::erase(KeyTree::Place place) {
-  const Record& record = place.get()->newest();
-  if (!attached_.empty()) attached_.erase({record.fields().lease, record.key()});
+  detach(place.get()->newest());
   keys_.erase(place);
+}
+
+void Store::sweep(Work& work) {
+  keys_.sweep(work, [this](const Record& record) { detach(record); });
+}
+
+void Store::detach(const Record& record) {
+  if (!attached_.empty()) attached_.erase({record.fields().lease, record.key()});
 }
 
 // The record is about to be added: its key leaves its old lease, and joins its new one.
@@ -70,9 +77,16 @@ bool Store::list_leases(Record& passed, Work& work, std::vector<Record>& out) co
   return false;
 }
 
+Store::Attached::const_iterator Store::key_of(LeaseId id, Attached::const_iterator from) const {
+  if (from == attached_.end() || from->first != id) return attached_.end();
+  if (!keys_.is_swept(from->second)) return from;
+  if (keys_.sweep_end() == kNoEnd) return attached_.end();
+  return key_of(id, attached_.lower_bound({id, keys_.sweep_end()}));
+}
+
 bool Store::list_keys(LeaseId id, Work& work, std::vector<Record>& out) const {
   auto each = attached_.upper_bound({id, out.empty() ? std::string_view() : out.back().key()});
-  for (; each != attached_.end() && each->first == id; ++each, work.spend()) {
+  for (; (each = key_of(id, each)) != attached_.end(); ++each, work.spend()) {
     if (!work.is_left()) return true;
     out.push_back(keys_.tree().find(each->second).get()->newest());
   }
@@ -103,8 +117,8 @@ bool Store::revoke(LeaseId id, Work& work) {
 
 bool Store::is_within(LeaseId id, const KeySet& keys) const {
   for (std::string_view from; from != kNoEnd;) {
-    const auto next = attached_.lower_bound({id, from});
-    if (next == attached_.end() || next->first != id) break;
+    const auto next = key_of(id, attached_.lower_bound({id, from}));
+    if (next == attached_.end()) break;
     from = keys.reach(next->second);
     if (from.empty()) return false;
   }

@@ -23,8 +23,8 @@ class Store {
   const Table& keys() const { return keys_; }
   // The current record; nullptr: the key does not exist.
   const Record* get(std::string_view key) const { return keys_.get(key, keys_.revision()); }
-  std::size_t size() const { return static_cast<std::size_t>(keys_.tree().live()); }
-  // What counts against the limit of the store's size.
+  std::size_t size() const { return static_cast<std::size_t>(keys_.size()); }
+  // What counts against the limit of the store's size. It is too high during a sweep.
   std::uint64_t memory() const { return keys_.live_memory() + leases_.live_memory(); }
   // By how much a put would raise it.
   std::uint64_t growth(std::string_view key, std::size_t value_bytes) const;
@@ -35,6 +35,8 @@ class Store {
   Record put(KeyValue fields);
   // Requires: the key at this place of keys().tree() is live. Places stay valid.
   void erase(KeyTree::Place place);
+  void begin_sweep(KeyRange keys, std::int64_t count) { keys_.begin_sweep(keys, count); }
+  void sweep(Work& work);
   void commit() { keys_.commit(); }
   void compact(Revision to) { keys_.compact(to); }
   void skip(Revision revisions) { keys_.skip(revisions); }
@@ -48,7 +50,8 @@ class Store {
   bool list_keys(LeaseId id, Work& work, std::vector<Record>& out) const;
   // Requires: there is no such lease.
   void grant(LeaseId id, std::int64_t seconds);
-  // Erases the lease's keys, and then the lease. False: call it again. Requires: it exists.
+  // Erases the lease's keys, and then the lease. False: call it again. Requires: it exists, and
+  // there is no sweep.
   bool revoke(LeaseId id, Work& work);
   // Whether all keys of the lease are in this set. The time depends on the set, not on the lease.
   bool is_within(LeaseId id, const KeySet& keys) const;
@@ -76,6 +79,10 @@ class Store {
   bool is_loaded() const { return leases_.is_loaded(); }
 
  private:
+  using Attached = std::set<std::pair<LeaseId, std::string_view>>;
+  void detach(const Record& record);
+  // The lease's first key from this place on; attached_.end(): there is none.
+  Attached::const_iterator key_of(LeaseId id, Attached::const_iterator from) const;
   void attach(KeyTree::Place place, const Record& record);
   void commit_leases();
 
@@ -83,7 +90,7 @@ class Store {
   // A lease is a record too: the key is its id, and the version is its time to live.
   Table leases_;
   // The keys that have a lease. They are views into the newest records.
-  std::set<std::pair<LeaseId, std::string_view>> attached_;
+  Attached attached_;
   Users users_;
   std::vector<std::byte> captured_users_;
 };

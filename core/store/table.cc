@@ -10,7 +10,7 @@ constexpr std::size_t kCapturedAhead = 8;
 
 const Record* Table::get(std::string_view key, Revision at) const {
   const Versions* const versions = tree_.find(key).get(key);
-  return versions == nullptr ? nullptr : versions->at(at);
+  return versions == nullptr ? nullptr : get(*versions, at);
 }
 
 KeyTree::Place Table::resume(const Record& passed, std::string_view start) const {
@@ -33,19 +33,31 @@ std::size_t Table::first_change(Revision from) const {
 void Table::add(KeyTree::Place place, Record record) {
   VESPER_CHECK(record.revision() == revision_ + 1);
   newest_ = record.revision();
-  changes_.push_back({record});
+  list({record});
   insert(place, std::move(record));
 }
 
 void Table::erase(KeyTree::Place place) {
   newest_ = revision_ + 1;
+  erase(place, newest_);
+}
+
+void Table::erase(KeyTree::Place place, Revision at) {
   const Record& record = place.get()->newest();
-  changes_.push_back({record, newest_});
-  retire(record, newest_);
-  const Weight tombstone = Record::weight_of_tombstone(record.key(), newest_);
+  list({record, at});
+  retire(record, at);
+  const Weight tombstone = Record::weight_of_tombstone(record.key(), at);
   added_.add(tombstone);
-  doom(tombstone, newest_ + 1);
-  tree_.mark_deleted(place, newest_);
+  doom(tombstone, at + 1);
+  tree_.mark_deleted(place, at);
+}
+
+void Table::list(Change change) {
+  if (!sweep_ || change.revision() == sweep_->revision)
+    return changes_.push_back(std::move(change));
+  VESPER_CHECK(!is_swept(change.record.key()));
+  sweep_->later_memory += change.record.memory();
+  sweep_->later_changes.push_back(std::move(change));
 }
 
 void Table::insert(KeyTree::Place place, Record record) {
@@ -70,6 +82,10 @@ void Table::retire(const Record& record, Revision at) {
 
 // Requires: only the last doom can be later than `at`.
 void Table::doom(const Weight& weight, Revision at) {
+  if (sweep_ && at > sweep_->revision + 1) {
+    sweep_->later_memory += weight.memory;
+    return sweep_->later_dooms.push_back({weight, at});
+  }
   doomed_.add(weight);
   if (dooms_.empty() || dooms_.back().revision < at) return dooms_.push_back({at, doomed_});
   auto place = --dooms_.end();
@@ -84,7 +100,7 @@ void Table::doom(const Weight& weight, Revision at) {
 }
 
 void Table::compact(Revision to) {
-  VESPER_CHECK(compacted_ <= to && to <= revision_);
+  VESPER_CHECK(compacted_ <= to && to <= listed());
   compacted_ = to;
   const auto later = std::partition_point(dooms_.begin(), dooms_.end(),
                                           [&](const Doom& each) { return each.revision <= to; });
@@ -95,6 +111,20 @@ void Table::skip(Revision revisions) {
   newest_ = revision_ += revisions;
   compact(revision_);
   oldest_ = revision_;  // or watchers would walk through the gap
+}
+
+// --- Sweeps ---
+
+void Table::begin_sweep(KeyRange keys, std::int64_t count) {
+  VESPER_CHECK(!sweep_ && count > 0);
+  newest_ = revision_ + 1;
+  sweep_ = Sweep{std::string(keys.key), std::string(keys.end), newest_, count};
+}
+
+void Table::end_sweep() {
+  Sweep done = *std::exchange(sweep_, std::nullopt);
+  for (Change& change : done.later_changes) list(std::move(change));
+  for (const auto& [weight, at] : done.later_dooms) doom(weight, at);
 }
 
 // --- Memory ---
@@ -144,6 +174,7 @@ void Table::drop_replaced(const Change& change, Revision floor, Work& work) {
 
 bool Table::discard(Work& work) {
   capture_.reset();
+  sweep_.reset();
   compacted_ = newest_ + 1;
   if (free(compacted_, work)) return true;
   for (; work.is_left(); work.spend()) {
@@ -196,7 +227,7 @@ std::uint64_t Table::state_hash() const {
 }
 
 void Table::begin_capture() {
-  VESPER_CHECK(newest_ == revision_);
+  VESPER_CHECK(newest_ == listed());
   const auto first =
       std::partition_point(changes_.begin(), changes_.end(),
                            [&](const Change& each) { return each.revision() < compacted_; });

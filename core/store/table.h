@@ -4,12 +4,17 @@
 //
 // Records are added at the next revision, and commit() makes them visible together. So a large
 // change can take many turns. A reader needs only its revision and the last key that it passed.
+//
+// A large delete is committed at once, and its keys are **swept** in later turns. Meanwhile they
+// count as deleted, and other keys can change. Only the list of changes, the hash and the memory
+// are not up to date until the sweep ends.
 #pragma once
 
 #include <deque>
 #include <optional>
 
 #include "core/store/key_tree.h"
+#include "core/store/operation.h"
 #include "core/store/work.h"
 
 namespace vesper::kv {
@@ -22,12 +27,17 @@ class Table {
   const KeyTree& tree() const { return tree_; }
   // Nullptr: the key did not exist at this revision.
   const Record* get(std::string_view key, Revision at) const;
+  const Record* get(const Versions& key, Revision at) const {
+    return sweep_ && at >= sweep_->revision && is_swept(key.key()) ? nullptr : key.at(at);
+  }
+  std::int64_t size() const { return tree_.live() - (sweep_ ? sweep_->keys_left : 0); }
   // The place after this record's key, or without a record the place of `start`.
   KeyTree::Place resume(const Record& passed, std::string_view start = {}) const;
-  // Oldest first. From oldest() on, all changes are here and all revisions can be read: that is
-  // compacted(), or less while freeing lags. The last ones may not be committed yet.
+  // Oldest first. From oldest() on, all revisions can be read: that is compacted(), or less while
+  // freeing lags. All their changes up to listed() are here, and perhaps some later ones.
   const std::deque<Change>& changes() const { return changes_; }
   Revision oldest() const { return oldest_; }
+  Revision listed() const { return sweep_ ? sweep_->revision - 1 : revision_; }
   // The place of the first change at or after this revision. Fastest for recent ones.
   std::size_t first_change(Revision from) const;
 
@@ -40,10 +50,43 @@ class Table {
   // The next revision if it has a record; otherwise revision().
   Revision newest() const { return newest_; }
   void commit() { revision_ = newest_; }
-  // Takes logarithmic time and frees nothing. Requires: compacted() <= to <= revision().
+  // Takes logarithmic time and frees nothing. Requires: compacted() <= to <= listed().
   void compact(Revision to);
   // Raises the revision, and compacts everything before it.
   void skip(Revision revisions);
+
+  // --- Sweeps ---
+
+  // Deletes the range's `count` keys, as the last change of a revision. Requires: !is_sweeping().
+  void begin_sweep(KeyRange keys, std::int64_t count);
+  bool is_sweeping() const { return sweep_.has_value(); }
+  // Whether a sweep's range has this key, or one of these. Such a key must not be changed.
+  bool is_swept(std::string_view key) const {
+    return sweep_ && key >= sweep_->key && KeyRange{sweep_->key, sweep_->end}.reaches(key);
+  }
+  bool is_swept(KeyRange keys) const {
+    return is_swept(keys.key) || (sweep_ && sweep_->key > keys.key && keys.reaches(sweep_->key));
+  }
+  // Both require: is_sweeping().
+  std::string_view sweep_end() const { return sweep_->end; }
+  std::uint64_t unlisted_memory() const { return sweep_->later_memory; }
+  // Sweeps the next keys, if there are any.
+  template <class OnErase>
+  void sweep(Work& work, OnErase before_erase) {
+    if (!sweep_) return;
+    auto place = resume(sweep_->passed, sweep_->key);
+    for (; work.is_left() && sweep_->keys_left > 0; place.advance()) {
+      const Record& record = place.get()->newest();
+      work.spend();
+      work.spend_bytes(record.key().size());
+      if (!work.is_left()) sweep_->passed = record;
+      if (!place.get()->is_live()) continue;
+      before_erase(record);
+      erase(place, sweep_->revision);
+      --sweep_->keys_left;
+    }
+    if (sweep_->keys_left == 0) end_sweep();
+  }
 
   // --- Memory ---
 
@@ -64,7 +107,7 @@ class Table {
 
   std::uint64_t state_hash() const;
   std::uint64_t capture_bytes() const { return kHeadBytes + added_.bytes - dropped_.bytes; }
-  // Captures the present state, while changes go on. Requires: everything is committed.
+  // Captures the present state, while changes go on. Requires: all are committed and listed.
   void begin_capture();
   // Appends until `out` has `bytes` bytes, or has had as much work. True: there is more.
   bool capture_next(std::size_t bytes, std::vector<std::byte>& out);
@@ -101,6 +144,17 @@ class Table {
     Record passed;
     std::uint64_t change = 0;  // the next one, counted like first_change_
   };
+  struct Sweep {
+    std::string key;
+    std::string end;
+    Revision revision = 0;
+    std::int64_t keys_left = 0;
+    Record passed;
+    // Their lists are in the order of revisions, so they join them after the sweep's own.
+    std::vector<Change> later_changes;
+    std::vector<std::pair<Weight, Revision>> later_dooms;
+    std::uint64_t later_memory = 0;  // of both
+  };
   struct Scrub {
     Record passed;
     // The older versions have a round of their own, so that they do not delay the current ones.
@@ -108,6 +162,9 @@ class Table {
     std::size_t older = 0;
   };
 
+  void erase(KeyTree::Place place, Revision at);
+  void list(Change change);
+  void end_sweep();
   void insert(KeyTree::Place place, Record record);
   void retire(const Record& record, Revision at);
   void doom(const Weight& weight, Revision at);
@@ -130,6 +187,7 @@ class Table {
   Weight doomed_;   // the part of added_ that was replaced, or is a tombstone
   Weight dropped_;  // the part of doomed_ that is compacted
   std::uint64_t live_memory_ = 0;
+  std::optional<Sweep> sweep_;
   std::optional<Capture> capture_;
   std::optional<std::uint64_t> to_load_;  // bytes of records
   Scrub scrub_;

@@ -41,7 +41,10 @@ void AppliedChecker::match_snapshot(const node::NodeView& view, LogPosition last
                                     std::uint64_t state_hash) {
   const Applied* const applied = applied_at(last.index);
   const bool is_known = applied != nullptr;
-  if (is_known && applied->term == last.term && applied->state_hash == state_hash) {
+  // If the entry has no hash, the next one that has shows a wrong snapshot.
+  const bool fits =
+      is_known && (applied->state_hash ? applied->state_hash == state_hash : !altered_.any());
+  if (fits && applied->term == last.term) {
     return on_snapshot(last.index);
   }
   if (is_known && altered_.any()) return altered_.on_inherited(view.id);
@@ -80,8 +83,10 @@ void AppliedChecker::on_applied(const node::NodeView& view, const raft::Entry& e
   Applied& first = applied_[entry.index().value() - settled_.value() - 1];
   const bool is_altered = altered_.is_altered(view.id);
   if (!first.state_hash && !is_altered) first.state_hash = applied.state_hash;
-  if (first.term == entry.term() && first.checksum == entry.checksum() &&
-      (is_altered || first.state_hash == applied.state_hash) && first.verdict == applied.verdict) {
+  const bool has_same_state =
+      is_altered || !applied.state_hash || first.state_hash == applied.state_hash;
+  if (first.term == entry.term() && first.checksum == entry.checksum() && has_same_state &&
+      first.verdict == applied.verdict) {
     return;
   }
   violations_.report(

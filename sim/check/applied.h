@@ -68,7 +68,7 @@ class AppliedChecker {
   struct Applied {
     Term term;
     std::uint32_t checksum = 0;
-    std::optional<std::uint64_t> state_hash;  // none: only altered nodes have applied it
+    std::optional<std::uint64_t> state_hash;  // none: all nodes were altered, or were sweeping
     kv::Verdict verdict = kv::Verdict::kNone;
   };
   struct Put {

@@ -192,7 +192,9 @@ void Marker::see_piece(const raft::Message& message, const raft::SnapshotRequest
 void Marker::on_applied(Instant, const node::NodeView& view, const raft::Entry& entry,
                         const node::Applied& applied) {
   // Counted only on the leader, so that each entry counts once.
-  if (view.role != node::Role::kLeader || kv::is_call(entry.payload())) return;
+  if (view.role != node::Role::kLeader) return;
+  if (!applied.state_hash) marks_.hit("entry applied during a sweep");
+  if (kv::is_call(entry.payload())) return;
   switch (applied.verdict) {
     case kv::Verdict::kNone:
     case kv::Verdict::kDenied:

@@ -45,6 +45,7 @@ inline constexpr const char* kMarkNames[] = {
     "transfer done",
     "transfer given up",
     "put tried again",
+    "entry applied during a sweep",
     "retry given the first answer",
     "number refused: another body",
     "number refused: below the window",

@@ -312,7 +312,9 @@ void Trace::on_log_durable(Instant at, NodeId node, std::uint64_t ticket) {
 void Trace::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                        const node::Applied& applied) {
   line(at, name_of(view.id),
-       fmt::format("applies {} state {:016x}{}", text(entry.position()), applied.state_hash,
+       fmt::format("applies {} {}{}", text(entry.position()),
+                   applied.state_hash ? fmt::format("state {:016x}", *applied.state_hash)
+                                      : "while it sweeps",
                    verdict_text(applied.verdict)));
 }
 

@@ -223,7 +223,7 @@ void World::release_held(const Release& release) {
 bool World::alter(NodeId node, std::string_view key, std::optional<std::string_view> value) {
   Member& member = WorldImpl::member(node);
   if (member.node == nullptr || member.has_stopped) return false;
-  if (member.node->machine() == nullptr || member.node->machine()->is_busy()) return false;
+  if (member.node->machine() == nullptr || !member.node->machine()->is_settled()) return false;
   // Normally only the log may change the state; here a fault does.
   auto& machine = const_cast<kv::StateMachine&>(*member.node->machine());
   const kv::Record* held = machine.store().get(key);

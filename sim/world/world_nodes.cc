@@ -67,7 +67,7 @@ void Member::on_restored(const node::NodeView& seen, LogPosition last, std::uint
 
 void Member::on_applied(const node::NodeView& seen, const raft::Entry& entry,
                         const node::Applied& applied) {
-  world_.stir(applied.state_hash ^ entry.index().value());
+  world_.stir(applied.state_hash.value_or(0) ^ entry.index().value());
   world_.count_verdict(entry.index(), applied.verdict);
   world_.observers.tell<&WorldObserver::on_applied>(world_.now, seen, entry, applied);
 }

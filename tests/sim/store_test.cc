@@ -70,17 +70,19 @@ class Trial {
       for (std::uint64_t i = 0; i < keys_; ++i)
         write({kv::Put{call_key(draws_.below(keys_)), "v"}});
       for (int i = 0; i < 100; ++i) {
-        if (expected_capture_.empty() && draws_.below(20) == 0) begin_capture();
+        if (expected_capture_.empty() && sliced_.is_settled() && draws_.below(20) == 0)
+          begin_capture();
         if (!read_) begin_read();
         write(draw(1'000'000)->operation);
       }
     }
-    while (read_ || !expected_capture_.empty()) between_slices();
+    while (read_ || !expected_capture_.empty() || !sliced_.is_settled()) between_slices();
     const kv::Table& table = sliced_.store().keys();
     CHECK(memory_held(sliced_) <= table.live_memory() + table.history_memory());
     write({kv::Delete{{kv::kNoEnd, kv::kNoEnd}}});
     write({kv::Put{"last", ""}});
     write({kv::Compact{table.revision()}});
+    REQUIRE(sliced_.is_settled());
     CHECK(table.history_memory() == 0);
     CHECK(memory_held(sliced_) == kv::kRecordOverhead + 4);
   }
@@ -104,8 +106,9 @@ class Trial {
     }
     require_answer(sliced_.execution(), operation, model_.write(operation, memory_max_));
     REQUIRE(whole_.apply(Index(1), command).ok());
-    REQUIRE(sliced_.state_hash() == whole_.state_hash());
     REQUIRE(sliced_.store().size() == model_.keys());
+    if (!sliced_.is_settled()) return;
+    REQUIRE(sliced_.state_hash() == whole_.state_hash());
     REQUIRE(sliced_.store().memory() == model_.memory());
     REQUIRE(sliced_.store().keys().history_memory() == whole_.store().keys().history_memory());
   }
@@ -137,6 +140,7 @@ class Trial {
       REQUIRE((capture_ == expected_capture_));
       expected_capture_.clear();
     }
+    if (draws_.below(3) == 0) sliced_.sweep(slice());
     kv::Work work(4 * slice().left());
     sliced_.free(read_ ? reading_.oldest_revision() : INT64_MAX, work);
     REQUIRE(sliced_.scrub(2));
@@ -179,9 +183,9 @@ kv::StateMachine with_keys(std::uint64_t count, std::size_t value_bytes = 1) {
 int turns_for(kv::StateMachine machine, const kv::Operation& operation) {
   REQUIRE(machine.begin(Index(1), command_of(operation)).ok());
   int turns = 0;
-  for (; machine.is_busy(); ++turns) {
+  for (; !machine.is_settled(); ++turns) {
     kv::Work work(100);
-    machine.go_on(work);
+    machine.is_busy() ? machine.go_on(work) : machine.sweep(work);
   }
   return turns;
 }
@@ -247,7 +251,7 @@ TEST_CASE("all leases are listed in slices, and an expiry spares a newer lease w
 
 TEST_CASE("the keys of a lease are not listed in the middle of a delete") {
   kv::StateMachine machine = with_keys(10);
-  REQUIRE(machine.begin(Index(1), command_of({kv::Delete{kAll}})).ok());
+  REQUIRE(machine.begin(Index(1), command_of({kv::Delete{kAll, true}})).ok());
   kv::Work half(5), rest = kv::Work::unlimited();
   machine.go_on(half);
   kv::Execution list;
@@ -258,6 +262,79 @@ TEST_CASE("the keys of a lease are not listed in the middle of a delete") {
 
   REQUIRE(machine.read(list, rest));
   CHECK(std::get<kv::Ranged>(list.take_outcome().parts.front()).records.empty());
+}
+
+// Ten keys of lease 7 are deleted, and none of them is swept yet. The key "a" has that lease too.
+kv::StateMachine in_a_sweep() {
+  kv::StateMachine machine = with_keys(10);
+  REQUIRE(machine.apply(Index(1), command_of({kv::Put{"a", "", 7}})).ok());
+  REQUIRE(machine.begin(Index(1), command_of({kv::Delete{{"b", kv::kNoEnd}}})).ok());
+  kv::Work work(1);
+  machine.go_on(work);
+  REQUIRE_FALSE(machine.is_busy());
+  REQUIRE(std::get<kv::Deleted>(machine.execution().take_outcome().parts.front()).count == 10);
+  return machine;
+}
+
+bool overtakes(const SharedBytes& command) {
+  kv::StateMachine machine = in_a_sweep();
+  if (!machine.may_begin(command.view())) return false;
+  REQUIRE(machine.apply(Index(1), command).ok());
+  return !machine.is_busy();
+}
+
+TEST_CASE("only what depends on a large delete waits until its keys are swept") {
+  using List = std::vector<kv::Operation>;
+  const std::string swept = call_key(3);
+  const kv::Revision deleted_at = in_a_sweep().store().keys().revision();
+  for (const kv::Operation& free :
+       List{{kv::Put{"a", "", 7}},
+            {kv::Delete{{"a"}}},
+            {kv::Compact{deleted_at - 1}},
+            {kv::Grant{8, 1}},
+            {kv::Transaction{{{{swept}}}, {{kv::Range{kAll}}}, {{kv::Put{swept}}}}}}) {
+    CHECK_MESSAGE(overtakes(command_of(free)), kv::describe(free));
+  }
+  for (const kv::Operation& bound : List{{kv::Put{swept}},
+                                         {kv::Delete{{swept}}},
+                                         {kv::Delete{{"a", "b"}}},
+                                         {kv::Put{.key = "a", .keeps_value = true}},
+                                         {kv::Compact{deleted_at}},
+                                         {kv::Revoke{7}},
+                                         {kv::Skip{100}}}) {
+    CHECK_MESSAGE(!overtakes(command_of(bound)), kv::describe(bound));
+  }
+  CHECK_FALSE(overtakes(command_of({kv::Put{"another"}}, in_a_sweep().store().memory())));
+  for (const std::string& key : {std::string("a"), swept}) {
+    Bytes put;
+    kv::encode_put(as_bytes(key), as_bytes("1"), put);
+    CHECK(overtakes(SharedBytes::copy_of(put)) == (key != swept));
+  }
+  Bytes check_point;
+  kv::encode_check_point(check_point);
+  CHECK_FALSE(overtakes(SharedBytes::copy_of(check_point)));
+}
+
+TEST_CASE("the memory of the changes that overtake a sweep is bounded") {
+  kv::StateMachine machine = in_a_sweep();
+  const SharedBytes put =
+      command_of({kv::Put{"a", std::string(limits::kUnlistedMemory / 64, 'v')}});
+  std::size_t count = 0;
+  for (; machine.may_begin(put.view()) && count < 100; ++count)
+    VESPER_CHECK(machine.apply(Index(1), put).ok());
+
+  CHECK(count == 33);  // each but the first counts with the value that it replaces
+}
+
+TEST_CASE("a key that is not swept yet has left its lease already") {
+  const kv::StateMachine machine = in_a_sweep();
+  std::vector<kv::Record> keys;
+  kv::Work work(2);
+
+  CHECK_FALSE(machine.store().list_keys(7, work, keys));
+
+  REQUIRE(keys.size() == 1);
+  CHECK(keys.front().key() == "a");
 }
 
 kv::StateMachine sample_state() {

@@ -63,7 +63,8 @@ class Alarms final : public Conversation {
     // The store never reaches its limit: it refuses the write that would pass it.
     const std::uint64_t full = most - std::min<std::uint64_t>(limits::kOperationBytes, most / 8);
     std::vector<Kind> alarms;
-    if (runtime().view().disk_full || runtime().store()->memory() > full)
+    const kv::Store& store = *runtime().store();
+    if (runtime().view().disk_full || (store.memory() > full && !store.keys().is_sweeping()))
       alarms.push_back(kNoSpace);
     if (runtime().view().doubt) alarms.push_back(kCorrupt);
     return alarms;
