@@ -4,9 +4,10 @@
 
 namespace vesper::net {
 
-// When the round has had its share of bulk, there is still room for short replies.
+// A short request takes several rounds, and waits for one piece in each. When the round has had
+// its share of bulk, there is still room for short replies.
 std::size_t HttpServer::piece_bytes() const {
-  return value_bytes_ < kValueBytesARound ? 64 * 1024 : 4 * 1024;
+  return value_bytes_ < kValueBytesARound ? 16 * 1024 : 4 * 1024;
 }
 
 // `held`: other memory of the reply. False: the connection has ended.
