@@ -52,7 +52,7 @@ bool DiskHealth::takes(raft::Message& message) {
   if (request == nullptr || request->entries.empty()) return true;
   const raft::Log& log = running_.raft().log();
   // Raft rejects this request, so it needs no room.
-  if (!log.contains(request->previous)) return true;
+  if (message.term < running_.raft().term() || !log.contains(request->previous)) return true;
   storage::Wal& wal = running_.wal();
   std::size_t taken = 0;
   for (const raft::Entry& entry : request->entries) {
