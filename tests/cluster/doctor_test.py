@@ -27,18 +27,14 @@ def examine(cluster, place):
     return found
 
 
-def remedy_for(cluster, problem, place=None, remedy=""):
-    """Asks several times, because a fault may need a moment to show."""
+def advises(cluster, problem, remedy="", place=None):
+    """Returns the whole remedy. Asks several times, because a fault may need a moment to show."""
     for _ in range(8):
         found = examine(cluster, place or members.at(cluster))
         for each, said in found.items():
             if problem in each and remedy in said:
                 return said
     return check(False, f"the doctor does not say {problem!r} and {remedy!r}, but {found}")
-
-
-def advises(cluster, problem, remedy, place=None):
-    remedy_for(cluster, problem, place, remedy)
 
 
 def obey(cluster, remedy, **words):
@@ -108,7 +104,7 @@ def a_machine_is_lost(programs):
     with patient(programs) as (cluster, node):
         cluster.kill(node)
         advises(cluster, "One more failure would stop the cluster", "Mend the nodes")
-        check(re.search(rf"member replace http\S+ {node} NEW_ADDRESS", remedy_for(cluster, f"n{node} does not answer")), "remedy")
+        check(re.search(rf"member replace http\S+ {node} NEW_ADDRESS", advises(cluster, f"n{node} does not answer")), "remedy")
         members.replace(cluster, node)
 
 
@@ -125,14 +121,14 @@ def the_majority_is_down(programs):
 def a_member_was_added_and_forgotten(programs):
     with patient(programs) as (cluster, _):
         members.add(cluster, start=False)
-        obey(cluster, remedy_for(cluster, "but has never started"))
+        obey(cluster, advises(cluster, "but has never started"))
 
 
 def a_learner_was_not_promoted(programs):
     with patient(programs) as (cluster, _):
         cluster.voters.add(members.add(cluster))
         members.caught_up(cluster, 3)
-        obey(cluster, remedy_for(cluster, "n3 has caught up, but is still a learner"))
+        obey(cluster, advises(cluster, "n3 has caught up, but is still a learner"))
 
 
 def a_node_has_another_secret(programs):
@@ -240,7 +236,7 @@ def the_logs_of_a_majority_are_damaged(programs):
                 flip_first_record(cluster, node)
             cluster.start(node)
         wait_for(lambda: cluster.status(2), 10, "a node")
-        remedy = remedy_for(cluster, "waiting does not help").replace("DIR...", " ".join(map(cluster.data_dir, range(3))))
+        remedy = advises(cluster, "waiting does not help").replace("DIR...", " ".join(map(cluster.data_dir, range(3))))
         for node in range(3):
             cluster.kill(node)
         obey(cluster, remedy, NEWDIR=f"{cluster.dir}/new")
@@ -289,7 +285,7 @@ def the_only_node_is_damaged(programs):
         cluster.kill(0)
         log = pathlib.Path(cluster.files(0, ".log")[0])
         flip(log, log.read_bytes().index(b"is damaged"))
-        obey(cluster, remedy_for(cluster, "no other node has a copy", cluster.data_dir(0)), NEWDIR=f"{cluster.dir}/new")
+        obey(cluster, advises(cluster, "no other node has a copy", place=cluster.data_dir(0)), NEWDIR=f"{cluster.dir}/new")
         cluster.start(0, data_dir=f"{cluster.dir}/new/n0")
         check_equal(cluster.get_until_answered("kept").json["payload"]["value"], 1, "the key before the damage")
 
