@@ -9,7 +9,8 @@ from load import Load
 
 # Segments of 1 MiB, so that a log of some thousand entries has several.
 OPTIONS = ["--snapshot-entries", "2000", "--trailing-entries", "100", "--segment-size", "1"]
-SEGMENTS_MAX = 6
+# Right after a snapshot: two with the trailing entries, and the next one.
+SEGMENTS_MAX = 3
 
 
 def start_all(cluster):
@@ -29,6 +30,15 @@ def fill(cluster, entries, seconds=30.0):
         load.finish()
 
 
+def check_old_files_go(cluster, node):
+    """Asks for a snapshot first. Until then a log may grow as large as the store, whose size depends on the speed of
+    this machine."""
+    wait_for(lambda: ask(cluster.addresses[node], "POST", "/snapshot", b"").code == "success", 10, "a last snapshot")
+    wait_for(lambda: len(cluster.files(node, ".log")) <= SEGMENTS_MAX and len(cluster.files(node, ".snap")) == 1,
+             10, f"node {node} removes its old segments and snapshots")
+    check(not cluster.files(node, "0000000000000001.log"), f"node {node} keeps its first segment")
+
+
 def a_follower_dead_past_the_logs_beginning_gets_a_snapshot_under_load(programs):
     with Cluster(programs) as cluster:
         leader = start_all(cluster)
@@ -45,9 +55,7 @@ def a_follower_dead_past_the_logs_beginning_gets_a_snapshot_under_load(programs)
         load.finish()
         wait_for(lambda: cluster.status(dead)["applied"] >= cluster.status(leader)["commit"], 5, "it catches up")
         for node in range(5):
-            count = len(cluster.files(node, ".log"))
-            check(count <= SEGMENTS_MAX, f"node {node} keeps {count} segments")
-            check_equal(len(cluster.files(node, ".snap")), 1, f"snapshots of node {node}")
+            check_old_files_go(cluster, node)
         load.read_every_key()
         load.judge()
 
