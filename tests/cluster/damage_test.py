@@ -6,15 +6,15 @@ import hashlib
 import os
 import shutil
 
-from harness import Cluster, check, check_equal, flip, main, put, run, wait_for
+from harness import CALM, Cluster, check, check_equal, flip, main, put, run, wait_for
 from load import Load
 
 OPTIONS = ["--snapshot-entries", "2000", "--trailing-entries", "100", "--segment-size", "1"]
 
 
-def start_all(cluster):
+def start_all(cluster, *more):
     for node in range(len(cluster.addresses)):
-        cluster.start(node, *OPTIONS)
+        cluster.start(node, *OPTIONS, *more)
     return cluster.wait_settled()
 
 
@@ -93,7 +93,7 @@ def damage_majority(cluster, leader):
 
 def damage_on_a_majority_is_repaired_by_the_leader_that_lives(programs):
     with Cluster(programs, nodes=3) as cluster:
-        leader = start_all(cluster)
+        leader = start_all(cluster, *CALM)  # it must still lead when the others are back
         struck = damage_majority(cluster, leader)
         for node in struck:
             cluster.start(node, *OPTIONS)

@@ -134,6 +134,18 @@ TEST_CASE("an invalid command changes nothing") {
   CHECK(machine.state_hash() == 0);
 }
 
+TEST_CASE("a record is refused if its form, its creation or the length of its key is impossible") {
+  const auto decodes = [](const KeyValue& fields) {
+    const Result<Record> record = Record::decode(Record(fields).encoded());
+    return record.ok() && record.value().fields() == fields;
+  };
+  CHECK(decodes({"k", "v", Form::kJson, 5, 5}));
+  CHECK_FALSE(decodes({"k", "v", Form{3}, 5, 5}));
+  CHECK_FALSE(decodes({"k", "v", Form::kText, -1, 5}));
+  CHECK_FALSE(decodes({"k", "v", Form::kText, 6, 5}));
+  CHECK_FALSE(decodes({"", "v", Form::kText, 5, 5}));
+}
+
 TEST_CASE("different contents have different state hashes") {
   struct {
     std::map<std::string, std::string> one;

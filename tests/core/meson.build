@@ -5,8 +5,8 @@ test_main = declare_dependency(
   include_directories: root, dependencies: [rapidcheck])
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
-names = ['base', 'codec', 'consistency', 'formation', 'full_sessions', 'kv', 'operation', 'random', 'recording',
-         'sessions', 'users', 'waiters']
+names = ['base', 'change_reader', 'codec', 'consistency', 'formation', 'full_sessions', 'kv', 'operation', 'random',
+         'recording', 'sessions', 'users', 'waiters', 'words']
 sources = []
 foreach name : names
   sources += name + '_test.cc'

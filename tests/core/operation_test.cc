@@ -3,6 +3,9 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
+
+#include "core/store/command.h"
 #include "core/store/origins.h"
 
 namespace vesper::kv::operation_test {
@@ -87,6 +90,43 @@ TEST_CASE("a transaction is read without the leader only if all its ranges are s
     CHECK(access_of(read) == Access::kRead);
   }
   CHECK(access_of(txn({local}, {txn({kPutB})})) == Access::kWrite);
+}
+
+TEST_CASE("a call is refused if it is cut short, or if its node or its user is impossible") {
+  const auto encoded = [](std::uint64_t node, std::size_t name_bytes) {
+    std::vector<std::byte> bytes;
+    ByteWriter out(bytes);
+    out.u8(8);
+    out.varint(1);
+    out.varint(node);
+    out.u64(7);
+    for (const std::uint64_t number : {0UL, 0UL, 0UL, name_bytes}) out.varint(number);
+    out.bytes(as_bytes(std::string(name_bytes, 'u')));
+    out.varint(0);
+    return bytes;
+  };
+  const std::vector<std::byte> largest = encoded(limits::kNodeIds - 1, limits::kNameBytes);
+  CHECK(decode_call(largest));
+  CHECK_FALSE(decode_call(encoded(limits::kNodeIds, 1)));
+  CHECK_FALSE(decode_call(encoded(1, limits::kNameBytes + 1)));
+  for (std::size_t size = 0; size < largest.size(); ++size)
+    CHECK_FALSE(decode_call(ByteView(largest).first(size)));
+}
+
+TEST_CASE("the hash of an outcome covers every field") {
+  const Record record({.key = "k", .revision = 1});
+  const std::vector<std::vector<Part>> kinds{
+      {Ranged(), Ranged{1}, Ranged{0, {record}}, Ranged{.count = 1}, Ranged{.has_more = true},
+       Ranged{.keys_only = true}},
+      {Written(), Written{1}, Written{0, record}},
+      {Deleted(), Deleted{1}, Deleted{0, 1}, Deleted{0, 0, {record}}},
+      {Decided(), Decided{true}, Decided{false, 1}},
+      {Granted(), Granted{1}, Granted{0, 1}}};
+  for (const std::vector<Part>& parts : kinds) {
+    std::set<std::uint64_t> hashes;
+    for (const Part& part : parts) hashes.insert({hash_of({1, {part}}), hash_of({2, {part}})});
+    CHECK(hashes.size() == 2 * parts.size());
+  }
 }
 
 TEST_CASE("a node's writes take effect by rising number, and another life must have seen them") {

@@ -360,6 +360,24 @@ TEST_CASE("bytes that no sessions can encode to are refused") {
   }
 }
 
+TEST_CASE("the numbers of a session must rise, and stay within the window") {
+  const auto decodes = [](std::uint64_t first, std::uint64_t second) {
+    std::vector<std::byte> bytes;
+    ByteWriter out(bytes);
+    out.u64(0);
+    out.u32(1);
+    out.u64(1);  // the session
+    out.u64(9);  // its last use
+    out.u32(2);
+    for (const std::uint64_t each : {first, first, second, second}) out.u64(each);  // and its body
+    return Sessions::decode(bytes, {.sessions = 1, .numbers = 3}, Index(9)).ok();
+  };
+  CHECK(decodes(1, 3));
+  CHECK_FALSE(decodes(1, 4));
+  CHECK_FALSE(decodes(2, 2));
+  CHECK_FALSE(decodes(0, 1));
+}
+
 TEST_CASE("full sessions have an encoding of limited size, which can be decoded") {
   Sessions sessions;
   std::uint64_t index = 0;

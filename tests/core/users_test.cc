@@ -38,6 +38,48 @@ TEST_CASE("full rules can shrink, and a password can still change") {
   change(users, {AddRole{"b"}});
 }
 
+TEST_CASE("a change of the rules is refused if it is impossible, or would lock root out") {
+  Users users;
+  CHECK(users.check({SetAuth{true}}) == Failure::kNoRootUser);
+  change(users, {SetUser{kRoot, "v"}});
+  CHECK(users.check({SetAuth{true}}) == Failure::kNoRootRole);
+  change(users, {Assign{kRoot, kRoot}});
+  change(users, {AddRole{"a"}});
+  for (const bool is_enabled : {false, true}) {
+    change(users, {SetAuth{is_enabled}});
+    for (const ChangeRules& each : {ChangeRules{DropUser{kRoot}}, {Assign{kRoot, kRoot, false}}})
+      CHECK((users.check(each) == Failure::kInvalidChange) == is_enabled);
+  }
+  const std::pair<ChangeRules, Failure> rows[] = {
+      {{DropRole{kRoot}}, Failure::kInvalidChange},
+      {{SetUser{kRoot, "w"}}, Failure::kUserExists},
+      {{SetUser{"ann", "w", false}}, Failure::kUserNotFound},
+      {{DropUser{"ann"}}, Failure::kUserNotFound},
+      {{Assign{"ann", "a"}}, Failure::kUserNotFound},
+      {{AddRole{"a"}}, Failure::kRoleExists},
+      {{DropRole{"b"}}, Failure::kRoleNotFound},
+      {{Assign{kRoot, "b"}}, Failure::kRoleNotFound},
+      {{Permit{"b", {"k"}, Rights::kRead}}, Failure::kRoleNotFound},
+      {{Assign{kRoot, "a", false}}, Failure::kRoleNotGranted},
+      {{Permit{"a", {"k"}}}, Failure::kPermissionNotGranted}};
+  for (const auto& row : rows) CHECK(users.check(row.first) == row.second);
+}
+
+TEST_CASE("rules are not loaded twice, with revision 0, or with an impossible length") {
+  using namespace std::string_view_literals;
+  const auto loads = [](Users& users, std::string_view text) {
+    ByteView bytes = as_bytes(text);
+    return users.load(bytes).ok();
+  };
+  for (const auto text : {"\x08\0\0\0\0\0\0\0\0\0\0\0"sv, "\1\0\0\0\1"sv, "\xff\xff\xff\xff"sv}) {
+    Users users;
+    CHECK_FALSE(loads(users, text));
+  }
+  Users users;
+  for (const bool is_first : {true, false})
+    CHECK(loads(users, "\x08\0\0\0\1\0\0\0\0\0\0\0"sv) == is_first);
+}
+
 TEST_CASE("rules with a changed or a missing byte never load as the same rules") {
   Users users;
   for (const ChangeRules& each : {ChangeRules{SetUser{kRoot, "v"}},

@@ -1,0 +1,60 @@
+// What it costs to read changes. The simulator's model checks which ones are read.
+#include "core/store/change_reader.h"
+
+#include <doctest/doctest.h>
+
+#include "core/base/limits.h"
+
+namespace vesper::kv::change_reader_test {
+namespace {
+
+std::string name(int key) {
+  return std::to_string(10'000 + key);
+}
+
+// One revision, which writes the keys from `first` up to `end`.
+void write(Table& table, int first, int end, const std::string& value = "v") {
+  const Revision at = table.revision() + 1;
+  for (int key = first; key < end; ++key)
+    table.add(table.tree().find(name(key)), Record({name(key), value, Form::kText, at, at, 1}));
+  table.commit();
+}
+
+// How many events one turn with this much work finds for the keys from `first` up to `end`.
+std::size_t found_with(std::uint64_t keys, const Table& table, int first, int end) {
+  ChangeReader reader(2);
+  Work work(keys);
+  reader.run(table, {{name(first), name(end)}}, work);
+  return reader.take_events().size();
+}
+
+TEST_CASE("a reader of a few keys jumps over the changes of others") {
+  Table table;
+  for (int key = 0; key < 1000; ++key) write(table, key, key + 1);
+  CHECK(found_with(20, table, 990, 993) == 3);
+  CHECK(found_with(100, table, 980, 990) == 10);
+}
+
+TEST_CASE("a reader of a few keys does not walk through a large revision") {
+  Table table;
+  write(table, 0, 1000);
+  CHECK(found_with(20, table, 990, 1000) == 10);
+}
+
+TEST_CASE("a reader walks while the changes are its own") {
+  Table table;
+  for (int change = 0; change < 90; ++change) write(table, change % 3, change % 3 + 1);
+  CHECK(found_with(90, table, 0, 3) == 90);
+  CHECK(found_with(40, table, 0, 3) == 40);
+}
+
+TEST_CASE("a reader stops when it has enough for one message") {
+  Table many, large;
+  for (std::size_t i = 0; i <= limits::kWatchEvents; ++i) write(many, 0, 1);
+  CHECK(found_with(UINT64_MAX, many, 0, 1) == limits::kWatchEvents);
+  for (int i = 0; i < 3; ++i) write(large, 0, 1, std::string(limits::kWatchBytes / 2, 'v'));
+  CHECK(found_with(UINT64_MAX, large, 0, 1) == 2);
+}
+
+}  // namespace
+}  // namespace vesper::kv::change_reader_test
