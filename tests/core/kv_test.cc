@@ -78,6 +78,7 @@ TEST_CASE("bytes that are not a valid put are refused") {
       {{"\x02\x01\x00\x00\x00kv", 7}, "a session cut short"},
       {{"\x02\0\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\1\0\0\0k", 22}, "session 0"},
       {{"\x02\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0\0\0k", 22}, "number 0"},
+      {{"\x09\0\0\1\1\0\0\0k", 9}, "a user without a name"},
       {{"\x01\x03\x00\x00\x00kv", 7}, "a key cut short"},
       {{"\x01\xff\xff\xff\xffkv", 7}, "a length far beyond the bytes"},
   };
@@ -144,6 +145,18 @@ TEST_CASE("a record is refused if its form, its creation or the length of its ke
   CHECK_FALSE(decodes({"k", "v", Form::kText, -1, 5}));
   CHECK_FALSE(decodes({"k", "v", Form::kText, 6, 5}));
   CHECK_FALSE(decodes({"", "v", Form::kText, 5, 5}));
+}
+
+TEST_CASE("the keys on both sides of a large gap in the tree are neighbours") {
+  KeyTree tree;
+  const auto name = [](int key) { return std::to_string(10'000 + key); };
+  for (int key = 0; key < 5000; ++key)
+    tree.insert(tree.find(name(key)), Record({.key = name(key), .revision = 1}));
+  for (int key = 1; key < 4999; ++key) tree.erase(tree.find(name(key)));
+  const Versions* const next = tree.find(name(2500)).get();
+  REQUIRE(next != nullptr);
+  CHECK(next->key() == name(4999));
+  CHECK(tree.live_before(name(2500)) == 1);
 }
 
 TEST_CASE("different contents have different state hashes") {
