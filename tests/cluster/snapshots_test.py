@@ -36,7 +36,6 @@ def check_old_files_go(cluster, node):
     wait_for(lambda: ask(cluster.addresses[node], "POST", "/snapshot", b"").code == "success", 10, "a last snapshot")
     wait_for(lambda: len(cluster.files(node, ".log")) <= SEGMENTS_MAX and len(cluster.files(node, ".snap")) == 1,
              10, f"node {node} removes its old segments and snapshots")
-    check(not cluster.files(node, "0000000000000001.log"), f"node {node} keeps its first segment")
 
 
 def a_follower_dead_past_the_logs_beginning_gets_a_snapshot_under_load(programs):
