@@ -229,7 +229,8 @@ const raft::Leader* Runtime::leader() const {
 void Runtime::on_send(const node::NodeView& view, const raft::Message& message) {
   if (leader() == nullptr) return;
   const Pacing::Leadership leadership{node_->raft()->configuration(), leader()->progress,
-                                      view.last.value() - view.commit.value()};
+                                      view.last.value() - view.commit.value(),
+                                      leader()->reads.size()};
   patience_ = pacing_.patience(message, leadership, loop_.now());
 }
 

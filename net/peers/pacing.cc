@@ -19,11 +19,8 @@ bool is_spare(const raft::Progress& follower, const Pacing::Leadership& leader, 
 // False also if the follower's own clients wait for the commit index.
 bool Pacing::may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
                       LoopTime now) {
-  if (std::exchange(rounds_.last, heartbeat.round) != heartbeat.round) {
-    rounds_.are_frequent = now - std::exchange(rounds_.began, now) < kBetweenRounds;
-  }
-  Index& told = rounds_.told[follower.member()];
-  if (told >= follower.awaited) return rounds_.are_frequent;
+  Index& told = told_[follower.member()];
+  if (told >= follower.awaited) return now < reading_until_;
   told = heartbeat.commit;
   return false;
 }
@@ -31,6 +28,7 @@ bool Pacing::may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progr
 std::chrono::milliseconds Pacing::patience(const raft::Message& message, const Leadership& leader,
                                            LoopTime now) {
   if (leader.uncommitted >= kBusyEntries) busy_until_ = now + kBusyTime;
+  if (leader.reads >= kBusyReads) reading_until_ = now + kBetweenRounds;
   const auto follower = std::find_if(leader.progress.begin(), leader.progress.end(),
                                      [&](const auto& each) { return each.member() == message.to; });
   if (follower == leader.progress.end() || follower->is_probing()) return {};

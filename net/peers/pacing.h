@@ -21,14 +21,17 @@ class Pacing {
   // For a follower that a majority is ahead of: commits do not need it. If one of the majority
   // slows down, this follower overtakes it, and the two change places.
   static constexpr std::chrono::milliseconds kWhileSpare{10};
-  // Reads need rounds of heartbeats, but only from a majority. While rounds follow each other
-  // within this time, the other followers get them together.
+  // Reads need rounds of heartbeats, but only from a majority. For this time after a round for
+  // kBusyReads reads, the other followers get their rounds together. Fewer readers are served
+  // sooner if the fastest of all followers may answer.
   static constexpr std::chrono::milliseconds kBetweenRounds{10};
+  static constexpr std::size_t kBusyReads = 3;
 
   struct Leadership {
     const raft::Configuration& configuration;
     const std::vector<raft::Progress>& progress;  // in the order of the configuration
     std::uint64_t uncommitted = 0;
+    std::size_t reads = 0;  // that wait for a round
   };
 
   // How long this message of a leader may wait.
@@ -38,17 +41,12 @@ class Pacing {
   bool has_synced(const raft::Progress& follower);
 
  private:
-  struct Rounds {
-    Round last;
-    LoopTime began;
-    bool are_frequent = false;
-    std::map<NodeId, Index> told;  // the last commit index that each follower got at once
-  };
   bool may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
                 LoopTime now);
 
   LoopTime busy_until_;
-  Rounds rounds_;
+  LoopTime reading_until_;
+  std::map<NodeId, Index> told_;  // the last commit index that each follower got at once
   std::map<NodeId, Index> syncing_;
 };
 

@@ -25,7 +25,7 @@ struct PacedLeader {
     Waits all;
     for (std::uint32_t to = 1; to < progress.size(); ++to) {
       all.push_back(pacing.patience({NodeId(0), NodeId(to), Term(1), body},
-                                    {configuration, progress, uncommitted}, now));
+                                    {configuration, progress, uncommitted, reads}, now));
     }
     return all;
   }
@@ -33,6 +33,7 @@ struct PacedLeader {
   raft::Configuration configuration = raft::Configuration::of_founders(std::vector<Incarnation>(5));
   std::vector<raft::Progress> progress;
   std::uint64_t uncommitted = Pacing::kBusyEntries;
+  std::size_t reads = 0;
   net::LoopTime now;
   Pacing pacing;
 };
@@ -72,19 +73,22 @@ TEST_CASE("entries wait for a follower's sync, but not beyond its acknowledgemen
   CHECK(!leader.pacing.has_synced(leader.progress[3]));
 }
 
-TEST_CASE("frequent rounds of heartbeats go at once only to the majority that is ahead") {
+TEST_CASE("rounds of heartbeats for many reads go at once only to the majority that is ahead") {
   constexpr auto kLater = Pacing::kBetweenRounds;
   PacedLeader leader({100, 100, 100, 100, 100});
   const auto round = [&](std::uint64_t number) {
     return leader.waits(raft::HeartbeatRequest{Index(100), Round(number)});
   };
-  leader.now += kLater;
+  leader.reads = Pacing::kBusyReads - 1;
+  CHECK(round(0) == Waits(4, kAtOnce));
   CHECK(round(1) == Waits(4, kAtOnce));
+  leader.reads = Pacing::kBusyReads;
   CHECK(round(2) == Waits{kLater, kLater, kAtOnce, kAtOnce});
   leader.progress[1].acked_round = leader.progress[3].acked_round = Round(2);
   CHECK(round(3) == Waits{kAtOnce, kLater, kAtOnce, kLater});
   leader.progress[2].awaited = Index(100);
   CHECK(round(4) == Waits{kAtOnce, kAtOnce, kAtOnce, kLater});
+  leader.reads = 1;
   CHECK(round(5) == Waits{kAtOnce, kLater, kAtOnce, kLater});
   leader.now += kLater;
   CHECK(round(6) == Waits(4, kAtOnce));
