@@ -67,13 +67,15 @@ void Versions::drop_before(Revision revision) {
 
 // --- Searching ---
 
+KeyTree::Node* KeyTree::child_for(const Node& node, std::string_view key) {
+  const auto after = std::partition_point(node.children.begin() + 1, node.children.end(),
+                                          [&](const Child& child) { return child.least <= key; });
+  return std::prev(after)->node.get();
+}
+
 KeyTree::Place KeyTree::find(std::string_view key) const {
   Node* node = root_.get();
-  while (!node->children.empty()) {
-    const auto after = std::partition_point(node->children.begin() + 1, node->children.end(),
-                                            [&](const Child& child) { return child.least <= key; });
-    node = std::prev(after)->node.get();
-  }
+  while (!node->children.empty()) node = child_for(*node, key);
   const std::uint8_t tag = tag_of(key);
   for (std::size_t slot = 0; slot < node->keys.size(); ++slot) {
     if (node->tags[slot] != tag) continue;
@@ -83,6 +85,39 @@ KeyTree::Place KeyTree::find(std::string_view key) const {
   const auto at = std::partition_point(node->keys.begin(), node->keys.end(),
                                        [&](const Versions& each) { return each.key() < key; });
   return {node, static_cast<std::size_t>(at - node->keys.begin())};
+}
+
+// Each loop asks for the memory that the next one reads.
+void KeyTree::prefetch(std::span<const std::string_view> keys) const {
+  VESPER_CHECK(keys.size() <= kPrefetchedKeys);
+  std::array<const Node*, kPrefetchedKeys> nodes;
+  nodes.fill(root_.get());
+  for (bool descends = true; std::exchange(descends, false);) {
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (nodes[i]->children.empty()) continue;
+      nodes[i] = child_for(*nodes[i], keys[i]);
+      __builtin_prefetch(&nodes[i]->children);
+      __builtin_prefetch(&nodes[i]->tags.back());
+      descends = true;
+    }
+  }
+  std::array<const Versions*, kPrefetchedKeys> found;
+  std::size_t count = 0;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const auto tags = std::span(nodes[i]->tags).first(nodes[i]->keys.size());
+    const auto tag = std::find(tags.begin(), tags.end(), tag_of(keys[i]));
+    if (tag == tags.end()) continue;
+    found[count] = nodes[i]->keys.data() + (tag - tags.begin());
+    __builtin_prefetch(found[count++]);
+  }
+  for (const Versions* key : std::span(found).first(count)) {
+    key->newest().prefetch();
+    __builtin_prefetch(key->older_.get());
+  }
+  for (const Versions* key : std::span(found).first(count)) {
+    __builtin_prefetch(key->newest().encoded().data() + key->newest().encoded().size() - 1);
+    __builtin_prefetch(key->older().data() + key->older().size());
+  }
 }
 
 std::int64_t KeyTree::live_before(std::string_view key) const {

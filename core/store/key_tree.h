@@ -76,6 +76,10 @@ class KeyTree {
   };
 
   Place find(std::string_view key) const;
+  // Loads into the processor's cache what changing these keys will read. Each key costs several
+  // reads from memory, one after the other, but those of different keys can overlap.
+  static constexpr std::size_t kPrefetchedKeys = 16;  // at most
+  void prefetch(std::span<const std::string_view> keys) const;
   // Requires: `place` is find(record.key()), and the key is not there.
   void insert(Place place, Record record);
   // These four require place.get().
@@ -107,6 +111,7 @@ class KeyTree {
     Node* previous = nullptr;  // leaves
     Node* next = nullptr;
   };
+  static Node* child_for(const Node& node, std::string_view key);
   static void count(Node* leaf, std::int64_t change);
   static std::vector<Child>::iterator in_parent(const Node& node);
   static Child split_leaf(Node& leaf);

@@ -137,6 +137,11 @@ void encode_operation(const Operation& operation, std::vector<std::byte>& out) {
   OperationWriter{ByteWriter(out)}.field(operation);
 }
 
+std::string_view key_of_put_operation(ByteView bytes) {
+  ByteReader in(bytes);
+  return in.varint() == Operation{Put()}.what.index() ? as_text(in.sized()) : "";
+}
+
 std::optional<Failure> decode_operation(ByteView bytes, Operation& operation) {
   if (bytes.size() > limits::kOperationBytes) return Failure::kTooLarge;
   OperationReader reader{ByteReader(bytes)};
