@@ -195,9 +195,7 @@ void Runtime::take_turn() {
   node_->run_turn();
   vitals_.after_turn(loop_.now(), node_->raft(), log_syncs());
   if (leader() != nullptr) {
-    for (const raft::Progress& follower : leader()->progress) {
-      if (pacing_.has_synced(follower)) peers_.hurry(follower.member());
-    }
+    for (const raft::Progress& follower : leader()->progress) pacing_.watch(follower, loop_.now());
   }
   deadline_ = node_->next_deadline();
   if (recorder_) {

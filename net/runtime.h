@@ -151,8 +151,8 @@ class Runtime : private node::Network,
   bool has_handed_over_ = false;
   Vitals vitals_;
   Pacing pacing_;
-  std::chrono::milliseconds patience_{0};  // of the next frame
-  PeerLinks peers_;                        // its end_round() runs after Runtime's
+  LoopTime::duration patience_{0};  // of the next frame
+  PeerLinks peers_;                 // its end_round() runs after Runtime's
 
   std::mutex done_mutex_;
   std::vector<storage::DiskDone> done_;   // guarded by done_mutex_

@@ -60,11 +60,8 @@ PeerLink::PeerLink(const OwnIdentity& own, NodeId to, NodeAddress address, Event
       logger_(logger),
       backoff_(kBackoffMin) {}
 
-void PeerLink::hurry() {
-  if (state_ == State::kOpen) deadline_ = loop_.now();
-}
-
-void PeerLink::send(ByteView frame, milliseconds patience) {
+void PeerLink::send(ByteView frame, LoopTime::duration patience) {
+  if (waiting_.size() + frame.size() > kPatientBytes) patience = {};
   if (state_ == State::kOpen) deadline_ = std::min(deadline_, loop_.now() + patience);
   const std::size_t most = kPeerWaitingBytes - FrameSeal::kBytes;
   if (waiting_.size() + frame.size() > most) empty(waiting_, kKeptFrameBytes);
@@ -74,7 +71,6 @@ void PeerLink::send(ByteView frame, milliseconds patience) {
   }
   waiting_.insert(waiting_.end(), frame.begin(), frame.end());
   FrameSeal::set_size(std::span(waiting_).subspan(last_piece_));
-  if (waiting_.size() > kPatientBytes) hurry();
 }
 
 void PeerLink::end_round() {

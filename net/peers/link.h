@@ -39,9 +39,7 @@ class PeerLink : public EventLoop::Source {
 
   // Copies the frame. It is sent after earlier frames, at the end of the round. With `patience` it
   // waits that long for more frames, unless one of them has less.
-  void send(ByteView frame, std::chrono::milliseconds patience = {});
-  // Ends that wait.
-  void hurry();
+  void send(ByteView frame, LoopTime::duration patience = {});
   const NodeAddress& address() const { return address_; }
   // The peer has proved itself, and says that it is here. This node may have missed its move, so it
   // tries both addresses in turn until one works.

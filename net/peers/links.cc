@@ -40,12 +40,8 @@ PeerLinks::Peers::iterator PeerLinks::drop(Peers::iterator peer) {
   return peers_.erase(peer);
 }
 
-void PeerLinks::send(NodeId to, ByteView frame, std::chrono::milliseconds patience) {
+void PeerLinks::send(NodeId to, ByteView frame, LoopTime::duration patience) {
   if (Peer* peer = peer_of(to)) peer->link->send(frame, patience);
-}
-
-void PeerLinks::hurry(NodeId to) {
-  if (const auto found = peers_.find(to); found != peers_.end()) found->second.link->hurry();
 }
 
 PeerLinks::Peer* PeerLinks::peer_of(NodeId id) {

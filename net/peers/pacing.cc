@@ -19,15 +19,19 @@ bool is_spare(const raft::Progress& follower, const Pacing::Leadership& leader, 
 // False also if the follower's own clients wait for the commit index.
 bool Pacing::may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
                       LoopTime now) {
-  Index& told = told_[follower.member()];
+  Index& told = followers_[follower.member()].told;
   if (told >= follower.awaited) return now < reading_until_;
   told = heartbeat.commit;
   return false;
 }
 
-std::chrono::milliseconds Pacing::patience(const raft::Message& message, const Leadership& leader,
-                                           LoopTime now) {
+LoopTime::duration Pacing::patience(const raft::Message& message, const Leadership& leader,
+                                    LoopTime now) {
   if (leader.uncommitted >= kBusyEntries) busy_until_ = now + kBusyTime;
+  if (leader.uncommitted >= writers_ || now >= writers_until_) {
+    writers_ = leader.uncommitted;
+    writers_until_ = now + kBusyTime;
+  }
   if (leader.reads >= kBusyReads) reading_until_ = now + kBetweenRounds;
   const auto follower = std::find_if(leader.progress.begin(), leader.progress.end(),
                                      [&](const auto& each) { return each.member() == message.to; });
@@ -47,19 +51,29 @@ std::chrono::milliseconds Pacing::patience(const raft::Message& message, const L
   };
   // Its own clients may wait for these entries.
   if (follower->told >= follower->awaited && is_spare(*follower, leader, by_match)) {
-    syncing_.erase(message.to);
     return kWhileSpare;
   }
-  if (follower->match() >= append->previous.index) return {};
-  syncing_.try_emplace(message.to, append->previous.index);
-  return kWhileSyncing;
+  return gather(*append, followers_[message.to], now);
 }
 
-bool Pacing::has_synced(const raft::Progress& follower) {
-  const auto awaited = syncing_.find(follower.member());
-  if (awaited == syncing_.end() || follower.match() < awaited->second) return false;
-  syncing_.erase(awaited);
-  return true;
+LoopTime::duration Pacing::gather(const raft::AppendRequest& append, Follower& follower,
+                                  LoopTime now) {
+  Batch& batch = follower.newest;
+  if (now >= batch.leaves_at) {
+    batch.after = append.previous.index;
+    batch.leaves_at = now + std::min<LoopTime::duration>(follower.took, kWhileGathering);
+  }
+  const std::uint64_t last = append.previous.index.value() + append.entries.size();
+  if (last >= batch.after.value() + writers_ * kGatheredPercent / 100) batch.leaves_at = now;
+  if (!follower.timed || follower.timed->after >= batch.after) follower.timed = batch;
+  return batch.leaves_at - now;
+}
+
+void Pacing::watch(const raft::Progress& progress, LoopTime now) {
+  Follower& follower = followers_[progress.member()];
+  if (!follower.timed || progress.match() <= follower.timed->after) return;
+  follower.took = std::max(now - follower.timed->leaves_at, LoopTime::duration(0));
+  follower.timed.reset();
 }
 
 }  // namespace vesper::net

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 
 #include "core/raft/raft.h"
 #include "net/loop/event_loop.h"
@@ -16,11 +17,14 @@ class Pacing {
   // A leader is busy for kBusyTime after it had this many uncommitted entries.
   static constexpr std::uint64_t kBusyEntries = 16;
   static constexpr std::chrono::milliseconds kBusyTime{20};
-  // For a follower that has not acknowledged its last entries: it cannot sync new ones yet.
-  static constexpr std::chrono::milliseconds kWhileSyncing{1};
+  // Clients that were just answered write again soon. So a batch waits until this share of the
+  // recent writers is in it. It waits no longer than its follower took to acknowledge an earlier
+  // batch, and no longer than kWhileGathering.
+  static constexpr std::uint64_t kGatheredPercent = 90;
+  static constexpr std::chrono::milliseconds kWhileGathering{2};
   // For a follower that a majority is ahead of: commits do not need it. If one of the majority
   // slows down, this follower overtakes it, and the two change places.
-  static constexpr std::chrono::milliseconds kWhileSpare{10};
+  static constexpr std::chrono::milliseconds kWhileSpare{20};
   // Reads need rounds of heartbeats, but only from a majority. For this time after a round for
   // kBusyReads reads, the other followers get their rounds together. Fewer readers are served
   // sooner if the fastest of all followers may answer.
@@ -35,19 +39,31 @@ class Pacing {
   };
 
   // How long this message of a leader may wait.
-  std::chrono::milliseconds patience(const raft::Message& message, const Leadership& leader,
-                                     LoopTime now);
-  // True once when the follower has acknowledged what its appends were waiting for.
-  bool has_synced(const raft::Progress& follower);
+  LoopTime::duration patience(const raft::Message& message, const Leadership& leader, LoopTime now);
+  // Call it after each turn.
+  void watch(const raft::Progress& follower, LoopTime now);
 
  private:
+  // Entries that leave together.
+  struct Batch {
+    Index after;
+    LoopTime leaves_at;
+  };
+  struct Follower {
+    Batch newest;
+    std::optional<Batch> timed;  // not acknowledged yet
+    LoopTime::duration took{0};
+    Index told;  // the last commit index that it got at once
+  };
+  LoopTime::duration gather(const raft::AppendRequest& append, Follower& follower, LoopTime now);
   bool may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
                 LoopTime now);
 
   LoopTime busy_until_;
   LoopTime reading_until_;
-  std::map<NodeId, Index> told_;  // the last commit index that each follower got at once
-  std::map<NodeId, Index> syncing_;
+  std::uint64_t writers_ = 0;  // the most uncommitted entries, within kBusyTime
+  LoopTime writers_until_;
+  std::map<NodeId, Follower> followers_;
 };
 
 }  // namespace vesper::net

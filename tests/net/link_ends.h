@@ -76,9 +76,6 @@ class Sender : private net::EventLoop::User {
   void send(std::vector<std::byte> frame, std::chrono::milliseconds patience = {}) {
     loop_.post([this, frame = std::move(frame), patience] { link_.send(frame, patience); });
   }
-  void hurry() {
-    loop_.post([this] { link_.hurry(); });
-  }
 
  private:
   void end_round() override { link_.end_round(); }

@@ -8,10 +8,11 @@ namespace vesper::net_test::pacing_test {
 namespace {
 
 using net::Pacing;
-using Waits = std::vector<std::chrono::milliseconds>;
-constexpr std::chrono::milliseconds kAtOnce{0};
+using namespace std::chrono_literals;
+using Wait = net::LoopTime::duration;
+using Waits = std::vector<Wait>;
+constexpr Wait kAtOnce{0};
 constexpr auto kSpare = Pacing::kWhileSpare;
-constexpr auto kSyncing = Pacing::kWhileSyncing;
 
 // n0 leads five voters, which have acknowledged these indexes.
 struct PacedLeader {
@@ -29,11 +30,26 @@ struct PacedLeader {
     }
     return all;
   }
+  // For n4, which commits need.
+  Wait append(std::size_t entries) {
+    raft::AppendRequest request{{Term(1), last}};
+    request.entries.resize(entries);
+    last = Index(last.value() + entries);
+    return waits(request).back();
+  }
+  void acknowledge_after(Wait time) {
+    now += time;
+    for (raft::Progress& each : progress) {
+      each.on_accepted(last, Index(0));
+      pacing.watch(each, now);
+    }
+  }
 
   raft::Configuration configuration = raft::Configuration::of_founders(std::vector<Incarnation>(5));
   std::vector<raft::Progress> progress;
   std::uint64_t uncommitted = Pacing::kBusyEntries;
   std::size_t reads = 0;
+  Index last{100};
   net::LoopTime now;
   Pacing pacing;
 };
@@ -63,14 +79,31 @@ TEST_CASE("a follower whose clients wait for a commit is not spare") {
   CHECK(leader.waits() == Waits{kAtOnce, kSpare, kAtOnce, kAtOnce});
 }
 
-TEST_CASE("entries wait for a follower's sync, but not beyond its acknowledgement") {
-  PacedLeader leader({100, 90, 100, 80, 80});
-  CHECK(leader.waits() == Waits{kSyncing, kAtOnce, kSpare, kSpare});
-  CHECK(!leader.pacing.has_synced(leader.progress[1]));
-  for (raft::Progress& each : leader.progress) each.on_accepted(Index(100), Index(0));
-  CHECK(leader.pacing.has_synced(leader.progress[1]));
-  CHECK(!leader.pacing.has_synced(leader.progress[1]));
-  CHECK(!leader.pacing.has_synced(leader.progress[3]));
+TEST_CASE("entries wait as long as their follower took to acknowledge, up to a limit") {
+  PacedLeader leader({100, 100, 100, 100, 100});
+  CHECK(leader.append(1) == kAtOnce);
+  leader.acknowledge_after(300us);
+  CHECK(leader.append(1) == 300us);
+  leader.now += 100us;
+  CHECK(leader.append(1) == 200us);
+  leader.acknowledge_after(200us + 700us);
+  CHECK(leader.append(1) == 700us);
+  leader.acknowledge_after(10ms);
+  CHECK(leader.append(1) == Pacing::kWhileGathering);
+}
+
+TEST_CASE("entries leave as soon as nearly all recent writers have written again") {
+  PacedLeader leader({100, 100, 100, 100, 100});
+  leader.uncommitted = 100;
+  leader.append(100);
+  leader.acknowledge_after(1ms);
+  leader.uncommitted = 20;
+  CHECK(leader.append(Pacing::kGatheredPercent - 1) == 1ms);
+  CHECK(leader.append(1) == kAtOnce);
+  leader.acknowledge_after(1ms);
+  CHECK(leader.append(20) == 1ms);
+  leader.acknowledge_after(Pacing::kBusyTime);
+  CHECK(leader.append(20) == kAtOnce);  // the other 80 have stopped
 }
 
 TEST_CASE("rounds of heartbeats for many reads go at once only to the majority that is ahead") {

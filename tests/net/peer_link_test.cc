@@ -95,10 +95,6 @@ TEST_CASE("a patient frame waits for more frames") {
   SUBCASE("until many bytes wait") {
     sender.send(long_frame(200'000), seconds(60));
   }
-  SUBCASE("until the link must hurry") {
-    sender.send(short_frame(), seconds(60));
-    sender.hurry();
-  }
   CHECK(becomes_true([&] { return handler.frames.load() == 3; }));
 }
 
