@@ -53,7 +53,12 @@ bool Reads::serve() {
       long_.erase(long_.begin() + static_cast<std::ptrdiff_t>(place));
     }
   }
+  std::size_t begun = 0;
   for (kv::Work work(slice); !ready_.empty() && work.is_left(); ready_.pop_front()) {
+    if (begun++ % kv::KeyTree::kPrefetchedKeys == 0) {
+      running_.machine().store().keys().tree().prefetch(
+          ready_, [](const Read& read) { return kv::key_of_operation(read.operation.view()); });
+    }
     begin(std::move(ready_.front()), work);
   }
   return !ready_.empty() || !long_.empty();

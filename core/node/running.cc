@@ -213,20 +213,15 @@ void Running::flush_log(Instant now) {
   node_.environment().observer.on_log_submitted(node_.view(), flight->ticket, flight->last);
 }
 
-void Running::prefetch_keys() const {
-  std::array<std::string_view, kv::KeyTree::kPrefetchedKeys> keys;
-  const std::size_t count = std::min(keys.size(), unapplied_.size());
-  if (count < keys.size() / 4 || machine_.is_busy()) return;
-  for (std::size_t i = 0; i < count; ++i) keys[i] = kv::key_of_put(unapplied_[i].payload());
-  machine_.store().keys().tree().prefetch(std::span(keys).first(count));
-}
-
 void Running::apply_committed() {
   const std::uint64_t slice = node_.config().store.slice_keys;
   kv::Work work(slice);
   std::size_t entries = 0;
   for (; entries < limits::kCommittedEntries && !unapplied_.empty(); ++entries) {
-    if (entries % kv::KeyTree::kPrefetchedKeys == 0) prefetch_keys();
+    if (entries % kv::KeyTree::kPrefetchedKeys == 0 && !machine_.is_busy()) {
+      machine_.store().keys().tree().prefetch(
+          unapplied_, [](const raft::Entry& entry) { return kv::key_of_command(entry.payload()); });
+    }
     if (!work.is_left() || !apply(unapplied_.front(), work)) break;
     const ByteView done = unapplied_.front().payload();
     kv::is_call(done) ? work.spend_decoding(done.size()) : work.spend_bytes(done.size());

@@ -177,7 +177,6 @@ class Running {
   void send_held();
   void flush_log(Instant now);
   void apply_committed();
-  void prefetch_keys() const;
   bool apply(const raft::Entry& entry, kv::Work& work);
   void on_applied(const raft::Entry& entry, kv::Verdict verdict);
   void work_on_store(Instant now);

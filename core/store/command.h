@@ -72,8 +72,8 @@ std::optional<OwnerId> registers(ByteView payload);
 bool is_check_point(ByteView payload);
 // Errors: kInvalid, for any bytes that encode_put does not produce.
 Result<PutCommand> decode_put(ByteView payload);
-// Of a put, or of a call that is one put. Empty: it is another command.
-std::string_view key_of_put(ByteView payload);
+// The key of a put, or key_of_operation of a call; empty: another command.
+std::string_view key_of_command(ByteView payload);
 
 // Hashes a key and its value. The key's length is the first seed, so that moving a byte between key
 // and value changes the hash.

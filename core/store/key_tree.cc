@@ -89,7 +89,6 @@ KeyTree::Place KeyTree::find(std::string_view key) const {
 
 // Each loop asks for the memory that the next one reads.
 void KeyTree::prefetch(std::span<const std::string_view> keys) const {
-  VESPER_CHECK(keys.size() <= kPrefetchedKeys);
   std::array<const Node*, kPrefetchedKeys> nodes;
   nodes.fill(root_.get());
   for (bool descends = true; std::exchange(descends, false);) {

@@ -237,8 +237,8 @@ Access access_of(const Operation& operation);
 void encode_operation(const Operation& operation, std::vector<std::byte>& out);
 // Takes any bytes. Ensures: without a failure, `operation` is valid and has views into them.
 std::optional<Failure> decode_operation(ByteView bytes, Operation& operation);
-// Empty: it is another operation. Does not check the bytes after the key.
-std::string_view key_of_put_operation(ByteView bytes);
+// Where a range, a put or a delete begins; empty: another operation. Does not read the rest.
+std::string_view key_of_operation(ByteView bytes);
 
 // For people: traces, pictures and dumps of the log.
 std::string describe(const Operation& operation);

@@ -137,9 +137,9 @@ void encode_operation(const Operation& operation, std::vector<std::byte>& out) {
   OperationWriter{ByteWriter(out)}.field(operation);
 }
 
-std::string_view key_of_put_operation(ByteView bytes) {
+std::string_view key_of_operation(ByteView bytes) {
   ByteReader in(bytes);
-  return in.varint() == Operation{Put()}.what.index() ? as_text(in.sized()) : "";
+  return in.varint() <= Operation{Delete()}.what.index() ? as_text(in.sized()) : "";
 }
 
 std::optional<Failure> decode_operation(ByteView bytes, Operation& operation) {
