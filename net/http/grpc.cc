@@ -92,7 +92,9 @@ GrpcCall::GrpcCall(GrpcSession& session, std::int32_t stream)
       began_(session.context_.loop.now()) {}
 
 void GrpcCall::reply(std::string_view message) {
-  if (state_ == State::kWaiting) session_->begin_reply(*this, message.size(), message);
+  if (state_ != State::kWaiting) return;
+  session_->prefetch();
+  session_->begin_reply(*this, message.size(), message);
 }
 
 void GrpcCall::reply(std::shared_ptr<LongReply> message) {
@@ -201,7 +203,9 @@ GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
   nghttp2_option_set_no_closed_streams(options, 1);
   // etcd's own client sends an :authority that is not a host, which these checks would refuse.
   nghttp2_option_set_no_http_messaging(options, 1);
-  VESPER_CHECK(nghttp2_session_server_new2(&session_, callbacks, this, options) == 0);
+  nghttp2_mem memory{&memory_, SessionMemory::allocate, SessionMemory::free,
+                     SessionMemory::allocate_zeros, SessionMemory::reallocate};
+  VESPER_CHECK(nghttp2_session_server_new3(&session_, callbacks, this, options, &memory) == 0);
   nghttp2_session_callbacks_del(callbacks);
   nghttp2_option_del(options);
   const nghttp2_settings_entry settings[] = {{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kStreams},
@@ -232,6 +236,11 @@ bool GrpcSession::produce(std::size_t bytes, std::string& out) {
     out += text_at(frame, static_cast<std::size_t>(size));
   }
   return true;
+}
+
+void GrpcSession::prefetch() const {
+  net::prefetch(this, sizeof *this);
+  memory_.prefetch();
 }
 
 bool GrpcSession::has_more() const {
@@ -323,6 +332,7 @@ std::optional<GrpcError> GrpcSession::refusal_of(std::string_view message) {
 }
 
 bool GrpcSession::on_open(std::int32_t stream) {
+  memory_.on_call();
   auto call = std::make_shared<GrpcCall>(*this, stream);
   if (!call->body_.grow_to(kCallBytes)) return false;
   enter(*call, State::kReceiving);

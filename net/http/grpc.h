@@ -9,6 +9,7 @@
 
 #include "net/http/clients.h"
 #include "net/http/message.h"
+#include "net/http/session_memory.h"
 
 struct nghttp2_session;
 
@@ -126,6 +127,8 @@ class GrpcSession {
   // Appends frames until `out` has about `bytes` bytes. False: close the connection at once.
   bool produce(std::size_t bytes, std::string& out);
   bool has_more() const;
+  // It will be used soon.
+  void prefetch() const;
   // Close the connection when all is sent.
   bool is_over() const;
   bool has_calls() const { return !calls_.empty(); }
@@ -172,6 +175,7 @@ class GrpcSession {
   std::optional<std::string_view> next_of_dialog(GrpcCall& call, std::size_t most);
 
   const Context context_;
+  SessionMemory memory_;
   nghttp2_session* session_ = nullptr;
   std::unordered_map<std::int32_t, std::shared_ptr<GrpcCall>> calls_;  // by stream
   std::deque<std::int32_t> measuring_;

@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "net/buffers.h"
 #include "net/http/listener.h"
 
 namespace vesper::net {
@@ -254,6 +255,7 @@ void HttpServer::on_bytes(HttpConnection& connection) {
     if (!connection.channel.discard()) end(connection);
     return;
   }
+  if (connection.grpc) connection.grpc->prefetch();  // during the system call
   if (!receive(connection)) return;
   switch (connection.state) {
     case State::kHead:
@@ -319,6 +321,9 @@ void HttpServer::end_round() {
       begin_long_reply();
       if (i == touched_.size()) break;
     }
+    // The next connections load while the system sends for this one.
+    if (i + 2 < touched_.size()) prefetch(touched_[i + 2], sizeof(HttpConnection));
+    if (i + 1 < touched_.size() && touched_[i + 1]->grpc) touched_[i + 1]->grpc->prefetch();
     touched_[i]->is_touched = false;
     if (touched_[i]->is_open()) flush(*touched_[i]);
   }
