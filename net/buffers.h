@@ -22,6 +22,7 @@ inline void prefetch(const void* begin, std::size_t size) {
   const auto first = reinterpret_cast<std::uintptr_t>(begin);
   for (auto at = first - first % kCacheLineBytes; at < first + size; at += kCacheLineBytes) {
     __builtin_prefetch(reinterpret_cast<const void*>(at));
+    asm volatile("");  // or g++ removes the calls of a function that only prefetches
   }
 }
 
