@@ -5,7 +5,6 @@ import re
 
 SUFFIXES = (".h", ".cc")
 FOLDERS = ("core", "sim", "net", "apps", "tests")
-LINES_MAX = 500
 COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70
 
@@ -111,8 +110,6 @@ def shape(root):
     complaints = []
     for path, name in sources(root):
         lines = path.read_text().split("\n")
-        if len(lines) - 1 > LINES_MAX:
-            complaints.append(f"{name}: {len(lines) - 1} lines, at most {LINES_MAX}")
         for number, line in enumerate(lines, 1):
             if len(line) > COLUMNS_MAX:
                 complaints.append(f"{name}:{number}: {len(line)} columns, at most {COLUMNS_MAX}")

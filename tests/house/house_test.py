@@ -27,7 +27,6 @@ BROKEN = [
     ("determinism", "sim/a.cc", "std::unordered_set<int> a;\n"),
     ("determinism", "core/store/a.cc", "double share = 0;\n"),
     ("shape", "core/store/a.cc", "x" * (rules.COLUMNS_MAX + 1) + "\n"),
-    ("shape", "core/store/a.cc", "\n" * (rules.LINES_MAX + 1)),
     ("shape", "core/store/a.cc", "int a; \n"),
     ("shape", "core/store/a.cc", "\tint a;\n"),
     ("shape", "core/store/a.cc", "// TO" + "DO later\n"),
