@@ -14,10 +14,9 @@ namespace vesper::storage {
 
 namespace {
 
-// u64 magic, u32 format version, u32 node, u64 incarnation, u64 cluster, u32 founders, u32 zero,
-// then a u64 for each founder, then the CRC-32C of everything before it.
+// u64 magic, u32 format version, u32 node, u64 incarnation, u64 cluster, u32 founders, u32 founding
+// version (0: the format version), a u64 for each founder, then the CRC-32C of all before it.
 constexpr std::uint64_t kIdentityMagic = 0x54'4e'45'44'49'50'53'56ULL;  // "VSPIDENT"
-constexpr std::uint32_t kIdentityVersion = 2;
 constexpr const char* kIdentityFile = "identity";
 
 Error corrupt_identity(const char* what) {
@@ -27,13 +26,14 @@ Error corrupt_identity(const char* what) {
 Result<Identity> decode_identity(ByteView bytes) {
   ByteReader in(bytes);
   const bool is_identity = in.u64() == kIdentityMagic;
-  const std::uint32_t version = in.u32();
   Identity identity;
+  identity.format = ClusterVersion(in.u32());
   identity.node = NodeId(in.u32());
   identity.incarnation = Incarnation(in.u64());
   identity.cluster = ClusterId(in.u64());
   const std::uint32_t founders = in.u32();
-  in.u32();
+  const ClusterVersion founding(in.u32());
+  identity.founding_version = founding == ClusterVersion() ? identity.format : founding;
   if (!in.ok() || !is_identity) return corrupt_identity("the file is not an identity");
   if (bytes.size() < in.offset() + sizeof(std::uint32_t))
     return corrupt_identity("the file is cut short");
@@ -41,12 +41,12 @@ Result<Identity> decode_identity(ByteView bytes) {
   if (crc32c(summed) != load_little<std::uint32_t>(bytes.data() + summed.size())) {
     return corrupt_identity("the checksum differs");
   }
-  if (version != kIdentityVersion) {
+  if (identity.format < kVersion2 || identity.format > kNewestVersion) {
     return Error{ErrorCode::kMismatch,
-                 fmt::format("{}: format version {}, this program reads {}{}", kIdentityFile,
-                             version, kIdentityVersion, version == 1 ? kWayFromFormat1 : "")};
+                 fmt::format("{}: format version {}, this program reads up to {}", kIdentityFile,
+                             identity.format.value(), kNewestVersion.value())};
   }
-  if (founders > limits::kNodes ||
+  if (founders > limits::kNodes || founding >= identity.format ||
       summed.size() != in.offset() + founders * sizeof(std::uint64_t) ||
       identity.formed() != (founders > 0) || identity.incarnation == Incarnation()) {
     return corrupt_identity("its parts contradict each other");
@@ -63,12 +63,12 @@ std::vector<DiskOp> write_identity(const Identity& identity) {
   std::vector<std::byte> bytes;
   ByteWriter out(bytes);
   out.u64(kIdentityMagic);
-  out.u32(kIdentityVersion);
+  out.u32(identity.format.value());
   out.u32(identity.node.value());
   out.u64(identity.incarnation.value());
   out.u64(identity.cluster.value());
   out.u32(static_cast<std::uint32_t>(identity.founders.size()));
-  out.u32(0);
+  out.u32(identity.founding_version == identity.format ? 0 : identity.founding_version.value());
   for (const Incarnation founder : identity.founders) out.u64(founder.value());
   out.u32(crc32c(bytes));
 

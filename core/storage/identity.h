@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "core/base/types.h"
+#include "core/base/version.h"
 #include "core/storage/disk.h"
 
 namespace vesper::storage {
@@ -19,6 +19,10 @@ struct Identity {
   // The incarnations of all nodes that formed the cluster, by node id. 0: any incarnation (formed
   // with --form). Empty until the cluster is formed.
   std::vector<Incarnation> founders;
+  // The directory may hold anything of this version, so older programs refuse it. It never falls.
+  ClusterVersion format = kVersion2;
+  // The cluster's version before its first entry; at most `format`. All members have the same.
+  ClusterVersion founding_version = kVersion2;
 
   bool formed() const { return cluster != ClusterId(); }
   bool operator==(const Identity&) const = default;
