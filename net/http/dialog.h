@@ -29,11 +29,14 @@ class Dialog {
   void finish(std::optional<GrpcError> error = {});
   bool is_finished() const { return is_finished_; }
   const std::optional<GrpcError>& error() const { return error_; }
+  Effect effect() const { return effect_; }
   // For HTTP/1: the error as a reply, and as a last message after others.
   virtual HttpReply error_as_reply() const = 0;
   virtual std::string error_as_message() const = 0;
 
  protected:
+  // As in GrpcCall.
+  void set_effect(Effect effect) { effect_ = effect; }
   // These do nothing after finish. If the client's share of replies is used up, the dialog fails.
   void send(std::string_view message);
   void send(std::unique_ptr<LongReply> message);
@@ -69,6 +72,7 @@ class Dialog {
   std::size_t unsent_bytes_ = 0;
   std::function<void()> on_output_;
   std::deque<Piece> queue_;
+  Effect effect_ = Effect::kNone;
   bool has_sent_ = false;
   bool is_finished_ = false;
   std::optional<GrpcError> error_;

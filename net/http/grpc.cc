@@ -20,6 +20,13 @@ constexpr std::uint32_t kStreams = 1024;
 // Large enough that a long request never waits for the window. The budgets limit the memory.
 constexpr std::int32_t kWindowBytes = 4 * 1024 * 1024;
 constexpr std::size_t kMethodBytes = 256;
+// A connection may reset so many calls before any answer, and one more in each interval. Beyond
+// that it gets GOAWAY.
+constexpr int kAbandonedBurst = 10'000;
+constexpr std::chrono::milliseconds kAbandonedInterval{1};
+// A write does not end with DEADLINE_EXCEEDED (retry_guard.h). It ends this much after its deadline,
+// so that the client's own timer usually comes first and reports that.
+constexpr std::chrono::milliseconds kWriteDeadlineGrace{250};
 
 std::string_view text_at(const std::uint8_t* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
@@ -44,14 +51,6 @@ std::string percent_encoded(std::string_view text) {
   return encoded;
 }
 
-void send_trailer(nghttp2_session* h2, std::int32_t stream, const std::optional<GrpcError>& error) {
-  const std::string code = error ? std::to_string(static_cast<int>(error->code)) : "";
-  const std::string message = error ? percent_encoded(error->message) : "";
-  const std::array all{error ? header("grpc-status", code, false) : header("grpc-status", "0"),
-                       header("grpc-message", message, false)};
-  nghttp2_submit_trailer(h2, stream, all.data(), error ? 2 : 1);
-}
-
 // The header grpc-timeout: digits and a unit. Nullopt: invalid, or longer than a day.
 std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
   using namespace std::chrono_literals;
@@ -69,6 +68,10 @@ std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
 
 GrpcError not_one_message() {
   return {GrpcCode::kInternal, "grpc: the request must be exactly one message"};
+}
+
+GrpcError deadline_exceeded() {
+  return {GrpcCode::kDeadlineExceeded, "context deadline exceeded"};
 }
 
 GrpcError server_stopped() {
@@ -90,6 +93,10 @@ GrpcCall::GrpcCall(GrpcSession& session, std::int32_t stream)
       waits_(session.context_.budgets.requests, client_->requests),
       unsent_(session.context_.budgets.replies, client_->replies),
       began_(session.context_.loop.now()) {}
+
+Effect GrpcCall::effect() const {
+  return dialog_ ? dialog_->effect() : effect_;
+}
 
 void GrpcCall::reply(std::string_view message) {
   if (state_ != State::kWaiting) return;
@@ -153,6 +160,19 @@ struct GrpcSession::Callbacks {
     if (ends(frame) && call->state_ == State::kReceiving) self(session).on_request_end(*call);
     return 0;
   }
+  // nghttp2 also makes frames of its own. If one breaks the guard's rule, the connection ends.
+  static int before_send(nghttp2_session*, const nghttp2_frame* frame, void* session) {
+    bool is_allowed = true;
+    if (frame->hd.type == NGHTTP2_GOAWAY) {
+      self(session).guard_.close();
+      is_allowed = self(session).guard_.allows_goaway(frame->goaway.last_stream_id);
+    } else if (GrpcCall* const call = self(session).find(frame->hd.stream_id)) {
+      call->is_answered_ |= frame->hd.type == NGHTTP2_HEADERS;
+      is_allowed = frame->hd.type != NGHTTP2_RST_STREAM ||
+                   RetryGuard::allows_reset(frame->rst_stream.error_code, call->effect());
+    }
+    return is_allowed ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
+  }
   // After an early error, the client need not send the rest (RFC 9113 section 8.1).
   static int on_sent(nghttp2_session* h2, const nghttp2_frame* frame, void* /*session*/) {
     if (ends(frame) && nghttp2_session_get_stream_remote_close(h2, frame->hd.stream_id) == 0) {
@@ -163,14 +183,14 @@ struct GrpcSession::Callbacks {
   static int on_close(nghttp2_session*, std::int32_t stream, std::uint32_t /*code*/,
                       void* session) {
     if (const auto call = self(session).calls_.extract(stream)) {
+      if (!call.mapped()->is_answered_) self(session).count_abandoned();
       self(session).cancel(*call.mapped());
       self(session).context_.handler.on_call_end(*call.mapped());
     }
     return 0;
   }
-  static ssize_t on_read(nghttp2_session* h2, std::int32_t stream, std::uint8_t* to,
-                         std::size_t most, std::uint32_t* flags, nghttp2_data_source*,
-                         void* session) {
+  static ssize_t on_read(nghttp2_session*, std::int32_t stream, std::uint8_t* to, std::size_t most,
+                         std::uint32_t* flags, nghttp2_data_source*, void* session) {
     GrpcCall& call = *self(session).find(stream);
     const std::optional<std::string_view> part = self(session).next_part(call, most);
     if (!part) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
@@ -181,8 +201,7 @@ struct GrpcSession::Callbacks {
     if (has_more && part->empty()) return NGHTTP2_ERR_DEFERRED;
     if (call.sent_ == call.bytes_.size() && !has_more) {
       *flags = NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-      call.code_ = dialog && dialog->error() ? dialog->error()->code : GrpcCode::kOk;
-      send_trailer(h2, stream, dialog ? dialog->error() : std::nullopt);
+      self(session).send_status(call, dialog ? dialog->error() : std::nullopt);
     }
     return static_cast<ssize_t>(part->size());
   }
@@ -198,9 +217,13 @@ GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
   nghttp2_session_callbacks_set_on_header_callback(callbacks, Callbacks::on_header);
   nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, Callbacks::on_data);
   nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, Callbacks::on_frame);
+  nghttp2_session_callbacks_set_before_frame_send_callback(callbacks, Callbacks::before_send);
   nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, Callbacks::on_sent);
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
   nghttp2_option_set_no_closed_streams(options, 1);
+  // At its own limit, which ordinary clients reach, nghttp2 queues a GOAWAY without telling us and
+  // still delivers later streams. count_abandoned replaces that limit.
+  nghttp2_option_set_stream_reset_rate_limit(options, UINT32_MAX, UINT32_MAX);
   // etcd's own client sends an :authority that is not a host, which these checks would refuse.
   nghttp2_option_set_no_http_messaging(options, 1);
   nghttp2_mem memory{&memory_, SessionMemory::allocate, SessionMemory::free,
@@ -251,9 +274,19 @@ bool GrpcSession::is_over() const {
   return nghttp2_session_want_read(session_) == 0 && !has_more();
 }
 
+void GrpcSession::send_goaway(std::uint32_t code) {
+  if (!guard_.is_closed()) nghttp2_submit_goaway(session_, 0, guard_.close(), code, nullptr, 0);
+}
+
+void GrpcSession::count_abandoned() {
+  const LoopTime now = context_.loop.now();
+  abandoned_until_ = std::max(abandoned_until_, now) + kAbandonedInterval;
+  if (abandoned_until_ - now > kAbandonedBurst * kAbandonedInterval)
+    send_goaway(NGHTTP2_ENHANCE_YOUR_CALM);
+}
+
 void GrpcSession::go_away() {
-  const std::int32_t last = nghttp2_session_get_last_proc_stream_id(session_);
-  nghttp2_submit_goaway(session_, 0, last, NGHTTP2_NO_ERROR, nullptr, 0);
+  send_goaway(NGHTTP2_NO_ERROR);
   for (const auto& [stream, call] : calls_) {
     if (call->dialog_) call->dialog_->finish(server_stopped());
   }
@@ -268,26 +301,27 @@ void GrpcSession::expire() {
                            nghttp2_session_get_stream_remote_window_size(session_, stream) > 0;
     if (is_queued)
       call->stalls_at_ = std::max(call->stalls_at_, progress_at_ + context_.limits.write_time);
-    const LoopTime ends = std::min(call->deadline_, call->stalls_at_);
+    LoopTime deadline = call->deadline_;
+    if (deadline != kNever && call->effect() == Effect::kPossible) deadline += kWriteDeadlineGrace;
+    const LoopTime ends = std::min(deadline, call->stalls_at_);
     if (ends > context_.loop.now()) {
       expires_at_ = std::min(expires_at_, ends);
       continue;
     }
-    const GrpcError late{GrpcCode::kDeadlineExceeded, "context deadline exceeded"};
-    if (call->dialog_ && ends == call->deadline_) {
+    if (call->dialog_ && ends == deadline) {
       call->deadline_ = kNever;
-      call->dialog_->finish(late);
+      call->dialog_->finish(deadline_exceeded());
       await_reader(*call);
       continue;
     }
-    const bool has_begun = call->state_ == State::kSending || call->dialog_;
     // After CANCEL, clients would not continue their watchers.
-    const auto code = call->dialog_ ? NGHTTP2_INTERNAL_ERROR : NGHTTP2_CANCEL;
+    const bool cancels = !call->dialog_ && RetryGuard::allows_reset(NGHTTP2_CANCEL, call->effect());
     cancel(*call);
-    if (has_begun) {
-      nghttp2_submit_rst_stream(session_, 0, stream, code);
+    if (call->has_response_) {
+      nghttp2_submit_rst_stream(session_, 0, stream,
+                                cancels ? NGHTTP2_CANCEL : NGHTTP2_INTERNAL_ERROR);
     } else {
-      send_error(*call, late);
+      send_error(*call, deadline_exceeded());
     }
   }
 }
@@ -303,12 +337,18 @@ void GrpcSession::enter(GrpcCall& call, State state) {
   if (waits(state)) ++waiting_;
   call.stalls_at_ = kNever;
   if (state == State::kReceiving) call.stalls_at_ = context_.loop.now() + context_.limits.body_time;
-  if (state == State::kSending) call.stalls_at_ = context_.loop.now() + context_.limits.write_time;
+  if (state == State::kSending) {
+    // A client that pauses can repeat a read, but only this reply has the result of its write.
+    const bool is_kept = call.effect() == Effect::kPossible && !call.rest_;
+    call.stalls_at_ =
+        context_.loop.now() + (is_kept ? context_.limits.idle_time : context_.limits.write_time);
+  }
   expires_at_ = std::min({expires_at_, call.stalls_at_, call.deadline_});
 }
 
 void GrpcSession::cancel(GrpcCall& call) {
   if (call.state_ == State::kWaiting && call.on_cancel) call.on_cancel();
+  call.effect_ = call.effect();
   call.dialog_.reset();
   enter(call, State::kOver);
 }
@@ -334,7 +374,7 @@ std::optional<GrpcError> GrpcSession::refusal_of(std::string_view message) {
 bool GrpcSession::on_open(std::int32_t stream) {
   memory_.on_call();
   auto call = std::make_shared<GrpcCall>(*this, stream);
-  if (!call->body_.grow_to(kCallBytes)) return false;
+  if (!call->body_.grow_to(kCallBytes) || !guard_.admit(stream)) return false;
   enter(*call, State::kReceiving);
   calls_.emplace(stream, std::move(call));
   return true;
@@ -354,7 +394,9 @@ void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_v
   } else if (name == "hasleader") {
     call.needs_leader_ = value == "true";
   } else if (name == "grpc-timeout") {
-    if (const auto time = parse_timeout(value)) call.deadline_ = context_.loop.now() + *time;
+    // Not the loop's time: the round may have begun long before the client sent this.
+    if (const auto time = parse_timeout(value))
+      call.deadline_ = std::chrono::steady_clock::now() + *time;
     expires_at_ = std::min(expires_at_, call.deadline_);
   }
 }
@@ -406,16 +448,32 @@ void GrpcSession::on_request_end(GrpcCall& call) {
 
 void GrpcSession::send_error(GrpcCall& call, const GrpcError& error, std::string_view status) {
   enter(call, State::kOver);
-  call.code_ = error.code;
   call.rest_.reset();
   empty(call.bytes_, 0);
-  const std::string code = std::to_string(static_cast<int>(error.code));
-  const std::string message = percent_encoded(error.message);
-  const std::array headers{header(":status", status), header("content-type", "application/grpc"),
-                           header("grpc-status", code, false),
-                           header("grpc-message", message, false)};
-  nghttp2_submit_response(session_, call.stream_, headers.data(), headers.size(), nullptr);
+  send_status(call, error, status);
   context_.on_output();
+}
+
+// Every status leaves through here.
+void GrpcSession::send_status(GrpcCall& call, const std::optional<GrpcError>& error,
+                              std::string_view status) {
+  const GrpcError told = error ? RetryGuard::status_for(*error, call.effect(), call.method_)
+                               : GrpcError{GrpcCode::kOk, {}};
+  call.code_ = told.code;
+  const std::string code = std::to_string(static_cast<int>(told.code));
+  const std::string message = percent_encoded(told.message);
+  const std::array all{header(":status", status), header("content-type", "application/grpc"),
+                       error ? header("grpc-status", code, false) : header("grpc-status", "0"),
+                       header("grpc-message", message, false)};
+  constexpr std::size_t kHeaders = 2;  // the others are trailers
+  if (!std::exchange(call.has_response_, true)) {
+    if (RetryGuard::allows_trailers_only(call.effect())) {
+      nghttp2_submit_response(session_, call.stream_, all.data(), all.size(), nullptr);
+      return;
+    }
+    nghttp2_submit_headers(session_, 0, call.stream_, nullptr, all.data(), kHeaders, nullptr);
+  }
+  nghttp2_submit_trailer(session_, call.stream_, &all[kHeaders], error ? 2 : 1);
 }
 
 // Counts the reply's memory. False: there is no room, and the call is over.
@@ -424,9 +482,7 @@ bool GrpcSession::hold_reply(GrpcCall& call) {
   const std::size_t part = std::max(call.bytes_.size(), call.rest_ ? 4 * kPartBytes : 0);
   if (call.unsent_.resize(part + (call.rest_ ? call.rest_->memory() : 0))) return true;
   // Not "too many requests": a write has taken effect.
-  if (call.state_ != State::kSending) {
-    send_error(call, {GrpcCode::kUnavailable, "etcdserver: request timed out"});
-  }
+  if (call.state_ != State::kSending) send_error(call, timed_out());
   return false;
 }
 
@@ -455,6 +511,7 @@ void GrpcSession::begin_reply(GrpcCall& call, std::size_t size, std::string_view
 }
 
 void GrpcSession::send_headers(GrpcCall& call) {
+  call.has_response_ = true;
   const std::array headers{header(":status", "200"), header("content-type", "application/grpc")};
   const nghttp2_data_provider provider{.source = {}, .read_callback = Callbacks::on_read};
   nghttp2_submit_response(session_, call.stream_, headers.data(), headers.size(), &provider);

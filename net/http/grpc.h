@@ -9,6 +9,7 @@
 
 #include "net/http/clients.h"
 #include "net/http/message.h"
+#include "net/http/retry_guard.h"
 #include "net/http/session_memory.h"
 
 struct nghttp2_session;
@@ -43,6 +44,11 @@ struct GrpcError {
 inline GrpcError too_many_requests() {
   return {GrpcCode::kResourceExhausted, "etcdserver: too many requests"};
 }
+// A write may still take effect.
+inline GrpcError timed_out() {
+  return {GrpcCode::kUnavailable, "etcdserver: request timed out"};
+}
+GrpcError deadline_exceeded();
 GrpcError server_stopped();
 GrpcError not_one_message();
 // What comes before a message of this size.
@@ -68,6 +74,10 @@ class GrpcCall {
   // How it has ended.
   GrpcCode code() const { return code_; }
 
+  // The handler sets it when it begins a write, and again if the write is refused.
+  void set_effect(Effect effect) { effect_ = effect; }
+  Effect effect() const;
+
   // These do nothing if the call is over.
   void reply(std::string_view message);
   void reply(std::shared_ptr<LongReply> message);
@@ -89,6 +99,9 @@ class GrpcCall {
   const LoopTime began_;
   GrpcCode code_ = GrpcCode::kCancelled;
   State state_ = State::kReceiving;
+  Effect effect_ = Effect::kNone;
+  bool has_response_ = false;  // nghttp2 has its headers
+  bool is_answered_ = false;   // and has sent them
   std::string method_;
   Credentials credentials_;
   bool is_post_ = false;
@@ -159,9 +172,13 @@ class GrpcSession {
   void on_data(GrpcCall& call, std::string_view bytes);
   void on_request_end(GrpcCall& call);
   void cancel(GrpcCall& call);
+  void count_abandoned();
+  void send_goaway(std::uint32_t code);
 
   void enter(GrpcCall& call, State state);
   void send_error(GrpcCall& call, const GrpcError& error, std::string_view status = "200");
+  void send_status(GrpcCall& call, const std::optional<GrpcError>& error,
+                   std::string_view status = "200");
   void begin_reply(GrpcCall& call, std::size_t size, std::string_view start);
   void send_headers(GrpcCall& call);
   bool hold_reply(GrpcCall& call);
@@ -170,11 +187,13 @@ class GrpcSession {
 
   // grpc_dialogs.cc
   void begin_dialog(GrpcCall& call, std::shared_ptr<Dialog> dialog);
+  void on_dialog_output(GrpcCall& call);
   void await_reader(GrpcCall& call);
   void feed_dialog(GrpcCall& call, std::string_view bytes);
   std::optional<std::string_view> next_of_dialog(GrpcCall& call, std::size_t most);
 
   const Context context_;
+  RetryGuard guard_;
   SessionMemory memory_;
   nghttp2_session* session_ = nullptr;
   std::unordered_map<std::int32_t, std::shared_ptr<GrpcCall>> calls_;  // by stream
@@ -182,6 +201,7 @@ class GrpcSession {
   std::size_t waiting_ = 0;  // calls in that state, and dialogs
   LoopTime progress_at_;     // when the client last took a part of a long reply
   LoopTime expires_at_ = kNever;
+  LoopTime abandoned_until_;  // when the leaky bucket of abandoned calls is empty
 };
 
 }  // namespace vesper::net

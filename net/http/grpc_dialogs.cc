@@ -9,19 +9,23 @@ namespace vesper::net {
 void GrpcSession::begin_dialog(GrpcCall& call, std::shared_ptr<Dialog> dialog) {
   call.dialog_ = std::move(dialog);
   enter(call, State::kTalking);
-  send_headers(call);
-  call.dialog_->begin(Dialog::Framing::kGrpc, context_.budgets, context_.client, [this, &call] {
-    await_reader(call);
-    nghttp2_session_resume_data(session_, call.stream_);
-    context_.on_output();
-  });
+  call.dialog_->begin(Dialog::Framing::kGrpc, context_.budgets, context_.client,
+                      [this, &call] { on_dialog_output(call); });
+}
+
+void GrpcSession::on_dialog_output(GrpcCall& call) {
+  if (!call.has_response_ && call.dialog_->error()) return send_error(call, *call.dialog_->error());
+  await_reader(call);
+  if (!call.has_response_) return send_headers(call);
+  nghttp2_session_resume_data(session_, call.stream_);
+  context_.on_output();
 }
 
 // A client may pause for minutes, but not for ever: the messages keep compacted records in memory.
 void GrpcSession::await_reader(GrpcCall& call) {
   const HttpLimits& limits = context_.limits;
-  call.stalls_at_ =
-      context_.loop.now() + (call.dialog_->is_finished() ? limits.write_time : limits.idle_time);
+  const bool is_dispensable = call.dialog_->is_finished() && call.effect() == Effect::kNone;
+  call.stalls_at_ = context_.loop.now() + (is_dispensable ? limits.write_time : limits.idle_time);
   expires_at_ = std::min(expires_at_, call.stalls_at_);
 }
 

@@ -9,8 +9,10 @@ import struct
 
 import h2.connection
 import h2.events
+import h2.settings
 from etcd3.etcdrpc import rpc_pb2 as pb
 
+from etcd_client import ALL, Client
 from harness import Cluster, ask, check, check_equal, main, wait_for
 
 KEY = pb.RangeRequest(key=b"k").SerializeToString()
@@ -29,8 +31,8 @@ class Connection:
     def call(self, body, method="Range", headers=()):
         stream = self.h2.get_next_available_stream_id()
         self.h2.send_headers(stream, {":method": "POST", ":scheme": "http", ":authority": "#any=[name]",
-                                      ":path": f"/etcdserverpb.KV/{method}", "content-type": "application/grpc",
-                                      **dict(headers)}.items())
+                                      ":path": "/etcdserverpb." + (method if "/" in method else "KV/" + method),
+                                      "content-type": "application/grpc", **dict(headers)}.items())
         self.h2.send_data(stream, body, end_stream=True)
         return stream
 
@@ -105,6 +107,70 @@ def a_reply_waits_for_the_window_and_ends_although_the_node_stops(programs):
         check_equal(cluster.processes[node].wait(5), 0, "the exit status")
 
 
+def put_of(key):
+    return framed(pb.PutRequest(key=key).SerializeToString())
+
+
+def a_client_may_cancel_many_watches(programs):
+    watch = framed(pb.WatchRequest(create_request={"key": b"w"}).SerializeToString())
+    with Cluster(programs, 1) as cluster:
+        client = Connection(cluster.addresses[cluster.start_all()])
+        client.h2.increment_flow_control_window(1 << 20)
+        for _ in range(30):
+            streams = [client.call(watch, "Watch/Watch") for _ in range(50)]
+            client.ping()
+            for stream in streams:
+                client.h2.reset_stream(stream)
+            check_equal(client.status(put_of(b"k"), "Put"), (200, 0), "a put on the same connection")
+
+
+def a_flood_of_resets_gets_a_goaway_and_no_later_put_takes_effect(programs):
+    def frame(kind, flags, stream, body):
+        return len(body).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + body
+
+    with Cluster(programs, 1) as cluster:
+        client = Connection(cluster.addresses[cluster.start_all()])
+        head = [(":method", "POST"), (":path", "/etcdserverpb.KV/Put"), ("content-type", "application/grpc")]
+        first, again = (client.h2.encoder.encode(head) for _ in range(2))
+        streams, puts = range(1, 120_000, 2), range(1, 120_000, 100)
+        frames = [frame(1, 4, stream, again if stream > 1 else first) +
+                  (frame(0, 1, stream, put_of(b"%d" % stream)) if stream in puts else frame(3, 0, stream, b"\0\0\0\x08"))
+                  for stream in streams]
+        client.socket.sendall(client.h2.data_to_send() + b"".join(frames))
+        replies, goaways = client.socket.makefile("rb"), []
+        while start := replies.read(9):
+            body = replies.read(int.from_bytes(start[:3], "big"))
+            goaways += [struct.unpack(">II", body)] if start[3] == 7 else []
+        [(last, code)] = goaways
+        check_equal(code, 11, "ENHANCE_YOUR_CALM")
+        written = sorted(int(each.key) for each in Client(cluster, 0).range(**ALL).kvs)
+        check_equal(written, [stream for stream in puts if stream <= last], "the puts that took effect")
+
+
+def a_write_in_doubt_gets_no_status_on_which_clients_repeat_it(programs):
+    grant = framed(pb.LeaseGrantRequest(TTL=60).SerializeToString())
+    user = framed(pb.AuthUserAddRequest(name="ann").SerializeToString() + b"\x1a\x02\x08\x01")  # without a password
+    with Cluster(programs, 2) as cluster:
+        leader = cluster.start_all()
+        cluster.kill(1 - leader)
+        client = Connection(cluster.addresses[leader])
+        for method, body, statuses in (("Put", put_of(b"k"), [None, b"14"]), ("Lease/LeaseGrant", grant, [None, b"2"]),
+                                       ("Auth/UserAdd", user, [None, b"14"]), ("Put", put_of(b""), [b"3"]),
+                                       ("Range", framed(KEY), [b"4"]), ("Lease/LeaseLeases", framed(b""), [b"4"])):
+            client.call(body, method, {"grpc-timeout": "50m"})
+            blocks = [dict(event.headers) for event in client.until(h2.events.StreamEnded) if hasattr(event, "headers")]
+            check_equal([each.get(b"grpc-status") for each in blocks], statuses, f"headers and trailers of {method}")
+
+
+def only_a_read_is_reset_with_cancel(programs):
+    with Cluster(programs, 1) as cluster:
+        client = Connection(cluster.addresses[cluster.start_all()])
+        client.h2.update_settings({h2.settings.SettingCodes.INITIAL_WINDOW_SIZE: 0})
+        for method, code in (("Put", 2), ("Range", 8)):
+            client.call(framed(KEY), method, {"grpc-timeout": "1S"})
+            check_equal(client.until(h2.events.StreamReset)[-1].error_code, code, f"the reset of {method}")
+
+
 def damaged_bytes_do_not_harm_the_node(programs):
     draws = random.Random(1)
     inner = {"compare": [{"key": b"k", "target": "MOD"}], "failure": [{"request_put": {"key": b"k", "prev_kv": True}}]}
@@ -125,4 +191,6 @@ def damaged_bytes_do_not_harm_the_node(programs):
 
 
 main([wrong_calls_get_errors_and_the_connection_lives_on, the_server_keeps_deadlines_and_cancelled_calls_free_their_places,
-      a_reply_waits_for_the_window_and_ends_although_the_node_stops, damaged_bytes_do_not_harm_the_node])
+      a_reply_waits_for_the_window_and_ends_although_the_node_stops, a_client_may_cancel_many_watches,
+      a_flood_of_resets_gets_a_goaway_and_no_later_put_takes_effect, only_a_read_is_reset_with_cancel,
+      a_write_in_doubt_gets_no_status_on_which_clients_repeat_it, damaged_bytes_do_not_harm_the_node])

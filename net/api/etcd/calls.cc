@@ -75,10 +75,13 @@ void Calls::ask(const Method& method, std::string_view protobuf, kv::Caller call
   const auto read = read_request(method, protobuf);
   if (const auto* error = std::get_if<GrpcError>(&read)) return fail(client, *error);
   const RequestId id = runtime_.new_request();
-  if (!runtime_.ask(id, node::Call{encoded(std::get<kv::Operation>(read)), caller}))
+  const auto& operation = std::get<kv::Operation>(read);
+  if (!runtime_.ask(id, node::Call{encoded(operation), caller}))
     return fail(client, server_stopped());
-  if (call != nullptr)
+  if (call != nullptr) {
+    if (kv::access_of(operation) == kv::Access::kWrite) (*call)->set_effect(Effect::kPossible);
     (*call)->on_cancel = [this, id] { runtime_.ask(runtime_.new_request(), node::Cancel{id}); };
+  }
   waiting_.emplace(id.value(), std::move(client));
 }
 
@@ -173,6 +176,8 @@ void Calls::answered(RequestId id, const node::Answer& answer) {
   }
   if (const auto* called = std::get_if<node::Called>(&answer))
     return reply(waiting.mapped(), *called);
+  const auto* call = std::get_if<std::shared_ptr<GrpcCall>>(&waiting.mapped());
+  if (call != nullptr && effect_of(answer) == Effect::kNone) (*call)->set_effect(Effect::kNone);
   fail(waiting.mapped(), why_not(answer, runtime_.view().leader.has_value()));
 }
 

@@ -116,6 +116,7 @@ class MemberChange : public AboutMembers {
   }
   void change(api::ChangeMembers wanted) {
     wanted_ = std::move(wanted);
+    set_effect(Effect::kPossible);
     ask_any(wanted_.asked(), [this](const node::Answer& answer) {
       const auto* elsewhere = std::get_if<node::Elsewhere>(&answer);
       if (elsewhere == nullptr) return on_answer(answer);
@@ -152,6 +153,7 @@ class MemberChange : public AboutMembers {
     ask_any(api::CheckHealth().asked(), [this, pending](const auto&) { on_answer(pending.get()); });
   }
   void on_answer(const node::Answer& answer) {
+    set_effect(effect_of(answer));
     if (const auto* done = std::get_if<node::MembersChanged>(&answer)) return on_changed(*done);
     const auto* refusal = std::get_if<node::Impossible>(&answer);
     if (refusal && !refusal->is_for_now) return refuse(GrpcCode::kFailedPrecondition, refusal->why);

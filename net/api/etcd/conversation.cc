@@ -111,6 +111,15 @@ RequestId Conversation::ask_any(const node::Request& request, Calls::Then then,
   return opening_.calls.ask_for(*this, request, std::move(then), std::move(if_over));
 }
 
+Calls::Then Conversation::begin_write(Calls::Then then) {
+  const Effect before = effect();
+  set_effect(Effect::kPossible);
+  return [this, before, next = std::move(then)](const node::Answer& answer) {
+    if (effect_of(answer) == Effect::kNone) set_effect(before);
+    next(answer);
+  };
+}
+
 void Conversation::fail(const node::Answer& answer) {
   finish(why_not(answer, runtime().view().leader.has_value()));
 }
@@ -121,7 +130,9 @@ void Conversation::call(const kv::Operation& operation, std::function<void(const
     const auto* done = std::get_if<node::Called>(&answer);
     done != nullptr ? then(done->outcome) : fail(answer);
   };
-  ask_any(node::Call{opening_.calls.encoded(operation), caller()}, go_on, std::move(if_over));
+  const bool writes = kv::access_of(operation) == kv::Access::kWrite;
+  ask_any(node::Call{opening_.calls.encoded(operation), caller()},
+          writes ? begin_write(go_on) : go_on, std::move(if_over));
 }
 
 void Conversation::when_current(std::function<void()> then) {

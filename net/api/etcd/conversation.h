@@ -63,6 +63,8 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
     });
   }
   RequestId ask_any(const node::Request& request, Calls::Then then, Calls::Then if_over = {});
+  // Call it before a write begins, and give the write's answer to the result instead of to `then`.
+  Calls::Then begin_write(Calls::Then then);
   void fail(const node::Answer& answer);
   using Outcome = std::shared_ptr<kv::Outcome>;
   void call(const kv::Operation& operation, std::function<void(const Outcome&)> then,

@@ -100,8 +100,14 @@ HttpReply json_error(const GrpcError& error) {
                               static_cast<int>(error.code))};
 }
 
-GrpcError timed_out() {
-  return {GrpcCode::kUnavailable, "etcdserver: request timed out"};
+Effect effect_of(const node::Answer& answer) {
+  const bool is_refused = std::holds_alternative<node::Failed>(answer) ||
+                          std::holds_alternative<node::Rejected>(answer) ||
+                          std::holds_alternative<node::Elsewhere>(answer) ||
+                          std::holds_alternative<node::Overloaded>(answer) ||
+                          std::holds_alternative<node::DiskFull>(answer) ||
+                          std::holds_alternative<node::Impossible>(answer);
+  return is_refused ? Effect::kNone : Effect::kPossible;
 }
 
 GrpcError error_of(kv::Failure failure) {

@@ -128,7 +128,9 @@ class TransferLeadership final : public Conversation {
     if (target < 1 || target > limits::kNodeIds) return refuse(kBadTarget);
     const NodeId to(static_cast<std::uint32_t>(target - 1));
     if (to == runtime().view().id) return reply(revision());
+    set_effect(Effect::kPossible);
     ask_any(node::MoveLeader{to}, [this, to](const node::Answer& answer) {
+      set_effect(effect_of(answer));
       if (std::holds_alternative<node::Impossible>(answer)) return refuse(kBadTarget);
       const auto* moved = std::get_if<node::LeaderMoved>(&answer);
       moved != nullptr && moved->leader == to ? reply(revision()) : fail(answer);

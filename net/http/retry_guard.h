@@ -1,0 +1,37 @@
+// Enforces one rule: a client never gets a signal on which it repeats a call by itself, if that
+// call may take effect. net/README.md lists the signals. Handlers only say what a call may have
+// done (Effect). GrpcSession owns a guard, and asks it about every status, reset and GOAWAY.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace vesper::net {
+
+struct GrpcError;
+
+// Whether a call has changed the cluster's state, or may still do so.
+enum class Effect : std::uint8_t { kNone, kPossible };
+
+class RetryGuard {
+ public:
+  // The status that the client gets for this error.
+  static GrpcError status_for(const GrpcError& error, Effect effect, std::string_view method);
+  // Whether a status may come without headers before it. Retry policies apply only then.
+  static bool allows_trailers_only(Effect effect) { return effect == Effect::kNone; }
+  // `code`: that of RST_STREAM.
+  static bool allows_reset(std::uint32_t code, Effect effect);
+
+  // False: a GOAWAY excludes this new stream, so its call must not begin.
+  bool admit(std::int32_t stream);
+  // Admits no more streams. Returns the last stream for the GOAWAY.
+  std::int32_t close();
+  bool is_closed() const { return is_closed_; }
+  bool allows_goaway(std::int32_t last_stream) const { return last_stream >= last_admitted_; }
+
+ private:
+  std::int32_t last_admitted_ = 0;
+  bool is_closed_ = false;
+};
+
+}  // namespace vesper::net
