@@ -33,7 +33,7 @@ void append_entry(const raft::Entry& entry, ByteWriter& out) {
 
 // Adds head, padding and mark. `group` contains space for the head, then the body.
 void seal(const format::Mark& mark, Incarnation incarnation, std::vector<std::byte>& group) {
-  format::write_head(mark.place, incarnation, group);
+  format::write_head(mark.place, incarnation, group, mark.layout);
   group.resize(format::round_to_sectors(group.size()), format::kPadding);
   format::append_mark(mark, incarnation, group);
 }
@@ -57,7 +57,8 @@ std::vector<DiskOp> Wal::format(const Identity& identity, const WalOptions& opti
   for (const raft::Entry& entry : entries) append_entry(entry, out);
   seal({.place = {.segment = format::kFirstSegment, .sequence = 1},
         .group_offset = format::kGroupsBegin,
-        .hard_state = hard_state},
+        .hard_state = hard_state,
+        .layout = identity.format},
        identity.incarnation, group);
   VESPER_CHECK(format::kGroupsBegin + group.size() <= format::groups_end(options.segment_bytes));
 
@@ -87,7 +88,7 @@ Wal::Group& Wal::open_group(std::size_t record_bytes) {
   const bool is_full = !groups_.empty() && groups_.back().bytes.size() > format::kHeadBytes &&
                        groups_.back().bytes.size() + record_bytes > most;
   if (groups_.empty() || is_full)
-    groups_.push_back({take_buffer(), last_append_, appended_, Index()});
+    groups_.push_back({take_buffer(), last_append_, appended_, Index(), ClusterVersion()});
   return groups_.back();
 }
 
@@ -110,6 +111,7 @@ void Wal::append(const raft::Ready& ready) {
     Group& group = open_group(kKindBytes + entry.record().size());
     ByteWriter out(group.bytes);
     append_entry(entry, out);
+    group.format = raise_.wanted;
     group.last_entry = std::max(group.last_entry, entry.index());
     group.state.end = appended_.end = entry.index();
   }
@@ -130,6 +132,7 @@ void Wal::restart_after(LogPosition position) {
   ByteWriter out(group.bytes);
   append_record(format::RecordKind::kRestart, out);
   format::append_position(position, out);
+  group.format = raise_.wanted;
   group.state.end = appended_.end = position.index;
   dropping_sequence_ = at_.sequence + groups_.size() - 1;
 }
@@ -138,6 +141,11 @@ void Wal::restart_after(LogPosition position) {
 
 bool Wal::fits_here(std::uint64_t framed) const {
   return at_.offset + framed <= format::groups_end(at_.segment_bytes);
+}
+
+// A new segment must not take the space that the identity waits for.
+bool Wal::needs_next() const {
+  return !next_.is_there && !next_.is_asked && !raise_.is_refused;
 }
 
 // In the background lane: creating a segment takes longer than a sync of the log.
@@ -178,7 +186,7 @@ void Wal::begin_segment_with(Group& group) const {
 // If the first group does not fit into an empty segment, writes a group with only the state there.
 // A segment must not stay empty before another one: the earlier ones could never be removed.
 void Wal::submit_beginning() {
-  groups_.push_front({take_buffer(), WriteId(), submitted_, Index()});
+  groups_.push_front({take_buffer(), WriteId(), submitted_, Index(), ClusterVersion()});
   if (dropping_sequence_ != 0) ++dropping_sequence_;
   begin_segment_with(groups_.front());
   submit_group({});
@@ -223,6 +231,18 @@ void Wal::submit_alone(std::vector<DiskOp> ops, WriteId last) {
   disk_->submit(std::move(batch));
 }
 
+void Wal::raise_format(ClusterVersion version) {
+  VESPER_CHECK(version <= kNewestVersion);
+  raise_.wanted = std::max(raise_.wanted, version);
+}
+
+void Wal::submit_raise() {
+  Identity raised = identity_;
+  raised.format = raise_.wanted;
+  raise_.in_flight = raise_.wanted;
+  submit_alone(write_identity(raised));
+}
+
 // Writes the last sector first and syncs it, because a group's mark ends there. Otherwise, if a
 // full disk takes only a part of the zeros, a valid mark would make the torn tail look like damage.
 void Wal::submit_repair() {
@@ -251,11 +271,12 @@ void Wal::flush() {
   // The cut removes segments, so none may be created now.
   if (doubt_.is_cutting) return;
   if (is_full() && !leftovers_.empty()) submit_beside(removal_of_leftovers());
-  if (!next_.is_there && !next_.is_asked) ask_for_next(options_.segment_bytes);
+  if (!flight_ && raise_.wanted > identity_.format && !raise_.waits) submit_raise();
+  if (needs_next()) ask_for_next(options_.segment_bytes);
   if (flight_ || submit_refused()) return;
   if (repair_) return submit_repair();
   if (std::exchange(doubt_.ends, false)) submit_beside(remove_doubt());
-  if (groups_.empty()) return;
+  if (groups_.empty() || groups_.front().format > identity_.format) return;
 
   const std::uint64_t body_bytes = groups_.front().bytes.size() - format::kHeadBytes;
   const std::uint64_t framed_first =
@@ -276,7 +297,7 @@ void Wal::flush() {
     begin_segment_with(groups_.front());
   }
   submit_group(std::move(batch));
-  if (!next_.is_there && !next_.is_asked) ask_for_next(options_.segment_bytes);
+  if (needs_next()) ask_for_next(options_.segment_bytes);
 }
 
 // Submits the oldest group, after the operations that `batch` already contains.
@@ -287,7 +308,8 @@ void Wal::submit_group(DiskBatch batch) {
   groups_.pop_front();
   seal({.place = {at_.segment, at_.sequence},
         .group_offset = at_.offset,
-        .hard_state = group.state.hard_state},
+        .hard_state = group.state.hard_state,
+        .layout = identity_.format},
        identity_.incarnation, group.bytes);
   submitted_ = group.state;
   spans_.back().last_entry = std::max(spans_.back().last_entry, group.last_entry);
@@ -326,6 +348,10 @@ Result<WriteId> Wal::on_disk_done(DiskDone done) {
   }
   VESPER_CHECK(flight_ && flight_->ticket == done.batch.ticket);
   doubt_.is_cutting = false;
+  if (raise_.in_flight) {
+    identity_.format = *std::exchange(raise_.in_flight, std::nullopt);
+    raise_.is_refused = false;
+  }
   for (DiskOp& op : done.batch.ops) {
     auto* write = std::get_if<WriteFile>(&op);
     if (write != nullptr && spare_buffers_.size() < kSpareBuffers)

@@ -33,7 +33,18 @@
 //               segment number, sequence of the next group, CRC-32C. It is synced before that group
 //               is written, so that the loss of a whole segment is noticed.
 // The checksums of heads, bodies, marks and closings start from the incarnation. So the log never
-// accepts old bytes of another data directory, or a client's value that looks like a group.
+// accepts old bytes of another data directory.
+//
+// That is layout 2. A directory of format 3 gets groups of layout 3, in which no value can make a
+// torn write look like anything else. The magic of a head or mark names its layout, so the layout
+// can change between any two groups. Sizes are the same, and three things differ:
+//   - For a sector of zeros, or with a single 1 bit, the mark has the content instead of a CRC: 1,
+//     or 2 plus the bit's number. For any other sector it has the CRC-32C with the top bit set.
+//   - The top 16 bits of the head's sequence count the sectors in which the body has only zeros. A
+//     torn write raises that count, even if the lost bytes had the same CRC as zeros.
+//   - The top 16 bits of the head's segment number are a mask, almost always 0. It is XORed into
+//     the start of each later sector of the body, so that none begins like a head or a mark. Sums
+//     and count describe the masked bytes.
 //
 // A segment is removed when a durable snapshot covers its entries: the oldest first, each removal
 // durable before the next. The first remaining segment always contains a whole group. If it is not
@@ -42,12 +53,14 @@
 // Recovery reads the groups in sequence. Where they end, it distinguishes these cases:
 //   - Zeros to the end, no closing, and nothing in a later segment: the end of the log. An
 //     incomplete closing does not count: the disk was full.
+//   - A group of layout 3 lacks only single bits that its mark names: the group is valid. If it is
+//     the last one, it is written again before the node relies on it.
 //   - A group does not verify, but a later group or mark does, in this or a later segment: damage,
 //     because group N+1 is only submitted after group N was synced.
 //   - The last group does not verify, but its mark does: the mark shows which sectors are wrong. If
 //     all of them are zeros, they were never written: a torn tail. If one contains anything else,
-//     it has changed after it was written: damage. (A single wrong sector of zeros is damage too if
-//     it may have contained only one 1 bit: a torn tail and a flipped bit look the same there.)
+//     it has changed after it was written: damage. (In layout 2, a single wrong sector of zeros is
+//     damage too if it may have contained only one 1 bit: a flipped bit looks the same there.)
 //   - Neither the last group nor its mark verifies: a torn tail. (Two faults at once look the
 //     same.)
 //   - The last group verifies, but its mark does not: the group is valid. The mark is written again
@@ -165,6 +178,13 @@ class Wal {
   // A durable snapshot covers the entries up to `to` (0: there is no snapshot). Removes the
   // segments that contain no later entry.
   void compact(Index to);
+  // Raises the format of the directory, unless it is that high already. The next flush replaces the
+  // file `identity`; later groups have the new layout. Ensures: no entry or restart that is appended
+  // after this call is written before that file is durable. If the disk has no space for it, the log
+  // is full until `try_again` succeeds. Requires: at most kNewestVersion.
+  void raise_format(ClusterVersion version);
+  // The format in the durable identity.
+  ClusterVersion format_version() const { return identity_.format; }
   // Writes the doubt to disk: the running node has learned that its disk lost entries.
   void begin_doubt(const Doubt& doubt);
   // The doubt is over. Removes its file when everything submitted before is durable.
@@ -219,9 +239,10 @@ class Wal {
   // A group that is being filled. Its buffer begins with space for the head.
   struct Group {
     std::vector<std::byte> bytes;
-    WriteId last;      // the last write that ends in this group or an earlier one
-    State state;       // after it
-    Index last_entry;  // the highest index in it
+    WriteId last;           // the last write that ends in this group or an earlier one
+    State state;            // after it
+    Index last_entry;       // the highest index in it
+    ClusterVersion format;  // that the directory must have before this group is written
   };
   // An existing segment.
   struct Span {
@@ -267,11 +288,20 @@ class Wal {
     bool ends = false;         // its file is to be removed
   };
 
+  // The replacement of the identity with one of a higher format.
+  struct Raise {
+    ClusterVersion wanted;
+    std::optional<ClusterVersion> in_flight;
+    bool is_refused = false;  // the disk was full, and no retry has succeeded
+    bool waits = false;       // until try_again
+  };
+
   Wal(Disk& disk, Identity identity, const WalOptions& options)
       : disk_(&disk), identity_(std::move(identity)), options_(options) {}
 
   Group& open_group(std::size_t record_bytes);
   bool fits_here(std::uint64_t framed) const;
+  bool needs_next() const;
   void ask_for_next(std::uint64_t segment_bytes);
   void move_to_next(DiskBatch& batch);
   void restart_after(LogPosition position);
@@ -280,6 +310,7 @@ class Wal {
   void submit_beginning();
   void submit_beside(std::vector<DiskOp> ops);
   void submit_alone(std::vector<DiskOp> ops, WriteId last = WriteId());
+  void submit_raise();
   void submit_repair();
   void submit_group(DiskBatch batch);
   std::vector<std::byte> take_buffer();
@@ -300,6 +331,7 @@ class Wal {
   std::optional<Repair> repair_;
   bool repair_waits_ = false;  // until try_again
   DoubtWork doubt_;
+  Raise raise_;
   Space space_ = Space::kUnknown;
   std::size_t promised_ = 0;
   Position at_;

@@ -3,9 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
+#include <set>
 
 #include "core/base/hash.h"
+#include "core/base/limits.h"
 
 namespace vesper::storage::format {
 
@@ -14,11 +17,61 @@ namespace {
 constexpr std::uint64_t kHeaderMagic = 0x314745535253'5056ULL;  // "VPSRSEG1"
 constexpr std::uint32_t kGroupMagic = 0x50524756;               // "VGRP"
 constexpr std::uint32_t kMarkMagic = 0x4b524d56;                // "VMRK"
+constexpr std::uint32_t kGroupMagic3 = 0x33524756;              // "VGR3"
+constexpr std::uint32_t kMarkMagic3 = 0x33524d56;               // "VMR3"
 constexpr std::uint32_t kClosingMagic = 0x534c4356;             // "VCLS"
 constexpr std::size_t kHeaderBytes = 64;
 constexpr std::size_t kClosingSumOffset = 24;
 constexpr std::string_view kNamePrefix = "segment-";
 constexpr std::string_view kTemporarySuffix = ".tmp";
+
+// Recovery looks for these at the start of every sector.
+constexpr std::uint32_t kSoughtMagics[] = {kGroupMagic, kMarkMagic, kGroupMagic3, kMarkMagic3};
+// Where the second sector of a group begins in its body.
+constexpr std::size_t kSecondSector = kSectorBytes - kHeadBytes;
+// In a head of layout 3, segment number and sequence have 48 bits.
+constexpr std::uint64_t kPlaceMax = (std::uint64_t{1} << 48) - 1;
+// Each sector rules out one mask for each magic, so one of 16 bits is always left.
+static_assert(2 * limits::kEntryPayloadBytes / kSectorBytes * std::size(kSoughtMagics) < 0xffff);
+
+// The sums of layout 3. None is 0 and none is a magic, so a sector of a mark never looks unwritten,
+// or like the start of something else.
+constexpr std::uint32_t kSumOfZeros = 1;
+constexpr std::uint32_t kSumOfFirstBit = 2;  // plus the number of the only 1 bit
+constexpr std::uint32_t kSumIsChecksum = 0x8000'0000;
+
+std::optional<std::uint32_t> bit_named_by(std::uint32_t sum) {
+  if (sum < kSumOfFirstBit || sum >= kSumOfFirstBit + 8 * kSectorBytes) return std::nullopt;
+  return sum - kSumOfFirstBit;
+}
+
+std::uint16_t count_zero_sectors(ByteView body) {
+  std::uint16_t count = 0;
+  for (std::size_t at = kSecondSector; at < body.size(); at += kSectorBytes) {
+    if (is_zero(body.subspan(at, std::min<std::size_t>(kSectorBytes, body.size() - at)))) ++count;
+  }
+  return count;
+}
+
+// The lowest mask with which no sector of the body begins with a magic.
+std::uint16_t choose_mask(ByteView body) {
+  std::set<std::uint32_t> ruled_out;
+  for (std::size_t at = kSecondSector; at + 4 <= body.size(); at += kSectorBytes) {
+    const auto word = load_little<std::uint32_t>(body.data() + at);
+    for (const std::uint32_t magic : kSoughtMagics) {
+      if ((word ^ magic) <= 0xffff) ruled_out.insert(word ^ magic);
+    }
+  }
+  std::uint16_t mask = 0;
+  while (ruled_out.contains(mask)) ++mask;
+  return mask;
+}
+
+void toggle_mask(std::uint32_t mask, std::span<std::byte> body) {
+  for (std::size_t at = kSecondSector; at + 4 <= body.size(); at += kSectorBytes) {
+    store_little(body.data() + at, load_little<std::uint32_t>(body.data() + at) ^ mask);
+  }
+}
 
 std::uint32_t seed_of(Incarnation incarnation) {
   return static_cast<std::uint32_t>(mix64(0, incarnation.value()));
@@ -62,7 +115,7 @@ std::vector<std::byte> encode_header(const SegmentHeader& header) {
   for (int copy = 0; copy < 2; ++copy) {
     const std::size_t start = bytes.size();
     out.u64(kHeaderMagic);
-    out.u32(kVersion);
+    out.u32(header.format.value());
     out.u32(header.node.value());
     out.u64(header.segment);
     out.u64(header.segment_bytes);
@@ -82,6 +135,7 @@ Result<SegmentHeader> decode_header(ByteView sector) {
   const bool is_header = in.u64() == kHeaderMagic;
   const std::uint32_t version = in.u32();
   SegmentHeader header;
+  header.format = ClusterVersion(version);
   header.node = NodeId(in.u32());
   header.segment = in.u64();
   header.segment_bytes = in.u64();
@@ -106,7 +160,8 @@ void add_create_segment(const Identity& identity, std::uint64_t segment,
                                          .segment_bytes = segment_bytes,
                                          .node = identity.node,
                                          .cluster = identity.cluster,
-                                         .incarnation = identity.incarnation})});
+                                         .incarnation = identity.incarnation,
+                                         .format = identity.format})});
   ops.push_back(SyncFile{temporary});
   ops.push_back(RenameFile{temporary, name});
   ops.emplace_back(SyncDirectory{});
@@ -114,39 +169,91 @@ void add_create_segment(const Identity& identity, std::uint64_t segment,
 
 // --- Groups ---
 
-void write_head(const Place& place, Incarnation incarnation, std::vector<std::byte>& group) {
+void write_head(const Place& place, Incarnation incarnation, std::vector<std::byte>& group,
+                ClusterVersion layout) {
   VESPER_CHECK(group.size() >= kHeadBytes);
-  const ByteView body = ByteView(group).subspan(kHeadBytes);
+  const std::span<std::byte> body = std::span(group).subspan(kHeadBytes);
   std::byte* const head = group.data();
-  store_little(head + 0, kGroupMagic);
-  store_little(head + 4, body_sum(body, incarnation));
+  store_little(head + 0, layout >= kVersion3 ? kGroupMagic3 : kGroupMagic);
   store_little(head + 8, place.segment);
   store_little(head + 16, place.sequence);
+  if (layout >= kVersion3) {
+    VESPER_CHECK(std::max(place.segment, place.sequence) <= kPlaceMax);
+    const std::uint16_t mask = choose_mask(body);
+    if (mask != 0) toggle_mask(mask, body);
+    store_little(head + 14, mask);
+    store_little(head + 22, count_zero_sectors(body));
+  }
+  store_little(head + 4, body_sum(body, incarnation));
   store_little(head + 24, static_cast<std::uint32_t>(body.size()));
   store_little(head + 28, crc32c({head, 28}, seed_of(incarnation)));
 }
 
 std::optional<GroupHead> decode_head(ByteView at, Incarnation incarnation) {
   const std::byte* const head = at.data();
-  if (load_little<std::uint32_t>(head) != kGroupMagic) return std::nullopt;
+  const auto magic = load_little<std::uint32_t>(head);
+  if (magic != kGroupMagic && magic != kGroupMagic3) return std::nullopt;
   if (load_little<std::uint32_t>(head + 28) != crc32c(at.first(28), seed_of(incarnation))) {
     return std::nullopt;
   }
-  return GroupHead{.place = {.segment = load_little<std::uint64_t>(head + 8),
-                             .sequence = load_little<std::uint64_t>(head + 16)},
-                   .body_bytes = load_little<std::uint32_t>(head + 24),
-                   .body_sum = load_little<std::uint32_t>(head + 4)};
+  GroupHead decoded{.place = {.segment = load_little<std::uint64_t>(head + 8),
+                              .sequence = load_little<std::uint64_t>(head + 16)},
+                    .body_bytes = load_little<std::uint32_t>(head + 24),
+                    .body_sum = load_little<std::uint32_t>(head + 4)};
+  if (magic == kGroupMagic3) {
+    decoded.layout = kVersion3;
+    decoded.place.segment &= kPlaceMax;
+    decoded.place.sequence &= kPlaceMax;
+    decoded.mask = load_little<std::uint16_t>(head + 14);
+    decoded.zero_sectors = load_little<std::uint16_t>(head + 22);
+  }
+  return decoded;
 }
 
 std::uint32_t body_sum(ByteView body, Incarnation incarnation) {
   return crc32c(body, seed_of(incarnation));
 }
 
+bool is_body_of(const GroupHead& head, ByteView body, Incarnation incarnation) {
+  if (head.layout >= kVersion3 && count_zero_sectors(body) != head.zero_sectors) return false;
+  return body_sum(body, incarnation) == head.body_sum;
+}
+
+ByteView unmask(const GroupHead& head, ByteView body, std::vector<std::byte>& buffer) {
+  if (head.mask == 0) return body;
+  buffer.assign(body.begin(), body.end());
+  toggle_mask(head.mask, buffer);
+  return buffer;
+}
+
 // --- Marks ---
+
+std::uint32_t sector_sum(ByteView sector, ClusterVersion layout) {
+  if (layout < kVersion3) return crc32c(sector);
+  std::uint32_t sum = kSumOfZeros;
+  for (std::uint32_t at = 0; at < kSectorBytes; at += 8) {
+    const auto word = load_little<std::uint64_t>(sector.data() + at);
+    if (word == 0) continue;
+    if (sum != kSumOfZeros || !std::has_single_bit(word)) return crc32c(sector) | kSumIsChecksum;
+    sum = kSumOfFirstBit + 8 * at + static_cast<std::uint32_t>(std::countr_zero(word));
+  }
+  return sum;
+}
+
+void restore_bits(const Mark& mark, std::span<std::byte> group) {
+  VESPER_CHECK(mark.layout >= kVersion3);
+  VESPER_CHECK(group.size() >= mark.group_bytes);
+  for (std::size_t i = 0; i < mark.sector_sums.size(); ++i) {
+    const std::span<std::byte> sector = group.subspan(i * kSectorBytes, kSectorBytes);
+    const auto bit = bit_named_by(mark.sector_sums[i]);
+    if (bit && is_zero(sector)) sector[*bit / 8] = std::byte{1} << (*bit % 8);
+  }
+}
 
 // The head is in the first sector, and padding may be in the last: these contain more than one 1
 // bit. Of the other sectors, one in a million has the checksum of a single bit by chance.
 bool may_hold_one_bit(const Mark& mark, std::size_t sector, std::uint32_t body_bytes) {
+  if (mark.layout >= kVersion3) return bit_named_by(mark.sector_sums[sector]).has_value();
   const bool is_padded = (kHeadBytes + body_bytes) % kSectorBytes != 0;
   if (sector == 0 || (is_padded && sector + 1 == mark.sector_sums.size())) return false;
   return is_sum_of_one_bit(mark.sector_sums[sector]);
@@ -158,7 +265,7 @@ void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byt
   const std::size_t end = group_bytes + mark_bytes(group_bytes);
   group.reserve(end);
   ByteWriter out(group);
-  out.u32(kMarkMagic);
+  out.u32(mark.layout >= kVersion3 ? kMarkMagic3 : kMarkMagic);
   out.u32(0);  // the checksum, written below
   out.u64(mark.place.segment);
   out.u64(mark.place.sequence);
@@ -167,7 +274,7 @@ void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byt
   append_hard_state(mark.hard_state, out);
   out.zeros(group_bytes + kMarkFixedBytes - group.size());
   for (std::size_t sector = 0; sector < group_bytes; sector += kSectorBytes) {
-    out.u32(crc32c(ByteView(group).subspan(sector, kSectorBytes)));
+    out.u32(sector_sum(ByteView(group).subspan(sector, kSectorBytes), mark.layout));
   }
   out.zeros(end - group.size());
   out.patch_u32(group_bytes + 4,
@@ -176,9 +283,11 @@ void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byt
 
 std::optional<Mark> decode_mark(ByteView at, Incarnation incarnation) {
   ByteReader in(at);
-  if (in.u32() != kMarkMagic) return std::nullopt;
+  const std::uint32_t magic = in.u32();
+  if (magic != kMarkMagic && magic != kMarkMagic3) return std::nullopt;
   const std::uint32_t sum = in.u32();
   Mark mark;
+  mark.layout = magic == kMarkMagic3 ? kVersion3 : kVersion2;
   mark.place.segment = in.u64();
   mark.place.sequence = in.u64();
   mark.group_offset = in.u64();
@@ -195,6 +304,10 @@ std::optional<Mark> decode_mark(ByteView at, Incarnation incarnation) {
   const std::size_t sectors = mark.group_bytes / kSectorBytes;
   mark.sector_sums.reserve(sectors);
   for (std::size_t i = 0; i < sectors; ++i) mark.sector_sums.push_back(in.u32());
+  // A client can choose sums whose loss does not change the mark's checksum.
+  const auto& sums = mark.sector_sums;
+  if (mark.layout >= kVersion3 && std::find(sums.begin(), sums.end(), 0U) != sums.end())
+    return std::nullopt;
   return mark;
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -12,8 +13,8 @@
 
 namespace vesper::storage::format {
 
-// Version 1 had no kLogEnd records. It can still be read.
-inline constexpr std::uint32_t kVersion = 2;
+// The highest version in a segment's header. Version 1 had no kLogEnd records. It can still be read.
+inline constexpr std::uint32_t kVersion = kVersion3.value();
 inline constexpr std::uint64_t kFirstSegment = 1;
 // Two header sectors come before the groups, one closing sector after them.
 inline constexpr std::uint64_t kGroupsBegin = 2 * kSectorBytes;
@@ -51,6 +52,8 @@ struct SegmentHeader {
   NodeId node;
   ClusterId cluster;
   Incarnation incarnation;
+  // Of the directory when the segment was created. Each group names its own layout.
+  ClusterVersion format = kVersion2;
   bool operator==(const SegmentHeader&) const = default;
 };
 // Both copies. Their checksums do not start from the incarnation, because readers learn it here.
@@ -73,27 +76,42 @@ struct GroupHead {
   Place place;
   std::uint32_t body_bytes = 0;
   std::uint32_t body_sum = 0;
+  ClusterVersion layout = kVersion2;
+  // The next two are 0 in layout 2.
+  std::uint16_t zero_sectors = 0;
+  std::uint16_t mask = 0;
 };
-// Overwrites the first kHeadBytes of `group`; the body follows them.
-void write_head(const Place& place, Incarnation incarnation, std::vector<std::byte>& group);
+// Overwrites the first kHeadBytes of `group`; the body follows them. Masks the body if necessary.
+void write_head(const Place& place, Incarnation incarnation, std::vector<std::byte>& group,
+                ClusterVersion layout = kVersion2);
 // nullopt if the head's own checksum fails. Requires: at least kHeadBytes.
 std::optional<GroupHead> decode_head(ByteView at, Incarnation incarnation);
 std::uint32_t body_sum(ByteView body, Incarnation incarnation);
+// Whether these bytes from the disk are the body that was written with this head.
+bool is_body_of(const GroupHead& head, ByteView body, Incarnation incarnation);
+// The records in a body from the disk. The result views `body`, or `buffer` if there is a mask.
+ByteView unmask(const GroupHead& head, ByteView body, std::vector<std::byte>& buffer);
 
 struct Mark {
   Place place;
   std::uint64_t group_offset = 0;
   std::uint32_t group_bytes = 0;  // head, body and padding
   raft::HardState hard_state;
-  std::vector<std::uint32_t> sector_sums;  // CRC-32C
+  std::vector<std::uint32_t> sector_sums;
+  ClusterVersion layout = kVersion2;
 };
-// Appends the mark of `group` to it, with the place, offset and hard state of `mark`. Requires:
-// `group` consists of whole sectors.
+// What a mark stores about one sector of its group.
+std::uint32_t sector_sum(ByteView sector, ClusterVersion layout);
+// Appends the mark of `group` to it, with the place, offset, hard state and layout of `mark`.
+// Requires: `group` consists of whole sectors.
 void append_mark(const Mark& mark, Incarnation incarnation, std::vector<std::byte>& group);
 // nullopt if no valid mark begins here.
 std::optional<Mark> decode_mark(ByteView at, Incarnation incarnation);
 // Whether this sector of a group may have contained only a single 1 bit, according to its mark.
 bool may_hold_one_bit(const Mark& mark, std::size_t sector, std::uint32_t body_bytes);
+// Sets the bit again in each sector of zeros for which the mark names a single 1 bit. Requires:
+// layout 3, and `group` has at least mark.group_bytes.
+void restore_bits(const Mark& mark, std::span<std::byte> group);
 
 // The last sector of a segment after which the log continues in the next one. `place.sequence` is
 // that of the next group.

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "core/base/hash.h"
-
 namespace vesper::storage {
 
 namespace {
@@ -137,10 +135,11 @@ Status WalRecovery::read_groups(const Segment& segment) {
   while (!is_to_be_cut(segment.number, offset_)) {
     const auto group = group_at(segment, offset_);
     if (!group) break;
-    if (sequence_ == 0) sequence_ = group->sequence;
+    if (sequence_ == 0) sequence_ = group->head.place.sequence;
     recovered_.wal.spans_.back().has_group = true;
     before_group_ = last_index();
-    VESPER_TRY(apply_body(segment, group->body, offset_));
+    std::vector<std::byte> buffer;
+    VESPER_TRY(apply_body(segment, format::unmask(group->head, group->body, buffer), offset_));
     VESPER_TRY(check_mark(segment, *group));
     offset_ = group->end;
     ++sequence_;
@@ -192,12 +191,30 @@ std::optional<WalRecovery::GroupAt> WalRecovery::group_at(const Segment& segment
   if (sequence_ != 0 && head->place.sequence != sequence_) return std::nullopt;
   if (format::framed_bytes(head->body_bytes) > room) return std::nullopt;
   const ByteView body = segment.from(offset + format::kHeadBytes).first(head->body_bytes);
-  if (format::body_sum(body, identity_.incarnation) != head->body_sum) return std::nullopt;
-  return GroupAt{.sequence = head->place.sequence,
-                 .body = body,
-                 .offset = offset,
-                 .mark_offset = offset + format::round_to_sectors(format::kHeadBytes + body.size()),
-                 .end = offset + format::framed_bytes(body.size())};
+  GroupAt group{.head = *head,
+                .body = body,
+                .offset = offset,
+                .mark_offset = offset + format::round_to_sectors(format::kHeadBytes + body.size()),
+                .end = offset + format::framed_bytes(body.size()),
+                .restored = {}};
+  if (format::is_body_of(*head, body, identity_.incarnation)) return group;
+  if (restore(segment, group)) return group;
+  return std::nullopt;
+}
+
+// Whether the group verifies with the single bits that its mark names. To keep such a group is
+// right both after a torn write and after a flipped bit.
+bool WalRecovery::restore(const Segment& segment, GroupAt& group) const {
+  const ByteView framed = segment.from(group.offset).first(group.end - group.offset);
+  const std::uint64_t group_bytes = group.mark_offset - group.offset;
+  const auto mark = format::decode_mark(framed.subspan(group_bytes), identity_.incarnation);
+  if (!mark || mark->layout < kVersion3) return false;
+  if (mark->place != group.head.place || mark->group_bytes != group_bytes) return false;
+  std::vector<std::byte> bytes(framed.begin(), framed.end());
+  format::restore_bits(*mark, bytes);
+  group.restored = SharedBytes::copy_of(bytes);
+  group.body = group.restored.view().subspan(format::kHeadBytes, group.head.body_bytes);
+  return format::is_body_of(group.head, group.body, identity_.incarnation);
 }
 
 // A group that verifies is valid, even if its mark does not verify.
@@ -217,6 +234,11 @@ Status WalRecovery::check_mark(const Segment& segment, const GroupAt& group) {
   if (mark->hard_state != recovered_.hard_state) {
     return damage(segment.number, group.mark_offset,
                   "term and vote of the mark differ from those of the records");
+  }
+  if (!group.restored.empty()) {
+    note(segment, group.offset,
+         "a sector of this group lacks its only 1 bit; the mark restores it");
+    unmarked_ = group;
   }
   return {};
 }
@@ -253,7 +275,7 @@ Status WalRecovery::judge_by_mark(const Segment& segment, std::uint64_t at,
   for (std::size_t i = 0; i < mark.sector_sums.size(); ++i) {
     const std::uint64_t offset = offset_ + i * kSectorBytes;
     const ByteView sector = segment.from(offset).first(kSectorBytes);
-    if (crc32c(sector) == mark.sector_sums[i]) continue;
+    if (format::sector_sum(sector, mark.layout) == mark.sector_sums[i]) continue;
     wrong.push_back(i);
     if (!is_zero(sector)) return changed_sector(segment, offset);
   }
@@ -280,13 +302,18 @@ Error WalRecovery::changed_sector(const Segment& segment, std::uint64_t offset) 
 void WalRecovery::plan_repair(const Segment& segment) {
   std::uint64_t begin = offset_;
   std::vector<std::byte> bytes;
-  if (unmarked_) {
+  if (unmarked_ && !unmarked_->restored.empty()) {
+    begin = unmarked_->offset;
+    const ByteView restored = unmarked_->restored.view();
+    bytes.assign(restored.begin(), restored.end());
+  } else if (unmarked_) {
     begin = unmarked_->mark_offset;
     const ByteView group = segment.from(unmarked_->offset).first(begin - unmarked_->offset);
     bytes.assign(group.begin(), group.end());
     format::append_mark({.place = {segment.number, sequence_ - 1},
                          .group_offset = unmarked_->offset,
-                         .hard_state = recovered_.hard_state},
+                         .hard_state = recovered_.hard_state,
+                         .layout = unmarked_->head.layout},
                         identity_.incarnation, bytes);
     bytes.erase(bytes.begin(), bytes.begin() + static_cast<std::ptrdiff_t>(group.size()));
   }

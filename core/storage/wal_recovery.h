@@ -36,11 +36,12 @@ class WalRecovery {
     std::uint64_t used_end(std::uint64_t begin) const;
   };
   struct GroupAt {
-    std::uint64_t sequence = 0;
+    format::GroupHead head;
     ByteView body;
     std::uint64_t offset = 0;
     std::uint64_t mark_offset = 0;
     std::uint64_t end = 0;  // where the next group may begin
+    SharedBytes restored;   // group and mark, if bits were restored; `body` then views these
   };
 
   // What can still be read of a group after a hole.
@@ -60,6 +61,7 @@ class WalRecovery {
   Status read_groups(const Segment& segment);
   Status read_closing(const Segment& segment);
   std::optional<GroupAt> group_at(const Segment& segment, std::uint64_t offset) const;
+  bool restore(const Segment& segment, GroupAt& group) const;
   Status check_mark(const Segment& segment, const GroupAt& group);
   Status read_bad_group(const Segment& segment);
   Status judge_by_mark(const Segment& segment, std::uint64_t at, const format::Mark& mark);
@@ -109,7 +111,7 @@ class WalRecovery {
   std::optional<Index> begin_ = Index(0);
   bool was_restarted_ = false;
   Index before_group_;               // the last entry that is from an earlier group
-  std::optional<GroupAt> unmarked_;  // the last group read, if its mark does not verify
+  std::optional<GroupAt> unmarked_;  // the last group read, if it or its mark needs a repair
   std::optional<LogCut> hole_;       // where disk damage interrupts the log
   std::optional<LogCut> known_cut_;  // of an earlier run; may be partly done
   RecoveredLog recovered_;

@@ -230,9 +230,10 @@ bool WalRecovery::look_into(const Segment& segment, std::uint64_t from, Survey& 
       Seen& seen = survey[head->place.sequence];
       if (rest.size() < format::kHeadBytes + head->body_bytes) continue;
       const ByteView body = rest.subspan(format::kHeadBytes, head->body_bytes);
-      if (format::body_sum(body, identity_.incarnation) != head->body_sum) continue;
+      if (!format::is_body_of(*head, body, identity_.incarnation)) continue;
       seen.is_whole = true;
-      look_at_body(body, seen);
+      std::vector<std::byte> buffer;
+      look_at_body(format::unmask(*head, body, buffer), seen);
       at += format::round_to_sectors(format::kHeadBytes + body.size()) - kSectorBytes;
       continue;
     }

@@ -10,8 +10,9 @@
 //   - Term and vote may use all of it.
 //
 // An entry is appended only if it fits into the allocated space together with everything that waits
-// before it. So term and vote never wait behind an entry that does not fit. (A rare exception:
-// large entries that arrive while a segment is being created, if the disk then refuses it.)
+// before it. So term and vote never wait behind an entry that does not fit. (Rare exceptions:
+// large entries that arrive while a segment is being created, and entries that arrive while the
+// format is being raised, if the disk then refuses the segment or the identity.)
 #include <algorithm>
 
 #include "core/base/limits.h"
@@ -57,7 +58,7 @@ void Wal::promise(std::size_t record_bytes) {
 
 // If the next segment exists, only its space counts: whatever does not fit here goes there.
 std::uint64_t Wal::room() const {
-  if (refused_ || repair_waits_) return 0;
+  if (refused_ || repair_waits_ || raise_.is_refused) return 0;
   const std::uint64_t held = next_.is_there ? format::groups_end(next_.bytes) - format::kGroupsBegin
                                             : format::groups_end(at_.segment_bytes) - at_.offset;
   std::uint64_t taken = promised_;
@@ -68,6 +69,7 @@ std::uint64_t Wal::room() const {
 }
 
 void Wal::try_again() {
+  raise_.waits = false;
   repair_waits_ = false;
   if (refused_) refused_->waits = false;
   if (is_full() && !next_.is_there && next_ticket_ == 0) next_.is_asked = false;
@@ -86,6 +88,10 @@ void Wal::on_refused(DiskDone done) {
   VESPER_CHECK(flight_ && flight_->ticket == done.batch.ticket);
   const std::size_t bytes = std::exchange(flight_bytes_, 0);
   const WriteId last = std::exchange(flight_, std::nullopt)->last;
+  if (std::exchange(raise_.in_flight, std::nullopt)) {
+    raise_.is_refused = raise_.waits = true;
+    return;
+  }
   const auto is_write = [](const DiskOp& op) { return std::holds_alternative<WriteFile>(op); };
   const auto written = std::find_if(done.batch.ops.rbegin(), done.batch.ops.rend(), is_write);
   VESPER_CHECK(written != done.batch.ops.rend());
@@ -103,7 +109,7 @@ void Wal::on_refused(DiskDone done) {
 }
 
 void Wal::on_given() {
-  if (next_.is_there && !refused_ && !repair_) space_ = Space::kGiven;
+  if (next_.is_there && !refused_ && !repair_ && !raise_.is_refused) space_ = Space::kGiven;
 }
 
 // Submits what the disk refused before. Returns whether nothing else may be written now.

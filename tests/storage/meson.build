@@ -6,8 +6,8 @@ storage_testing = declare_dependency(
   dependencies: [core, test_main])
 
 names = ['data_directory', 'fixture', 'identity', 'restoration', 'snapshot_format', 'snapshots', 'versions', 'wal',
-         'wal_cut', 'wal_flip', 'wal_forged', 'wal_random', 'wal_removed', 'wal_repair', 'wal_salvage', 'wal_space',
-         'wal_visitor']
+         'wal_cut', 'wal_flip', 'wal_forged', 'wal_layout', 'wal_random', 'wal_removed', 'wal_repair', 'wal_salvage',
+         'wal_space', 'wal_visitor']
 sources = []
 foreach name : names
   sources += name + '_test.cc'
@@ -17,6 +17,14 @@ storage_test = executable('storage_test', link_whole: [core_lib, cases], depende
 foreach name : names
   test('storage_' + name, storage_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'storage', timeout: 600, env: property_env)
+endforeach
+
+# The same crashes and damage in a directory of format 3.
+format_3_env = property_env
+format_3_env.set('VESPER_LOG_FORMAT_3', '1')
+foreach name : ['wal_cut', 'wal_flip', 'wal_random', 'wal_repair', 'wal_salvage', 'wal_space']
+  test('storage_' + name + '_format_3', storage_test, args: '--source-file=*/' + name + '_test.cc',
+    suite: 'storage', timeout: 600, env: format_3_env)
 endforeach
 
 executable('make_fixture', 'make_fixture.cc', dependencies: storage_testing)

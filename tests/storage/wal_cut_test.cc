@@ -157,7 +157,7 @@ TEST_CASE("if only some sectors of the last write arrived, nothing synced is los
         if (!keeps[i]) lost_bits += bits_in(sector);
         if (!keeps[i]) std::fill(sector.begin(), sector.end(), std::byte{0});
       }
-      // If one 1 bit is all that is lost, a torn write looks like a flipped bit, which is damage.
+      // If one 1 bit is all that is lost, a torn write looks like a flipped bit. In layout 2 that is damage.
       const bool is_in_doubt = lost_bits == 1;
       const auto recovered = recover(torn.disk);
       if (is_in_doubt && !recovered.ok()) {
@@ -170,7 +170,7 @@ TEST_CASE("if only some sectors of the last write arrived, nothing synced is los
     }
   }
   // Two entries of the sample log have such a sector. A group's padded last sector never is one.
-  CHECK(in_doubt.size() == 2);
+  CHECK(in_doubt.size() == (testing::formed_identity().format == kVersion2 ? 2 : 0));
 }
 
 // Checksums of 32 bits collide: one sector in a million has the checksum of a sector with a single
