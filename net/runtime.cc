@@ -32,11 +32,9 @@ Result<Random> seeded_by_the_system() {
 
 // Index(): there is none after this one.
 Index last_change_of_rules(const raft::Log& log, Index after) {
-  // An operation begins with the index of its type.
-  const auto kind = static_cast<std::byte>(kv::Operation{kv::ChangeRules()}.what.index());
   for (Index index = log.last_index(); index > after; index = index.previous()) {
     const auto call = kv::decode_call(log.at(index).payload());
-    if (call && !call->operation.empty() && call->operation.front() == kind) return index;
+    if (call && kv::changes_rules(call->operation)) return index;
   }
   return Index();
 }

@@ -23,7 +23,14 @@ struct KeyRange {
 };
 
 // A part of a KeyValue.
-enum class Target : std::uint8_t { kKey, kVersion, kCreated, kRevision, kValue, kLease };
+enum class Target : std::uint8_t {
+  kKey = 0,
+  kVersion = 1,
+  kCreated = 2,
+  kRevision = 3,
+  kValue = 4,
+  kLease = 5
+};
 
 struct Range {
   // Both ends are included; 0: no bound.
@@ -56,7 +63,7 @@ struct Delete {
 };
 // Holds if it holds for every key in the range. Without a key, numbers are 0 and no value compares.
 struct Compare {
-  enum class Relation : std::uint8_t { kEqual, kGreater, kLess, kNotEqual };
+  enum class Relation : std::uint8_t { kEqual = 0, kGreater = 1, kLess = 2, kNotEqual = 3 };
   KeyRange keys;
   Target target = Target::kVersion;
   Relation relation = Relation::kEqual;
@@ -119,7 +126,7 @@ struct Assign {
   std::string_view role;
   bool is_granted = true;
 };
-enum class Rights : std::uint8_t { kNone, kRead, kWrite, kBoth };
+enum class Rights : std::uint8_t { kNone = 0, kRead = 1, kWrite = 2, kBoth = 3 };
 // Sets the permission of a role for exactly this range. kNone removes it.
 struct Permit {
   std::string_view role;
@@ -233,12 +240,14 @@ bool has_duplicate_key(const Operation& operation);
 enum class Access : std::uint8_t { kLocalRead, kRead, kWrite };
 Access access_of(const Operation& operation);
 
-// Appends the index of its type, then its fields as varints and as bytes after their length.
+// Appends the tag of its type, then its fields as varints and as bytes after their length.
 void encode_operation(const Operation& operation, std::vector<std::byte>& out);
 // Takes any bytes. Ensures: without a failure, `operation` is valid and has views into them.
 std::optional<Failure> decode_operation(ByteView bytes, Operation& operation);
 // Where a range, a put or a delete begins; empty: another operation. Does not read the rest.
 std::string_view key_of_operation(ByteView bytes);
+// Whether it is a ChangeRules. Does not read the rest.
+bool changes_rules(ByteView bytes);
 
 // For people: traces, pictures and dumps of the log.
 std::string describe(const Operation& operation);

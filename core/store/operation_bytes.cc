@@ -1,4 +1,6 @@
 // An operation as bytes. One list of fields for each type serves both directions.
+// Logs hold these bytes, so tags and lists never change. Another field needs a type with a new tag,
+// and a new cluster version (core/FORMATS.md).
 #include <type_traits>
 
 #include "core/base/limits.h"
@@ -7,6 +9,29 @@
 namespace vesper::kv {
 
 namespace {
+
+// A type without a tag does not compile.
+// clang-format off
+template <class Type> constexpr std::uint64_t kTag = Type::kNeedsATag;
+template <> constexpr std::uint64_t kTag<Range> = 0;
+template <> constexpr std::uint64_t kTag<Put> = 1;
+template <> constexpr std::uint64_t kTag<Delete> = 2;
+template <> constexpr std::uint64_t kTag<Transaction> = 3;
+template <> constexpr std::uint64_t kTag<Compact> = 4;
+template <> constexpr std::uint64_t kTag<Grant> = 5;
+template <> constexpr std::uint64_t kTag<Revoke> = 6;
+template <> constexpr std::uint64_t kTag<List> = 7;
+template <> constexpr std::uint64_t kTag<Skip> = 8;
+template <> constexpr std::uint64_t kTag<ChangeRules> = 9;
+// Within ChangeRules:
+template <> constexpr std::uint64_t kTag<SetAuth> = 0;
+template <> constexpr std::uint64_t kTag<SetUser> = 1;
+template <> constexpr std::uint64_t kTag<DropUser> = 2;
+template <> constexpr std::uint64_t kTag<AddRole> = 3;
+template <> constexpr std::uint64_t kTag<DropRole> = 4;
+template <> constexpr std::uint64_t kTag<Assign> = 5;
+template <> constexpr std::uint64_t kTag<Permit> = 6;
+// clang-format on
 
 template <class Value, class Of>
 concept Like = std::is_same_v<std::remove_const_t<Value>, Of>;
@@ -83,8 +108,12 @@ struct OperationWriter {
   void field(const Operation& operation) { field(operation.what); }
   template <class... Types>
   void field(const std::variant<Types...>& what) {
-    field(what.index());
-    std::visit([this](const auto& each) { list_fields(*this, each); }, what);
+    std::visit([this](const auto& each) { this->tagged(each); }, what);
+  }
+  template <class Type>
+  void tagged(const Type& value) {
+    field(kTag<Type>);
+    list_fields(*this, value);
   }
   template <class Element>
   void field(const std::vector<Element>& list) {
@@ -118,9 +147,9 @@ struct OperationReader {
 
   template <class... Types>
   void field(std::variant<Types...>& what) {
-    std::uint64_t index = in.varint();
-    if (index >= sizeof...(Types)) return fail(Failure::kMalformed);
-    ((index-- == 0 ? list_fields(*this, what.template emplace<Types>()) : void()), ...);
+    const std::uint64_t tag = in.varint();
+    if (((tag != kTag<Types>)&&...)) return fail(Failure::kMalformed);
+    ((tag == kTag<Types> ? list_fields(*this, what.template emplace<Types>()) : void()), ...);
   }
   template <class Small>
   Small up_to(Small most) {
@@ -139,7 +168,12 @@ void encode_operation(const Operation& operation, std::vector<std::byte>& out) {
 
 std::string_view key_of_operation(ByteView bytes) {
   ByteReader in(bytes);
-  return in.varint() <= Operation{Delete()}.what.index() ? as_text(in.sized()) : "";
+  const std::uint64_t tag = in.varint();
+  return tag == kTag<Range> || tag == kTag<Put> || tag == kTag<Delete> ? as_text(in.sized()) : "";
+}
+
+bool changes_rules(ByteView bytes) {
+  return ByteReader(bytes).varint() == kTag<ChangeRules>;
 }
 
 std::optional<Failure> decode_operation(ByteView bytes, Operation& operation) {
