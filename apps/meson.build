@@ -18,7 +18,7 @@ vesperctl = executable('vesperctl',
   'vesperctl/cluster_client.cc', 'vesperctl/main.cc', 'vesperctl/member.cc', 'vesperctl/move_leader.cc',
   'vesperctl/new_cluster.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc', 'vesperctl/ports.cc',
   'vesperctl/recover.cc', 'vesperctl/request.cc', 'vesperctl/status.cc', 'vesperctl/wal.cc',
-  'vesperctl/keys.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
+  'vesperctl/keys.cc', 'vesperctl/raise_version.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
   'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc',
   'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
   dependencies: [net, httplib, openssl, nghttp2, cli11, rapidjson], install: true)

@@ -3,7 +3,7 @@ core_sources = files(
   'node/consistency.cc', 'node/disk_health.cc', 'node/divergence_note.cc', 'node/events.cc', 'node/forming.cc',
   'node/membership.cc', 'node/node.cc', 'node/running.cc', 'node/running_requests.cc', 'node/waiters.cc',
   'node/keep_alives.cc', 'node/lease_timers.cc', 'node/reads.cc', 'node/upkeep.cc', 'node/watches.cc',
-  'node/wire.cc', 'node/writes.cc',
+  'node/running_version.cc', 'node/wire.cc', 'node/writes.cc',
   'offline/restoration.cc', 'offline/stored_state.cc', 'offline/survivor.cc',
   'raft/codec.cc', 'raft/configuration.cc', 'raft/doubt.cc', 'raft/durability.cc', 'raft/election.cc', 'raft/entry.cc',
   'raft/follower_reads.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc', 'raft/progress.cc', 'raft/raft.cc',
@@ -14,7 +14,7 @@ core_sources = files(
   'storage/wal_format.cc', 'storage/wal_recovery.cc', 'storage/wal_salvage.cc', 'storage/wal_space.cc',
   'store/command.cc', 'store/execution.cc', 'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc',
   'store/operation_words.cc', 'store/origins.cc', 'store/record.cc', 'store/sessions.cc', 'store/state_machine.cc',
-  'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc',
+  'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc', 'store/version_1.cc',
 )
 core_lib = static_library('vesper_core', core_sources,
   include_directories: root, dependencies: [fmt, isal, xxhash])

@@ -91,6 +91,7 @@ class Runtime : private node::Network,
   const std::string& data_directory() const { return options_.disk.directory; }
   // Null until the cluster is formed.
   const raft::Raft* raft() const { return node_->raft(); }
+  node::Versions versions() const { return node_->versions(); }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }
   const OwnIdentity& own() const { return peers_.own(); }

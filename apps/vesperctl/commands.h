@@ -72,6 +72,12 @@ struct MoveLeaderOptions {
 };
 int run_move_leader(const MoveLeaderOptions& options);
 
+struct RaiseVersionOptions {
+  std::string address;
+  std::chrono::milliseconds timeout{5000};
+};
+int run_raise_version(const RaiseVersionOptions& options);
+
 struct MemberOptions {
   std::string address;             // any member
   std::vector<std::uint32_t> ids;  // promote, remove: the members; replace: the old one

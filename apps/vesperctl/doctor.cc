@@ -27,11 +27,12 @@ int run_doctor(const DoctorOptions& options) {
     fail(found.error().message);
     return kUnreachable;
   }
-  const auto& [subject, findings] = found.value();
+  const auto& [subject, findings, notes] = found.value();
   fmt::print("{}\n", subject);
   for (const auto& [problem, remedy] : findings)
     fmt::print("\nProblem: {}\nRemedy:  {}\n", problem, remedy);
   if (findings.empty()) fmt::print("Nothing is wrong.\n");
+  for (const std::string& note : notes) fmt::print("\nNote:    {}\n", note);
   return findings.empty() ? kSuccess : kFail;
 }
 

@@ -13,8 +13,9 @@ struct Finding {
   std::string remedy;
 };
 struct Diagnosis {
-  std::string subject;            // what was looked at
-  std::vector<Finding> findings;  // the most urgent first
+  std::string subject;             // what was looked at
+  std::vector<Finding> findings;   // the most urgent first
+  std::vector<std::string> notes;  // worth knowing, but not problems
 };
 
 // Errors: kUnavailable, if the node at this address does not answer.

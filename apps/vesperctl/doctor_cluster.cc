@@ -139,11 +139,13 @@ class Examination {
     }
     check_certificates();
     check_whole();
+    check_cluster_version();
     const std::string state =
         leader_ ? fmt::format("{} leads in term {}", leader_->name(), leader_->now.term)
         : has_hidden_leader() ? "its leader does not answer"
                               : "no leader";
-    return {fmt::format("A cluster of {}: {}", patients_.size(), state), std::move(findings_)};
+    return {fmt::format("A cluster of {}: {}", patients_.size(), state), std::move(findings_),
+            std::move(notes_)};
   }
 
  private:
@@ -326,10 +328,36 @@ class Examination {
     }
   }
 
+  void check_cluster_version() {
+    std::uint64_t format = 0;
+    std::uint64_t highest = 0;
+    for (const Patient& each : patients_) {
+      if (!each.now.is_reachable || each.now.phase != "running") continue;
+      format = std::max(format, each.now.format);
+      highest = std::max(highest, each.now.highest_version);
+    }
+    for (const Patient& each : patients_) {
+      if (!each.now.is_reachable || each.now.highest_version >= format) continue;
+      add(fmt::format("{} runs release {}, which cannot take part in a cluster of version {}.",
+                      each.name(), each.now.version, format),
+          "Install the release of the other nodes there, and restart it.");
+    }
+    if (leader_ == nullptr || leader_->now.cluster_version >= highest) return;
+    if (leader_->now.cluster_version < format) {
+      return add(fmt::format("The raise to cluster version {} was interrupted.", format),
+                 "Run it again: vesperctl raise-version " + address_);
+    }
+    notes_.push_back(fmt::format(
+        "The cluster version is {}, so nodes can still go back to the earlier release. When all "
+        "run the new one, raise it to {} for good: vesperctl raise-version {}",
+        format, highest, address_));
+  }
+
   const std::string address_;
   const std::vector<Patient> patients_;
   const Patient* leader_ = nullptr;
   std::vector<Finding> findings_;
+  std::vector<std::string> notes_;
 };
 
 }  // namespace

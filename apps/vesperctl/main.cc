@@ -182,6 +182,17 @@ void add_move_leader(CLI::App& app, Work& work) {
   add_timeout(move, options->timeout, "How long to look for a leader, in ms");
 }
 
+void add_raise_version(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<RaiseVersionOptions>();
+  CLI::App& raise =
+      add_command(app, work, "raise-version",
+                  "Finish an upgrade: let the cluster use the newest formats. Earlier "
+                  "releases cannot take part afterwards",
+                  run_raise_version, options);
+  add_address(raise, options->address);
+  add_timeout(raise, options->timeout, "How long to look for a leader, in ms");
+}
+
 CLI::App& add_member_command(CLI::App& member, Work& work, const char* name, const char* help,
                              int (*run)(const MemberOptions&),
                              const std::shared_ptr<MemberOptions>& options) {
@@ -459,7 +470,7 @@ int run_subcommand(const std::vector<std::string>& words) {
   Work work = [] { return kBadUsage; };
   for (const auto add : {add_keys, add_watch, add_lease, add_status, add_doctor, add_move_leader,
                          add_member, add_bench, add_cluster, add_wal, add_backup, add_import,
-                         add_certs, add_restore, add_recover}) {
+                         add_certs, add_restore, add_recover, add_raise_version}) {
     add(app, work);
   }
   try {

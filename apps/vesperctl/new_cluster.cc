@@ -12,7 +12,6 @@
 #include "core/offline/restoration.h"
 #include "core/snapshot/loader.h"
 #include "net/disk/posix_disk.h"
-#include "net/http/json.h"
 
 namespace vesper::ctl {
 
@@ -72,37 +71,6 @@ Status make_all(const NewCluster& options, const std::string& part, VerifiedBack
   return {};
 }
 
-// Its store is a list of pairs: u32 key length, u32 value length, key, the value as JSON text.
-Result<VerifiedBackup> read_format_1(ByteView file) {
-  storage::SnapshotDecoder decoder(file.size(), 1);
-  VESPER_TRY(decoder.feed(file));
-  VerifiedBackup backup{kv::StateMachine(), decoder.header()};
-  const storage::SnapshotHeader& header = backup.header;
-  ByteReader in(decoder.content().subspan(header.configuration_bytes));
-  VESPER_TRY(backup.machine.load_sessions(in.bytes(header.session_bytes), {}, header.last.index));
-  const Error invalid{ErrorCode::kCorruption,
-                      "at offset 0: the contents are not those of the header"};
-  std::uint64_t hash = backup.machine.state_hash();
-  while (in.remaining() > 0) {
-    const std::uint32_t key_bytes = in.u32();
-    const std::uint32_t value_bytes = in.u32();
-    const ByteView key = in.bytes(key_bytes);
-    const ByteView value = in.bytes(value_bytes);
-    if (!in.ok() || key.empty() || key_bytes > limits::kKeyBytes ||
-        value_bytes > limits::kValueBytes)
-      return invalid;
-    hash += kv::pair_hash(key, value);
-    std::string text;
-    const bool is_text = net::JsonReader(as_text(value)).string(text);
-    std::vector<std::byte> put;
-    kv::encode_put(key, is_text ? as_bytes(text) : value, put, {},
-                   is_text ? kv::Form::kText : kv::Form::kJson);
-    VESPER_TRY(backup.machine.apply(header.last.index, SharedBytes::copy_of(put)));
-  }
-  if (hash != header.state_hash) return invalid;
-  return backup;
-}
-
 }  // namespace
 
 Result<VerifiedBackup> verified_backup(SharedBytes bytes, const std::string& name) {
@@ -112,11 +80,6 @@ Result<VerifiedBackup> verified_backup(SharedBytes bytes, const std::string& nam
   // The first block contains the cluster's id. All blocks must have the same.
   storage::SnapshotDecoder first(rest.size());
   const auto head = rest.first(std::min<std::size_t>(rest.size(), storage::kSnapshotBlockBytes));
-  if (storage::SnapshotDecoder(rest.size(), 1).feed(head).ok()) {
-    auto converted = read_format_1(rest);
-    if (!converted.ok()) return damaged(converted.error());
-    return converted;
-  }
   if (const Status fed = first.feed(head); !fed.ok()) return damaged(fed.error());
   node::SnapshotLoader loader(rest.size(), first.header().cluster, kv::SessionBounds());
   while (!rest.empty()) {
@@ -144,7 +107,7 @@ Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
   if (!std::filesystem::create_directory(part, error)) {
     return Error{ErrorCode::kIo, part + (error ? ": " + error.message() : " already exists")};
   }
-  storage::Identity identity;
+  storage::Identity identity{.format = kNewestVersion, .founding_version = kNewestVersion};
   Status made = make_all(options, part, backup, identity);
   if (made.ok()) {
     std::filesystem::rename(part, directory, error);

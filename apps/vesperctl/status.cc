@@ -101,6 +101,11 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
   status.lost = text(find(json, "doubt"), "where");
   status.is_learner = find(json, "voter").IsFalse();
   status.version = text(json, "version");
+  if (json.HasMember("highest_version")) {
+    status.cluster_version = number(json, "cluster_version");
+    status.format = number(json, "format");
+    status.highest_version = number(json, "highest_version");
+  }
   status.differences = number(json, "differences");
   if (json.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
   const rapidjson::Value& nodes = find(json, "nodes");

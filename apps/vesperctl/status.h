@@ -33,6 +33,11 @@ struct NodeStatus {
   bool is_learner = false;
   std::vector<std::string> nodes;  // addresses of the members, as it knows them
   std::string version;
+  // Cluster versions: the one that is applied, that of its data directory, and the highest that its
+  // program reads. Programs of version 2 tell none.
+  std::uint64_t cluster_version = 2;
+  std::uint64_t format = 2;
+  std::uint64_t highest_version = 2;
   std::uint64_t differences = 0;
 
   struct Machine {

@@ -7,6 +7,7 @@
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
 #include "core/node/divergence_note.h"
+#include "core/node/events.h"
 #include "core/snapshot/loader.h"
 #include "core/storage/doubt.h"
 #include "core/storage/snapshot_format.h"
@@ -94,35 +95,51 @@ class Dumper final : public storage::LogVisitor {
                 end.last.value());
   }
   std::string text_of(const raft::Entry& entry) const {
-    const bool is_command = entry.kind() == raft::EntryKind::kCommand;
     return form(R"("record":"entry","term":{},"index":{},{})", "entry {}/{}: {}",
-                entry.term().value(), entry.index().value(),
-                is_command ? command_text(entry.payload())
-                           : form(R"("kind":{})", "no command", static_cast<int>(entry.kind())));
+                entry.term().value(), entry.index().value(), content_text(entry));
   }
-  std::string command_text(ByteView payload) const {
-    if (const auto owner = kv::registers(payload)) {
-      return form(R"("command":"register","owner":{})", "register a session for owner {}",
-                  owner->value());
+  std::string content_text(const raft::Entry& entry) const {
+    const ByteView payload = entry.payload();
+    const int kind = static_cast<int>(entry.kind());
+    if (entry.kind() == raft::EntryKind::kNoop) return form(R"("kind":{})", "no command", kind);
+    if (entry.kind() == raft::EntryKind::kConfiguration) {
+      const node::MembersInForce members{raft::Configuration::decode(payload).value()};
+      return form(R"("kind":{0},"members":{1})", "members {1}", kind,
+                  json_string(node::describe(members)));
     }
-    if (const auto call = kv::decode_call(payload)) {
-      const std::string text = kv::describe(*call);
-      return as_json_ ? R"("command":"call","operation":)" + json_string(text) : text;
-    }
-    const auto put = kv::decode_put(payload);
-    if (!put.ok()) {
+    const auto command = kv::decode_command(payload);
+    if (!command.ok()) {
       return form(R"("command":"unknown","bytes":{})", "unknown command", payload.size());
     }
+    return std::visit([&](const auto& each) { return command_text(each, payload); },
+                      command.value());
+  }
+  std::string command_text(kv::RegisterCommand command, ByteView /*payload*/) const {
+    return form(R"("command":"register","owner":{})", "register a session for owner {}",
+                command.owner.value());
+  }
+  std::string command_text(kv::CheckPointCommand /*command*/, ByteView /*payload*/) const {
+    return form(R"("command":"check point")", "check point");
+  }
+  std::string command_text(kv::RaiseCommand command, ByteView /*payload*/) const {
+    return form(R"("command":"raise","version":{})", "raise the cluster version to {}",
+                command.to.value());
+  }
+  std::string command_text(const kv::DecodedCall& decoded, ByteView /*payload*/) const {
+    const std::string text = kv::describe(decoded.call);
+    return as_json_ ? R"("command":"call","operation":)" + json_string(text) : text;
+  }
+  std::string command_text(const kv::PutCommand& put, ByteView payload) const {
     // Always as JSON text, as the client sent it.
-    const ByteView stored = payload.subspan(put.value().value_offset);
+    const ByteView stored = payload.subspan(put.value_offset);
     const std::string value =
-        put.value().form == kv::Form::kText ? text_of_bytes(stored) : std::string(as_text(stored));
-    const std::string_view user = put.value().caller.user;
+        put.form == kv::Form::kText ? text_of_bytes(stored) : std::string(as_text(stored));
+    const std::string_view user = put.caller.user;
     const std::string text =
-        form(R"("command":"put","key":{},"value":{})", "put {} {}", text_of_bytes(put.value().key),
+        form(R"("command":"put","key":{},"value":{})", "put {} {}", text_of_bytes(put.key),
              text_of_bytes(as_bytes(value))) +
         (user.empty() ? "" : form(R"(,"user":{})", " as {}", text_of_bytes(as_bytes(user))));
-    const auto& once = put.value().once;
+    const auto& once = put.once;
     if (!once) return text;
     return text + form(R"(,"session":{},"number":{})", " in session {}, number {}",
                        once->session.value(), once->number.value());

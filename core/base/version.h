@@ -15,7 +15,7 @@ using ClusterVersion = StrongId<struct ClusterVersionTag, std::uint32_t>;
 inline constexpr ClusterVersion kVersion1{1};
 // Its programs tell no version, and skip entries that they do not know.
 inline constexpr ClusterVersion kVersion2{2};
-// Frames name their version, and the log's sectors are scrambled.
+// Frames name their version, and the log tells every torn write from damage.
 inline constexpr ClusterVersion kVersion3{3};
 // The highest that this program reads.
 inline constexpr ClusterVersion kNewestVersion = kVersion3;

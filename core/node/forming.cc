@@ -60,6 +60,7 @@ Status Forming::begin(bool has_identity) {
     to_write_ = node_->identity();
   }
   if (config.is_joining()) {
+    version_ = kVersion2;  // every cluster reads it
     if (!config.join_by.empty()) return {};
     return Error{ErrorCode::kMismatch,
                  "the data directory is empty, and there is no other member that could "
@@ -99,16 +100,19 @@ void Forming::decide_to_form(Instant now) {
     // The others' incarnations are unknown, so their wiped disks will look like first starts.
     std::vector<Incarnation> founders(config.cluster_size);
     founders[config.id.value()] = node_->identity().incarnation;
-    form(ClusterId(draw_identity()), std::move(founders), Formed{.told_by = {}, .is_alone = true});
+    form(ClusterId(draw_identity()), {std::move(founders), version_},
+         Formed{.told_by = {}, .is_alone = true});
   } else if (formation_->is_complete(now)) {
-    form(ClusterId(draw_identity()), formation_->founders(), Formed());
+    form(ClusterId(draw_identity()), {formation_->founders(), version_}, Formed());
   }
 }
 
-void Forming::form(ClusterId cluster, std::vector<Incarnation> founders, const Formed& how) {
+void Forming::form(ClusterId cluster, Form founding, const Formed& how) {
   to_write_ = node_->identity();
   to_write_->cluster = cluster;
-  to_write_->founders = std::move(founders);
+  to_write_->founders = std::move(founding.founders);
+  to_write_->founding_version = founding.founding_version;
+  to_write_->format = version_;
   how_ = how;
 }
 
@@ -156,6 +160,7 @@ void Forming::say_hello(Instant now) {
 
 void Forming::on_frame(const Frame& frame) {
   if (const auto* hello = std::get_if<Hello>(&frame.body)) return on_hello(frame, *hello);
+  version_ = std::min(version_, frame.version);
   if (const auto* form = std::get_if<Form>(&frame.body)) return on_form(frame, *form);
   // Only the leader can let this node in, and it may have been added after this node has started.
   const std::vector<NodeId>& known = node_->config().join_by;
@@ -165,6 +170,7 @@ void Forming::on_frame(const Frame& frame) {
 
 void Forming::on_hello(const Frame& frame, const Hello& hello) {
   if (!formation_ || hello.cluster_size == 0 || frame.from.value() >= hello.cluster_size) return;
+  version_ = std::min(version_, frame.version);
   formation_->on_hello(
       node_->now(), {.node = frame.from, .incarnation = frame.incarnation, .heard = hello.heard});
 }
@@ -197,7 +203,8 @@ void Forming::on_form(const Frame& frame, const Form& form_message) {
              "with its old data directory; if that is lost for good, replace the member "
              "(vesperctl member replace)"});
   }
-  form(frame.cluster, form_message.founders, Formed{.told_by = frame.from});
+  version_ = frame.version;
+  form(frame.cluster, form_message, Formed{.told_by = frame.from});
 }
 
 }  // namespace vesper::node

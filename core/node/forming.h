@@ -71,11 +71,13 @@ class Forming {
   Instant next_deadline() const { return next_hello_; }
   // How the cluster in the identity was formed.
   const Formed& how() const { return how_; }
+  // Of its frames, and of a cluster that it forms: the newest, unless a peer speaks an older one.
+  ClusterVersion version() const { return version_; }
 
  private:
   std::uint64_t draw_identity();
   void decide_to_form(Instant now);
-  void form(ClusterId cluster, std::vector<Incarnation> founders, const Formed& how);
+  void form(ClusterId cluster, Form founding, const Formed& how);
   void submit_identity();
   void say_hello(Instant now);
   void on_hello(const Frame& frame, const Hello& hello);
@@ -90,6 +92,7 @@ class Forming {
   std::uint64_t ticket_ = 0;
   std::uint64_t draws_ = 0;
   Formed how_;
+  ClusterVersion version_ = kNewestVersion;
   Instant next_hello_;
   std::vector<NodeId> reported_missing_;
 };

@@ -267,7 +267,7 @@ void Membership::speak(Instant now) {
   Node& node = running_.node();
   if (!tell_formed_.empty()) {
     for (const NodeId peer : std::exchange(tell_formed_, {})) {
-      node.send_frame(peer, Form{node.identity().founders});
+      node.send_frame(peer, Form{node.identity().founders, node.identity().founding_version});
     }
   }
   if (!refusals_.empty()) {

@@ -188,6 +188,11 @@ const NodeView& Node::view() const {
   return view_;
 }
 
+Versions Node::versions() const {
+  if (running() == nullptr) return {.format = std::get<Forming>(phase_).version()};
+  return {.cluster = machine()->version(), .format = running()->format()};
+}
+
 void Node::emit(EventBody body) {
   environment_.observer.on_event({std::move(body), view()});
 }
@@ -220,7 +225,8 @@ void Node::send_frame(NodeId to, FrameBody body) {
                 .incarnation = identity_.incarnation,
                 .from = config_.id,
                 .to = to,
-                .body = std::move(body)},
+                .body = std::move(body),
+                .version = versions().format},
                scratch_);
   environment_.network.send(to, scratch_);
 }

@@ -52,6 +52,11 @@ struct NodeConfig {
   bool is_joining() const { return cluster_size == 0; }
 };
 
+struct Versions {
+  std::optional<ClusterVersion> cluster;  // as far as applied; none: the cluster is not formed
+  ClusterVersion format;                  // of the node's data directory and frames
+};
+
 Role role_of(const raft::Raft& raft);
 
 class Node {
@@ -87,6 +92,7 @@ class Node {
   const kv::StateMachine* machine() const {
     return running() == nullptr ? nullptr : &running()->machine();
   }
+  Versions versions() const;
 
   // --- For Forming and Running ---
 

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/version.h"
 #include "core/raft/configuration.h"
 #include "core/store/change_reader.h"
 #include "core/store/sessions.h"
@@ -107,10 +108,13 @@ struct ReadSnapshot {
   Index snapshot;  // the index at which it ends
   std::uint64_t offset = 0;
 };
+// Raises the cluster version to the newest, if every member reads it.
+struct RaiseVersion {};
 
-using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
-                             MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream,
-                             CloseStream, Watch, Unwatch, Poll, WantProgress, MoveMember>;
+using Request =
+    std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
+                 MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
+                 Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion>;
 
 // --- Results ---
 
@@ -153,6 +157,9 @@ struct Registered {
 };
 struct LeaderMoved {
   NodeId leader;
+};
+struct VersionRaised {
+  ClusterVersion version;
 };
 struct MembersChanged {
   std::optional<NodeId> added;  // the new member's id, for AddMember
@@ -207,9 +214,9 @@ struct Impossible {
   bool is_for_now = false;  // a later attempt may succeed
 };
 
-using Answer =
-    std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused, Impossible, Got,
-                 PutDone, Registered, LeaderMoved, MembersChanged, MembersListed, SnapshotPromised,
-                 SnapshotRead, Called, Failed, Cancelled, LeaseTime, Watching, Polled>;
+using Answer = std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused,
+                            Impossible, Got, PutDone, Registered, LeaderMoved, MembersChanged,
+                            MembersListed, SnapshotPromised, SnapshotRead, Called, Failed,
+                            Cancelled, LeaseTime, Watching, Polled, VersionRaised>;
 
 }  // namespace vesper::node

@@ -59,6 +59,12 @@ Running::Running(Node& node, StoredState stored)
 }
 
 void Running::begin(std::vector<std::string> notes, bool is_doubt_new) {
+  if (format() == kVersion1) {
+    // The other files stay as they are, so a crash leaves a whole directory of either format.
+    raise_format(kVersion3);
+    notes.emplace_back("the data directory is migrated from format 1 to format 3");
+  }
+  raise_format_for({});
   const raft::Log& log = raft_.log();
   node_.emit(Recovered{.entries = log.last_index().value() - log.base().index.value(),
                        .term = raft_.term(),
@@ -90,6 +96,14 @@ void Running::on_frame(Frame& frame) {
     return lease_timers_.on_request(frame.from, std::move(*request));
   }
   if (auto* reply = std::get_if<LeaseReply>(&frame.body)) return keep_alives_.on_reply(*reply);
+  if (const auto* request = std::get_if<VersionRequest>(&frame.body)) {
+    version_requests_[frame.from] = request->poll;
+    return;
+  }
+  if (const auto* reply = std::get_if<VersionReply>(&frame.body)) {
+    if (version_poll_) version_poll_->on_reply(frame.from, *reply);
+    return;
+  }
   auto& message = std::get<raft::Message>(frame.body);
   if (!wal_.is_limited() || disk_health_.takes(message)) raft_.step(node_.now(), message);
   if (raft_.contradiction()) stop_contradicted();
@@ -116,6 +130,7 @@ void Running::on_disk_done(storage::DiskDone done) {
 
 void Running::run_turn(Instant now) {
   raft_.tick(now);
+  follow_version(now);
   members_.promote_learners(now);
   if (node_.waiters().has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
@@ -144,10 +159,12 @@ void Running::run_turn(Instant now) {
   Waiters& waiters = node_.waiters();
   if (waiters.has_granted()) waiters.serve_reads(applied_, machine_.store());
   if (waiters.wants_snapshot() || snapshots_.has_parts()) serve_snapshots();
+  answer_raise();
   waiters.expire(now);
   work_on_store(now);
   members_.speak(now);
   report_role();
+  if (unreadable_) return node_.stop(*unreadable_);
   members_.stop_if_removed();
 }
 
@@ -158,6 +175,7 @@ void Running::carry_out() {
   const NodeView& view = node_.view();
   node_.environment().observer.on_ready(view, ready_);
   if (ready_.write != WriteId()) {
+    raise_format_for(ready_.entries);
     wal_.append(ready_);
     held_.on_write(ready_.write);
   }
@@ -188,7 +206,8 @@ void Running::send(const NodeView& view, const raft::Message& message) {
   Environment& environment = node_.environment();
   environment.observer.on_send(view, message);
   scratch_.clear();
-  encode_raft_frame({node_.identity().cluster, node_.identity().incarnation}, message, scratch_);
+  encode_raft_frame({node_.identity().cluster, node_.identity().incarnation, format()}, message,
+                    scratch_);
   environment.network.send(message.to, scratch_);
 }
 
@@ -232,22 +251,22 @@ void Running::apply_committed() {
   machine_.free(oldest_revision(), freeing);
 }
 
-// False: the entry is not done. The work is used up, or it waits for a sweep.
+// False: the entry is not done. The work is used up, it waits for a sweep, or it is unreadable.
 bool Running::apply(const raft::Entry& entry, kv::Work& work) {
   VESPER_CHECK(entry.index() == applied_.next());
-  const auto& [origin, lease] = machine_.last_call();
+  const auto& [origin, lease, compacts] = machine_.last_call();
   if (!machine_.is_busy() && !machine_.is_settled() &&
       (snapshots_.is_postponed() || !machine_.may_begin(entry.payload()))) {
     return false;
   }
   kv::Verdict verdict = kv::Verdict::kNone;
   if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
-    // An invalid command changes nothing, on any node. Only a foreign peer can propose one.
-    if (const auto begun = machine_.begin(entry.index(), entry.shared_payload()); begun.ok()) {
-      verdict = begun.value();
-    } else {
-      node_.ignore("entry " + std::to_string(entry.index().value()) + ": " + begun.error().message);
+    const auto begun = machine_.begin(entry.index(), entry.shared_payload());
+    if (!begun.ok()) {
+      unreadable_ = unreadable_entry(entry, begun.error());
+      return false;
     }
+    verdict = begun.value();
     if (origin) writes_.on_judged(*origin, verdict);
   }
   if (machine_.is_busy()) {

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@
 #include "core/node/membership.h"
 #include "core/node/reads.h"
 #include "core/node/upkeep.h"
+#include "core/node/version_poll.h"
 #include "core/node/waiters.h"
 #include "core/node/watches.h"
 #include "core/node/writes.h"
@@ -126,6 +128,7 @@ class Running {
   void look(NodeView& view) const;
   const raft::Raft& raft() const { return raft_; }
   const kv::StateMachine& machine() const { return machine_; }
+  ClusterVersion format() const { return format_; }
 
   // --- For the classes that it owns ---
 
@@ -167,9 +170,19 @@ class Running {
   void take(RequestId id, const KeepAlive& request) { keep_alives_.add(id, request); }
   void take(RequestId id, const auto& for_stream) { watches_.take(id, for_stream); }
   void propose(RequestId id, Waiters::Proposed what);
+  std::optional<Answer> append(ByteView command, Instant now);
   void read(RequestId id, std::string_view key, kv::Caller caller = {});
   void follow_transfer();
   void serve_snapshots();
+
+  // running_version.cc: the cluster version
+  void take(RequestId id, const RaiseVersion& request);
+  void follow_version(Instant now);
+  void run_version_poll(Instant now);
+  std::optional<Answer> append_raise(Instant now);
+  void raise_format(ClusterVersion to);
+  void raise_format_for(const std::vector<raft::Entry>& entries);
+  void answer_raise();
 
   // running.cc: the turn
   void carry_out();
@@ -231,6 +244,12 @@ class Running {
   KeepAlives keep_alives_{*this};
   LeaseTimers lease_timers_{*this};
   Watches watches_{*this};
+  // Of the data directory, or on its way there: the log stores it before any later entry.
+  ClusterVersion format_ = wal_.format_version();
+  std::optional<VersionPoll> version_poll_;
+  std::map<NodeId, std::uint64_t> version_requests_;  // polls to answer in the next turn
+  Term raise_term_;                    // the last in which this node appended a raise
+  std::optional<Error> unreadable_;    // the next entry cannot be applied: this turn is the last
   std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer
   Reported reported_;
   Index reported_snapshot_;

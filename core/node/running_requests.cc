@@ -35,7 +35,9 @@ void Running::take(RequestId id, const Call& call) {
   if (!has_place(id)) return;
   const kv::Access access = kv::access_of(operation);
   if (access == kv::Access::kWrite) return writes_.add(id, bytes, call.caller);
-  reads_.add(id, bytes, access, call.caller);
+  // In version 1 a revision does not name a state, so every read waits for a leader.
+  const bool has_revisions = machine_.version() > kVersion1;
+  reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller);
 }
 
 void Running::take(RequestId id, const Cancel& cancel) {
@@ -74,6 +76,13 @@ void Running::take(RequestId id, const Register& request) {
 }
 
 std::optional<Answer> Running::propose(ByteView command, Instant now) {
+  // Once committed, it would stop every member.
+  if (!kv::decode_command(command).ok()) return Failed{kv::Failure::kMalformed, applied_};
+  if (auto refusal = append_raise(now)) return refusal;
+  return append(command, now);
+}
+
+std::optional<Answer> Running::append(ByteView command, Instant now) {
   // A new proposal would wait at least as long.
   const Duration wait = backlog_.wait(raft_.term(), raft_.commit(), now);
   // The others may commit without this node's disk, so Raft's own limit is not enough here.

@@ -18,7 +18,7 @@
 namespace vesper::node {
 
 // What an operator's request waits for, after Raft has begun it.
-enum class Pending : std::uint8_t { kTransfer, kChange };
+enum class Pending : std::uint8_t { kTransfer, kChange, kRaise };
 
 class Waiters {
  public:

@@ -11,7 +11,7 @@ namespace vesper::node {
 
 namespace {
 
-constexpr std::uint32_t kMagic = 0x32505356;  // "VSP2"
+constexpr std::uint32_t kMagic = 0x30505356;  // "VSP0"
 constexpr std::uint32_t kMagicDigits = 0xff000000;
 constexpr std::size_t kLengthOffset = 8;
 constexpr std::size_t kChecksumOffset = 12;
@@ -26,6 +26,8 @@ enum class Kind : std::uint8_t {
   kForward = 5,
   kLeaseRequest = 6,
   kLeaseReply = 7,
+  kVersionRequest = 8,
+  kVersionReply = 9,
   kFingerprint = 16
 };
 
@@ -36,11 +38,18 @@ struct Header {
   NodeId to;
 };
 
+// Nullopt: it is not the magic of a version that this program speaks.
+std::optional<ClusterVersion> version_in(std::uint32_t magic) {
+  const ClusterVersion version((magic - kMagic) >> 24);
+  if (((magic ^ kMagic) & ~kMagicDigits) != 0) return std::nullopt;
+  return version >= kVersion2 && version <= kNewestVersion ? std::optional(version) : std::nullopt;
+}
+
 // Returns where the frame begins. end_frame adds the length and the checksum after the body.
 std::size_t begin_frame(const Header& header, ByteWriter& out) {
   const std::size_t start = out.size();
   FieldWriter<kFrameHeaderBytes> fields;
-  fields.u32(kMagic);
+  fields.u32(kMagic + (header.head.version.value() << 24));
   fields.u32(static_cast<std::uint32_t>(header.kind));  // with the three zeros
   fields.u32(0);                                        // length
   fields.u32(0);                                        // checksum
@@ -77,8 +86,8 @@ void end_frame(std::size_t start, std::vector<std::byte>& out) {
     return invalid("it does not begin like a frame");
   }
   return Error{ErrorCode::kMismatch,
-               fmt::format("frame: format version {}, this program reads {}{}", digit,
-                           static_cast<char>(kMagic >> 24), digit == '1' ? kWayFromFormat1 : "")};
+               fmt::format("frame: format version {}, this program reads 2 to {}{}", digit,
+                           kNewestVersion.value(), digit == '1' ? kWayFromFormat1 : "")};
 }
 
 Status decode_body(ByteReader in, Hello& hello) {
@@ -89,11 +98,28 @@ Status decode_body(ByteReader in, Hello& hello) {
   return {};
 }
 
-Status decode_body(ByteReader in, Form& form) {
+Status decode_body(ByteReader in, ClusterVersion version, Form& form) {
   const std::uint32_t count = in.u32();
   if (count == 0 || count > limits::kNodes) return invalid("a Form with an invalid cluster size");
-  if (in.remaining() != count * sizeof(std::uint64_t)) return invalid("a Form of the wrong length");
   for (std::uint32_t i = 0; i < count; ++i) form.founders.emplace_back(in.u64());
+  const bool was_raised = version > kVersion2 && in.remaining() > 0;
+  form.founding_version = was_raised ? ClusterVersion(in.u32()) : version;
+  if (!in.ok() || in.remaining() > 0) return invalid("a Form of the wrong length");
+  if (was_raised && (form.founding_version < kVersion1 || form.founding_version >= version)) {
+    return invalid("a Form with an invalid version");
+  }
+  return {};
+}
+
+Status decode_body(ByteReader in, VersionRequest& request) {
+  request.poll = in.u64();
+  if (!in.ok() || in.remaining() > 0) return invalid("a VersionRequest of the wrong length");
+  return {};
+}
+
+Status decode_body(ByteReader in, VersionReply& reply) {
+  reply = {in.u64(), ClusterVersion(in.u32())};
+  if (!in.ok() || in.remaining() > 0) return invalid("a VersionReply of the wrong length");
   return {};
 }
 
@@ -149,7 +175,8 @@ Status decode_raft(const SharedBytes& bytes, Frame& frame) {
   return raft::decode_message(bytes, kFrameHeaderBytes, message);
 }
 
-Status decode_other(std::uint8_t kind, const SharedBytes& bytes, FrameBody& body) {
+Status decode_other(std::uint8_t kind, const SharedBytes& bytes, Frame& frame) {
+  FrameBody& body = frame.body;
   const ByteReader in(bytes.view());
   switch (static_cast<Kind>(kind)) {
     case Kind::kRaft:
@@ -161,7 +188,11 @@ Status decode_other(std::uint8_t kind, const SharedBytes& bytes, FrameBody& body
     case Kind::kHello:
       return decode_body(in, body.emplace<Hello>());
     case Kind::kForm:
-      return decode_body(in, body.emplace<Form>());
+      return decode_body(in, frame.version, body.emplace<Form>());
+    case Kind::kVersionRequest:
+      return decode_body(in, body.emplace<VersionRequest>());
+    case Kind::kVersionReply:
+      return decode_body(in, body.emplace<VersionReply>());
     case Kind::kRefusal:
       return decode_body(in, body.emplace<Refusal>());
     case Kind::kForward:
@@ -178,7 +209,8 @@ Status decode_other(std::uint8_t kind, const SharedBytes& bytes, FrameBody& body
 void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
   ByteWriter writer(out);
   const auto begin = [&](Kind kind) {
-    return begin_frame({kind, {frame.cluster, frame.incarnation}, frame.from, frame.to}, writer);
+    return begin_frame(
+        {kind, {frame.cluster, frame.incarnation, frame.version}, frame.from, frame.to}, writer);
   };
   std::size_t start = 0;
   if (const auto* message = std::get_if<raft::Message>(&frame.body)) {
@@ -215,12 +247,20 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
       writer.u64(static_cast<std::uint64_t>(time->granted));
       writer.u64(static_cast<std::uint64_t>(time->left));
     }
+  } else if (const auto* question = std::get_if<VersionRequest>(&frame.body)) {
+    start = begin(Kind::kVersionRequest);
+    writer.u64(question->poll);
+  } else if (const auto* answer = std::get_if<VersionReply>(&frame.body)) {
+    start = begin(Kind::kVersionReply);
+    writer.u64(answer->poll);
+    writer.u32(answer->highest.value());
   } else {
-    const auto& founders = std::get<Form>(frame.body).founders;
+    const auto& [founders, founding_version] = std::get<Form>(frame.body);
     VESPER_CHECK(founders.size() <= limits::kNodes);
     start = begin(Kind::kForm);
     writer.u32(static_cast<std::uint32_t>(founders.size()));
     for (const Incarnation founder : founders) writer.u64(founder.value());
+    if (founding_version < frame.version) writer.u32(founding_version.value());
   }
   end_frame(start, out);
 }
@@ -239,7 +279,7 @@ Result<std::optional<std::size_t>> frame_size(ByteView bytes) {
   in.u32();
   const std::uint32_t length = in.u32();
   if (!in.ok()) return std::optional<std::size_t>();
-  if (magic != kMagic) return other_magic(magic);
+  if (!version_in(magic)) return other_magic(magic);
   if (length > limits::kFrameBytes - kFrameHeaderBytes) {
     return Error{ErrorCode::kLimit,
                  fmt::format("frame: a body of {} bytes is over the limit", length)};
@@ -257,7 +297,7 @@ namespace {
 
 bool is_one_frame(ByteView bytes) {
   if (bytes.size() < kFrameHeaderBytes || bytes.size() > limits::kFrameBytes) return false;
-  return load_little<std::uint32_t>(bytes.data()) == kMagic &&
+  return version_in(load_little<std::uint32_t>(bytes.data())) &&
          load_little<std::uint32_t>(bytes.data() + kLengthOffset) ==
              bytes.size() - kFrameHeaderBytes;
 }
@@ -280,7 +320,7 @@ Status decode_frame(const SharedBytes& bytes, Frame& frame) {
   if (!is_one_frame(bytes.view())) return not_one_frame(bytes.view());
 
   ByteReader in(bytes.view());
-  in.u32();  // magic, as is_one_frame verified
+  frame.version = *version_in(in.u32());  // as is_one_frame verified
   const std::uint8_t kind = in.u8();
   const ByteView zeros = in.bytes(3);
   in.u32();  // length, as is_one_frame verified
@@ -297,7 +337,7 @@ Status decode_frame(const SharedBytes& bytes, Frame& frame) {
     return invalid("a node id beyond the limit");
   }
   if (kind == static_cast<std::uint8_t>(Kind::kRaft)) return decode_raft(bytes, frame);
-  return decode_other(kind, bytes.slice(kFrameHeaderBytes, in.remaining()), frame.body);
+  return decode_other(kind, bytes.slice(kFrameHeaderBytes, in.remaining()), frame);
 }
 
 }  // namespace vesper::node

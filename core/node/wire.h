@@ -1,7 +1,7 @@
 // The frames that nodes send to each other, over their connections or the simulator's network.
-//   0  u32 magic "VSP2": the last digit is the version of the whole format, body included
+//   0  u32 magic "VSP2" or "VSP3": the digit is the format of the sender's data directory
 //   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
-//          7 LeaseReply, 16 Fingerprint; 3 zeros
+//          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 16 Fingerprint; 3 zeros
 //   8  u32 body length                    16  u64 cluster id (0: not formed)
 //  12  u32 CRC-32C of all other bytes     24  u64 sender's incarnation
 //  32  u32 from, 36 u32 to                40  body
@@ -27,6 +27,8 @@ struct Hello {
 // "The cluster is formed, by these founders." A member's answer to a Hello.
 struct Form {
   std::vector<Incarnation> founders;  // by node id
+  // As in storage::Identity. It is sent only if it is below the frame's version.
+  ClusterVersion founding_version = kVersion2;
 };
 
 // "You are not a member", according to a committed configuration.
@@ -60,14 +62,24 @@ struct LeaseReply {
   std::vector<std::optional<LeaseTime>> times;  // none: not decided yet, ask again
 };
 
+// "Which versions do you read?", from a leader (core/node/version_poll.h).
+struct VersionRequest {
+  std::uint64_t poll = 0;
+};
+struct VersionReply {
+  std::uint64_t poll = 0;
+  ClusterVersion highest;
+};
+
 using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward,
-                               LeaseRequest, LeaseReply>;
+                               LeaseRequest, LeaseReply, VersionRequest, VersionReply>;
 struct Frame {
   ClusterId cluster;
   Incarnation incarnation;
   NodeId from;
   NodeId to;
   FrameBody body;
+  ClusterVersion version = kVersion2;
 };
 
 inline constexpr std::size_t kFrameHeaderBytes = 40;
@@ -78,6 +90,7 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out);
 struct FrameHead {
   ClusterId cluster;
   Incarnation incarnation;
+  ClusterVersion version = kVersion2;
 };
 void encode_raft_frame(const FrameHead& head, const raft::Message& message,
                        std::vector<std::byte>& out);

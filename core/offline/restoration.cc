@@ -6,6 +6,7 @@ namespace vesper::node {
 
 RestoredSnapshot restored_snapshot(const storage::SnapshotHeader& backup, kv::StateMachine machine,
                                    const storage::Identity& identity) {
+  machine.raise(identity.founding_version);
   machine.skip(kRestorationGap);
   const LogPosition last{backup.last.term, backup.last.index.plus(kRestorationGap)};
   return {last,

@@ -47,7 +47,7 @@ Result<StoredState> read_stored_state(storage::Disk& disk, const storage::Identi
   storage::Wal::Suspicion suspicion{.known = std::move(known.value())};
 
   Snapshots snapshots(disk, options.snapshots, options.sessions);
-  kv::StateMachine machine(options.sessions);
+  kv::StateMachine machine(options.sessions, identity.founding_version);
   raft::Configuration members = raft::Configuration::of_founders(identity.founders);
   if (const Status loaded = snapshots.recover(identity.cluster, machine, members); !loaded.ok()) {
     if (loaded.error().code != ErrorCode::kCorruption) return loaded.error();
@@ -67,6 +67,14 @@ Result<StoredState> read_stored_state(storage::Disk& disk, const storage::Identi
                      .machine = std::move(machine),
                      .members = std::move(members),
                      .log = std::move(log.value())};
+}
+
+Error unreadable_entry(const raft::Entry& entry, const Error& why) {
+  return {ErrorCode::kMismatch,
+          "entry " + std::to_string(entry.index().value()) + " of term " +
+              std::to_string(entry.term().value()) + " cannot be applied (" + why.message +
+              "). Skipping it would give a wrong state. Use the release that wrote it, or a later "
+              "one; `vesperctl wal dump` shows the log"};
 }
 
 }  // namespace vesper::node

@@ -35,4 +35,7 @@ struct StorageOptions {
 Result<StoredState> read_stored_state(storage::Disk& disk, const storage::Identity& identity,
                                       const StorageOptions& options, IfDamaged if_damaged);
 
+// Names an entry whose command this program cannot apply, and says what to do.
+Error unreadable_entry(const raft::Entry& entry, const Error& why);
+
 }  // namespace vesper::node

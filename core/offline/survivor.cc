@@ -26,7 +26,18 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged) {
   // The log keeps entries up to the snapshot's end only for slow followers.
   const Index applied = stored.value().snapshots.newest().last.index;
   std::erase_if(log.entries, [&](const raft::Entry& entry) { return entry.index() <= applied; });
-  survivor.entries = std::move(log.entries);
+  LogPosition last = stored.value().snapshots.newest().last;
+  for (raft::Entry& entry : log.entries) {
+    const auto command = kv::decode_command(entry.payload());
+    if (entry.kind() == raft::EntryKind::kCommand && !command.ok()) {
+      const Error unreadable = unreadable_entry(entry, command.error());
+      if (if_damaged == IfDamaged::kRefuse) return unreadable;
+      survivor.damage = unreadable.message;
+      survivor.last = last;
+      break;
+    }
+    last = survivor.entries.emplace_back(std::move(entry)).position();
+  }
   return survivor;
 }
 
@@ -35,12 +46,11 @@ SharedBytes snapshot_of_all(Survivor survivor) {
     if (entry.kind() == raft::EntryKind::kConfiguration) {
       survivor.configuration = raft::Configuration::decode(entry.payload()).value();
     } else if (entry.kind() == raft::EntryKind::kCommand) {
-      // An invalid command changes nothing, as on every node.
-      [[maybe_unused]] const auto verdict =
-          survivor.machine.apply(entry.index(), entry.shared_payload());
+      VESPER_CHECK(survivor.machine.apply(entry.index(), entry.shared_payload()).ok());
     }
     survivor.log_bytes += entry.record().size();
   }
+  survivor.machine.raise(kVersion2);  // the lowest that can be written
   return whole_snapshot({.cluster = survivor.identity.cluster,
                          .last = survivor.last,
                          .log_bytes = survivor.log_bytes},

@@ -230,12 +230,9 @@ template <class Value>
 requires(std::is_integral_v<Value> || std::is_enum_v<Value>) std::uint64_t number_of(Value value) {
   return static_cast<std::uint64_t>(value);
 }
-template <class Tag>
-std::uint64_t number_of(StrongId<Tag> id) {
+template <class Tag, class Value>
+std::uint64_t number_of(StrongId<Tag, Value> id) {
   return id.value();
-}
-std::uint64_t number_of(NodeId node) {
-  return node.value();
 }
 std::uint64_t number_of(const std::optional<NodeId>& node) {
   return node ? number_of(*node) + 1 : 0;

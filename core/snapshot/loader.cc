@@ -16,6 +16,7 @@ Status SnapshotLoader::feed(ByteView blocks) {
   if (header().cluster != cluster_) {
     return Error{ErrorCode::kMismatch, "at offset 0: the snapshot belongs to another cluster"};
   }
+  machine_.raise(header().version);
   if (!configuration_) VESPER_TRY(load_configuration());
   if (!configuration_) return {};
   if (!has_sessions_) VESPER_TRY(load_sessions());
@@ -53,7 +54,7 @@ Status SnapshotLoader::load_sessions() {
 
 Status SnapshotLoader::finish() const {
   if (is_complete() && decoder_.fed() > 0 && has_sessions_ && decoder_.content().empty() &&
-      machine_.store().is_loaded() && machine_.state_hash() == header().state_hash) {
+      machine_.is_loaded(header().state_hash)) {
     return {};
   }
   return corrupt(0, "the contents are not those of the header");

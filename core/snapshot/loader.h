@@ -17,7 +17,7 @@ class SnapshotLoader {
  public:
   // `file_bytes` is the size of the whole snapshot.
   SnapshotLoader(std::uint64_t file_bytes, ClusterId cluster, kv::SessionBounds bounds)
-      : decoder_(file_bytes), cluster_(cluster), bounds_(bounds), machine_(bounds) {}
+      : decoder_(file_bytes), cluster_(cluster), bounds_(bounds), machine_(bounds, kVersion1) {}
 
   // Takes the next blocks: whole ones, except for the last. Errors: kCorruption, kMismatch (with
   // the offset). After an error the loader cannot be used any more.

@@ -90,7 +90,7 @@ void Snapshots::on_applied(const raft::Entry& entry, const raft::Raft& raft,
   const bool due = is_due(entries, bytes) || is_postponed_;
   log_bytes_ = bytes;
   applied_ = entry.position();
-  is_postponed_ = due && !machine.is_settled();
+  is_postponed_ = due && !machine.can_capture();
   if (due && !is_postponed_)
     begin(entry.position(), raft.configurations().at(entry.index()), machine);
 }
@@ -270,7 +270,7 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine) {
   const bool tries_again = std::exchange(tries_again_, false);
   const bool begins = was_refused_ ? tries_again : wanted_ > newest().last.index;
   if ((begins || is_postponed_) && !making_ && !making_ticket_) {
-    is_postponed_ = !machine.is_settled();
+    is_postponed_ = !machine.can_capture();
     if (!is_postponed_) begin(applied_, raft.configurations().at(applied_.index), machine);
   }
   go_on(raft, machine);

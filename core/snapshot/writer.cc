@@ -13,6 +13,7 @@ storage::SnapshotEncoder begin(storage::SnapshotHeader& header, const raft::Conf
   machine.sessions().encode(content);
   header.session_bytes = content.size() - header.configuration_bytes;
   header.store_bytes = machine.begin_capture(content);
+  header.version = machine.version();
   header.state_hash = machine.state_hash();
   storage::SnapshotEncoder encoder(header);
   ByteWriter(encoder.content()).bytes(content);

@@ -41,9 +41,9 @@ Result<Identity> decode_identity(ByteView bytes) {
   if (crc32c(summed) != load_little<std::uint32_t>(bytes.data() + summed.size())) {
     return corrupt_identity("the checksum differs");
   }
-  if (identity.format < kVersion2 || identity.format > kNewestVersion) {
+  if (identity.format < kVersion1 || identity.format > kNewestVersion) {
     return Error{ErrorCode::kMismatch,
-                 fmt::format("{}: format version {}, this program reads up to {}", kIdentityFile,
+                 fmt::format("{}: format version {}, this program reads 1 to {}", kIdentityFile,
                              identity.format.value(), kNewestVersion.value())};
   }
   if (founders > limits::kNodes || founding >= identity.format ||

@@ -71,7 +71,7 @@ Status verify_blocks(const SnapshotPlace& of, std::uint64_t offset, ByteView blo
 SnapshotEncoder::SnapshotEncoder(const SnapshotHeader& header) : header_(header) {
   ByteWriter out(content_);
   out.u64(kSnapshotMagic);
-  out.u32(kSnapshotVersion);
+  out.u32(header.version.value());
   out.u32(0);
   out.u64(header.cluster.value());
   out.u64(header.last.term.value());
@@ -145,6 +145,7 @@ Status SnapshotDecoder::read_header(ByteView payload, std::uint32_t sum) {
   const std::uint32_t version = in.u32();
   const std::uint32_t zero = in.u32();
   SnapshotHeader header;
+  header.version = ClusterVersion(version);
   header.cluster = ClusterId(in.u64());
   const Term term(in.u64());
   header.last = {term, Index(in.u64())};
@@ -154,14 +155,14 @@ Status SnapshotDecoder::read_header(ByteView payload, std::uint32_t sum) {
   header.store_bytes = in.u64();
   header.configuration_bytes = in.u64();
   if (!in.ok() || magic != kSnapshotMagic) return corrupt(0, "the file is not a snapshot");
-  if (version != version_) {
+  if (version == 0 || version > version_) {
     // If the block does not verify, the version itself may be damaged.
     if (block_sum(header.cluster, header.last, 0, payload) != sum) {
       return corrupt(0, "block 0 does not verify");
     }
     return Error{ErrorCode::kMismatch,
-                 fmt::format("at offset 0: format version {}, this program reads {}", version,
-                             kSnapshotVersion)};
+                 fmt::format("at offset 0: format version {}, this program reads 1 to {}", version,
+                             version_)};
   }
   constexpr std::uint64_t kPartMax = std::uint64_t{1} << 60;
   if (zero != 0 || header.configuration_bytes > kPartMax || header.session_bytes > kPartMax ||

@@ -24,12 +24,13 @@
 #include <string>
 #include <vector>
 
-#include "core/base/types.h"
+#include "core/base/version.h"
 #include "core/storage/disk.h"
 
 namespace vesper::storage {
 
-inline constexpr std::uint32_t kSnapshotVersion = 2;
+// The highest. A snapshot has the cluster version at its last entry.
+inline constexpr std::uint32_t kSnapshotVersion = kNewestVersion.value();
 inline constexpr std::uint64_t kSnapshotBlockBytes = kSectorBytes;
 
 struct SnapshotHeader {
@@ -40,6 +41,7 @@ struct SnapshotHeader {
   std::uint64_t configuration_bytes = 0;
   std::uint64_t session_bytes = 0;
   std::uint64_t store_bytes = 0;
+  ClusterVersion version = kVersion2;
 
   std::uint64_t file_bytes() const;
 };
@@ -82,7 +84,7 @@ class SnapshotEncoder {
 
 class SnapshotDecoder {
  public:
-  // Version 1 differs only in the store's part.
+  // Reads all versions up to `version`. They differ only in the store's part.
   explicit SnapshotDecoder(std::uint64_t file_bytes, std::uint32_t version = kSnapshotVersion)
       : file_bytes_(file_bytes), version_(version) {}
 

@@ -16,6 +16,7 @@ constexpr std::uint8_t kPutText = 6;
 constexpr std::uint8_t kPutTextOnce = 7;
 constexpr std::uint8_t kCall = 8;
 constexpr std::uint8_t kPutBy = 9;
+constexpr std::uint8_t kRaise = 10;
 constexpr std::size_t kPutHeaderBytes = 5;
 constexpr std::size_t kOnceBytes = 16;
 static_assert(kPutHeaderBytes + kOnceBytes + limits::kKeyBytes + limits::kValueBytes <=
@@ -69,6 +70,19 @@ void encode_register(std::vector<std::byte>& out, OwnerId owner) {
 
 void encode_check_point(std::vector<std::byte>& out) {
   ByteWriter(out).u8(kCheckPoint);
+}
+
+void encode_raise(ClusterVersion to, std::vector<std::byte>& out) {
+  ByteWriter writer(out);
+  writer.u8(kRaise);
+  writer.u32(to.value());
+}
+
+std::optional<ClusterVersion> raises_to(ByteView payload) {
+  ByteReader in(payload);
+  if (in.u8() != kRaise) return std::nullopt;
+  const ClusterVersion to(in.u32());
+  return in.ok() && in.remaining() == 0 && to >= kVersion3 ? std::optional(to) : std::nullopt;
 }
 
 std::optional<OwnerId> registers(ByteView payload) {
@@ -156,6 +170,24 @@ std::optional<CallCommand> decode_call(ByteView payload) {
   if (!in.ok() || call.caller.user.size() > limits::kNameBytes) return std::nullopt;
   call.operation = in.bytes(in.remaining());
   return call;
+}
+
+Result<Command> decode_command(ByteView payload) {
+  if (is_call(payload)) {
+    const std::optional<CallCommand> call = decode_call(payload);
+    Operation operation;
+    if (!call || decode_operation(call->operation, operation)) return invalid("an invalid call");
+    return Command(DecodedCall{*call, std::move(operation)});
+  }
+  if (const auto owner = registers(payload)) return Command(RegisterCommand{*owner});
+  if (is_check_point(payload)) return Command(CheckPointCommand());
+  if (const auto to = raises_to(payload)) {
+    if (*to <= kNewestVersion) return Command(RaiseCommand{*to});
+    return invalid("it raises the cluster version to " + std::to_string(to->value()));
+  }
+  const Result<PutCommand> put = decode_put(payload);
+  if (!put.ok()) return put.error();
+  return Command(put.value());
 }
 
 std::string describe(const CallCommand& call) {

@@ -10,14 +10,17 @@
 //                               as its name after its length and a varint password; the operation
 //                               to the end (operation.h)
 //   u8 9  a put by a user:      the caller as above, then a command 1, 2, 6 or 7
+//   u8 10 raises the cluster version: u32 the version, 3 or more
+// Logs hold these bytes: a number keeps its meaning for ever (core/FORMATS.md).
 #pragma once
 
 #include <optional>
+#include <variant>
 #include <vector>
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
-#include "core/base/types.h"
+#include "core/base/version.h"
 #include "core/store/operation.h"
 
 namespace vesper::kv {
@@ -66,10 +69,28 @@ void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
                 Caller caller = {});
 void encode_register(std::vector<std::byte>& out, OwnerId owner = OwnerId());
 void encode_check_point(std::vector<std::byte>& out);
+void encode_raise(ClusterVersion to, std::vector<std::byte>& out);
+
+struct DecodedCall {
+  CallCommand call;
+  Operation operation;
+};
+struct RegisterCommand {
+  OwnerId owner;
+};
+struct CheckPointCommand {};
+struct RaiseCommand {
+  ClusterVersion to;
+};
+using Command =
+    std::variant<PutCommand, DecodedCall, RegisterCommand, CheckPointCommand, RaiseCommand>;
+// Errors: kInvalid, for all that this program cannot apply.
+Result<Command> decode_command(ByteView payload);
 
 // Who registers a session; nullopt: it is another command.
 std::optional<OwnerId> registers(ByteView payload);
 bool is_check_point(ByteView payload);
+std::optional<ClusterVersion> raises_to(ByteView payload);
 // Errors: kInvalid, for any bytes that encode_put does not produce.
 Result<PutCommand> decode_put(ByteView payload);
 // The key of a put, or key_of_operation of a call; empty: another command.

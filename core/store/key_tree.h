@@ -89,8 +89,11 @@ class KeyTree {
   }
   // Requires: `place` is find(record.key()), and the key is not there.
   void insert(Place place, Record record);
-  // These four require place.get().
+  // These five require place.get().
   void add_version(Place place, Record record);
+  void replace(Place place, Record record) {
+    place.settle() = Versions(std::move(record));
+  }                                                   // live
   void mark_deleted(Place place, Revision revision);  // of a live key
   // Drops the versions that were replaced at or before this revision.
   void drop_versions(Place place, Revision revision) { place.settle().drop_before(revision); }

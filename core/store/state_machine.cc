@@ -2,6 +2,7 @@
 
 #include "core/base/limits.h"
 #include "core/store/rights.h"
+#include "core/store/version_1.h"
 
 namespace vesper::kv {
 
@@ -25,15 +26,33 @@ bool StateMachine::may_begin(ByteView payload) const {
 Result<Verdict> StateMachine::begin(Index index, const SharedBytes& payload) {
   VESPER_CHECK(!is_busy());
   call_ = {};
-  if (is_call(payload.view())) return begin_call(index, payload);
-  if (const auto owner = registers(payload.view())) {
-    sessions_.open(index, *owner);
-    return Verdict::kApplied;
+  Result<Command> command = decode_command(payload.view());
+  if (!command.ok()) return command.error();
+  return std::visit(
+      [&](auto& each) {
+        return begin_command({index, payload}, each);
+      },
+      command.value());
+}
+
+Result<Verdict> StateMachine::begin_command(const Entry& entry, RegisterCommand command) {
+  sessions_.open(entry.index, command.owner);
+  return Verdict::kApplied;
+}
+
+Result<Verdict> StateMachine::begin_command(const Entry& /*entry*/, RaiseCommand command) {
+  raise(command.to);
+  return Verdict::kNone;
+}
+
+Result<Verdict> StateMachine::begin_command(const Entry& entry, PutCommand& put) {
+  const auto& [index, payload] = entry;
+  const bool is_plain =
+      version_ >= kVersion3 && put.once && put.once->session.value() > kPlainSessionBit;
+  if (is_plain) {
+    put.once->session = SessionId(put.once->session.value() - kPlainSessionBit);
+    if (sessions_.is_foreign(put.once->session, OwnerId())) return Verdict::kNeverIssued;
   }
-  if (is_check_point(payload.view())) return Verdict::kNone;
-  const auto decoded = decode_put(payload.view());
-  if (!decoded.ok()) return decoded.error();
-  const PutCommand& put = decoded.value();
   if (store_.users().is_enabled() && !is_allowed(put)) return Verdict::kDenied;
   const ByteView value = payload.view().subspan(put.value_offset);
   if (put.once) {
@@ -42,7 +61,15 @@ Result<Verdict> StateMachine::begin(Index index, const SharedBytes& payload) {
     // Dissertation section 6.3: a number that was processed is not processed again.
     if (verdict != Verdict::kApplied) return verdict;
   }
-  store_.put({.key = as_text(put.key), .value = as_text(value), .form = put.form});
+  KeyValue fields{.key = as_text(put.key), .value = as_text(value), .form = put.form};
+  if (version_ == kVersion1) {
+    put_of_version_1(fields.key, fields.value, store_);
+    return Verdict::kApplied;
+  }
+  const auto text =
+      is_plain && put.form == Form::kJson ? text_of_json_string(fields.value) : std::nullopt;
+  if (text) fields = {.key = fields.key, .value = *text, .form = Form::kText};
+  store_.put(fields);
   store_.commit();
   return Verdict::kApplied;
 }
@@ -53,20 +80,19 @@ bool StateMachine::is_allowed(const PutCommand& put) const {
   return !refusal_of({Put{as_text(put.key)}}, put.caller, store_);
 }
 
-Result<Verdict> StateMachine::begin_call(Index index, const SharedBytes& payload) {
-  const std::optional<CallCommand> call = decode_call(payload.view());
-  Operation operation;
-  if (!call || decode_operation(call->operation, operation)) {
-    return Error{ErrorCode::kInvalid, "command: an invalid call"};
-  }
-  call_.origin = call->origin;
-  const Verdict verdict = call->origin ? origins_.judge(index, *call->origin) : Verdict::kApplied;
+Result<Verdict> StateMachine::begin_command(const Entry& entry, DecodedCall& decoded) {
+  if (version_ == kVersion1) return Error{ErrorCode::kInvalid, "command: a call in version 1"};
+  const auto& [index, payload] = entry;
+  auto& [call, operation] = decoded;
+  call_.origin = call.origin;
+  const Verdict verdict = call.origin ? origins_.judge(index, *call.origin) : Verdict::kApplied;
   if (verdict != Verdict::kApplied) return verdict;
   if (const auto* grant = std::get_if<Grant>(&operation.what)) call_.lease = grant->lease;
   if (const auto* revoke = std::get_if<Revoke>(&operation.what)) call_.lease = revoke->lease;
+  call_.compacts = std::holds_alternative<Compact>(operation.what);
   payload_ = payload;
-  execution_.begin(std::move(operation), store_, call->memory_max);
-  if (call->origin) execution_.check_rights(call->caller, store_);
+  execution_.begin(std::move(operation), store_, call.memory_max);
+  if (call.origin) execution_.check_rights(call.caller, store_);
   return Verdict::kApplied;
 }
 
@@ -83,7 +109,7 @@ bool StateMachine::scrub(std::uint64_t keys) {
 }
 
 std::uint64_t StateMachine::begin_capture(std::vector<std::byte>& out) {
-  VESPER_CHECK(is_settled());
+  VESPER_CHECK(can_capture());
   const std::size_t before = out.size();
   origins_.encode(out);
   store_.begin_capture();
@@ -99,9 +125,20 @@ Status StateMachine::load_sessions(ByteView bytes, SessionBounds bounds, Index a
 
 Result<std::size_t> StateMachine::load_store(ByteView bytes) {
   ByteView rest = bytes;
+  if (version_ == kVersion1) {
+    const Result<std::uint64_t> hash = load_pairs_of_version_1(rest, store_);
+    if (!hash.ok()) return hash.error();
+    pairs_hash_ += hash.value();
+    return bytes.size() - rest.size();
+  }
   if (!has_origins_) has_origins_ = origins_.load(rest);
   if (has_origins_) VESPER_TRY(store_.load(rest));
   return bytes.size() - rest.size();
+}
+
+bool StateMachine::is_loaded(std::uint64_t hash) const {
+  if (version_ == kVersion1) return sessions_.state_hash() + pairs_hash_ == hash;
+  return store_.is_loaded() && state_hash() == hash;
 }
 
 }  // namespace vesper::kv

@@ -18,10 +18,11 @@ namespace vesper::kv {
 
 class StateMachine {
  public:
-  explicit StateMachine(SessionBounds bounds = {}) : sessions_(bounds) {}
+  explicit StateMachine(SessionBounds bounds = {}, ClusterVersion version = kVersion2)
+      : version_(version), sessions_(bounds) {}
 
-  // Applies the command of the entry at `index`. Invalid bytes change nothing and return an error,
-  // on all nodes.
+  // Applies the command of the entry at `index`. Invalid bytes change nothing and return an error.
+  // No later entry may be applied then: other nodes may have understood this one.
   // Requires: index is above that of every earlier entry, and is_settled().
   Result<Verdict> apply(Index index, const SharedBytes& payload);
   // The same in slices: call begin, then go_on while is_busy(). Only a call needs go_on.
@@ -33,10 +34,16 @@ class StateMachine {
   void sweep(Work work) { store_.sweep(work); }
   // Nothing is left to do for the entries that were begun.
   bool is_settled() const { return !is_busy() && !store_.keys().is_sweeping(); }
+  // Snapshots of version 1 are only read.
+  bool can_capture() const { return is_settled() && version_ > kVersion1; }
+  // The cluster version after the entries so far. It decides what the next entry does.
+  ClusterVersion version() const { return version_; }
+  void raise(ClusterVersion to) { version_ = std::max(version_, to); }
   // About the command that was begun last.
   struct LastCall {
     std::optional<Origin> origin;
     LeaseId lease = 0;  // that it grants or revokes
+    bool compacts = false;
   };
   const LastCall& last_call() const { return call_; }
   Execution& execution() { return execution_; }
@@ -51,7 +58,7 @@ class StateMachine {
   bool scrub(std::uint64_t keys);
 
   // Captures the origins at once, and the store in pieces. Returns the size of both. (The sessions
-  // are a part of their own in a snapshot.) Requires: is_settled().
+  // are a part of their own in a snapshot.) Requires: can_capture().
   std::uint64_t begin_capture(std::vector<std::byte>& out);
   void end_capture() { store_.end_capture(); }
   bool capture_next(std::size_t bytes, std::vector<std::byte>& out) {
@@ -61,6 +68,8 @@ class StateMachine {
   // `applied` can produce. load_store returns how many bytes it has used. Errors: kInvalid.
   Status load_sessions(ByteView bytes, SessionBounds bounds, Index applied);
   Result<std::size_t> load_store(ByteView bytes);
+  // Whether all is loaded, and has the hash that its snapshot names.
+  bool is_loaded(std::uint64_t hash) const;
 
   const Store& store() const { return store_; }
   const Sessions& sessions() const { return sessions_; }
@@ -72,12 +81,22 @@ class StateMachine {
 
  private:
   bool is_allowed(const PutCommand& put) const;
-  Result<Verdict> begin_call(Index index, const SharedBytes& payload);
+  struct Entry {
+    Index index;
+    const SharedBytes& payload;
+  };
+  Result<Verdict> begin_command(const Entry& entry, PutCommand& put);
+  Result<Verdict> begin_command(const Entry& entry, DecodedCall& decoded);
+  Result<Verdict> begin_command(const Entry& entry, RegisterCommand command);
+  Result<Verdict> begin_command(const Entry&, CheckPointCommand) { return Verdict::kNone; }
+  Result<Verdict> begin_command(const Entry& entry, RaiseCommand command);
 
+  ClusterVersion version_;
   Store store_;
   Sessions sessions_;
   Origins origins_;
-  bool has_origins_ = false;  // while it loads
+  bool has_origins_ = false;      // while it loads
+  std::uint64_t pairs_hash_ = 0;  // while it loads a snapshot of version 1
   LastCall call_;
   SharedBytes payload_;  // of the call in progress
   Execution execution_;

@@ -40,6 +40,7 @@ class Store {
   void commit() { keys_.commit(); }
   void compact(Revision to) { keys_.compact(to); }
   void skip(Revision revisions) { keys_.skip(revisions); }
+  void overwrite(const KeyValue& fields) { keys_.overwrite(fields); }
 
   // --- Leases ---
 

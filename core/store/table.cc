@@ -113,6 +113,24 @@ void Table::skip(Revision revisions) {
   oldest_ = revision_;  // or watchers would walk through the gap
 }
 
+void Table::overwrite(KeyValue fields) {
+  VESPER_CHECK(changes_.empty() && !capture_);
+  if (revision_ == 1) skip(1);
+  fields.created = fields.revision = fields.version = 1;
+  const KeyTree::Place place = tree_.find(fields.key);
+  if (const Versions* const known = place.get(fields.key)) {
+    live_memory_ -= known->newest().memory();
+    doomed_.add(known->newest().weight());
+    dropped_ = doomed_;
+    Record record(fields);
+    added_.add(record.weight());
+    live_memory_ += record.memory();
+    tree_.replace(place, std::move(record));
+  } else {
+    insert(place, Record(fields));
+  }
+}
+
 // --- Sweeps ---
 
 void Table::begin_sweep(KeyRange keys, std::int64_t count) {

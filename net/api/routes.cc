@@ -32,6 +32,10 @@ Begun begin_move_leader(const HttpRequest& request) {
   if (request.method == "POST") return begin_with(MoveLeader::parse(request));
   return method_not_allowed(request.method, "POST");
 }
+Begun begin_raise_version(const HttpRequest& request) {
+  if (request.method == "POST") return Call(RaiseVersion());
+  return method_not_allowed(request.method, "POST");
+}
 Begun begin_members(const HttpRequest& request) {
   if (request.method == "GET") return Call(ListMembers());
   if (request.method == "POST") return begin_with(ChangeMembers::parse(request.body));
@@ -82,6 +86,7 @@ Begun begin(HttpRequest request, const ClientNumbers& clients) {
   if (path == "/request") return begin_request(std::move(request), clients);
   if (path == "/session") return begin_session(request, clients);
   if (path == "/move-leader") return begin_move_leader(request);
+  if (path == "/raise-version") return begin_raise_version(request);
   if (path == "/members") return begin_members(request);
   if (path == "/snapshot") return begin_snapshot(request);
   if (path == "/health" || path == "/readyz" || path == "/livez")

@@ -117,6 +117,8 @@ void Service::ask(HttpTicket ticket, api::Call call, kv::Caller caller) {
     if (!fits.ok()) return server_->answer(ticket, error_reply(400, fits.error().message));
   }
   if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
+  if (auto* put = std::get_if<api::PutKey>(&call); put && put->once)
+    put->last_index = runtime_.view().last;
   const bool lacks_user = std::holds_alternative<api::PutKey>(call) &&
                           gate_.users().for_log(caller).user != caller.user;
   const RequestId id = runtime_.new_request();

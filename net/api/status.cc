@@ -107,6 +107,10 @@ HttpReply status_reply(const StatusFacts& facts) {
                    store->keys().history_memory());
     fmt::format_to(out, R"(,"auth":{})", store->users().is_enabled());
   }
+  const node::Versions versions = facts.runtime.versions();
+  fmt::format_to(out, R"(,"cluster_version":{},"format":{},"highest_version":{})",
+                 versions.cluster ? fmt::to_string(versions.cluster->value()) : "null",
+                 versions.format.value(), kNewestVersion.value());
   append_doubt(view.doubt, reply.body);
   append_machine(facts.runtime, reply.body);
   if (facts.with_recent) append_recent(facts.runtime.vitals(), reply.body);

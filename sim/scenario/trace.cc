@@ -79,6 +79,7 @@ struct RequestText {
   }
   std::string operator()(const node::Register&) const { return "register"; }
   std::string operator()(const node::MoveLeader&) const { return "move the leader"; }
+  std::string operator()(const node::RaiseVersion&) const { return "raise the version"; }
   std::string operator()(const node::AddMember& add) const {
     return fmt::format("add a member at {}", add.address);
   }
@@ -195,6 +196,10 @@ struct FrameText {
   std::string operator()(const node::Hello&) const { return "Hello"; }
   std::string operator()(const node::Form&) const { return "Form"; }
   std::string operator()(const node::Refusal&) const { return "Refusal"; }
+  std::string operator()(const node::VersionRequest&) const { return "VersionRequest"; }
+  std::string operator()(const node::VersionReply& body) const {
+    return fmt::format("VersionReply highest {}", body.highest.value());
+  }
   std::string operator()(const node::Forward& body) const {
     const auto call = kv::decode_call(body.command.view());
     return "Forward " + (call ? kv::describe(*call) : "invalid");

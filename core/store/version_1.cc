@@ -1,0 +1,87 @@
+#include "core/store/version_1.h"
+
+#include <charconv>
+
+#include "core/base/limits.h"
+#include "core/store/command.h"
+
+namespace vesper::kv {
+
+namespace {
+
+// Takes \uXXXX from the front.
+std::optional<std::uint32_t> take_utf16_unit(std::string_view& rest) {
+  constexpr std::size_t kLength = 6;
+  if (rest.size() < kLength || !rest.starts_with("\\u")) return std::nullopt;
+  std::uint32_t unit = 0;
+  const char* const end = rest.data() + kLength;
+  if (std::from_chars(rest.data() + 2, end, unit, 16).ptr != end) return std::nullopt;
+  rest.remove_prefix(kLength);
+  return unit;
+}
+
+std::optional<std::uint32_t> take_escape(std::string_view& rest) {
+  constexpr std::string_view kLetters = "\"\\/bfnrt";
+  constexpr std::string_view kMeanings = "\"\\/\b\f\n\r\t";
+  if (rest.size() < 2) return std::nullopt;
+  if (const std::size_t which = kLetters.find(rest[1]); which != std::string_view::npos) {
+    rest.remove_prefix(2);
+    return static_cast<std::uint32_t>(kMeanings[which]);
+  }
+  const auto high = take_utf16_unit(rest);
+  if (!high || *high < 0xd800 || *high > 0xdfff) return high;
+  const auto low = take_utf16_unit(rest);
+  if (*high >= 0xdc00 || !low || *low < 0xdc00 || *low > 0xdfff) return std::nullopt;
+  return 0x10000 + ((*high - 0xd800) << 10) + (*low - 0xdc00);
+}
+
+void append_code_point(std::uint32_t code, std::string& text) {
+  if (code < 0x80) return text.push_back(static_cast<char>(code));
+  int following = code < 0x800 ? 1 : (code < 0x10000 ? 2 : 3);
+  text.push_back(static_cast<char>(0xff80U >> following | code >> (6 * following)));
+  while (following-- > 0)
+    text.push_back(static_cast<char>(0x80 | (code >> (6 * following) & 0x3f)));
+}
+
+}  // namespace
+
+std::optional<std::string> text_of_json_string(std::string_view json) {
+  if (json.size() < 2 || json.front() != '"' || json.back() != '"') return std::nullopt;
+  std::string_view rest = json.substr(1, json.size() - 2);
+  std::string text;
+  while (true) {
+    const std::string_view plain = rest.substr(0, rest.find('\\'));
+    text += plain;
+    rest.remove_prefix(plain.size());
+    if (rest.empty()) return text;
+    const auto code = take_escape(rest);
+    if (!code) return std::nullopt;
+    append_code_point(*code, text);
+  }
+}
+
+void put_of_version_1(std::string_view key, std::string_view json, Store& store) {
+  const std::optional<std::string> text = text_of_json_string(json);
+  store.overwrite(text ? KeyValue{key, *text, Form::kText} : KeyValue{key, json, Form::kJson});
+}
+
+Result<std::uint64_t> load_pairs_of_version_1(ByteView& bytes, Store& store) {
+  std::uint64_t hash = 0;
+  while (true) {
+    ByteReader in(bytes);
+    const std::uint32_t key_bytes = in.u32();
+    const std::uint32_t value_bytes = in.u32();
+    if (!in.ok()) return hash;
+    if (key_bytes == 0 || key_bytes > limits::kKeyBytes || value_bytes > limits::kValueBytes) {
+      return Error{ErrorCode::kInvalid, "a key or value with an invalid length"};
+    }
+    const ByteView key = in.bytes(key_bytes);
+    const ByteView value = in.bytes(value_bytes);
+    if (!in.ok()) return hash;
+    hash += pair_hash(key, value);
+    put_of_version_1(as_text(key), as_text(value), store);
+    bytes = bytes.subspan(in.offset());
+  }
+}
+
+}  // namespace vesper::kv
