@@ -8,7 +8,7 @@ import os
 import shutil
 import signal
 
-from harness import Cluster, ask, check, check_equal, get, main, put, run, wait_for
+from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until
 from load import Load
 
 GAP = 1 << 40
@@ -81,7 +81,7 @@ def a_backup_under_load_is_restored_into_a_new_cluster(programs):
             node = new.follower_of(new.wait_leader())
             new.kill(node)
             stray = new.start(node, data_dir=old.data_dir(node))
-            check_equal(stray.wait(timeout=10), 1, "the stray's exit status")
+            check_equal(stray.wait(timeout=PATIENCE), 1, "the stray's exit status")
             check("another cluster" in new.log(node), f"it says why: {new.log(node)[-300:]}")
             new.put_done("still", 1)
             # And the other way round.
@@ -91,7 +91,7 @@ def a_backup_under_load_is_restored_into_a_new_cluster(programs):
                     old.start(other)
             old.wait_leader()
             stray = old.start(node, data_dir=stray_home)
-            check_equal(stray.wait(timeout=10), 1, "the other stray's exit status")
+            check_equal(stray.wait(timeout=PATIENCE), 1, "the other stray's exit status")
             check("another cluster" in old.log(node), "it says why")
             old.put_done("still", 1)
 
@@ -166,7 +166,7 @@ def wal_verify_and_dump_show_what_a_directory_holds(programs):
         check_equal(session_put(cluster.addresses[leader], client, 1, "one", "first").code, "success", "a put")
         for number in range(70):
             cluster.put_done(f"key {number}", number)
-        wait_for(lambda: cluster.status(0)["snapshot"] >= 40, 5, "a snapshot")
+        wait_until(lambda: cluster.status(0)["snapshot"] >= 40, "a snapshot")
         directory = cluster.data_dir(0)
         verify = [programs.vesperctl, "wal", "verify", directory]
         dump = [programs.vesperctl, "wal", "dump", directory]
@@ -175,7 +175,7 @@ def wal_verify_and_dump_show_what_a_directory_holds(programs):
         check("in use" in in_use.stdout, in_use.stdout)
         last = cluster.status(0)["last"]
         cluster.processes[0].send_signal(signal.SIGTERM)
-        check_equal(cluster.processes.pop(0).wait(timeout=5), 0, "the node ends")
+        check_equal(cluster.processes.pop(0).wait(timeout=PATIENCE), 0, "the node ends")
 
         before = {name: os.stat(os.path.join(directory, name)).st_mtime_ns for name in os.listdir(directory)}
         done = run(verify)
@@ -223,4 +223,4 @@ if __name__ == "__main__":
     main([a_backup_under_load_is_restored_into_a_new_cluster,
           a_restored_cluster_of_another_size_restarts_and_grows_a_log,
           no_half_file_is_left_and_damage_is_refused,
-          wal_verify_and_dump_show_what_a_directory_holds])
+          wal_verify_and_dump_show_what_a_directory_holds], calm=True)

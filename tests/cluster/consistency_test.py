@@ -3,7 +3,7 @@ again, and the others keep serving. The test changes the state in a snapshot fil
 
 import os
 
-from harness import Cluster, check, check_equal, get, main, run, wait_for
+from harness import PATIENCE, Cluster, check, check_equal, get, main, run, wait_until
 
 OPTIONS = ["--snapshot-entries", "300", "--trailing-entries", "10", "--check-interval", "500"]
 
@@ -30,15 +30,15 @@ def an_altered_state_is_reported_and_stops_the_node_and_the_rest_serve_on(progra
                     "--op", "put", "--value-size", "100"])
         check_equal(load.returncode, 0, f"bench: {load.stdout}{load.stderr}")
         node = cluster.follower_of(cluster.wait_settled())
-        wait_for(lambda: cluster.status(node)["snapshot"] > 0, 5, "a snapshot of the node")
-        wait_for(lambda: cluster.status(node)["checks"] > 0, 5, "the nodes compare their states")
+        wait_until(lambda: cluster.status(node)["snapshot"] > 0, "a snapshot of the node")
+        wait_until(lambda: cluster.status(node)["checks"] > 0, "the nodes compare their states")
         check_equal(cluster.status(node)["differences"], 0, "differences before any was made")
 
         check_equal(cluster.terminate(node), 0, "the node's exit status")
         alter_snapshot(cluster, node)
         process = cluster.start(node, *OPTIONS)
         cluster.put_done("more", 1)  # the next comparison needs new entries
-        status = wait_for(lambda: process.poll(), 10, "the altered node stops")
+        status = wait_until(lambda: process.poll(), "the altered node stops")
         check_equal(status, 1, "its exit status")
         check("differs from that of a majority" in cluster.log(node), "it says why it stopped")
         check("STATE DIFFERS" in cluster.log(node), "it reports the others' states")
@@ -48,7 +48,7 @@ def an_altered_state_is_reported_and_stops_the_node_and_the_rest_serve_on(progra
         check(all(cluster.status(other)["differences"] > 0 for other in others), "/status counts it")
 
         process = cluster.start(node, *OPTIONS)
-        check_equal(process.wait(timeout=5), 1, "the exit status of one more start")
+        check_equal(process.wait(timeout=PATIENCE), 1, "the exit status of one more start")
         check("Do not use this data directory again" in cluster.log(node), "it says what to do")
         cluster.processes.pop(node)
         cluster.put_done("after", 2)
@@ -71,11 +71,11 @@ def a_cluster_in_order_finds_no_difference_over_restarts_and_snapshots(programs)
             cluster.start(node, *OPTIONS)
             leader = cluster.wait_settled()
         cluster.put_done("last", 1)
-        wait_for(lambda: all(cluster.status(node)["checks"] > 0 for node in range(3)), 10, "all compare")
+        wait_until(lambda: all(cluster.status(node)["checks"] > 0 for node in range(3)), "all compare")
         for node in range(3):
             check_equal(cluster.status(node)["differences"], 0, f"differences seen by node {node}")
 
 
 if __name__ == "__main__":
     main([an_altered_state_is_reported_and_stops_the_node_and_the_rest_serve_on,
-          a_cluster_in_order_finds_no_difference_over_restarts_and_snapshots])
+          a_cluster_in_order_finds_no_difference_over_restarts_and_snapshots], calm=True)

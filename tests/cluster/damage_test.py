@@ -6,7 +6,7 @@ import hashlib
 import os
 import shutil
 
-from harness import CALM, Cluster, check, check_equal, flip, main, put, run, wait_for
+from harness import CALM, PATIENCE, Cluster, check, check_equal, flip, main, put, run, wait_for, wait_until
 from load import Load
 
 OPTIONS = ["--snapshot-entries", "2000", "--trailing-entries", "100", "--segment-size", "1"]
@@ -32,11 +32,11 @@ def repaired(cluster, node):
 
 def comes_back_in_doubt_and_is_repaired(cluster, node, file):
     cluster.start(node, *OPTIONS)
-    wait_for(lambda: f"in doubt about its log: {file} at offset" in cluster.log(node), 5, "it says what it lost")
-    wait_for(lambda: "in doubt about its log: over" in cluster.log(node), 20, "its doubt ends")
-    wait_for(lambda: repaired(cluster, node), 5, "it has applied what was committed")
+    wait_until(lambda: f"in doubt about its log: {file} at offset" in cluster.log(node), "it says what it lost")
+    wait_until(lambda: "in doubt about its log: over" in cluster.log(node), "its doubt ends")
+    wait_until(lambda: repaired(cluster, node), "it has applied what was committed")
     doubt = os.path.join(cluster.data_dir(node), "doubt")
-    wait_for(lambda: not os.path.exists(doubt), 5, "its file is deleted")
+    wait_until(lambda: not os.path.exists(doubt), "its file is deleted")
 
 
 def a_flipped_record_is_repaired_under_load_and_then_carries_a_majority(programs):
@@ -51,7 +51,7 @@ def a_flipped_record_is_repaired_under_load_and_then_carries_a_majority(programs
         comes_back_in_doubt_and_is_repaired(cluster, node, file)
         for other in [other for other in cluster.up() if other != node][:2]:
             cluster.kill(other)
-        cluster.put_until_done("after", "with two down", seconds=10)
+        cluster.put_until_done("after", "with two down")
         load.finish()
         load.read_every_key()
         load.judge()
@@ -67,7 +67,7 @@ def a_flipped_snapshot_is_repaired(programs):
         leader = start_all(cluster)
         load = Load(cluster, seconds=4, op="put", clients=32)
         node = cluster.follower_of(leader)
-        wait_for(lambda: len(cluster.files(node, ".snap")) > 0, 20, "a snapshot")
+        load.until(lambda: cluster.status(node)["base"] > 0, "a snapshot")
         load.finish()
         check(cluster.status(node)["base"] > 0, "its log begins after the snapshot")
         cluster.kill(node)
@@ -77,7 +77,7 @@ def a_flipped_snapshot_is_repaired(programs):
         check(cluster.status(node)["restored"] > 0, "by a leader's snapshot")
         other = next(other for other in cluster.up() if other != node)
         cluster.kill(other)
-        cluster.put_until_done("after", 1, seconds=10)
+        cluster.put_until_done("after", 1)
 
 
 def damage_majority(cluster, leader):
@@ -98,8 +98,8 @@ def damage_on_a_majority_is_repaired_by_the_leader_that_lives(programs):
         for node in struck:
             cluster.start(node, *OPTIONS)
         for node in struck:
-            wait_for(lambda node=node: "in doubt about its log" in cluster.log(node), 5, "it says that it is in doubt")
-            wait_for(lambda node=node: (view := cluster.status(node)) and not view["doubt"], 5, "it is repaired")
+            wait_until(lambda node=node: "in doubt about its log" in cluster.log(node), "it says that it is in doubt")
+            wait_until(lambda node=node: (view := cluster.status(node)) and not view["doubt"], "it is repaired")
         cluster.kill(leader)
         check_equal(cluster.get_until_answered("k").json["payload"]["value"], 19, "what only the leader still had")
 
@@ -112,8 +112,8 @@ def damage_on_a_majority_without_its_leader_is_told_and_nothing_is_answered(prog
         for node in struck:
             cluster.start(node, *OPTIONS)
         for node in struck:
-            view = wait_for(lambda node=node: (view := cluster.status(node)) and view["doubt"] and view, 5,
-                            "it says that it is in doubt")
+            view = wait_until(lambda node=node: (view := cluster.status(node)) and view["doubt"] and view,
+                              "it says that it is in doubt")
             doubt = view["doubt"]
             check(doubt["first"] == 1 and doubt["last"] >= 20 and "at offset 1024" in doubt["where"],
                   f"what is lost and where: {doubt}")
@@ -140,21 +140,21 @@ def an_older_copy_of_a_directory_is_noticed_and_repaired_under_the_same_leader(p
         older = cluster.data_dir(node) + ".older"
         shutil.copytree(cluster.data_dir(node), older)
         cluster.start(node, *OPTIONS)
-        wait_for(lambda: cluster.status(node), 5, "it serves")
+        wait_until(lambda: cluster.status(node), "it serves")
         for number in range(50):
             cluster.put_done("k", number)
-        wait_for(lambda: cluster.status(node)["applied"] == cluster.status(leader)["applied"], 5, "it has all entries")
+        wait_until(lambda: cluster.status(node)["applied"] == cluster.status(leader)["applied"], "it has all entries")
         cluster.kill(node)
         shutil.rmtree(cluster.data_dir(node))
         shutil.move(older, cluster.data_dir(node))
 
         cluster.start(node, *OPTIONS)
         wait_for(lambda: "this node had acknowledged entries up to" in cluster.log(node), 1, "it says what it lacks")
-        wait_for(lambda: "in doubt about its log: over" in cluster.log(node), 5, "its doubt ends")
+        wait_until(lambda: "in doubt about its log: over" in cluster.log(node), "its doubt ends")
         check_equal(cluster.wait_settled(), leader, "the leader")
         for other in [other for other in cluster.up() if other not in (node, leader)][:2]:
             cluster.kill(other)
-        cluster.put_until_done("after", "with two down", seconds=10)
+        cluster.put_until_done("after", "with two down")
 
 
 def a_node_stops_when_a_leader_lacks_what_is_committed_and_keeps_its_entries(programs):
@@ -167,7 +167,7 @@ def a_node_stops_when_a_leader_lacks_what_is_committed_and_keeps_its_entries(pro
         shutil.copytree(cluster.data_dir(back), older)
         cluster.kill(away)
         cluster.start(back, *OPTIONS)
-        cluster.put_until_done("x", 2, seconds=10)  # on the disks of `leader` and `back` only
+        cluster.put_until_done("x", 2)  # on the disks of `leader` and `back` only
         cluster.pause(leader)
         cluster.kill(back)
         shutil.rmtree(cluster.data_dir(back))
@@ -175,16 +175,16 @@ def a_node_stops_when_a_leader_lacks_what_is_committed_and_keeps_its_entries(pro
         for node in (back, away):
             cluster.start(node, *OPTIONS)
         leads = lambda node: (view := cluster.status(node)) and view["role"] == "leader"
-        wait_for(lambda: leads(back) or leads(away), 10, "two nodes without x=2 go on")
+        wait_until(lambda: leads(back) or leads(away), "two nodes without x=2 go on")
         reply = put(cluster.addresses[back if leads(back) else away], "y", 1)
         check_equal(reply.code, "success", "a put there")
 
         process = cluster.processes[leader]
         cluster.resume(leader)
-        check_equal(process.wait(timeout=10), 1, "the exit status of the node that holds x=2")
+        check_equal(process.wait(timeout=PATIENCE), 1, "the exit status of the node that holds x=2")
         said = cluster.log(leader).splitlines()[-1]
         check("is committed here, and n" in said and "in its place" in said, f"it names both entries: {said}")
-        check_equal(cluster.start(leader, *OPTIONS).wait(timeout=5), 1, "the exit status of another start")
+        check_equal(cluster.start(leader, *OPTIONS).wait(timeout=PATIENCE), 1, "the exit status of another start")
         dump = run([programs.vesperctl, "wal", "dump", cluster.data_dir(leader)]).stdout
         check('put "x" "2"' in dump, f"its log still holds the put: {dump}")
         cluster.processes.pop(leader)
@@ -207,7 +207,7 @@ def a_node_alone_refuses_and_leaves_its_disk_as_it_is(programs):
         file = flip_first_record(cluster, 0)
         before = content(cluster.data_dir(0))
         process = cluster.start(0, *OPTIONS)
-        check_equal(process.wait(timeout=10), 1, "the exit status")
+        check_equal(process.wait(timeout=PATIENCE), 1, "the exit status")
         said = cluster.log(0).splitlines()[-1]
         check(f"{file} at offset 1024" in said and "entries from 1 on (at least up to 21)" in said and
               "no other node has a copy" in said, f"what is lost and where: {said}")

@@ -3,9 +3,8 @@ wiped."""
 
 import os
 import shutil
-import time
 
-from harness import Cluster, check, check_equal, flip, main, put, run, wait_for
+from harness import Cluster, check, check_equal, flip, main, put, run, wait_until
 
 CRASHES = (-6, -8, -11)
 
@@ -14,7 +13,7 @@ def start_fails(cluster, node, *words, **options):
     """Starts a node that must exit with an error that contains all `words`."""
     had = len(cluster.log(node)) if os.path.exists(cluster.log_file(node)) else 0
     process = cluster.start(node, **options)
-    wait_for(lambda: process.poll() is not None, 10, f"node {node} ends by itself")
+    wait_until(lambda: process.poll() is not None, f"node {node} ends by itself")
     said = cluster.log(node)[had:]
     check(process.returncode != 0, f"the exit status of a refusal: {said}")
     check(process.returncode not in CRASHES, f"it crashed ({process.returncode}): {said}")
@@ -58,7 +57,7 @@ def the_directory_of_another_cluster_is_refused(programs):
         check_equal(cluster.get_until_answered("k7").json, {"code": "fail"},
                     "no data of the other cluster came in")
         cluster.start(1)
-        wait_for(lambda: cluster.status(1), 5, "with its own directory it starts")
+        wait_until(lambda: cluster.status(1), "with its own directory it starts")
 
 
 def a_second_process_on_one_directory_is_refused(programs):
@@ -90,16 +89,14 @@ def a_cluster_is_formed_when_all_are_there(programs):
     with Cluster(programs) as cluster:
         for node in range(4):
             cluster.start(node)
-        time.sleep(2)
+        wait_until(lambda: "n4" in cluster.log(0), "the log names the missing node")
         for node in range(4):
-            view = cluster.status(node)
-            check(view, f"node {node} answers while it waits")
+            view = wait_until(lambda: cluster.status(node), f"node {node} answers while it waits")
             check_equal((view["phase"], view["term"]), ("forming", 0), "waits for the fifth")
             reply = put(cluster.addresses[node], "k", 1)
             check_equal((reply.code, reply.outcome), ("fail", "rejected"), "PUT before the forming")
-        check("n4" in cluster.log(0), "the log names the missing node")
         cluster.start(4)
-        cluster.wait_leader()
+        cluster.wait_settled()
         ids = {cluster.status(node)["cluster"] for node in range(5) if cluster.status(node)}
         check_equal(len(ids), 1, f"one cluster id: {ids}")
 
@@ -110,7 +107,7 @@ def form_makes_a_cluster_without_waiting(programs):
         cluster.start(1)
         cluster.put_done("k", 1)  # with two of three
         cluster.start(2)
-        wait_for(lambda: (cluster.status(2) or {}).get("keys") == 1, 10, "the third catches up")
+        wait_until(lambda: (cluster.status(2) or {}).get("keys") == 1, "the third catches up")
 
 
 def a_wiped_node_does_not_take_part(programs):
@@ -168,7 +165,7 @@ def log_lines_never_go_into_its_files(programs):
     with Cluster(programs, nodes=1) as cluster:
         command = [programs.vesperd, "0", cluster.ip_list, "--data-dir", cluster.data_dir(0)]
         process = cluster.spawn(["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh", *command])
-        wait_for(lambda: (cluster.status(0) or {}).get("role") == "leader", 10, "it leads")
+        wait_until(lambda: (cluster.status(0) or {}).get("role") == "leader", "it leads")
         for descriptor in range(3):
             check_equal(os.readlink(f"/proc/{process.pid}/fd/{descriptor}"), "/dev/null",
                         f"descriptor {descriptor}, which was closed")

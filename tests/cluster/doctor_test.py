@@ -12,7 +12,7 @@ import members
 from certificates import SecureCluster, must
 from consistency_test import OPTIONS as OFTEN_COMPARED, alter_snapshot
 from damage_test import flip_first_record
-from harness import CALM, Cluster, check, check_equal, flip, main, run, wait_for
+from harness import CALM, Cluster, check, check_equal, flip, main, run, wait_until
 from load import Load
 
 # Other programs of this machine can make its disk slow, or cause elections, at any time.
@@ -44,7 +44,7 @@ def obey(cluster, remedy, **words):
 
 
 def is_healthy(cluster):
-    cluster.wait_settled(20)
+    cluster.wait_settled()
     for _ in range(8):
         found = [each for each in examine(cluster, members.at(cluster)) if not REAL_FAULT.match(each)]
         if not found:
@@ -92,7 +92,7 @@ def a_node_of_the_list_was_never_started(programs):
     with Cluster(programs, 3) as cluster:
         cluster.start(0)
         cluster.start(1)
-        wait_for(lambda: cluster.status(0) and cluster.status(1), 10, "two nodes")
+        wait_until(lambda: cluster.status(0) and cluster.status(1), "two nodes")
         advises(cluster, "has not formed yet", "Start the nodes")
         advises(cluster, "n2 does not answer", "Start it")
         cluster.start(2)
@@ -138,7 +138,7 @@ def a_node_has_another_secret(programs):
         secret.write_text(os.urandom(32).hex())
         cluster.terminate(node)
         cluster.start(node, "--secret-file", secret)
-        wait_for(lambda: cluster.status(node), 10, "the node")
+        wait_until(lambda: cluster.status(node), "the node")
         advises(cluster, f"n{node} runs, but does not hear from the leader", "same secret", cluster.addresses[node])
         cluster.terminate(node)
         cluster.start(node)
@@ -171,7 +171,7 @@ def a_disk_is_slow(programs):
             for number in range(30):
                 cluster.put_done("more", number)
             return re.findall(r"The disk of n(\d) is slow", " ".join(examine(cluster, members.at(cluster)))) != [str(node)]
-        wait_for(is_like_the_others, 20, "its disk is no slower than the others")
+        wait_until(is_like_the_others, "its disk is no slower than the others")
 
 
 def a_member_lags(programs):
@@ -217,7 +217,7 @@ def a_record_of_the_log_is_damaged(programs):
         flip_first_record(cluster, node)
         advises(cluster, "The disk has lost a part of the log", "Start the node", cluster.data_dir(node))
         cluster.start(node)
-        wait_for(lambda: cluster.status(node), 10, "the node")
+        wait_until(lambda: cluster.status(node), "the node")
         advises(cluster, f"n{node} is in doubt", "Keep it running")
         for other in others:
             cluster.start(other)
@@ -235,7 +235,7 @@ def the_logs_of_a_majority_are_damaged(programs):
             if node > 0:
                 flip_first_record(cluster, node)
             cluster.start(node)
-        wait_for(lambda: cluster.status(2), 10, "a node")
+        wait_until(lambda: cluster.status(2), "a node")
         remedy = advises(cluster, "waiting does not help").replace("DIR...", " ".join(map(cluster.data_dir, range(3))))
         for node in range(3):
             cluster.kill(node)
@@ -261,12 +261,12 @@ def a_state_differs(programs):
     with patient(programs, *OFTEN_COMPARED) as (cluster, node):
         cluster.put_done("altered", "right")
         Load(cluster, seconds=1, op="put", clients=16).finish()
-        wait_for(lambda: cluster.put_done("more", 0) is not None and cluster.status(node)["snapshot"] > 0, 30, "a snapshot")
+        wait_until(lambda: cluster.put_done("more", 0) is not None and cluster.status(node)["snapshot"] > 0, "a snapshot")
         cluster.terminate(node)
         alter_snapshot(cluster, node)
         cluster.start(node, *OFTEN_COMPARED)
         cluster.put_done("more", 1)
-        wait_for(cluster.processes.pop(node).poll, 10, "the altered node stops")
+        wait_until(cluster.processes.pop(node).poll, "the altered node stops")
         advises(cluster, "differs", f"member replace ADDRESS {node} ", cluster.data_dir(node))
         advises(cluster, "has met a node whose state differs", "restart")
         witnesses = cluster.up()

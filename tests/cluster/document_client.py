@@ -1,5 +1,5 @@
-"""A client that does only what the document's client does: it sends a JSON body with GET and PUT, waits for one second,
-and repeats the request at `payload.message` if the reply has one.
+"""A client that does only what the document's client does: it sends a JSON body with GET and PUT, and repeats the
+request at `payload.message` if the reply has one. It waits longer than that client's one second.
 
 usage: document_client.py ADDRESS KEY [VALUE]"""
 
@@ -7,13 +7,15 @@ import sys
 
 import requests
 
+from harness import PATIENCE
+
 HOPS_MAX = 10  # the document's client has no limit, but a test must end
 
 
 def send(address, method, message):
     for _ in range(HOPS_MAX):
         try:
-            response = requests.request(method, address + "/request", json=message, timeout=1)
+            response = requests.request(method, address + "/request", json=message, timeout=PATIENCE)
         except requests.RequestException as error:
             return {"code": "fail", "error": type(error).__name__}
         if response.status_code != 200:

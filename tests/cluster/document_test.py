@@ -3,10 +3,11 @@
 import ast
 import json
 import os
+import re
 import sys
 
 import document_client
-from harness import Cluster, check, check_equal, get, main, run, wait_for
+from harness import Cluster, check, check_equal, get, main, run, wait_until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SUCCESS = {"code": "success"}
@@ -14,7 +15,7 @@ NAME = {"code": "success", "payload": {"key": "name", "value": "Leslie Lamport"}
 
 
 def curl(method, address, body, *options):
-    done = run(["curl", "-s", "-S", "--max-time", "5", *options, "-X", method, "-H",
+    done = run(["curl", "-s", "-S", *options, "-X", method, "-H",
                 "Content-Type: application/json", "-d", json.dumps(body), address + "/request"])
     check_equal(done.returncode, 0, f"curl's exit status ({done.stderr})")
     return json.loads(done.stdout)
@@ -28,7 +29,7 @@ def the_ip_list_is_the_documents(programs):
         leader = cluster.start_all()
         check(0 <= leader < 5, "one of the five leads")
         for node in range(5):
-            view = wait_for(lambda n=node: cluster.status(n), 3, f"node {node}'s status")
+            view = wait_until(lambda n=node: cluster.status(n), f"node {node}'s status")
             check_equal(view["id"], node, "id in the status")
             check_equal(view["nodes"], cluster.addresses, "nodes in the status")
 
@@ -108,7 +109,14 @@ def a_majority_is_enough_and_less_is_not(programs):
             check_equal(answer.get("code"), "fail", f"PUT at node {node} with two")
 
 
+def by_default_a_node_answers_before_the_documents_client_gives_up(programs):
+    """The simulator checks that a node keeps this timeout."""
+    default = re.search(r"--request-timeout .*=(\d+)", run([programs.vesperd, "--help"]).stdout)[1]
+    check(int(default) < 1000, f"the client waits for one second, a node for {default} ms")
+
+
 main([
+    by_default_a_node_answers_before_the_documents_client_gives_up,
     the_ip_list_is_the_documents,
     curl_puts_and_gets_at_the_leader,
     curl_is_sent_to_the_leader_by_a_follower,
@@ -116,4 +124,4 @@ main([
     the_documents_client_puts_and_gets_at_any_node,
     the_documents_client_prints_what_the_document_shows,
     a_majority_is_enough_and_less_is_not,
-])
+], calm=True)

@@ -15,7 +15,7 @@ import tempfile
 import threading
 import time
 
-from harness import check, dying_with_parent, free_ports, main
+from harness import PATIENCE, check, dying_with_parent, free_ports, main
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 COMMAND_SECONDS = 60
@@ -79,7 +79,7 @@ class Shell:
         self.process.stdin.write("kill -TERM $(jobs -p) 2>/dev/null; wait; exit\n")
         self.process.stdin.close()
         try:
-            self.process.wait(timeout=10)
+            self.process.wait(timeout=PATIENCE)
         except subprocess.TimeoutExpired:
             os.killpg(self.process.pid, signal.SIGKILL)  # with everything that the page's commands started
             self.process.wait()

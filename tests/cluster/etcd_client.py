@@ -6,7 +6,7 @@ import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 
-from harness import Cluster, Failure
+from harness import PATIENCE, Cluster, Failure
 
 ALL = {"key": b"\0", "range_end": b"\0"}
 
@@ -25,10 +25,10 @@ class Client:
         self.kv, self.lease, self.watch = stubs.KVStub(channel), stubs.LeaseStub(channel), stubs.WatchStub(channel)
 
     def put(self, key, value=b"v", **more):
-        return self.kv.Put(pb.PutRequest(key=key, value=value, **more), timeout=20).header.revision
+        return self.kv.Put(pb.PutRequest(key=key, value=value, **more), timeout=PATIENCE).header.revision
 
     def range(self, key, **more):
-        return self.kv.Range(pb.RangeRequest(key=key, **more), timeout=20)
+        return self.kv.Range(pb.RangeRequest(key=key, **more), timeout=PATIENCE)
 
 
 @contextlib.contextmanager

@@ -1,5 +1,6 @@
-"""Nodes are killed, paused and restarted under load. A new leader must serve soon, no acknowledged write may be lost,
-and no read may return an old value. vesper-sim checks the clients' history for linearizability."""
+"""Nodes are killed, paused and restarted under load. A new leader must serve, no acknowledged write may be lost,
+and no read may return an old value. vesper-sim checks the clients' history for linearizability.
+scenarios/leader_crash.toml bounds the time of a failover, and tests/compare/rolling_restart that of a stop."""
 
 import contextlib
 import glob
@@ -9,38 +10,24 @@ import os
 import shutil
 import signal
 import socket
-import time
 
-from harness import Cluster, ask, check, check_equal, get, main, median, put, run, wait_for
+from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, run, wait_until
 from load import Load
-
-# The median must stay below the first limit, which users were promised: the default election timeouts and a bit more.
-# One sample may take longer, because of a split vote or a slow machine.
-SERVES_AGAIN_SECONDS = 2.0
-SERVES_AGAIN_SECONDS_MAX = 5.0
-
-
-def serves_again(took):
-    print("     served again after", ", ".join(f"{seconds:.2f}" for seconds in took), "s")
-    check(median(took) < SERVES_AGAIN_SECONDS, f"served again only after {took} s")
-    check(max(took) < SERVES_AGAIN_SECONDS_MAX, f"served again only after {took} s")
 
 
 def kill_9_of_the_leader_under_load(programs):
     with Cluster(programs) as cluster:
         leader = cluster.start_all()
-        load = Load(cluster, seconds=12)
-        time.sleep(1)
-        took = []
+        load = Load(cluster, seconds=8)
+        load.advance()
         for _ in range(3):
             leader = cluster.wait_settled()
             cluster.kill(leader)
-            took.append(cluster.put_until_done("after", "the kill"))
+            cluster.put_until_done("after", "the kill")
             check(cluster.wait_leader() != leader, "another node leads")
-            time.sleep(0.5)
+            load.advance()
             cluster.start(leader)
         print(f"     {load.finish()}")
-        serves_again(took)
         check(load.read_every_key() > 0, "keys were written")
         load.judge()
 
@@ -64,16 +51,14 @@ def kill_9_of_all_five_and_restart(programs):
     with Cluster(programs) as cluster:
         cluster.start_all()
         load = Load(cluster, seconds=8)
-        time.sleep(3)
+        load.advance(1000)
         for node in range(5):
             cluster.processes[node].kill()  # kill all before waiting for any
         for node in range(5):
             cluster.kill(node)
-        time.sleep(0.5)
-        start = time.monotonic()
         cluster.start_all()
         cluster.put_until_done("after", "the restart")
-        print(f"     served {time.monotonic() - start:.2f} s after the restart")
+        load.advance()
         load.finish()
         check(load.read_every_key() > 0, "keys were written")
         load.judge()
@@ -82,9 +67,9 @@ def kill_9_of_all_five_and_restart(programs):
 def kill_9_again_and_again(programs):
     with Cluster(programs) as cluster:
         cluster.start_all()
-        load = Load(cluster, seconds=14)
+        load = Load(cluster, seconds=8)
         for _ in range(4):
-            time.sleep(1)
+            load.advance()
             leader = cluster.wait_leader()
             cluster.kill(leader)
             cluster.put_until_done("after", "a kill")
@@ -98,14 +83,13 @@ def a_stopped_leader_that_goes_on_reads_no_past(programs):
     with Cluster(programs) as cluster:
         old = cluster.start_all()
         at = cluster.addresses[old]
-        took = []
         for count in range(5):
             before = f"before {count}"
             cluster.put_until_done("k", before)
             old = cluster.wait_settled()
             at = cluster.addresses[old]
             cluster.pause(old)
-            took.append(cluster.put_until_done("k", f"after {count}"))
+            cluster.put_until_done("k", f"after {count}")
             cluster.resume(old)
             for _ in range(20):
                 reply = get(at, "k")
@@ -113,7 +97,6 @@ def a_stopped_leader_that_goes_on_reads_no_past(programs):
                 check(value in (None, f"after {count}"), f"an old value was read: {reply}")
                 # A failure must not look like an absent key either.
                 check(value or reply.message or reply.outcome, f"a key that is there: {reply}")
-        serves_again(took)
 
 
 def a_stopped_leader_that_believes_in_itself_answers_no_waiting_read(programs):
@@ -124,7 +107,7 @@ def a_stopped_leader_that_believes_in_itself_answers_no_waiting_read(programs):
         cluster.start(0, *patient)
         for node in (1, 2):
             cluster.start(node, "--election-timeout-min", "20000", "--election-timeout-max", "30000")
-        check_equal(cluster.wait_leader(seconds=15), 0, "the leader")
+        check_equal(cluster.wait_leader(), 0, "the leader")
         for node in (1, 2):
             cluster.kill(node)
             cluster.start(node)
@@ -145,7 +128,7 @@ def send_read(address, key):
     """Sends a GET, and returns the connection without reading the answer."""
     host, port = address.removeprefix("http://").split(":")
     body = json.dumps({"payload": {"key": key}})
-    connection = socket.create_connection((host, int(port)), timeout=5)
+    connection = socket.create_connection((host, int(port)), timeout=PATIENCE)
     connection.sendall((f"GET /request HTTP/1.1\r\nHost: {host}\r\n"
                         f"Content-Length: {len(body)}\r\n\r\n{body}").encode())
     return connection
@@ -154,18 +137,16 @@ def send_read(address, key):
 def a_stopped_leader_under_load(programs):
     with Cluster(programs) as cluster:
         leader = cluster.start_all()
-        load = Load(cluster, seconds=12)
-        time.sleep(1)
-        took = []
+        load = Load(cluster, seconds=8)
+        load.advance()
         for _ in range(3):
             leader = cluster.wait_leader()
             cluster.pause(leader)
-            took.append(cluster.put_until_done("after", "the stop"))
-            time.sleep(0.5)
+            cluster.put_until_done("after", "the stop")
+            load.advance()
             cluster.resume(leader)
-            time.sleep(0.5)
+            load.advance()
         load.finish()
-        serves_again(took)
         load.read_every_key()
         load.judge()
 
@@ -179,9 +160,10 @@ def two_of_five_down_then_three(programs):
             cluster.put_until_done("k", f"{4 - count} are up")
         dead = [node for node in range(5) if node not in cluster.processes]
         cluster.kill(cluster.wait_leader())
-        end = time.monotonic() + 2
-        while time.monotonic() < end:
+        for after_timeout in (False, True):
             for node in cluster.up():
+                if after_timeout:
+                    cluster.wait_role(node, "pre-candidate")
                 check_equal(put(cluster.addresses[node], "k", "two").code, "fail", "PUT with two")
                 check_equal(get(cluster.addresses[node], "k").code, "fail", "GET with two")
         cluster.start(dead[0])
@@ -189,27 +171,24 @@ def two_of_five_down_then_three(programs):
         check(value in ("3 are up", "two"), f"with three again: {value}")
 
 
-def sigterm_ends_a_node_within_a_second(programs):
+def sigterm_ends_a_node_under_load(programs):
     with Cluster(programs) as cluster:
         leader = cluster.start_all()
         load = Load(cluster, seconds=4)
-        time.sleep(1)
+        load.advance()
         for node in (leader, cluster.follower_of(leader)):
-            start = time.monotonic()
             status = cluster.terminate(node)
-            took = time.monotonic() - start
             check_equal(status, 0, "the exit status after SIGTERM")
-            check(took < 1, f"SIGTERM took {took:.2f} s")
             cluster.put_until_done("after", "SIGTERM")
         load.finish()
         load.judge()
         for node in cluster.up():
             process = cluster.processes[node]
             process.send_signal(signal.SIGINT)
-            check_equal(process.wait(timeout=2), 0, "the exit status after SIGINT")
+            check_equal(process.wait(timeout=PATIENCE), 0, "the exit status after SIGINT")
 
 
-# A disk whose syncs take three seconds while a certain file exists.
+# A disk whose syncs hang if a certain file exists. They show it by making that file longer.
 SLOW_DISK = r"""
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -217,7 +196,7 @@ SLOW_DISK = r"""
 #include <unistd.h>
 
 static int slowly(const char* name, int fd) {
-  if (access(getenv("VESPER_TEST_SLOW_DISK"), F_OK) == 0) sleep(3);
+  while (truncate(getenv("VESPER_TEST_SLOW_DISK"), 1) == 0) pause();
   return ((int (*)(int))dlsym(RTLD_NEXT, name))(fd);
 }
 int fsync(int fd) { return slowly("fsync", fd); }
@@ -235,7 +214,9 @@ DYING_DISK = r"""
 static int has_hung;
 int fdatasync(int fd) {
   if (access(getenv("VESPER_TEST_SLOW_DISK"), F_OK) != 0) return (int)syscall(SYS_fdatasync, fd);
-  if (!__sync_lock_test_and_set(&has_hung, 1)) sleep(60);
+  if (!__sync_lock_test_and_set(&has_hung, 1)) {
+    while (truncate(getenv("VESPER_TEST_SLOW_DISK"), 1) == 0) pause();
+  }
   errno = EIO;
   return -1;
 }
@@ -260,30 +241,28 @@ def touch(file):
         pass
 
 
-def sigterm_takes_no_longer_on_a_slow_disk(programs):
+def sigterm_does_not_wait_for_a_slow_disk(programs):
     with Cluster(programs, nodes=1) as cluster:
         found = slow_disk(cluster)
         if not found:
             print("     no C compiler: a slow disk was not tested")
             return
         environment, is_slow = found
-        took = []
         for count in range(3):
             cluster.start(0, environment=environment)
             cluster.wait_leader()
             cluster.put_done(f"k{count}", "on disk")
             touch(is_slow)
             if count > 0:  # first while idle, then while a put waits for its sync
-                with contextlib.suppress(OSError):
-                    put(cluster.addresses[0], f"lost{count}", "not yet", timeout=0.2)
-            took.append(seconds_to_end(cluster, "a node on a slow disk"))
+                cluster.spawn(["curl", "-s", "-o", os.devnull, "-X", "PUT", cluster.addresses[0] + "/request",
+                               "--json", '{"payload":{"key":"lost","value":1}}'])
+                wait_until(lambda: os.path.getsize(is_slow), "the sync of the put hangs")
+            ends_by_sigterm(cluster, "a node on a slow disk")
+            touch(is_slow)
             cluster.start(0, environment=environment)
-            time.sleep(0.3)
-            check(cluster.processes[0].poll() is None, "a start on a slow disk takes long")
-            took.append(seconds_to_end(cluster, "a start on a slow disk"))
+            wait_until(lambda: os.path.getsize(is_slow), "a sync of the start hangs")
+            ends_by_sigterm(cluster, "a start on a slow disk")
             os.remove(is_slow)
-        # A node that waited for a sync would take three seconds. One time may be longer on a slow machine.
-        check(median(took) < 1 and max(took) < 2, f"SIGTERM took {took} s")
         cluster.start(0)
         cluster.wait_leader()
         for count in range(3):
@@ -303,22 +282,18 @@ def a_failed_disk_ends_a_node_that_waits_for_it(programs):
         cluster.put_done("k", "on disk")
         touch(is_dying)
         ask(cluster.addresses[0], "POST", "/snapshot")
-        wait_for(lambda: glob.glob(os.path.join(cluster.data_dir(0), "snapshot*")), 5, "a snapshot is written")
-        time.sleep(0.2)  # its sync has begun
+        wait_until(lambda: glob.glob(os.path.join(cluster.data_dir(0), "snapshot*")), "a snapshot is written")
+        wait_until(lambda: os.path.getsize(is_dying), "its sync hangs")
         with contextlib.suppress(OSError, http.client.HTTPException):
             put(cluster.addresses[0], "lost", "not on disk")
-        status = wait_for(lambda: cluster.processes[0].poll(), 5, "the node ends by itself")
+        status = wait_until(lambda: cluster.processes[0].poll(), "the node ends by itself")
         check_equal(status, 1, "the exit status of a failure")
         check("ended: sync segment" in cluster.log(0), f"it says why: {cluster.log(0)}")
 
 
-def seconds_to_end(cluster, what):
-    start = time.monotonic()
+def ends_by_sigterm(cluster, what):
     check_equal(cluster.terminate(0), 0, f"the exit status of {what} after SIGTERM")
-    took = time.monotonic() - start
-    print(f"     SIGTERM ended {what} in {took:.2f} s")
     check("ended by a signal" in cluster.log(0).splitlines()[-1], f"it says so: {cluster.log(0)}")
-    return took
 
 
 def a_node_that_was_away_catches_up(programs):
@@ -333,8 +308,8 @@ def a_node_that_was_away_catches_up(programs):
         def caught_up():
             view, lead = cluster.status(away), cluster.status(leader)
             return view and lead and view["applied"] >= lead["commit"] and view["keys"] == 500
-        wait_for(caught_up, 10, "the node applies what it missed")
-        wait_for(lambda: (cluster.status(away) or {}).get("role") == "follower", 10, "it follows")
+        wait_until(caught_up, "the node applies what it missed")
+        wait_until(lambda: (cluster.status(away) or {}).get("role") == "follower", "it follows")
 
 
 main([
@@ -346,8 +321,8 @@ main([
     a_stopped_leader_that_believes_in_itself_answers_no_waiting_read,
     a_stopped_leader_under_load,
     two_of_five_down_then_three,
-    sigterm_ends_a_node_within_a_second,
-    sigterm_takes_no_longer_on_a_slow_disk,
+    sigterm_ends_a_node_under_load,
+    sigterm_does_not_wait_for_a_slow_disk,
     a_failed_disk_ends_a_node_that_waits_for_it,
     a_node_that_was_away_catches_up,
-])
+], calm=True)

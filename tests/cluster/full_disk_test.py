@@ -11,7 +11,7 @@ import subprocess
 import sys
 import time
 
-from harness import Cluster, check, check_equal, main, put, run, wait_for
+from harness import PATIENCE, Cluster, check, check_equal, main, put, run, wait_until
 from members import add
 
 IN_NAMESPACE = "VESPER_TEST_MOUNTS"
@@ -99,9 +99,9 @@ class SmallCluster(Cluster):
     def empty(self, node):
         os.remove(self.ballast(node))
 
-    def put_until_refused(self, seconds=30.0):
+    def put_until_refused(self):
         """Puts at the current leader until its disk is full, and returns the reply that says so."""
-        end = time.monotonic() + seconds
+        end = time.monotonic() + PATIENCE
         while True:
             check(time.monotonic() < end, "a put is refused")
             found = self.leader_now()
@@ -153,18 +153,18 @@ def all_disks_are_full_then_have_room(programs, kind):
         check(cluster.status(leader)["term"] > term, "a later term")
         check_equal(cluster.get_until_answered("before").json["payload"]["value"], 1, "a read after the election")
         cluster.start(old, *OPTIONS)
-        pids[old] = wait_for(lambda: cluster.status(old), 10, "it is back")["pid"]
-        wait_for(lambda: (cluster.status(old) or {}).get("leader") is not None, 10, "it follows")
+        pids[old] = wait_until(lambda: cluster.status(old), "it is back")["pid"]
+        wait_until(lambda: (cluster.status(old) or {}).get("leader") is not None, "it follows")
         check_equal(cluster.put_until_refused().status, 507, "writes are still refused")
 
         for node in range(5):
             cluster.empty(node)
 
-        cluster.put_until_done("after", 2, seconds=10)
+        cluster.put_until_done("after", 2)
         cluster.acknowledged["after"] = 2
         for number in range(300):  # more than a segment
             cluster.put_counted(f"more {number}", VALUE)
-        wait_for(lambda: not any(cluster.status(node)["disk_full"] for node in range(5)), 10, "all have room")
+        wait_until(lambda: not any(cluster.status(node)["disk_full"] for node in range(5)), "all have room")
         check_equal({node: cluster.status(node)["pid"] for node in range(5)}, pids, "the processes")
         cluster.check_all_there()
 
@@ -178,18 +178,18 @@ def a_leader_alone_with_a_full_disk_hands_over(programs, kind):
         def another_leads():
             nonlocal number
             for _ in range(20):
-                cluster.put_until_done(f"key {number}", VALUE, seconds=10)
+                cluster.put_until_done(f"key {number}", VALUE)
                 cluster.acknowledged[f"key {number}"] = VALUE
                 number += 1
             return cluster.wait_leader() != leader
 
-        wait_for(another_leads, 60, "another node leads")
+        wait_until(another_leads, "another node leads")
         check(cluster.status(leader)["disk_full"], "the old leader says that its disk is full")
         for _ in range(10):
             another_leads()
         cluster.empty(leader)
         now = cluster.wait_leader()
-        wait_for(lambda: cluster.status(leader)["applied"] >= cluster.status(now)["commit"], 20, "it catches up")
+        wait_until(lambda: cluster.status(leader)["applied"] >= cluster.status(now)["commit"], "it catches up")
         check(not cluster.status(leader)["disk_full"], "the old leader has room")
         cluster.check_all_there()
 
@@ -206,8 +206,8 @@ def a_node_that_joined_starts_on_a_full_disk(programs, kind):
                 if is_full:
                     take_all(os.path.join(disk, "ballast"))
                 cluster.start(learner, *OPTIONS, data_dir=os.path.join(disk, "data"))
-                wait_for(lambda: (cluster.status(learner) or {}).get("applied", 0) >= cluster.status(0)["commit"], 20,
-                         "it follows")
+                wait_until(lambda: (cluster.status(learner) or {}).get("applied", 0) >= cluster.status(0)["commit"],
+                           "it follows")
                 cluster.kill(learner)
         finally:
             if 1 in cluster.processes:
@@ -243,7 +243,7 @@ def a_restart_forgets_what_a_failed_sync_lost(programs, kind):
             take_all(ballast)
             with contextlib.suppress(OSError):
                 put(cluster.addresses[0], "lost", VALUE)
-            wait_for(lambda: cluster.processes[0].poll(), 10, "the node ends by itself")
+            wait_until(lambda: cluster.processes[0].poll(), "the node ends by itself")
             os.remove(ballast)
 
             cluster.start(0, *OPTIONS, data_dir=data)

@@ -13,7 +13,7 @@ import h2.settings
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 from etcd_client import ALL, Client
-from harness import Cluster, ask, check, check_equal, main, wait_for
+from harness import PATIENCE, Cluster, ask, check, check_equal, main, wait_until
 
 KEY = pb.RangeRequest(key=b"k").SerializeToString()
 
@@ -24,7 +24,7 @@ def framed(message):
 
 class Connection:
     def __init__(self, address):
-        self.socket = socket.create_connection(("127.0.0.1", int(address.rsplit(":", 1)[1])), timeout=10)
+        self.socket = socket.create_connection(("127.0.0.1", int(address.rsplit(":", 1)[1])), timeout=PATIENCE)
         self.h2 = h2.connection.H2Connection()
         self.h2.initiate_connection()
 
@@ -74,7 +74,7 @@ def wrong_calls_get_errors_and_the_connection_lives_on(programs):
 def the_server_keeps_deadlines_and_cancelled_calls_free_their_places(programs):
     with Cluster(programs, 2) as cluster:
         for node in (0, 1):
-            cluster.start(node, "--max-requests", "20", "--call-timeout", "60000")
+            cluster.start(node, "--max-requests", "20", "--call-timeout", "3600000")
         cluster.wait_settled()
         cluster.kill(1)
         client = Connection(cluster.addresses[0])
@@ -84,7 +84,7 @@ def the_server_keeps_deadlines_and_cancelled_calls_free_their_places(programs):
         check_equal(client.status(local), (200, 8), "one call too many")
         for stream in waiting:
             client.h2.reset_stream(stream)
-        wait_for(lambda: client.status(local) == (200, 0), 5, "room for a call")
+        wait_until(lambda: client.status(local) == (200, 0), "room for a call")
 
 
 def a_reply_waits_for_the_window_and_ends_although_the_node_stops(programs):
@@ -104,7 +104,7 @@ def a_reply_waits_for_the_window_and_ends_although_the_node_stops(programs):
         check_equal((goodbye.error_code, goodbye.last_stream_id), (0, stream), "GOAWAY")
         client.socket.sendall(more)
         check(len(client.socket.makefile("rb").read()) > 200_000 - 65_535, "the reply was cut off")
-        check_equal(cluster.processes[node].wait(5), 0, "the exit status")
+        check_equal(cluster.processes[node].wait(PATIENCE), 0, "the exit status")
 
 
 def put_of(key):
@@ -187,10 +187,10 @@ def damaged_bytes_do_not_harm_the_node(programs):
                 client.socket.sendall(sent)
                 client.socket.recv(1)
         check_equal(Connection(address).status(framed(KEY)), (200, 0), "a call afterwards")
-        wait_for(lambda: cluster.status(0)["connections"] == 1, 5, "the end of all other connections")
+        wait_until(lambda: cluster.status(0)["connections"] == 1, "the end of all other connections")
 
 
 main([wrong_calls_get_errors_and_the_connection_lives_on, the_server_keeps_deadlines_and_cancelled_calls_free_their_places,
       a_reply_waits_for_the_window_and_ends_although_the_node_stops, a_client_may_cancel_many_watches,
       a_flood_of_resets_gets_a_goaway_and_no_later_put_takes_effect, only_a_read_is_reset_with_cancel,
-      a_write_in_doubt_gets_no_status_on_which_clients_repeat_it, damaged_bytes_do_not_harm_the_node])
+      a_write_in_doubt_gets_no_status_on_which_clients_repeat_it, damaged_bytes_do_not_harm_the_node], calm=True)

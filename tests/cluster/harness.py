@@ -18,10 +18,12 @@ import tempfile
 import time
 import traceback
 
-# The documented client waits for one second, so the server must answer before that.
-ANSWER_SECONDS_MAX = 1.0
-FIRST_PORT = 20000
-PORTS = 10000
+# In seconds. It only ends a test that hangs. Bounds on time belong in scenarios and in tests/compare.
+PATIENCE = 60
+PATIENCE_MS = str(1000 * PATIENCE)
+ETCDCTL = ("etcdctl", f"--dial-timeout={PATIENCE}s", f"--command-timeout={PATIENCE}s")
+# Below the ports of `vesperctl cluster`, and of outgoing connections: they could take the port of a node that is down.
+PORT_BLOCKS = range(10000, 20000, 100)
 # Of the clients, for each address with https:// (certificates.py).
 TLS_CONTEXTS = {}
 # With these options, a leader stays and a transfer succeeds also if the machine stalls for a second.
@@ -55,24 +57,41 @@ def dying_with_parent(command):
     return ["setpriv", "--pdeathsig", "KILL", *map(str, command)]
 
 
-def free_ports(count):
-    """Returns unused ports below the range that the system uses for outgoing connections: such a connection could take
-    a node's port while the node is down. All stay bound until the last one is found."""
-    begin = random.randrange(PORTS)
-    with contextlib.ExitStack() as held:
-        ports = []
-        for number in range(PORTS):
-            port = FIRST_PORT + (begin + number) % PORTS
-            with contextlib.suppress(OSError):
-                held.enter_context(socket.socket()).bind(("127.0.0.1", port))
-                ports.append(port)
-            if len(ports) == count:
-                return ports
+def own_ports():
+    """Yields unused ports from blocks that no other test program takes. An abstract socket is the lock of a block."""
+    with contextlib.ExitStack() as locks:
+        for first in random.sample(PORT_BLOCKS, len(PORT_BLOCKS)):
+            if not binds(locks.enter_context(socket.socket(socket.AF_UNIX)), f"\0vesper-test-ports-{first}"):
+                continue
+            for port in range(first, first + PORT_BLOCKS.step):
+                with socket.socket() as probe:
+                    is_free = binds(probe, ("127.0.0.1", port))
+                if is_free:
+                    yield port
     raise Failure("no free ports")
 
 
-def wait_for(condition, seconds, what):
+def binds(unbound, address):
+    with contextlib.suppress(OSError):
+        unbound.bind(address)
+        return True
+    return False
+
+
+OWN_PORTS = own_ports()
+
+
+def free_ports(count):
+    return [next(OWN_PORTS) for _ in range(count)]
+
+
+def wait_until(condition, what):
     """Calls condition() every 20 ms, and returns its first true value."""
+    return wait_for(condition, PATIENCE, what)
+
+
+def wait_for(condition, seconds, what):
+    """Like wait_until, for benchmarks and other tools that have their own limit."""
     end = time.monotonic() + seconds
     while True:
         value = condition()
@@ -112,7 +131,7 @@ class Reply:
         return f"{self.status} {self.outcome} {self.body[:300]!r}"
 
 
-def ask(address, method, path, body=None, headers=None, timeout=5.0):
+def ask(address, method, path, body=None, headers=None, timeout=PATIENCE):
     """Sends one request on a new connection. `body`: bytes, text, or a value to send as JSON."""
     if body is not None and not isinstance(body, (bytes, str)):
         body = json.dumps(body)
@@ -131,11 +150,11 @@ def ask(address, method, path, body=None, headers=None, timeout=5.0):
         connection.close()
 
 
-def get(address, key, timeout=5.0):
+def get(address, key, timeout=PATIENCE):
     return ask(address, "GET", "/request", {"type": "get", "payload": {"key": key}}, timeout=timeout)
 
 
-def put(address, key, value, timeout=5.0):
+def put(address, key, value, timeout=PATIENCE):
     body = {"type": "put", "payload": {"key": key, "value": value}}
     return ask(address, "PUT", "/request", body, timeout=timeout)
 
@@ -199,12 +218,21 @@ class Cluster:
         else:
             place = ["--join", ",".join(join or [self.addresses[other] for other in self.up()])]
         command = [self.programs.vesperd, str(node), *place,
-                   "--data-dir", data_dir or self.data_dir(node), *options]
+                   "--data-dir", data_dir or self.data_dir(node), *options, *self.calm_options(options)]
         with open(self.log_file(node), "a") as log:
             process = subprocess.Popen(dying_with_parent(command), stdout=log, stderr=log, cwd=self.dir,
                                        env={**os.environ, **(environment or {})}, stdin=subprocess.DEVNULL)
         self.processes[node] = process
         return process
+
+    def calm_options(self, given):
+        """The timeouts for main(calm=True), except those that the test has given. A single node stays the leader."""
+        if not getattr(self.programs, "calm", False):
+            return []
+        is_single = len(self.addresses + self.spare) == 1
+        timeouts = {"--request-timeout": PATIENCE_MS} if is_single else dict(zip(CALM[::2], CALM[1::2]))
+        timeouts["--call-timeout"] = PATIENCE_MS
+        return [word for pair in timeouts.items() if pair[0] not in given for word in pair]
 
     def start_all(self, *options):
         for node in range(len(self.addresses)):
@@ -218,7 +246,7 @@ class Cluster:
         process.kill()
         process.wait()
 
-    def terminate(self, node, seconds=5.0):
+    def terminate(self, node, seconds=PATIENCE):
         process = self.processes.pop(node)
         process.terminate()
         return process.wait(timeout=seconds)
@@ -228,7 +256,7 @@ class Cluster:
         process = self.processes[node]
         process.send_signal(signal.SIGSTOP)
         self.paused.add(node)
-        wait_for(lambda: thread_states(process.pid) == {"T"}, 5, f"node {node} stops")
+        wait_until(lambda: thread_states(process.pid) == {"T"}, f"node {node} stops")
 
     def resume(self, node):
         self.processes[node].send_signal(signal.SIGCONT)
@@ -245,7 +273,7 @@ class Cluster:
 
     def status(self, node):
         try:
-            reply = ask(self.addresses[node], "GET", "/status", timeout=0.5)
+            reply = ask(self.addresses[node], "GET", "/status")
             return reply.json if reply.status == 200 else None
         except (OSError, ValueError, http.client.HTTPException):
             return None
@@ -261,10 +289,10 @@ class Cluster:
                         for node in views if node in self.voters)
         return (leader,) if 2 * following > len(self.voters) else None
 
-    def wait_leader(self, seconds=10.0):
+    def wait_leader(self, seconds=PATIENCE):
         return wait_for(self.leader_now, seconds, "a leader that a majority follows")[0]
 
-    def wait_settled(self, seconds=10.0):
+    def wait_settled(self, seconds=PATIENCE):
         """Waits until all nodes that are up follow one leader, and returns it."""
         def settled():
             found = self.leader_now()
@@ -274,10 +302,21 @@ class Cluster:
             return found if all(view and view["leader"] == found[0] for view in views) else None
         return wait_for(settled, seconds, "a leader that all nodes follow")[0]
 
+    def wait_role(self, node, role):
+        wait_until(lambda: (self.status(node) or {}).get("role") == role, f"n{node} is {role}")
+
+    def commit(self):
+        """The highest commit index of the nodes that are up."""
+        return max((self.status(node) or {}).get("commit", 0) for node in self.up())
+
+    def pre_votes(self):
+        """How often a node has begun an election because its timeout passed."""
+        return sum(self.log(node).count("pre-candidate") for node in range(len(self.addresses)))
+
     def follower_of(self, leader):
         return next(node for node in self.up() if node != leader)
 
-    def put_done(self, key, value, send=put, seconds=10.0):
+    def put_done(self, key, value, send=put, seconds=PATIENCE):
         """Puts at the current leader, and returns it. Repeats only a put that was `rejected` and so can never take
         effect: during an election, which a slow machine may cause at any time, or at a node that no longer leads."""
         end = time.monotonic() + seconds
@@ -291,25 +330,22 @@ class Cluster:
             self.last_leader = None
             time.sleep(0.02)
 
-    def put_until_done(self, key, value, seconds=5.0):
-        """Tries a put at all nodes that are up until one succeeds, for a cluster that just lost its leader. Returns the
-        seconds that it took."""
+    def put_until_done(self, key, value, seconds=PATIENCE):
+        """Tries a put at all nodes that are up until one succeeds, for a cluster that just lost its leader."""
         def tried():
             for node in self.up():
                 with contextlib.suppress(OSError, http.client.HTTPException):
-                    if put(self.addresses[node], key, value, timeout=1.5).code == "success":
+                    if put(self.addresses[node], key, value).code == "success":
                         return True
             return False
-        start = time.monotonic()
         wait_for(tried, seconds, f"a put of {key} that succeeds")
-        return time.monotonic() - start
 
-    def get_until_answered(self, key, seconds=5.0):
+    def get_until_answered(self, key, seconds=PATIENCE):
         """Returns a leader's reply: the value, or fail for an absent key."""
         def tried():
             for node in self.up():
                 with contextlib.suppress(OSError, http.client.HTTPException):
-                    reply = get(self.addresses[node], key, timeout=1.5)
+                    reply = get(self.addresses[node], key)
                     if reply.code == "success" or (not reply.message and not reply.outcome):
                         return reply
             return None
@@ -324,19 +360,20 @@ def thread_states(pid):
     return states
 
 
-def run(command, timeout=30.0, **options):
+def run(command, timeout=PATIENCE, **options):
     """Runs a program to its end. Returns its CompletedProcess with text output."""
     return subprocess.run(dying_with_parent(command), capture_output=True, text=True, timeout=timeout, **options)
 
 
-def main(tests):
-    """Calls each function of `tests` with the programs, and counts those that pass."""
+def main(tests, calm=False):
+    """Calls each function of `tests` with the programs, and counts those that pass. `calm`: nodes get long timeouts, so
+    that a busy machine causes no election and no failed request."""
     parser = argparse.ArgumentParser()
     for program in ("vesperd", "vesperctl", "vesper-sim"):
         parser.add_argument("--" + program, required=True, type=os.path.abspath)
     parser.add_argument("--runs", type=int, default=1, help="how often to run each test")
     parser.add_argument("names", nargs="*", help="only these tests")
-    programs = parser.parse_args()
+    programs = parser.parse_args(namespace=argparse.Namespace(calm=calm))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended by a signal"))  # runs the cleanup code
     by_name = {test.__name__: test for test in tests}
     passed = failed = 0

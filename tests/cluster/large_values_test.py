@@ -1,14 +1,12 @@
-"""Small requests stay fast while others write large values and one follower is paused."""
+"""Small requests are served while others write large values and one follower is paused. tests/compare/large_values
+bounds their time."""
 
 import json
 import subprocess
 
-from harness import Cluster, check, check_equal, main, wait_for
+from harness import PATIENCE, Cluster, check, check_equal, main, wait_until
 
 SECONDS = 8
-SMALL_P99_MS_MAX = 1000  # normal are some tens of ms: this finds a stall
-SMALL_LEAST = 200
-LARGE_LEAST = 10
 # The default history would keep nearly all puts of this test, and hide what a paused follower costs.
 HISTORY_MIB = 8
 # The log from one snapshot to the next (64 MiB) and before it (16 MiB), the values and their history, a snapshot
@@ -34,24 +32,24 @@ def small_requests_go_on_beside_large_values_and_a_follower_that_stands_still(pr
                                   "--op", "put", "--json", *options], stdout=subprocess.PIPE, text=True)
         running = {"large": bench("--clients", "4", "--keys", "8", "--value-size", "1000000"),
                    "small": bench("--clients", "16", "--keys", "100", "--value-size", "100")}
-        found = {name: json.loads(process.communicate(timeout=60)[0]) for name, process in running.items()}
+        found = {name: json.loads(process.communicate(timeout=PATIENCE)[0]) for name, process in running.items()}
 
         for name, one in found.items():
             failed = sum(one[how] for how in ("rejected", "unknown", "overloaded", "refused", "unreachable"))
             check_equal(failed, 0, f"PUTs that failed, of {name}: {one}")
-        check(found["small"]["ok"] >= SMALL_LEAST and found["large"]["ok"] >= LARGE_LEAST, f"{found}")
-        check(found["small"]["p99_ms"] < SMALL_P99_MS_MAX, f"small requests stall: {found}")
+        check(found["small"]["ok"] > found["large"]["ok"] > 0, f"small requests stall: {found}")
         check_equal(cluster.status(leader)["term"], term, "the term")
         peak = peak_mib(cluster.processes[leader].pid)
         check(peak < LEADER_MIB_MAX, f"the leader takes {peak:.0f} MiB for {found['large']['ok']} values of 1 MB")
 
         cluster.resume(stands_still)
-        wait_for(lambda: (cluster.status(stands_still) or {}).get("applied", 0) >= cluster.status(leader)["commit"],
-                 30, "the paused follower catches up")
+        wait_until(lambda: (cluster.status(stands_still) or {}).get("applied", 0) >= cluster.status(leader)["commit"],
+                   "the paused follower catches up")
         small, large = found["small"], found["large"]
         print(f"{small['ok']} small PUTs, p99 {small['p99_ms']:.0f} ms, beside {large['ok']} of 1 MB; the leader's "
               f"memory {peak:.0f} MiB at most")
+        return found
 
 
 if __name__ == "__main__":
-    main([small_requests_go_on_beside_large_values_and_a_follower_that_stands_still])
+    main([small_requests_go_on_beside_large_values_and_a_follower_that_stands_still], calm=True)

@@ -1,23 +1,18 @@
 """vesperctl cluster runs until a signal ends it, ends its nodes, and says at once why it cannot run."""
 
 import os
+import pathlib
 import re
 import shutil
 import signal
 import socket
-import time
 
-from harness import Cluster, check, check_equal, free_ports, main, run, wait_for
-
-# A cluster that cannot run must fail long before the timeout for an election.
-AT_ONCE_SECONDS = 5
+from harness import PATIENCE, Cluster, check, check_equal, free_ports, main, run, wait_until
 
 
 def end_of_cluster(process, number):
     process.send_signal(number)
-    start = time.monotonic()
-    process.wait(timeout=10)
-    return time.monotonic() - start
+    process.wait(timeout=PATIENCE)
 
 
 def alive(pid):
@@ -43,7 +38,7 @@ class RunCluster:
             self.process = cluster.spawn(
                 [cluster.programs.vesperctl, "cluster", "--nodes", "3", "--dir", folder, *options],
                 stdout=out, stderr=out)
-        wait_for(lambda: "try:" in self.said() or self.process.poll() is not None, 15, "it is up")
+        wait_until(lambda: "try:" in self.said() or self.process.poll() is not None, "it is up")
         self.pids = [int(pid) for pid in re.findall(r"pid (\d+)", self.said())]
         self.addresses = re.findall(r"http://127\.0\.0\.1:\d+", self.said())[:3]
 
@@ -68,7 +63,9 @@ def cluster_runs_until_it_is_told_to_end(programs):
                 done = run([programs.vesperctl, at, "kept"])
                 check_equal(done.returncode, 0, f"the same cluster again: {done}")
             check_equal(run([programs.vesperctl, at, "kept", "1"]).returncode, 0, "PUT")
-            check(end_of_cluster(local.process, number) < 3, "it ends soon")
+            end_of_cluster(local.process, number)
+            ends = [log.read_text().splitlines()[-1] for log in pathlib.Path(folder).glob("*.log")]
+            check_equal(sum("ended by a signal" in line for line in ends), 3, f"nodes that were not killed: {ends}")
             check_equal(local.process.returncode, 0, "its exit status")
             check(not any(alive(pid) for pid in local.pids), "no node is left")
 
@@ -77,24 +74,22 @@ def cluster_says_when_a_node_dies_and_restarts_none(programs):
     with Cluster(programs, nodes=1) as place:
         local = RunCluster(place, os.path.join(place.dir, "local"))
         os.kill(local.pids[1], signal.SIGKILL)
-        wait_for(lambda: f"pid {local.pids[1]}) was ended by signal 9" in local.said(), 3,
-                 "the death is reported")
-        time.sleep(0.5)
+        wait_until(lambda: f"pid {local.pids[1]}) was ended by signal 9" in local.said(),
+                   "the death is reported")
+        wait_until(lambda: run([programs.vesperctl, local.addresses[0], "k", "v"]).returncode == 0, "the others serve")
         done = run([programs.vesperctl, "status", local.addresses[0]])
         check("unreachable" in done.stdout, f"nothing was restarted: {done.stdout}")
         local.process.kill()
         local.process.wait()
-        wait_for(lambda: not any(alive(pid) for pid in local.pids), 3,
-                 "the nodes end with a vesperctl that was killed")
+        wait_until(lambda: not any(alive(pid) for pid in local.pids),
+                   "the nodes end with a vesperctl that was killed")
 
 
 def refused(programs, folder, *options):
     """Runs a vesperctl cluster that must fail at once, and returns its error."""
-    start = time.monotonic()
     done = run([programs.vesperctl, "cluster", "--nodes", "3", "--dir", folder, *options])
-    took = time.monotonic() - start
     check_equal(done.returncode, 1, f"the exit status: {done}")
-    check(took < AT_ONCE_SECONDS, f"it took {took:.1f} s: {done}")
+    check("no leader was elected" not in done.stderr, f"it waited for an election: {done}")
     check("leads" not in done.stdout, f"nobody leads: {done}")
     return done.stderr
 

@@ -9,7 +9,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 
 import members
 from etcd_client import ALL, Client, error_of, started
-from harness import CALM, Cluster, ask, check, check_equal, flip, free_ports, main, run, wait_for
+from harness import CALM, Cluster, ask, check, check_equal, flip, free_ports, main, run, wait_until
 
 
 def etcdctl(client, *words):
@@ -38,7 +38,7 @@ def a_member_that_is_added_at_a_follower_votes_when_it_has_caught_up(programs):
         cluster.kill(leader)
         for node in (3, 4):
             cluster.start(node)
-        wait_for(lambda: "isLearner" not in listed(client)[3], 20, "the promotion")
+        wait_until(lambda: "isLearner" not in listed(client)[3], "the promotion")
         members.caught_up(cluster, 4)
         check(listed(client)[4]["isLearner"], "a learner stays one")
         etcdctl(client, "member", "promote", "5")
@@ -121,7 +121,7 @@ def health_and_metrics_show_the_loss_of_the_majority(programs):
         check(metric("etcd_disk_wal_fsync_duration_seconds_count") > 0, "syncs")
         check_equal((statuses(), metric("etcd_server_has_leader")), ([200, 200, 200], 1), "with a majority")
         cluster.kill(leader)
-        wait_for(lambda: metric("etcd_server_has_leader") == 0, 10, "no leader")
+        wait_until(lambda: metric("etcd_server_has_leader") == 0, "no leader")
         check_equal(statuses(), [503, 503, 200], "without a majority")
 
 

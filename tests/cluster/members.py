@@ -2,18 +2,18 @@
 
 import re
 
-from harness import ask, check, check_equal, run, wait_for
+from harness import PATIENCE, ask, check, check_equal, run, wait_until
 
 REMOVED = 3  # a removed node's exit status
 
 
-def member(cluster, *words, timeout=60):
-    return run([cluster.programs.vesperctl, "member", *words], timeout=timeout)
+def member(cluster, *words):
+    return run([cluster.programs.vesperctl, "member", *words])
 
 
-def done(cluster, *words, timeout=60):
+def done(cluster, *words):
     """Runs a command that must succeed, and returns its output."""
-    result = member(cluster, *words, timeout=timeout)
+    result = member(cluster, *words)
     check_equal(result.returncode, 0, f"exit status of {words}: {result.stdout}{result.stderr}")
     return result.stdout
 
@@ -49,9 +49,9 @@ def promote(cluster, *nodes):
     cluster.voters |= set(nodes)
 
 
-def has_ended(cluster, node, seconds=10):
+def has_ended(cluster, node):
     process = cluster.processes[node]
-    wait_for(lambda: process.poll() is not None, seconds, f"n{node} ends by itself")
+    wait_until(lambda: process.poll() is not None, f"n{node} ends by itself")
     check_equal(process.returncode, REMOVED, f"exit status of n{node}")
     check("was removed from the cluster" in cluster.log(node), f"n{node} says why: {cluster.log(node)}")
     del cluster.processes[node]
@@ -80,7 +80,7 @@ def replace(cluster, old):
     check(found, f"the command that replace prints: {command!r}")
     cluster.addresses.append(address)
     cluster.start(node, join=found.group(1).split(","))
-    out, err = process.communicate(timeout=60)
+    out, err = process.communicate(timeout=PATIENCE)
     check_equal((process.returncode, out), (0, f"n{node} is a voter, n{old} is removed\n"), f"replace: {err}")
     cluster.voters = cluster.voters - {old} | {node}
     if old in cluster.processes:
@@ -88,11 +88,11 @@ def replace(cluster, old):
     return node
 
 
-def caught_up(cluster, node, seconds=20):
+def caught_up(cluster, node):
     """Waits until the node has applied all that the leader has committed."""
     def is_there():
         found = cluster.leader_now()
         view, lead = cluster.status(node), found and cluster.status(found[0])
         return view and lead and view["leader"] == found[0] and view["applied"] >= lead["commit"]
-    wait_for(is_there, seconds, f"n{node} catches up")
+    wait_until(is_there, f"n{node} catches up")
 

@@ -1,26 +1,16 @@
 """The members of a cluster change under load: it grows and shrinks, all nodes are replaced, all crash and restart. No
-acknowledged write may be lost, and vesper-sim checks the clients' history for linearizability."""
+acknowledged write may be lost, and vesper-sim checks the clients' history for linearizability.
+scenarios/members_removed_leader.toml bounds the gap in service."""
 
 import subprocess
-import time
 
-from harness import Cluster, check, check_equal, get, main, put, run, wait_for
+from harness import PATIENCE, PATIENCE_MS, Cluster, check, check_equal, get, main, put, run, wait_until
 from load import Load
 from members import add, caught_up, done, members, promote, remove, replace, standings
 
-# A change of members costs an election timeout only if the leader leaves and its handover fails. The limit is higher,
-# because the machine may be slow for a moment.
-GAP_SECONDS_MAX = 3.0
 
-
-def judge(cluster, load, begin):
-    took = time.monotonic() - begin
-    result = load.finish()
-    check(took < result["seconds"], f"there was load all the time: it took {took:.1f} s")
-    gap = load.longest_gap()
-    print(f"     {took:.1f} s of changes under load: {result['ok']} operations done, {result['unknown']} unknown; "
-          f"longest gap in service {1000 * gap:.0f} ms")
-    check(gap < GAP_SECONDS_MAX, f"a gap of {gap} s")
+def judge(load):
+    load.finish()
     check(load.read_every_key() > 0, "keys were written")
     load.judge()
 
@@ -28,33 +18,33 @@ def judge(cluster, load, begin):
 def grow_to_seven_and_shrink_to_one_under_load(programs):
     with Cluster(programs, nodes=1, spare=6) as cluster:
         cluster.start_all()
-        load = Load(cluster, seconds=30, clients=4)
-        begin = time.monotonic()
+        load = Load(cluster, seconds=8, clients=4)
+        load.advance()
         for size in (3, 5, 7):
             promote(cluster, add(cluster), add(cluster))
             check_equal(len(standings(cluster)), size, "members")
             check_equal(set(standings(cluster).values()), {"voter"}, "all vote")
-            time.sleep(0.5)
+            load.advance()
         for size in (5, 3, 1):
             leader = cluster.wait_leader()
             other = next(node for node in cluster.up() if node != leader)
             remove(cluster, leader, other)  # the leader leaves each time
             check_equal(len(standings(cluster)), size, "members")
-            time.sleep(0.5)
-        judge(cluster, load, begin)
+            load.advance()
+        judge(load)
 
 
 def all_five_nodes_are_replaced_one_by_one_under_load(programs):
     with Cluster(programs, spare=5) as cluster:
         cluster.start_all()
-        load = Load(cluster, seconds=30, clients=4)
-        begin = time.monotonic()
+        load = Load(cluster, seconds=8, clients=4)
+        load.advance()
         for old in range(5):
             new = replace(cluster, old)
             check_equal(sorted(standings(cluster)), list(range(old + 1, new + 1)), "members")
-            time.sleep(0.5)
+            load.advance()
         check_equal(cluster.up(), [5, 6, 7, 8, 9], "none of the first five is left")
-        judge(cluster, load, begin)
+        judge(load)
 
 
 def kill_9_of_all_and_restart_after_changes(programs):
@@ -63,7 +53,7 @@ def kill_9_of_all_and_restart_after_changes(programs):
         promote(cluster, add(cluster), add(cluster))
         remove(cluster, 0)
         load = Load(cluster, seconds=4)
-        time.sleep(2)
+        load.advance()
         nodes = cluster.up()
         check_equal(nodes, [1, 2, 3, 4], "who is up")
         for _ in range(2):
@@ -112,18 +102,16 @@ def a_leader_that_is_removed_hands_over(programs):
     with Cluster(programs, nodes=5) as cluster:
         cluster.start_all()
         load = Load(cluster, seconds=6, clients=4)
-        time.sleep(1)
+        load.advance()
         for _ in range(2):
             leader = cluster.wait_settled()
-            term = cluster.status(leader)["term"]
+            term, pre_votes = cluster.status(leader)["term"], cluster.pre_votes()
             remove(cluster, leader)
             new = cluster.wait_leader()
             check_equal(cluster.status(new)["term"], term + 1, "the next term: one election, at once")
-            time.sleep(0.5)
+            check_equal(cluster.pre_votes(), pre_votes, "elections after a timeout")
+            load.advance()
         load.finish()
-        gap = load.longest_gap()
-        print(f"     longest gap in service {1000 * gap:.0f} ms")
-        check(gap < GAP_SECONDS_MAX, f"a gap of {gap} s")
         load.read_every_key()
         load.judge()
 
@@ -135,7 +123,7 @@ def a_newcomer_catches_up_by_snapshot_and_starts_from_one(programs):
         cluster.wait_leader()
         for count in range(500):
             cluster.put_done(f"k{count}", count)
-        wait_for(lambda: cluster.status(0)["base"] > 300, 10, "the leader's log is cut")
+        wait_until(lambda: cluster.status(0)["base"] > 300, "the leader's log is cut")
         new = [add(cluster, start=False) for _ in range(2)]
         for node in new:
             cluster.start(node, *small)
@@ -145,7 +133,7 @@ def a_newcomer_catches_up_by_snapshot_and_starts_from_one(programs):
             check(cluster.status(node)["restored"] == 1, "it installed a snapshot")
         for count in range(300):
             cluster.put_done(f"k{count}", -count)
-        wait_for(lambda: all(cluster.status(node)["base"] > 700 for node in new), 10, "their logs are cut too")
+        wait_until(lambda: all(cluster.status(node)["base"] > 700 for node in new), "their logs are cut too")
         # Their logs begin after the entries that added them. Only their snapshots tell that they are members.
         remove(cluster, 0)
         for node in new:
@@ -161,9 +149,9 @@ def several_operators_at_once(programs):
     with Cluster(programs, nodes=3, spare=4) as cluster:
         cluster.start_all()
         commands = [cluster.spawn([programs.vesperctl, "member", "add", cluster.addresses[number % 3], address,
-                                   "--timeout", "20000"], stdout=subprocess.PIPE, text=True)
+                                   "--timeout", PATIENCE_MS], stdout=subprocess.PIPE, text=True)
                     for number, address in enumerate(cluster.spare)]
-        said = [command.communicate(timeout=30)[0] for command in commands]
+        said = [command.communicate(timeout=PATIENCE)[0] for command in commands]
         check_equal([command.returncode for command in commands], [0] * 4, f"exit statuses: {said}")
         ids = sorted(int(text.split()[0].removeprefix("n")) for text in said)
         check_equal(ids, [3, 4, 5, 6], "each its own id")
@@ -191,7 +179,7 @@ def status_and_list_tell_of_learners(programs):
         check_equal(put(cluster.addresses[0], "k", 2).code, "success", "a put without the learner")
         cluster.start(learner)
         promote(cluster, learner)
-        wait_for(lambda: (cluster.status(learner) or {}).get("voter"), 5, "it votes")
+        wait_until(lambda: (cluster.status(learner) or {}).get("voter"), "it votes")
 
 
 main([
@@ -203,4 +191,4 @@ main([
     a_newcomer_catches_up_by_snapshot_and_starts_from_one,
     several_operators_at_once,
     status_and_list_tell_of_learners,
-])
+], calm=True)

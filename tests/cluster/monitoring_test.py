@@ -6,7 +6,7 @@ import re
 import socket
 
 from certificates import SecureCluster
-from harness import Cluster, ask, check, check_equal, get, main, run, wait_for
+from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until
 from users_test import b64, post
 
 ALERTS = pathlib.Path(__file__).resolve().parents[2] / "apps/packaging/etc/alerts.yml"
@@ -20,7 +20,7 @@ def metrics_of(address):
 def a_node_reads_its_file_tells_systemd_and_logs_json(programs):
     with Cluster(programs, 1) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
         systemd.bind(f"{cluster.dir}/notify")
-        systemd.settimeout(20)
+        systemd.settimeout(PATIENCE)
         file = pathlib.Path(cluster.dir, "vesperd.conf")
         file.write_text(f'id = 0\nip-list-file = "{cluster.ip_list}"\ndata-dir = "{cluster.data_dir(0)}"\nlog-format = "json"\n')
         with open(cluster.log_file(0), "w") as log:
@@ -54,7 +54,7 @@ def the_metrics_count_requests_and_have_what_the_alerts_need(programs):
         check_equal(more["vesper_request_duration_seconds_count"], 15, "requests")
         for name in ("vesper_commit_duration_seconds_count", "etcd_disk_wal_fsync_duration_seconds_count"):
             check(10 <= more[name] <= 25, f"{name} grew by {more[name]} for 10 writes")
-        wait_for(lambda: sum(second[0] for second in ask(at, "GET", "/status?recent").json["recent"]) >= 16, 5, "by seconds")
+        wait_until(lambda: sum(second[0] for second in ask(at, "GET", "/status?recent").json["recent"]) >= 16, "by seconds")
         needed = set(re.findall(r"\b(?:etcd|vesper)_\w+", ALERTS.read_text()))
         check(len(needed) > 5, needed)
         check_equal(needed - {name.partition("{")[0] for name in after}, set(), "metrics that only the alerts know")

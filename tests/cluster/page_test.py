@@ -5,7 +5,7 @@ import pathlib
 import sys
 
 from damage_test import flip_first_record
-from harness import CALM, Cluster, Failure, check, check_equal, main, wait_for
+from harness import CALM, Cluster, Failure, check, check_equal, main, wait_until
 from load import Load
 from users_test import PASSWORDS, b64, post, with_users
 
@@ -16,11 +16,11 @@ from browser import PROGRAM, Browser
 class Page(Browser):
     def visit(self, address):
         self.call("Page.navigate", url=address)
-        wait_for(lambda: self.value("document.querySelector('#members tr') !== null"), 60, "the page")
+        wait_until(lambda: self.value("document.querySelector('#members tr') !== null"), "the page")
 
     def shows(self, selector, *texts):
         try:
-            wait_for(lambda: all(text in self.text(selector) for text in texts), 20, texts)
+            wait_until(lambda: all(text in self.text(selector) for text in texts), texts)
         except Failure:
             check(False, f"{selector} lacks {texts}: {self.text(selector)}")
 
@@ -62,7 +62,7 @@ def the_page_follows_a_cluster_through_its_states(programs):
         load = Load(cluster, seconds=4, op="put", clients=4)
         page.shows("#verdict", "Healthy.", f"n{leader} leads", "It survives 1 failure.")
         page.shows("#log", f"n{leader}")
-        wait_for(page.draws_load, 20, "the leader's requests on a follower's page")
+        wait_until(page.draws_load, "the leader's requests on a follower's page")
         load.finish()
         page.click("#search button")
         page.look("healthy")
@@ -85,7 +85,7 @@ def the_page_follows_a_cluster_through_its_states(programs):
         cluster.kill(own)
         page.shows("#verdict", "This node does not answer.")
         page.click(f"#members tr:nth-child({other + 1}) a")
-        wait_for(lambda: f"as n{other} sees it" in page.value("document.body?.innerText ?? ''"), 20, "another member's page")
+        wait_until(lambda: f"as n{other} sees it" in page.value("document.body?.innerText ?? ''"), "another member's page")
 
 
 def a_user_browses_her_keys_and_no_others(programs):

@@ -6,13 +6,14 @@ import os
 import threading
 import time
 
-from harness import Cluster, ask, check, check_equal, main, median, put, run, wait_for
+from harness import Cluster, ask, check, check_equal, main, median, put, run, wait_until
 
 KEYS = 4
+TRY_SECONDS = 2  # then a client gives up on a node, which may be paused
 
 
-def get_at_follower(address, key, timeout=5.0):
-    return ask(address, "GET", "/request?read=follower", {"payload": {"key": key}}, timeout=timeout)
+def get_at_follower(address, key):
+    return ask(address, "GET", "/request?read=follower", {"payload": {"key": key}})
 
 
 class Clients:
@@ -28,6 +29,7 @@ class Clients:
         self.threads = [threading.Thread(target=self.write, args=(number,)) for number in range(3)]
         self.threads += [threading.Thread(target=self.read, args=(3 + number, number)) for number in nodes]
         for thread in self.threads:
+            thread.daemon = True
             thread.start()
 
     def note(self, client, op, key, value, start, outcome):
@@ -42,7 +44,7 @@ class Clients:
             key, value = f"k{number % KEYS}", f"c{client}.{number}"
             start = time.monotonic_ns()
             try:
-                reply = put(self.cluster.addresses[at], key, value, timeout=2)
+                reply = put(self.cluster.addresses[at], key, value, timeout=TRY_SECONDS)
             except ConnectionRefusedError:
                 reply = None
                 outcome = "fail"
@@ -65,7 +67,7 @@ class Clients:
             key = f"k{number % KEYS}"
             start = time.monotonic_ns()
             try:
-                reply = ask(self.cluster.addresses[node], "GET", self.read_path, {"payload": {"key": key}}, timeout=2)
+                reply = ask(self.cluster.addresses[node], "GET", self.read_path, {"payload": {"key": key}}, timeout=TRY_SECONDS)
             except OSError:
                 time.sleep(0.02)
                 continue
@@ -76,6 +78,13 @@ class Clients:
             self.note(client, "get", key, value, start, "ok")
             self.took.append(time.monotonic_ns() - start)
 
+    def advance(self):
+        """Waits for more successful reads and writes."""
+        def done(op):
+            return sum(each["op"] == op and each["outcome"] == "ok" for each in self.history[first:])
+        first = len(self.history)
+        wait_until(lambda: done("get") >= 100 and done("put") >= 20, "the clients are served")
+
     def judge(self):
         self.is_over.set()
         for thread in self.threads:
@@ -83,7 +92,7 @@ class Clients:
         file = os.path.join(self.cluster.dir, "history")
         with open(file, "w") as out:
             out.writelines(json.dumps(operation) + "\n" for operation in self.history)
-        done = run([self.cluster.programs.vesper_sim, "check", file], timeout=50)
+        done = run([self.cluster.programs.vesper_sim, "check", file])
         check_equal(done.returncode, 0, f"the check's exit status: {done.stdout}{done.stderr}")
         reads = sum(operation["op"] == "get" for operation in self.history)
         print(f"     {len(self.history) - reads} writes tried, {reads} reads, median "
@@ -91,28 +100,29 @@ class Clients:
         return reads
 
 
-def disturb(cluster):
+def disturb(cluster, clients):
     """Moves the leadership, pauses a leader, and kills a leader."""
-    time.sleep(1)
+    clients.advance()
     leader = cluster.wait_leader()
-    wait_for(lambda: run([cluster.programs.vesperctl, "move-leader", cluster.addresses[leader]]).returncode == 0, 10, "it moves")
-    time.sleep(0.5)
+    wait_until(lambda: run([cluster.programs.vesperctl, "move-leader", cluster.addresses[leader]]).returncode == 0, "it moves")
+    clients.advance()
     leader = cluster.wait_leader()
     cluster.pause(leader)
-    time.sleep(2)
+    clients.advance()
     cluster.resume(leader)
-    time.sleep(0.5)
+    clients.advance()
     leader = cluster.wait_leader()
     cluster.kill(leader)
-    time.sleep(2)
+    clients.advance()
     cluster.start(leader, *cluster.options)
-    time.sleep(1)
+    clients.advance()
 
 
 def reads_at_followers_are_linearizable(programs):
     with Cluster(programs) as cluster:
         cluster.options = ()
-        leader = cluster.start_all()
+        cluster.start_all()
+        leader = cluster.wait_settled()
         follower = cluster.follower_of(leader)
         put(cluster.addresses[leader], "name", 0)
         for number in range(1, 51):
@@ -132,7 +142,7 @@ def reads_at_followers_are_linearizable(programs):
         check_equal(redirected.message, cluster.addresses[leader], "a plain GET is redirected")
 
         clients = Clients(cluster, "/request?read=follower")
-        disturb(cluster)
+        disturb(cluster, clients)
         check(clients.judge() > 500, "there was load")
 
         # A follower without a leader answers no reads.
@@ -141,8 +151,8 @@ def reads_at_followers_are_linearizable(programs):
             if node not in (leader, follower):
                 cluster.kill(node)
         cluster.kill(leader) if leader != follower else None
-        wait_for(lambda: get_at_follower(cluster.addresses[follower], "name").outcome == "rejected", 10,
-                 "a follower alone answers no reads")
+        wait_until(lambda: get_at_follower(cluster.addresses[follower], "name").outcome == "rejected",
+                   "a follower alone answers no reads")
 
 
 def reads_by_lease_are_linearizable(programs):
@@ -158,11 +168,11 @@ def reads_by_lease_are_linearizable(programs):
         check(cluster.status(leader)["lease_reads"] >= 90, f"counted: {cluster.status(leader)}")
 
         clients = Clients(cluster, "/request")
-        disturb(cluster)
+        disturb(cluster, clients)
         check(clients.judge() > 500, "there was load")
 
 
 main([
     reads_at_followers_are_linearizable,
     reads_by_lease_are_linearizable,
-])
+], calm=True)

@@ -7,9 +7,8 @@ import glob
 import os
 import re
 import sys
-import time
 
-from harness import Cluster, check, check_equal, flip, get, main, run, wait_for
+from harness import Cluster, check, check_equal, flip, get, main, run, wait_until
 from load import Load
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "sim"))
@@ -49,22 +48,24 @@ def replayed_alike(cluster, record):
     return numbers_of(done.stdout.splitlines()[-1])
 
 
-def disturb(cluster):
+def disturb(cluster, load):
     """Two kills, two pauses, two restarts: of leaders and of followers."""
+    cluster.wait_settled()
+    load.advance()
     leader = cluster.wait_leader()
     cluster.kill(leader)
-    time.sleep(1.2)
+    load.advance(500)
     start_recording(cluster, leader)
     cluster.wait_settled()  # or the next one may be killed before its first turn
     follower = cluster.follower_of(cluster.wait_leader())
     cluster.pause(follower)
-    time.sleep(1.2)
+    load.advance(500)
     cluster.resume(follower)
     cluster.kill(follower)
     paused = cluster.wait_leader()
     cluster.pause(paused)
     start_recording(cluster, follower)
-    wait_for(lambda: (cluster.leader_now() or (paused,))[0] != paused, 10, "another node leads")
+    wait_until(lambda: (cluster.leader_now() or (paused,))[0] != paused, "another node leads")
     cluster.resume(paused)
     cluster.wait_settled()
 
@@ -74,7 +75,7 @@ def all_that_nodes_recorded_replays_alike(programs):
         for node in range(5):
             start_recording(cluster, node)
         load = Load(cluster, 8, op="put")
-        disturb(cluster)
+        disturb(cluster, load)
         load.finish()
         check_equal(cluster.put_done("last", "one") in range(5), True, "a put after the load")
         for node in range(5):

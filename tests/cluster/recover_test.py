@@ -6,13 +6,13 @@ import json
 import os
 import shutil
 import signal
-import time
 
-from harness import Cluster, ask, check, check_equal, get, main, put, run, wait_for
+from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, run, wait_until
 from load import Load
 
-# A write that was acknowledged this long before the kill must survive (check_new_cluster says why).
-SETTLED_SECONDS = 1.0
+# Of our puts, the first ones are on every disk before the kill.
+PUTS = 40
+SETTLED_PUTS = 20
 
 
 def contents(directory):
@@ -27,7 +27,7 @@ def contents(directory):
 
 def stop(cluster, node):
     cluster.processes[node].send_signal(signal.SIGTERM)
-    check_equal(cluster.processes.pop(node).wait(timeout=5), 0, f"node {node} ends")
+    check_equal(cluster.processes.pop(node).wait(timeout=PATIENCE), 0, f"node {node} ends")
 
 
 def puts_of_log(programs, directory):
@@ -50,46 +50,38 @@ def recover(programs, into, *arguments):
 
 
 def lose_three_under_load(cluster):
-    """Kills three nodes under load, also the leader, and deletes their directories. Returns the two that are left, and
-    for each of our acknowledged puts how many seconds before the kill it was answered."""
-    leader = cluster.start_all()
-    load = Load(cluster, seconds=4, op="put")
-    answered = {}
-    end = time.monotonic() + 2.5
-    number = 0
-    while time.monotonic() < end:
+    """Kills three nodes under load, also the leader, and deletes their directories. Returns the two that are left."""
+    cluster.start_all()
+    cluster.wait_settled()
+    load = Load(cluster, seconds=2, op="put")
+    for number in range(PUTS):
+        if number == SETTLED_PUTS:
+            commit = cluster.commit()
+            load.until(lambda: all(cluster.status(node)["durable"] >= commit for node in cluster.up()), "all have them")
         leader = cluster.put_done(f"ours {number}", number)
-        answered[number] = time.monotonic()
-        number += 1
     # The highest ids are lost besides the leader, so one id that is left also exists in a cluster of three.
     lost = [leader] + [node for node in cluster.up() if node != leader][-2:]
     for node in lost:
         cluster.processes[node].send_signal(signal.SIGKILL)
-    killed = time.monotonic()
     for node in lost:
         cluster.kill(node)
         shutil.rmtree(cluster.data_dir(node))
-    load.process.wait(timeout=30)
-    check(number > 20, f"puts before the kill: {number}")
-    return cluster.up(), {key: killed - at for key, at in answered.items()}
+    load.process.wait(timeout=PATIENCE)
+    return cluster.up()
 
 
 def elects_nobody(cluster, left):
-    # Longer than three election timeouts.
-    end = time.monotonic() + 3
-    while time.monotonic() < end:
-        for node in left:
-            view = cluster.status(node)
-            check(view is None or view["role"] != "leader", f"two of five elected a leader: {view}")
-        time.sleep(0.05)
     for node in left:
+        cluster.wait_role(node, "pre-candidate")
+    for node in left:
+        check_equal(cluster.status(node)["role"], "pre-candidate", "the role after both have asked for votes")
         reply = put(cluster.addresses[node], "without a majority", 1)
         check_equal(reply.json["code"], "fail", "a put without a majority")
 
 
 def three_of_five_are_lost_for_good(programs):
     with Cluster(programs) as old:
-        left, ages = lose_three_under_load(old)
+        left = lose_three_under_load(old)
         elects_nobody(old, left)
         directories = [old.data_dir(node) for node in left]
         into = os.path.join(old.dir, "recovered")
@@ -116,27 +108,21 @@ def three_of_five_are_lost_for_good(programs):
 
         with Cluster(programs, nodes=3) as new:
             new.data_dir = lambda node: os.path.join(into, f"n{node}")
-            check_new_cluster(old, new, left, logs, held, ages)
+            check_new_cluster(old, new, left, logs, held)
 
 
-def check_new_cluster(old, new, left, logs, held, ages):
+def check_new_cluster(old, new, left, logs, held):
     """The new cluster must have all that the chosen log has, and this log must have every committed entry that either
     survivor has (core/offline/survivor.h says why). An acknowledged write is on three disks of five, and three were lost,
-    so the last writes may be lost and are not checked. But a leader sends each entry to all nodes at once, and all five
-    were up. So a write that was acknowledged a second before the kill is on a survivor's disk, unless both were a
-    second late."""
+    so the last writes may be lost and are not checked."""
     address = new.addresses[new.start_all()]
-    settled = [number for number, age in ages.items() if age >= SETTLED_SECONDS]
-    check(len(settled) > 10, f"puts that were acknowledged in time: {len(settled)}")
-    for number in ages:
-        if number in settled or any(f"ours {number}" in values for _, values in logs):
+    for number in range(PUTS):
+        if number < SETTLED_PUTS or any(f"ours {number}" in values for _, values in logs):
             check_equal(held.get(f"ours {number}"), number, f"ours {number}, acknowledged, in the chosen log")
     # Every key in the log, acknowledged or not, has the last value that the log gives it.
     for key, value in held.items():
         reply = get(address, key)
         check_equal(reply.json.get("payload", {}).get("value"), value, f"{key}, which the chosen log has")
-    print(f"     {len(held)} keys held, {len(settled)} of our {len(ages)} puts acknowledged 1 s before the kill, "
-          f"{sum(f'ours {number}' in held for number in ages)} of them all held")
     new.put_done("new", 1)
 
     refuses_the_old_ones(old, new, left[0])
@@ -147,18 +133,18 @@ def refuses_the_old_ones(old, new, stray):
     contains the new nodes."""
     new.kill(stray)
     process = new.start(stray, data_dir=old.data_dir(stray))
-    check_equal(process.wait(timeout=10), 1, "the stray's exit status")
+    check_equal(process.wait(timeout=PATIENCE), 1, "the stray's exit status")
     check("5" in new.log(stray).splitlines()[-1], f"it says why: {new.log(stray)[-300:]}")
 
     both = os.path.join(new.dir, "both.txt")
     with open(both, "w") as file:
         file.write("\n".join(new.addresses + old.addresses[3:]))
     begin = {node: len(new.log(node)) for node in range(3)}
-    leader = wait_for(lambda: new.leader_now(), 10, "a leader without the stray")[0]
+    leader = wait_until(lambda: new.leader_now(), "a leader without the stray")[0]
     term = new.status(leader)["term"]
     new.start(stray, ip_list=both, data_dir=old.data_dir(stray))
     for node in range(3):
-        wait_for(lambda node=node: "to another cluster" in new.log(node)[begin[node]:], 10, f"node {node} says so")
+        wait_until(lambda node=node: "to another cluster" in new.log(node)[begin[node]:], f"node {node} says so")
     for number in range(20):
         new.put_done(f"beside it {number}", number)
     check_equal((new.status(leader)["term"], new.status(leader)["role"]), (term, "leader"), "who leads")
@@ -254,7 +240,7 @@ def a_snapshot_with_the_log_after_it_is_recovered(programs):
         for number in range(250):
             old.put_done(f"key {number}", number)
         leader = old.wait_settled()
-        wait_for(lambda: old.status(leader)["snapshot"] >= 200, 5, "a snapshot")
+        wait_until(lambda: old.status(leader)["snapshot"] >= 200, "a snapshot")
         for node in range(3):
             old.kill(node)
         into = os.path.join(old.dir, "recovered")
@@ -273,4 +259,4 @@ def a_snapshot_with_the_log_after_it_is_recovered(programs):
 if __name__ == "__main__":
     main([three_of_five_are_lost_for_good,
           what_cannot_be_used_is_refused,
-          a_snapshot_with_the_log_after_it_is_recovered])
+          a_snapshot_with_the_log_after_it_is_recovered], calm=True)

@@ -12,7 +12,7 @@ import tarfile
 import types
 
 import members
-from harness import CALM, Cluster, ask, check, check_equal, get, main, run, wait_for
+from harness import CALM, Cluster, ask, check, check_equal, get, main, run, wait_until
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "release_data"
 # Without a secret, the numbers of sessions are the same on every machine.
@@ -26,7 +26,7 @@ def b64(text):
 
 
 def v3(address, path, **body):
-    reply = ask(address, "POST", "/v3/" + path, body, timeout=30)
+    reply = ask(address, "POST", "/v3/" + path, body)
     check_equal(reply.status, 200, f"{path}: {reply}")
     return {name: value for name, value in reply.json.items() if name != "header"}
 
@@ -84,7 +84,7 @@ def record(programs, version, nodes):
                 node = others[0] if others and step == 1 else leader
                 index = cluster.status(leader)["commit"]
                 ask(cluster.addresses[node], "POST", "/snapshot")
-                wait_for(lambda: cluster.status(node)["snapshot"] >= index, 30, "a snapshot")
+                wait_until(lambda: cluster.status(node)["snapshot"] >= index, "a snapshot")
             if others and step == 1:
                 cluster.kill(others[1])
         cluster.put_done("once", "later")
@@ -107,7 +107,7 @@ def opened(programs, version, nodes):
 
 
 def check_whole(cluster, expected, version):
-    address = cluster.addresses[cluster.wait_settled(30)]
+    address = cluster.addresses[cluster.wait_settled()]
     for key, value in PAIRS.items():
         check_equal(cluster.get_until_answered(key, 30).json["payload"]["value"], value, key)
     check_equal(v3(address, "kv/range", key=b64("key 2"))["kvs"][0]["value"], b64(VALUES[2]), "a string's text")
@@ -121,7 +121,7 @@ def check_whole(cluster, expected, version):
     def states():
         views = [cluster.status(node) or {} for node in cluster.up()]
         return {(view.get("cluster_version"), view.get("format"), view.get("state_hash")) for view in views}
-    wait_for(lambda: [state[:2] for state in states()] == [(version, version)], 30, "equal states")
+    wait_until(lambda: [state[:2] for state in states()] == [(version, version)], "equal states")
 
 
 def add_member(cluster):
@@ -132,9 +132,9 @@ def add_member(cluster):
 
 def restart_from_snapshots(cluster):
     for node in cluster.up():
-        index = wait_for(lambda: cluster.status(node), 30, "a status")["applied"]
+        index = wait_until(lambda: cluster.status(node), "a status")["applied"]
         ask(cluster.addresses[node], "POST", "/snapshot")
-        wait_for(lambda: (cluster.status(node) or {}).get("snapshot", 0) >= index, 30, "a snapshot")
+        wait_until(lambda: (cluster.status(node) or {}).get("snapshot", 0) >= index, "a snapshot")
     for node in cluster.up():
         cluster.kill(node)
     cluster.start_all(*OPTIONS)
@@ -173,7 +173,7 @@ def format_2_stays_until_it_is_raised(programs):
 
 def a_raise_needs_every_member(programs):
     with opened(programs, 2, 3) as (cluster, expected):
-        away = cluster.follower_of(cluster.wait_settled(30))
+        away = cluster.follower_of(cluster.wait_settled())
         cluster.kill(away)
         refused = ctl(cluster, "raise-version")
         check(refused.returncode == 1 and f"n{away} did not confirm version 3" in refused.stderr, refused)
@@ -196,7 +196,7 @@ def a_new_cluster_has_the_newest_version_and_no_plain_session_numbers(programs):
     with Cluster(programs, 3) as cluster:
         leader = cluster.start_all(*OPTIONS)
         check_equal(ask(cluster.addresses[leader], "POST", "/session").code, "success", "a registration")
-        status = wait_for(lambda: cluster.status(leader), 30, "a status")
+        status = wait_until(lambda: cluster.status(leader), "a status")
         check_equal((status["cluster_version"], status["format"]), (3, 3), "the versions")
         for guess in range(1, status["last"] + 1):
             check_equal(put_once(cluster.addresses[leader], guess, 1, "x").status, 409, f"a put as client {guess}")

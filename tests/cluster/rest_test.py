@@ -6,10 +6,8 @@ import http.client
 import json
 import os
 import socket
-import time
 
-from harness import (ANSWER_SECONDS_MAX, Cluster, ask, check, check_equal, get, main, put, run,
-                     wait_for)
+from harness import PATIENCE, PATIENCE_MS, Cluster, ask, check, check_equal, get, main, put, run, wait_until
 
 # As JSON text, because Python's numbers would lose digits.
 VALUES = [
@@ -98,9 +96,9 @@ def an_absent_key_and_an_election_differ(programs):
                     "GET of an absent key")
         for node in [n for n in range(5) if n != leader][:3]:
             cluster.kill(node)
-        wait_for(lambda: not any((cluster.status(n) or {"role": "leader"})["role"] == "leader"
-                                 for n in cluster.up()), 10, "the leader steps down")
-        wait_for(lambda: not get(cluster.addresses[leader], "k").message, 10, "no leader is known")
+        wait_until(lambda: not any((cluster.status(n) or {"role": "leader"})["role"] == "leader"
+                                   for n in cluster.up()), "the leader steps down")
+        wait_until(lambda: not get(cluster.addresses[leader], "k").message, "no leader is known")
         for reply in (get(cluster.addresses[leader], "nobody"),
                       put(cluster.addresses[leader], "nobody", 1)):
             check_equal((reply.status, reply.json, reply.outcome), (200, {"code": "fail"}, "rejected"),
@@ -125,30 +123,19 @@ def a_follower_names_the_leader_by_its_line(programs):
             check_equal(reply.outcome, "rejected", f"the outcome of a PUT at follower {node}")
 
 
-def a_leader_cut_off_from_its_majority_fails_in_time(programs):
+def a_leader_cut_off_from_its_majority_answers_with_a_failure(programs):
     with Cluster(programs) as cluster:
-        cluster.start_all()
-        took = {"GET": [], "PUT": []}
-        for count in range(3):
-            cluster.wait_settled()
-            leader = cluster.put_done("k", f"before {count}")
-            at = cluster.addresses[leader]
-            others = [n for n in range(5) if n != leader][:3]
-            for node in others:
-                cluster.pause(node)
-            for attempt in range(4):
-                for name, method in (("GET", lambda: get(at, "k")), ("PUT", lambda: put(at, "k", "during"))):
-                    start = time.monotonic()
-                    reply = method()
-                    if attempt == 0:  # it waits for the server's timeout; later the leader has stepped down
-                        took[name].append(time.monotonic() - start)
-                    check_equal((reply.status, reply.code), (200, "fail"), "cut off")
-                    check(reply.outcome in ("rejected", "unknown"), f"the outcome is reported: {reply}")
-            for node in others:
-                cluster.resume(node)
-        for name, seconds in took.items():
-            # The fastest counts, because the machine may delay the others.
-            check(min(seconds) < ANSWER_SECONDS_MAX and max(seconds) < 3, f"{name} took {seconds} s")
+        cluster.start_all("--request-timeout", "400")
+        cluster.put_until_done("k", "before")
+        leader = cluster.wait_settled()
+        at = cluster.addresses[leader]
+        for node in [n for n in range(5) if n != leader][:3]:
+            cluster.pause(node)
+        as_leader = [get(at, "k"), put(at, "k", "during")]
+        wait_until(lambda: cluster.status(leader)["role"] != "leader", "the leader steps down")
+        for reply in as_leader + [get(at, "k"), put(at, "k", "after")]:
+            check_equal((reply.status, reply.code), (200, "fail"), "cut off")
+            check(reply.outcome in ("rejected", "unknown"), f"the outcome is reported: {reply}")
 
 
 def bad_input_is_refused_and_changes_nothing(programs):
@@ -191,7 +178,7 @@ def a_body_over_the_limit_is_refused_by_its_head(programs):
     with Cluster(programs) as cluster:
         at = cluster.addresses[cluster.start_all()]
         host, port = at.removeprefix("http://").split(":")
-        with socket.create_connection((host, int(port)), timeout=5) as connection:
+        with socket.create_connection((host, int(port)), timeout=PATIENCE) as connection:
             connection.sendall(b"PUT /request HTTP/1.1\r\nHost: x\r\nContent-Length: 1048577\r\n\r\n")
             answer = connection.recv(4096)
         check(answer.startswith(b"HTTP/1.1 413"), f"413 before the body: {answer[:80]}")
@@ -201,7 +188,7 @@ def a_kept_connection_serves_many_requests(programs):
     with Cluster(programs, nodes=1) as cluster:
         at = cluster.addresses[cluster.start_all()]
         host, port = at.removeprefix("http://").split(":")
-        connection = http.client.HTTPConnection(host, int(port), timeout=5)
+        connection = http.client.HTTPConnection(host, int(port), timeout=PATIENCE)
         connection.connect()
         first = connection.sock
         for count in range(200):
@@ -221,21 +208,16 @@ def an_overloaded_node_says_so_at_once(programs):
         host, port = at.removeprefix("http://").split(":")
         cluster.start(0, "--max-connections", "8")
         cluster.wait_leader()
-        wait_for(lambda: cluster.status(0)["connections"] == 1, 3, "only the one that asks")
+        wait_until(lambda: cluster.status(0)["connections"] == 1, "only the one that asks")
         for _ in range(8):
-            idle.enter_context(socket.create_connection((host, int(port)), timeout=5))
+            idle.enter_context(socket.create_connection((host, int(port)), timeout=PATIENCE))
         for method in (lambda: get(at, "k"), lambda: put(at, "k", 1)):
-            took = []
-            for _ in range(5):
-                start = time.monotonic()
-                reply = wait_for(lambda asked=method: overload_of(asked), 10, "a 503")
-                took.append(time.monotonic() - start)
-            check(min(took) < ANSWER_SECONDS_MAX, f"at once: {took}")
+            reply = wait_until(lambda asked=method: overload_of(asked), "a 503 while the others stay connected")
             check_equal((reply.code, reply.outcome), ("fail", "rejected"), "overloaded")
             check(int(reply.headers["Retry-After"]) >= 0, "Retry-After")
             check(reply.json["error"], "the error says what")
         idle.close()
-        wait_for(lambda: (cluster.status(0) or {}).get("connections") == 1, 3, "they are gone")
+        wait_until(lambda: (cluster.status(0) or {}).get("connections") == 1, "they are gone")
         check_equal(get(at, "k").json, {"code": "fail"}, "the PUT that was refused has no effect")
 
 
@@ -244,24 +226,26 @@ def requests_beyond_the_bound_are_refused_at_once(programs):
     with Cluster(programs, nodes=3) as cluster:
         for node in range(3):
             # Long timeouts: without followers, the leader must not step down while its requests wait.
-            cluster.start(node, "--max-requests", "4", "--election-timeout-min", "3000", "--election-timeout-max", "3500")
-        leader = cluster.wait_leader(20)
+            cluster.start(node, "--max-requests", "4", "--request-timeout", PATIENCE_MS,
+                          "--election-timeout-min", "3000", "--election-timeout-max", "3500")
+        leader = cluster.put_done("k", 0)
         at = cluster.addresses[leader]
         others = [node for node in range(3) if node != leader]
         for node in others:
             cluster.pause(node)
         with concurrent.futures.ThreadPoolExecutor(10) as pool:
             asked = [pool.submit(put, at, f"k{number}", number) for number in range(10)]
+            wait_until(lambda: sum(request.done() for request in asked) >= 6, "refusals while the others wait")
             check_equal(ask(at, "GET", "/status").status, 200, "an operator is served")
+            for node in others:
+                cluster.resume(node)
             replies = [request.result() for request in asked]
-        waited = [reply for reply in replies if reply.outcome == "unknown"]
+        waited = [reply for reply in replies if reply.code == "success" or reply.outcome == "unknown"]
         refused = [reply for reply in replies if reply.status == 503]
         check_equal((len(waited), len(refused)), (4, 6), f"as many as may wait, and the rest: {replies}")
         for reply in refused:
             check_equal((reply.code, reply.outcome), ("fail", "rejected"), "overloaded")
             check(int(reply.headers["Retry-After"]) >= 0, "Retry-After")
-        for node in others:
-            cluster.resume(node)
         cluster.put_until_done("k", 1)
 
 
@@ -308,7 +292,7 @@ main([
     type_is_optional_and_the_method_rules,
     an_absent_key_and_an_election_differ,
     a_follower_names_the_leader_by_its_line,
-    a_leader_cut_off_from_its_majority_fails_in_time,
+    a_leader_cut_off_from_its_majority_answers_with_a_failure,
     bad_input_is_refused_and_changes_nothing,
     other_methods_paths_and_sizes_are_refused,
     a_body_over_the_limit_is_refused_by_its_head,
@@ -316,4 +300,4 @@ main([
     an_overloaded_node_says_so_at_once,
     requests_beyond_the_bound_are_refused_at_once,
     a_wrong_ip_list_is_named_by_file_and_line,
-])
+], calm=True)

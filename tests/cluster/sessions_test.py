@@ -6,19 +6,19 @@ import json
 import threading
 import time
 
-from harness import Cluster, ask, check, check_equal, get, main, put, wait_for
+from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, put, wait_until
 
 SESSIONS_MAX = 4096
 NUMBERS_MAX = 64
 
 
-def put_once(address, key, value, idempotency_key, timeout=5.0):
+def put_once(address, key, value, idempotency_key):
     body = {"type": "put", "payload": {"key": key, "value": value}}
     headers = {"Content-Type": "application/json", "Idempotency-Key": idempotency_key}
-    return ask(address, "PUT", "/request", body, headers=headers, timeout=timeout)
+    return ask(address, "PUT", "/request", body, headers=headers)
 
 
-def by_leader(cluster, what, send, seconds=15.0):
+def by_leader(cluster, what, send):
     """Calls `send(address)` at all nodes that are up until one replies with success or 409, and returns this reply.
     Only for requests that may be repeated."""
     def tried():
@@ -28,22 +28,22 @@ def by_leader(cluster, what, send, seconds=15.0):
                 if reply.code == "success" or reply.status == 409:
                     return reply
         return None
-    return wait_for(tried, seconds, what)
+    return wait_until(tried, what)
 
 
 def register(cluster):
-    reply = by_leader(cluster, "a session", lambda at: ask(at, "POST", "/session", timeout=1.5))
+    reply = by_leader(cluster, "a session", lambda at: ask(at, "POST", "/session"))
     check_equal(list(reply.json["payload"]), ["client"], f"a registration: {reply}")
     return reply.json["payload"]["client"]
 
 
 def put_retried(cluster, key, value, idempotency_key):
     return by_leader(cluster, f"PUT {idempotency_key}",
-                     lambda at: put_once(at, key, value, idempotency_key, timeout=1.5))
+                     lambda at: put_once(at, key, value, idempotency_key))
 
 
 def value_of(cluster, key):
-    return cluster.get_until_answered(key, seconds=15).json["payload"]["value"]
+    return cluster.get_until_answered(key).json["payload"]["value"]
 
 
 def a_retried_put_is_applied_once_across_leader_death_and_full_restart(programs):
@@ -75,8 +75,9 @@ def a_retried_put_is_applied_once_across_leader_death_and_full_restart(programs)
 
 
 def a_put_of_unknown_outcome_is_settled_by_its_retry(programs):
+    impatient = ("--request-timeout", "800")
     with Cluster(programs) as cluster:
-        cluster.start_all()
+        cluster.start_all(*impatient)
         client = register(cluster)
         for number in range(1, 4):
             leader = cluster.wait_settled()
@@ -89,8 +90,8 @@ def a_put_of_unknown_outcome_is_settled_by_its_retry(programs):
             for node in followers:
                 cluster.resume(node)
             check_equal(put_retried(cluster, "k", number, f"{client}/{number}").code, "success", "its retry")
-            cluster.put_done("k", "another's")
-            cluster.start(leader)
+            cluster.put_until_done("k", "another's")
+            cluster.start(leader, *impatient)
             cluster.wait_settled()
             again = put_retried(cluster, "k", number, f"{client}/{number}")
             check_equal(again.code, "success", "a late retry")
@@ -107,7 +108,7 @@ def tries_at_all_nodes_at_once_are_one_put(programs):
         def try_again_and_again(number, address):
             while not stop.is_set():
                 with contextlib.suppress(OSError, http.client.HTTPException):
-                    reply = put_once(address, f"k{number}", f"first {number}", f"{client}/{number}", timeout=1.5)
+                    reply = put_once(address, f"k{number}", f"first {number}", f"{client}/{number}")
                     if reply.code == "success" or reply.status == 409:
                         told.append(reply)
                 time.sleep(0.01)
@@ -118,16 +119,17 @@ def tries_at_all_nodes_at_once_are_one_put(programs):
             thread.start()
         try:
             for number in (1, 2):
-                wait_for(lambda key=f"k{number}": value_of(cluster, key).startswith("first"), 10, "the put")
+                wait_until(lambda key=f"k{number}": "first" in cluster.get_until_answered(key).body, "the put")
                 cluster.put_until_done(f"k{number}", "second")
             cluster.kill(leader)
-            cluster.put_until_done("k1", "third", seconds=15)
-            time.sleep(0.5)
+            cluster.put_until_done("k1", "third")
+            before = len(told)
+            wait_until(lambda: len(told) > before + 20, "more tries, at the new leader")
         finally:
             stop.set()
             for thread in threads:
                 thread.join()
-        check(len(told) > 20 and all(reply.body == '{"code":"success"}' for reply in told), f"{told[:5]}")
+        check(all(reply.body == '{"code":"success"}' for reply in told), f"{told[:5]}")
         check_equal((value_of(cluster, "k1"), value_of(cluster, "k2")), ("third", "second"), "the values")
 
 
@@ -196,7 +198,7 @@ def the_session_used_longest_ago_expires(programs):
         failed = []
 
         def register_many(count):
-            connection = http.client.HTTPConnection(host, int(port), timeout=10)
+            connection = http.client.HTTPConnection(host, int(port), timeout=PATIENCE)
             for _ in range(count):
                 connection.request("POST", "/session")
                 if json.loads(connection.getresponse().read())["code"] != "success":
@@ -226,4 +228,4 @@ main([
     bad_headers_are_refused_on_a_put_and_nothing_on_a_get,
     a_follower_names_the_leader_to_who_registers,
     the_session_used_longest_ago_expires,
-])
+], calm=True)

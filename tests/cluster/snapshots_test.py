@@ -2,9 +2,8 @@
 restart from snapshot and log, and a session survives both."""
 
 import os
-import time
 
-from harness import Cluster, ask, check, check_equal, get, main, wait_for
+from harness import Cluster, ask, check, check_equal, get, main, wait_until
 from load import Load
 
 # Segments of 1 MiB, so that a log of some thousand entries has several.
@@ -19,23 +18,19 @@ def start_all(cluster):
     return cluster.wait_settled()
 
 
-def fill(cluster, entries, seconds=30.0):
+def fill(cluster, entries):
     """Puts until the leader's log has grown by this number of entries."""
-    leader = cluster.wait_settled()
-    end = cluster.status(leader)["last"] + entries
-    done = time.monotonic() + seconds
-    while cluster.status(cluster.wait_leader())["last"] < end:
-        check(time.monotonic() < done, f"{entries} entries within {seconds} s")
-        load = Load(cluster, seconds=1, op="put", clients=32)
-        load.finish()
+    load = Load(cluster, seconds=1, op="put", clients=32)
+    load.advance(entries)
+    load.finish()
 
 
 def check_old_files_go(cluster, node):
     """Asks for a snapshot first. Until then a log may grow as large as the store, whose size depends on the speed of
     this machine."""
-    wait_for(lambda: ask(cluster.addresses[node], "POST", "/snapshot", b"").code == "success", 10, "a last snapshot")
-    wait_for(lambda: len(cluster.files(node, ".log")) <= SEGMENTS_MAX and len(cluster.files(node, ".snap")) == 1,
-             10, f"node {node} removes its old segments and snapshots")
+    wait_until(lambda: ask(cluster.addresses[node], "POST", "/snapshot", b"").code == "success", "a last snapshot")
+    wait_until(lambda: len(cluster.files(node, ".log")) <= SEGMENTS_MAX and len(cluster.files(node, ".snap")) == 1,
+               f"node {node} removes its old segments and snapshots")
 
 
 def a_follower_dead_past_the_logs_beginning_gets_a_snapshot_under_load(programs):
@@ -49,10 +44,10 @@ def a_follower_dead_past_the_logs_beginning_gets_a_snapshot_under_load(programs)
         check(cluster.status(leader)["base"] > last, "the leader's log begins after the dead follower's end")
         load = Load(cluster, seconds=6)
         cluster.start(dead, *OPTIONS)
-        view = wait_for(lambda: (view := cluster.status(dead)) and view["restored"] > 0 and view, 5, "a snapshot")
+        view = wait_until(lambda: (view := cluster.status(dead)) and view["restored"] > 0 and view, "a snapshot")
         check(view["base"] > last, f"its log begins again: {view}")
         load.finish()
-        wait_for(lambda: cluster.status(dead)["applied"] >= cluster.status(leader)["commit"], 5, "it catches up")
+        wait_until(lambda: cluster.status(dead)["applied"] >= cluster.status(leader)["commit"], "it catches up")
         for node in range(5):
             check_old_files_go(cluster, node)
         load.read_every_key()
@@ -108,4 +103,4 @@ def a_put_retried_after_snapshot_and_restart_of_all_is_applied_once(programs):
 if __name__ == "__main__":
     main([a_follower_dead_past_the_logs_beginning_gets_a_snapshot_under_load,
           all_come_back_from_snapshot_and_log_after_kill_9,
-          a_put_retried_after_snapshot_and_restart_of_all_is_applied_once])
+          a_put_retried_after_snapshot_and_restart_of_all_is_applied_once], calm=True)

@@ -13,24 +13,23 @@ import re
 import shutil
 import socket
 import ssl
-import time
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 from certificates import Authority, SecureCluster, must
 from etcd_client import ALL, Client
-from harness import CALM, ask, check, check_equal, get, main, put, run, wait_for
+from harness import ETCDCTL, PATIENCE, ask, check, check_equal, get, main, put, run, wait_until
 
 BOTH = "serverAuth,clientAuth"
 
 
 @contextlib.contextmanager
 def secure(programs, nodes, *options, **more):
-    with SecureCluster(programs, nodes, options=CALM, **more) as cluster:
+    with SecureCluster(programs, nodes, **more) as cluster:
         for node in range(nodes):
             cluster.start(node, *options)
-        yield cluster, cluster.wait_settled(20)
+        yield cluster, cluster.wait_settled()
 
 
 def place_of(address):
@@ -38,11 +37,11 @@ def place_of(address):
 
 
 def connect(address, context):
-    return context.wrap_socket(socket.create_connection(place_of(address), 20), server_hostname="127.0.0.1")
+    return context.wrap_socket(socket.create_connection(place_of(address), PATIENCE), server_hostname="127.0.0.1")
 
 
 def etcdctl(cluster, node, *words):
-    return must(["etcdctl", "--endpoints", cluster.addresses[node], *cluster.client, *words],
+    return must([*ETCDCTL, "--endpoints", cluster.addresses[node], *cluster.client, *words],
                 env={**os.environ, "ETCDCTL_API": "3"})
 
 
@@ -64,7 +63,7 @@ def every_client_is_served_on_one_port_also_after_the_leader_dies(programs):
         for version in (["--tlsv1.3"], ["--tls-max", "1.2"]):  # curl offers HTTP/2, which is only for gRPC
             check("etcdserver" in must(["curl", "-sS", *version, *cluster.client, at + "/version"]), "curl")
         client = Client(cluster, other)
-        changes = client.watch.Watch(iter([pb.WatchRequest(create_request={"start_revision": 1, **ALL})]), timeout=30)
+        changes = client.watch.Watch(iter([pb.WatchRequest(create_request={"start_revision": 1, **ALL})]), timeout=PATIENCE)
         cluster.kill(leader)
         client.put(b"city", b"Paxos")
         seen = (event.kv.value for reply in changes for event in reply.events)
@@ -83,16 +82,17 @@ def long_values_reach_slow_readers_and_a_node_that_was_down(programs):
         for number, value in enumerate(values):
             client.put(b"%d" % number, value)
         cluster.start(late)
-        wait_for(lambda: (cluster.status(late) or {}).get("revision") == 11, 30, "the node catches up")
+        wait_until(lambda: (cluster.status(late) or {}).get("revision") == 11, "the node catches up")
         check([each.value for each in Client(cluster, late).range(**ALL).kvs] == values, "the values differ")
 
         with connect(cluster.addresses[leader], cluster.authority.context(cluster.authority.pair("client"))) as slow:
             for number in range(10):
                 body = b'{"payload":{"key":"%d"}}' % number
                 slow.sendall(b"GET /request HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+            for number in range(10):  # meanwhile, the socket of the slow reader fills
+                check_equal(get(cluster.addresses[leader], str(number)).code, "success", "a fast reader")
             stream = slow.makefile("rb")
             for value in values:
-                time.sleep(0.05)  # the socket fills
                 stream.readline()
                 body = stream.read(int(http.client.parse_headers(stream)["Content-Length"]))
                 check(json.loads(body)["payload"]["value"].encode() == value, "a value differs")
@@ -148,7 +148,7 @@ def a_node_says_nothing_to_an_impostor_at_a_members_address(programs):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(*pair)
         with socket.create_server(place_of(cluster.addresses[1])) as listener:
-            listener.settimeout(20)
+            listener.settimeout(PATIENCE)
             with contextlib.suppress(ssl.SSLError, ConnectionError), \
                     context.wrap_socket(listener.accept()[0], server_side=True) as called:
                 return called.recv(9)
@@ -158,12 +158,12 @@ def a_node_says_nothing_to_an_impostor_at_a_members_address(programs):
         cluster.start(0)
         for name, pair in impostors(cluster).items():
             check_equal(heard_by(pair), b"", name)
-        wait_for(lambda: "has a certificate that is not accepted here" in cluster.log(0), 5, "the log says why")
-        wait_for(lambda: heard_by(cluster.authority.pair("node")) == b"GET /peer", 20, "a node hears the request")
+        wait_until(lambda: "has a certificate that is not accepted here" in cluster.log(0), "the log says why")
+        wait_until(lambda: heard_by(cluster.authority.pair("node")) == b"GET /peer", "a node hears the request")
         cluster.kill(0)
         cluster.start(2, join=cluster.addresses[1:])
         check_equal(heard_by(cluster.authority.pair("server")), b"", "another server, from a node that joins")
-        wait_for(lambda: heard_by(cluster.authority.pair("node")) == b"GET /memb", 20, "a node hears the request")
+        wait_until(lambda: heard_by(cluster.authority.pair("node")) == b"GET /memb", "a node hears the request")
 
 
 def a_node_does_not_start_with_a_certificate_that_the_others_would_refuse(programs):
@@ -197,7 +197,7 @@ def certificates_and_the_authority_change_without_a_restart(programs):
         pathlib.Path(old.file).write_text(pathlib.Path(old.file).read_text() + pathlib.Path(new.file).read_text())
         shutil.copy(new.pair("node")[0], old.pair("node")[0])
         check_equal(shown(), second, "the certificate while its key is missing")
-        wait_for(lambda: "keeps its old certificates" in cluster.log(leader), 5, "the log says so")
+        wait_until(lambda: "keeps its old certificates" in cluster.log(leader), "the log says so")
         shutil.copy(new.pair("node")[1], old.pair("node")[1])
         shutil.copy(new.file, old.file)
         check_says(run([programs.vesperctl, *new.options(old.pair("client")), cluster.addresses[leader], "key",
@@ -206,7 +206,7 @@ def certificates_and_the_authority_change_without_a_restart(programs):
         other = cluster.follower_of(leader)
         cluster.kill(other)
         cluster.start(other)
-        cluster.wait_settled(20)
+        cluster.wait_settled()
         cluster.put_done("key", "value")
 
 
@@ -214,8 +214,8 @@ def add_voter(cluster, address):
     cluster.addresses.append(address)
     node = len(cluster.addresses) - 1
     cluster.start(node)
-    wait_for(lambda: [each["standing"] for each in ask(cluster.addresses[0], "GET", "/members").json["members"]]
-             == ["voter"] * (node + 1), 30, "the new member votes")
+    wait_until(lambda: [each["standing"] for each in ask(cluster.addresses[0], "GET", "/members").json["members"]]
+               == ["voter"] * (node + 1), "the new member votes")
     cluster.voters.add(node)
 
 
@@ -230,10 +230,10 @@ def a_cluster_gets_tls_by_one_stop_and_then_grows(programs):
             cluster.terminate(node)
         cluster.use_scheme("https")
         cluster.start(2, join=cluster.addresses[:1])  # first, so that it needs its stored list
-        wait_for(lambda: cluster.status(2), 20, "it starts alone")
+        wait_until(lambda: cluster.status(2), "it starts alone")
         for node in range(2):
             cluster.start(node)
-        leader = cluster.wait_settled(20)
+        leader = cluster.wait_settled()
         check_equal(cluster.get_until_answered("key").json["payload"]["value"], "value", "the value")
         listed = ask(cluster.addresses[leader], "GET", "/members").json["members"]
         check_equal([each["address"] for each in listed], cluster.addresses, "the members")
@@ -251,7 +251,7 @@ def handshakes_that_never_end_keep_nobody_out_and_are_closed(programs):
             cluster.authority.context(None).wrap_bio(ssl.MemoryBIO(), output, server_hostname="x").do_handshake()
         hello, stalled = output.read(), []
         for number in range(200):
-            stalled.append(held.enter_context(socket.create_connection(place_of(cluster.addresses[0]), 30)))
+            stalled.append(held.enter_context(socket.create_connection(place_of(cluster.addresses[0]), PATIENCE)))
             stalled[-1].sendall([hello, hello[:number], b"\x16" + hashlib.sha512(b"%d" % number).digest()][number % 3])
         cluster.put_done("key", "value")
         for connection in stalled:
@@ -351,4 +351,4 @@ main([every_client_is_served_on_one_port_also_after_the_leader_dies,
       a_client_cannot_make_tls_costly,
       import_speaks_tls_to_both_clusters,
       only_the_owner_can_read_keys_data_recordings_and_backups,
-      certs_overwrites_no_key_and_says_what_is_wrong])
+      certs_overwrites_no_key_and_says_what_is_wrong], calm=True)

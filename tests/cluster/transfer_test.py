@@ -1,25 +1,21 @@
-"""Leadership transfers under load: by vesperctl move-leader, and by SIGTERM to the leader. The gap in service must be
-shorter than an election timeout."""
+"""Leadership transfers under load: by vesperctl move-leader, and by SIGTERM to the leader. No election timeout may
+pass. scenarios/transfer_under_load.toml and transfer_to_crashed.toml bound the gap in service."""
 
 import threading
 import time
 
-from harness import CALM, Cluster, ask, check, check_equal, main, median, put, run, wait_for
-
-# The shortest election timeout is 300 ms: a transfer that costs one shows in the median.
-GAP_SECONDS = 0.25
-GAP_SECONDS_MAX = 2.0  # for one gap, because the machine may be slow for a moment
+from harness import Cluster, ask, check, check_equal, main, put, run, wait_until
 
 
 class Writer:
-    """Puts one key after another at the leader, repeats a put that was `rejected`, and notes when each succeeded."""
+    """Puts one key after another at the leader, repeats a put that was `rejected`, and notes which succeeded."""
 
     def __init__(self, cluster):
         self.cluster = cluster
         self.done = []
         self.unknown = 0
         self.is_over = threading.Event()
-        self.thread = threading.Thread(target=self.run)
+        self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
 
     def run(self):
@@ -38,7 +34,7 @@ class Writer:
                 number += 1
                 continue
             if reply.code == "success":
-                self.done.append((time.monotonic(), number))
+                self.done.append(number)
             elif reply.message:
                 at = reply.message
                 continue
@@ -49,52 +45,41 @@ class Writer:
                 self.unknown += 1
             number += 1
 
-    def gap_around(self, begin, end):
-        """The longest time between two successful puts, from just before `begin` to just after `end`."""
-        times = [at for at, _ in self.done if begin - 0.5 <= at <= end + 0.5]
-        check(len(times) > 2, "there was load")
-        return max(later - earlier for earlier, later in zip(times, times[1:]))
+    def advance(self):
+        before = len(self.done)
+        wait_until(lambda: len(self.done) > before + 20, "more puts succeed")
 
     def finish(self):
         self.is_over.set()
         self.thread.join()
-        for _, number in self.done[:: max(1, len(self.done) // 200)]:
+        for number in self.done[:: max(1, len(self.done) // 200)]:
             reply = self.cluster.get_until_answered(f"key-{number}")
             check_equal(reply.json["payload"]["value"], number, f"the value of key-{number}")
         return len(self.done)
 
 
-def judge(gaps, what):
-    print(f"     {what}: gaps in service", ", ".join(f"{1000 * gap:.0f}" for gap in gaps), "ms")
-    check(median(gaps) < GAP_SECONDS, f"{what}: gaps of {gaps} s")
-    check(max(gaps) < GAP_SECONDS_MAX, f"{what}: gaps of {gaps} s")
-
-
 def move(cluster, at, *to):
-    return run([cluster.programs.vesperctl, "move-leader", cluster.addresses[at], *map(str, to)], timeout=20)
+    return run([cluster.programs.vesperctl, "move-leader", cluster.addresses[at], *map(str, to)])
 
 
 def move_leader_under_load(programs):
     with Cluster(programs) as cluster:
-        leader = cluster.start_all(*CALM)
+        leader = cluster.start_all()
         writer = Writer(cluster)
-        time.sleep(0.5)
-        gaps = []
+        writer.advance()
+        pre_votes = cluster.pre_votes()
         for turn in range(5):
             to = (leader + 1) % 5
-            begin = time.monotonic()
             # In turn: with a target, at a follower; without a target, at the leader.
             moved = move(cluster, (leader + 2) % 5, to) if turn % 2 == 0 else move(cluster, leader)
-            end = time.monotonic()
             check_equal(moved.returncode, 0, f"exit status: {moved.stdout}{moved.stderr}")
             new = cluster.wait_leader()
             check_equal(moved.stdout, f"leader: n{new} {cluster.addresses[new]}\n", "what it prints")
             check(new != leader and (turn % 2 == 1 or new == to), f"n{leader} handed over to n{new}")
             leader = new
-            time.sleep(0.6)
-            gaps.append(writer.gap_around(begin, end))
+            writer.advance()
         count = writer.finish()
-        judge(gaps, "move-leader under load")
+        check_equal(cluster.pre_votes(), pre_votes, "elections after a timeout")
         check_equal(writer.unknown, 0, "puts without a clear answer")
         print(f"     {count} puts, all of them there")
 
@@ -103,28 +88,28 @@ def sigterm_of_the_leader(programs):
     with Cluster(programs) as cluster:
         cluster.start_all()
         writer = Writer(cluster)
-        time.sleep(0.5)
-        gaps = []
+        writer.advance()
+        handed_over = 0
         for _ in range(5):
             leader = cluster.wait_leader()
-            begin = time.monotonic()
+            pre_votes = cluster.pre_votes()
             check_equal(cluster.terminate(leader), 0, "exit status")
-            end = time.monotonic()
-            check(end - begin < 1.5, f"ended within {end - begin:.2f} s")
-            time.sleep(0.6)
-            gaps.append(writer.gap_around(begin, end))
+            writer.advance()
+            handed_over += cluster.pre_votes() == pre_votes
             check("leadership transfer to n" in cluster.log(leader), "the log reports the transfer")
             cluster.start(leader)
-            wait_for(lambda: cluster.status(leader) and cluster.status(leader)["leader"] is not None, 10,
-                     "the node is back")
+            wait_until(lambda: cluster.status(leader) and cluster.status(leader)["leader"] is not None,
+                       "the node is back")
         count = writer.finish()
-        judge(gaps, "SIGTERM of the leader")
+        # A node that must end gives up a transfer that a busy machine delays.
+        check(handed_over >= 3, f"only {handed_over} of 5 leaders handed over before an election timeout")
         print(f"     {count} puts, all of them there; {writer.unknown} without a clear answer")
 
 
 def what_cannot_be_done_is_refused(programs):
     with Cluster(programs, nodes=3) as cluster:
-        leader = cluster.start_all()
+        cluster.start_all()
+        leader = cluster.wait_settled()
         follower = cluster.follower_of(leader)
         at = cluster.addresses[leader]
 
@@ -143,12 +128,9 @@ def what_cannot_be_done_is_refused(programs):
         # The target is down: the transfer ends after its time limit, and the old leader keeps its term.
         cluster.kill(follower)
         term = cluster.status(leader)["term"]
-        begin = time.monotonic()
         moved = move(cluster, leader, follower)
-        took = time.monotonic() - begin
         check_equal(moved.returncode, 1, f"exit status: {moved.stderr}")
         check("does not know whether another node leads now" in moved.stderr, moved.stderr)
-        check(0.25 < took < 2, f"the bound of 300 ms took {took:.2f} s")
         check_equal(put(at, "name", 1).code, "success", "a put afterwards")
         check_equal(cluster.status(leader)["term"], term, "the term")
 
@@ -156,13 +138,11 @@ def what_cannot_be_done_is_refused(programs):
         def steps_down():
             reply = ask(at, "POST", "/move-leader")
             return reply.status == 200 and reply.outcome == "rejected"
-        wait_for(steps_down, 10, "a leader without a majority steps down")
-        begin = time.monotonic()
-        moved = run([programs.vesperctl, "move-leader", at, "--timeout", "700"], timeout=20)
+        wait_until(steps_down, "a leader without a majority steps down")
+        moved = run([programs.vesperctl, "move-leader", at, "--timeout", "700"])
         check_equal(moved.returncode, 1, "exit status without a leader")
-        check(time.monotonic() - begin < 2, "it ends after its timeout")
         cluster.kill(leader)
-        moved = run([programs.vesperctl, "move-leader", at, "--timeout", "300"], timeout=20)
+        moved = run([programs.vesperctl, "move-leader", at, "--timeout", "300"])
         check_equal(moved.returncode, 3, "exit status without a node")
 
 
@@ -170,4 +150,4 @@ main([
     move_leader_under_load,
     sigterm_of_the_leader,
     what_cannot_be_done_is_refused,
-])
+], calm=True)

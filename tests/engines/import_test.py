@@ -10,7 +10,6 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("cluster", "compare")]
 
@@ -19,7 +18,9 @@ from etcd3.etcdrpc import rpc_pb2 as pb  # noqa: E402
 
 import nodes  # noqa: E402
 from etcd_client import ALL, Client, error_of, started  # noqa: E402
-from harness import check, check_equal, main, run, wait_for  # noqa: E402
+from harness import PATIENCE, check, check_equal, main, run, wait_until  # noqa: E402
+
+TRY_SECONDS = 2  # then a writer gives up a write that a dead leader has lost
 
 
 def change_of(record, is_deleted=False):
@@ -32,7 +33,7 @@ def contents(client, **more):
 
 def changes_since(client, revision):
     last, changes = client.range(b"k").header.revision, []
-    watch = client.watch.Watch(iter([pb.WatchRequest(create_request={"start_revision": revision, **ALL})]), timeout=30)
+    watch = client.watch.Watch(iter([pb.WatchRequest(create_request={"start_revision": revision, **ALL})]), timeout=PATIENCE)
     for reply in watch:  # a reply has all events of its revisions
         changes += [change_of(each.kv, each.type == each.DELETE) for each in reply.events if each.kv.key != b"vesper-import"]
         if reply.events and reply.events[-1].kv.mod_revision == last:
@@ -44,9 +45,9 @@ def write_until(client, stop):
         key = b"%04d" % random.randrange(4000)
         with contextlib.suppress(grpc.RpcError):
             if random.random() < 0.1:
-                client.kv.DeleteRange(pb.DeleteRangeRequest(key=key, range_end=b"%04d" % (int(key) + 3)), timeout=2)
+                client.kv.DeleteRange(pb.DeleteRangeRequest(key=key, range_end=b"%04d" % (int(key) + 3)), timeout=TRY_SECONDS)
             else:
-                client.kv.Put(pb.PutRequest(key=key, value=random.randbytes(50)), timeout=2)
+                client.kv.Put(pb.PutRequest(key=key, value=random.randbytes(50)), timeout=TRY_SECONDS)
 
 
 def every_change_arrives_once_and_in_order_although_members_of_both_clusters_fail(programs):
@@ -64,18 +65,19 @@ def every_change_arrives_once_and_in_order_although_members_of_both_clusters_fai
                                     stdout=subprocess.PIPE, text=True)
             copied = int(re.fullmatch(r"copying the \d+ keys of revision (\d+)\n", process.stdout.readline())[1])
             for strike in (cluster.pause, etcd.kill):
-                time.sleep(0.5)
+                goal = cluster.status(1)["commit"] + 5
+                wait_until(lambda: cluster.status(1)["commit"] >= goal, "the import writes")
                 strike(0)
-            wait_for(etcd.leader_now, 20, "a leader of etcd")
-            old.lease.LeaseRevoke(pb.LeaseRevokeRequest(ID=2), timeout=20)
-            old.kv.DeleteRange(pb.DeleteRangeRequest(key=b"1", range_end=b"2"), timeout=20)
+            wait_until(etcd.leader_now, "a leader of etcd")
+            old.lease.LeaseRevoke(pb.LeaseRevokeRequest(ID=2), timeout=PATIENCE)
+            old.kv.DeleteRange(pb.DeleteRangeRequest(key=b"1", range_end=b"2"), timeout=PATIENCE)
             check(any(line.startswith("caught up") for line in process.stdout), "it catches up")
         finally:
             stop.set()
         for each in writers:
             each.result()
         process.send_signal(signal.SIGINT)
-        check(process.communicate(timeout=60)[0].splitlines()[-1].startswith("switch now"), "it says when to switch")
+        check(process.communicate(timeout=PATIENCE)[0].splitlines()[-1].startswith("switch now"), "it says when to switch")
 
         new = Client(cluster, 1)
         check(contents(new) == contents(old), "the keys differ")
