@@ -90,6 +90,11 @@ std::string text_in(const rapidjson::Value& object, const char* name, const char
   return field_in(object, name).IsString() ? object[name].GetString() : usual;
 }
 
+// The error of a stream is an object.
+std::string error_in(const rapidjson::Value& reply, const char* usual) {
+  return text_in(field_in(reply, "error"), "message", text_in(reply, "error", usual).c_str());
+}
+
 std::span<const rapidjson::Value> list_in(const rapidjson::Value& object, const char* name) {
   if (!field_in(object, name).IsArray()) return {};
   return {object[name].Begin(), object[name].Size()};
@@ -133,7 +138,7 @@ int ask_store(const StoreCommand& options, const std::string& method, const std:
       (field_in(parsed, "header").IsObject() || field_in(parsed, "result").IsObject()))
     return kSuccess;
   const bool is_unknown = reply.status == 503 && reply.outcome != "rejected";
-  fail(text_in(parsed, "error", "the reply is not that of a node") + (is_unknown ? doubt : ""));
+  fail(error_in(parsed, "the reply is not that of a node") + (is_unknown ? doubt : ""));
   return is_unknown ? kUnreachable : kFail;
 }
 
@@ -158,7 +163,7 @@ struct WatchPrinter {
     rapidjson::Document parsed;
     parsed.Parse<rapidjson::kParseIterativeFlag>(line.data(), line.size());
     const rapidjson::Value& result = field_in(parsed, "result");
-    error = text_in(parsed, "error", error.c_str());
+    error = error_in(parsed, error.c_str());
     if (!result.IsObject()) return;
     is_heard = true;
     if (field_in(result, "canceled").IsTrue()) {

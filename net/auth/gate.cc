@@ -1,12 +1,14 @@
 #include "net/auth/gate.h"
 
+#include <algorithm>
+
 #include "net/api/etcd/errors.h"
 
 namespace vesper::net::auth {
 
 namespace {
 
-// Of tokens, and of logins. Full: all are forgotten, and proved again when they come.
+// Of tokens, and of logins. Those that are forgotten are proved again when they come.
 constexpr std::size_t kRemembered = 16 * 1024;
 // About as many as scrypt allows. One wrong request counts up to four times.
 constexpr int kMissesASecond = 16;
@@ -34,26 +36,74 @@ std::optional<kv::Failure> Gate::refusal(kv::Caller caller, Need need) const {
   return kv::Failure::kDenied;
 }
 
+// --- Tokens ---
+
+// In steps, so that many logins give few different tokens.
+std::uint64_t Gate::new_expiry() const {
+  const auto time = static_cast<std::uint64_t>(token_time_.count());
+  const std::uint64_t step = time / 100 + 1;
+  return (seconds_since_1970() + time) / step * step + step;
+}
+
+// Nullptr: it has expired.
+const Gate::KnownToken* Gate::use(KnownToken& token) const {
+  if (token.expires <= seconds_since_1970()) return nullptr;
+  token.expires = std::max(token.expires, new_expiry());
+  return &token;
+}
+
+// Nullptr: it has expired, or is not genuine.
+const Gate::KnownToken* Gate::use(const Token& token) {
+  std::string text = token.text();
+  if (const auto known = tokens_.find(text); known != tokens_.end()) return use(known->second);
+  const std::string_view verifier = verifier_of(token.user);
+  if (token.expires <= seconds_since_1970() || !token.is_proved_by(verifier)) return nullptr;
+  if (tokens_.size() >= kRemembered) forget_unused_tokens();
+  return use(tokens_[std::move(text)] = {{token.user, kv::password_id(verifier)}, token.expires});
+}
+
+// The quarter that was unused for the longest time. They fall back to the time of their login.
+void Gate::forget_unused_tokens() {
+  std::vector<decltype(tokens_)::iterator> all;
+  all.reserve(tokens_.size());
+  for (auto each = tokens_.begin(); each != tokens_.end(); ++each) all.push_back(each);
+  const auto kept = all.begin() + std::ssize(all) / 4;
+  std::nth_element(all.begin(), kept, all.end(),
+                   [](auto a, auto b) { return a->second.expires < b->second.expires; });
+  std::for_each(all.begin(), kept, [this](auto each) { tokens_.erase(each); });
+}
+
+bool Gate::keep_alive(const std::string& authorization) {
+  if (authorization.empty()) return true;
+  const auto said = parse_authorization(authorization);
+  const auto* token = std::get_if<Token>(&said);
+  return token == nullptr || use(*token) != nullptr;
+}
+
+std::string Gate::for_other_member(const std::string& authorization) const {
+  const auto said = parse_authorization(authorization);
+  const auto* token = std::get_if<Token>(&said);
+  if (token == nullptr || !token->is_proved_by(verifier_of(token->user))) return authorization;
+  return token->until(new_expiry(), verifier_of(token->user)).text();
+}
+
 // --- Without waiting ---
 
 std::optional<kv::KeptCaller> Gate::identify(const Credentials& credentials) {
   const std::string& header = credentials.authorization;
   if (header.empty()) return kv::KeptCaller{credentials.certificate};
-  auto known = tokens_.find(header);
-  if (known == tokens_.end()) {
-    const auto said = parse_authorization(header);
-    if (const auto* given = std::get_if<Password>(&said)) {
-      const Login* const login = known_login(*given, credentials.client);
-      if (login != nullptr) return kv::KeptCaller{given->user, kv::password_id(login->verifier)};
-    }
-    const auto* token = std::get_if<Token>(&said);
-    if (token == nullptr || !token->is_proved_by(verifier_of(token->user))) return std::nullopt;
-    if (tokens_.size() >= kRemembered) tokens_.clear();
-    const kv::KeptCaller caller{token->user, kv::password_id(verifier_of(token->user))};
-    known = tokens_.emplace(header, KnownToken{caller, token->expires}).first;
+  const auto caller_of = [](const KnownToken* token) {
+    return token == nullptr ? std::nullopt : std::optional(token->caller);
+  };
+  if (const auto known = tokens_.find(header); known != tokens_.end())
+    return caller_of(use(known->second));
+  const auto said = parse_authorization(header);
+  if (const auto* given = std::get_if<Password>(&said)) {
+    const Login* const login = known_login(*given, credentials.client);
+    if (login != nullptr) return kv::KeptCaller{given->user, kv::password_id(login->verifier)};
   }
-  if (known->second.expires <= seconds_since_1970()) return std::nullopt;
-  return known->second.caller;
+  const auto* token = std::get_if<Token>(&said);
+  return token == nullptr ? std::nullopt : caller_of(use(*token));
 }
 
 // After a few wrong passwords, a client learns nothing here for the rest of the second. Or it could
@@ -123,11 +173,7 @@ void Gate::make_token(Password given, std::uint64_t client, Then<std::string> th
   const auto issue = [this, user = given.user, then](Or<Login> result) {
     const auto* login = std::get_if<Login>(&result);
     if (login == nullptr) return then(std::get<GrpcError>(result));
-    // In steps, so that many logins give few different tokens.
-    const auto time = static_cast<std::uint64_t>(token_time_.count());
-    const std::uint64_t step = time / 100 + 1;
-    const std::uint64_t expires = (seconds_since_1970() + time) / step * step + step;
-    then(Token::make(user, expires, login->key, login->verifier).text());
+    then(Token::make(user, new_expiry(), login->key, login->verifier).text());
   };
   when_current(Patience::kLong, [=, this](std::optional<GrpcError> error) {
     if (!error && !users().is_enabled()) error = etcd::not_enabled();

@@ -39,6 +39,13 @@ class Gate {
   void make_token(Password given, std::uint64_t client, Then<std::string> then);
   void make_verifier(std::string password, std::uint64_t client, Then<std::string> then);
 
+  // For a stream that was admitted with this header: counts as a use of its token. False: the token
+  // has expired.
+  bool keep_alive(const std::string& authorization);
+  // For a request that was admitted here and goes on to another member, which has not seen the uses
+  // that have kept its token valid.
+  std::string for_other_member(const std::string& authorization) const;
+
   // As in Asker. False: it is not the gate's request.
   bool answered(RequestId id, const node::Answer& answer);
   void after_turn();
@@ -53,19 +60,23 @@ class Gate {
   };
   struct KnownToken {
     kv::KeptCaller caller;
-    std::uint64_t expires = 0;
+    std::uint64_t expires = 0;  // each use moves it on
   };
 
   void when_current(Patience patience, WhenCurrent then);
   std::string_view verifier_of(std::string_view user) const;
   std::optional<kv::KeptCaller> identify(const Credentials& credentials);
+  std::uint64_t new_expiry() const;
+  const KnownToken* use(KnownToken& token) const;
+  const KnownToken* use(const Token& token);
+  void forget_unused_tokens();
   const Login* known_login(const Password& given, std::uint64_t client);
   void log_in(const Password& given, std::uint64_t client, Then<Login> then);
   void decide(const Credentials& credentials, Need need, Then<kv::KeptCaller> then);
 
   Runtime& runtime_;
   const std::chrono::seconds token_time_;
-  std::unordered_map<std::string, KnownToken> tokens_;  // that were proved; by header
+  std::unordered_map<std::string, KnownToken> tokens_;  // that were proved; by Token::text
   std::map<std::string, Login, std::less<>> logins_;    // the last good one of each user
   std::map<std::uint64_t, int> misses_;                 // wrong passwords in one second, by client
   std::uint64_t missed_at_ = 0;                         // that second

@@ -1,14 +1,9 @@
 #include "net/auth/hasher.h"
 
-#include <sys/resource.h>
-#include <unistd.h>
-
 #include <utility>
 
 namespace vesper::net::auth {
 
-// About a tenth of a busy core.
-constexpr int kHashingNiceness = 10;
 // A few seconds of work. Beyond it, only a client with none waiting may add one.
 constexpr std::size_t kWaitingPasswords = 64;
 constexpr std::size_t kWaitingPasswordsMax = 1024;
@@ -49,7 +44,6 @@ void Hasher::hand_over(Input input) {
 }
 
 void Hasher::work() {
-  ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kHashingNiceness);
   while (true) {
     std::unique_lock lock(mutex_);
     has_next_.wait(lock, [this] { return next_.has_value(); });

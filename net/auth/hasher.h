@@ -1,6 +1,6 @@
-// Runs slow_key beside the event loop, one password at a time and with a low priority. Clients take
-// turns, and all who wait for the same password share the work. Gate owns it; only the loop's
-// thread calls it.
+// Runs slow_key beside the event loop, one password at a time. Its thread has the normal priority,
+// because with a lower one logins time out on a busy host. Clients take turns, and all who wait for
+// the same password share the work. Gate owns it; only the loop's thread calls it.
 #pragma once
 
 #include <condition_variable>

@@ -105,6 +105,10 @@ bool Token::is_proved_by(std::string_view verifier) const {
   return !verifier.empty() && is_verified(masked(proof, *this, verifier), verifier);
 }
 
+Token Token::until(std::uint64_t time, std::string_view verifier) const {
+  return make(user, time, masked(proof, *this, verifier), verifier);
+}
+
 std::string Token::text() const {
   std::string text;
   append_base64(std::string(proof.data(), proof.size()) + claims_of(*this), text);

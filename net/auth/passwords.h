@@ -39,6 +39,8 @@ struct Token {
   static Token make(std::string user, std::uint64_t expires, const Key& key,
                     std::string_view verifier);
   bool is_proved_by(std::string_view verifier) const;
+  // The same with another time. Requires: is_proved_by(verifier).
+  Token until(std::uint64_t time, std::string_view verifier) const;
   std::string text() const;
 };
 struct Password {

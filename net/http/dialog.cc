@@ -7,14 +7,20 @@ namespace vesper::net {
 constexpr std::size_t kDialogPieceBytes = 16 * 1024;
 
 void Dialog::begin(Framing framing, HttpBudgets& budgets,
-                   std::shared_ptr<HttpClients::Client> client, std::function<void()> on_output) {
+                   std::shared_ptr<HttpClients::Client> client, std::function<void()> on_output,
+                   std::function<void()> on_long_lived) {
   framing_ = framing;
   budgets_ = &budgets;
   client_ = std::move(client);
   held_.emplace(budgets.dialogs, client_->dialogs);
   unsent_.emplace(budgets.replies, client_->replies);
   on_output_ = std::move(on_output);
-  if (!hold(0)) finish(too_many_requests());
+  on_long_lived_ = std::move(on_long_lived);
+  hold(0) ? on_begin() : finish(too_many_requests());
+}
+
+void Dialog::set_long_lived() {
+  if (on_long_lived_) std::exchange(on_long_lived_, {})();
 }
 
 std::shared_ptr<void> Dialog::charge(std::size_t requests, std::size_t bytes) {

@@ -19,7 +19,7 @@ class Dialog {
 
   // Call it first. `on_output`: there is something to write, or the dialog is over.
   void begin(Framing framing, HttpBudgets& budgets, std::shared_ptr<HttpClients::Client> client,
-             std::function<void()> on_output);
+             std::function<void()> on_output, std::function<void()> on_long_lived = {});
   virtual void on_request(std::string_view message) = 0;
   virtual void on_requests_end() = 0;
   bool has_output() const { return !queue_.empty(); }
@@ -35,6 +35,10 @@ class Dialog {
   virtual std::string error_as_message() const = 0;
 
  protected:
+  // Called before any request.
+  virtual void on_begin() = 0;
+  // From now on it waits for its client or for other clients, and not only for the node.
+  void set_long_lived();
   // As in GrpcCall.
   void set_effect(Effect effect) { effect_ = effect; }
   // These do nothing after finish. If the client's share of replies is used up, the dialog fails.
@@ -71,6 +75,7 @@ class Dialog {
   std::optional<Budget::Share> unsent_;
   std::size_t unsent_bytes_ = 0;
   std::function<void()> on_output_;
+  std::function<void()> on_long_lived_;
   std::deque<Piece> queue_;
   Effect effect_ = Effect::kNone;
   bool has_sent_ = false;

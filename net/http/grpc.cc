@@ -3,8 +3,6 @@
 #include <fmt/core.h>
 #include <nghttp2/nghttp2.h>
 
-#include <charconv>
-
 #include "net/buffers.h"
 #include "net/http/dialog.h"
 
@@ -15,8 +13,8 @@ namespace {
 // A request, and a reply: etcd's limits.
 constexpr std::size_t kRequestBytes = 2 * 1024 * 1024;
 constexpr std::size_t kReplyBytes = INT32_MAX;
-// Calls on one connection at a time. Clients keep further ones until there is room.
-constexpr std::uint32_t kStreams = 1024;
+// On one connection. More than the budget for dialogs admits, so that these never take all.
+constexpr std::uint32_t kStreams = 64 * 1024;
 // Large enough that a long request never waits for the window. The budgets limit the memory.
 constexpr std::int32_t kWindowBytes = 4 * 1024 * 1024;
 constexpr std::size_t kMethodBytes = 256;
@@ -24,7 +22,7 @@ constexpr std::size_t kMethodBytes = 256;
 // that it gets GOAWAY.
 constexpr int kAbandonedBurst = 10'000;
 constexpr std::chrono::milliseconds kAbandonedInterval{1};
-// A write does not end with DEADLINE_EXCEEDED (retry_guard.h). It ends this much after its deadline,
+// A write does not end with DEADLINE_EXCEEDED (retry_guard.h). It ends so long after its deadline,
 // so that the client's own timer usually comes first and reports that.
 constexpr std::chrono::milliseconds kWriteDeadlineGrace{250};
 
@@ -49,19 +47,6 @@ std::string percent_encoded(std::string_view text) {
     encoded += is_plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
   }
   return encoded;
-}
-
-// The header grpc-timeout: digits and a unit. Nullopt: invalid, or longer than a day.
-std::optional<std::chrono::nanoseconds> parse_timeout(std::string_view text) {
-  using namespace std::chrono_literals;
-  constexpr std::array<std::chrono::nanoseconds, 6> kUnits{1ns, 1us, 1ms, 1s, 1min, 1h};
-  if (text.empty()) return std::nullopt;
-  const std::size_t unit = std::string_view("numSMH").find(text.back());
-  std::uint32_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), &text.back(), count);
-  if (error != std::errc() || end != &text.back() || unit >= kUnits.size()) return std::nullopt;
-  if (count > 24h / kUnits[unit]) return std::nullopt;
-  return kUnits[unit] * count;
 }
 
 }  // namespace
@@ -123,7 +108,8 @@ struct GrpcSession::Callbacks {
   static GrpcSession& self(void* session) { return *static_cast<GrpcSession*>(session); }
   static GrpcCall* receiving(void* session, std::int32_t stream) {
     GrpcCall* const call = self(session).find(stream);
-    return call != nullptr && (call->state_ == State::kReceiving || call->dialog_) ? call : nullptr;
+    if (call == nullptr || call->dialog_) return call;
+    return call->state_ == State::kReceiving || call->state_ == State::kQueued ? call : nullptr;
   }
   static bool opens(const nghttp2_frame* frame) {
     return frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST;
@@ -156,8 +142,7 @@ struct GrpcSession::Callbacks {
     GrpcCall* const call = receiving(session, frame->hd.stream_id);
     if (call == nullptr) return 0;
     if (opens(frame)) self(session).on_headers_end(*call);
-    if (ends(frame) && call->dialog_) call->dialog_->on_requests_end();
-    if (ends(frame) && call->state_ == State::kReceiving) self(session).on_request_end(*call);
+    if (ends(frame)) self(session).on_input_end(*call);
     return 0;
   }
   // nghttp2 also makes frames of its own. If one breaks the guard's rule, the connection ends.
@@ -251,6 +236,7 @@ bool GrpcSession::receive(std::string_view bytes) {
 }
 
 bool GrpcSession::produce(std::size_t bytes, std::string& out) {
+  run_queued();
   if (!measuring_.empty()) measure_next();
   while (out.size() < bytes) {
     const std::uint8_t* frame = nullptr;
@@ -267,7 +253,7 @@ void GrpcSession::prefetch() const {
 }
 
 bool GrpcSession::has_more() const {
-  return !measuring_.empty() || nghttp2_session_want_write(session_) != 0;
+  return !measuring_.empty() || can_run_queued() || nghttp2_session_want_write(session_) != 0;
 }
 
 bool GrpcSession::is_over() const {
@@ -287,6 +273,7 @@ void GrpcSession::count_abandoned() {
 
 void GrpcSession::go_away() {
   send_goaway(NGHTTP2_NO_ERROR);
+  refuse_queued();
   for (const auto& [stream, call] : calls_) {
     if (call->dialog_) call->dialog_->finish(server_stopped());
   }
@@ -332,10 +319,17 @@ GrpcCall* GrpcSession::find(std::int32_t stream) const {
 }
 
 void GrpcSession::enter(GrpcCall& call, State state) {
+  if (call.state_ == State::kQueued) {
+    queued_.erase(call.stream_);
+    queued_bytes_ -= call.input_.size();
+  }
+  if (call.state_ == State::kWaiting) --at_node_;
+  if (state == State::kWaiting) ++at_node_;
   const auto waits = [](State in) { return in == State::kWaiting || in == State::kTalking; };
   if (waits(std::exchange(call.state_, state))) --waiting_;
   if (waits(state)) ++waiting_;
   call.stalls_at_ = kNever;
+  if (state == State::kQueued) call.stalls_at_ = context_.loop.now() + context_.limits.idle_time;
   if (state == State::kReceiving) call.stalls_at_ = context_.loop.now() + context_.limits.body_time;
   if (state == State::kSending) {
     // A client that pauses can repeat a read, but only this reply has the result of its write.
@@ -349,6 +343,7 @@ void GrpcSession::enter(GrpcCall& call, State state) {
 void GrpcSession::cancel(GrpcCall& call) {
   if (call.state_ == State::kWaiting && call.on_cancel) call.on_cancel();
   call.effect_ = call.effect();
+  free_slot(call);
   call.dialog_.reset();
   enter(call, State::kOver);
 }
@@ -389,13 +384,14 @@ void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_v
     call.is_grpc_ = value.starts_with("application/grpc");
   } else if (name == "origin") {
     call.has_origin_ = true;
-  } else if (name == "token" || name == "authorization") {
+  } else if (name == "token" || (name == "authorization" && !call.has_token_)) {
+    call.has_token_ = name == "token";  // the other one may be for a proxy
     call.credentials_.authorization = value.substr(0, kAuthorizationBytes);
   } else if (name == "hasleader") {
     call.needs_leader_ = value == "true";
   } else if (name == "grpc-timeout") {
     // Not the loop's time: the round may have begun long before the client sent this.
-    if (const auto time = parse_timeout(value))
+    if (const auto time = parse_grpc_timeout(value))
       call.deadline_ = std::chrono::steady_clock::now() + *time;
     expires_at_ = std::min(expires_at_, call.deadline_);
   }
@@ -417,12 +413,13 @@ void GrpcSession::on_headers_end(GrpcCall& call) {
     send_error(call, {GrpcCode::kInvalidArgument, "HTTP/2 is only for gRPC: use HTTP/1.1"}, "415");
   } else if (!context_.handler.has_method(call.method_)) {
     send_error(call, {GrpcCode::kUnimplemented, "unknown method " + call.method_});
-  } else if (auto dialog = context_.handler.open_dialog(call)) {
-    begin_dialog(call, std::move(dialog));
+  } else {
+    run_or_queue(call);
   }
 }
 
 void GrpcSession::on_data(GrpcCall& call, std::string_view bytes) {
+  if (call.state_ == State::kQueued) return feed_queued(call, bytes);
   if (call.dialog_) return feed_dialog(call, bytes);
   if (!call.body_.grow_to(kCallBytes + call.bytes_.size() + bytes.size())) {
     return send_error(call, too_many_requests());
@@ -431,6 +428,12 @@ void GrpcSession::on_data(GrpcCall& call, std::string_view bytes) {
   if (call.bytes_.size() < GrpcCall::kPrefixBytes) return;
   if (const auto refusal = refusal_of(call.bytes_)) return send_error(call, *refusal);
   if (call.request().size() > announced_length(call.bytes_)) send_error(call, not_one_message());
+}
+
+void GrpcSession::on_input_end(GrpcCall& call) {
+  call.has_all_input_ = true;
+  if (call.dialog_) call.dialog_->on_requests_end();
+  if (call.state_ == State::kReceiving) on_request_end(call);
 }
 
 void GrpcSession::on_request_end(GrpcCall& call) {

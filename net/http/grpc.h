@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <functional>
+#include <set>
 #include <unordered_map>
 
 #include "net/http/clients.h"
@@ -88,7 +89,15 @@ class GrpcCall {
  private:
   friend class GrpcSession;
   static constexpr std::size_t kPrefixBytes = 5;  // of a message: u8 compressed, u32 length
-  enum class State : std::uint8_t { kReceiving, kWaiting, kMeasuring, kSending, kTalking, kOver };
+  enum class State : std::uint8_t {
+    kQueued,
+    kReceiving,
+    kWaiting,
+    kMeasuring,
+    kSending,
+    kTalking,
+    kOver
+  };
 
   GrpcSession* session_;  // valid unless it is over
   const std::int32_t stream_;
@@ -104,8 +113,11 @@ class GrpcCall {
   bool is_answered_ = false;   // and has sent them
   std::string method_;
   Credentials credentials_;
+  bool has_slot_ = false;
+  bool has_all_input_ = false;
   bool is_post_ = false;
   bool is_grpc_ = false;
+  bool has_token_ = false;
   bool has_origin_ = false;
   bool needs_leader_ = false;
   LoopTime deadline_ = kNever;  // the client's
@@ -114,7 +126,7 @@ class GrpcCall {
   std::size_t sent_ = 0;        // of bytes_
   std::shared_ptr<LongReply> rest_;
   std::shared_ptr<Dialog> dialog_;  // in kTalking
-  std::string input_;               // the start of its next request
+  std::string input_;               // the start of its next request; in kQueued, all input
 };
 
 class GrpcSession {
@@ -140,6 +152,8 @@ class GrpcSession {
   // Appends frames until `out` has about `bytes` bytes. False: close the connection at once.
   bool produce(std::size_t bytes, std::string& out);
   bool has_more() const;
+  // False: do not read from the connection until there is output again.
+  bool wants_input() const;
   // It will be used soon.
   void prefetch() const;
   // Close the connection when all is sent.
@@ -170,6 +184,7 @@ class GrpcSession {
   void on_header(GrpcCall& call, std::string_view name, std::string_view value);
   void on_headers_end(GrpcCall& call);
   void on_data(GrpcCall& call, std::string_view bytes);
+  void on_input_end(GrpcCall& call);
   void on_request_end(GrpcCall& call);
   void cancel(GrpcCall& call);
   void count_abandoned();
@@ -185,6 +200,15 @@ class GrpcSession {
   void measure_next();
   std::optional<std::string_view> next_part(GrpcCall& call, std::size_t most);
 
+  // grpc_admission.cc
+  void run_or_queue(GrpcCall& call);
+  void run(GrpcCall& call);
+  void free_slot(GrpcCall& call);
+  void feed_queued(GrpcCall& call, std::string_view bytes);
+  bool can_run_queued() const;
+  void run_queued();
+  void refuse_queued();
+
   // grpc_dialogs.cc
   void begin_dialog(GrpcCall& call, std::shared_ptr<Dialog> dialog);
   void on_dialog_output(GrpcCall& call);
@@ -198,8 +222,12 @@ class GrpcSession {
   nghttp2_session* session_ = nullptr;
   std::unordered_map<std::int32_t, std::shared_ptr<GrpcCall>> calls_;  // by stream
   std::deque<std::int32_t> measuring_;
-  std::size_t waiting_ = 0;  // calls in that state, and dialogs
-  LoopTime progress_at_;     // when the client last took a part of a long reply
+  std::set<std::int32_t> queued_;  // calls in that state
+  std::size_t queued_bytes_ = 0;   // of their requests
+  std::size_t slots_ = 0;          // in use
+  std::size_t at_node_ = 0;        // calls in State::kWaiting
+  std::size_t waiting_ = 0;        // the same, and dialogs
+  LoopTime progress_at_;           // when the client last took a part of a long reply
   LoopTime expires_at_ = kNever;
   LoopTime abandoned_until_;  // when the leaky bucket of abandoned calls is empty
 };

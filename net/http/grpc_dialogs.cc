@@ -9,8 +9,13 @@ namespace vesper::net {
 void GrpcSession::begin_dialog(GrpcCall& call, std::shared_ptr<Dialog> dialog) {
   call.dialog_ = std::move(dialog);
   enter(call, State::kTalking);
-  call.dialog_->begin(Dialog::Framing::kGrpc, context_.budgets, context_.client,
-                      [this, &call] { on_dialog_output(call); });
+  const auto on_long_lived = [this, &call] {
+    free_slot(call);
+    if (can_run_queued()) context_.on_output();
+  };
+  call.dialog_->begin(
+      Dialog::Framing::kGrpc, context_.budgets, context_.client,
+      [this, &call] { on_dialog_output(call); }, on_long_lived);
 }
 
 void GrpcSession::on_dialog_output(GrpcCall& call) {

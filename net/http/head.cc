@@ -1,6 +1,7 @@
 #include "net/http/head.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <optional>
 
@@ -88,6 +89,11 @@ class Framing {
       authorization_ = value.substr(0, kAuthorizationBytes);
     } else if (equals_ignoring_case(name, "grpc-metadata-hasleader")) {
       needs_leader_ = value == "true";
+    } else if (equals_ignoring_case(name, "grpc-metadata-token")) {
+      if (!token_.empty()) return invalid("two Grpc-Metadata-Token headers");
+      token_ = value.substr(0, kAuthorizationBytes);
+    } else if (equals_ignoring_case(name, "grpc-timeout")) {
+      timeout_ = parse_grpc_timeout(value);
     }
     return {};
   }
@@ -105,7 +111,8 @@ class Framing {
     head.host = host_.value_or(std::string_view());
     head.needs_leader = needs_leader_;
     head.origin = origin_;
-    head.authorization = authorization_;
+    head.authorization = token_.empty() ? authorization_ : token_;
+    head.timeout = timeout_;
     head.idempotency_key = idempotency_key_;
     if (upgrades_ && !head.is_http10) head.upgrade = upgrade_;
     return {};
@@ -129,6 +136,8 @@ class Framing {
   std::optional<std::string_view> host_;
   std::optional<std::string_view> origin_;
   std::optional<std::string_view> idempotency_key_;
+  std::optional<std::chrono::nanoseconds> timeout_;
+  std::string_view token_;
   bool is_chunked_ = false;
   bool needs_leader_ = false;
   bool close_ = false;
@@ -235,6 +244,18 @@ Result<std::uint64_t> parse_chunk_size(std::string_view line) {
   const auto size = number_of(digits, 16);
   if (!size) return invalid("a bad chunk size");
   return *size;
+}
+
+std::optional<std::chrono::nanoseconds> parse_grpc_timeout(std::string_view text) {
+  using namespace std::chrono_literals;
+  constexpr std::array<std::chrono::nanoseconds, 6> kUnits{1ns, 1us, 1ms, 1s, 1min, 1h};
+  if (text.empty()) return std::nullopt;
+  const std::size_t unit = std::string_view("numSMH").find(text.back());
+  std::uint32_t count = 0;
+  const auto [end, error] = std::from_chars(text.data(), &text.back(), count);
+  if (error != std::errc() || end != &text.back() || unit >= kUnits.size()) return std::nullopt;
+  if (count > 24h / kUnits[unit]) return std::nullopt;
+  return kUnits[unit] * count;
 }
 
 }  // namespace vesper::net

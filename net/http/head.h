@@ -2,6 +2,7 @@
 // understand differently, which prevents request smuggling. Pure functions.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -29,6 +30,7 @@ struct HttpHead {
   std::string_view authorization;
   std::string_view upgrade;   // empty: none, or there is no `Connection: upgrade`
   bool needs_leader = false;  // as GrpcCall::needs_leader
+  std::optional<std::chrono::nanoseconds> timeout;  // Grpc-Timeout
 };
 
 // Returns the length of the head with its empty line; npos if it is incomplete. `from`: where an
@@ -41,6 +43,9 @@ Result<HttpHead> parse_http_head(std::string_view head);
 
 // Splits a header or trailer line into name and value. Errors: kInvalid.
 Result<std::pair<std::string_view, std::string_view>> split_header(std::string_view line);
+
+// The header grpc-timeout: digits and a unit. Nullopt: invalid, or longer than a day.
+std::optional<std::chrono::nanoseconds> parse_grpc_timeout(std::string_view text);
 
 // Parses the size in a chunk's first line (without its line end). Errors: kInvalid, kLimit.
 Result<std::uint64_t> parse_chunk_size(std::string_view line);

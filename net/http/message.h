@@ -37,6 +37,7 @@ struct HttpRequest {
   Credentials credentials;
   bool needs_leader = false;        // as GrpcCall::needs_leader
   const TlsSession* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns
+  std::optional<std::chrono::nanoseconds> timeout;  // as in HttpHead
 };
 
 // Identifies a request. Its connection may be closed before the reply is ready.

@@ -109,7 +109,8 @@ void HttpServer::feed_grpc(HttpConnection& connection) {
   connection.reader.drop_all();
   // Most requests only wait for the node now, and their reply will touch the connection.
   const GrpcSession& session = *connection.grpc;
-  const bool only_waits = session.is_busy() && !session.has_more() && !session.is_over();
+  const bool only_waits =
+      session.is_busy() && !session.has_more() && !session.is_over() && session.wants_input();
   if (!only_waits || session.next_deadline() < connection.deadline) touch(connection);
 }
 
@@ -130,7 +131,8 @@ void HttpServer::flush_grpc(HttpConnection& connection) {
   connections_.set_deadline(connection, std::min(own, session.next_deadline()));
   // A client that does not read cannot ask for more.
   if (is_blocked) return watch(connection, EPOLLOUT);
-  watch(connection, session.has_more() ? EPOLLIN | EPOLLOUT : EPOLLIN);
+  const std::uint32_t reads = session.wants_input() ? std::uint32_t{EPOLLIN} : 0;
+  watch(connection, session.has_more() ? reads | EPOLLOUT : reads);
 }
 
 void HttpServer::on_grpc_late(HttpConnection& connection) {

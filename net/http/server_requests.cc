@@ -151,7 +151,8 @@ void HttpServer::handle(HttpConnection& connection) {
                       .upgrade = std::string(head.upgrade),
                       .credentials = credentials_of(connection, head.authorization),
                       .needs_leader = head.needs_leader,
-                      .tls = connection.channel.tls()};
+                      .tls = connection.channel.tls(),
+                      .timeout = head.timeout};
   if (head.idempotency_key) request.idempotency_key = std::string(*head.idempotency_key);
   connection.state = State::kWaiting;
   connections_.set_deadline(connection, kNever);

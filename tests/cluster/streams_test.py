@@ -6,6 +6,7 @@ import base64
 import concurrent.futures
 import http.client
 import json
+import pathlib
 import queue
 import subprocess
 import time
@@ -84,13 +85,83 @@ def streams_end_when_the_leader_is_lost_if_they_ask_for_it_and_when_the_node_sto
                           for metadata in ([("hasleader", "true")], []))
         lines = open_json(client, "watch", {"create_request": {"key": b64("k")}}).getresponse()
         check(next(careful).created and next(plain).created and lines.readline(), "created")
+        silence = queue.Queue()
+        idle = [method(iter(silence.get, None), timeout=30, metadata=[("hasleader", "true")])
+                for method in (client.watch.Watch, client.lease.LeaseKeepAlive)]
+        client.range(b"k")
         cluster.kill(leader)
         check_equal(error_of(next, careful), "UNAVAILABLE no leader", "hasleader")
+        check_equal([error_of(next, each) for each in idle], ["UNAVAILABLE no leader"] * 2, "idle streams")
+        call, stream = (ask(client.address, "POST", path, {"key": b64("k"), "serializable": True},
+                            {"Grpc-Metadata-Hasleader": "true"}).json["error"] for path in ("/v3/kv/range", "/v3/watch"))
+        check_equal([call, stream["message"]], ["etcdserver: no leader"] * 2, "hasleader in JSON")
+        for path in ("/v3/kv/range", "/v3/lock/lock"):
+            check_equal(ask(client.address, "POST", path, {"key": b64("k")}, {"Grpc-Timeout": "50m"}).status, 504, path)
         cluster.start(leader)
         check_equal(client.put(b"k"), next(plain).header.revision, "the other stream")
         check_equal(cluster.terminate(1 - leader), 0, "the exit status")
         check_equal(error_of(next, plain), "UNAVAILABLE server stopped", "gRPC")
         check_equal(json.loads(lines.readlines()[-1])["error"]["grpc_code"], 14, "JSON")
+
+
+def a_watch_waits_for_a_node_that_starts(programs):
+    with started(programs, 1) as (cluster, node):
+        last = Client(cluster, node).put(b"k")
+        cluster.kill(node)
+        cluster.start(node, "--election-timeout-min", "1000", "--election-timeout-max", "1500")
+        wait_for(lambda: cluster.status(node), 10, "the port")
+        client = Client(cluster, node)
+        streams = [client.watch.Watch(iter([create(key=b"k")]), timeout=30, metadata=metadata)
+                   for metadata in ([("hasleader", "true")], [])]
+        check_equal([next(each).header.revision for each in streams], [last, last], "where they begin")
+
+
+def watches_and_waiting_locks_leave_room_for_other_calls(programs):
+    with started(programs, 1) as (cluster, node):
+        client = Client(cluster, node)
+        watch = client.channel.unary_stream("/etcdserverpb.Watch/Watch")
+        streams = [watch(create(key=b"w").SerializeToString(), timeout=120) for _ in range(1200)]
+        check(all(map(next, streams)), "all are created")
+        lock = client.channel.unary_unary("/v3lockpb.Lock/Lock")
+        calls = [lock.future(b"\x0a\x02%02d" % (i % 50), timeout=120) for i in range(1200)]
+        wait_for(lambda: client.range(**ALL, count_only=True).count == len(calls), 50, "all candidates")
+        client.channel.close()
+
+
+def a_burst_on_one_connection_waits_and_is_not_refused(programs):
+    with started(programs, 2, "--max-requests", "1300", "--call-timeout", "60000") as (cluster, node):
+        client = Client(cluster, node)
+        first = client.put(b"k")
+        cluster.pause(1 - node)  # so that the calls pile up
+        calls = [client.kv.Put.future(pb.PutRequest(key=b"k", value=bytes(12_000)), timeout=120) for _ in range(3000)]
+        cluster.resume(1 - node)
+        check_equal(max(each.result().header.revision for each in calls), first + len(calls), "the last revision")
+
+
+def a_watcher_that_lags_gets_whole_revisions_in_messages_that_clients_accept(programs):
+    with started(programs, 1) as (cluster, node):
+        client = Client(cluster, node)
+        for _ in range(8):
+            client.kv.Txn(pb.TxnRequest(success=[{"request_put": {"key": key, "value": bytes(450_000)}} for key in (b"a", b"b")]))
+        replies = client.watch.Watch(iter([create(start_revision=1, prev_kv=True, **ALL)]), timeout=30)
+        next(replies)
+        for revision, reply in zip(range(2, 10), replies):
+            check_equal([reply.header.revision] + [each.kv.mod_revision for each in reply.events], [revision] * 3, "a message")
+
+
+def a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash(programs):
+    with started(programs, 1, "--history-time", "3") as (cluster, node):
+        client, output = Client(cluster, node), pathlib.Path(cluster.dir, "events")
+        with output.open("w") as file:
+            cluster.spawn(["etcdctl", "--endpoints", client.address, "watch", "quiet", "--rev", "1"], stdout=file)
+        first = client.put(b"quiet", b"before")
+        wait_for(lambda: "before" in output.read_text(), 20, "the first event")
+        wait_for(lambda: client.put(b"other") and cluster.status(node)["compacted"] > first + 1, 20, "a compaction")
+        cluster.kill(node)
+        cluster.start_all()
+        Client(cluster, node).put(b"quiet", b"after")
+        wait_for(lambda: "after" in output.read_text(), 20, "the event after the crash")
+        check_equal(output.read_text().count("PUT"), 2, "the events")
 
 
 def keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader(programs):
@@ -177,6 +248,10 @@ def vesperctl_watches_over_a_restart_and_the_recording_replays(programs):
 main([a_watcher_gets_history_and_large_revisions_and_then_the_progress,
       a_client_that_does_not_read_delays_nobody_and_learns_of_the_compaction,
       streams_end_when_the_leader_is_lost_if_they_ask_for_it_and_when_the_node_stops,
+      a_watch_waits_for_a_node_that_starts, watches_and_waiting_locks_leave_room_for_other_calls,
+      a_burst_on_one_connection_waits_and_is_not_refused,
+      a_watcher_that_lags_gets_whole_revisions_in_messages_that_clients_accept,
+      a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash,
       keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader,
       a_lock_goes_to_the_next_client_that_still_waits_and_has_its_lease, an_observer_sees_each_leader_and_each_proclamation,
       vesperctl_watches_over_a_restart_and_the_recording_replays])

@@ -129,10 +129,12 @@ def a_lease_does_not_reach_the_keys_of_others(programs):
             post(at, "lease/grant", user, ID=lease, TTL=600)
             post(at, "kv/put", user, key=b64(key), lease=lease)
         for path, body in (("lease/revoke", {"ID": 1}), ("lease/timetolive", {"ID": 1, "keys": True}),
-                           ("kv/put", {"key": b64("a/2"), "lease": 1})):
+                           ("kv/put", {"key": b64("a/2"), "lease": 1}), ("lease/keepalive", {"ID": 1}), ("lease/leases", {})):
             check_equal(ask(at, "POST", "/v3/" + path, body, ANN).status, 403, path)
         check_equal(post(at, "lease/keepalive", basic("ann"), ID=2)["result"]["TTL"], "600", "her keep-alive")
         check_equal(ask(at, "POST", "/v3/lease/keepalive", {"ID": 2}).status, 400, "a keep-alive of nobody")
+        post(at, "lease/revoke", ID=1)
+        check_equal(post(at, "lease/leases", ANN)["leases"], [{"ID": "2"}], "the list, when she may read all")
         post(at, "lease/revoke", ANN, ID=2)
 
 
@@ -207,7 +209,65 @@ def a_token_ends_with_its_time_and_with_its_password(programs):
         check_equal(status({"Authorization": token_of(at, "ann")}), 200, "a new token")
         post(at, "auth/user/changepw", name="ann", password="new")
         check_equal([status(each) for each in ({"Authorization": ann}, ANN, basic("ann", "new"))], [401, 401, 200], "afterwards")
-        wait_for(lambda: status({"Authorization": root}) == 401, 10, "root's token expires")
+        await_expiry(root)
+        check_equal(status({"Authorization": root}), 401, "root's unused token")
+
+
+def await_expiry(token, meanwhile=lambda: True):
+    """Until the time that the token got at its login is over."""
+    expires = int.from_bytes(base64.b64decode(token)[32:40], "little")
+    wait_for(lambda: meanwhile() and time.time() > expires + 0.1, 20, "the time of the token")
+
+
+def open_stream(method, token):
+    """A function that sends a request and returns the next reply."""
+    requests = queue.Queue()
+    replies = method(iter(requests.get, None), metadata=[("token", token)], timeout=60)
+    return lambda message: requests.put(message) or next(replies)
+
+
+def a_token_in_use_stays_valid_and_an_unused_one_opens_no_watcher(programs):
+    with with_users(programs, 3, "--token-time", "3") as (cluster, leader):
+        client = Client(cluster, cluster.follower_of(leader))
+        at, create = client.address, pb.WatchRequest(create_request={"key": b"a/1"})
+        root = token_of(at, "root")
+        renew, watch = open_stream(client.lease.LeaseKeepAlive, root), open_stream(client.watch.Watch, token_of(at, "ann"))
+        check(not watch(create).canceled, "the first watcher")
+        await_expiry(token_of(at, "ann"), lambda: renew(pb.LeaseKeepAliveRequest(ID=1)))
+        check("invalid auth token" in watch(create).cancel_reason, "a watcher with an expired token")
+        post(at, "kv/put", {"Grpc-Metadata-Token": root, "Authorization": "for a proxy"}, key=b64("c"))
+        client.kv.Put(pb.PutRequest(key=b"c"), metadata=[("token", root), ("authorization", "for a proxy")])
+        # The leader has seen no use of the token.
+        post(at, "cluster/member/add", {"Authorization": "Bearer " + root}, peerURLs=["http://127.0.0.1:1"], isLearner=True)
+
+
+def each_keep_alive_of_a_stream_needs_its_user_and_the_rights(programs):
+    with with_users(programs, 3) as (cluster, leader):
+        at, client = cluster.addresses[leader], Client(cluster, cluster.follower_of(leader))
+        for lease, change, error in (
+                (1, lambda: post(at, "kv/put", key=b64("b/1"), lease=1), DENIED),
+                (2, lambda: post(at, "auth/user/delete", name="ann"), "UNAUTHENTICATED invalid auth token")):
+            post(at, "lease/grant", ID=lease, TTL=600)
+            renew = open_stream(client.lease.LeaseKeepAlive, token_of(at, "ann"))
+            check_equal(renew(pb.LeaseKeepAliveRequest(ID=lease)).TTL, 600, "before the change")
+            change()
+            check_equal(error_of(renew, pb.LeaseKeepAliveRequest(ID=lease)), error, "after the change")
+
+
+def a_watcher_and_a_waiting_lock_outlive_a_password_but_not_their_user(programs):
+    with with_users(programs, 1) as (cluster, _), concurrent.futures.ThreadPoolExecutor() as pool:
+        at, client = cluster.addresses[0], Client(cluster, 0)
+        held = post(at, "lock/lock", name=b64("a/l"))["key"]
+        news = client.watch.Watch(iter([pb.WatchRequest(create_request={"key": b"a/", "range_end": b"a0"})]),
+                                  metadata=[("token", token_of(at, "ann"))], timeout=60)
+        next(news)
+        waiting = pool.submit(post, at, "lock/lock", ANN, name=b64("a/l"))
+        check(next(news).events, "her place in the queue")
+        post(at, "auth/user/changepw", name="ann", password="new")
+        post(at, "lock/unlock", key=held)
+        check(next(news).events and waiting.result()["key"], "the event and the lock")
+        post(at, "auth/user/delete", name="ann")
+        check(next(news).canceled, "the watcher of a deleted user")
 
 
 def a_certificate_names_its_user_for_every_client(programs):
@@ -303,6 +363,9 @@ if __name__ == "__main__":
           a_node_that_restarts_alone_does_not_go_back_to_the_rules_of_its_snapshot,
           requests_behind_a_denied_watcher_keep_their_order,
           a_token_ends_with_its_time_and_with_its_password,
+          a_token_in_use_stays_valid_and_an_unused_one_opens_no_watcher,
+          each_keep_alive_of_a_stream_needs_its_user_and_the_rights,
+          a_watcher_and_a_waiting_lock_outlive_a_password_but_not_their_user,
           a_certificate_names_its_user_for_every_client,
           root_changes_the_members_through_a_follower_and_imports_with_passwords,
           no_file_and_no_error_has_a_password_or_a_token,

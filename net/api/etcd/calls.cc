@@ -13,6 +13,8 @@ constexpr std::size_t kShortRecords = 32;
 constexpr std::size_t kShortBytes = 16 * 1024;
 // In the body of one stream.
 constexpr std::size_t kJsonRequests = 1024;
+// A node counts as starting for at most so many of the longest election timeouts.
+constexpr int kStartElections = 3;
 
 // gRPC's own service, and its answer SERVING.
 constexpr std::string_view kHealthCheck = "/grpc.health.v1.Health/Check";
@@ -28,7 +30,7 @@ bool Calls::has_method(std::string_view grpc_path) {
 
 void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
   if (call->method() == kHealthCheck) return call->reply(kServing);
-  if (call->needs_leader() && !runtime_.view().leader) return call->fail(no_leader());
+  if (call->needs_leader() && lacks_leader()) return call->fail(no_leader());
   admit(*find_grpc_method(call->method()), call->request(), call->credentials(), call);
 }
 
@@ -51,9 +53,12 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
   }
   const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body);
   if (!protobuf.ok()) return json_error({GrpcCode::kInvalidArgument, protobuf.error().message});
+  if (request.needs_leader && lacks_leader()) return json_error(no_leader());
   if (!server.may_wait(ticket)) return json_error(too_many_requests());
+  const LoopTime deadline =
+      request.timeout ? std::chrono::steady_clock::now() + *request.timeout : kNever;
   admit(method, protobuf.value(), request.credentials,
-        JsonClient{&server, ticket, runtime_.loop().now()});
+        JsonClient{&server, ticket, runtime_.loop().now(), deadline});
   return std::nullopt;
 }
 
@@ -78,9 +83,13 @@ void Calls::ask(const Method& method, std::string_view protobuf, kv::Caller call
   const auto& operation = std::get<kv::Operation>(read);
   if (!runtime_.ask(id, node::Call{encoded(operation), caller}))
     return fail(client, server_stopped());
+  const auto cancel = [this, id] { runtime_.ask(runtime_.new_request(), node::Cancel{id}); };
   if (call != nullptr) {
     if (kv::access_of(operation) == kv::Access::kWrite) (*call)->set_effect(Effect::kPossible);
-    (*call)->on_cancel = [this, id] { runtime_.ask(runtime_.new_request(), node::Cancel{id}); };
+    (*call)->on_cancel = cancel;
+  } else if (auto& json = std::get<JsonClient>(client); json.deadline != kNever) {
+    json.timer = std::make_shared<Timers::Timer>(timers_);
+    json.timer->set(json.deadline - std::chrono::steady_clock::now(), cancel);
   }
   waiting_.emplace(id.value(), std::move(client));
 }
@@ -104,9 +113,9 @@ std::shared_ptr<Dialog> Calls::open_dialog(const GrpcCall& call) {
 
 // The body has the requests one after another.
 void Calls::converse(const Method& method, const HttpRequest& request, JsonClient client) {
-  const auto conversation =
-      std::get<Method::Open>(method.how)({*this, method.shape, Encoding::kJson,
-                                          request.needs_leader, method.need, request.credentials});
+  const auto conversation = std::get<Method::Open>(method.how)(
+      {*this, method.shape, Encoding::kJson, request.needs_leader, method.need, request.credentials,
+       request.timeout});
   client.server->begin_dialog(client.ticket, conversation);
   std::string_view rest = request.body;
   std::size_t count = 0;
@@ -136,6 +145,7 @@ RequestId Calls::ask_for(Conversation& asker, const node::Request& request, Then
 }
 
 void Calls::after_turn() {
+  if (is_starting()) follow_start();
   for (const auto& [step, answer] : due_) {
     const auto conversation = step.conversation.lock();
     if (conversation && !conversation->is_finished()) {
@@ -147,18 +157,15 @@ void Calls::after_turn() {
   due_.clear();
 }
 
-void Calls::wake(Conversation& sleeper, std::chrono::milliseconds after,
-                 std::function<void()> then) {
-  sleepers_.emplace(runtime_.loop().now() + after,
-                    Sleeper{sleeper.weak_from_this(), std::move(then)});
-}
-
-// One in a round, because each may do a slice of work.
-void Calls::end_round() {
-  if (next_deadline() > runtime_.loop().now()) return;
-  const auto first = sleepers_.extract(sleepers_.begin());
-  const auto conversation = first.mapped().conversation.lock();
-  if (conversation && !conversation->is_finished()) first.mapped().then();
+void Calls::follow_start() {
+  const LoopTime now = runtime_.loop().now();
+  const std::chrono::nanoseconds election(
+      runtime_.config().raft.election_timeout_max.nanoseconds());
+  const node::NodeView& view = runtime_.view();
+  if (starts_until_ == kNever) starts_until_ = now + kStartElections * election;
+  if (!view.leader || view.applied < view.commit) return;
+  const raft::Raft& raft = *runtime_.raft();
+  if (raft.log().term_at(raft.commit()) == raft.term()) starts_until_ = now;
 }
 
 // --- Answers ---
@@ -178,6 +185,9 @@ void Calls::answered(RequestId id, const node::Answer& answer) {
     return reply(waiting.mapped(), *called);
   const auto* call = std::get_if<std::shared_ptr<GrpcCall>>(&waiting.mapped());
   if (call != nullptr && effect_of(answer) == Effect::kNone) (*call)->set_effect(Effect::kNone);
+  const auto* json = std::get_if<JsonClient>(&waiting.mapped());
+  if (json != nullptr && json->deadline <= runtime_.loop().now() && !is_read(answer))
+    return fail(*json, deadline_exceeded());
   fail(waiting.mapped(), why_not(answer, runtime_.view().leader.has_value()));
 }
 

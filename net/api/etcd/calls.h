@@ -7,6 +7,7 @@
 
 #include "net/api/etcd/requests.h"
 #include "net/api/etcd/response.h"
+#include "net/api/etcd/timers.h"
 #include "net/api/relay.h"
 #include "net/auth/gate.h"
 #include "net/http/server.h"
@@ -57,7 +58,9 @@ class Calls : private EventLoop::User {
   using Then = std::function<void(const node::Answer&)>;
   // `if_over` gets the answer instead of `then` if the conversation is over by then.
   RequestId ask_for(Conversation& asker, const node::Request& request, Then then, Then if_over);
-  void wake(Conversation& sleeper, std::chrono::milliseconds after, std::function<void()> then);
+  Timers& timers() { return timers_; }
+  // The node has just started, and has not yet found a leader and applied its log.
+  bool is_starting() const { return runtime_.loop().now() < starts_until_; }
   api::Relay& relay() { return relay_; }
   // Valid until the next call.
   std::string_view encoded(const kv::Operation& operation);
@@ -71,17 +74,17 @@ class Calls : private EventLoop::User {
     Then then;
     Then if_over;
   };
-  struct Sleeper {
-    std::weak_ptr<Conversation> conversation;
-    std::function<void()> then;
-  };
   struct JsonClient {
     HttpServer* server;
     HttpTicket ticket;
     LoopTime began;
+    LoopTime deadline = kNever;
+    std::shared_ptr<Timers::Timer> timer;  // for that deadline
   };
   using Client = std::variant<JsonClient, std::shared_ptr<GrpcCall>>;
 
+  bool lacks_leader() const { return !runtime_.view().leader && !is_starting(); }
+  void follow_start();
   void admit(const Method& method, std::string_view protobuf, const Credentials& credentials,
              Client client);
   void ask(const Method& method, std::string_view protobuf, kv::Caller caller, Client client);
@@ -90,19 +93,18 @@ class Calls : private EventLoop::User {
   void reply(const Client& client, const node::Called& called);
   void fail(const Client& client, const GrpcError& error);
 
-  void end_round() override;
-  LoopTime next_deadline() const override {
-    return sleepers_.empty() ? kNever : sleepers_.begin()->first;
-  }
+  void end_round() override { timers_.run(runtime_.loop().now()); }
+  LoopTime next_deadline() const override { return timers_.next_deadline(); }
   void on_stop() override {}
 
   Runtime& runtime_;
   auth::Gate& gate_;
+  Timers timers_;
+  LoopTime starts_until_ = kNever;                     // set in the node's first turn
   std::unordered_map<std::uint64_t, Client> waiting_;  // by request
   std::unordered_map<std::uint64_t, Step> steps_;      // by request
   // They go on after the node's turn, because they may ask it again.
   std::vector<std::pair<Step, node::Answer>> due_;
-  std::multimap<LoopTime, Sleeper> sleepers_;
   api::Relay relay_;
   Totals totals_;
   std::vector<std::byte> operation_;

@@ -123,8 +123,9 @@ class MemberChange : public AboutMembers {
       const auto leader = runtime().addresses().find(elsewhere->leader);
       if (!leader) return on_answer(node::Rejected());
       NodeTls* const tls = runtime().own().tls;
-      await(opening_.calls.relay().send(*leader, tls ? tls->context() : nullptr, wanted_,
-                                        opening_.credentials.authorization));
+      await(
+          opening_.calls.relay().send(*leader, tls ? tls->context() : nullptr, wanted_,
+                                      gate().for_other_member(opening_.credentials.authorization)));
     });
   }
 

@@ -1,11 +1,14 @@
 #include "net/api/etcd/conversation.h"
 
+#include "core/store/rights.h"
+
 namespace vesper::net::etcd {
 
 // So much of a list is written in one go.
 constexpr std::size_t kListBytesAtOnce = 32 * 1024;
 // What a request counts while it is held, in addition to its bytes.
 constexpr std::size_t kHeldBytes = 256;
+constexpr std::chrono::milliseconds kStartPause{20};
 
 // --- Requests ---
 
@@ -13,12 +16,43 @@ Conversation::~Conversation() {
   if (stream_) tell(node::CloseStream{*stream_});
 }
 
+void Conversation::on_begin() {
+  if (opening_.shape != Shape::kOneReply) set_long_lived();
+  if (opening_.timeout) deadline_.set(*opening_.timeout, [this] { finish(deadline_exceeded()); });
+  start();
+}
+
+// A starting node has not lost its leader, and a watcher there would take its replayed log as news.
+void Conversation::start() {
+  const bool waits = opening_.needs_leader || opening_.shape == Shape::kManyBothWays;
+  if (waits && opening_.calls.is_starting()) return after(kStartPause, [this] { start(); });
+  if (opening_.needs_leader) {
+    if (!runtime().view().leader) return finish(no_leader());
+    follow_leader();
+  }
+  has_started_ = true;
+  is_paused_ = false;
+  if (has_request_) admit();
+  if (!is_paused_) take_held();
+}
+
+void Conversation::after(std::chrono::milliseconds pause, std::function<void()> then) {
+  next_step_.set(pause, [this, next = std::move(then)] {
+    if (!is_finished()) next();
+  });
+}
+
+std::optional<kv::Failure> Conversation::refusal_of(const kv::Operation& operation) {
+  if (!gate().users().is_enabled()) return std::nullopt;
+  if (!gate().keep_alive(opening_.credentials.authorization)) return kv::Failure::kOldPassword;
+  return kv::refusal_of(operation, caller(), *runtime().store());
+}
+
 void Conversation::on_request(std::string_view message) {
   if (is_finished()) return;
   const bool is_first = !std::exchange(has_request_, true);
   if (!is_first && opening_.shape != Shape::kManyBothWays) return finish(not_one_message());
-  if (is_first && opening_.needs_leader && !runtime().view().leader) return finish(no_leader());
-  if (is_first) admit();
+  if (is_first && has_started_) admit();
   if (!is_paused_) return take_now(message);
   if (auto held = hold_request(message)) held_.push_back(std::move(*held));
 }
@@ -245,8 +279,21 @@ void Conversation::reply(kv::Revision revision, const Fields& fields, List list)
   if (opening_.shape == Shape::kOneReply) finish();
 }
 
+// As in etcd, the error of a stream is an object, unless the request is not valid JSON. The fields
+// `message` and `code` are there in both forms.
+HttpReply Conversation::error_as_reply() const {
+  HttpReply refusal = json_error(*error());
+  const bool is_malformed = !has_request_ && error()->code == GrpcCode::kInvalidArgument;
+  if (opening_.shape == Shape::kOneReply || is_malformed) return refusal;
+  std::string text;
+  append_json_string(error()->message, text);
+  refusal.body = fmt::format(R"({{"message":{},"code":{},{})", text,
+                             static_cast<int>(error()->code), error_as_message().substr(1));
+  return refusal;
+}
+
 std::string Conversation::error_as_message() const {
-  const int status = error_as_reply().status;
+  const int status = json_error(*error()).status;
   std::string text =
       fmt::format(R"({{"error":{{"grpc_code":{},"http_code":{},"http_status":"{}","message":)",
                   static_cast<int>(error()->code), status, reason_of(status));

@@ -20,6 +20,7 @@ struct Opening {
   bool needs_leader = false;
   auth::Need need = auth::Need::kUser;
   Credentials credentials;
+  std::optional<std::chrono::nanoseconds> timeout;  // of JSON; GrpcSession keeps those of gRPC
 };
 
 class Conversation : public Dialog, public std::enable_shared_from_this<Conversation> {
@@ -29,7 +30,7 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
 
   void on_request(std::string_view message) final;
   void on_requests_end() final;
-  HttpReply error_as_reply() const final { return json_error(*error()); }
+  HttpReply error_as_reply() const final;
   std::string error_as_message() const final;
 
  protected:
@@ -42,6 +43,8 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
     std::uint64_t memory = 0;  // of the records, which the store usually holds too
   };
 
+  // The client wants an error when the node loses its leader. Called before any request is taken.
+  virtual void follow_leader() {}
   // A request. It may throw as FieldReader does.
   virtual void take(std::string_view protobuf) = 0;
   virtual void on_last_request();
@@ -49,6 +52,10 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
   virtual void on_refused(GrpcError error) { finish(std::move(error)); }
   auth::Gate& gate() const { return opening_.calls.gate(); }
   kv::Caller caller() const { return caller_.view(); }
+  // For a further request of a stream: why this node's rules refuse it, or its token has expired.
+  std::optional<kv::Failure> refusal_of(const kv::Operation& operation);
+  // From now on only the user's rights count, and a new password does not end the conversation.
+  void outlive_password() { caller_.password = 0; }
   const Runtime& runtime() const { return opening_.calls.runtime(); }
   // The node's own; it may be old.
   kv::Revision revision() const;
@@ -78,10 +85,8 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
   // For the gate: `then` gets a result while the conversation lasts, and an error ends it.
   auth::Then<std::string> from_gate(std::size_t bytes,
                                     std::function<void(const std::string&)> then);
-  // Goes on in a later round of the loop, if the conversation lasts that long.
-  void after(std::chrono::milliseconds pause, std::function<void()> then) {
-    opening_.calls.wake(*this, pause, std::move(then));
-  }
+  // Goes on in a later round of the loop, if the conversation lasts that long. One at a time.
+  void after(std::chrono::milliseconds pause, std::function<void()> then);
   // Ignores the answer.
   void tell(const node::Request& request);
   // The conversation's stream of watchers; the first use opens it.
@@ -99,6 +104,8 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
     std::string protobuf;
     std::shared_ptr<void> counted;
   };
+  void on_begin() final;
+  void start();
   void admit();
   std::optional<Held> hold_request(std::string_view protobuf);
   void take_now(std::string_view protobuf);
@@ -108,7 +115,10 @@ class Conversation : public Dialog, public std::enable_shared_from_this<Conversa
 
   kv::KeptCaller caller_;
   std::list<Held> held_;  // requests that wait while is_paused_
-  bool is_paused_ = false;
+  Timers::Timer next_step_{opening_.calls.timers()};
+  Timers::Timer deadline_{opening_.calls.timers()};
+  bool has_started_ = false;
+  bool is_paused_ = true;
   bool is_taken_again_ = false;
   bool has_request_ = false;
   bool has_last_request_ = false;

@@ -60,6 +60,8 @@ class Election : public Conversation {
   // or 0 if a watcher has ended.
   void await(const std::vector<kv::Interest>& interests, kv::Revision from,
              std::function<void(kv::Revision)> then) {
+    set_long_lived();
+    outlive_password();
     for (const kv::Interest& each : interests)
       tell(node::Watch{stream(), watchers_++, each, from, caller()});
     poll(std::move(then));
@@ -69,6 +71,7 @@ class Election : public Conversation {
   void poll(std::function<void(kv::Revision)> then) {
     ask<node::Polled>(node::Poll{stream()},
                       [this, then = std::move(then)](const node::Polled& news) {
+                        gate().keep_alive(opening_.credentials.authorization);  // for the unlock
                         if (news->deliveries.empty()) return poll(then);
                         while (watchers_ > 0) tell(node::Unwatch{stream(), --watchers_});
                         const std::vector<kv::Event>& events = news->deliveries.front().events;
@@ -120,6 +123,7 @@ class Candidacy final : public Election {
       const kv::Record& before = std::get<kv::Written>(done->parts.front()).previous;
       created_ = before ? before.fields().created : done->revision;
       put_at_ = done->revision;
+      outlive_password();
       look_ahead();
     };
     call({put}, then, if_over);

@@ -21,6 +21,7 @@ class KeepAliveStream final : public Conversation {
   static constexpr std::size_t kWindow = 256;  // so many wait at the node
 
   void take(std::string_view protobuf) override {
+    if (refusal_) return;
     kv::LeaseId id = 0;
     for (FieldReader in(protobuf); in.next();) in.read(kLeaseRequest["ID"], id);
     queued_.push_back(id);
@@ -31,18 +32,40 @@ class KeepAliveStream final : public Conversation {
     go_on();
   }
 
+  // The node rejects the poll when it has lost its leader.
+  void follow_leader() override {
+    ask<node::Polled>(node::Poll{stream()}, [this](const auto&) { follow_leader(); });
+  }
+
   void go_on() {
-    for (; !queued_.empty() && asked_ < kWindow; queued_.pop_front()) {
+    if (!gate().users().is_enabled() && !is_confirming_) confirmed_ = queued_.size();
+    for (; confirmed_ > 0 && asked_ < kWindow; queued_.pop_front(), --confirmed_) {
+      const kv::LeaseId id = queued_.front();
+      // To keep a lease alive needs the same rights as to end it.
+      if (const auto why = refusal_of({kv::Revoke{id}})) {
+        refusal_ = why;
+        has_all_ = true;
+        continue;
+      }
       const auto counted = charge(0, kAskedBytes);
       if (!counted) break;
       ++asked_;
-      const kv::LeaseId id = queued_.front();
       ask<node::LeaseTime>(node::KeepAlive{id},
                            [this, id, counted](node::LeaseTime time) { on_renewed(id, time); });
     }
-    const bool is_stuck = asked_ == 0 && !queued_.empty();
+    const bool is_stuck = asked_ == 0 && confirmed_ > 0;
     if (is_stuck || !hold(queued_.size() * sizeof(kv::LeaseId))) return finish(too_many_requests());
-    if (has_all_ && asked_ == 0) finish();
+    if (confirmed_ < queued_.size()) return confirm();
+    if (has_all_ && asked_ == 0) refusal_ ? finish(error_of(*refusal_)) : finish();
+  }
+  // This node may not know yet of a new key in the lease, or of a change of the rules.
+  void confirm() {
+    if (std::exchange(is_confirming_, true)) return;
+    when_current([this, count = queued_.size() - confirmed_] {
+      is_confirming_ = false;
+      confirmed_ += count;
+      go_on();
+    });
   }
   void on_renewed(kv::LeaseId id, node::LeaseTime time) {
     reply(revision(), [&](const FieldOutput& to) {
@@ -54,6 +77,9 @@ class KeepAliveStream final : public Conversation {
   }
 
   std::deque<kv::LeaseId> queued_;
+  std::size_t confirmed_ = 0;  // so many of them can be judged by this node's state
+  bool is_confirming_ = false;
+  std::optional<kv::Failure> refusal_;  // ends the stream when its other leases are renewed
   std::size_t asked_ = 0;
   bool has_all_ = false;
 };
@@ -99,13 +125,26 @@ class ListLeases final : public Conversation {
 
  private:
   void take(std::string_view /*protobuf*/) override {
-    call({kv::List()}, [this](const Outcome& found) {
-      const auto lease = [found](std::size_t i, const FieldOutput& to) {
-        const kv::LeaseId id = kv::lease_in(listed_in(*found)[i]).id;
-        to.message(kLeasesField, [&] { to.number(kLeaseRequest["ID"], id); });
-      };
-      reply(found->revision, {}, {kLeasesField, listed_in(*found).size(), lease});
-    });
+    call({kv::List()}, [this](const Outcome& found) { check_slice(found, 0); });
+  }
+  // The caller must be allowed to read the keys of every lease.
+  void check_slice(const Outcome& found, std::size_t first) {
+    const std::vector<kv::Record>& all = listed_in(*found);
+    if (!gate().refusal(caller(), auth::Need::kRoot) || first == all.size()) return list(found);
+    if (!hold(all.capacity() * sizeof(kv::Record))) return finish(too_many_requests());
+    const std::size_t end = std::min<std::size_t>(first + limits::kSliceKeys, all.size());
+    for (std::size_t i = first; i < end; ++i) {
+      if (const auto why = refusal_of({kv::List{kv::lease_in(all[i]).id}}))
+        return finish(error_of(*why));
+    }
+    after({}, [this, found, end] { check_slice(found, end); });
+  }
+  void list(const Outcome& found) {
+    const auto lease = [found](std::size_t i, const FieldOutput& to) {
+      const kv::LeaseId id = kv::lease_in(listed_in(*found)[i]).id;
+      to.message(kLeasesField, [&] { to.number(kLeaseRequest["ID"], id); });
+    };
+    reply(found->revision, {}, {kLeasesField, listed_in(*found).size(), lease});
   }
 };
 
