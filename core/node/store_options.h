@@ -9,7 +9,7 @@ namespace vesper::node {
 struct StoreOptions {
   // Writes that this node takes must not raise kv::Store::memory above this.
   std::uint64_t memory_max = limits::kStoreMemory;
-  // As a leader, it compacts history that is larger or older.
+  // As a leader, it compacts history that is larger or older. A time of zero: of any age.
   std::uint64_t history_memory_max = limits::kHistoryMemory;
   Duration history_time = Duration::seconds(600);
   // A Call is answered within this time. It includes the wait for a leader.

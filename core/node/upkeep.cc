@@ -4,6 +4,18 @@
 
 namespace vesper::node {
 
+// Compactions that are further apart are not regular.
+constexpr Duration kCompactionIntervalMax = Duration::seconds(25 * 3600);
+
+// On every node, like note_revision. The client may miss one of its turns.
+void Upkeep::on_client_compaction(Instant now) {
+  Duration pause = running_.node().config().store.history_time * 2;
+  const Duration interval = now - client_compacted_at_.value_or(now);
+  if (interval <= kCompactionIntervalMax) pause = std::max(pause, interval * 3);
+  client_compacted_at_ = now;
+  suspended_until_ = std::max(suspended_until_, now + pause);
+}
+
 void Upkeep::run_turn(Instant now) {
   note_revision(now);
   const raft::Raft& raft = running_.raft();
@@ -15,6 +27,7 @@ void Upkeep::run_turn(Instant now) {
 // On every node, so that a new leader knows the age of the history too.
 void Upkeep::note_revision(Instant now) {
   const Duration kept = running_.node().config().store.history_time;
+  if (kept == Duration()) return;
   if (!revisions_.empty() && now - revisions_.back().first < kept / 10) return;
   for (; !revisions_.empty() && now - revisions_.front().first >= kept; revisions_.pop_front()) {
     old_revision_ = revisions_.front().second;
@@ -26,7 +39,7 @@ void Upkeep::compact(Instant now) {
   const kv::Table& keys = running_.machine().store().keys();
   if (running_.applied() < leading_->compaction) return;
   const std::uint64_t most = running_.node().config().store.history_memory_max;
-  kv::Revision to = old_revision_;
+  kv::Revision to = now < suspended_until_ ? 0 : old_revision_;
   // More than necessary, so that the next write does not need another compaction.
   if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(most / 4 * 3));
   to = std::min(to, keys.listed());  // or it would wait for a sweep, and all writes behind it

@@ -19,6 +19,9 @@ class Upkeep {
 
   // Call it before Raft's work is collected. A leader's heartbeats cause enough turns.
   void run_turn(Instant now);
+  // A client's compaction was applied, or came too late. While they come regularly, the client
+  // decides how old the history gets.
+  void on_client_compaction(Instant now);
 
  private:
   // What a node knows only while it leads.
@@ -33,6 +36,8 @@ class Upkeep {
   Running& running_;
   std::deque<std::pair<Instant, kv::Revision>> revisions_;  // samples, oldest first
   kv::Revision old_revision_ = 0;                           // what it replaced is too old
+  std::optional<Instant> client_compacted_at_;
+  Instant suspended_until_;  // the limit by time
   std::optional<Leading> leading_;
 };
 
