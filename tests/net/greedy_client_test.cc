@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "tests/net/echo_server.h"
+#include "tests/net/patience.h"
 #include "tests/net/raw_client.h"
 
 namespace vesper::net_test::greedy_client_test {
@@ -97,10 +98,11 @@ TEST_CASE("a request does not wait behind many costly requests of another client
 }
 
 TEST_CASE("long bodies that never come do not keep out the long body of another client") {
-  WaiterServer test({.answer_time = 60s});
+  WaiterServer test({.answer_time = kBeyondPatience, .body_time = kBeyondPatience});
   std::deque<RawClient> greedy;
   for (int i = 0; i < 20; ++i) greedy.emplace_back(test.server.port()).send(head_of("/", kMiB));
-  REQUIRE(greedy.back().is_quiet_for(50ms));
+  settle(test.loop());
+  REQUIRE(greedy.back().is_quiet());
   RawClient other(test.server.port(), kOther);
 
   CHECK(status_of(other, head_of("/", 5000) + std::string(5000, 'x')) == 200);
@@ -117,7 +119,7 @@ TEST_CASE("an abandoned request counts for its client until it is answered") {
     ::setsockopt(client.socket(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
   }
   RawClient again(test.server.port());
-  REQUIRE(again.is_quiet_for(50ms));
+  settle(test.loop());
 
   CHECK(status_of(again, head_of("/")) == 503);
   test.loop().post([&] { test.server.answer(waiting.get(), {}); });
@@ -126,16 +128,18 @@ TEST_CASE("an abandoned request counts for its client until it is answered") {
 }
 
 TEST_CASE("many idle connections make room for a new one, and a client with few keeps them") {
-  EchoServer test({.connections = 200});
+  EchoServer test({.connections = 200, .idle_time = kBeyondPatience});
   RawClient modest(test.server.port(), kOther);
   std::deque<RawClient> greedy;
   for (int i = 0; i < 200; ++i) greedy.emplace_back(test.server.port());
   while (test.connections() < 170) std::this_thread::yield();
-  REQUIRE(modest.is_quiet_for(400ms));
+  const auto is_served = [&] {
+    if (status_of(greedy.emplace_back(test.server.port()), head_of("/")) == 200) return true;
+    greedy.pop_back();  // the others do not count as idle yet
+    return false;
+  };
 
-  for (int i = 0; i < 20; ++i) {
-    CHECK(status_of(greedy.emplace_back(test.server.port()), head_of("/")) == 200);
-  }
+  for (int i = 0; i < 20; ++i) REQUIRE(becomes_true(is_served));
   CHECK(status_of(modest, head_of("/")) == 200);
 }
 

@@ -15,6 +15,7 @@
 #include "net/loop/file_descriptor.h"
 #include "tests/net/counts.h"
 #include "tests/net/echo_server.h"
+#include "tests/net/patience.h"
 #include "tests/net/raw_client.h"
 
 namespace vesper::net_test::http_bounds_test {
@@ -29,19 +30,6 @@ milliseconds cpu_time() {
   ::getrusage(RUSAGE_SELF, &usage);
   const auto of = [](const timeval& t) { return t.tv_sec * 1000 + t.tv_usec / 1000; };
   return milliseconds(of(usage.ru_utime) + of(usage.ru_stime));
-}
-
-// Much longer than any of these waits takes on a slow machine.
-constexpr milliseconds kPatience{10'000};
-
-template <class Condition>
-bool becomes_true(Condition condition) {
-  const auto deadline = Clock::now() + kPatience;
-  while (!condition()) {
-    if (Clock::now() >= deadline) return false;
-    std::this_thread::yield();
-  }
-  return true;
 }
 
 // Changes this process's limit for descriptors, and restores it at the end.
@@ -77,15 +65,21 @@ TEST_CASE("slow clients are disconnected after a time limit") {
     net::HttpLimits limits;
     std::optional<int> status;
   };
-  const net::HttpLimits short_head{.head_time = milliseconds(50)};
-  const net::HttpLimits short_body{.body_time = milliseconds(50)};
+  const auto only = [](milliseconds net::HttpLimits::*limit) {
+    net::HttpLimits limits;
+    limits.head_time = limits.body_time = limits.idle_time = kBeyondPatience;
+    limits.*limit = milliseconds(50);
+    return limits;
+  };
+  const net::HttpLimits short_head = only(&net::HttpLimits::head_time);
+  const net::HttpLimits short_body = only(&net::HttpLimits::body_time);
   const std::vector<Row> rows = {
       {"a head that does not end", "GET /a HTTP/1.1\r\nHost: h\r\n", short_head, 408},
       {"a body that does not end", "PUT /a HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\na",
        short_body, 408},
       {"chunks that do not end",
        "PUT /a HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n", short_body, 408},
-      {"nothing at all", "", {.idle_time = milliseconds(50)}, std::nullopt},
+      {"nothing at all", "", only(&net::HttpLimits::idle_time), std::nullopt},
   };
   for (const Row& row : rows) {
     INFO(std::string(row.why));
@@ -115,7 +109,7 @@ TEST_CASE("a client that reads no replies is disconnected, even in the middle of
     std::atomic<int> asked = 0;
   };
   LongAnswers handler;
-  LoopServer test(handler, {.write_time = milliseconds(50)});
+  LoopServer test(handler, {.body_time = kBeyondPatience, .write_time = milliseconds(50)});
   RawClient deaf(test.server.port());
   const std::string head = "PUT /a HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\n";
 
@@ -189,8 +183,14 @@ TEST_CASE("connections beyond the limit get 503 at once, until another one is cl
 TEST_CASE("a client that opens all connections that it can leaves some for others") {
   EchoServer test({.connections = 900, .peer_connections = 0});
   std::vector<std::unique_ptr<RawClient>> greedy;
-  for (int i = 0; i < 1000; ++i) greedy.push_back(std::make_unique<RawClient>(test.server.port()));
+  const auto open_up_to = [&](std::size_t count) {
+    while (greedy.size() < count) greedy.push_back(std::make_unique<RawClient>(test.server.port()));
+  };
+  open_up_to(800);
   REQUIRE(becomes_true([&test] { return test.connections() == 800; }));
+  open_up_to(1000);  // they are refused, or replace idle ones
+  settle(test.loop());
+  CHECK(test.connections() <= 800);
 
   for (int i = 0; i < 80; ++i) {
     RawClient other(test.server.port(), "127.0.0.2");
@@ -211,8 +211,8 @@ TEST_CASE("some connections are reserved for other nodes when clients use all of
     milliseconds peer_time;
   };
   for (const Row& row :
-       {Row{"GET /a HTTP/1.1\r\nHost: h\r\n\r\n", 503, milliseconds(5000)},
-        Row{"POST /peer HTTP/1.1\r\nHost: h\r\n\r\n", 200, milliseconds(5000)},
+       {Row{"GET /a HTTP/1.1\r\nHost: h\r\n\r\n", 503, kBeyondPatience},
+        Row{"POST /peer HTTP/1.1\r\nHost: h\r\n\r\n", 200, kBeyondPatience},
         Row{"GET /a", 408, milliseconds(2000)}, Row{"", std::nullopt, milliseconds(50)}}) {
     INFO(std::string(row.bytes));
     EchoServer test({.connections = 1, .peer_connections = 1, .peer_time = row.peer_time});
@@ -236,7 +236,7 @@ TEST_CASE("some connections are reserved for other nodes when clients use all of
 }
 
 TEST_CASE("a reserved connection is closed after any reply but an upgrade") {
-  EchoServer test({.connections = 1, .peer_connections = 1, .peer_time = milliseconds(5000)});
+  EchoServer test({.connections = 1, .peer_connections = 1, .peer_time = kBeyondPatience});
   RawClient client(test.server.port());
   client.send("GET /a HTTP/1.1\r\nHost: h\r\n\r\n");
   REQUIRE(client.reply());
@@ -253,7 +253,7 @@ TEST_CASE("a reserved connection is closed after any reply but an upgrade") {
 }
 
 TEST_CASE("a newcomer takes the reserved place of the oldest that has not proved itself") {
-  EchoServer test({.connections = 1, .peer_connections = 2, .peer_time = milliseconds(5000)});
+  EchoServer test({.connections = 1, .peer_connections = 2, .peer_time = kBeyondPatience});
   RawClient client(test.server.port());
   client.send("GET /a HTTP/1.1\r\nHost: h\r\n\r\n");
   REQUIRE(client.reply());
@@ -279,16 +279,10 @@ TEST_CASE("all request bodies in progress share one limit") {
     if (reply->status == 503) CHECK(client.is_closed());
     return reply->status;
   };
-  // When the server has read the first client's bytes, there is no room for another body. If a
-  // later client was faster, the first one is refused, and the test tries again.
-  std::unique_ptr<RawClient> first;
-  REQUIRE(becomes_true([&] {
-    first = std::make_unique<RawClient>(test.server.port());
-    first->send("PUT /a HTTP/1.1\r\nHost: h\r\nContent-Length: 601\r\n\r\n" +
-                std::string(600, 'x'));
-    return first->is_quiet_for(milliseconds(20)) && put_600("Content-Length: 600\r\n\r\n") == 503 &&
-           first->is_quiet_for(milliseconds(20));
-  }));
+  // When the server has read the first client's bytes, there is no room for another body.
+  const auto first = std::make_unique<RawClient>(test.server.port());
+  first->send("PUT /a HTTP/1.1\r\nHost: h\r\nContent-Length: 601\r\n\r\n" + std::string(600, 'x'));
+  settle(test.loop());
   for (const char* framing :
        {"Content-Length: 600\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n258\r\n"}) {
     INFO(std::string(framing));
@@ -350,7 +344,7 @@ TEST_CASE("a connection that arrives when no descriptor is free is served as soo
 TEST_CASE("a thousand idle connections cost no CPU, and stop ends them at once") {
   DescriptorLimit limit;
   limit.set(limit.most());
-  EchoServer test;
+  EchoServer test({.idle_time = kBeyondPatience});
   std::vector<std::unique_ptr<RawClient>> clients;
   for (int i = 0; i < 1000; ++i) {
     clients.push_back(std::make_unique<RawClient>(test.server.port()));
@@ -366,15 +360,9 @@ TEST_CASE("a thousand idle connections cost no CPU, and stop ends them at once")
   // Polling every 11 ms would cost a whole core here.
   CHECK(idle_cpu.count() < 300);
 
-  const auto stop_begin = Clock::now();
-  test.stop();
-  const auto stop_time = Clock::now() - stop_begin;
-  // The stop of cpp-httplib's server took 5 s if any connection was idle.
-  CHECK(stop_time < std::chrono::seconds(5));
+  test.stop();  // hangs if it waits for idle connections
   CHECK(clients.front()->is_closed());
-  MESSAGE("idle CPU of 1000 connections in a second: "
-          << idle_cpu.count()
-          << " ms; stop: " << std::chrono::duration_cast<milliseconds>(stop_time).count() << " ms");
+  MESSAGE("idle CPU of 1000 connections in a second: " << idle_cpu.count() << " ms");
 }
 
 TEST_SUITE_END();

@@ -17,6 +17,7 @@
 #include "net/loop/event_loop.h"
 #include "tests/net/counts.h"
 #include "tests/net/echo_server.h"
+#include "tests/net/patience.h"
 #include "tests/net/raw_client.h"
 
 namespace vesper::net_test::http_replies_test {
@@ -196,16 +197,14 @@ TEST_CASE("a round sends a limited part of long replies, so that other clients d
 }
 
 TEST_CASE("a client that sends requests but reads no replies is closed at the limit for replies") {
-  EchoServer test({.reply_bytes = 10});
+  EchoServer test({.reply_bytes = 10, .write_time = kBeyondPatience});
   RawClient deaf(test.server.port());
   std::string many;
   for (int i = 0; i < 100; ++i) many += "GET /a HTTP/1.1\r\nHost: h\r\n\r\n";
 
-  const auto began = std::chrono::steady_clock::now();
   while (deaf.send(many)) {
   }
-  // Not closed because of write_time, which is longer.
-  CHECK(std::chrono::steady_clock::now() - began < std::chrono::seconds(8));
+  CHECK(becomes_true([&test] { return test.connections() == 0; }));
   ++counts().probes;
 }
 

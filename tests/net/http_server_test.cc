@@ -19,8 +19,6 @@ namespace vesper::net_test::http_server_test {
 
 namespace {
 
-using std::chrono::milliseconds;
-
 // The segments are sent one after another. Before each further one, the client checks for a moment
 // that no reply comes, because the request is incomplete.
 struct Probe {
@@ -173,7 +171,8 @@ void run(const Probe& probe) {
   EchoServer test;
   RawClient client(test.server.port());
   for (std::size_t i = 0; i < probe.segments.size(); ++i) {
-    if (i > 0) CHECK(client.is_quiet_for(milliseconds(15)));
+    settle(test.loop());
+    CHECK(client.is_quiet());
     client.send(probe.segments[i]);
   }
   for (const int status : probe.statuses) {

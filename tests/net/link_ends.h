@@ -73,6 +73,7 @@ class Sender : private net::EventLoop::User {
     REQUIRE(loop_.start().ok());
   }
   ~Sender() override { loop_.stop(); }
+  net::EventLoop& loop() { return loop_; }
   void send(std::vector<std::byte> frame, std::chrono::milliseconds patience = {}) {
     loop_.post([this, frame = std::move(frame), patience] { link_.send(frame, patience); });
   }

@@ -10,6 +10,7 @@
 
 #include "net/loop/file_descriptor.h"
 #include "tests/net/death.h"
+#include "tests/net/patience.h"
 
 namespace vesper::net_test::logger_test {
 
@@ -36,7 +37,7 @@ TEST_CASE("an unread terminal or pipe does not block the logger, and is used aga
     const Death death = death_of([&row] {
       const int parent = ::dup(STDERR_FILENO);
       ::dup2(row.to, STDERR_FILENO);
-      ::alarm(10);
+      ::alarm(static_cast<unsigned>(kPatience.count() / 1000));
       net::Logger logger(NodeId(1), net::LogLevel::kInfo);
 
       // More than fits into the pipe, the queue and the lines that are being written.

@@ -14,6 +14,7 @@
 
 #include "tests/net/counts.h"
 #include "tests/net/echo_server.h"
+#include "tests/net/patience.h"
 #include "tests/net/raw_client.h"
 
 namespace vesper::net_test::long_bodies_test {
@@ -120,14 +121,16 @@ TEST_CASE("as many bytes are read as can be answered in time, up to a maximum") 
 
 TEST_CASE("a long body waits unread for its turn, and the newest one is read first") {
   Node node;
-  LoopServer test(node, {.answer_time = milliseconds(60'000)});
+  LoopServer test(node, {.answer_time = kBeyondPatience});
   const auto clients = fill(test, node);
   RawClient fifth(test.server.port());
   fifth.send(head_of("/5"));
-  CHECK(fifth.is_quiet_for(milliseconds(20)));
+  settle(test.loop());
+  CHECK(fifth.is_quiet());
   RawClient sixth(test.server.port());
   sixth.send(head_of("/6"));
-  CHECK(sixth.is_quiet_for(milliseconds(20)));
+  settle(test.loop());
+  CHECK(sixth.is_quiet());
   // Short bodies do not wait.
   RawClient small(test.server.port());
   small.send(head_of("/small", 1) + "x");
@@ -147,7 +150,7 @@ TEST_CASE("a long body waits unread for its turn, and the newest one is read fir
 
 TEST_CASE("a long body that gets no turn in time is refused, even if the client has sent it all") {
   Node node;
-  LoopServer test(node, {.answer_time = milliseconds(100)});
+  LoopServer test(node, {.answer_time = milliseconds(1000)});
   const auto clients = fill(test, node);
   RawClient late(test.server.port());
 
@@ -167,15 +170,16 @@ TEST_CASE("a client that sends a long body slowly may continue unless others wai
   for (const bool others_wait : {false, true}) {
     CAPTURE(others_wait);
     Node node;
-    LoopServer test(node, {.answer_time = milliseconds(1000)});
+    LoopServer test(node, {.answer_time = milliseconds(1000), .idle_time = milliseconds(1000)});
     std::vector<std::unique_ptr<RawClient>> slow;
     for (int i = 0; i < 4; ++i) {
       slow.push_back(std::make_unique<RawClient>(test.server.port()));
       slow.back()->send(head_of("/slow"));
-      REQUIRE(slow.back()->is_quiet_for(milliseconds(10)));
+      if (i == 0) settle(test.loop());  // its time ends first
     }
-    // Wait until answer_time has passed: then the slow bodies no longer count.
-    if (!others_wait) std::this_thread::sleep_for(milliseconds(1100));
+    settle(test.loop());
+    // When the server closes a later connection, answer_time is over: slow bodies no longer count.
+    if (!others_wait) REQUIRE(RawClient(test.server.port()).is_closed());
     std::unique_ptr<RawClient> other;
     while (node.asked().empty()) {
       // If the machine stalls for a moment, this client is refused too. Then it tries again.

@@ -15,4 +15,11 @@ auto on_loop(net::EventLoop& loop, Ask ask) {
   return given.get_future().get();
 }
 
+// Lets the loop run enough rounds to accept, read and answer the few requests that were sent to it
+// over loopback. Requires: the loop runs.
+inline void settle(net::EventLoop& loop) {
+  constexpr int kRounds = 16;
+  for (int i = 0; i < kRounds; ++i) on_loop(loop, [] { return true; });
+}
+
 }  // namespace vesper::net_test

@@ -7,7 +7,6 @@
 
 #include <atomic>
 #include <functional>
-#include <thread>
 
 #include "core/base/limits.h"
 #include "core/node/wire.h"
@@ -16,25 +15,14 @@
 #include "tests/net/counts.h"
 #include "tests/net/echo_server.h"
 #include "tests/net/link_ends.h"
+#include "tests/net/patience.h"
 #include "tests/net/raw_client.h"
 
 namespace vesper::net_test::peer_link_test {
 
 namespace {
 
-using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
-using std::chrono::seconds;
-
-template <class Condition>
-bool becomes_true(Condition condition) {
-  const auto end = Clock::now() + seconds(10);
-  while (!condition()) {
-    if (Clock::now() >= end) return false;
-    std::this_thread::yield();
-  }
-  return true;
-}
 
 // Listens, but never accepts or reads: connections stay in the backlog, bytes in the system.
 struct DeafPeer {
@@ -83,8 +71,9 @@ TEST_CASE("a patient frame waits for more frames") {
   Sender sender(test.server.port());
   sender.send(short_frame());
   REQUIRE(becomes_true([&] { return handler.frames.load() == 1; }));
-  sender.send(short_frame(), seconds(60));
-  std::this_thread::sleep_for(milliseconds(50));
+  sender.send(short_frame(), kBeyondPatience);
+  settle(sender.loop());
+  settle(test.loop());
   CHECK(handler.frames.load() == 1);
   SUBCASE("until one cannot wait") {
     sender.send(short_frame());
@@ -93,7 +82,7 @@ TEST_CASE("a patient frame waits for more frames") {
     sender.send(short_frame(), milliseconds(5));
   }
   SUBCASE("until many bytes wait") {
-    sender.send(long_frame(200'000), seconds(60));
+    sender.send(long_frame(200'000), kBeyondPatience);
   }
   CHECK(becomes_true([&] { return handler.frames.load() == 3; }));
 }
@@ -115,7 +104,6 @@ TEST_CASE("a link connects again when its peer is back") {
   REQUIRE(loop.start().ok());
   CHECK(becomes_true([&] {
     sender.send(short_frame());
-    std::this_thread::sleep_for(milliseconds(1));
     return handler.frames.load() > 1;
   }));
   loop.stop();
@@ -192,13 +180,11 @@ TEST_CASE("a peer that does not read delays neither the sender nor other peers")
   Sender to_good(good.server.port());
   const auto frame = long_frame(1024 * 1024);
   constexpr std::size_t kFrames = 32;
-  const auto begin = Clock::now();
   for (std::size_t i = 0; i < kFrames; ++i) {
     to_deaf.send(frame);
     to_good.send(short_frame());
   }
-  // The sender would need seconds for this if it waited for the deaf peer.
-  CHECK(Clock::now() - begin < milliseconds(2000));
+  settle(to_deaf.loop());  // hangs if the sender waits for the deaf peer
   // A link may lose frames, as a network does. Raft sends again, and so does this test.
   CHECK(becomes_true([&] {
     to_good.send(short_frame());
@@ -361,13 +347,17 @@ TEST_CASE("a caller without a proof is disconnected after a second") {
   REQUIRE(caller.call(call_of_n0())->status == 101);
   CHECK(caller.client.is_closed());
 
-  // A proven one may be silent.
-  RawCaller other(test.server.port());
-  const net::PeerCall by = call_of_n0();
-  REQUIRE(other.call(by)->status == 101);
-  net::FrameSeal seal = seal_of(by, other.nonce);
-  other.client.send(sealed(seal));
-  CHECK(other.client.is_quiet_for(milliseconds(300)));
+  // A proven one may be silent for longer. On a busy machine, its proof may need another try.
+  std::optional<RawCaller> proven;
+  REQUIRE(becomes_true([&] {
+    const net::PeerCall by = call_of_n0();
+    REQUIRE(proven.emplace(test.server.port()).call(by)->status == 101);
+    net::FrameSeal seal = seal_of(by, proven->nonce);
+    proven->client.send(sealed(seal));
+    RawCaller later(test.server.port());
+    REQUIRE(later.call(call_of_n0())->status == 101);
+    return later.client.is_closed() && proven->client.is_quiet();
+  }));
   ++counts().probes;
 }
 
@@ -382,12 +372,14 @@ TEST_CASE("a link sends nothing to a node with another secret") {
   LoopServer test(handler, {});
   Sender stranger(test.server.port(), "127.0.0.1", "a-secret-that-this-cluster-does-not-have");
   Sender sender(test.server.port());
-  for (int i = 0; i < 100; ++i) {
+  for (std::size_t i = 0; i < 100; ++i) {
     stranger.send(short_frame());
     sender.send(short_frame());
-    std::this_thread::sleep_for(milliseconds(1));
+    REQUIRE(becomes_true([&] { return handler.frames.load() > i; }));
   }
-  CHECK(becomes_true([&] { return handler.frames.load() == 100; }));
+  settle(stranger.loop());
+  settle(test.loop());
+  CHECK(handler.frames.load() == 100);
   CHECK(handler.connections.load() == 1);
 }
 

@@ -9,11 +9,13 @@
 #include <array>
 #include <cstdlib>
 
+#include "tests/net/patience.h"
+
 namespace vesper::net_test {
 
 namespace {
 
-constexpr int kPatienceMs = 10'000;
+constexpr int kPatienceMs = static_cast<int>(kPatience.count());
 
 bool is_readable_within(int socket, int milliseconds) {
   pollfd wait{socket, POLLIN, 0};

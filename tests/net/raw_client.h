@@ -24,12 +24,13 @@ class RawClient {
   bool is_connected() const { return socket_.is_open(); }
   // False: the server has closed the connection.
   bool send(std::string_view bytes);
-  // The next reply; nothing if the connection ends or ten seconds pass. `has_body`: false after a
+  // The next reply; nothing if the connection ends or kPatience passes. `has_body`: false after a
   // HEAD.
   std::optional<RawReply> reply(bool has_body = true);
   // Whether nothing arrives for this long.
   bool is_quiet_for(std::chrono::milliseconds time);
-  // Whether the server closes within ten seconds, without a byte before.
+  bool is_quiet() { return is_quiet_for({}); }
+  // Whether the server closes within kPatience, without a byte before.
   bool is_closed();
   int socket() const { return socket_.get(); }
 
