@@ -6,7 +6,7 @@ import hashlib
 import os
 import shutil
 
-from harness import CALM, PATIENCE, Cluster, check, check_equal, flip, main, put, run, wait_for, wait_until
+from harness import CALM, PATIENCE, Cluster, check, check_equal, flip, main, put, run, wait_until
 from load import Load
 
 OPTIONS = ["--snapshot-entries", "2000", "--trailing-entries", "100", "--segment-size", "1"]
@@ -149,7 +149,7 @@ def an_older_copy_of_a_directory_is_noticed_and_repaired_under_the_same_leader(p
         shutil.move(older, cluster.data_dir(node))
 
         cluster.start(node, *OPTIONS)
-        wait_for(lambda: "this node had acknowledged entries up to" in cluster.log(node), 1, "it says what it lacks")
+        wait_until(lambda: "this node had acknowledged entries up to" in cluster.log(node), "it says what it lacks")
         wait_until(lambda: "in doubt about its log: over" in cluster.log(node), "its doubt ends")
         check_equal(cluster.wait_settled(), leader, "the leader")
         for other in [other for other in cluster.up() if other not in (node, leader)][:2]:

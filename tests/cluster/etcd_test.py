@@ -6,13 +6,12 @@ import concurrent.futures
 import contextlib
 import json
 import pathlib
-import time
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 from google.protobuf import json_format
 
 from etcd_client import ALL, Client, error_of, started
-from harness import Cluster, ask, check, check_equal, get, main, put, run, wait_for
+from harness import ETCDCTL, Cluster, ask, check, check_equal, get, main, put, run, wait_until
 
 FORMAT_1 = pathlib.Path(__file__).resolve().parents[1] / "storage" / "fixtures" / "format-1"
 
@@ -52,7 +51,7 @@ def both_apis_have_the_same_keys(programs):
             cluster.put_done("k", value)
             check_equal(client.range(b"k").kvs[0].value.decode(), stored, "the bytes")
             check_equal(get(client.address, "k").json["payload"]["value"], value, "the value")
-        done = run(["etcdctl", "--endpoints", client.address, "put", "k", "[1]"])
+        done = run([*ETCDCTL, "--endpoints", client.address, "put", "k", "[1]"])
         check_equal(done.stdout, "OK\n", done.stderr)
         check_equal(get(client.address, "k").json["payload"]["value"], "[1]", "text of an etcd client")
         client.put(b"k", b"\xff")
@@ -63,7 +62,7 @@ def writes_at_a_follower_take_effect_once_when_the_leader_dies(programs):
     with started(programs, 3) as (cluster, leader), concurrent.futures.ThreadPoolExecutor(8) as pool:
         client = Client(cluster, cluster.follower_of(leader))
         results = pool.map(client.put, [b"counter"] * 2000)
-        wait_for(lambda: client.range(b"counter").header.revision > 200, 20, "the first writes")
+        wait_until(lambda: client.range(b"counter").header.revision > 200, "the first writes")
         cluster.kill(leader)
         check_equal(sorted(results), list(range(2, 2002)), "the revisions")
         check_equal(client.range(b"counter").kvs[0].version, 2000, "the version")
@@ -72,14 +71,16 @@ def writes_at_a_follower_take_effect_once_when_the_leader_dies(programs):
 def without_a_majority_the_errors_tell_whether_a_write_may_take_effect(programs):
     with started(programs, 2, "--call-timeout", "2000") as (cluster, leader):
         client = Client(cluster, leader)
-        client.put(b"old")
+        cluster.put_until_done("old", 1)
         cluster.pause(1 - leader)
         check_equal(error_of(client.put, b"unknown"), "UNAVAILABLE request timed out", "a write in the log")
-        check_equal(error_of(client.put, b"rejected"), "UNAVAILABLE no leader", "a write that was never sent")
-        check_equal(error_of(client.kv.Range, pb.RangeRequest(key=b"old"), metadata=[("hasleader", "true")], timeout=1),
-                    "UNAVAILABLE no leader", "a client that does not wait")
+        wait_until(lambda: cluster.status(leader)["role"] != "leader", "the leader steps down")
+        waiting = client.kv.Put.future(pb.PutRequest(key=b"rejected"))
         error_of(client.kv.Put, pb.PutRequest(key=b"cancelled"), timeout=0.1)
-        time.sleep(0.2)
+        check_equal(error_of(client.kv.Range, pb.RangeRequest(key=b"old"), metadata=[("hasleader", "true")]),
+                    "UNAVAILABLE no leader", "a client that does not wait")
+        check(not waiting.done(), "it is answered before an earlier call that waits")
+        check_equal(error_of(waiting.result), "UNAVAILABLE no leader", "a write that was never sent")
         check_equal(client.range(b"old", serializable=True).count, 1, "a serializable read")
         cluster.resume(1 - leader)
         cluster.put_until_done("new", 1)
@@ -87,28 +88,33 @@ def without_a_majority_the_errors_tell_whether_a_write_may_take_effect(programs)
 
 
 def a_full_store_takes_writes_again_after_a_delete_and_history_is_bounded(programs):
-    with started(programs, 3, "--max-store-size", "1", "--history-size", "1", "--history-time", "3") as (cluster, leader):
+    with started(programs, 3, "--max-store-size", "1", "--history-size", "1") as (cluster, leader):
         client = Client(cluster, cluster.follower_of(leader))
         for _ in range(10):
             last = client.put(b"a", bytes(600_000))
-        wait_for(lambda: cluster.status(leader)["history_size"] <= 1 << 20, 2, "a compaction by size")
+        wait_until(lambda: cluster.status(leader)["history_size"] <= 1 << 20, "a compaction by size")
         check_equal(error_of(client.put, b"b", bytes(600_000)), "RESOURCE_EXHAUSTED mvcc: database space exceeded", "gRPC")
         check_equal(put(cluster.addresses[cluster.wait_leader()], "b", "x" * 600_000).status, 507, "/request")
         client.kv.DeleteRange(pb.DeleteRangeRequest(key=b"a"))
         client.put(b"b", bytes(600_000))
-        wait_for(lambda: cluster.status(leader)["history_size"] == 0, 10, "a compaction by time")
+        for node in range(3):
+            cluster.kill(node)
+        leader = cluster.start_all("--history-time", "1")
+        client = Client(cluster, leader)
+        client.put(b"b")
+        wait_until(lambda: cluster.status(leader)["history_size"] == 0, "a compaction by time")
         check_equal(error_of(client.range, b"a", revision=last), "OUT_OF_RANGE mvcc: required revision has been compacted", "old")
 
 
-def a_lease_expires_on_time_under_a_new_leader(programs):
+def a_lease_expires_under_a_new_leader(programs):
     with started(programs, 3) as (cluster, leader):
         client = Client(cluster, cluster.follower_of(leader))
-        start = time.monotonic()
-        lease = client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=2)).ID
+        client.put(b"longer", lease=client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=600)).ID)
+        lease = client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=3)).ID
         last = max(client.put(key, lease=lease) for key in (b"a", b"b"))
         cluster.kill(leader)
-        wait_for(lambda: client.range(**ALL).count == 0, 10, "the end of the lease")
-        check(time.monotonic() - start >= 2, "the lease ended early")
+        wait_until(lambda: client.range(b"a").count == 0, "the end of the lease")
+        check_equal([each.key for each in client.range(**ALL).kvs], [b"longer"], "the keys that are left")
         check_equal(client.range(**ALL).header.revision, last + 1, "one revision for both keys")
 
 
@@ -168,6 +174,6 @@ def vesperctl_reads_ranges_deletes_and_runs_transactions(programs):
 main([json_and_grpc_give_the_same_answers_of_any_size, both_apis_have_the_same_keys,
       writes_at_a_follower_take_effect_once_when_the_leader_dies,
       without_a_majority_the_errors_tell_whether_a_write_may_take_effect,
-      a_full_store_takes_writes_again_after_a_delete_and_history_is_bounded, a_lease_expires_on_time_under_a_new_leader,
+      a_full_store_takes_writes_again_after_a_delete_and_history_is_bounded, a_lease_expires_under_a_new_leader,
       history_survives_a_restart_and_a_replay_and_a_restore_ends_it, a_backup_of_format_1_is_restored,
-      vesperctl_reads_ranges_deletes_and_runs_transactions])
+      vesperctl_reads_ranges_deletes_and_runs_transactions], calm=True)

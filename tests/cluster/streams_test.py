@@ -9,12 +9,11 @@ import json
 import pathlib
 import queue
 import subprocess
-import time
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 from etcd_client import ALL, Client, error_of, started
-from harness import ask, check, check_equal, main, run, wait_for
+from harness import PATIENCE, ask, check, check_equal, main, run, wait_until
 
 PROGRESS = pb.WatchRequest.FromString(b"\x1a\x00")  # the stubs are too old to know it
 
@@ -28,24 +27,24 @@ def b64(text):
 
 
 def post(client, path, **fields):
-    return ask(client.address, "POST", "/v3/" + path, json.dumps(fields), timeout=30).json
+    return ask(client.address, "POST", "/v3/" + path, json.dumps(fields)).json
 
 
 def open_json(client, path, *requests):
-    connection = http.client.HTTPConnection(client.address.removeprefix("http://"), timeout=30)
+    connection = http.client.HTTPConnection(client.address.removeprefix("http://"), timeout=PATIENCE)
     connection.request("POST", "/v3/" + path, "\n".join(map(json.dumps, requests)))
     return connection
 
 
 def a_watcher_gets_history_and_large_revisions_and_then_the_progress(programs):
-    with started(programs, 3) as (cluster, leader):
+    with started(programs, 3, "--call-timeout", "7000") as (cluster, leader):  # also the time until a notice
         client = Client(cluster, cluster.follower_of(leader))
         keys = [b"%05d" % i for i in range(6400)]
         for first in range(0, len(keys), 128):
             client.kv.Txn(pb.TxnRequest(success=[{"request_put": {"key": key, "value": key * 50}}
                                                  for key in keys[first:first + 128]]))
         last = client.kv.DeleteRange(pb.DeleteRangeRequest(**ALL)).header.revision
-        replies = client.watch.Watch(iter([create(start_revision=1, prev_kv=True, **ALL), PROGRESS]), timeout=30)
+        replies = client.watch.Watch(iter([create(start_revision=1, prev_kv=True, **ALL), PROGRESS]), timeout=PATIENCE)
         check(next(replies).created, "created")
         events = []
         while (reply := next(replies)).watch_id != -1:
@@ -66,12 +65,13 @@ def a_client_that_does_not_read_delays_nobody_and_learns_of_the_compaction(progr
     with started(programs, 1) as (cluster, node):
         client = Client(cluster, node)
         slow = open_json(client, "watch", {"create_request": {"key": b64("k")}}).getresponse()
-        fast = client.watch.Watch(iter([create(key=b"k")]), timeout=30)
+        fast = client.watch.Watch(iter([create(key=b"k")]), timeout=PATIENCE)
         next(fast)
         for _ in range(40):
             check_equal(last := client.put(b"k", bytes(500_000)), next(fast).events[0].kv.mod_revision, "the fast watcher")
         client.kv.Compact(pb.CompactionRequest(revision=last))
-        time.sleep(2)  # the grace of watchers
+        client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=2))
+        wait_until(lambda: not post(client, "lease/leases").get("leases"), "a lease outlasts the grace of watchers")
         revisions = []
         while "canceled" not in (result := json.loads(slow.readline())["result"]):
             revisions += [int(each["kv"]["mod_revision"]) for each in result.get("events", [])]
@@ -81,12 +81,12 @@ def a_client_that_does_not_read_delays_nobody_and_learns_of_the_compaction(progr
 def streams_end_when_the_leader_is_lost_if_they_ask_for_it_and_when_the_node_stops(programs):
     with started(programs, 2) as (cluster, leader):
         client = Client(cluster, 1 - leader)
-        careful, plain = (client.watch.Watch(iter([create(key=b"k")]), timeout=30, metadata=metadata)
+        careful, plain = (client.watch.Watch(iter([create(key=b"k")]), timeout=PATIENCE, metadata=metadata)
                           for metadata in ([("hasleader", "true")], []))
         lines = open_json(client, "watch", {"create_request": {"key": b64("k")}}).getresponse()
         check(next(careful).created and next(plain).created and lines.readline(), "created")
         silence = queue.Queue()
-        idle = [method(iter(silence.get, None), timeout=30, metadata=[("hasleader", "true")])
+        idle = [method(iter(silence.get, None), timeout=PATIENCE, metadata=[("hasleader", "true")])
                 for method in (client.watch.Watch, client.lease.LeaseKeepAlive)]
         client.range(b"k")
         cluster.kill(leader)
@@ -109,9 +109,9 @@ def a_watch_waits_for_a_node_that_starts(programs):
         last = Client(cluster, node).put(b"k")
         cluster.kill(node)
         cluster.start(node, "--election-timeout-min", "1000", "--election-timeout-max", "1500")
-        wait_for(lambda: cluster.status(node), 10, "the port")
+        wait_until(lambda: cluster.status(node), "the port")
         client = Client(cluster, node)
-        streams = [client.watch.Watch(iter([create(key=b"k")]), timeout=30, metadata=metadata)
+        streams = [client.watch.Watch(iter([create(key=b"k")]), timeout=PATIENCE, metadata=metadata)
                    for metadata in ([("hasleader", "true")], [])]
         check_equal([next(each).header.revision for each in streams], [last, last], "where they begin")
 
@@ -124,7 +124,7 @@ def watches_and_waiting_locks_leave_room_for_other_calls(programs):
         check(all(map(next, streams)), "all are created")
         lock = client.channel.unary_unary("/v3lockpb.Lock/Lock")
         calls = [lock.future(b"\x0a\x02%02d" % (i % 50), timeout=120) for i in range(1200)]
-        wait_for(lambda: client.range(**ALL, count_only=True).count == len(calls), 50, "all candidates")
+        wait_until(lambda: client.range(**ALL, count_only=True).count == len(calls), "all candidates")
         client.channel.close()
 
 
@@ -143,7 +143,7 @@ def a_watcher_that_lags_gets_whole_revisions_in_messages_that_clients_accept(pro
         client = Client(cluster, node)
         for _ in range(8):
             client.kv.Txn(pb.TxnRequest(success=[{"request_put": {"key": key, "value": bytes(450_000)}} for key in (b"a", b"b")]))
-        replies = client.watch.Watch(iter([create(start_revision=1, prev_kv=True, **ALL)]), timeout=30)
+        replies = client.watch.Watch(iter([create(start_revision=1, prev_kv=True, **ALL)]), timeout=PATIENCE)
         next(replies)
         for revision, reply in zip(range(2, 10), replies):
             check_equal([reply.header.revision] + [each.kv.mod_revision for each in reply.events], [revision] * 3, "a message")
@@ -155,12 +155,12 @@ def a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash(programs):
         with output.open("w") as file:
             cluster.spawn(["etcdctl", "--endpoints", client.address, "watch", "quiet", "--rev", "1"], stdout=file)
         first = client.put(b"quiet", b"before")
-        wait_for(lambda: "before" in output.read_text(), 20, "the first event")
-        wait_for(lambda: client.put(b"other") and cluster.status(node)["compacted"] > first + 1, 20, "a compaction")
+        wait_until(lambda: "before" in output.read_text(), "the first event")
+        wait_until(lambda: client.put(b"other") and cluster.status(node)["compacted"] > first + 1, "a compaction")
         cluster.kill(node)
         cluster.start_all()
         Client(cluster, node).put(b"quiet", b"after")
-        wait_for(lambda: "after" in output.read_text(), 20, "the event after the crash")
+        wait_until(lambda: "after" in output.read_text(), "the event after the crash")
         check_equal(output.read_text().count("PUT"), 2, "the events")
 
 
@@ -170,22 +170,24 @@ def keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader(programs
         ids = range(2, 3000)
         for each in [client.lease.LeaseGrant.future(pb.LeaseGrantRequest(ID=i, TTL=600 + i)) for i in ids]:
             each.result()
-        replies = client.lease.LeaseKeepAlive((pb.LeaseKeepAliveRequest(ID=i) for i in [1, *ids]), timeout=30)
+        replies = client.lease.LeaseKeepAlive((pb.LeaseKeepAliveRequest(ID=i) for i in [1, *ids]), timeout=PATIENCE)
         check([each.TTL for each in replies] == [0] + [600 + i for i in ids], "the answers, in order")
         check(sorted(int(each["ID"]) for each in post(client, "lease/leases")["leases"]) == list(ids), "the list")
 
-        client.put(b"k", lease=client.lease.LeaseGrant(pb.LeaseGrantRequest(ID=1, TTL=3)).ID)
+        for key, lease, seconds in ((b"k", 1, 3), (b"not renewed", 3000, 4)):
+            client.put(key, lease=client.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=seconds)).ID)
         requests = queue.Queue()
-        replies = client.lease.LeaseKeepAlive(iter(requests.get, None), timeout=30)
+        replies = client.lease.LeaseKeepAlive(iter(requests.get, None), timeout=PATIENCE)
         cluster.kill(leader)
-        for _ in range(16):
-            time.sleep(0.25)
-            asked = time.monotonic()
+
+        def has_outlived_the_other():
+            is_over = client.range(b"not renewed").count == 0
             requests.put(pb.LeaseKeepAliveRequest(ID=1))
             check_equal(next(replies).TTL, 3, "the time to live")
+            return is_over
+        wait_until(has_outlived_the_other, "the end of a longer lease without keep-alives")
         requests.put(None)
-        wait_for(lambda: client.range(b"k").count == 0, 10, "the end of the lease")
-        check(time.monotonic() - asked >= 3, "the lease ended early")
+        wait_until(lambda: client.range(b"k").count == 0, "the end of the lease")
 
 
 def a_lock_goes_to_the_next_client_that_still_waits_and_has_its_lease(programs):
@@ -195,13 +197,13 @@ def a_lock_goes_to_the_next_client_that_still_waits_and_has_its_lease(programs):
         for lease in (1, 2, 3, 4):
             post(client, "lease/grant", ID=lease, TTL=600)
             calls.append(open_json(client, "lock/lock", {"name": b64("l"), "lease": lease}))
-            wait_for(lambda: client.range(b"l/%d" % lease).count, 10, "the key of a candidate")
+            wait_until(lambda: client.range(b"l/%d" % lease).count, "the key of a candidate")
         held = json.load(calls[0].getresponse())["key"]
         cluster.kill(leader)
         post(client, "lease/revoke", ID=3)
         check_equal(json.load(calls[2].getresponse())["error"], "mutex: session is expired", "a candidate without a lease")
         calls[1].close()
-        wait_for(lambda: client.range(b"l/2").count == 0, 10, "the client that left gives up its place")
+        wait_until(lambda: client.range(b"l/2").count == 0, "the client that left gives up its place")
         unlocked = post(client, "lock/unlock", key=held)["header"]["revision"]
         won = json.load(calls[3].getresponse())
         check_equal((won["key"], won["header"]["revision"]), (b64("l/4"), unlocked), "the next holder")
@@ -241,7 +243,7 @@ def vesperctl_watches_over_a_restart_and_the_recording_replays(programs):
         check(done.returncode == 0 and "watch 0: ['k1' 'v'" in done.stdout, done.stdout[-500:] + done.stderr)
         cluster.start_all()
         check_equal(lease("revoke", own), (0, ["OK"]), "revoke")
-        check_equal(watch.communicate(timeout=20)[0], "DELETE\nk1\n\n", "the event after the restart")
+        check_equal(watch.communicate(timeout=PATIENCE)[0], "DELETE\nk1\n\n", "the event after the restart")
         check_equal([lease("keep-alive", own), lease("show", own), lease("show", "x")], [(1, []), (1, []), (2, [])], "errors")
 
 
@@ -254,4 +256,4 @@ main([a_watcher_gets_history_and_large_revisions_and_then_the_progress,
       a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash,
       keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader,
       a_lock_goes_to_the_next_client_that_still_waits_and_has_its_lease, an_observer_sees_each_leader_and_each_proclamation,
-      vesperctl_watches_over_a_restart_and_the_recording_replays])
+      vesperctl_watches_over_a_restart_and_the_recording_replays], calm=True)

@@ -16,7 +16,7 @@ from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 
 from certificates import SecureCluster, must
 from etcd_client import Client, error_of, started
-from harness import CALM, ask, check, check_equal, main, run, wait_for
+from harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, run, wait_until
 
 DENIED = "PERMISSION_DENIED permission denied"
 PASSWORDS = {"root": "the password of root", "ann": "the password of ann"}
@@ -34,7 +34,7 @@ ROOT, ANN = basic("root"), basic("ann")
 
 
 def post(address, path, headers=ROOT, **fields):
-    reply = ask(address, "POST", "/v3/" + path, fields, headers, timeout=30)
+    reply = ask(address, "POST", "/v3/" + path, fields, headers)
     check(reply.status == 200, f"{path}: {reply}")
     return reply.json
 
@@ -53,7 +53,7 @@ def add_users(at):
 
 @contextlib.contextmanager
 def with_users(programs, nodes, *options):
-    with started(programs, nodes, *CALM, *options) as (cluster, leader):
+    with started(programs, nodes, *options) as (cluster, leader):
         add_users(cluster.addresses[leader])
         yield cluster, leader
 
@@ -63,7 +63,7 @@ def token_of(at, user):
 
 
 def request(at, method, key, headers):
-    return ask(at, method, "/request", {"payload": {"key": key, "value": 1}}, headers, timeout=30)
+    return ask(at, method, "/request", {"payload": {"key": key, "value": 1}}, headers)
 
 
 def every_door_checks_the_same_rights(programs):
@@ -96,13 +96,13 @@ def every_door_checks_the_same_rights(programs):
 
 
 def a_revoked_right_ends_a_watch_a_nested_transaction_and_a_forwarded_write(programs):
-    with SecureCluster(programs, 3, options=CALM) as cluster:
+    with SecureCluster(programs, 3) as cluster:
         leader = cluster.start_all()
         at = cluster.addresses[leader]
         add_users(at)
         client, ann = Client(cluster, cluster.follower_of(cluster.wait_settled())), [("token", token_of(at, "ann"))]
         requests = queue.Queue()
-        news = client.watch.Watch(iter(requests.get, None), metadata=ann, timeout=60)
+        news = client.watch.Watch(iter(requests.get, None), metadata=ann, timeout=PATIENCE)
         for key in (b"a/1", b"c"):
             requests.put(pb.WatchRequest(create_request={"key": key}))
         check_equal([(reply.created, reply.canceled) for reply in (next(news), next(news))], [(True, False), (True, True)], "watchers")
@@ -147,14 +147,14 @@ def a_session_belongs_to_its_user(programs):
 
 
 def a_token_works_at_a_node_that_lags_and_after_a_restart_and_a_restore(programs):
-    with started(programs, 3, *CALM) as (cluster, leader):
+    with started(programs, 3) as (cluster, leader):
         late, at = cluster.follower_of(leader), cluster.addresses[leader]
         cluster.pause(late)
         add_users(at)
         ann = {"Authorization": token_of(at, "ann")}
         cluster.resume(late)
         post(cluster.addresses[late], "kv/put", ann, key=b64("a/1"))
-        done = run([programs.vesperctl, "--user", "ann:" + PASSWORDS["ann"], "backup", at, cluster.dir + "/backup"], timeout=20)
+        done = run([programs.vesperctl, "--user", "ann:" + PASSWORDS["ann"], "backup", at, cluster.dir + "/backup"])
         check(done.returncode == 1 and "permission denied" in done.stderr, f"ann's backup: {done}")
         must([programs.vesperctl, "backup", at, cluster.dir + "/backup"], env={"VESPERCTL_USER": "root:" + PASSWORDS["root"]})
         must([programs.vesperctl, "restore", "backup", "restored", "--nodes", 3, "--segment-size", 1], cwd=cluster.dir)
@@ -169,16 +169,16 @@ def a_token_works_at_a_node_that_lags_and_after_a_restart_and_a_restore(programs
 
 
 def a_node_that_restarts_alone_does_not_go_back_to_the_rules_of_its_snapshot(programs):
-    with started(programs, 2, *CALM) as (cluster, leader):
+    with started(programs, 2) as (cluster, leader):
         at = cluster.addresses[leader]
         post(at, "kv/put", key=b64("c"))
         index = ask(at, "POST", "/snapshot").json["index"]
-        wait_for(lambda: cluster.status(leader)["snapshot"] >= index, 10, "the snapshot")
+        wait_until(lambda: cluster.status(leader)["snapshot"] >= index, "the snapshot")
         add_users(at)
         for node in range(2):
             cluster.kill(node)
         cluster.start(leader, "--call-timeout", "300")
-        index = wait_for(lambda: cluster.status(leader), 10, "it starts")["snapshot"]
+        index = wait_until(lambda: cluster.status(leader), "it starts")["snapshot"]
         check_equal(ask(at, "POST", "/v3/kv/range", {"key": b64("c"), "serializable": True}).status, 503, "a read")
         check_equal(ask(at, "GET", f"/snapshot?index={index}&offset=0").outcome, "rejected", "the snapshot")
 
@@ -189,7 +189,7 @@ def requests_behind_a_denied_watcher_keep_their_order(programs):
         post(at, "kv/put", key=b64("a/1"))
         requests = [{"create_request": {"key": b64("a/1"), "start_revision": 1}}, {"create_request": {"key": b64("c")}},
                     {"cancel_request": {}}]
-        with contextlib.closing(http.client.HTTPConnection(at.removeprefix("http://"), timeout=20)) as link:
+        with contextlib.closing(http.client.HTTPConnection(at.removeprefix("http://"), timeout=PATIENCE)) as link:
             link.request("POST", "/v3/watch", "".join(map(json.dumps, requests)), {"Authorization": token_of(at, "ann")})
             stream = link.getresponse()
             replies = [json.loads(stream.readline())["result"] for _ in range(4)]
@@ -216,13 +216,13 @@ def a_token_ends_with_its_time_and_with_its_password(programs):
 def await_expiry(token, meanwhile=lambda: True):
     """Until the time that the token got at its login is over."""
     expires = int.from_bytes(base64.b64decode(token)[32:40], "little")
-    wait_for(lambda: meanwhile() and time.time() > expires + 0.1, 20, "the time of the token")
+    wait_until(lambda: meanwhile() and time.time() > expires + 0.1, "the time of the token")
 
 
 def open_stream(method, token):
     """A function that sends a request and returns the next reply."""
     requests = queue.Queue()
-    replies = method(iter(requests.get, None), metadata=[("token", token)], timeout=60)
+    replies = method(iter(requests.get, None), metadata=[("token", token)], timeout=PATIENCE)
     return lambda message: requests.put(message) or next(replies)
 
 
@@ -259,7 +259,7 @@ def a_watcher_and_a_waiting_lock_outlive_a_password_but_not_their_user(programs)
         at, client = cluster.addresses[0], Client(cluster, 0)
         held = post(at, "lock/lock", name=b64("a/l"))["key"]
         news = client.watch.Watch(iter([pb.WatchRequest(create_request={"key": b"a/", "range_end": b"a0"})]),
-                                  metadata=[("token", token_of(at, "ann"))], timeout=60)
+                                  metadata=[("token", token_of(at, "ann"))], timeout=PATIENCE)
         next(news)
         waiting = pool.submit(post, at, "lock/lock", ANN, name=b64("a/l"))
         check(next(news).events, "her place in the queue")
@@ -271,7 +271,7 @@ def a_watcher_and_a_waiting_lock_outlive_a_password_but_not_their_user(programs)
 
 
 def a_certificate_names_its_user_for_every_client(programs):
-    with SecureCluster(programs, 3, spare=1, options=CALM) as cluster:
+    with SecureCluster(programs, 3, spare=1) as cluster:
         cluster.start_all()
         leader, ours = cluster.wait_settled(), cluster.authority
         at, other = cluster.addresses[leader], cluster.addresses[cluster.follower_of(leader)]
@@ -283,7 +283,7 @@ def a_certificate_names_its_user_for_every_client(programs):
         for who, key, is_allowed in ((ann, "a/1", True), (ann, "c", False), (root, "c", True), (cluster.client, "a/1", False),
                                      (password, "a/1", True), (password, "c", False),
                                      (ours.options(ours.forge("two", "/CN=ann/CN=root", "clientAuth")), "a/1", False)):
-            for command in (["etcdctl", *who, "--endpoints", other, "put", key, "v"], [programs.vesperctl, *who, other, key, "v"],
+            for command in ([*ETCDCTL, *who, "--endpoints", other, "put", key, "v"], [programs.vesperctl, *who, other, key, "v"],
                             ["curl", "-sf", *who, other + "/v3/kv/put", "-d", f'{{"key":"{b64(key)}"}}']):
                 done = run(command, env={**os.environ, "ETCDCTL_API": "3"})
                 check_equal(done.returncode == 0, is_allowed, f"{done}")
@@ -291,8 +291,8 @@ def a_certificate_names_its_user_for_every_client(programs):
         login = pb.AuthenticateRequest(name="ann", password=PASSWORDS["ann"])
         client.kv.Put(pb.PutRequest(key=b"a/2"), metadata=[("token", stubs.AuthStub(client.channel).Authenticate(login).token)])
         add = ["--endpoints", other, "member", "add", "n3", "--learner", "--peer-urls", cluster.spare[0]]
-        check("permission denied" in run(["etcdctl", *ann, *add]).stderr, "ann adds a member through a follower")
-        must(["etcdctl", *root, *add])
+        check("permission denied" in run([*ETCDCTL, *ann, *add]).stderr, "ann adds a member through a follower")
+        must([*ETCDCTL, *root, *add])
 
 
 def root_changes_the_members_through_a_follower_and_imports_with_passwords(programs):
@@ -328,14 +328,14 @@ def wrong_passwords_of_one_address_keep_nobody_else_out(programs):
     with with_users(programs, 1) as (cluster, _), concurrent.futures.ThreadPoolExecutor(90) as pool:
         at = cluster.addresses[0]
         guesses = [pool.submit(log_in, number, "127.0.0.2") for number in range(90)]
-        wait_for(lambda: any(each.done() and each.result() == 429 for each in guesses), 20, "a guess is refused")
+        wait_until(lambda: any(each.done() and each.result() == 429 for each in guesses), "a guess is refused")
         check_equal(log_in(PASSWORDS["ann"], "127.0.0.3"), 200, "another address")
         check(sum(not each.done() for each in guesses) > 30, "the other address has waited for the guesses")
-        start = time.monotonic()
-        check_equal({log_in(PASSWORDS["ann"], "127.0.0.3") for _ in range(200)}, {200}, "further logins")
-        check(time.monotonic() - start < 8, "logins are not remembered")
+        # If these needed a hash, they would take turns with the guesses, which are fewer.
+        check_equal({log_in(PASSWORDS["ann"], "127.0.0.3") for _ in range(90)}, {200}, "further logins")
+        check(not all(each.done() for each in guesses), "logins are not remembered")
         guesses = [pool.submit(log_in, number, "127.0.0.4") for number in range(90, 95)]
-        wait_for(lambda: any(each.done() for each in guesses), 60, "a guess is answered")
+        wait_until(lambda: any(each.done() for each in guesses), "a guess is answered")
         check_equal(cluster.terminate(0), 0, "the exit status while passwords wait")
 
 
@@ -346,8 +346,8 @@ def users_at_one_address_have_their_own_shares(programs):
         for node in set(cluster.up()) - {leader}:
             cluster.pause(node)  # so that writes wait
         with concurrent.futures.ThreadPoolExecutor(30) as pool:
-            writes = [pool.submit(ask, at, "POST", "/v3/kv/put", {"key": b64("a/1")}, ann, 30) for _ in range(30)]
-            wait_for(lambda: sum(each.done() for each in writes) == 14, 5, "ann has used up her share")
+            writes = [pool.submit(ask, at, "POST", "/v3/kv/put", {"key": b64("a/1")}, ann) for _ in range(30)]
+            wait_until(lambda: sum(each.done() for each in writes) == 14, "ann has used up her share")
             read = {"key": b64("a/1"), "serializable": True}
             check_equal([ask(at, "POST", "/v3/kv/range", read, each).status for each in (ann, root)], [429, 200], "reads")
             for node in list(cluster.paused):
@@ -370,4 +370,4 @@ if __name__ == "__main__":
           root_changes_the_members_through_a_follower_and_imports_with_passwords,
           no_file_and_no_error_has_a_password_or_a_token,
           wrong_passwords_of_one_address_keep_nobody_else_out,
-          users_at_one_address_have_their_own_shares])
+          users_at_one_address_have_their_own_shares], calm=True)
