@@ -1,5 +1,5 @@
 core_sources = files(
-  'base/bytes.cc', 'base/check.cc', 'base/hash.cc',
+  'base/bytes.cc', 'base/check.cc', 'base/hash.cc', 'base/text.cc',
   'node/consistency.cc', 'node/disk_health.cc', 'node/divergence_note.cc', 'node/events.cc', 'node/forming.cc',
   'node/membership.cc', 'node/node.cc', 'node/running.cc', 'node/running_requests.cc', 'node/waiters.cc',
   'node/keep_alives.cc', 'node/lease_timers.cc', 'node/reads.cc', 'node/upkeep.cc', 'node/watches.cc',

@@ -13,6 +13,7 @@
 #include "apps/vesperctl/part_file.h"
 #include "apps/vesperctl/request.h"
 #include "net/peers/ip_list.h"
+#include "net/tls/pem_file.h"
 
 namespace vesper::ctl {
 
@@ -35,17 +36,21 @@ struct Pair {
 // --- Files ---
 
 template <class Type, class Read>
-Status read_pem(const std::string& path, Read read, Owned<Type>& to) {
-  const Owned<BIO> file(::BIO_new_file(path.c_str(), "r"), ::BIO_free_all);
+Status read_pem(const std::string& path, const char* kind, Read read, Owned<Type>& to) {
+  const auto blocks = net::read_pem_file(path, kind);
+  if (!blocks.ok()) return Error{ErrorCode::kIo, "cannot read " + blocks.error().message};
+  const net::PemBlock& block = blocks.value().front();
+  const Owned<BIO> file(::BIO_new_mem_buf(block.text.c_str(), -1), ::BIO_free_all);
   if (file) to.reset(read(file.get(), nullptr, nullptr, nullptr));
   if (to) return {};
-  return Error{ErrorCode::kIo, fmt::format("cannot read {}: {}", path, net::openssl_error())};
+  return Error{ErrorCode::kIo,
+               fmt::format("cannot read {}:{}: {}", path, block.line, net::openssl_error())};
 }
 
 // `base`: the path of both files, without .crt and .key.
 Status read_pair(const std::string& base, Pair& pair) {
-  VESPER_TRY(read_pem(base + ".crt", ::PEM_read_bio_X509, pair.certificate));
-  VESPER_TRY(read_pem(base + ".key", ::PEM_read_bio_PrivateKey, pair.key));
+  VESPER_TRY(read_pem(base + ".crt", "CERTIFICATE", ::PEM_read_bio_X509, pair.certificate));
+  VESPER_TRY(read_pem(base + ".key", "PRIVATE KEY", ::PEM_read_bio_PrivateKey, pair.key));
   if (::X509_check_private_key(pair.certificate.get(), pair.key.get()) == 1) return {};
   return Error{ErrorCode::kInvalid, fmt::format("{0}.key is not the key of {0}.crt", base)};
 }
@@ -68,12 +73,14 @@ Status write_pem(const std::string& path, Write write) {
 Result<std::string> alternative_names(const std::vector<std::string>& hosts) {
   std::vector<std::string> names;
   for (const std::string& host : hosts) {
+    const std::string name = host.substr(0, host.find_last_not_of('.') + 1);
+    const std::string domain = name.substr(name.starts_with("*.") ? 2 : 0);
     in6_addr ignored{};
     if (::inet_pton(AF_INET, host.c_str(), &ignored) == 1 ||
         ::inet_pton(AF_INET6, host.c_str(), &ignored) == 1) {
       names.push_back("IP:" + host);
-    } else if (!host.starts_with('[') && net::parse_address("https://" + host + ":1").ok()) {
-      names.push_back("DNS:" + host);
+    } else if (!domain.starts_with('[') && net::parse_address("https://" + domain + ":1").ok()) {
+      names.push_back("DNS:" + name);
     } else {
       return Error{ErrorCode::kInvalid,
                    "'" + host + "' is not a host: give a name or an IP address, without a port"};

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "apps/vesperctl/api.h"
+#include "core/base/text.h"
 
 namespace vesper::ctl {
 
@@ -21,10 +22,12 @@ Result<std::string> with_password(const std::string& login) {
 Status take_credentials(std::vector<std::string>& words) {
   const auto variable = [](const char* name) {
     const char* const value = std::getenv(name);
-    return value == nullptr ? "" : value;
+    const std::string text = value == nullptr ? "" : value;
+    // A file of variables may leave its line ends in them. A password may end with a space.
+    return text.substr(0, text.find_last_not_of("\r\n") + 1);
   };
-  net::TlsFiles files{variable("VESPERCTL_CACERT"), variable("VESPERCTL_CERT"),
-                      variable("VESPERCTL_KEY")};
+  const auto path = [&](const char* name) { return std::string(trim_blanks(variable(name))); };
+  net::TlsFiles files{path("VESPERCTL_CACERT"), path("VESPERCTL_CERT"), path("VESPERCTL_KEY")};
   std::string user = variable("VESPERCTL_USER");
   const std::map<std::string, std::string*> options{{"--cacert", &files.authority},
                                                     {"--cert", &files.certificate},

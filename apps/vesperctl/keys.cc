@@ -12,6 +12,7 @@
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
+#include "core/base/text.h"
 #include "net/http/base64.h"
 
 namespace vesper::ctl {
@@ -305,8 +306,9 @@ int run_transaction(const TransactionOptions& options) {
   std::array lists{options.compares, options.success, options.failure};
   const bool reads_input = lists == decltype(lists)();
   for (auto& list : lists) {
-    for (std::string line; reads_input && std::getline(std::cin, line) && !line.empty();)
-      list.push_back(line);
+    for (std::string line;
+         reads_input && std::getline(std::cin, line) && !trim_blanks(line).empty();)
+      list.emplace_back(trim_blanks(line));
     const bool is_compare = &list == &lists[0];
     for (std::string& line : list) {
       const auto json = is_compare ? compare_of(line) : operation_of(line);

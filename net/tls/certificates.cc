@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -9,6 +10,7 @@
 
 #include "core/base/limits.h"
 #include "core/store/users.h"
+#include "net/tls/pem_file.h"
 
 namespace vesper::net {
 
@@ -19,8 +21,62 @@ namespace {
 constexpr long kChainBytes = 8 * 1024;
 constexpr const char* kKeyExchangeGroups = "X25519:P-256:P-384";
 
-Error unusable(const std::string& file, const char* as) {
-  return {ErrorCode::kInvalid, fmt::format("cannot use {} as {}: {}", file, as, openssl_error())};
+// Or OpenSSL would ask on the terminal for the password of a key.
+int refuse_password(char*, int, int, void*) {
+  return -1;
+}
+
+// Each of these takes one block of a file. False: OpenSSL has an error.
+bool use_authority(BIO& pem, SSL_CTX& context) {
+  X509* const read = ::PEM_read_bio_X509_AUX(&pem, nullptr, refuse_password, nullptr);
+  const bool is_used =
+      read != nullptr && ::X509_STORE_add_cert(::SSL_CTX_get_cert_store(&context), read) == 1;
+  ::X509_free(read);
+  return is_used;
+}
+
+bool use_key(BIO& pem, SSL_CTX& context) {
+  if (::SSL_CTX_get0_privatekey(&context) != nullptr) return true;  // the first one counts
+  EVP_PKEY* const read = ::PEM_read_bio_PrivateKey(&pem, nullptr, refuse_password, nullptr);
+  const bool is_used = read != nullptr && ::SSL_CTX_use_PrivateKey(&context, read) == 1;
+  ::EVP_PKEY_free(read);
+  return is_used;
+}
+
+bool use_certificate(BIO& pem, SSL_CTX& context) {
+  X509* const read = ::PEM_read_bio_X509_AUX(&pem, nullptr, refuse_password, nullptr);
+  if (read == nullptr) return false;
+  const bool is_used = ::SSL_CTX_get0_certificate(&context) == nullptr
+                           ? ::SSL_CTX_use_certificate(&context, read) == 1
+                           : SSL_CTX_add1_chain_cert(&context, read) == 1;
+  ::X509_free(read);
+  return is_used;
+}
+
+struct PemUse {
+  const char* label;
+  const char* as;  // for the error
+  bool (*use)(BIO&, SSL_CTX&);
+};
+
+Status use_file(const std::string& file, const PemUse& how, SSL_CTX& context) {
+  const std::string failure = fmt::format("cannot use {} as {}: ", file, how.as);
+  const auto blocks = read_pem_file(file, how.label);
+  if (!blocks.ok()) return Error{ErrorCode::kInvalid, failure + blocks.error().message};
+  for (const PemBlock& block : blocks.value()) {
+    const std::unique_ptr<BIO, void (*)(BIO*)> pem(::BIO_new_mem_buf(block.text.c_str(), -1),
+                                                   ::BIO_free_all);
+    VESPER_CHECK(pem != nullptr);
+    if (how.use(*pem, context)) continue;
+    return Error{ErrorCode::kInvalid,
+                 fmt::format("{}{}:{}: {}", failure, file, block.line, openssl_error())};
+  }
+  return {};
+}
+
+// A full name may end with a dot, but never does in a certificate.
+std::size_t size_without_dot(const std::string& host) {
+  return host.size() - (host.size() > 1 && host.ends_with('.') ? 1 : 0);
 }
 
 bool has_node_unit(const X509& certificate) {
@@ -63,22 +119,20 @@ void set_rules(SSL_CTX& context) {
 
 Status load_files(const TlsFiles& files, SSL_CTX& context) {
   ::ERR_clear_error();
-  // Or OpenSSL would ask on the terminal for the password of a key.
-  ::SSL_CTX_set_default_passwd_cb(&context, [](char*, int, int, void*) { return -1; });
-
   if (files.authority.empty()) {
     ::SSL_CTX_set_default_verify_paths(&context);
-  } else if (::SSL_CTX_load_verify_file(&context, files.authority.c_str()) != 1) {
-    return unusable(files.authority, "the authority's certificate");
+  } else {
+    VESPER_TRY(use_file(files.authority,
+                        {"CERTIFICATE", "the authority's certificate", use_authority}, context));
   }
   if (files.certificate.empty() != files.key.empty())
     return Error{ErrorCode::kInvalid, "a certificate and its key must be given together"};
   if (files.certificate.empty()) return {};
   // The key comes first: then one that does not fit is told from one that cannot be read.
-  if (::SSL_CTX_use_PrivateKey_file(&context, files.key.c_str(), SSL_FILETYPE_PEM) != 1)
-    return unusable(files.key, "a key (PEM, without a password)");
-  if (::SSL_CTX_use_certificate_chain_file(&context, files.certificate.c_str()) != 1)
-    return unusable(files.certificate, "a certificate (PEM)");
+  VESPER_TRY(
+      use_file(files.key, {"PRIVATE KEY", "a key (PEM, without a password)", use_key}, context));
+  VESPER_TRY(use_file(files.certificate, {"CERTIFICATE", "a certificate (PEM)", use_certificate},
+                      context));
   if (::SSL_CTX_check_private_key(&context) == 1) return {};
   ::ERR_clear_error();
   return Error{ErrorCode::kInvalid, files.key + " is not the key of " + files.certificate};
@@ -109,7 +163,7 @@ void copy_context(SSL_CTX& from, SSL_CTX& to) {
 void expect_host(const std::string& host, X509_VERIFY_PARAM& rules) {
   ::X509_VERIFY_PARAM_set_hostflags(&rules, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
   VESPER_CHECK(::X509_VERIFY_PARAM_set1_ip_asc(&rules, host.c_str()) == 1 ||
-               ::X509_VERIFY_PARAM_set1_host(&rules, host.data(), host.size()) == 1);
+               ::X509_VERIFY_PARAM_set1_host(&rules, host.data(), size_without_dot(host)) == 1);
 }
 
 Status check_is_node(X509* certificate, const std::string& host) {
@@ -118,7 +172,7 @@ Status check_is_node(X509* certificate, const std::string& host) {
     return Error{ErrorCode::kInvalid, "is not a node's: make one with vesperctl certs node"};
   int fits = ::X509_check_ip_asc(certificate, host.c_str(), 0);
   if (fits < 0) {  // not an IP address
-    fits = ::X509_check_host(certificate, host.data(), host.size(),
+    fits = ::X509_check_host(certificate, host.data(), size_without_dot(host),
                              X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr);
   }
   return fits == 1 ? Status() : Error{ErrorCode::kInvalid, "is not for the host " + host};

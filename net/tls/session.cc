@@ -73,9 +73,8 @@ TlsSession::TlsSession(SSL_CTX& context, const std::string& host, std::string_vi
   SSL* const ssl = ssl_.get();
   ::SSL_set_connect_state(ssl);
   expect_host(host, *::SSL_get0_param(ssl));
-  if (::X509_VERIFY_PARAM_get0_host(::SSL_get0_param(ssl), 0) != nullptr)
-    ::SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
-               const_cast<char*>(host.c_str()));
+  if (char* const name = ::X509_VERIFY_PARAM_get0_host(::SSL_get0_param(ssl), 0))
+    ::SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name);
   const std::string list = static_cast<char>(protocol.size()) + std::string(protocol);
   ::SSL_set_alpn_protos(ssl, reinterpret_cast<const unsigned char*>(list.data()),
                         static_cast<unsigned>(list.size()));

@@ -1,0 +1,107 @@
+#include "core/base/text.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+namespace vesper {
+
+namespace {
+
+// The last four: no-break space, its narrow form, zero-width space, and the mark that `cat` leaves
+// in the middle of a file.
+constexpr std::array<std::string_view, 10> kTextBlanks{
+    " ", "\t", "\n", "\r", "\f", "\v", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b", kByteOrderMark};
+
+void append_code_point(std::uint32_t point, std::string& text) {
+  constexpr std::array<std::uint32_t, 4> kFirstBits{0x00, 0xc0, 0xe0, 0xf0};
+  std::size_t more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
+  text += static_cast<char>(kFirstBits[more] | point >> (6 * more));
+  while (more-- > 0) text += static_cast<char>(0x80U | (point >> (6 * more) & 0x3fU));
+}
+
+// Requires: it begins with its mark. A zero byte stands for the first invalid character.
+std::string utf8_of_utf16(std::string_view bytes) {
+  const std::size_t high = bytes.starts_with('\xfe') ? 0 : 1;
+  const auto unit = [&](std::size_t at) -> std::uint32_t {
+    if (at + 2 > bytes.size()) return 0;
+    return static_cast<std::uint8_t>(bytes[at + high]) * 256U +
+           static_cast<std::uint8_t>(bytes[at + 1 - high]);
+  };
+  std::string text;
+  for (std::size_t at = 2; at < bytes.size(); at += 2) {
+    std::uint32_t point = unit(at);
+    if ((point & 0xf800U) == 0xd800) {  // a surrogate pair
+      at += 2;
+      if (point >= 0xdc00 || (unit(at) & 0xfc00U) != 0xdc00) return text + '\0';
+      point = 0x10000 + ((point & 0x3ffU) << 10 | (unit(at) & 0x3ffU));
+    }
+    append_code_point(point, text);
+  }
+  return text;
+}
+
+}  // namespace
+
+Result<std::string> decode_text(std::string_view file, std::string_view bytes) {
+  std::string converted;
+  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
+    converted = utf8_of_utf16(bytes);
+    bytes = converted;
+  }
+  while (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
+  if (bytes.ends_with('\x1a')) bytes.remove_suffix(1);  // `copy` on Windows ends a file with it
+  std::string text;
+  text.reserve(bytes.size());
+  char previous = 0;
+  for (const char letter : bytes) {
+    if (letter == '\0') {
+      const auto line = static_cast<std::size_t>(std::count(text.begin(), text.end(), '\n')) + 1;
+      return error_in_line(file, line, "this is not text in a known encoding: save it as UTF-8");
+    }
+    if (letter != '\n' || previous != '\r') text += letter == '\r' ? '\n' : letter;
+    previous = letter;
+  }
+  return text;
+}
+
+std::string_view trim_blanks(std::string_view text) {
+  for (std::size_t before = 0; before != text.size();) {
+    before = text.size();
+    for (const std::string_view blank : kTextBlanks) {
+      if (text.starts_with(blank)) text.remove_prefix(blank.size());
+      if (text.ends_with(blank)) text.remove_suffix(blank.size());
+    }
+  }
+  return text;
+}
+
+std::string ascii_lower_case(std::string_view text) {
+  std::string lower(text);
+  for (char& letter : lower) {
+    if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter - 'A' + 'a');
+  }
+  return lower;
+}
+
+Result<std::vector<TextLine>> decode_lines(std::string_view file, std::string_view bytes) {
+  const Result<std::string> text = decode_text(file, bytes);
+  if (!text.ok()) return text.error();
+  std::vector<TextLine> lines;
+  std::string_view rest = text.value();
+  for (std::size_t number = 1; !rest.empty(); ++number) {
+    const std::size_t end = std::min(rest.find('\n'), rest.size() - 1) + 1;
+    const std::string_view line = trim_blanks(rest.substr(0, end));
+    if (!line.empty()) lines.push_back({number, std::string(line)});
+    rest.remove_prefix(end);
+  }
+  return lines;
+}
+
+Error error_in_line(std::string_view file, std::size_t line, std::string_view cause) {
+  return {ErrorCode::kInvalid, fmt::format("{}:{}: {}", file, line, cause)};
+}
+
+}  // namespace vesper
