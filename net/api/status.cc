@@ -75,7 +75,10 @@ void append_recent(const Vitals& vitals, std::string& body) {
 
 std::uint64_t free_bytes(const std::string& directory) {
   struct statvfs space {};
-  return ::statvfs(directory.c_str(), &space) == 0 ? space.f_bavail * space.f_frsize : 0;
+  if (::statvfs(directory.c_str(), &space) != 0) return 0;
+  // For a file system without a size. Every reader of JSON holds this number exactly.
+  constexpr std::uint64_t kUnlimited = std::uint64_t{1} << 53;
+  return space.f_blocks == 0 ? kUnlimited : space.f_bavail * space.f_frsize;
 }
 
 HttpReply status_reply(const StatusFacts& facts) {

@@ -62,7 +62,7 @@ Status write_at(int file, const std::string& name, ByteView bytes, std::uint64_t
 Status write_back(int file, const std::string& name) {
   if (::sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0)
     return {};
-  return errno == ENOSYS ? Status() : room_error("write", name);
+  return errno == ENOSYS || errno == EOPNOTSUPP ? Status() : room_error("write", name);
 }
 
 // 0, or the error if not everything could be read.
@@ -120,8 +120,8 @@ Status keep_what_is_durable(int file, const std::string& name) {
 // syncs the same segment.
 class Executor {
  public:
-  Executor(int directory, const std::string& name, Histogram& syncs)
-      : directory_(directory), name_(name), syncs_(syncs) {}
+  Executor(int directory, const PosixDisk::Options& options, Histogram& syncs)
+      : directory_(directory), options_(options), syncs_(syncs) {}
 
   Status run_all(std::vector<DiskOp>& ops) {
     for (DiskOp& op : ops) VESPER_TRY(std::visit([this](auto& what) { return run(what); }, op));
@@ -147,7 +147,8 @@ class Executor {
     for (std::uint64_t at = 0; at < op.size && op.is_written; at += zeros.size()) {
       const auto count = std::min<std::uint64_t>(zeros.size(), op.size - at);
       VESPER_TRY(write_at(file.get(), op.name, ByteView(zeros).first(count), at));
-      if ((at + count) % kWriteBackBytes == 0) VESPER_TRY(write_back(file.get(), op.name));
+      if (options_.syncs && (at + count) % kWriteBackBytes == 0)
+        VESPER_TRY(write_back(file.get(), op.name));
     }
     open_ = {op.name, std::move(file)};
     return {};
@@ -158,6 +159,7 @@ class Executor {
   Status look_for_room(const storage::CreateFile& op) const {
     struct statvfs info {};
     if (::fstatvfs(directory_, &info) != 0) return io_error("check the free space for", op.name);
+    if (info.f_blocks == 0) return {};  // a file system without a size, such as ramfs
     if (op.size / info.f_frsize < info.f_bavail) return {};
     return room_error("allocate", op.name, ENOSPC);
   }
@@ -198,6 +200,7 @@ class Executor {
   }
 
   Status run(const storage::SyncFile& op) {
+    if (!options_.syncs) return {};
     VESPER_TRY(use(op.name));
     const auto began = std::chrono::steady_clock::now();
     if (::fdatasync(open_.file.get()) != 0) return io_error("sync", op.name);
@@ -216,7 +219,8 @@ class Executor {
   }
 
   Status run(const storage::SyncDirectory&) {
-    if (::fsync(directory_) != 0) return io_error("sync the directory", name_);
+    if (options_.syncs && ::fsync(directory_) != 0)
+      return io_error("sync the directory", options_.directory);
     return {};
   }
 
@@ -232,7 +236,7 @@ class Executor {
   }
 
   int directory_;
-  const std::string& name_;
+  const PosixDisk::Options& options_;
   Histogram& syncs_;
   struct {
     std::string name;  // empty: none
@@ -242,14 +246,21 @@ class Executor {
   } open_;
 };
 
+bool is_name_of_data(const std::string& name) {
+  return name == "identity" || name == "doubt" || name == "diverged" ||
+         name.starts_with("segment-") || name.starts_with("snapshot-");
+}
+
 Status make_directory(const std::string& directory) {
-  const bool is_new = ::mkdir(directory.c_str(), 0700) == 0;
-  if (!is_new && errno != EEXIST) return io_error("create the directory", directory);
-  // The directory's name must be durable too, even if an earlier process created it and died.
   const std::size_t slash = directory.find_last_of('/');
   const std::string parent = slash == std::string::npos ? "."
                              : slash == 0               ? "/"
                                                         : directory.substr(0, slash);
+  if (parent != directory && ::access(parent.c_str(), F_OK) != 0 && errno == ENOENT)
+    VESPER_TRY(make_directory(parent));
+  const bool is_new = ::mkdir(directory.c_str(), 0700) == 0;
+  if (!is_new && errno != EEXIST) return io_error("create the directory", directory);
+  // The directory's name must be durable too, even if an earlier process created it and died.
   const FileDescriptor above(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!above.is_open() || ::fsync(above.get()) != 0) {
     // The parent of an existing directory may be inaccessible or unable to sync.
@@ -302,7 +313,7 @@ void PosixDisk::start(OnDone on_done) {
 
 Status PosixDisk::run(std::vector<DiskOp> ops) {
   VESPER_CHECK(on_done_ == nullptr && options_.writes);
-  return Executor(directory_.get(), options_.directory, lanes_[0].syncs).run_all(ops);
+  return Executor(directory_.get(), options_, lanes_[0].syncs).run_all(ops);
 }
 
 void PosixDisk::submit(storage::DiskBatch batch) {
@@ -315,7 +326,7 @@ void PosixDisk::submit(storage::DiskBatch batch) {
 }
 
 void PosixDisk::run_lane(Lane& lane) {
-  Executor executor(directory_.get(), options_.directory, lane.syncs);
+  Executor executor(directory_.get(), options_, lane.syncs);
   std::unique_lock lock(lane.mutex);
   while (true) {
     lane.submitted.wait(lock, [&lane] { return lane.stop || !lane.batches.empty(); });
@@ -330,7 +341,7 @@ void PosixDisk::run_lane(Lane& lane) {
 }
 
 Result<std::vector<storage::FileInfo>> PosixDisk::list() {
-  if (options_.writes && ::fsync(directory_.get()) != 0) {
+  if (options_.writes && options_.syncs && ::fsync(directory_.get()) != 0) {
     return io_error("sync the directory", options_.directory);
   }
   const int copy = ::openat(directory_.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -342,8 +353,10 @@ Result<std::vector<storage::FileInfo>> PosixDisk::list() {
   while (const dirent* entry = ::readdir(entries)) {
     const std::string name = entry->d_name;
     struct stat info {};
-    if (::fstatat(directory_.get(), name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0) {
-      status = io_error("look at", name);
+    // Follows links. One of the node's that leads nowhere may be on a disk that is not mounted.
+    if (::fstatat(directory_.get(), name.c_str(), &info, 0) != 0 &&
+        ((errno != ENOENT && errno != EACCES && errno != ELOOP) || is_name_of_data(name))) {
+      status = io_error(entry->d_type == DT_LNK ? "follow the link" : "look at", name);
       break;
     }
     if (S_ISREG(info.st_mode) && name != kLockName) {
@@ -361,7 +374,7 @@ Result<SharedBytes> PosixDisk::read(const std::string& name) {
   const int how = options_.writes ? O_RDWR : O_RDONLY;
   const FileDescriptor file(::openat(directory_.get(), name.c_str(), how | O_CLOEXEC));
   if (!file.is_open()) return open_error(name);
-  if (options_.writes) VESPER_TRY(keep_what_is_durable(file.get(), name));
+  if (options_.writes && options_.syncs) VESPER_TRY(keep_what_is_durable(file.get(), name));
   return read_whole(file, name);
 }
 

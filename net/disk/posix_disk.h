@@ -24,11 +24,14 @@ class PosixDisk : public storage::Disk {
     std::string directory;
     // False: changes, creates and syncs nothing. Several processes may read at the same time.
     bool writes = true;
+    // False: never waits for the disk, so a power failure may lose or damage anything.
+    bool syncs = true;
   };
   // Called on a lane's thread, never from inside submit.
   using OnDone = std::function<void(storage::DiskDone)>;
 
-  // Creates the directory if it is missing, and locks it. (To read, a copy needs no lock file.)
+  // Creates the directory and its parents if they are missing, and locks it.
+  // (To read, a copy needs no lock file.)
   // Errors: kMismatch (another process uses it), kIo.
   static Result<std::unique_ptr<PosixDisk>> open(Options options);
   // Waits until all submitted batches are finished.

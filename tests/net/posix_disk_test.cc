@@ -229,9 +229,9 @@ TEST_CASE("a data directory can be opened by only one user at a time") {
 }
 
 TEST_CASE("if the directory cannot be created, the error names it") {
-  const auto opened = PosixDisk::open({"/nonexistent/data", true});
+  const auto opened = PosixDisk::open({"/dev/null/data", true});
   REQUIRE(!opened.ok());
-  CHECK(opened.error().message.find("/nonexistent/data") != std::string::npos);
+  CHECK(opened.error().message.find("/dev/null/data") != std::string::npos);
 }
 
 TEST_CASE("each lane completes its batches in order, and each batch once") {
