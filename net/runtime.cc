@@ -45,9 +45,10 @@ Runtime::Runtime(Options options, EventLoop& loop, Logger& logger)
     : options_(std::move(options)),
       loop_(loop),
       logger_(logger),
-      book_(options_.addresses, options_.tls != nullptr),
+      book_(options_.addresses, options_.tls != nullptr, options_.node.id),
       ended_(::eventfd(0, EFD_CLOEXEC)),
-      peers_({options_.node.id, book_.line_of(options_.node.id), options_.secret, options_.tls},
+      peers_({options_.node.id, book_.line_of(options_.node.id), options_.secret, options_.tls,
+              HandshakeTimeouts::for_election_timeout(options_.node.raft.election_timeout_min)},
              book_, loop, logger) {
   VESPER_CHECK(options_.addresses.contains(options_.node.id));
   loop.add(*this);

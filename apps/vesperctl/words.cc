@@ -109,9 +109,9 @@ Result<RequestOptions> parse_request(Words words) {
   if (form != Form::kAny) words = words.subspan(1);
   VESPER_TRY(take_leading(words, form, options));
   if (words.empty()) return invalid("ADDRESS is missing");
-  const auto address = net::parse_address(words[0]);
+  const auto address = net::parse_address(net::tidy_address(words[0]));
   if (!address.ok()) return invalid("ADDRESS " + address.error().message);
-  options.address = words[0];
+  options.address = address.value().line;
   words = words.subspan(1);
 
   VESPER_TRY(take_trailing(words, form, options));

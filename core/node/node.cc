@@ -9,6 +9,22 @@ namespace {
 // Ignored inputs are reported at most this often, because anybody can send anything.
 constexpr Duration kIgnoredReportInterval = Duration::seconds(1);
 
+// After a membership change, the ip list only gives addresses. Before one, a list of another size
+// shows that the operator expects members that the cluster does not have.
+Status check_list_size(const NodeConfig& config, const storage::Identity& identity,
+                       const raft::Configuration& members) {
+  const std::size_t founders = identity.founders.size();
+  const bool has_changed = identity.node.value() >= founders ||
+                           members.next_id().value() > founders ||
+                           members.members().size() != founders;
+  if (config.is_joining() || has_changed || founders == config.cluster_size) return {};
+  return Error{ErrorCode::kMismatch,
+               "the data directory belongs to a cluster of " + std::to_string(founders) +
+                   " nodes, the list names " + std::to_string(config.cluster_size) +
+                   ". Only vesperctl member changes the members. If this node has missed such a "
+                   "change, start it once with its old list, or with --join"};
+}
+
 }  // namespace
 
 const char* role_name(Role role) {
@@ -33,8 +49,9 @@ Status Node::open() {
     identity_ = std::move(*stored.value());
     VESPER_TRY(check_identity());
   }
-  if (identity_.formed()) return start_running();
-  return std::get<Forming>(phase_).begin(has_identity);
+  if (!identity_.formed()) return std::get<Forming>(phase_).begin(has_identity);
+  VESPER_TRY(start_running());
+  return check_list_size(config_, identity_, raft()->configuration());
 }
 
 Status Node::check_identity() const {
@@ -42,15 +59,7 @@ Status Node::check_identity() const {
     return Error{ErrorCode::kMismatch, "the data directory belongs to " + name_of(identity_.node) +
                                            ", this node is " + name_of(config_.id)};
   }
-  // A node that joined later got the founders from the cluster, not from its ip list.
-  const bool is_founder = identity_.node.value() < identity_.founders.size();
-  if (!is_founder || config_.is_joining() || identity_.founders.size() == config_.cluster_size) {
-    return {};
-  }
-  return Error{ErrorCode::kMismatch, "the data directory belongs to a cluster of " +
-                                         std::to_string(identity_.founders.size()) +
-                                         " nodes, the list names " +
-                                         std::to_string(config_.cluster_size)};
+  return {};
 }
 
 Status Node::start_running() {

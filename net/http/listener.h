@@ -8,14 +8,16 @@
 
 #include "core/base/result.h"
 #include "net/loop/file_descriptor.h"
+#include "net/peers/host_lookup.h"
 
 namespace vesper::net {
 
 // Port 0: the system chooses one. Blocks while the host's name is resolved. Fails if another socket
-// listens on the port. (Two sockets may both be bound; then the second listen fails.) Errors: kIo,
-// naming host, port and the reason.
+// listens on the port. (Two sockets may both be bound; then the second listen fails.) Errors:
+// kUnavailable (this machine does not have the address), kIo; both name the host and the port.
 Result<FileDescriptor> bind_socket(const std::string& host, std::uint16_t port);
-// Requires: bound, as for the next one.
+// Requires: bound, as for the next ones.
+HostAddress bound_address(const FileDescriptor& socket);
 std::uint16_t port_of(const FileDescriptor& socket);
 // Whether only programs on this machine can connect.
 bool is_loopback(const FileDescriptor& socket);

@@ -17,6 +17,7 @@ void AddressBook::meet(const raft::Configuration& configuration) {
   Addresses configured;
   for (const raft::Member& member : configuration.members()) {
     members.push_back(member.id);
+    if (list_.contains(member.id)) first_configured_.emplace(member.id, spelt(member.address));
     // A failure means that the member has no address: POST /members accepts only valid ones.
     auto address = parse_address(spelt(member.address));
     if (address.ok()) configured.emplace(member.id, std::move(address.value()));
@@ -26,6 +27,7 @@ void AddressBook::meet(const raft::Configuration& configuration) {
 }
 
 Status AddressBook::note_sender(NodeId id, std::string_view line) {
+  if (list_.contains(id)) runs_as_listed_[id] = list_.at(id).line == line;
   if (configured_.contains(id) || list_.contains(id)) return {};
   auto address = parse_address(line);
   if (!address.ok()) return address.error();
@@ -55,10 +57,29 @@ std::string AddressBook::spelt(std::string_view line) const {
 }
 
 std::string AddressBook::line_of(const raft::Member& member) const {
-  return member.address.empty() ? line_of(member.id) : spelt(member.address);
+  if (member.address.empty()) return line_of(member.id);
+  const std::string line = spelt(member.address);
+  return is_replaced_by_list(member.id, line) ? list_.at(member.id).line : line;
+}
+
+bool AddressBook::is_replaced_by_list(NodeId id, const std::string& configured) const {
+  const auto first = first_configured_.find(id);
+  if (first == first_configured_.end() || first->second != configured) return false;
+  if (list_.at(id).line == configured) return false;
+  if (id == own_) return true;
+  if (runs_as_listed_.contains(id)) return runs_as_listed_.at(id);
+  return own_ && configured_.contains(*own_) &&
+         is_replaced_by_list(*own_, configured_.at(*own_).line);
+}
+
+const NodeAddress* AddressBook::alternative(NodeId id) const {
+  if (!list_.contains(id) || !configured_.contains(id)) return nullptr;
+  return look_up(id) == &list_.at(id) ? &configured_.at(id) : &list_.at(id);
 }
 
 const NodeAddress* AddressBook::look_up(NodeId id) const {
+  if (configured_.contains(id) && is_replaced_by_list(id, configured_.at(id).line))
+    return &list_.at(id);
   for (const Addresses* from : {&std::as_const(configured_), &list_, &std::as_const(strangers_)}) {
     if (const auto found = from->find(id); found != from->end()) return &found->second;
   }

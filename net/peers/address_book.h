@@ -2,6 +2,10 @@
 // for a node (founders before the first membership change), the ip list is used. For any other
 // node, it is the address that the node last sent about itself. (A node that was offline while
 // others joined must be able to answer a leader that it does not know.) Runtime owns it.
+//
+// Nodes may get new addresses while all are stopped, and then only the ip list has them. So the
+// list replaces the address that a member had when this node started, if that member says that it
+// runs there. A node that has moved in this way believes the list until a member says otherwise.
 #pragma once
 
 #include <deque>
@@ -18,8 +22,8 @@ namespace vesper::net {
 class AddressBook {
  public:
   // `is_tls`: of this node, and so of all.
-  explicit AddressBook(Addresses list, bool is_tls = false)
-      : list_(std::move(list)), is_tls_(is_tls) {}
+  explicit AddressBook(Addresses list, bool is_tls = false, std::optional<NodeId> own = {})
+      : list_(std::move(list)), is_tls_(is_tls), own_(own) {}
   AddressBook(const AddressBook&) = delete;
   AddressBook& operator=(const AddressBook&) = delete;
 
@@ -36,6 +40,8 @@ class AddressBook {
   std::string line_of(const raft::Member& member) const;
 
   std::optional<NodeAddress> find(NodeId id) const;
+  // Of the list and the configuration, the address that find() does not give. Null: there is none.
+  const NodeAddress* alternative(NodeId id) const;
   // The address as its source spells it; empty if unknown.
   std::string line_of(NodeId id) const;
   std::string line_of(const std::optional<NodeId>& id) const;
@@ -44,9 +50,15 @@ class AddressBook {
 
  private:
   const NodeAddress* look_up(NodeId id) const;
+  bool is_replaced_by_list(NodeId id, const std::string& configured) const;
 
   const Addresses list_;
   const bool is_tls_;
+  const std::optional<NodeId> own_;
+  // Only for nodes of the list: the address in the first configuration that had the node, and
+  // whether the node last said that it runs at the list's address.
+  std::map<NodeId, std::string> first_configured_;
+  std::map<NodeId, bool> runs_as_listed_;
   std::vector<NodeId> members_;
   Addresses configured_;  // addresses in the configuration
   Addresses strangers_;

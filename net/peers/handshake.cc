@@ -12,6 +12,7 @@
 
 #include "core/base/check.h"
 #include "core/base/limits.h"
+#include "core/base/text.h"
 
 namespace vesper::net {
 
@@ -88,30 +89,37 @@ Result<PeerCall> parse_peer_target(std::string_view target) {
       .from = *from, .to = *to, .nonce = std::string(*nonce), .at = std::string(target.substr(3))};
 }
 
-Result<Secret> Secret::parse(std::string_view text) {
+HandshakeTimeouts HandshakeTimeouts::for_election_timeout(Duration shortest) {
+  const std::chrono::milliseconds round_trip(shortest.nanoseconds() / 1'000'000 / 2);
+  const HandshakeTimeouts least;
+  return {.connect = std::max(least.connect, round_trip),
+          .reply = std::max(least.reply, 3 * round_trip)};
+}
+
+Result<Secret> Secret::parse(std::string_view text, std::string_view file) {
+  const auto lines = decode_lines(file, text);
+  if (!lines.ok()) return lines.error();
   Secret secret;
   secret.keys_.clear();
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    if (line.empty()) continue;
+  for (const auto& [number, line] : lines.value()) {
     // Each line opens the cluster, and anybody could guess a comment, a heading or zeros.
     const auto is_blank = [](unsigned char letter) { return letter <= ' '; };
     if (line.starts_with('#') || std::any_of(line.begin(), line.end(), is_blank)) {
-      return Error{
-          ErrorCode::kInvalid,
-          "each line must be a random secret: remove comments, spaces and control characters"};
+      return error_in_line(
+          file, number,
+          "each line must be a random secret: remove comments, spaces and control characters");
     }
     if (line.size() < kLeastBytes) {
-      return Error{ErrorCode::kInvalid,
-                   fmt::format("a secret needs at least {} characters, this one has {}",
-                               kLeastBytes, line.size())};
+      return error_in_line(file, number,
+                           fmt::format("a secret needs at least {} characters, this one has {}",
+                                       kLeastBytes, line.size()));
     }
-    secret.keys_.emplace_back(line);
+    secret.keys_.push_back(line);
   }
-  if (secret.keys_.empty()) return Error{ErrorCode::kInvalid, "there is no secret in it"};
+  if (secret.keys_.empty()) return error_in_line(file, 1, "there is no secret in it");
+  // Release 0.1.0 took the mark for a part of the secret, and opened sessions with it.
+  if (text.starts_with(kByteOrderMark))
+    secret.keys_.push_back(std::string(kByteOrderMark) + secret.keys_.front());
   return secret;
 }
 

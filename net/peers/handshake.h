@@ -14,12 +14,14 @@
 // host (net/tls/certificates.h). Then the secret may be the one that everybody knows.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "core/base/result.h"
+#include "core/base/time.h"
 #include "core/base/types.h"
 #include "net/peers/seal.h"
 
@@ -54,8 +56,9 @@ class Secret {
   // The secret of a cluster without one: everybody knows it.
   Secret() = default;
   // The text of a secret's file. Each line is a secret: a node proves itself with the first, and
-  // accepts all, so that a cluster can get another one without a stop. Errors: kInvalid.
-  static Result<Secret> parse(std::string_view text);
+  // accepts all, so that a cluster can get another one without a stop. Errors: kInvalid,
+  // naming `file` and the line.
+  static Result<Secret> parse(std::string_view text, std::string_view file = "secret");
 
   // The answerer's proof. `nonce`: the answerer's, also below.
   std::string proof(const PeerCall& call, std::string_view nonce) const;
@@ -69,6 +72,16 @@ class Secret {
   std::vector<std::string> keys_{""};
 };
 
+struct HandshakeTimeouts {
+  std::chrono::milliseconds connect{300};
+  // For the reply to the upgrade, and for TCP acknowledgements. A peer that takes longer counts as
+  // dead, and the link reconnects.
+  std::chrono::milliseconds reply{1000};
+
+  // Nodes that are far apart have a long election timeout, and need longer here too.
+  static HandshakeTimeouts for_election_timeout(Duration shortest);
+};
+
 class NodeTls;
 
 // This node, as it shows itself to others.
@@ -77,6 +90,7 @@ struct OwnIdentity {
   std::string address;  // http://host:port
   Secret secret;
   NodeTls* tls = nullptr;  // none: plain text
+  HandshakeTimeouts timeouts;
 };
 
 }  // namespace vesper::net

@@ -1,25 +1,16 @@
 #include "net/peers/ip_list.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
-#include <cstring>
-#include <fstream>
-#include <sstream>
 #include <utility>
 
 #include "core/base/limits.h"
+#include "core/base/text.h"
+#include "net/disk/input_file.h"
 
 namespace vesper::net {
 
 namespace {
-
-std::string_view without_blanks(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r";
-  const std::size_t first = text.find_first_not_of(kBlanks);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
-}
 
 bool is_host_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
@@ -37,10 +28,8 @@ Error invalid(std::string_view text, const std::string& why) {
 
 // Equal for two spellings of the same address.
 std::string identity_of(const NodeAddress& address) {
-  std::string name = address.host;
-  for (char& c : name) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
+  std::string name = ascii_lower_case(address.host);
+  if (name.ends_with('.')) name.pop_back();
   return name + ":" + std::to_string(address.port);
 }
 
@@ -78,16 +67,22 @@ Result<NodeAddress> parse_address(std::string_view text) {
   return NodeAddress{std::string(text), std::string(host), port};
 }
 
+std::string tidy_address(std::string_view typed) {
+  typed = trim_blanks(typed);
+  const std::size_t scheme = typed.find("://");
+  if (scheme == std::string_view::npos) return std::string(typed);
+  while (typed.size() > scheme + 3 && typed.ends_with('/')) typed.remove_suffix(1);
+  return ascii_lower_case(typed.substr(0, scheme)).append(typed.substr(scheme));
+}
+
 Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::string_view text) {
   std::vector<NodeAddress> addresses;
   std::vector<std::pair<std::string, std::size_t>> seen;
-  std::size_t number = 0;
-  while (!text.empty()) {
-    ++number;
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = without_blanks(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.empty() || line.starts_with('#')) continue;
+  const auto lines = decode_lines(file, text);
+  if (!lines.ok()) return lines.error();
+  for (const auto& [number, written] : lines.value()) {
+    const std::string line = tidy_address(written.substr(0, written.find('#')));
+    if (line.empty()) continue;
 
     const std::string place = std::string(file) + ":" + std::to_string(number) + ": ";
     auto address = parse_address(line);
@@ -95,8 +90,8 @@ Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::strin
     std::string identity = identity_of(address.value());
     for (const auto& [earlier, line_number] : seen) {
       if (earlier != identity) continue;
-      return Error{ErrorCode::kInvalid, place + "\"" + std::string(line) + "\" repeats line " +
-                                            std::to_string(line_number)};
+      return Error{ErrorCode::kInvalid,
+                   place + "\"" + line + "\" repeats line " + std::to_string(line_number)};
     }
     if (!addresses.empty() && addresses.front().is_tls() != address.value().is_tls())
       return Error{ErrorCode::kInvalid, place + "use https:// for all nodes, or for none"};
@@ -116,14 +111,9 @@ Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::strin
 }
 
 Result<std::vector<NodeAddress>> read_ip_list(const std::string& file) {
-  std::ifstream in(file, std::ios::binary);
-  std::ostringstream text;
-  if (in) text << in.rdbuf();
-  // An empty file makes the insertion fail too; the parser reports that case.
-  if (!in && !in.eof()) {
-    return Error{ErrorCode::kIo, file + ": cannot be read: " + std::strerror(errno)};
-  }
-  return parse_ip_list(file, text.str());
+  const Result<std::string> bytes = read_input_file(file);
+  if (!bytes.ok()) return bytes.error();
+  return parse_ip_list(file, bytes.value());
 }
 
 }  // namespace vesper::net

@@ -28,8 +28,12 @@ Addresses by_id(std::vector<NodeAddress> list);
 // Errors: kInvalid, naming what is wrong with the address.
 Result<NodeAddress> parse_address(std::string_view text);
 
-// Skips blank lines, lines that begin with #, and blanks around an address. The last newline may be
-// missing. Errors: kInvalid, kLimit; both name `file` and the line.
+// An address as a person typed it, in the spelling that parse_address and other nodes expect:
+// without blanks around it or a slash after the port, and with the scheme in lower case.
+std::string tidy_address(std::string_view typed);
+
+// Takes the file's bytes (core/base/text.h). Skips comments, which begin with #, and tidies each
+// address. Errors: kInvalid, kLimit; both name `file` and the line.
 Result<std::vector<NodeAddress>> parse_ip_list(std::string_view file, std::string_view text);
 // Errors: kIo, and those of parse_ip_list.
 Result<std::vector<NodeAddress>> read_ip_list(const std::string& file);

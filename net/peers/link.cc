@@ -18,10 +18,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kConnectTime{300};
-// Timeout for the reply to the upgrade, and for TCP acknowledgements. A peer that takes longer
-// counts as dead, and the link reconnects.
-constexpr milliseconds kReplyTime{1000};
 // Pause between failed attempts.
 constexpr milliseconds kBackoffMin{10};
 constexpr milliseconds kBackoffMax{200};
@@ -110,7 +106,8 @@ void PeerLink::begin() {
 }
 
 void PeerLink::connect() {
-  if (lookup_.found().empty()) return fail();
+  if (lookup_.found().empty())
+    return fail("has a name that does not resolve: " + lookup_.problem());
   const HostAddress& to = lookup_.found()[(tried_ - 1) / 2 % lookup_.found().size()];
   FileDescriptor socket(
       ::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -118,10 +115,10 @@ void PeerLink::connect() {
   channel_ = Channel(std::move(socket), own_.tls ? own_.tls->call(dialled().host) : nullptr);
   const int on = 1;
   ::setsockopt(channel_.socket(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  const auto patience = static_cast<unsigned>(kReplyTime.count());
+  const auto patience = static_cast<unsigned>(own_.timeouts.reply.count());
   ::setsockopt(channel_.socket(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
   state_ = State::kConnecting;
-  deadline_ = loop_.now() + kConnectTime;
+  deadline_ = loop_.now() + own_.timeouts.connect;
   watched_ = EPOLLOUT;
   const auto* address = reinterpret_cast<const sockaddr*>(&to.storage);
   const bool is_on_its_way =
@@ -162,7 +159,7 @@ void PeerLink::greet() {
   if (!send_greeting()) return fail();
   state_ = State::kGreeting;
   greeting_.clear();
-  deadline_ = loop_.now() + kReplyTime;
+  deadline_ = loop_.now() + own_.timeouts.reply;
   watched_ = EPOLLIN;
   loop_.change(channel_.socket(), EPOLLIN, *this);
 }
@@ -246,7 +243,7 @@ void PeerLink::fail() {
 // A stranger may listen at the peer's address and choose what this says.
 void PeerLink::fail(std::string_view why) {
   if (log_again_at_ <= loop_.now()) {
-    std::string text = name_of(to_) + " at " + address_.line + ' ' + std::string(why);
+    std::string text = name_of(to_) + " at " + dialled().line + ' ' + std::string(why);
     text.resize(std::min(text.size(), kLoggedBytes));
     std::replace_if(
         text.begin(), text.end(), [](char c) { return c < ' ' || c > '~'; }, '?');

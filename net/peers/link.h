@@ -41,8 +41,8 @@ class PeerLink : public EventLoop::Source {
   // waits that long for more frames, unless one of them has less.
   void send(ByteView frame, LoopTime::duration patience = {});
   const NodeAddress& address() const { return address_; }
-  // The peer has proved itself, and says that it is here. This node may have missed its move, so it
-  // tries both addresses in turn until one works.
+  // The ip list, or the peer after it has proved itself, says that it is here. It may have moved,
+  // so the link tries both addresses in turn until one works.
   void also_try(const NodeAddress& announced) { announced_ = announced; }
   void end_round();
   LoopTime next_deadline() const { return deadline_; }

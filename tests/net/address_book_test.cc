@@ -45,6 +45,22 @@ TEST_CASE("founders are found by the ip list until the configuration has their a
   CHECK(book.line_of(NodeId(1)) == "http://B:2");
 }
 
+TEST_CASE("a new ip list replaces an address when the node confirms it, until a later move") {
+  net::AddressBook book(net::by_id({address("http://a:1"), address("http://new:2")}), false,
+                        NodeId(0));
+  raft::Configuration configuration = with_learner("http://c:3");
+  configuration.fill_addresses({"http://a:1", "http://old:2"});
+  book.meet(configuration);
+  CHECK(book.line_of(NodeId(1)) == "http://old:2");
+  CHECK(book.alternative(NodeId(1))->line == "http://new:2");
+
+  REQUIRE(book.note_sender(NodeId(1), "http://new:2").ok());
+  CHECK(book.line_of(NodeId(1)) == "http://new:2");
+
+  book.meet(configuration.with_address(NodeId(1), "http://later:2").value());
+  CHECK(book.line_of(NodeId(1)) == "http://later:2");
+}
+
 TEST_CASE("a removed member that is not in the ip list has no address any more") {
   net::AddressBook book(net::by_id({address("http://a:1"), address("http://b:2")}));
   raft::Configuration configuration = with_learner("http://c:3");

@@ -456,7 +456,7 @@ TEST_CASE("an error about a bad or repeated line names the file and the line") {
       {"http://a:0", "port"},
       {"http://a:65536", "port"},
       {"http://a:+1", "port"},
-      {"http://a:1/", "port"},
+      {"http://a:1/path", "port"},
       {"http://a b:1", "character"},
       {"http://[::1]", "no port"},
       {"http://[x]:1", "character"},
