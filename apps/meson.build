@@ -2,14 +2,18 @@
 source_id = static_library('source_id', include_directories: root,
   sources: custom_target('source_id.cc', output: 'source_id.cc', depfile: 'source_id.d',
     command: [files('source-id'), '@OUTPUT@', '@DEPFILE@']))
+# Rewritten only when the commit changes. With --git-dir, an archive inside another repository does not get its commit.
+version = static_library('version', include_directories: root,
+  sources: vcs_tag(input: 'version.cc.in', output: 'version.cc', fallback: 'unknown',
+    command: ['git', '--git-dir', meson.project_source_root() / '.git', 'rev-parse', '--short=12', 'HEAD']))
 vesper_sim = executable('vesper-sim',
   'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/explore.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
   'vesper-sim/junit.cc', 'vesper-sim/main.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc', 'vesper-sim/plan.cc',
-  'vesper-sim/replay.cc', 'vesper-sim/report.cc',
+  'vesper-sim/matrix.cc', 'vesper-sim/replay.cc', 'vesper-sim/report.cc',
   'vesper-sim/result.cc', 'vesper-sim/run.cc', 'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc',
   'vesper-sim/shrink.cc', 'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc',
   'vesper-sim/words.cc',
-  link_with: source_id,
+  link_with: [source_id, version],
   include_directories: root, dependencies: [sim, cli11, rapidjson], install: true)
 # playground/build compiles it to WebAssembly. This build only checks that it still fits the simulator.
 static_library('playground', 'playground/simulator.cc', dependencies: [sim, rapidjson])
@@ -21,7 +25,7 @@ vesperctl = executable('vesperctl',
   'vesperctl/keys.cc', 'vesperctl/raise_version.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
   'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc',
   'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
-  dependencies: [net, httplib, openssl, nghttp2, cli11, rapidjson], install: true)
+  link_with: version, dependencies: [net, httplib, openssl, nghttp2, cli11, rapidjson], install: true)
 # A node allocates and frees in bursts, for which mimalloc needs less time than the system's allocator. Sanitizers bring
 # their own.
 allocator = []
@@ -29,7 +33,8 @@ if get_option('b_sanitize') == 'none'
   allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: cpp.find_library('mimalloc'))
 endif
 vesperd = executable('vesperd',
+  'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc', 'vesperd/settings.cc',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/options.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
-  'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', link_with: source_id,
+  'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', link_with: [source_id, version],
   dependencies: [allocator, net, httplib, openssl, cli11, rapidjson, systemd], install: true)
 subdir('packaging')

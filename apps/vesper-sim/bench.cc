@@ -225,16 +225,36 @@ bool bench_long_log(std::uint64_t entries) {
   return true;
 }
 
+struct Benchmark {
+  const char* name;
+  std::int64_t quick_size;
+  bool (*run)(std::int64_t size);
+};
+// The memory benchmark is first: the process has no memory of an earlier run to reuse yet.
+constexpr Benchmark kBenchmarks[] = {
+    {"memory", 360, bench_memory},
+    {"calm", 2000, bench_calm},
+    {"load", 20, bench_load},
+    {"swarm", 100, [](std::int64_t size) { return bench_swarm(static_cast<std::uint64_t>(size)); }},
+    {"long-log", 100'000,
+     [](std::int64_t size) { return bench_long_log(static_cast<std::uint64_t>(size)); }},
+};
+
 }  // namespace
 
+std::vector<std::string> bench_names() {
+  std::vector<std::string> names;
+  for (const Benchmark& each : kBenchmarks) names.emplace_back(each.name);
+  return names;
+}
+
 int bench_command(const BenchCommand& command) {
-  const std::int64_t scale = command.quick ? 1 : 10;
-  // The memory benchmark is first: the process has no memory of an earlier run to reuse yet.
-  const bool passed = bench_memory(360 * scale) && bench_calm(2000 * scale) &&
-                      bench_load(20 * scale) &&
-                      bench_swarm(static_cast<std::uint64_t>(100 * scale)) &&
-                      bench_long_log(static_cast<std::uint64_t>(100'000 * scale));
-  return passed ? kExitPassed : kExitViolation;
+  const std::vector<std::string>& only = command.only;
+  for (const Benchmark& each : kBenchmarks) {
+    if (!only.empty() && std::find(only.begin(), only.end(), each.name) == only.end()) continue;
+    if (!each.run(each.quick_size * (command.quick ? 1 : 10))) return kExitViolation;
+  }
+  return kExitPassed;
 }
 
 }  // namespace vesper::app

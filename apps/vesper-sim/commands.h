@@ -39,6 +39,7 @@ struct HuntCommand {
   std::optional<double> minutes;       // instead of `seeds`: run new ones for this time
   std::size_t jobs = 1;
   bool json = false;
+  bool matrix = false;
   bool stop_at_first = false;
   std::string write_failures;  // a folder for the scenarios of failed seeds
   bool shrink = false;         // also shrink these scenarios
@@ -57,6 +58,7 @@ struct MergeCommand {
   std::vector<std::string> files;  // the files of all shards of a hunt, or their folders
   std::size_t jobs = 1;            // for `shrink`
   bool json = false;
+  bool matrix = false;
   std::string write_failures;
   bool shrink = false;
 };
@@ -92,7 +94,9 @@ int trail_command(const TrailCommand& command);
 
 struct BenchCommand {
   bool quick = false;
+  std::vector<std::string> only;  // of bench_names(); none: all
 };
+std::vector<std::string> bench_names();
 int bench_command(const BenchCommand& command);
 
 struct ReplayCommand {
@@ -119,7 +123,7 @@ std::vector<std::string> scenario_files_in(const std::string& folder);
 Result<sim::Scenario> load_scenario(const std::string& name);
 // The same. Without a name: the random scenario of a hunt for this seed.
 Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::uint64_t> seed);
-// Errors: kIo.
+// A text file (core/base/text.h). Errors: kIo, kInvalid.
 Result<std::string> read_file(const std::string& path);
 // False: it cannot be written, and a message has said so.
 bool write_file(const std::string& path, std::string_view text);

@@ -151,6 +151,17 @@ void add_explore(CLI::App& app, std::function<int()>& work) {
   add_choice(*added, "--disks", "DISKS", bounds.disks,
              {{"slow", explore::Disks::kSlow}, {"prompt", explore::Disks::kPrompt}}, "slow",
              "slow: anything can happen during a write; prompt: only a crash");
+  added
+      ->add_option("--append-entries-max", bounds.append_entries_max,
+                   "Maximum number of entries in one AppendRequest")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
+  added->add_flag_callback(
+      "--no-symmetry", [command] { command->bounds.symmetry = false; },
+      "Also visits states that differ only in the names of the nodes");
+  added->add_flag_callback(
+      "--keep-dead", [command] { command->bounds.drops_dead = false; },
+      "Keeps messages that can no longer have an effect");
   added->add_flag_callback(
       "--dfs", [command] { command->strategy = explore::Strategy::kDepthFirst; },
       "Searches depth first. Default: breadth first, so that a violation has the fewest steps");

@@ -45,6 +45,7 @@ int run_known_failures(const HuntCommand& command, Junit& junit) {
 int hunt_all(const HuntCommand& command, const HuntPlan& plan, Junit& junit) {
   const Progress progress(command.minutes ? 0 : plan.size());
   const ReportOptions options{.json = command.json,
+                              .matrix = command.matrix,
                               .write_failures = command.write_failures,
                               .shrink = command.shrink,
                               .jobs = command.jobs,

@@ -4,6 +4,8 @@
 #include <functional>
 #include <memory>
 
+#include "apps/command_line.h"
+#include "apps/version.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/explore.h"
 
@@ -22,6 +24,12 @@ void add_jobs(CLI::App& app, std::size_t& jobs,
 
 CLI::Option& add_junit(CLI::App& app, std::string& file) {
   return *app.add_option("--junit", file, "Also writes the results to this file, as JUnit XML");
+}
+
+void add_matrix(CLI::App& app, bool& matrix) {
+  app.add_flag("--matrix", matrix,
+               "Also prints how often each fault was injected, and in how many of its runs the "
+               "cluster masked all faults, repaired, refused or stopped");
 }
 
 // One function per command: its name, its options and its work.
@@ -60,6 +68,7 @@ void add_hunt(CLI::App& app, Work& work) {
   minutes.check(CLI::Range(0.01, 100'000.0))->excludes(&seeds);
   add_jobs(hunt, command->jobs);
   hunt.add_flag("--json", command->json, "Prints the last line as JSON");
+  add_matrix(hunt, command->matrix);
   hunt.add_flag("--stop-at-first", command->stop_at_first, "Stops at the first failed seed");
   hunt.add_option("--write-failures", command->write_failures,
                   "Folder to which the scenario of each failed seed is written");
@@ -89,6 +98,7 @@ void add_merge(CLI::App& app, Work& work) {
   merge.add_option("FILE", command->files, "Result files of hunt --shard, or folders with them")
       ->required();
   merge.add_flag("--json", command->json, "Prints the last line as JSON");
+  add_matrix(merge, command->matrix);
   merge.add_option("--write-failures", command->write_failures,
                    "Folder to which the scenario of each failed seed is written");
   merge.add_flag("--shrink", command->shrink,
@@ -154,6 +164,9 @@ void add_bench(CLI::App& app, Work& work) {
                                         "Measures simulated seconds and events per CPU second, "
                                         "memory, and the speed with a log of a million entries");
   bench.add_flag("--quick", command->quick, "Does a tenth of the work");
+  bench.add_option("--only", command->only, "Runs only these benchmarks, separated by commas")
+      ->delimiter(',')
+      ->check(CLI::IsMember(bench_names()));
   bench.callback([command, &work] { work = [command] { return bench_command(*command); }; });
 }
 
@@ -191,6 +204,7 @@ int run_main(int argc, char** argv) {
   CLI::App app(
       "Runs whole clusters in virtual time, and checks Raft's rules after every event. Exit "
       "status: 0 passed, 1 a violation, 2 bad input.");
+  app.set_version_flag("--version", version_text("vesper-sim"));
   app.require_subcommand(1);
   Work work;
   for (const auto add : {add_run, add_hunt, add_merge, add_shrink, add_explore, add_verify,
@@ -198,6 +212,7 @@ int run_main(int argc, char** argv) {
     add(app, work);
   }
   try {
+    refuse_ambiguous_values(app, {argv, argv + argc});
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kExitPassed : kExitBadInput;

@@ -11,6 +11,7 @@
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/shrink.h"
 #include "core/base/hash.h"
 
@@ -68,6 +69,7 @@ void HuntReport::count(std::size_t run, const sim::RunResult& result) {
   operations_ += result.counts.operations;
   simulated_us_ += static_cast<std::uint64_t>(result.at.nanoseconds() / 1000);
   coverage_.add(result.marks);
+  matrix_.add(result);
   recoveries_.add(result.recovery);
   if (result.stuck.empty()) return;
   ++stuck_;
@@ -148,6 +150,17 @@ std::string HuntReport::stuck_report() const {
   return text;
 }
 
+std::string HuntReport::details_json() const {
+  std::vector<std::string> stuck;
+  for (const auto& [run, why] : stuck_runs_) {
+    stuck.push_back(fmt::format(R"({{"scenario": {}, "seed": {}, "why": {}}})",
+                                json_text(plan_.name_of(run)), plan_.seed_of(run), json_text(why)));
+  }
+  return fmt::format(R"("recovery": {}, "stuck": {{"runs": {}, "first": [{}]}}, "coverage": {}{})",
+                     recoveries_.json(), stuck_, fmt::join(stuck, ", "), coverage_.json(),
+                     options_.matrix ? R"(, "matrix": )" + matrix_.json() : "");
+}
+
 std::string HuntReport::last_line(double wall) const {
   const auto runs = static_cast<double>(runs_ == 0 ? 1 : runs_);
   const double rate = wall > 0 ? static_cast<double>(events_) / wall : 0;
@@ -164,9 +177,10 @@ std::string HuntReport::last_line(double wall) const {
         "{{\"seeds\": {}{}, \"failures\": {}, \"failed_seeds\": [{}], \"events\": {}, "
         "\"events_per_second\": {:.0f}, "
         "\"simulated_mean\": {:.1f}, \"faults_mean\": {:.1f}, \"operations_mean\": {:.1f}, "
-        "\"wall\": {:.1f}, \"hash\": \"{:016x}\"}}",
+        "\"wall\": {:.1f}, \"hash\": \"{:016x}\", {}}}",
         runs_, range.empty() ? range : fmt::format(", \"range\": \"{}\"", range), failures_,
-        fmt::join(seeds, ", "), events_, rate, simulated, faults, operations, wall, hash_);
+        fmt::join(seeds, ", "), events_, rate, simulated, faults, operations, wall, hash_,
+        details_json());
   }
   return fmt::format(
       "seeds={}{} failures={} events={} events/s={:.0f} wall={:.1f}s mean: simulated={:.1f}s "
@@ -179,6 +193,7 @@ int HuntReport::finish(double wall) {
   progress_.clear();
   if (options_.shrink) shrink_failed();
   if (!options_.json) fmt::print("{}", coverage_.report());
+  if (!options_.json && options_.matrix) fmt::print("{}", matrix_.report());
   if (!options_.json) fmt::print("{}{}{}", recoveries_.report(), stuck_report(), rate_report());
   if (options_.junit != nullptr && runs_ > failures_) {
     options_.junit->add_passed(fmt::format("{} seeds", runs_ - failures_), wall);

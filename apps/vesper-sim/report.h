@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "apps/vesper-sim/junit.h"
+#include "apps/vesper-sim/matrix.h"
 #include "apps/vesper-sim/plan.h"
 #include "sim/check/coverage.h"
 #include "sim/check/recovery.h"
@@ -33,6 +34,7 @@ class Progress {
 
 struct ReportOptions {
   bool json = false;
+  bool matrix = false;
   std::string write_failures;  // a folder for the scenarios of failed seeds
   bool shrink = false;         // also shrink these scenarios
   std::size_t jobs = 1;
@@ -65,6 +67,7 @@ class HuntReport {
   std::string last_line(double wall) const;
   std::string rate_report() const;
   std::string stuck_report() const;
+  std::string details_json() const;
   void write_failure(std::size_t run, const sim::RunResult& result) const;
   void shrink_failed() const;
 
@@ -79,6 +82,7 @@ class HuntReport {
   std::uint64_t operations_ = 0;
   std::uint64_t simulated_us_ = 0;
   sim::Coverage coverage_;
+  FaultMatrix matrix_;
   sim::Recoveries recoveries_;
   std::uint64_t stuck_ = 0;
   std::map<std::size_t, std::string> stuck_runs_;  // the first ones, by run

@@ -21,6 +21,7 @@
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/result.h"
+#include "core/base/text.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
@@ -270,7 +271,7 @@ Result<std::string> read_file(const std::string& path) {
   if (is_empty) return std::string();
   std::ostringstream text;
   if (!in || !(text << in.rdbuf())) return Error{ErrorCode::kIo, path + ": cannot be read"};
-  return text.str();
+  return decode_text(path, text.str());
 }
 
 bool write_file(const std::string& path, std::string_view text) {

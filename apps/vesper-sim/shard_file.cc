@@ -8,6 +8,7 @@
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/result.h"
 #include "core/base/hash.h"
+#include "core/base/text.h"
 #include "core/base/version.h"
 
 namespace vesper::app {
@@ -139,6 +140,10 @@ Error ShardReader::error_behind(const std::string& what) const {
 
 Result<std::optional<std::string>> ShardReader::line() {
   std::string line = read_line(file_);
+  for (; line.ends_with('\n') && trim_blanks(line).empty(); line = read_line(file_)) {
+    ++number_;
+    whole_bytes_ += line.size();
+  }
   if (std::ferror(file_) != 0) return Error{ErrorCode::kIo, path_ + ": cannot be read"};
   if (!line.ends_with('\n')) {
     if (is_complete_ && !line.empty()) return error_behind("unexpected data after the end");
@@ -146,7 +151,7 @@ Result<std::optional<std::string>> ShardReader::line() {
   }
   ++number_;
   whole_bytes_ += line.size();
-  line.pop_back();
+  line = std::string(trim_blanks(line));
   if (!is_sealed(line)) return error("damaged: the line does not match its checksum");
   return std::optional(std::move(line));
 }

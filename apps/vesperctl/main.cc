@@ -12,6 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "apps/command_line.h"
+#include "apps/version.h"
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/credentials.h"
@@ -19,6 +21,7 @@
 #include "apps/vesperctl/status.h"
 #include "apps/vesperctl/words.h"
 #include "core/base/limits.h"
+#include "net/peers/ip_list.h"
 
 namespace {
 
@@ -28,6 +31,10 @@ namespace net = vesper::net;
 std::string check_address(const std::string& text) {
   if (Api::is_address(text)) return {};
   return "'" + text + "' is not an address of the form http://host:port or https://host:port";
+}
+
+std::string tidied(const std::string& address) {
+  return net::tidy_address(address);
 }
 
 // Executes the command and returns the exit status.
@@ -44,7 +51,7 @@ CLI::App& add_command(CLI::App& app, Work& work, const char* name, const char* h
 
 void add_address(CLI::App& app, std::string& address, const char* name = "ADDRESS",
                  const char* what = "Any node, as http://host:port") {
-  app.add_option(name, address, what)->required()->check(check_address);
+  app.add_option(name, address, what)->required()->transform(tidied)->check(check_address);
 }
 
 void add_timeout(CLI::App& app, std::chrono::milliseconds& timeout, const char* what) {
@@ -167,6 +174,7 @@ void add_doctor(CLI::App& app, Work& work) {
               run_doctor, options)
       .add_option("PLACE", options->place,
                   "Any node, as http://host:port, or the data directory of a stopped node")
+      ->transform(tidied)
       ->required();
 }
 
@@ -351,7 +359,8 @@ void add_import(CLI::App& app, Work& work) {
     const auto set = [&to](const std::string& list) {
       std::istringstream in(list + ',');
       for (std::string each; std::getline(in, each, ',');) {
-        to.push_back(each.find("://") == std::string::npos ? "http://" + each : each);
+        each = tidied(each);
+        to.push_back(each.find("://") == std::string::npos ? tidied("http://" + each) : each);
         if (!Api::is_address(to.back())) throw CLI::ValidationError(check_address(each));
       }
     };
@@ -465,6 +474,7 @@ int run_subcommand(const std::vector<std::string>& words) {
       "Exit status: 0 success, 1 failed or the key does not exist, 2 wrong usage,\n"
       "3 no node could be reached, or none answered",
       "vesperctl");
+  app.set_version_flag("--version", vesper::app::version_text("vesperctl"));
   app.footer(kCredentialsUsage);
   app.require_subcommand(1);
   Work work = [] { return kBadUsage; };
@@ -474,6 +484,7 @@ int run_subcommand(const std::vector<std::string>& words) {
     add(app, work);
   }
   try {
+    vesper::app::refuse_ambiguous_values(app, words);
     app.parse(std::vector(words.rbegin(), words.rend()));
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kSuccess : kBadUsage;

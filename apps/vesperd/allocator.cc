@@ -1,5 +1,8 @@
 // Settings of the allocator. Builds with a sanitizer do not have this file.
 #include <mimalloc.h>
+#include <sys/mman.h>
+
+#include <cerrno>
 
 namespace {
 
@@ -10,3 +13,15 @@ namespace {
 }
 
 }  // namespace
+
+// With that option, mimalloc 2.0 first takes the huge pages that the administrator has reserved for
+// other programs, and a container without a share of them gets SIGBUS. It asks for transparent ones
+// only after that fails, and has no option for them alone. So this replaces its mmap.
+void* map_without_reserved_pages(void* at, size_t bytes, int protection, int flags, int file,
+                                 long offset) __asm__("mmap");
+void* map_without_reserved_pages(void* at, size_t bytes, int protection, int flags, int file,
+                                 long offset) {
+  if ((flags & MAP_HUGETLB) == 0) return ::mmap64(at, bytes, protection, flags, file, offset);
+  errno = ENOMEM;
+  return MAP_FAILED;
+}

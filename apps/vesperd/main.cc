@@ -14,8 +14,10 @@
 
 #include "apps/source_id.h"
 #include "apps/vesperctl/api.h"
+#include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/join.h"
 #include "apps/vesperd/options.h"
+#include "apps/vesperd/port.h"
 #include "apps/vesperd/stop.h"
 #include "core/base/version.h"
 #include "net/api/service.h"
@@ -68,6 +70,9 @@ vesper::net::HttpLimits within(std::size_t descriptors, const vesper::VesperdOpt
   constexpr std::size_t kForFiles = 64;
   constexpr std::size_t kForPeers = 32;  // in addition to one per member
   vesper::net::HttpLimits limits = options.http;
+  limits.peer_time =
+      vesper::net::HandshakeTimeouts::for_election_timeout(options.node.raft.election_timeout_min)
+          .reply;
   limits.peer_connections = kForPeers + vesper::limits::kNodes;
   const std::size_t own = limits.peer_connections + vesper::net::PeerLinks::kLinks + kForFiles;
   const std::size_t most = descriptors > own ? descriptors - own : 1;
@@ -115,10 +120,8 @@ struct Port {
   vesper::net::Secret secret;  // of the nodes that connect to it
 };
 
-vesper::Result<Port> take_port(const vesper::VesperdOptions& options,
-                               const vesper::net::NodeAddress& own) {
-  const std::string& host = options.bind_host.empty() ? own.host : options.bind_host;
-  auto socket = vesper::net::bind_socket(host, own.port);
+vesper::Result<Port> take_port(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
+  auto socket = vesper::bind_own_port(options, logger);
   if (!socket.ok()) return socket.error();
   if (options.is_tls() && options.secret.file.empty()) return Port{std::move(socket.value()), {}};
   auto secret = vesper::find_secret(options.secret, vesper::net::is_loopback(socket.value()));
@@ -136,11 +139,21 @@ int cannot_start(const vesper::Error& error, vesper::net::Logger& logger) {
   return exit_status_of(error);
 }
 
+void log_start(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
+  logger.line(LogLevel::kInfo, "vesperd " + std::string(vesper::kVesperVersion) + " at " +
+                                   options.addresses.at(options.node.id).line +
+                                   ", data directory " + options.data_directory);
+  if (options.skips_syncs)
+    logger.line(LogLevel::kWarning, "runs without fsync (unsafe): a power failure may lose data");
+}
+
 int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
-  vesper::net::Logger logger(options.node.id, LogLevel::kInfo, options.log_format);
+  vesper::net::Logger logger(options.node.id, options.log_level, options.log_format);
   vesper::StopWatcher stop(signals, logger);
   if (const auto watched = stop.start(); !watched.ok())
     return cannot_start(watched.error(), logger);
+  const auto usable = vesper::refuse_foreign_directory(options.data_directory, options.node.id);
+  if (!usable.ok()) return cannot_start(usable.error(), logger);
   std::optional<vesper::Join> place;
   if (!options.join.empty()) {
     auto found = find_place(options, logger);
@@ -148,23 +161,23 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
     place = std::move(found.value());
   }
   const vesper::net::NodeAddress& own = options.addresses.at(options.node.id);
-  logger.line(LogLevel::kInfo, "vesperd " + std::string(vesper::kVesperVersion) + " at " +
-                                   own.line + ", data directory " + options.data_directory);
+  log_start(options, logger);
   vesper::net::NodeTls tls(options.tls, own.host, logger);
   if (const auto loaded = options.is_tls() ? tls.load() : vesper::Status(); !loaded.ok())
     return cannot_start(loaded.error(), logger);
   // The port comes first: a process that cannot use it must not write an identity or vote.
-  auto port = take_port(options, own);
+  auto port = take_port(options, logger);
   if (!port.ok()) return cannot_start(port.error(), logger);
   vesper::net::EventLoop loop;
-  vesper::net::Runtime runtime({.node = options.node,
-                                .addresses = options.addresses,
-                                .secret = port.value().secret,
-                                .tls = options.is_tls() ? &tls : nullptr,
-                                .disk = {options.data_directory},
-                                .record = options.record,
-                                .sources = std::string(vesper::app::core_source_id())},
-                               loop, logger);
+  vesper::net::Runtime runtime(
+      {.node = options.node,
+       .addresses = options.addresses,
+       .secret = port.value().secret,
+       .tls = options.is_tls() ? &tls : nullptr,
+       .disk = {.directory = options.data_directory, .syncs = !options.skips_syncs},
+       .record = options.record,
+       .sources = std::string(vesper::app::core_source_id())},
+      loop, logger);
   vesper::net::Service service(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), service);
   service.set_server(server);
@@ -203,6 +216,8 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
 
 int main(int argc, char** argv) {
   open_standard_descriptors();
+  // Hooks for logs and certificates send these. The node notices new certificates without them.
+  for (const int reload : {SIGHUP, SIGUSR1, SIGUSR2}) std::signal(reload, SIG_IGN);
   auto parsed = vesper::parse_vesperd_options(argc, argv);
   if (!parsed.options) return parsed.exit_status;
   const vesper::net::FileDescriptor signals = take_signals();

@@ -2,8 +2,14 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <cstdlib>
+#include <map>
 
-#include "core/base/version.h"
+#include "apps/command_line.h"
+#include "apps/version.h"
+#include "apps/vesperd/settings.h"
+#include "core/base/text.h"
+#include "net/peers/host_lookup.h"
 
 namespace vesper {
 
@@ -13,6 +19,7 @@ namespace {
 struct RawOptions {
   std::uint32_t id = 0;
   std::string ip_list;
+  std::string config;
   std::uint64_t record_gib = 64;
 };
 
@@ -37,20 +44,26 @@ void add_mib(CLI::App& app, const char* name, std::int64_t usual, int most, std:
   add_number(app, name, usual, CLI::Range(1, most), set, what);
 }
 
+// Like add_number, but 0 and the word off both give 0.
+template <class Set>
+void add_limit(CLI::App& app, const char* name, std::int64_t usual, int most, Set set,
+               const char* what) {
+  add_number(app, name, usual, CLI::Range(0, most), set, what);
+  app.get_option(name)->transform(
+      [](const std::string& text) { return ascii_lower_case(text) == "off" ? "0" : text; });
+}
+
 void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) {
   app.add_option("id", raw.id,
                  "Id of this node: its line in the ip list, counted from 0. With --join: the id "
-                 "that vesperctl member add printed")
-      ->required();
-  auto* list = app.add_option("ip-list-file", raw.ip_list,
-                              "File with one line http://host:port for each node");
+                 "that vesperctl member add printed. Required");
+  app.add_option("ip-list-file", raw.ip_list, "File with one line http://host:port for each node");
   app.add_option(
          "--join", options.join,
          "Instead of an ip list, for a node that was added with vesperctl member add: addresses of "
          "members, separated by commas. The node gets the list of all members from them and stores "
          "it. After it has joined, it also starts if none of them answers")
-      ->delimiter(',')
-      ->excludes(list);
+      ->delimiter(',');
   add_number(
       app, "--join-timeout", 60'000, CLI::Range(0, 86'400'000),
       [&](std::int64_t ms) { options.join_timeout = std::chrono::milliseconds(ms); },
@@ -60,14 +73,12 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
       "Folder for the log and the snapshots (default: vesper-data-<id> in the current folder)");
   app.add_option("--bind", options.bind_host,
                  "Address to listen on (default: the host in this node's address)");
-  auto* secret =
-      app.add_option("--secret-file", options.secret.file,
-                     "File with the secret that all nodes of the cluster share: only who knows it "
-                     "can be a member. Not needed for nodes that only this machine can reach")
-          ->envname("VESPER_SECRET_FILE");
+  app.add_option("--secret-file", options.secret.file,
+                 "File with the secret that all nodes of the cluster share: only who knows it "
+                 "can be a member. Not needed for nodes that only this machine can reach (default: "
+                 "the variable VESPER_SECRET_FILE)");
   app.add_flag("--insecure", options.secret.is_insecure,
-               "Start without a secret. Whoever reaches the port can then take over the cluster")
-      ->excludes(secret);
+               "Start without a secret. Whoever reaches the port can then take over the cluster");
   app.add_option("--host-name", options.service.names,
                  "Other names or addresses by which clients reach this node, separated by commas, "
                  "for example that of a load balancer. Requests for any other host are refused")
@@ -80,24 +91,18 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
 }
 
 void add_tls_options(CLI::App& app, net::NodeTls::Options& tls) {
-  auto* authority =
-      app.add_option("--cacert", tls.files.authority,
-                     "Certificates of the authorities that sign for nodes and clients");
-  auto* key = app.add_option("--key", tls.files.key, "The key of --cert");
-  auto* certificate = app.add_option(
+  app.add_option("--cacert", tls.files.authority,
+                 "Certificates of the authorities that sign for nodes and clients");
+  app.add_option("--key", tls.files.key, "The key of --cert");
+  app.add_option(
       "--cert", tls.files.certificate,
       "This node's certificate, from vesperctl certs node. With it, the node speaks only TLS, has "
       "an address with https://, and needs no secret. It reads the three files again when they "
       "change");
-  for (CLI::Option* other : {authority, key}) {
-    certificate->needs(other);
-    other->needs(certificate);
-  }
   app.add_flag(
-         "--anonymous-clients", tls.serves_anonymous,
-         "With TLS, also serve clients that have no certificate. Enable users first, or whoever "
-         "reaches the port can read, write and change the members")
-      ->needs(certificate);
+      "--anonymous-clients", tls.serves_anonymous,
+      "With TLS, also serve clients that have no certificate. Enable users first, or whoever "
+      "reaches the port can read, write and change the members");
 }
 
 void add_log_options(CLI::App& app, node::NodeConfig& node) {
@@ -119,13 +124,16 @@ void add_store_options(CLI::App& app, node::StoreOptions& store) {
   add_mib(app, "--max-store-size", limits::kStoreMemory >> 20, 1024 * 1024, store.memory_max,
           "Refuse writes that would make the current keys and values larger than this, in MiB. "
           "Deletes continue. A node may need five times the memory of its keys and their history");
-  add_mib(app, "--history-size", limits::kHistoryMemory >> 20, 1024 * 1024,
-          store.history_memory_max,
-          "Compact old revisions when they take more memory than this, in MiB");
-  add_number(
-      app, "--history-time", 600, CLI::Range(1, 1'000'000'000),
+  const auto set_size = [&](std::int64_t mib) {
+    store.history_memory_max = mib == 0 ? UINT64_MAX : static_cast<std::uint64_t>(mib) << 20;
+  };
+  add_limit(app, "--history-size", limits::kHistoryMemory >> 20, 1024 * 1024, set_size,
+            "Compact old revisions when they take more memory than this, in MiB; off: no limit");
+  add_limit(
+      app, "--history-time", 600, 1'000'000'000,
       [&](std::int64_t seconds) { store.history_time = Duration::seconds(seconds); },
-      "... or when they are older than this, in seconds");
+      "... or when they are older than this, in seconds; off: no limit. Suspended while a client "
+      "compacts regularly");
   add_ms(app, "--call-timeout", 7000, store.call_timeout,
          "A request of etcd's API is answered within this time, in ms. It includes the wait for a "
          "leader");
@@ -158,11 +166,16 @@ void add_timing_options(CLI::App& app, node::NodeConfig& node) {
       ->capture_default_str();
 }
 
-void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) {
-  app.set_config("--config", "",
-                 "File with further options, as lines name = value without the dashes. The command "
-                 "line overrides them");
-  app.allow_config_extras(CLI::config_extras_mode::error);
+void add_logging_options(CLI::App& app, VesperdOptions& options) {
+  using enum net::LogLevel;
+  const std::map<std::string, net::LogLevel> levels{
+      {"debug", kInfo}, {"info", kInfo}, {"warning", kWarning}, {"error", kError}, {"off", kOff}};
+  app.add_option_function<std::string>(
+         "--log-level",
+         [&options, levels](const std::string& name) { options.log_level = levels.at(name); },
+         "The lowest level that is logged; debug and info both log everything")
+      ->transform(CLI::IsMember(levels, CLI::ignore_case))
+      ->default_str("info");
   const auto set_format = [&](const std::string& name) {
     options.log_format = name == "json" ? net::LogFormat::kJson : net::LogFormat::kText;
   };
@@ -171,6 +184,25 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
          "Form of the log on standard error; json has one object in each line")
       ->check(CLI::IsMember({"text", "json"}))
       ->default_str("text");
+}
+
+void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) {
+  app.add_option("--config", raw.config,
+                 "File with further options, as lines name = value without the dashes. The command "
+                 "line overrides them")
+      ->configurable(false);
+  app.add_flag("--no-fsync", options.skips_syncs,
+               "Do not wait for the disk. Only for tests: a power failure may lose acknowledged "
+               "writes and votes");
+  app.add_option("--max-body", options.service.body_bytes_max,
+                 "Maximum size of the body of an HTTP request, in bytes; a longer one gets 413. "
+                 "Not for gRPC (default: 1 MiB, and more for etcd's API)")
+      ->check(CLI::Range(1024, 1024 * 1024));
+  add_number(
+      app, "--idle-timeout", options.http.idle_time / std::chrono::seconds(1),
+      CLI::Range(1, 86'400),
+      [&](std::int64_t seconds) { options.http.idle_time = std::chrono::seconds(seconds); },
+      "Close an idle connection after this time, in seconds");
   app.add_option("--max-connections", options.http.connections,
                  "Maximum number of open connections; further clients get 503, but other nodes can "
                  "still connect")
@@ -179,7 +211,8 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
   add_number(
       app, "--token-time", options.service.token_time.count(), CLI::Range(1, 1'000'000'000),
       [&](std::int64_t seconds) { options.service.token_time = std::chrono::seconds(seconds); },
-      "How long the token of a login is valid, in seconds. A new password ends it earlier");
+      "How long a token stays valid after its last use, in seconds. A new password ends it "
+      "earlier");
   options.node.waiting_requests_max = 4096;
   app.add_option("--max-requests", options.node.waiting_requests_max,
                  "Maximum number of requests in progress; further requests get 503 at once")
@@ -206,22 +239,19 @@ Status check_scheme(const net::NodeAddress& address, const VesperdOptions& optio
 }
 
 // Sets what the node needs to start a cluster from an ip list, or to join an existing one.
-Status place(const RawOptions& raw, VesperdOptions& options) {
+Status place(const RawOptions& raw, const Settings& settings, VesperdOptions& options) {
   options.node.id = NodeId(raw.id);
   if (raw.id >= limits::kNodeIds) {
-    return Error{ErrorCode::kInvalid, "invalid id " + std::to_string(raw.id) +
-                                          ": it must be less than " +
-                                          std::to_string(limits::kNodeIds)};
+    return settings.error("id", "invalid id " + std::to_string(raw.id) + ": it must be less than " +
+                                    std::to_string(limits::kNodeIds));
   }
   if (!options.join.empty()) {
-    if (options.node.form)
-      return Error{ErrorCode::kInvalid, "--form and --join cannot be combined"};
+    if (options.node.form) return settings.error("form", "--form and --join cannot be combined");
+    if (!raw.ip_list.empty()) return settings.error("join", "excludes an ip-list-file; remove one");
     for (const std::string& address : options.join) {
       const auto parsed = net::parse_address(address);
-      if (!parsed.ok()) {
-        return Error{ErrorCode::kInvalid, "--join: " + parsed.error().message};
-      }
-      VESPER_TRY(check_scheme(parsed.value(), options));
+      const Status valid = parsed.ok() ? check_scheme(parsed.value(), options) : parsed.error();
+      if (!valid.ok()) return settings.error("join", valid.error().message);
     }
     return {};
   }
@@ -233,9 +263,9 @@ Status place(const RawOptions& raw, VesperdOptions& options) {
   if (!list.ok()) return list.error();
   const std::size_t count = list.value().size();
   if (raw.id >= count) {
-    return Error{ErrorCode::kInvalid, "node " + std::to_string(raw.id) + " is not in " +
-                                          raw.ip_list + ", which has " + std::to_string(count) +
-                                          " nodes, counted from 0"};
+    return settings.error("id", "node " + std::to_string(raw.id) + " is not in " + raw.ip_list +
+                                    ", which has " + std::to_string(count) +
+                                    " nodes, counted from 0");
   }
   VESPER_TRY(check_scheme(list.value()[raw.id], options));
   options.addresses = net::by_id(std::move(list.value()));
@@ -246,15 +276,70 @@ Status place(const RawOptions& raw, VesperdOptions& options) {
   return {};
 }
 
-Status complete(const RawOptions& raw, VesperdOptions& options) {
+Status complete_protection(const Settings& settings, VesperdOptions& options) {
+  SecretOptions& secret = options.secret;
+  const char* const variable = std::getenv("VESPER_SECRET_FILE");
+  if (variable != nullptr && !settings.has("secret-file")) secret.file = trim_blanks(variable);
+  if (secret.is_insecure && !secret.file.empty())
+    return settings.error("insecure", "excludes --secret-file and VESPER_SECRET_FILE; remove one");
+  // A template may leave the files of one protection empty, but must then choose another.
+  const bool has_chosen = options.is_tls() || secret.is_insecure || !secret.file.empty();
+  const net::TlsFiles& tls = options.tls.files;
+  for (const auto& [name, file] : {std::pair{"cacert", tls.authority}, {"key", tls.key}}) {
+    if (options.is_tls() && file.empty())
+      return settings.error(settings.has(name) ? name : "cert",
+                            std::string("--cert requires a file for --") + name);
+    if (!options.is_tls() && !file.empty()) return settings.error(name, "requires --cert");
+  }
+  for (const char* const name : {"secret-file", "cert", "cacert", "key"}) {
+    if (!has_chosen && settings.has(name)) return settings.error(name, "is empty; name a file");
+  }
+  if (options.tls.serves_anonymous && !options.is_tls())
+    return settings.error("anonymous-clients", "requires --cert");
+  return {};
+}
+
+Status complete_hosts(const Settings& settings, VesperdOptions& options) {
+  for (std::vector<std::string>* const list : {&options.join, &options.service.names}) {
+    for (std::string& each : *list) each = net::tidy_address(each);
+    std::erase(*list, "");
+  }
+  for (const std::string& name : options.service.names) {
+    if (name.find_first_of("/ ;=") != std::string::npos)
+      return settings.error("host-name", name + " is not a host; write names or IP addresses");
+  }
+  std::string& bind = options.bind_host;
+  bind = std::string(trim_blanks(bind));
+  if (bind.starts_with('[') && bind.ends_with(']')) bind = bind.substr(1, bind.size() - 2);
+  if (bind == "*") bind = "0.0.0.0";
+  if (bind.empty() || net::is_numeric_host(bind) ||
+      net::parse_address("http://" + bind + ":1").ok())
+    return {};
+  return settings.error("bind", bind + " is not a host; the port is that of this node's address");
+}
+
+Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
+  Settings settings(app);
+  if (!raw.config.empty()) VESPER_TRY(settings.apply_file(raw.config));
+  if (!settings.has("id")) {
+    return Error{ErrorCode::kInvalid, (raw.config.empty() ? "" : raw.config + ": ") +
+                                          "id is required; see vesperd --help"};
+  }
+  if (settings.has("data-dir") && trim_blanks(options.data_directory).empty())
+    return settings.error("data-dir", "is empty; name a folder");
+  VESPER_TRY(complete_protection(settings, options));
+  VESPER_TRY(complete_hosts(settings, options));
   const raft::RaftConfig& raft = options.node.raft;
   if (raft.heartbeat_interval >= raft.election_timeout_min ||
       raft.election_timeout_min >= raft.election_timeout_max) {
-    return Error{ErrorCode::kInvalid,
-                 "--heartbeat must be less than --election-timeout-min, which must be less than "
-                 "--election-timeout-max"};
+    const char* const other =
+        raft.heartbeat_interval >= raft.election_timeout_min ? "heartbeat" : "election-timeout-max";
+    return settings.error(
+        settings.has(other) ? other : "election-timeout-min",
+        "--heartbeat must be less than --election-timeout-min, which must be less than "
+        "--election-timeout-max");
   }
-  VESPER_TRY(place(raw, options));
+  VESPER_TRY(place(raw, settings, options));
   if (options.data_directory.empty()) {
     options.data_directory = "vesper-data-" + std::to_string(raw.id);
   }
@@ -275,23 +360,21 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
       "it was removed from the cluster."};
   RawOptions raw;
   VesperdOptions options;
-  app.set_version_flag("--version", std::string("vesperd ") + kVesperVersion);
+  app.set_version_flag("--version", app::version_text("vesperd"));
   add_cluster_options(app, raw, options);
   add_tls_options(app, options.tls);
   add_log_options(app, options.node);
   add_store_options(app, options.node.store);
   add_timing_options(app, options.node);
+  add_logging_options(app, options);
   add_other_options(app, raw, options);
   try {
+    app::refuse_ambiguous_values(app, {argv, argv + argc});
     app.parse(argc, argv);
-  } catch (const CLI::ConfigError& error) {
-    std::fprintf(stderr, "vesperd: %s: %s; the names are those in vesperd --help\n",
-                 app.get_config_ptr()->as<std::string>().c_str(), error.what());
-    return {std::nullopt, 2};
   } catch (const CLI::ParseError& error) {
     return {std::nullopt, app.exit(error) == 0 ? 0 : 2};
   }
-  if (const Status completed = complete(raw, options); !completed.ok()) {
+  if (const Status completed = complete(app, raw, options); !completed.ok()) {
     std::fprintf(stderr, "vesperd: %s\n", completed.error().message.c_str());
     return {std::nullopt, 2};
   }

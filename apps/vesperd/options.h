@@ -22,12 +22,14 @@ struct VesperdOptions {
   std::chrono::milliseconds join_timeout{0};
   node::NodeConfig node;
   std::string data_directory;
+  bool skips_syncs = false;
   std::string bind_host;  // empty: the host of this node's address
   net::ServiceOptions service;
   SecretOptions secret;
   net::NodeTls::Options tls;  // without files: plain text
   bool is_tls() const { return !tls.files.certificate.empty(); }
   net::HttpLimits http;
+  net::LogLevel log_level = net::LogLevel::kInfo;
   net::LogFormat log_format = net::LogFormat::kText;
   net::RecordFile::Options record;
 };

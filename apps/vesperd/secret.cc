@@ -12,6 +12,7 @@
 #include <filesystem>
 
 #include "apps/vesperctl/part_file.h"
+#include "net/disk/input_file.h"
 
 namespace vesper {
 
@@ -26,28 +27,13 @@ Error failed(const std::string& path) {
   return {ErrorCode::kIo, fmt::format("{}: {}", path, std::strerror(errno))};
 }
 
-Result<std::string> read_all(const net::FileDescriptor& file, const std::string& path) {
-  std::string text(kFileBytes, '\0');
-  const ssize_t count = ::read(file.get(), text.data(), text.size());
-  if (count < 0) return failed(path);
-  if (count == static_cast<ssize_t>(kFileBytes)) {
-    return Error{ErrorCode::kInvalid, path + ": too long for a secret"};
-  }
-  text.resize(static_cast<std::size_t>(count));
-  return text;
-}
-
 Result<net::Secret> parsed(const Result<std::string>& text, const std::string& path) {
   if (!text.ok()) return text.error();
-  auto secret = net::Secret::parse(text.value());
-  if (secret.ok()) return secret;
-  return Error{ErrorCode::kInvalid, fmt::format("{}: {}", path, secret.error().message)};
+  return net::Secret::parse(text.value(), path);
 }
 
 Result<net::Secret> read_secret(const std::string& path) {
-  const net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.is_open()) return failed(path);
-  return parsed(read_all(file, path), path);
+  return parsed(net::read_input_file(path, kFileBytes), path);
 }
 
 // The folder for what programs remember, as other programs find it; empty: this user has none.
@@ -71,7 +57,7 @@ Result<net::Secret> secret_of_this_machine(const std::string& folder) {
   const std::string path = folder + "/secret";
   const net::FileDescriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!file.is_open() || ::flock(file.get(), LOCK_EX) != 0) return failed(path);
-  const Result<std::string> text = read_all(file, path);
+  const Result<std::string> text = net::read_input_file(path, kFileBytes);
   if (!text.ok() || text.value().find_first_not_of('\0') != std::string::npos) {
     return parsed(text, path);
   }

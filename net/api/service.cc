@@ -38,6 +38,7 @@ HttpReply page_reply(const HttpRequest& request) {
 Service::Service(Runtime& runtime, ServiceOptions options)
     : runtime_(runtime),
       names_(std::move(options.names)),
+      body_bytes_max_(options.body_bytes_max),
       clients_(runtime.own().secret),
       started_(std::chrono::steady_clock::now()),
       gate_(runtime, options.token_time) {
@@ -50,8 +51,9 @@ bool Service::is_from_peer(std::string_view path) const {
 }
 
 std::size_t Service::body_bytes_max(std::string_view target) const {
-  if (etcd::find_json_method(path_of(target)) != nullptr) return etcd::kJsonBytes;
-  return is_from_peer(path_of(target)) ? 0 : kBodyBytes;
+  if (is_from_peer(path_of(target))) return 0;
+  const bool is_etcds = etcd::find_json_method(path_of(target)) != nullptr;
+  return body_bytes_max_.value_or(is_etcds ? etcd::kJsonBytes : kBodyBytes);
 }
 
 // A follower redirects a long put without reading it: reading and repeating its value would cost

@@ -18,6 +18,7 @@ namespace vesper::net {
 struct ServiceOptions {
   std::vector<std::string> names;  // by which clients know this node too (net/api/own_names.h)
   std::chrono::seconds token_time = std::chrono::hours(24);
+  std::optional<std::size_t> body_bytes_max;  // of a client's HTTP request; none: each route's own
 };
 
 class Service : public HttpHandler, private Asker {
@@ -63,6 +64,7 @@ class Service : public HttpHandler, private Asker {
 
   Runtime& runtime_;
   OwnNames names_;
+  const std::optional<std::size_t> body_bytes_max_;
   const api::ClientNumbers clients_;
   HttpServer* server_ = nullptr;
   std::chrono::steady_clock::time_point started_;

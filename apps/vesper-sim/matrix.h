@@ -1,0 +1,38 @@
+// The table of --matrix: how often each fault was injected, and what the clusters did in the runs
+// that had it. It is counted from the marks of the runs. A run has several faults, so a row shows
+// what came with a fault, not what the fault caused.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "sim/scenario/runner.h"
+
+namespace vesper::app {
+
+class FaultMatrix {
+ public:
+  FaultMatrix();
+
+  void add(const sim::RunResult& run);
+  std::string report() const;
+  // {"faults": {NAME: {"times": N, "runs": N, "masked": N, ...}, ...}}
+  std::string json() const;
+
+ private:
+  struct Row {
+    sim::Mark fault;
+    std::uint64_t times = 0;
+    // Numbers of runs. Masked: none of the four that follow it.
+    std::uint64_t runs = 0;
+    std::uint64_t masked = 0;
+    std::uint64_t repaired = 0;
+    std::uint64_t refused = 0;
+    std::uint64_t stopped = 0;
+    std::uint64_t failed = 0;
+  };
+  std::vector<Row> rows_;
+};
+
+}  // namespace vesper::app

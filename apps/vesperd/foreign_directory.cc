@@ -1,0 +1,119 @@
+#include "apps/vesperd/foreign_directory.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <deque>
+#include <filesystem>
+#include <fstream>
+#include <string_view>
+#include <utility>
+
+namespace vesper {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+// The directory may be a home folder, or the top of a large disk.
+constexpr int kSearchedLevels = 4;
+constexpr std::size_t kSearchedEntries = 2000;
+
+constexpr std::string_view kIdentityBegins = "VSPIDENT";
+constexpr std::string_view kSnapshotBegins = "VSPKSNAP";
+// etcd's database and its saved snapshots are files of bbolt. This follows their first page header.
+constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
+constexpr std::size_t kFirstBytes = 16 + kBoltMagic.size();
+
+std::string first_bytes(const fs::path& path) {
+  std::string bytes(kFirstBytes, '\0');
+  std::error_code ignored;
+  if (fs::is_regular_file(path, ignored))
+    std::ifstream(path, std::ios::binary).read(bytes.data(), kFirstBytes);
+  return bytes;
+}
+
+bool is_of_etcd(const fs::path& path, int level) {
+  std::error_code error;
+  const fs::path name = path.filename();
+  // Only etcd's user can look into it.
+  if (name == "member")
+    return fs::exists(path / "wal", error) || fs::exists(path / "snap", error) || error;
+  if (name == "db" && path.parent_path().filename() == "snap") return true;
+  if (level > 2) return false;
+  return name.extension() == ".wal" || name.extension() == ".etcd" ||
+         (level == 1 && first_bytes(path).ends_with(kBoltMagic));
+}
+
+// Of PostgreSQL, MySQL, MongoDB, Redis, Consul, ZooKeeper, and RocksDB.
+bool is_of_another_database(const std::string& name) {
+  const auto known = {"PG_VERSION",    "ibdata1", "WiredTiger", "dump.rdb",
+                      "appendonlydir", "raft.db", "version-2"};
+  return std::find(known.begin(), known.end(), name) != known.end() ||
+         name.starts_with("MANIFEST-0");
+}
+
+// What this entry is and what to do; empty if it is harmless. Level 1 is in the directory itself.
+std::string describe_data(const fs::path& path, int level, NodeId node) {
+  if (first_bytes(path / "identity").starts_with(kIdentityBegins)) {
+    const fs::path own = path.parent_path() / name_of(node);
+    const bool has_own = first_bytes(own / "identity").starts_with(kIdentityBegins);
+    return fmt::format(
+        "the data directory of a node. If it is this node's, start with --data-dir {}. "
+        "Otherwise use an empty directory",
+        (has_own ? own : path).string());
+  }
+  if (level <= 2 && is_of_another_database(path.filename()))
+    return fmt::format("data of another database ({}). Use an empty directory", path.string());
+  if (is_of_etcd(path, level)) {
+    return fmt::format(
+        "data of etcd ({}), which vesper cannot open. Start vesper in an empty directory, "
+        "start etcd with this data, and copy the keys with: vesperctl import ETCD_ADDRESS "
+        "VESPER_ADDRESS",
+        path.string());
+  }
+  if (level == 1 && first_bytes(path).starts_with(kSnapshotBegins)) {
+    return fmt::format(
+        "a backup or snapshot. Run vesperctl restore {} NEWDIR --nodes N, and start with "
+        "--data-dir NEWDIR/{}. Or move the file away",
+        path.string(), name_of(node));
+  }
+  return {};
+}
+
+// The core reads these, and reports a log without an identity as damage.
+bool has_files_of_a_node(const fs::path& directory) {
+  std::error_code error;
+  for (fs::directory_iterator at(directory, error), end; at != end; at.increment(error)) {
+    const std::string name = at->path().filename();
+    if (name == "identity" || (name.starts_with("segment-") && name.ends_with(".log"))) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+Status refuse_foreign_directory(const std::string& directory, NodeId node) {
+  if (has_files_of_a_node(directory)) return {};
+  std::deque<std::pair<fs::path, int>> folders{{directory, 1}};
+  for (std::size_t seen = 0; !folders.empty(); folders.pop_front()) {
+    const auto& [folder, level] = folders.front();
+    std::error_code error;
+    for (fs::directory_iterator at(folder, error), end; at != end; at.increment(error)) {
+      if (++seen > kSearchedEntries) return {};
+      // File systems keep copies of old data in folders such as .snapshot and .zfs.
+      const std::string name = at->path().filename();
+      if (name.starts_with('.') || name == "lost+found") continue;
+      if (const std::string data = describe_data(at->path(), level, node); !data.empty()) {
+        return Error{
+            ErrorCode::kMismatch,
+            fmt::format("{} is not a data directory of vesper, but contains {}", directory, data)};
+      }
+      if (level < kSearchedLevels && at->is_directory(error))
+        folders.emplace_back(at->path(), level + 1);
+    }
+  }
+  return {};
+}
+
+}  // namespace vesper

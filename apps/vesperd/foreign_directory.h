@@ -1,0 +1,17 @@
+// Keeps a node from serving an empty store beside the data that its operator meant: in etcd's data
+// directory, in a folder above a node's directory, or beside a backup. It only reads. Content that
+// it does not recognize, such as lost+found or the ip list, is harmless.
+#pragma once
+
+#include <string>
+
+#include "core/base/result.h"
+#include "core/base/types.h"
+
+namespace vesper {
+
+// A directory that is missing, or already has a node's identity, passes. Errors: kMismatch; it says
+// what to do.
+Status refuse_foreign_directory(const std::string& directory, NodeId node);
+
+}  // namespace vesper

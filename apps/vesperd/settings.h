@@ -1,0 +1,36 @@
+// Gives the settings of the file for --config to the options that the command line has not set, and
+// remembers their lines for later errors. It refuses a value that could be meant in two ways.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <map>
+#include <string>
+
+#include "apps/vesperd/config_file.h"
+#include "core/base/result.h"
+
+namespace vesper {
+
+class Settings {
+ public:
+  // Requires: the app has parsed the command line, and outlives this.
+  explicit Settings(CLI::App& app) : app_(app) {}
+
+  // Errors: kIo, kLimit, and kInvalid, which names the file, the line and the setting.
+  Status apply_file(const std::string& file);
+
+  // Whether the command line or the file has it. `name`: without dashes, also below.
+  bool has(const std::string& name) const;
+  // kInvalid. It begins with the file and the line if the option is set there.
+  Error error(const std::string& name, const std::string& cause) const;
+
+ private:
+  CLI::Option* find(const std::string& name) const;
+  Status add(const Setting& setting);
+
+  CLI::App& app_;
+  std::string file_;
+  std::map<std::string, Setting> of_file_;  // by name; without those that are overridden
+};
+
+}  // namespace vesper
