@@ -6,7 +6,8 @@ faulty_machine = shared_module('faulty_machine', 'faulty_machine.cc')
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
-                'maintenance', 'tls', 'users', 'monitoring', 'doctor', 'page', 'release_data']
+                'maintenance', 'tls', 'users', 'monitoring', 'doctor', 'page', 'release_data',
+                'hosts', 'input_files', 'interfaces']
   test('cluster_' + name, python,
     args: [files(name + '_test.py'),
            '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],

@@ -1,0 +1,112 @@
+"""A script that was written for a release keeps working: interfaces/ lists the commands, flags and routes of each."""
+
+import json
+import pathlib
+import re
+import socket
+
+import grpc
+
+from certificates import must
+from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run
+
+
+def released(*kinds):
+    """For each command or method that begins with one of these words, its flags or paths in all releases."""
+    found = {}
+    for file in pathlib.Path(__file__).with_name("interfaces").iterdir():
+        for subject, items in re.findall(r"^([\w -]+):(.*)$", file.read_text(), re.MULTILINE):
+            if subject.split()[0] in kinds:
+                found.setdefault(subject, set()).update(items.split())
+    check(found, f"no release has {kinds}")
+    return found.items()
+
+
+def every_command_and_flag_exists(programs):
+    for command, flags in released("vesperd", "vesperctl", "vesper-sim"):
+        name, *words = command.split()
+        text = must([getattr(programs, name.replace("-", "_")), *words, "--help"])
+        has_free_text = command in ("vesperctl", "vesperctl get", "vesperctl put")
+        check(has_free_text or re.search(rf"Usage: \S*{command} ", text), f"{command} is gone")
+        offered = re.findall(r"--[\w-]+" if has_free_text else r"^  (--[\w-]+)", text, re.MULTILINE)
+        check_equal(flags - set(offered), set(), f"flags that {command} has lost")
+
+
+def every_route_exists(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        address = cluster.addresses[0]
+
+        def exists(method, path):
+            if method != "gRPC":
+                return ask(address, method, path, "not JSON").status not in (404, 405, 501)
+            try:
+                next(channel.unary_stream(path)(b"\xff", timeout=PATIENCE), None)
+            except grpc.RpcError as error:
+                return error.code() not in (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.UNAVAILABLE)
+            return True
+
+        with grpc.insecure_channel(address.removeprefix("http://"), [("grpc.enable_http_proxy", 0)]) as channel:
+            for method, paths in released("GET", "PUT", "POST", "gRPC"):
+                missing = [path for path in [*sorted(paths), "/never/there"] if not exists(method, path)]
+                check_equal(missing, ["/never/there"], f"unknown to {method}")
+
+
+def each_program_tells_its_release_commit_and_formats(programs):
+    for program in (programs.vesperd, programs.vesperctl, programs.vesper_sim):
+        text = must([program, "--version"])
+        check(re.fullmatch(pathlib.Path(program).name + r" \d+\.\d+\.\d+\ncommit ([0-9a-f]{12,}|unknown)\n"
+                           r"data formats 1 to \d+, cluster versions 2 to \d+\n", text), text)
+
+
+def the_first_flags_of_vesperd_take_effect(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all("--max-body", 1024, "--idle-timeout", 1, "--log-level", "WARNING", "--no-fsync", *CALM)
+        address = cluster.addresses[0]
+        cluster.put_done("key", "v" * 900)
+        check_equal(put(address, "key", "v" * 1024).status, 413, "a long body")
+        with socket.create_connection(("127.0.0.1", int(address.split(":")[2])), timeout=PATIENCE) as idle:
+            idle.sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
+            check(idle.makefile("rb").read().startswith(b"HTTP/1.1 200"), "a reply, and then the end")
+        no_syncs = "wal_fsync_duration_seconds_count 0\n"
+        check(no_syncs in ask(address, "GET", "/metrics").body, "the log is never synced")
+        cluster.terminate(0)
+        check_equal({line.split()[1] for line in cluster.log(0).splitlines()}, {"warning"}, "levels in the log")
+
+        cluster.start_all("--log-level", "debug", *CALM)
+        check("v" * 900 in cluster.get_until_answered("key").body, "the write was kept")
+        cluster.put_done("key", "v" * 1024)
+        check(no_syncs not in ask(address, "GET", "/metrics").body, "without the flag, the log is synced")
+
+
+def the_first_flags_of_the_simulator_take_effect(programs):
+    def states(*words):
+        text = must([programs.vesper_sim, "explore", "--nodes", 2, "--terms", 2, "--entries", 2, "--crashes", 0,
+                     "--disks", "prompt", *words], timeout=120)
+        return re.findall(r"^states=(\d+)", text, re.MULTILINE)[-1]
+    counts = [states(), states("--append-entries-max", 1), states("--no-symmetry"), states("--keep-dead")]
+    check(counts[0] not in counts[1:], f"each flag changes the number of states: {counts}")
+
+    lines = must([programs.vesper_sim, "bench", "--quick", "--only", "calm"], timeout=120).splitlines()
+    check_equal([line[:4] for line in lines], ["calm"], "the benchmarks that ran")
+    check_equal(run([programs.vesper_sim, "bench", "--only", "calm,cold"]).returncode, 2, "an unknown benchmark")
+
+
+def the_matrix_counts_faults_in_hunts_and_merges(programs):
+    with Cluster(programs, 1) as place:
+        scenario = pathlib.Path(place.dir, "crash.toml")
+        scenario.write_text('version = 1\nname = "crash"\nduration = "2s"\n'
+                            '[[step]]\nat = "1s"\ndo = "crash"\nnode = "n0"\n')
+        hunt = [programs.vesper_sim, "hunt", scenario, "--seeds", "1..2", "--matrix"]
+        faults = json.loads(must([*hunt, "--json"]).splitlines()[-1])["matrix"]["faults"]
+        check_equal((faults["crash"]["runs"], faults["crash"]["masked"], faults["disk full"]["runs"]), (2, 2, 0),
+                    "runs with a crash, masked ones, and runs with a full disk")
+        must([*hunt, "--shard", "0/1", "--out", f"{place.dir}/results/"])
+        merged = must([programs.vesper_sim, "merge", f"{place.dir}/results", "--matrix"])
+        check("crash 2 2 2 0 0 0 0".split() in map(str.split, merged.splitlines()), merged)
+
+
+if __name__ == "__main__":
+    main([every_command_and_flag_exists, every_route_exists, each_program_tells_its_release_commit_and_formats,
+          the_first_flags_of_vesperd_take_effect, the_first_flags_of_the_simulator_take_effect,
+          the_matrix_counts_faults_in_hunts_and_merges])
