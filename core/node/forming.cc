@@ -66,6 +66,8 @@ Status Forming::begin(bool has_identity) {
                  "the data directory is empty, and there is no other member that could "
                  "add this node to the cluster"};
   }
+  // The first Hello begins the first interval.
+  if (config.listen_intervals > 0) intervals_to_listen_ = config.listen_intervals + 1;
   formation_.emplace(Formation::Options{.id = config.id,
                                         .cluster_size = config.cluster_size,
                                         .incarnation = node_->identity().incarnation,
@@ -82,6 +84,7 @@ std::uint64_t Forming::draw_identity() {
 }
 
 void Forming::run_turn(Instant now) {
+  if (is_stored_ && now >= next_hello_ && intervals_to_listen_ > 0) --intervals_to_listen_;
   if (!in_flight_) {
     // The identity without a cluster is written first, so that a crash never leaves a log without
     // an identity. A node that has just been told of a cluster does not form another one.
@@ -95,6 +98,7 @@ void Forming::run_turn(Instant now) {
 }
 
 void Forming::decide_to_form(Instant now) {
+  if (intervals_to_listen_ > 0) return;
   const NodeConfig& config = node_->config();
   if (config.form) {
     // The others' incarnations are unknown, so their wiped disks will look like first starts.
@@ -141,8 +145,9 @@ void Forming::on_identity_written(const Status& status) {
 void Forming::say_hello(Instant now) {
   const NodeConfig& config = node_->config();
   const auto say_to = [&](NodeId to) {
+    const bool agrees = to.value() < config.cluster_size && intervals_to_listen_ == 0;
     node_->send_frame(to, Hello{.cluster_size = static_cast<std::uint32_t>(config.cluster_size),
-                                .heard = formation_ ? formation_->heard_of(to) : Incarnation()});
+                                .heard = agrees ? formation_->heard_of(to) : Incarnation()});
   };
   for (std::uint32_t i = 0; i < config.cluster_size; ++i) {
     if (NodeId(i) != config.id) say_to(NodeId(i));
@@ -159,6 +164,7 @@ void Forming::say_hello(Instant now) {
 // --- Frames ---
 
 void Forming::on_frame(const Frame& frame) {
+  if (formation_ && frame.cluster != ClusterId()) on_called(frame);
   if (const auto* hello = std::get_if<Hello>(&frame.body)) return on_hello(frame, *hello);
   version_ = std::min(version_, frame.version);
   if (const auto* form = std::get_if<Form>(&frame.body)) return on_form(frame, *form);
@@ -166,6 +172,22 @@ void Forming::on_frame(const Frame& frame) {
   const std::vector<NodeId>& known = node_->config().join_by;
   if (!formation_ && std::find(known.begin(), known.end(), frame.from) == known.end())
     later_member_ = frame.from;
+}
+
+// A cluster exists that takes this address for a member. The caller answers a Hello with a Form. If
+// that never arrives, this node waits for as long as the calls go on: the slowest ones are the
+// campaigns of a voter and the Hellos of a learner.
+void Forming::on_called(const Frame& frame) {
+  const NodeConfig& config = node_->config();
+  const std::int64_t election = config.raft.election_timeout_max.nanoseconds() /
+                                std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
+  intervals_to_listen_ = std::max(intervals_to_listen_, 2 * election + kHelloFreshIntervals);
+  version_ = std::min(version_, frame.version);
+  if (frame.from.value() < config.cluster_size) return;
+  later_member_ = frame.from;
+  node_->ignore(name_of(frame.from) +
+                " calls from an existing cluster, so this empty node forms no cluster. To begin a "
+                "new one, stop all nodes of the old one");
 }
 
 void Forming::on_hello(const Frame& frame, const Hello& hello) {

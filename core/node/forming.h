@@ -1,5 +1,9 @@
 // What a node does before Raft starts. It gives its data directory an identity, finds out whether
 // its cluster exists, and if not, forms it when every node in the list is up and empty.
+//
+// The list does not name members that were added later. If all founders have lost their disks, only
+// those members know of the cluster, and they call the founders (Membership::call_founders). So a
+// founder listens first, and neither forms a cluster nor agrees to one while it is called.
 #pragma once
 
 #include <optional>
@@ -80,12 +84,15 @@ class Forming {
   void form(ClusterId cluster, Form founding, const Formed& how);
   void submit_identity();
   void say_hello(Instant now);
+  void on_called(const Frame& frame);
   void on_hello(const Frame& frame, const Hello& hello);
   void on_form(const Frame& frame, const Form& form);
 
   Node* node_;
   std::optional<Formation> formation_;  // not set: the node joins a cluster
-  std::optional<NodeId> later_member_;  // the last one that has called, of those not in join_by
+  std::optional<NodeId> later_member_;  // the last one that has called, of those it does not know
+  // Counted in turns, not by the clock: a process that was paused has not listened.
+  std::int64_t intervals_to_listen_ = 0;
   std::optional<storage::Identity> to_write_;
   std::optional<storage::Identity> in_flight_;
   bool is_stored_ = false;  // the identity is on disk

@@ -8,6 +8,8 @@ namespace {
 
 // How often a learner without a leader says Hello, in Hello intervals.
 constexpr std::int64_t kLearnerHelloIntervals = 10;
+// How often a later member that hears no founder calls them, in Hello intervals.
+constexpr std::int64_t kCallIntervals = 2;
 
 }  // namespace
 
@@ -208,6 +210,9 @@ bool Membership::is_foreign(const Frame& frame) {
     is_foreign = true;
   }
   if (!is_foreign && !other_clusters_.empty()) other_clusters_.erase(frame.from);
+  if (next_call_ != Instant::never() && !is_foreign && is_founder(frame.from)) {
+    next_call_ = running_.node().now() + running_.node().config().hello_interval * kCallIntervals;
+  }
   return is_foreign;
 }
 
@@ -222,8 +227,7 @@ void Membership::on_hello(const Frame& frame) {
     if (frame.from < members.next_id()) refuse(frame, Refusal::Reason::kRemoved);
     return;
   }
-  const bool is_founder = frame.from.value() < identity.founders.size();
-  if (is_founder || member->incarnation == frame.incarnation) {
+  if (is_founder(frame.from) || member->incarnation == frame.incarnation) {
     if (frame.cluster == ClusterId()) tell_formed(frame.from);
     return;
   }
@@ -274,6 +278,25 @@ void Membership::speak(Instant now) {
     for (const auto& [to, refusal] : std::exchange(refusals_, {})) node.send_frame(to, refusal);
   }
   if (!in_force_.is_voter) say_hello_as_learner(now);
+  if (now >= next_call_) call_founders(now);
+}
+
+bool Membership::is_founder(NodeId id) const {
+  return id.value() < running_.node().identity().founders.size();
+}
+
+// All founders may have lost their disks, and be about to form a second cluster (forming.h). Raft's
+// messages are not enough: followers send none until their election timeout. The call is a Hello,
+// not a Form, because a Form can stop a running node of another cluster.
+void Membership::call_founders(Instant now) {
+  Node& node = running_.node();
+  next_call_ = Instant::never();
+  if (is_founder(node.config().id)) return;
+  for (const raft::Member& member : committed_members().members()) {
+    if (!is_founder(member.id)) continue;
+    node.send_frame(member.id, Hello());
+    next_call_ = now + node.config().hello_interval * kCallIntervals;
+  }
 }
 
 // A voter without a leader campaigns, and is told if it was removed. A learner says Hello instead.

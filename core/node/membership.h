@@ -37,7 +37,7 @@ class Membership {
 
   // --- Frames ---
 
-  // From a node that is up and empty, or from a learner that hears no leader.
+  // From a node that is up and empty, or from a member that hears no leader or no founder.
   void on_hello(const Frame& frame);
   void on_other_cluster(const Frame& frame);
   // Whether to ignore the frame: its sender was removed, or the id belongs to another directory.
@@ -52,6 +52,7 @@ class Membership {
   // Handles changes of Raft's configuration.
   void follow();
   void speak(Instant now);
+  Instant next_deadline() const { return next_call_; }
   void stop_if_removed();
   // A snapshot that ends at `last` replaced the log.
   void on_restored(Index last);
@@ -65,6 +66,8 @@ class Membership {
   void meet_members();
   const raft::Configuration& committed_members() const;
   void refuse(const Frame& frame, Refusal::Reason reason);
+  bool is_founder(NodeId id) const;
+  void call_founders(Instant now);
   void say_hello_as_learner(Instant now);
 
   // The membership change that a request waits for.
@@ -90,6 +93,7 @@ class Membership {
   std::vector<NodeId> tell_formed_;                   // to be told in the next turn
   std::vector<std::pair<NodeId, Refusal>> refusals_;  // to be sent in the next turn
   Instant next_hello_;
+  Instant next_call_;  // to the founders; never: this node is one, or none is left
 };
 
 }  // namespace vesper::node

@@ -48,6 +48,9 @@ struct NodeConfig {
   // Form the cluster without waiting until all nodes are up and empty (vesperd --form; its help
   // describes the risk).
   bool form = false;
+  // For this many Hello intervals an empty founder only listens for an existing cluster
+  // (forming.h). They cover the pause between two calls, and the time to connect again.
+  std::int64_t listen_intervals = 7;
 
   bool is_joining() const { return cluster_size == 0; }
 };

@@ -330,7 +330,8 @@ Instant Running::next_deadline() const {
   }
   return std::min({raft_.next_deadline(), node_.waiters().next_deadline(),
                    disk_health_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
-                   keep_alives_.next_deadline(), watches_.next_deadline(), next_slice_});
+                   keep_alives_.next_deadline(), watches_.next_deadline(), members_.next_deadline(),
+                   next_slice_});
 }
 
 // --- The view ---

@@ -125,7 +125,8 @@ void raft_fields(Fields& to, Config& config) {
 template <class Fields, class Config>
 void config_fields(Fields& to, Config& config) {
   auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
-         waiting, unwritten, sessions, check_interval, scrub_pairs, hello_interval, form] = config;
+         waiting, unwritten, sessions, check_interval, scrub_pairs, hello_interval, form,
+         listen_intervals] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
   auto& [segment_bytes] = wal;
@@ -135,7 +136,7 @@ void config_fields(Fields& to, Config& config) {
   auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause] = store;
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
-         scrub_pairs, hello_interval, form);
+         scrub_pairs, hello_interval, form, listen_intervals);
 }
 
 template <class Value, class Of>

@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 
-from harness import Cluster, ask, check, check_equal, main, run, wait_for
+from harness import Cluster, ask, check, check_equal, main, put, run, wait_for
 from members import REMOVED, add, at, caught_up, done, member, members, promote, remove, standings
 
 
@@ -79,6 +79,39 @@ def an_empty_directory_takes_no_members_place(programs):
         ends(cluster, joined, 1, "in use", data_dir=cluster.data_dir(joined) + "-second")
         cluster.processes[joined] = first
         check(first.poll() is None, "the first still runs")
+
+
+def wiped_founders_form_no_second_cluster(programs):
+    for founders, options in ((1, ()), (1, ("--form",)), (2, ())):
+        with Cluster(programs, nodes=founders, spare=founders + 1) as cluster:
+            cluster.start_all()
+            promote(cluster, *[add(cluster) for _ in range(founders + 1)])
+            cluster.put_done("k", 1)
+            for node in range(founders):
+                cluster.kill(node)
+                wipe(cluster, node)
+            for node in range(founders):
+                cluster.start(node, *options)
+            for node in range(founders):
+                wait_for(lambda node=node: cluster.processes[node].poll() is not None, 10, f"n{node} ends by itself")
+                del cluster.processes[node]
+                check("vesperctl member replace" in cluster.log(node), "it says what to do")
+            check_equal(cluster.get_until_answered("k", 10).code, "success", "the others still have the key")
+
+
+def a_leftover_member_does_not_stop_a_new_cluster(programs):
+    with Cluster(programs, nodes=1, spare=1) as cluster:
+        cluster.start_all()
+        leftover = add(cluster)
+        promote(cluster, leftover)
+        cluster.pause(leftover)
+        cluster.kill(0)
+        wipe(cluster, 0)
+        cluster.start(0)
+        wait_for(lambda: (cluster.status(0) or {}).get("role") == "leader", 10, "a new cluster begins")
+        cluster.resume(leftover)
+        wait_for(lambda: cluster.log(0).count("belongs to another cluster") >= 2, 10, "the leftover calls")
+        check_equal(put(cluster.addresses[0], "k", 1).code, "success", "a put in the new cluster")
 
 
 def a_lost_disk_is_replaced_at_its_own_address(programs):
@@ -222,6 +255,8 @@ def bad_bodies_are_refused(programs):
 main([
     a_removed_node_that_comes_back_is_refused,
     an_empty_directory_takes_no_members_place,
+    wiped_founders_form_no_second_cluster,
+    a_leftover_member_does_not_stop_a_new_cluster,
     a_lost_disk_is_replaced_at_its_own_address,
     what_a_member_command_cannot_do,
     bad_words_are_refused,

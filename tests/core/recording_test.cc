@@ -124,6 +124,7 @@ NodeConfig any_config() {
   config.sessions = {*rc::gen::inRange<std::size_t>(1, 100), *rc::gen::inRange<std::size_t>(1, 9)};
   config.request_timeout = Duration::nanoseconds(*rc::gen::arbitrary<std::int64_t>());
   config.check_interval = Duration::nanoseconds(*rc::gen::arbitrary<std::int64_t>());
+  config.listen_intervals = *rc::gen::arbitrary<std::int64_t>();
   config.hello_interval = Duration::nanoseconds(*rc::gen::arbitrary<std::int64_t>());
   config.scrub_pairs = *rc::gen::inRange<std::size_t>(1, 1000);
   config.form = *rc::gen::arbitrary<bool>();
@@ -158,6 +159,7 @@ void check_equal(const NodeConfig& a, const NodeConfig& b) {
   RC_ASSERT(a.sessions.numbers == b.sessions.numbers);
   RC_ASSERT(a.check_interval == b.check_interval);
   RC_ASSERT(a.scrub_pairs == b.scrub_pairs);
+  RC_ASSERT(a.listen_intervals == b.listen_intervals);
   RC_ASSERT(a.hello_interval == b.hello_interval);
   RC_ASSERT(a.form == b.form);
 }
