@@ -48,6 +48,15 @@ struct EventMarks {
   Marks& marks;
 
   void operator()(const node::Formed&) { marks.hit("cluster formed"); }
+  void operator()(const node::Recovered& recovered) {
+    for (const std::string& note : recovered.notes) {
+      if (note.ends_with("the mark restores it")) marks.hit("bit restored by its mark");
+    }
+  }
+  void operator()(const node::Ignored& ignored) {
+    if (ignored.why.find("forms no cluster") != std::string::npos)
+      marks.hit("empty founder called by a later member");
+  }
   void operator()(const node::HandsOver&) { marks.hit("transfer started"); }
   void operator()(const node::HandOverFailed&) { marks.hit("transfer given up"); }
   void operator()(const node::DiskIsFull&) { marks.hit("disk full"); }
@@ -194,6 +203,8 @@ void Marker::on_applied(Instant, const node::NodeView& view, const raft::Entry& 
   // Counted only on the leader, so that each entry counts once.
   if (view.role != node::Role::kLeader) return;
   if (!applied.state_hash) marks_.hit("entry applied during a sweep");
+  if (entry.kind() == raft::EntryKind::kCommand && kv::raises_to(entry.payload()))
+    marks_.hit("cluster version raised");
   if (kv::is_call(entry.payload())) return;
   switch (applied.verdict) {
     case kv::Verdict::kNone:

@@ -102,6 +102,9 @@ inline constexpr const char* kMarkNames[] = {
     "death in the middle of a turn",
     "death at a disk's operation",
     "node slowed",
+    "bit restored by its mark",
+    "empty founder called by a later member",
+    "cluster version raised",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 

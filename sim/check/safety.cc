@@ -118,6 +118,7 @@ void SafetyChecker::on_corrupted(Instant at, NodeId from, NodeId to, ByteView fr
 void SafetyChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                                const node::Applied& applied) {
   violations_.set_now(at);
+  cluster_ = view.cluster;
   applied_.on_applied(view, entry, applied);
   applied_.altered().on_applied(at, view.id);
 }
@@ -131,6 +132,11 @@ void SafetyChecker::on_restored(Instant at, const node::NodeView& view, LogPosit
 
 void SafetyChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   violations_.set_now(at);
+  if (std::holds_alternative<node::Formed>(event.body) && cluster_ != ClusterId() &&
+      event.view.cluster != cluster_) {
+    violations_.report("one-cluster", name_of(event.view.id) + " forms a second cluster",
+                       {.nodes = {event.view.id}});
+  }
   terms_.on_view(event.view);
   if (const auto* doubt = std::get_if<node::InDoubt>(&event.body)) {
     disks_[event.view.id.value()].is_doubt_new |= doubt->is_new;

@@ -78,6 +78,7 @@ class SafetyChecker final : public Checker {
     bool may_be_in_doubt() const { return had_doubt && (!is_repaired || !is_doubt_new); }
   };
   std::vector<Disk> disks_;
+  ClusterId cluster_;  // that has applied entries; 0: none yet
 };
 
 }  // namespace vesper::sim

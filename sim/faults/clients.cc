@@ -16,6 +16,8 @@ namespace actions {
 
 namespace {
 
+constexpr std::size_t kSparseBytes = 5 * storage::kSectorBytes;
+
 bool starts_with_digit(std::string_view text) {
   return !text.empty() && text[0] >= '0' && text[0] <= '9';
 }
@@ -31,8 +33,9 @@ bool is_of_a_crowd(std::string_view key, std::string_view value) {
 
 std::optional<RuleProblem> Put::check() const {
   if (auto problem = check_key(key)) return problem;
-  if (value.size() > limits::kValueBytes) {
-    return RuleProblem{"value", fmt::format("expected at most {} bytes", limits::kValueBytes)};
+  const std::size_t most = limits::kValueBytes - (sparse ? kSparseBytes : 0);
+  if (value.size() > most) {
+    return RuleProblem{"value", fmt::format("expected at most {} bytes", most)};
   }
   if (nodes.size() != 1 || !nodes[0].is_one()) {
     return RuleProblem{"node", "expected one node, because every put must be unique"};
@@ -43,6 +46,12 @@ std::optional<RuleProblem> Put::check() const {
   }
   if (!is_of_a_crowd(key, value)) return std::nullopt;
   return RuleProblem{"value", "expected another value: [[clients]] may write this one"};
+}
+
+void Put::strike(Stage& stage, NodeId node) const {
+  std::string tail(sparse ? kSparseBytes : 0, '\0');
+  for (std::size_t at = 0; at < tail.size(); at += storage::kSectorBytes) tail[at] = ' ';
+  stage.world.put(node, key, value + tail, kTimeout);
 }
 
 }  // namespace actions

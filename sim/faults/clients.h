@@ -13,14 +13,16 @@ struct Put : OnNodes {
                                     "node = \"leader\"\nkey = \"name\"\nvalue = \"\\\"Ada\\\"\""};
   std::string key;
   std::string value;
+  bool sparse = false;  // a few sectors follow the value, each with a single 1 bit
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
     visitor.needs("key", key);
     visitor.needs("value", value);
+    visitor.may("sparse", sparse);
   }
   std::optional<RuleProblem> check() const;
-  void strike(Stage& stage, NodeId node) const { stage.world.put(node, key, value, kTimeout); }
+  void strike(Stage& stage, NodeId node) const;
   bool operator==(const Put&) const = default;
 };
 

@@ -48,6 +48,8 @@ const char* verb(ProcessFault::Kind kind) {
       return "wipe";
     case ProcessFault::Kind::kSlowed:
       return "slow down";
+    case ProcessFault::Kind::kAskedToRaise:
+      return "raise the version at";
   }
   VESPER_UNREACHABLE();
 }

@@ -54,9 +54,10 @@ struct ProcessFault {
     kPaused,
     kResumed,
     kTimerFired,
-    kAltered,  // its memory was changed
-    kWiped,    // its disk was emptied
-    kSlowed,   // how late it reacts was changed
+    kAltered,       // its memory was changed
+    kWiped,         // its disk was emptied
+    kSlowed,        // how late it reacts was changed
+    kAskedToRaise,  // the cluster version
   };
   Kind kind = Kind::kCrashed;
   NodeId node;

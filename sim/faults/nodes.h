@@ -111,6 +111,13 @@ struct Transfer {
   bool operator==(const Transfer&) const = default;
 };
 
+struct RaiseVersion : NoKeys {
+  static constexpr ActionWord kWord{"raise-version",
+                                    "an operator asks the leader to raise the cluster version", ""};
+
+  bool run(Stage& stage) const { return stage.world.raise_version(); }
+};
+
 struct Members : OnNodes {
   static constexpr ActionWord kWord{"members", "an operator makes these nodes the voters",
                                     "node = [\"n0\", \"n1\", \"n2\"]"};

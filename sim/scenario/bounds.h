@@ -9,6 +9,7 @@
 
 #include "core/base/limits.h"
 #include "core/base/time.h"
+#include "core/base/version.h"
 #include "sim/scenario/values.h"
 
 namespace vesper::sim::bounds {
@@ -34,11 +35,12 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 26> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 27> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
     {"[cluster]", "nodes", 1, limits::kNodes},
+    {"[cluster]", "version", kVersion2.value(), kNewestVersion.value()},
     {"[cluster]", "spares", 0, limits::kNodes},
     // A receiver rejects messages above these limits.
     {"[cluster]", "append_entries_max", 1, limits::kAppendEntries},

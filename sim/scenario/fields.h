@@ -36,6 +36,7 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
   visitor.field("slice_keys", cluster.store.slice_keys);
   visitor.field("slice_pause", cluster.store.slice_pause);
   visitor.field("preformed", cluster.preformed);
+  visitor.field("version", cluster.version);
 }
 
 template <class Visitor>

@@ -60,6 +60,8 @@ struct ClusterSpec {
   StoreSpec store;
   // Whether the cluster exists at the start; otherwise the nodes form it.
   bool preformed = false;
+  // The cluster version at the start. An older one than the newest implies `preformed`.
+  Range<std::uint64_t> version = kNewestVersion.value();
   // Nodes and spares.
   std::size_t machines() const { return nodes.value() + spares.value(); }
   bool operator==(const ClusterSpec&) const = default;

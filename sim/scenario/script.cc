@@ -203,6 +203,7 @@ std::optional<std::uint64_t> Script::field(NodeId node, const Field& field) cons
 
 std::uint64_t Script::counter(const Counter& counter) const {
   if (counter.count != nullptr) return world_.counts().*counter.count;
+  if (counter.name == "version") return lowest_version(world_).value();
   std::uint64_t count = 0;
   for (std::uint32_t i = 0; i < world_.config().all_nodes(); ++i) {
     if (!world_.is_up(NodeId(i)) || world_.has_stopped(NodeId(i))) continue;

@@ -36,13 +36,13 @@ std::string text_of(std::uint64_t value) {
   return std::to_string(value);
 }
 std::string text_of(Duration value) {
-  return quoted(format_duration(value));
+  return sim::quoted(format_duration(value));
 }
 std::string text_of(Parts value) {
   return format_parts(value);
 }
 std::string text_of(Rate value) {
-  return quoted(format_rate(value));
+  return sim::quoted(format_rate(value));
 }
 std::string text_of(Drift value) {
   return std::to_string(value.ppm);
@@ -50,17 +50,17 @@ std::string text_of(Drift value) {
 
 template <class Enum>
 requires std::is_enum_v<Enum> std::string text_of(Enum value) {
-  return quoted(name_in_file(value));
+  return sim::quoted(name_in_file(value));
 }
 std::string text_of(const std::string& value) {
-  return quoted(value);
+  return sim::quoted(value);
 }
 std::string text_of(const Selector& value) {
-  return quoted(format_selector(value));
+  return sim::quoted(format_selector(value));
 }
 
 std::string text_of(const FrameSpan& span) {
-  return quoted(format_frame_span(span));
+  return sim::quoted(format_frame_span(span));
 }
 
 template <class T>
@@ -135,7 +135,7 @@ std::string text_of_match(const MessageMatch& match) {
   const auto add = [&](std::string_view key, const std::string& value) {
     text += fmt::format("{} {} = {}", text.empty() ? "" : ",", key, value);
   };
-  if (!match.type.empty()) add("type", quoted(match.type));
+  if (!match.type.empty()) add("type", sim::quoted(match.type));
   if (match.from) add("from", text_of(*match.from));
   if (match.to) add("to", text_of(*match.to));
   if (match.nth != 1) add("nth", text_of(match.nth));
@@ -149,7 +149,7 @@ std::string text_of_match(const DiskMatch& match) {
     text += fmt::format("{} {} = {}", text.empty() ? "" : ",", key, value);
   };
   if (match.node) add("node", text_of(*match.node));
-  if (!match.op.empty()) add("op", quoted(match.op));
+  if (!match.op.empty()) add("op", sim::quoted(match.op));
   if (match.lane) add("lane", text_of(*match.lane));
   if (match.nth != 1) add("nth", text_of(match.nth));
   if (match.after) add("after", "true");
@@ -162,7 +162,7 @@ std::string text_of_trigger(const Step& step) {
     case Trigger::kAfter:
       return text_of(step.time);
     case Trigger::kWhen:
-      return quoted(step.when.text());
+      return sim::quoted(step.when.text());
     case Trigger::kOnMessage:
       return text_of_match(step.message);
     case Trigger::kOnDisk:
@@ -198,9 +198,9 @@ class Writer {
 
   void step(const Step& step) {
     table("[[step]]");
-    if (!step.name.empty()) line("name", quoted(step.name));
+    if (!step.name.empty()) line("name", sim::quoted(step.name));
     line(name_in_file(step.trigger), text_of_trigger(step));
-    line("do", quoted(word_of(step.action).name));
+    line("do", sim::quoted(word_of(step.action).name));
     std::visit([&](const auto& each) { action(each); }, step.action);
     if (step.optional) line("optional", "true");
   }
@@ -222,24 +222,24 @@ class Writer {
   void expectation(const Expectation& expect) {
     table("[[expect]]");
     if (expect.kind == Expectation::Kind::kWithin) {
-      line("within", quoted(format_span(expect.within)));
-      line("that", quoted(expect.that.text()));
+      line("within", sim::quoted(format_span(expect.within)));
+      line("that", sim::quoted(expect.that.text()));
     } else {
-      line(name_in_file(expect.kind), quoted(expect.that.text()));
+      line(name_in_file(expect.kind), sim::quoted(expect.that.text()));
     }
-    if (!expect.after.empty()) line("after", quoted(expect.after));
-    if (!expect.until.empty()) line("until", quoted(expect.until));
+    if (!expect.after.empty()) line("after", sim::quoted(expect.after));
+    if (!expect.until.empty()) line("until", sim::quoted(expect.until));
   }
 
   void at_end(const FinalSpec& at_end) {
     if (at_end == FinalSpec()) return;
     table("[final]");
-    if (at_end.that) line("that", quoted(at_end.that->text()));
+    if (at_end.that) line("that", sim::quoted(at_end.that->text()));
     if (!at_end.linearizable) line("linearizable", "false");
     if (!at_end.progress) line("progress", "false");
     if (at_end.values.empty()) return;
     table("[final.value]");
-    for (const auto& [key, value] : at_end.values) line(quoted(key), quoted(value));
+    for (const auto& [key, value] : at_end.values) line(sim::quoted(key), sim::quoted(value));
   }
 
   void preset(const PresetSpec& preset) {
@@ -270,8 +270,8 @@ void per_node(Writer& writer, std::string_view key, const Spec& all,
 std::string serialize_scenario(const Scenario& scenario) {
   Writer writer;
   writer.line("version", "1");
-  writer.line("name", quoted(scenario.name));
-  if (!scenario.description.empty()) writer.line("description", quoted(scenario.description));
+  writer.line("name", sim::quoted(scenario.name));
+  if (!scenario.description.empty()) writer.line("description", sim::quoted(scenario.description));
   writer.line("seed", text_of(scenario.seed));
   writer.line("duration", text_of(scenario.duration));
   writer.changed_table("[cluster]", scenario.cluster, ClusterSpec());

@@ -47,7 +47,7 @@ template <>
 inline constexpr std::string_view kNames<Distribution>[] = {"constant", "uniform", "exponential"};
 template <>
 inline constexpr std::string_view kNames<CrashLoss>[] = {"keep", "lose-all", "lose-random-unsynced",
-                                                         "tear"};
+                                                         "tear", "lose-sector"};
 template <>
 inline constexpr std::string_view kNames<DamagePart>[] = {
     "record", "first-record", "last-record", "segment",           "snapshot",

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace vesper::sim {
 
 namespace {
@@ -273,6 +275,7 @@ void Trace::line(Instant at, std::string_view who, std::string_view what) {
   buffer_.clear();
   fmt::format_to(std::back_inserter(buffer_), "{:>7} {:>16} {} {}\n", event_ + 1,
                  format_instant(at), who, what);
+  std::replace(buffer_.begin(), buffer_.end(), '\0', '.');  // of sparse values
   sink_.write(buffer_);
 }
 

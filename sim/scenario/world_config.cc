@@ -68,6 +68,7 @@ WorldConfig world_config_of(const Scenario& scenario) {
   config.node = node_config_of(scenario.cluster);
   config.turn_delay_max = scenario.cluster.turn_delay_max.value();
   config.preformed = scenario.cluster.preformed;
+  config.version = ClusterVersion(static_cast<std::uint32_t>(scenario.cluster.version.value()));
   config.network = scenario.network;
   for (const LinkOverride& link : scenario.links) {
     config.links[{NodeId(link.from), NodeId(link.to)}] = link.link;

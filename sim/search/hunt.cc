@@ -43,6 +43,9 @@ enum Concern : std::uint64_t {
   kSlowNodes = 26,
   kCalls = 27,
   kUsers = 28,
+  kVersions = 29,
+  kSparseTears = 30,
+  kWipedFounders = 31,
 };
 
 template <std::size_t N>
@@ -260,6 +263,9 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_hunt_slow_nodes(stream(seed, kSlowNodes), window, scenario);
   draw_calls(stream(seed, kCalls), scenario);
   scenario.clients[1].users = stream(seed, kUsers).chance_ppm(500'000);
+  draw_hunt_versions(stream(seed, kVersions), window, scenario);
+  draw_hunt_sparse_tears(stream(seed, kSparseTears), window, scenario);
+  draw_hunt_wiped_founders(stream(seed, kWipedFounders), calm_at, scenario);
 
   Step calm;
   calm.time = calm_at;

@@ -228,6 +228,26 @@ class DiskChains : public StepChain {
 
 using DiskChain = void (DiskChains::*)();
 
+class SparseTears : public StepChain {
+ public:
+  using StepChain::StepChain;
+
+  void tear() {
+    auto& put = first<actions::Put>();
+    put.nodes = {the_leader()};
+    put.key = "sparse";
+    put.value = fresh_name();
+    put.sparse = true;
+    auto& crash = on_disk<actions::Crash>({.op = "write",
+                                           .lane = storage::DiskLane::kLog,
+                                           .nth = draws_.between(1, nodes_),
+                                           .after = true});
+    crash.on_crash = CrashLoss::kLoseSector;
+    const Selector who = choose(crash, named("writer"));
+    then<actions::Restart>(some_time()).nodes = {who};
+  }
+};
+
 }  // namespace
 
 void draw_hunt_damage(RandomStream draws, FaultWindow window, Scenario& scenario) {
@@ -313,6 +333,12 @@ void draw_hunt_clocks(RandomStream draws, FaultWindow window, Scenario& scenario
   DiskChains chains(draws, scenario);
   const Duration gap = ms(draws.between(2'000, 10'000));
   draw_chains(draws, window, gap, chains, some_of(kClocks, draws, 400'000, 400'000));
+}
+
+void draw_hunt_sparse_tears(RandomStream draws, FaultWindow window, Scenario& scenario) {
+  if (scenario.cluster.version.value() < kVersion3.value() || !draws.chance_ppm(100'000)) return;
+  SparseTears tears(draws, scenario);
+  draw_chains(draws, window, Duration::seconds(8), tears, std::array{&SparseTears::tear});
 }
 
 }  // namespace vesper::sim

@@ -25,6 +25,11 @@ void draw_hunt_slow_nodes(RandomStream draws, FaultWindow window, Scenario& scen
 void draw_hunt_alteration(RandomStream& draws, FaultWindow window, Scenario& scenario);
 // hunt_members.cc: the set of voters changes.
 void draw_hunt_members(RandomStream draws, FaultWindow window, Scenario& scenario);
+// After `calm_at`, a small cluster grows, and then all its founders lose their disks. Not during
+// other faults: founders that nobody can reach do form a second cluster. Makes the run longer.
+void draw_hunt_wiped_founders(RandomStream draws, Duration calm_at, Scenario& scenario);
+// The cluster begins at version 2, and an operator tries to raise it.
+void draw_hunt_versions(RandomStream draws, FaultWindow window, Scenario& scenario);
 // hunt_disks.cc: disks hang, return errors, lose or misplace writes and files. Faults that destroy
 // acknowledged entries hit a minority of the nodes, together with those that other steps damage or
 // wipe. In a few seeds it is a majority: the cluster must stop and say why.
@@ -35,6 +40,8 @@ void draw_hunt_returned_segments(RandomStream draws, FaultWindow window, Scenari
 void draw_hunt_damage(RandomStream draws, FaultWindow window, Scenario& scenario);
 // The disks of one node, of the leader or of all nodes are full for a while.
 void draw_hunt_full_disks(RandomStream draws, FaultWindow window, Scenario& scenario);
+// Power fails while a value of nearly all zeros is written. Not at version 2, where that is damage.
+void draw_hunt_sparse_tears(RandomStream draws, FaultWindow window, Scenario& scenario);
 // Clocks jump, drift or stop.
 void draw_hunt_clocks(RandomStream draws, FaultWindow window, Scenario& scenario);
 

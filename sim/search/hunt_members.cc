@@ -29,7 +29,7 @@ class Changes : public StepChain {
 
   // A wiped node has lost its entries and its vote, so it never takes part again.
   void wipe_and_replace(Duration time) {
-    // A single founder with an empty disk would form another cluster of one.
+    // A single founder with an empty disk forms another cluster if a fault cuts it off.
     const bool is_alone = nodes_ == 1;
     if (has_wiped_ || is_alone || voters_.size() < 3 || next_ == end_) return change(time);
     has_wiped_ = true;
@@ -80,6 +80,38 @@ class Changes : public StepChain {
   bool has_wiped_ = false;
 };
 
+class Founders : public StepChain {
+ public:
+  using StepChain::StepChain;
+
+  void grow_and_wipe() {
+    const std::size_t all = scenario_.cluster.machines();
+    std::vector<Selector> nodes;
+    for (std::size_t id = 0; id < all; ++id) nodes.push_back(node_number(id));
+    first<actions::Members>().nodes = nodes;
+    when<actions::Note>(
+        Condition::parse(fmt::format("changes == 1 and running == {}", all)).value());
+    if (draws_.chance_ppm(500'000)) then<actions::Transfer>(some_time()).to = nodes.back();
+    nodes.resize(nodes_);
+    then<actions::Wipe>(some_time()).nodes = nodes;
+    then<actions::Restart>(some_time()).nodes = nodes;
+  }
+};
+
+class Raises : public StepChain {
+ public:
+  using StepChain::StepChain;
+
+  void raise() {
+    first<actions::RaiseVersion>();
+    if (draws_.chance_ppm(500'000)) return;
+    auto& crash =
+        on_disk<actions::Crash>({.lane = storage::DiskLane::kLog, .nth = draws_.between(1, 25)});
+    const Selector who = choose(crash, named("writer"));
+    then<actions::Restart>(some_time()).nodes = {who};
+  }
+};
+
 }  // namespace
 
 void draw_hunt_members(RandomStream draws, FaultWindow window, Scenario& scenario) {
@@ -101,6 +133,23 @@ void draw_hunt_members(RandomStream draws, FaultWindow window, Scenario& scenari
   for (Step& step : scenario.steps) {
     if (auto* change = std::get_if<actions::Members>(&step.action)) change->leader_promotes = true;
   }
+}
+
+void draw_hunt_wiped_founders(RandomStream draws, Duration calm_at, Scenario& scenario) {
+  ClusterSpec& cluster = scenario.cluster;
+  if (cluster.nodes.value() > 2 || cluster.spares.value() > 0 || fetches_slowly(cluster)) return;
+  cluster.spares = cluster.nodes.value() + 1;
+  scenario.duration = scenario.duration + Duration::seconds(20);
+  Founders founders(draws, scenario);
+  founders.at(calm_at + Duration::seconds(6));
+  founders.grow_and_wipe();
+}
+
+void draw_hunt_versions(RandomStream draws, FaultWindow window, Scenario& scenario) {
+  if (!scenario.cluster.preformed || !draws.chance_ppm(200'000)) return;
+  scenario.cluster.version = kVersion2.value();
+  Raises raises(draws, scenario);
+  draw_chains(draws, window, Duration::seconds(10), raises, std::array{&Raises::raise});
 }
 
 }  // namespace vesper::sim

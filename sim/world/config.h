@@ -107,6 +107,7 @@ enum class CrashLoss : std::uint8_t {
   kLoseAll,     // all are lost
   kLoseRandom,  // each sector and each name survives with a probability of 1/2
   kTear,        // a random prefix survives, in the order of writing
+  kLoseSector,  // one random sector of each file is lost; all else survives
 };
 
 // What a disk fault damages.
@@ -227,6 +228,8 @@ struct WorldConfig {
   std::vector<ClientsSpec> clients;
   // Whether the cluster is formed before it starts (presets imply this) or forms itself.
   bool preformed = false;
+  // At the start. An older one than the newest implies `preformed`.
+  ClusterVersion version = kNewestVersion;
   std::map<NodeId, Preset> presets;
 };
 

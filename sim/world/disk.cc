@@ -267,11 +267,14 @@ void SimDisk::lose_sectors(CrashLoss loss) {
   for (auto& [number, file] : files_) {
     const std::uint64_t kept_prefix =
         loss == CrashLoss::kTear ? crashes_.below(file.unsynced.size() + 1) : 0;
+    const bool loses_one = loss == CrashLoss::kLoseSector && !file.unsynced.empty();
+    const std::uint64_t lost = loses_one ? crashes_.below(file.unsynced.size()) : 0;
     for (std::uint64_t i = 0; i < file.unsynced.size(); ++i) {
       auto& [sector, before] = file.unsynced[i];
       file.is_unsynced[sector] = false;
       bool is_kept = loss == CrashLoss::kKeep || i < kept_prefix;
       if (loss == CrashLoss::kLoseRandom) is_kept = crashes_.chance_ppm(kHalf);
+      if (loses_one) is_kept = i != lost;
       if (is_kept) continue;
       file.bytes.put_back(sector, std::move(before));
     }
@@ -285,7 +288,7 @@ void SimDisk::lose_names(CrashLoss loss) {
   names_ = durable_names_;
   for (std::uint64_t i = 0; i < name_changes_.size(); ++i) {
     const NameChange& change = name_changes_[i];
-    bool is_kept = loss == CrashLoss::kKeep || i < kept_prefix;
+    bool is_kept = loss == CrashLoss::kKeep || loss == CrashLoss::kLoseSector || i < kept_prefix;
     if (loss == CrashLoss::kLoseRandom) is_kept = crashes_.chance_ppm(kHalf);
     if (!is_kept) continue;
     if (!change.removed.empty()) names_.erase(change.removed);

@@ -25,7 +25,8 @@ WorldImpl::WorldImpl(WorldConfig world_config, Observers world_observers)
 
 void WorldImpl::start() {
   VESPER_CHECK(!std::exchange(is_started, true));
-  if (config.preformed || !config.presets.empty()) preset_disks();
+  if (config.preformed || !config.presets.empty() || config.version < kNewestVersion)
+    preset_disks();
   for (std::uint32_t id = 0; id < config.nodes; ++id) start_node(*members[id]);
   for (std::uint32_t client = 0; client < crowd.size(); ++client) tick_client_in(client);
 }
@@ -121,7 +122,8 @@ void World::stray(NodeId from, NodeId to) {
                         .incarnation = Incarnation(drawn),
                         .from = from,
                         .to = to,
-                        .body = std::move(body)},
+                        .body = std::move(body),
+                        .version = kNewestVersion},
                        bytes);
     Frame frame{.from = from, .bytes = SharedBytes::copy_of(bytes), .number = ++frames_sent};
     tell_frame(FrameStep::Kind::kSent, to, frame);
@@ -168,7 +170,9 @@ void World::fire_timer(NodeId node) {
   if (member.node == nullptr || member.is_paused || member.has_stopped) return;
   tell(ProcessFault{ProcessFault::Kind::kTimerFired, node});
   const Instant before = member.clock.now();
-  member.clock.jump_to(member.node->next_deadline());
+  // The timer with which a later member calls the founders does not count.
+  const raft::Raft* const joined = node.value() < config().nodes ? nullptr : member.node->raft();
+  member.clock.jump_to(joined != nullptr ? joined->next_deadline() : member.node->next_deadline());
   observers.tell<&WorldObserver::on_clock_jumped>(now(), member.clock.now() - before);
   take_turn(member);
 }
@@ -193,6 +197,14 @@ void World::transfer(NodeId node, std::optional<NodeId> target) {
   if (member.node == nullptr || member.is_paused || member.has_stopped) return;
   tell(TransferAsked{.node = node, .to = target});
   WorldImpl::transfer(member, target);
+}
+
+bool World::raise_version() {
+  Member* const asked = leading_member();
+  if (asked == nullptr) return false;
+  tell(ProcessFault{ProcessFault::Kind::kAskedToRaise, asked->id});
+  ask_as_operator(*asked, node::RaiseVersion());
+  return true;
 }
 
 void World::wipe(NodeId node) {

@@ -124,6 +124,8 @@ class World : private WorldImpl {
 
   // An operator asks this node to transfer leadership. Meant for a leader that is running.
   void transfer(NodeId node, std::optional<NodeId> target);
+  // An operator asks the leader to raise the cluster version. False: there is no leader.
+  bool raise_version();
 
   // An operator changes the cluster's voters to these, step by step: it adds, starts and promotes
   // new machines, and removes others. It gives up after 20 s.

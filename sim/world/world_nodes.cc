@@ -94,6 +94,7 @@ void Member::finish_in(storage::DiskLane lane, Duration after) {
 void WorldImpl::preset_disks() {
   const Random random(config.seed);
   storage::Identity identity;
+  identity.format = identity.founding_version = config.version;
   identity.cluster = ClusterId(random.draw(kClusterIdentity, 0) | 1);
   for (std::uint32_t id = 0; id < config.nodes; ++id) {
     identity.founders.emplace_back(random.draw({Purpose::kIdentity, id}, 0) | 1);
@@ -124,6 +125,8 @@ void WorldImpl::start_node(Member& member) {
   node_config.id = member.id;
   if (member.id.value() < config.nodes) {
     node_config.cluster_size = config.nodes;
+    // A run begins when the founders have listened for an older cluster, and heard none.
+    if (member.life == 1) node_config.listen_intervals = 0;
   } else {
     for (const raft::Member& each : members_now.members()) {
       if (each.id != member.id) node_config.join_by.push_back(each.id);

@@ -60,7 +60,8 @@ constexpr BadCase kBadCases[] = {
     {"[[link]]\nfrom = \"n0\"\nto = \"n1\"\nlose = [\"4..\", \"9\"]\n",
      "f:6:16: [[link]]: lose: expected frames in ascending order"},
     {"[disk]\non_crash = \"burn\"\n",
-     "f:4:12: [disk]: on_crash: expected one of keep, lose-all, lose-random-unsynced, tear"},
+     "f:4:12: [disk]: on_crash: expected one of keep, lose-all, lose-random-unsynced, tear, "
+     "lose-sector"},
     {"[disk.n9]\nsync = \"1ms\"\n", "f:3:1: [disk]: n9: expected a node below n5"},
     {"[disk.x3]\nsync = \"1ms\"\n", "f:3:7: [disk]: unknown key \"x3\""},
     {"[clock.n1]\ndrift_ppm = 900000\n",
