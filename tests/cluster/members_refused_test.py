@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 
-from harness import Cluster, ask, check, check_equal, main, put, run, wait_for
+from harness import PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
 from members import REMOVED, add, at, caught_up, done, member, members, promote, remove, standings
 
 
@@ -14,11 +14,11 @@ def wipe(cluster, node):
     shutil.rmtree(cluster.data_dir(node))
 
 
-def ends(cluster, node, status, *words, seconds=10, **options):
+def ends(cluster, node, status, *words, **options):
     """Starts a node that must exit with this status and an error that contains all `words`."""
     had = len(cluster.log(node))
     process = cluster.start(node, **options)
-    wait_for(lambda: process.poll() is not None, seconds, f"n{node} ends by itself")
+    wait_until(lambda: process.poll() is not None, f"n{node} ends by itself")
     said = cluster.log(node)[had:]
     check_equal(process.returncode, status, f"exit status: {said}")
     for word in words:
@@ -93,7 +93,7 @@ def wiped_founders_form_no_second_cluster(programs):
             for node in range(founders):
                 cluster.start(node, *options)
             for node in range(founders):
-                wait_for(lambda node=node: cluster.processes[node].poll() is not None, 10, f"n{node} ends by itself")
+                wait_until(lambda node=node: cluster.processes[node].poll() is not None, f"n{node} ends by itself")
                 del cluster.processes[node]
                 check("vesperctl member replace" in cluster.log(node), "it says what to do")
             check_equal(cluster.get_until_answered("k", 10).code, "success", "the others still have the key")
@@ -108,9 +108,9 @@ def a_leftover_member_does_not_stop_a_new_cluster(programs):
         cluster.kill(0)
         wipe(cluster, 0)
         cluster.start(0)
-        wait_for(lambda: (cluster.status(0) or {}).get("role") == "leader", 10, "a new cluster begins")
+        wait_until(lambda: (cluster.status(0) or {}).get("role") == "leader", "a new cluster begins")
         cluster.resume(leftover)
-        wait_for(lambda: cluster.log(0).count("belongs to another cluster") >= 2, 10, "the leftover calls")
+        wait_until(lambda: cluster.log(0).count("belongs to another cluster") >= 2, "the leftover calls")
         check_equal(put(cluster.addresses[0], "k", 1).code, "success", "a put in the new cluster")
 
 
@@ -130,7 +130,7 @@ def a_lost_disk_is_replaced_at_its_own_address(programs):
         cluster.addresses.append(cluster.addresses[2])
         again = cluster.spawn(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         cluster.start(3)
-        out, _ = again.communicate(timeout=30)
+        out, _ = again.communicate(timeout=PATIENCE)
         check_equal(again.returncode, 0, f"exit status: {out}")
         check("n3 is a learner" in out and "n3 is a voter, n2 is removed" in out, out)
         cluster.voters.add(3)
