@@ -238,7 +238,7 @@ Result<HttpHead> parse_http_head(std::string_view head) {
 Result<std::uint64_t> parse_chunk_size(std::string_view line) {
   // Extensions are legal and ignored.
   const std::string_view digits = trimmed(line.substr(0, line.find(';')));
-  if (digits.empty() || line.front() == ' ') return invalid("a bad chunk size");
+  if (digits.empty() || digits.data() != line.data()) return invalid("a bad chunk size");
   if (!is_clean(line)) return invalid("a control character in a chunk's extension");
   if (digits.size() > 8) return Error{ErrorCode::kLimit, "a chunk is too large"};
   const auto size = number_of(digits, 16);
