@@ -1,2 +1,8 @@
 # tests/fuzz/run builds the fuzzer. This build only checks that it still fits the code.
 static_library('fuzz_parsers', 'parsers.cc', dependencies: [net, rapidjson], override_options: test_code)
+
+targets_test = executable('targets_test',
+  'configuration_target.cc', 'grpc_target.cc', 'http_target.cc', 'messages_target.cc', 'targets_test.cc',
+  '../../apps/vesperd/config_file.cc',
+  dependencies: [net, rapidjson, test_main], override_options: test_code)
+test('net_parsers', targets_test, suite: 'net', timeout: 120, env: property_env)

@@ -1,14 +1,18 @@
-// The entry of libFuzzer for the parsers of users and certificates. tests/fuzz/run builds it, and
-// names the parser in the variable PARSER. Each takes any bytes, and checks what it accepts.
+// The entry of libFuzzer, for the parsers of users and certificates and for those of targets.h.
+// tests/fuzz/run builds it, and names the parser in the variable PARSER and a folder for examples
+// in CORPUS. Each takes any bytes, and checks what it accepts.
 #include <openssl/x509.h>
 
 #include <cstdlib>
+#include <fstream>
+#include <functional>
 #include <map>
 
 #include "core/store/state_machine.h"
 #include "net/api/etcd/auth_requests.h"
 #include "net/api/etcd/conversation.h"
 #include "net/tls/certificates.h"
+#include "tests/fuzz/targets.h"
 
 namespace vesper::net {
 
@@ -80,6 +84,25 @@ void fuzz_commands(std::string_view bytes) {
   VESPER_CHECK(loaded.state_hash() == machine.store().users().state_hash());
 }
 
+std::function<void(std::string_view)> prepare_parser(const std::string& name) {
+  if (name == "authorization") return fuzz_authorization;
+  if (name == "certificate") return fuzz_certificate;
+  if (name == "requests") return fuzz_requests;
+  if (name == "commands") return fuzz_commands;
+  const std::map<std::string, fuzz::Target (*)()> targets{
+      {"http", fuzz::http_target},
+      {"grpc", fuzz::grpc_target},
+      {"messages", fuzz::messages_target},
+      {"configuration", fuzz::configuration_target}};
+  const fuzz::Target target = targets.at(name)();
+  const char* const corpus = std::getenv("CORPUS");
+  for (std::size_t i = 0; corpus != nullptr && i < target.examples.size(); ++i)
+    std::ofstream(corpus + ("/example-" + std::to_string(i))) << target.examples[i];
+  return target.check;
+}
+
+std::function<void(std::string_view)> chosen_parser;
+
 }  // namespace
 
 // The conversations need a whole node, and are not linked.
@@ -109,14 +132,12 @@ std::span<const Method> saved_snapshot_methods() {
 
 }  // namespace vesper::net
 
+extern "C" int LLVMFuzzerInitialize(int* /*argc*/, char*** /*argv*/) {
+  vesper::net::chosen_parser = vesper::net::prepare_parser(std::getenv("PARSER"));
+  return 0;
+}
+
 extern "C" int LLVMFuzzerTestOneInput(const char* data, std::size_t size) {
-  using namespace vesper::net;
-  static const auto parser = std::map<std::string, void (*)(std::string_view)>{
-      {"authorization", fuzz_authorization},
-      {"certificate", fuzz_certificate},
-      {"requests", fuzz_requests},
-      {"commands",
-       fuzz_commands}}.at(std::getenv("PARSER"));
-  parser({data, size});
+  vesper::net::chosen_parser({data, size});
   return 0;
 }

@@ -1,0 +1,103 @@
+// The input is read as a configuration file and as an ip list.
+#include <algorithm>
+#include <cstdlib>
+#include <set>
+
+#include "apps/vesperd/config_file.h"
+#include "core/base/limits.h"
+#include "core/base/text.h"
+#include "net/peers/ip_list.h"
+#include "tests/fuzz/targets.h"
+
+namespace vesper::fuzz {
+
+namespace {
+
+void check_place(const Error& error, std::string_view bytes) {
+  require(error.message.starts_with("file:"), "an error names the file");
+  const auto ends =
+      std::count_if(bytes.begin(), bytes.end(), [](char c) { return c == '\n' || c == '\r'; });
+  require(std::strtol(error.message.c_str() + 5, nullptr, 10) <= ends + 1,
+          "an error names no line beyond the file");
+}
+
+// The same file from another editor, below one more line. Requires: it is text.
+std::string saved_again(std::string_view bytes) {
+  const std::string text = decode_text("file", bytes).value();
+  std::string saved = std::string(kByteOrderMark) + "# a comment\r\n";
+  for (std::string_view rest = text; !rest.empty();)
+    saved.append("\t").append(take_until(rest, "\n")).append(" \r\n");
+  return saved;
+}
+
+void check_quoted(const std::string& value) {
+  if (value.find('\'') != std::string::npos) return;
+  const auto read = parse_config_file("file", "name = '" + value + "' # a comment");
+  require(read.ok() && read.value().size() == 1 && read.value()[0].values == std::vector{value},
+          "single quotes keep any value");
+}
+
+bool check_settings(std::string_view bytes) {
+  const auto read = parse_config_file("file", bytes);
+  if (!read.ok()) {
+    check_place(read.error(), bytes);
+    return false;
+  }
+  const auto again = parse_config_file("file", saved_again(bytes));
+  require(again.ok() && again.value().size() == read.value().size(), "an editor loses no setting");
+  for (std::size_t i = 0; i < read.value().size(); ++i) {
+    const Setting& setting = read.value()[i];
+    const Setting& other = again.value()[i];
+    require(other.name == setting.name && other.values == setting.values &&
+                other.line == setting.line + 1,
+            "an editor changes no setting");
+    require(!setting.name.empty() && setting.name.find_first_of(" \t\n=#") == std::string::npos,
+            "a name is one word");
+    for (const std::string& value : setting.values) check_quoted(value);
+  }
+  return !read.value().empty();
+}
+
+bool check_ip_list(std::string_view bytes) {
+  const auto read = net::parse_ip_list("file", bytes);
+  if (!read.ok()) {
+    check_place(read.error(), bytes);
+    return false;
+  }
+  const std::vector<net::NodeAddress>& nodes = read.value();
+  require(!nodes.empty() && nodes.size() <= limits::kNodes, "the number of nodes has limits");
+  std::set<std::pair<std::string, int>> places;
+  for (const net::NodeAddress& node : nodes) {
+    require(places.emplace(ascii_lower_case(node.host), node.port).second,
+            "no node is there twice");
+    require(node.is_tls() == nodes.front().is_tls(), "all nodes have TLS, or none");
+    require(node.port != 0 && node.line.ends_with(std::to_string(node.port)),
+            "an address ends with its port");
+    const auto is_plain = [](char c) { return c > ' ' && c <= 'z' && c != '"' && c != '\\'; };
+    require(std::all_of(node.line.begin(), node.line.end(), is_plain),
+            "an address needs no escapes");
+    const auto sent = net::parse_address(node.line);
+    require(sent.ok() && sent.value() == node, "other nodes read the same address");
+  }
+  const auto again = net::parse_ip_list("file", saved_again(bytes));
+  require(again.ok() && again.value() == nodes, "an editor changes no address");
+  return true;
+}
+
+bool check_configuration(std::string_view bytes) {
+  const bool has_settings = check_settings(bytes);
+  return check_ip_list(bytes) || has_settings;
+}
+
+}  // namespace
+
+Target configuration_target() {
+  return {check_configuration,
+          {"[default]\nid = 0 # first\n--data-dir = \"/a \\\"é\"\r\n; more\ninsecure\n'key'=`k`\n",
+           "join = [http://[::1]:1, # one\n  'http://b:2',\n]\nhost-name = a, b\xc2\xa0\n",
+           std::string("\xff\xfei\0=\0\x3d\xd8\x42\xde\r\0\n\0", 14),
+           "# nodes\nhttp://a:5000\n\nHTTP://a:5001/ # second\r\nhttp://B.:65535",
+           "\xef\xbb\xbfhttps://[::1]:1\nhttps://127.0.0.1:1\n"}};
+}
+
+}  // namespace vesper::fuzz

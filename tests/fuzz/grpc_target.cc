@@ -1,0 +1,215 @@
+// gRPC. The input begins with a size of pieces in one byte. After an F follow frames of HTTP/2.
+// After any other byte follows one call: lines `name value`, an empty line, and the body.
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+
+#include "net/http/dialog.h"
+#include "tests/fuzz/targets.h"
+
+namespace vesper::fuzz {
+
+namespace {
+
+constexpr std::size_t kCallBytesMax = 4096;  // its headers fit into one frame
+constexpr char kDataFrame = 0;
+constexpr char kHeadersFrame = 1;
+constexpr char kResetFrame = 3;
+constexpr char kSettingsFrame = 4;
+constexpr char kEndStream = 1;
+constexpr char kEndHeaders = 4;
+
+using Headers = std::vector<std::pair<std::string_view, std::string_view>>;
+
+// What the handler and the client have seen.
+struct Exchange {
+  std::vector<std::string> messages;
+  std::string token;
+  bool needs_leader = false;
+  std::string output;
+};
+
+class EchoDialog : public net::Dialog {
+ public:
+  explicit EchoDialog(Exchange& seen) : seen_(seen) {}
+
+ private:
+  void on_begin() override {}
+  void on_request(std::string_view message) override { send(seen_.messages.emplace_back(message)); }
+  void on_requests_end() override { finish(); }
+  net::HttpReply error_as_reply() const override { return {}; }
+  std::string error_as_message() const override { return {}; }
+
+  Exchange& seen_;
+};
+
+// Sends each message back. The method /one has one request, and /many is a stream.
+struct EchoService : net::HttpHandler {
+  bool is_from_peer(std::string_view) const override { return false; }
+  std::size_t body_bytes_max(std::string_view) const override { return 0; }
+  std::optional<net::HttpReply> handle(net::HttpTicket, net::HttpRequest) override { return {}; }
+  bool has_method(std::string_view path) const override {
+    return path == "/one" || path == "/many";
+  }
+  std::shared_ptr<net::Dialog> open_dialog(const net::GrpcCall& call) override {
+    seen.token = call.credentials().authorization;
+    seen.needs_leader = call.needs_leader();
+    return call.method() == "/many" ? std::make_shared<EchoDialog>(seen) : nullptr;
+  }
+  void on_call(const std::shared_ptr<net::GrpcCall>& call) override {
+    call->reply(seen.messages.emplace_back(call->request()));
+  }
+
+  Exchange seen;
+};
+
+// Requires: fewer than 65536 bytes.
+std::string frame_of(char type, char flags, char stream, std::string_view bytes) {
+  const auto size = [&](int shift) { return static_cast<char>(bytes.size() >> shift); };
+  return std::string{0, size(8), size(0), type, flags, 0, 0, 0, stream}.append(bytes);
+}
+
+// RFC 7541 section 5.2.
+void append_literal(std::string_view text, std::string& out) {
+  std::size_t size = text.size();
+  if (size >= 127) {
+    out += '\x7f';
+    for (size -= 127; size >= 128; size /= 128) out += static_cast<char>(size % 128 + 128);
+  }
+  out.append(1, static_cast<char>(size)).append(text);
+}
+
+std::string frames_of_call(char stream, const Headers& headers, std::string_view body,
+                           std::size_t piece) {
+  std::string block;
+  for (const auto& [name, value] : headers) {
+    block += '\0';
+    append_literal(name, block);
+    append_literal(value, block);
+  }
+  std::string frames = frame_of(kHeadersFrame, kEndHeaders, stream, block);
+  while (body.size() > piece) frames += frame_of(kDataFrame, 0, stream, take_bytes(body, piece));
+  return frames + frame_of(kDataFrame, kEndStream, stream, body);
+}
+
+std::size_t take_length(std::string_view& bytes, int digits) {
+  std::size_t length = 0;
+  for (int i = 0; i < digits; ++i) length = length * 256 + take_byte(bytes);
+  return length;
+}
+
+std::string data_in(std::string_view frames) {
+  std::string data;
+  while (!frames.empty()) {
+    const std::size_t length = take_length(frames, 3);
+    require(frames.size() >= 6 + length, "the server sends whole frames");
+    const bool is_data = take_bytes(frames, 6).front() == kDataFrame;
+    const std::string_view payload = take_bytes(frames, length);
+    if (is_data) data += payload;
+  }
+  return data;
+}
+
+Exchange serve(std::string_view frames, std::size_t piece) {
+  static const net::EventLoop kLoop;
+  const net::HttpLimits limits;
+  const auto room = [&] { return net::Budget(limits.body_bytes); };
+  net::HttpBudgets budgets{room(), room(), room(), room(), room(), room(), room()};
+  net::HttpClients clients;
+  const auto client = clients.find(std::string("client"));
+  const auto identify = [](std::string_view token) { return net::Credentials{std::string(token)}; };
+  EchoService service;
+  {
+    net::GrpcSession session({kLoop, limits, budgets, service, client, [] {}, identify});
+    bool is_open =
+        session.receive("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame_of(kSettingsFrame, 0, 0, ""));
+    while (is_open && !frames.empty() && !session.is_over()) {
+      is_open = session.receive(take_bytes(frames, piece)) &&
+                session.produce(SIZE_MAX, service.seen.output);
+    }
+  }
+  require(
+      client->bodies.used + client->requests.used + client->replies.used + client->dialogs.used ==
+          0,
+      "a closed connection holds nothing");
+  return service.seen;
+}
+
+// Removes the messages that are whole and not compressed.
+std::vector<std::string> take_messages(std::string_view& body) {
+  std::vector<std::string> messages;
+  for (std::string_view rest = body; rest.size() >= 5 && take_byte(rest) == 0; body = rest) {
+    const std::size_t length = take_length(rest, 4);
+    if (length > rest.size()) break;
+    messages.emplace_back(take_bytes(rest, length));
+  }
+  return messages;
+}
+
+void check_timeout(const std::string& text) {
+  using namespace std::chrono_literals;
+  static const std::map<std::string, std::chrono::nanoseconds> kUnits{
+      {"H", 1h}, {"M", 1min}, {"S", 1s}, {"m", 1ms}, {"u", 1us}, {"n", 1ns}};
+  const auto time = net::parse_grpc_timeout(text);
+  if (!time) return;
+  char* unit = nullptr;
+  const std::int64_t count = std::strtoll(text.c_str(), &unit, 10);
+  require(kUnits.contains(unit) && *time == count * kUnits.at(unit), "a timeout is what it says");
+  require(*time >= 0s && *time <= 24h, "a timeout has a limit");
+}
+
+bool check_call(std::string_view bytes, std::size_t piece) {
+  Headers headers;
+  std::map<std::string_view, std::string_view> last;
+  for (auto line = take_until(bytes, "\n"); !line.empty(); line = take_until(bytes, "\n")) {
+    const std::string_view name = take_until(line, " ");
+    headers.emplace_back(name, line);
+    last[name] = line;
+  }
+  check_timeout(std::string(last["grpc-timeout"]));
+  const Exchange seen = serve(frames_of_call(1, headers, bytes, piece), 7 * piece);
+
+  std::vector<std::string> expected = take_messages(bytes);
+  const bool is_grpc = last[":method"] == "POST" && !last.contains("origin") &&
+                       last["content-type"].starts_with("application/grpc");
+  const bool is_one = last[":path"] == "/one" && expected.size() == 1 && bytes.empty();
+  if (!is_grpc || (!is_one && last[":path"] != "/many")) expected.clear();
+  require(seen.messages == expected, "the handler gets exactly the messages of a valid call");
+  const std::string data = data_in(seen.output);
+  std::string_view replies = data;
+  require(take_messages(replies) == expected && replies.empty(), "the client gets all replies");
+  if (expected.empty()) return false;
+  const std::string_view token = last[last.contains("token") ? "token" : "authorization"];
+  require(seen.token == token.substr(0, net::kAuthorizationBytes), "the handler gets the token");
+  require(seen.needs_leader == (last["hasleader"] == "true"), "the handler gets hasleader");
+  return true;
+}
+
+bool check_grpc(std::string_view bytes) {
+  const std::size_t piece = 1 + take_byte(bytes);
+  if (take_byte(bytes) != 'F') return check_call(bytes.substr(0, kCallBytesMax), piece);
+  const Exchange seen = serve(bytes, piece);
+  require(data_in(seen.output).size() <= bytes.size(), "no more comes back than was sent");
+  return !seen.messages.empty();
+}
+
+}  // namespace
+
+Target grpc_target() {
+  const std::string message("\0\0\0\0\3abc", 8);
+  const std::string head = "\2C:method POST\ncontent-type application/grpc\n";
+  const auto call = [&](char stream, std::string_view path) {
+    return frames_of_call(
+        stream, {{":method", "POST"}, {":path", path}, {"content-type", "application/grpc"}},
+        message, 6);
+  };
+  const std::string small_window = frame_of(kSettingsFrame, 0, 0, {"\0\4\0\0\0\2", 6});
+  const std::string cancel = frame_of(kResetFrame, 0, 1, {"\0\0\0\x08", 4});
+  return {check_grpc,
+          {head + ":path /one\ngrpc-timeout 50m\ntoken t\nauthorization a\n\n" + message,
+           head + ":path /many\nhasleader true\n\n" + message + std::string(5, '\0') + message,
+           "\20F" + call(1, "/one") + call(3, "/many"),
+           "\77F" + small_window + call(1, "/many") + cancel + call(3, "/one")}};
+}
+
+}  // namespace vesper::fuzz

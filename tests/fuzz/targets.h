@@ -1,0 +1,50 @@
+// What must hold for the parsers of the network and of the configuration, whatever bytes they get.
+// libFuzzer (parsers.cc) and the property tests (targets_test.cc) both begin with the examples.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace vesper::fuzz {
+
+struct Target {
+  // Returns whether the parser has accepted anything. Throws if a property does not hold.
+  bool (*check)(std::string_view bytes);
+  std::vector<std::string> examples;  // all are accepted
+};
+
+Target http_target();
+Target grpc_target();
+Target messages_target();
+Target configuration_target();
+
+// Unlike VESPER_CHECK, it lets a property test shrink the input.
+inline void require(bool holds, const char* property) {
+  if (!holds) throw std::logic_error(std::string("check failed: ") + property);
+}
+
+// Removes the first byte; 0 if there is none.
+inline std::size_t take_byte(std::string_view& bytes) {
+  if (bytes.empty()) return 0;
+  const auto first = static_cast<unsigned char>(bytes.front());
+  bytes.remove_prefix(1);
+  return first;
+}
+
+// Removes so many bytes, or all.
+inline std::string_view take_bytes(std::string_view& bytes, std::size_t count) {
+  const std::string_view taken = bytes.substr(0, count);
+  bytes.remove_prefix(taken.size());
+  return taken;
+}
+
+// Removes the bytes up to `end`, or all. The result is without `end`.
+inline std::string_view take_until(std::string_view& bytes, std::string_view end) {
+  const std::string_view taken = take_bytes(bytes, bytes.find(end));
+  take_bytes(bytes, end.size());
+  return taken;
+}
+
+}  // namespace vesper::fuzz

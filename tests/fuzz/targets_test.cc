@@ -1,0 +1,71 @@
+// The fuzzers' checks on their examples, with a few random edits.
+#include "tests/fuzz/targets.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/core/properties.h"
+
+namespace vesper::fuzz {
+
+namespace {
+
+std::size_t draw_below(std::size_t end) {
+  return *rc::gen::resize(rc::kNominalSize, rc::gen::inRange<std::size_t>(0, end));
+}
+
+// Each edit replaces up to two bytes by any byte, or by a piece of an example.
+std::string draw_input(const std::vector<std::string>& examples) {
+  std::string input = examples[draw_below(examples.size())];
+  for (std::size_t edits = 1 + draw_below(3); edits > 0; --edits) {
+    const std::string& other = examples[draw_below(examples.size())];
+    std::string piece = other.substr(draw_below(other.size()));
+    piece = piece.substr(0, draw_below(std::size_t{2} << draw_below(5)));
+    if (draw_below(3) == 0) piece.assign(1, static_cast<char>(draw_below(256)));
+    const std::size_t at = draw_below(input.size() + 1);
+    input.replace(at, draw_below(3), piece);
+  }
+  return input;
+}
+
+void examine(const std::string& name, const Target& target) {
+  for (const std::string& example : target.examples) {
+    CAPTURE(example);
+    CHECK(target.check(example));
+  }
+
+  int accepted = 0;
+  int refused = 0;
+  const auto property = [&] {
+    const std::string input = draw_input(target.examples);
+    RC_LOG(rc::toString(input));
+    ++(target.check(input) ? accepted : refused);
+  };
+  REQUIRE(testing::holds(name, property, {.cases_factor = 50}));
+  CHECK(accepted > 0);
+  CHECK(refused > 0);
+}
+
+}  // namespace
+
+TEST_CASE("requests of HTTP/1.1 are the same at any split, and for a proxy") {
+  examine("http", http_target());
+}
+
+TEST_CASE("a tab before the size of a chunk is refused") {
+  CHECK_FALSE(http_target().check(
+      "\1PUT / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n\t0\r\n\r\n"));
+}
+
+TEST_CASE("a gRPC handler gets exactly the messages of valid calls") {
+  examine("grpc", grpc_target());
+}
+
+TEST_CASE("a request in protobuf or JSON means the same to every reader") {
+  examine("messages", messages_target());
+}
+
+TEST_CASE("a configuration file and an ip list mean the same from any editor") {
+  examine("configuration", configuration_target());
+}
+
+}  // namespace vesper::fuzz
