@@ -3,14 +3,16 @@
 
 import pathlib
 import sys
+import tempfile
 
 sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
 import planted_patches
+import planted_table
 
-BODY = "--- a/core/a.cc\n+++ b/core/a.cc\n"
+BODY = "@ a.cc\n-if (a &&\n-    b)\n+if (a)\n"
 GOOD = "# What it is,\n# in two lines.\n# kind: election\n# source: a/b issue #1: what happened\n# seeds: 20\n" + BODY
 # A text in GOOD, its replacement, and a part of the expected error.
 BROKEN = [
@@ -31,7 +33,17 @@ BROKEN = [
     ("# seeds: 20", "# seeds: many", "is not a number of seeds"),
     ("# seeds: 20", "# scenario: some.toml", "is not the name of a scenario"),
     (BODY, "", "has no patch after its header"),
+    ("-    b)", "     b)", "come the old text"),
 ]
+
+
+def planted_in(bug, source):
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "a.cc").write_text(source)
+        try:
+            return planted_patches.changed_files(bug, pathlib.Path(folder))["a.cc"]
+        except planted_patches.BadPatch as problem:
+            return str(problem)
 
 
 def main():
@@ -51,6 +63,12 @@ def main():
             raise AssertionError(f"{new!r} in place of {old!r} is not refused")
     patches = planted_patches.all_planted(HERE)
     assert len(patches) >= 73
+    assert planted_in(good, "  if (a && b) f();") == "  if (a) f();"
+    assert "0 times" in planted_in(good, "if (b)") and "2 times" in planted_in(good, "if (a && b) if (a && b)")
+    for planted in patches:
+        planted_patches.changed_files(planted, HERE.parents[1])
+    assert (HERE / "README.md").read_text() == planted_table.markdown(patches), \
+        "run tests/planted_bugs/run --check --markdown tests/planted_bugs/README.md"
     print(f"counts: planted bugs: {len(patches)} patches, "
           f"{sum(1 for planted in patches if planted.reference)} of other implementations")
 

@@ -1,4 +1,4 @@
-"""A planted bug is a patch file in this folder. It begins with a header, each line after "# ":
+"""A planted bug is a file NAME.bug in this folder. It begins with a header, each line after "# ":
 
     what the bug is, in one or more lines
     kind: one of KINDS
@@ -7,7 +7,13 @@
     or scenario: S   scenario S, written for the broken rule, must fail,
     or verify: S     two runs of scenario S must differ
 
-The patch follows. Anything else is an error, so that the table of all bugs is complete."""
+One or more replacements follow. The old text must be in its file exactly once; line breaks and indentation do not count.
+
+    @ core/raft/quorum.h
+    -the old text, in one or more lines
+    +the new text, in any number of lines
+
+Anything else is an error, so that the table of all bugs is complete."""
 
 import dataclasses
 import pathlib
@@ -36,6 +42,7 @@ class Planted:
     seeds: int  # 0: found by a scenario or by verify
     scenario: str
     verify: str  # a scenario
+    replacements: list  # of (file, old text, new text)
 
     @property
     def name(self):
@@ -48,7 +55,29 @@ class Planted:
 
 
 def head_of(text):
-    return text.split("\n--- a/", 1)[0].splitlines()
+    return text.split("\n@ ", 1)[0].splitlines()
+
+
+def replacements_in(name, text):
+    for block in text.rstrip("\n").split("\n@ ")[1:]:
+        file, *lines = block.split("\n")
+        old, new = ("\n".join(line[1:] for line in lines if line.startswith(sign)) for sign in "-+")
+        if not old.strip() or not all(line.startswith(("-", "+")) for line in lines):
+            raise BadPatch(f"{name}: after '@ {file}' come the old text, each line after -, and the new one after +")
+        yield file, old, new
+
+
+def changed_files(planted, root):
+    """The text of each file that the bug changes, with the bug. Raises BadPatch."""
+    texts = {}
+    for file, old, new in planted.replacements:
+        if not (root / file).is_file():
+            raise BadPatch(f"{planted.path.name}: {file} does not exist")
+        pattern = r"\s+".join(map(re.escape, old.split()))
+        texts[file], count = re.subn(pattern, lambda _: new.strip(), texts.get(file) or (root / file).read_text())
+        if count != 1:
+            raise BadPatch(f"{planted.path.name}: {file} has this text {count} times, not once:\n{old}")
+    return texts
 
 
 def planted_from(path, text):
@@ -69,11 +98,12 @@ def planted_from(path, text):
     check_values(path.name, text, values, what)
     source = values.get("source", "our own")
     return Planted(path, " ".join(what), values["kind"], "" if source == "our own" else source,
-                   int(values.get("seeds", 0)), values.get("scenario", ""), values.get("verify", ""))
+                   int(values.get("seeds", 0)), values.get("scenario", ""), values.get("verify", ""),
+                   list(replacements_in(path.name, text)))
 
 
 def check_values(name, text, values, what):
-    if "\n--- a/" not in text:
+    if "\n@ " not in text:
         raise BadPatch(f"{name} has no patch after its header")
     if not what:
         raise BadPatch(f"{name} does not say what the bug is")
@@ -93,4 +123,4 @@ def check_values(name, text, values, what):
 
 def all_planted(folder):
     """All patches in the folder, by name. Raises BadPatch."""
-    return [planted_from(path, path.read_text()) for path in sorted(folder.glob("*.patch"))]
+    return [planted_from(path, path.read_text()) for path in sorted(folder.glob("*.bug"))]

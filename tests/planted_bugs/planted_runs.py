@@ -13,11 +13,12 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "sim"))
 
 import browser
+import planted_patches
 
 WORK = ROOT / "build-planted"
 COPY = WORK / "source"
 # As in tests/suite.py, and at the same depth, so that ccache has the objects that the patches do not change.
-UNITY = ("-Dunity=on", "-Dunity_size=13")
+UNITY = ("-Dunity=on", "-Dunity_size=52", "-Doptimization=1", "-Db_staticpic=false", "-Dwerror=true")
 BUILD = COPY / "build"
 PROGRAM = BUILD / "apps" / "vesper-sim"
 FOLDERS = ("core", "sim", "net", "apps", "tests", "scenarios")
@@ -76,13 +77,13 @@ def sync_copy():
             path.unlink()
 
 
-def apply(planted, *options):
-    must(["patch", "--strip=1", "--fuzz=0", "--no-backup-if-mismatch", *options, f"--input={planted.path}"],
-         f"{planted.path.name} no longer applies: the patch", cwd=COPY)
+def apply(planted):
+    for file, text in planted_patches.changed_files(planted, COPY).items():
+        (COPY / file).write_text(text)
 
 
 def configure(is_unity):
-    environment = {**({"CXX": "ccache g++"} if shutil.which("ccache") else {}), **os.environ}
+    environment = {**({"CXX": "ccache clang++" if is_unity else "ccache g++"} if shutil.which("ccache") else {}), **os.environ}
     again = ["--reconfigure"] if (BUILD / "build.ninja").exists() else []
     options = UNITY if is_unity else ["-Dunity=off"]
     must(["meson", "setup", *again, "-Ddebug=false", *options, BUILD, COPY], "meson setup", env=environment)

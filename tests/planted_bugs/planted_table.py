@@ -76,21 +76,19 @@ def kinds(rows):
     return "by kind: " + ", ".join(counts)
 
 
-def markdown(rows, command, clean, with_shrink):
-    """The whole file."""
-    def line(cells):
-        return "| " + " | ".join(cells) + " |"
+def markdown(bugs):
+    """The whole page."""
+    def row(name, some):
+        counts = (len(some), sum(bool(bug.reference) for bug in some), sum(bug.seeds > 0 for bug in some),
+                  sum(bug.seeds == 0 for bug in some))
+        return f"| {name} | {' | '.join(map(str, counts))} |"
 
-    text = ["# The planted bugs, and what finds them", "",
-            f"Written by `{command}`; do not edit. Each bug is a patch of this folder, planted alone in a copy of the "
-            "source. The first lines of a patch say what it is and, where it is one that another implementation has "
-            "had, where that is told. Bugs of others that cannot be planted here stand in `EQUIVALENT.md`.", "",
-            f"The column *seeds* says within how many seeds of `vesper-sim hunt` the bug must be found, or which "
-            f"scenario must fail, or of which scenario `vesper-sim verify` must say that two runs differ. {clean}.", ""]
-    text += [f"- {sentence}" for sentence in totals(rows) + [kinds(rows)]] + [""]
-    text += [line(heads(with_shrink)), line(["---"] * len(heads(with_shrink)))]
-    text += [line(row.cells(with_shrink)) for row in rows]
-    text += ["", "## What happened there", ""]
-    text += [f"- **{row.planted.name}**: {row.planted.what} *{row.planted.source}*" for row in rows
-             if row.planted.reference]
-    return "\n".join(text) + "\n"
+    return "\n".join([
+        "# Planted bugs", "",
+        "Each `.bug` file here is a known bug: what it is, how the simulator must find it, and an old and a new text.",
+        "`tests/planted_bugs/planted_patches.py` describes the format. A bug of another implementation names its report;",
+        "[those that cannot be planted](EQUIVALENT.md) have a page of their own.", "",
+        "`tests/planted_bugs/run [NAME...]` plants them one by one in a copy of the source, and prints which rule found each.",
+        "With `--check --markdown FILE` it writes this page.", "",
+        "| kind | bugs | of other implementations | for the hunt to find | for a scenario to find |", "|---|---|---|---|---|",
+        *(row(kind, [bug for bug in bugs if bug.kind == kind]) for kind in planted_patches.KINDS), row("all", bugs), ""])
