@@ -4,7 +4,6 @@ project('vesper', 'cpp',
   default_options: [
     'cpp_std=c++20',
     'warning_level=3',
-    'werror=true',
     'buildtype=debugoptimized',
     'optimization=2',
     'b_ndebug=false',

@@ -3,9 +3,8 @@ if not cpp.has_header('doctest/doctest.h')
 endif
 rapidcheck = cpp.find_library('rapidcheck', has_headers: 'rapidcheck.h')
 
-# Test code needs little time to run. With less optimisation than the code that it tests, it compiles in two thirds of
-# the time, and with a sanitizer in a third.
-test_code = [get_option('b_sanitize') == 'none' ? 'optimization=1' : 'optimization=0']
+# Test code needs little time to run, and compiles in a third of the time without optimisation.
+test_code = ['optimization=0']
 
 # Most of the time of a test file goes into its headers. So the files of a folder make one program, and each has a
 # namespace of its own, which lets a unity build compile several as one. Each file still runs in a process of its own.

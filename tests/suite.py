@@ -1,9 +1,8 @@
-"""Builds vesper in several configurations and runs every test. tests/run installs missing packages and then calls this.
+"""Installs missing packages, builds vesper and runs its tests. Each level includes the one before it.
 
-    --quick      only the usual build and its tests
-    --engines    also the tests that start GNU parallel, Slurm and etcd
-    --each-file  the build without optimisation compiles each file alone, and so finds missing includes
-    --jobs N     how many compilers and tests run at once
+    tests/run          one build: unit and property tests, all scenarios, a short hunt, real clusters over each API
+    tests/run --ci     all cluster tests, the engines, linters, a second compiler, real clusters under ASan and UBSan
+    tests/run --full   exhaustive unit tests, these under ASan too, TSan, other optimisation levels, planted bugs
 
 If a test fails, the others still run, but the exit status is 1. The report before the last line lists what the tests
 have counted; a count that is missing or zero is a failure too."""
@@ -14,24 +13,23 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
-import threading
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-HUNT_SEEDS = "1..300"
+LONG_HUNT_SEEDS = "101..300"
 # The hunt's hash over these seeds is compared between all builds. They contain each kind of fault.
 COMPARED_SEEDS = "1..100"
 PLANTED = ("two_grants_in_one_term", "reply_before_sync", "local_read_without_round", "peers_in_hash_order")
-# A compromise between build time and run time. -g1 gives line numbers in reports.
-SANITIZED = ("-Doptimization=1", "-Db_lundef=false", "-Dcpp_args=-g1")
-ADDRESS_SANITIZED = ("core", "raft", "storage", "sim", "net")
-# Compiles several files as one, in a third of the time. As in planted_runs.py, where a bug changes one such group.
-UNITY = ("-Dunity=on", "-Dunity_size=13")
-# As in apps/quickstart. It is faster still, and finds files that use the same name for different things.
-WIDE_UNITY = ("-Dunity=on", "-Dunity_size=52")
+UNIT_SUITES = ("core", "raft", "storage", "sim", "net")
+PROGRAMS = ("vesperd", "vesperctl", "vesper-sim")
+# Most of a file's time goes into its headers, so several files are compiled as one. As in planted_runs.py.
+UNITY = ("-Dunity=on", "-Dunity_size=52")
+# -g1 gives line numbers in reports.
+SANITIZED = ("-Doptimization=1", "-Db_lundef=false", "-Dcpp_args=-g1", *UNITY)
+# Every so many bit flips, and variants of a scenario.
+SAMPLED = {"VESPER_FLIP_STEP": "11", "VESPER_SCENARIO_STEP": "4"}
 # Counts that the report must contain. Tests print them as lines `counts: <label>: <number> ...`.
 LABELS = ("rule tables", "paper sentences", "properties", "log cuts", "log flips", "torn tails", "raw-socket probes",
           "idle connections", "real-cluster tests", "shard files refused", "include arrows")
@@ -58,7 +56,7 @@ class Report:
 class Build:
     """One configuration in its own build folder, and the tests that run in it."""
 
-    def __init__(self, name, options, programs=(), suites=(), compiler="g++", environment=None, patience=2):
+    def __init__(self, name, options, programs=(), suites=(), compiler="clang++", environment=None, patience=4):
         """It makes `programs` and what `suites` need; without both, everything."""
         self.name = name
         self.programs = [f"apps/{program}" for program in programs]
@@ -66,7 +64,7 @@ class Build:
         self.patience = patience
         self.folder = ROOT / f"build-{name}"
         self.compiler = compiler
-        self.options = ["-Ddebug=false", *options]
+        self.options = ["-Ddebug=false", "-Dwerror=true", "-Db_staticpic=false", *options]
         self.environment = {**os.environ, "CCACHE_BASEDIR": str(ROOT), **(environment or {})}
 
     def configure(self):
@@ -94,7 +92,8 @@ class Build:
         return ["ninja", "-C", self.folder, f"-j{jobs}", *self.programs, *self.tests_of(self.suites)]
 
     def make(self, jobs):
-        return self.configure() and run(self.command(jobs), f"{self.name}: build", self.environment)
+        return self.configure() and run(self.command(jobs), f"{self.name}: build", self.environment,
+                                        progress=r"\[\d+/\d+\] (Compiling|Linking target)")
 
     def program(self, name):
         return self.folder / "apps" / name
@@ -106,8 +105,7 @@ class Build:
         for suite in suites:
             command += ["--suite", suite]
         began = time.monotonic()
-        done = subprocess.run([*command, *only], env=self.environment, text=True, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, check=False)
+        done = watch([*command, *only], self.environment, progress=r" *\d+/\d+ ")
         tally = {name: int(number) for name, number in
                  re.findall(r"^(Ok|Expected Fail|Fail|Unexpected Pass|Skipped|Timeout): +(\d+)", done.stdout,
                             re.MULTILINE)}
@@ -136,60 +134,27 @@ class Build:
         return re.findall(r"^counts: ([^:]+): (\d+)(.*)$", log, re.MULTILINE)
 
 
-class IdleBuilder:
-    """Makes builds, one after another, with idle CPU time. There is a lot of it while tests wait for the timers of a
-    cluster, or use one core."""
-
-    PATIENCE = 400  # seconds; a busy machine may have no idle time at all
-    # Linux first shares the CPUs between sessions (sched(7), "autogroup"), and each test is one. So without an idle
-    # session of its own, the builder would get as much as a whole cluster.
-    IDLY = ("setsid", "setpriv", "--pdeathsig", "INT", "sh", "-c",
-            'echo 19 >/proc/self/autogroup; exec chrt --idle 0 "$@"', "sh")
-
-    def __init__(self, builds, jobs):
-        self.jobs = jobs
-        self.over = {build: threading.Event() for build in builds}
-        self.lock = threading.Lock()
-        self.ninja = None
-        self.is_stopped = False
-        commands = {build: build.configure() and build.command(jobs) for build in builds}
-        threading.Thread(target=self.work, args=[commands], daemon=True).start()
-
-    def work(self, commands):
-        for build, command in commands.items():
-            with self.lock:
-                if command and not self.is_stopped:
-                    self.ninja = subprocess.Popen([*self.IDLY, *command], env=build.environment,
-                                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            if self.ninja:
-                self.ninja.wait()
-            self.over[build].set()
-
-    def stop(self):
-        with self.lock:
-            self.is_stopped = True
-            if self.ninja:
-                self.ninja.send_signal(signal.SIGINT)
-                self.ninja.wait()
-
-    def finish(self, build):
-        """Builds the rest, and shows errors."""
-        began = time.monotonic()
-        if not self.over[build].wait(self.PATIENCE):
-            self.stop()
-        return build.configure() and run(build.command(self.jobs), f"{build.name}: rest of the build",
-                                         build.environment, began)
-
-
 def say(is_good, text, began):
     print(f"{'ok    ' if is_good else 'FAILED'} {text} ({time.monotonic() - began:.0f} s)", flush=True)
 
 
-def run(command, what, environment=None, began=None):
+def watch(command, environment, progress):
+    """Runs a command, and keeps its output. Shows a line that matches `progress` every ten seconds at most."""
+    lines, shown = [], time.monotonic()
+    with subprocess.Popen(command, env=environment, cwd=ROOT, text=True, errors="replace", stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT) as process:
+        for line in process.stdout:
+            lines.append(line)
+            if progress and re.match(progress, line) and time.monotonic() - shown > 10:
+                shown = time.monotonic()
+                print("       " + " ".join(line.split())[:110], flush=True)
+    return subprocess.CompletedProcess(command, process.returncode, "".join(lines))
+
+
+def run(command, what, environment=None, progress=None):
     """Runs a command. Prints the end of its output if it fails."""
-    began = began or time.monotonic()
-    done = subprocess.run(command, env=environment, cwd=ROOT, text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, check=False)
+    began = time.monotonic()
+    done = watch(command, environment, progress)
     say(done.returncode == 0, what, began)
     if done.returncode != 0:
         print(done.stdout[-6000:], flush=True)
@@ -252,20 +217,9 @@ def report_counts(counts, report, labels):
             print(f"FAILED no test has counted any {label}", flush=True)
 
 
-def usual(build, jobs, report, engines):
-    build.test(["house", "core", "raft", "storage", "sim", "net"], jobs, report)
-    counts = build.counts()
-    build.test(["cluster", "engines"] if engines else ["cluster"], 1, report)
-    report_counts(counts + build.counts(), report, [*LABELS, "hunt engines"] if engines else LABELS)
-    if not engines:
-        report.add("hunt engines, import from etcd: skipped; tests/run --engines runs them")
-    scenarios(build, report)
-    hunt(build, jobs, report)
-
-
-def hunt(build, jobs, report):
-    output = step(report, run([build.program("vesper-sim"), "hunt", "--seeds", HUNT_SEEDS, "--jobs", str(jobs)],
-                              f"hunt over seeds {HUNT_SEEDS}"))
+def hunt(build, seeds, jobs, report):
+    output = step(report, run([build.program("vesper-sim"), "hunt", "--seeds", seeds, "--jobs", str(jobs)],
+                              f"hunt over seeds {seeds}"))
     report.add(f"hunt: {output.strip().splitlines()[-1] if output else 'FAILED'}")
 
 
@@ -277,68 +231,111 @@ def planted(report):
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
 
 
-def other_builds(each_file):
-    """In the order in which their tests run."""
-    everything = ("vesper-sim", "vesperd", "vesperctl")
-    undefined = f"halt_on_error=1:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp"
-    return [
-        Build("o0", ["-Doptimization=0", *(() if each_file else WIDE_UNITY)], everything),
-        Build("o3", ["-Doptimization=3", *WIDE_UNITY], ["vesper-sim"]),
-        Build("clang-o3", ["-Doptimization=3", *WIDE_UNITY], everything, compiler="clang++"),
-        # clang++ needs half of g++'s time for this, and so a second compiler checks the tests.
-        Build("asan", ["-Db_sanitize=address,undefined", *SANITIZED, *WIDE_UNITY], suites=ADDRESS_SANITIZED,
-              compiler="clang++", patience=5,
-              environment={"UBSAN_OPTIONS": undefined, "VESPER_FLIP_STEP": "11", "VESPER_SCENARIO_STEP": "4"}),
-        Build("tsan", ["-Db_sanitize=thread", *SANITIZED, *WIDE_UNITY], ["vesperd", "vesperctl"], ["net"], patience=5,
-              environment={"TSAN_OPTIONS": f"halt_on_error=1:suppressions={ROOT}/tests/tsan.supp"}),
-    ]
+def usual(build, arguments, report):
+    suites = ["house", *UNIT_SUITES, "cluster" if arguments.quick else "api", *["engines"] * arguments.engines]
+    build.test(suites, arguments.jobs, report)
+    report_counts(build.counts(), report, [*LABELS, "hunt engines"] if arguments.engines else LABELS)
+    scenarios(build, report)
+    hunt(build, COMPARED_SEEDS, arguments.jobs, report)
 
 
-def thread_sanitizer(build, usual_build, report):
-    # vesper-sim has no threads, so the usual build is enough.
-    build.program("vesper-sim").unlink(missing_ok=True)
-    build.program("vesper-sim").symlink_to(usual_build.program("vesper-sim"))
-    return build.test(["net"], 1, report) and build.test([], 1, report, only=["cluster_document"])
+def compare(build, others, jobs, report):
+    if all([step(report, other.make(jobs)) for other in others]):
+        verify([build, *others], report)
+        compare_hunts([build, *others], jobs, report)
 
 
-def in_all_builds(build, arguments, report):
-    jobs, others = arguments.jobs, other_builds(arguments.each_file)
-    *compared, address, thread = others
-    builder = IdleBuilder(others, jobs)
-    try:
-        usual(build, jobs, report, arguments.engines)
+def sanitize(name, sanitizers, suites, usual_build, jobs, report):
+    """A node that is killed has no exit status to check. So sanitizers write to files, and any such file fails."""
+    findings = ROOT / f"build-{name}" / "findings"
+    options = f"halt_on_error=1:log_path={findings}/report"
+    unit_suites = [suite for suite in suites if suite in UNIT_SUITES]
+    build = Build(name, [f"-Db_sanitize={sanitizers}", *SANITIZED], ["vesperd", "vesperctl"], unit_suites, patience=8,
+                  environment={**SAMPLED, "ASAN_OPTIONS": options,
+                               "UBSAN_OPTIONS": f"{options}:print_stacktrace=1:suppressions={ROOT}/tests/ubsan.supp",
+                               "TSAN_OPTIONS": f"{options}:suppressions={ROOT}/tests/tsan.supp"})
+    if build.program("vesper-sim").is_symlink():
+        build.program("vesper-sim").unlink()
+    good = step(report, build.make(jobs))
+    if good:
+        if "sim" not in suites:  # the cluster tests use it only to check their histories
+            build.program("vesper-sim").unlink(missing_ok=True)
+            build.program("vesper-sim").symlink_to(usual_build.program("vesper-sim"))
+        shutil.rmtree(findings, ignore_errors=True)
+        findings.mkdir()
+        good = build.test(suites, jobs, report)
+        for path in sorted(findings.iterdir()):
+            report.failures.append(f"{path}:\n{path.read_text(errors='replace')[:3000]}")
+            good = step(report, False)
+    report.add(f"sanitizers {sanitizers}: {'clean' if good else 'FAILED'} over {', '.join(suites)}")
+
+
+def beyond_usual(build, arguments, report):
+    jobs, is_full = arguments.jobs, arguments.full
+    step(report, run([ROOT / "tests" / "lint", build.folder], "linters"))
+    hunt(build, LONG_HUNT_SEEDS, jobs, report)
+    others = [Build("gcc", UNITY, PROGRAMS, compiler="g++")]  # as apps/quickstart builds
+    if is_full:
+        others += [Build("o0", ["-Doptimization=0", *UNITY], compiler="g++"),
+                   Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim"], compiler="g++"),
+                   Build("clang-o3", ["-Doptimization=3", *UNITY], ["vesper-sim"])]
+    compare(build, others, jobs, report)
+    sanitize("asan", "address,undefined", ["api", *UNIT_SUITES] if is_full else ["api"], build, jobs, report)
+    if is_full:
+        sanitize("tsan", "thread", ["net", "threads"], build, jobs, report)
         planted(report)
-        if all([step(report, builder.finish(other)) for other in compared]):
-            verify([build, *compared], report)
-            compare_hunts([build, *compared], jobs, report)
-        good = step(report, builder.finish(address)) and address.test(address.suites, jobs, report)
-        report.add(f"ASan+UBSan: {'clean' if good else 'FAILED'} over {', '.join(address.suites)}")
-        good = step(report, builder.finish(thread)) and thread_sanitizer(thread, build, report)
-        report.add(f"TSan: {'clean' if good else 'FAILED'} over net and a cluster of five")
-    finally:
-        builder.stop()
+
+
+def left_out(arguments):
+    parts = [(arguments.quick, "--ci or --quick: the other cluster tests"),
+             (arguments.engines, "--ci or --engines: hunts with GNU parallel and Slurm, and import from etcd"),
+             (arguments.ci, "--ci: linters, a second compiler, real clusters under ASan and UBSan"),
+             (arguments.full, "--full: every bit flip and variant of a scenario, unit tests under ASan, TSan, other "
+                              "optimisation levels, planted bugs"),
+             (arguments.each_file, "--each-file: the search for missing includes"),
+             (shutil.which("chromium"), "apps/install-packages browser: pages in Chromium"),
+             (False, "commands of their own: tests/{clients,fuzz,packaging,playground}/run")]
+    return [what for has_run, what in parts if not has_run]
+
+
+def parsed_arguments():
+    parser = argparse.ArgumentParser("tests/run", description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--ci", action="store_true", help="what CI runs")
+    parser.add_argument("--full", action="store_true", help="the highest level")
+    parser.add_argument("--quick", action="store_true", help="one build, with all cluster tests")
+    parser.add_argument("--engines", action="store_true", help="also the tests that start GNU parallel, Slurm and etcd")
+    parser.add_argument("--each-file", action="store_true", help="also compile each file alone, to find missing includes")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="compilers and tests that run at once")
+    arguments = parser.parse_args()
+    arguments.ci |= arguments.full
+    arguments.quick |= arguments.ci
+    arguments.engines |= arguments.ci
+    return arguments
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--quick", action="store_true")
-    parser.add_argument("--engines", action="store_true")
-    parser.add_argument("--each-file", action="store_true")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
-    arguments = parser.parse_args()
+    arguments = parsed_arguments()
     report, began = Report(), time.monotonic()
+    groups = ["build", "test", *["engines"] * arguments.engines, *["browser", "lint", "sanitizers"] * arguments.ci]
+    if subprocess.run([ROOT / "apps" / "install-packages", *groups], check=False).returncode != 0:
+        return 1
 
-    build = Build("test", UNITY)
+    build = Build("test", ["-Doptimization=1", *UNITY], environment={} if arguments.full else SAMPLED)
     if not step(report, build.make(arguments.jobs)):
         report.add("no test has run, because the usual build failed")
-    elif arguments.quick:
-        usual(build, arguments.jobs, report, arguments.engines)
     else:
-        in_all_builds(build, arguments, report)
+        usual(build, arguments, report)
+        if arguments.ci:
+            beyond_usual(build, arguments, report)
+        if arguments.each_file:
+            step(report, Build("each-file", ["-Doptimization=0"], PROGRAMS, compiler="g++").make(arguments.jobs))
 
     print(f"\nreport ({time.monotonic() - began:.0f} s)")
     for line in report.lines:
         print(f"  {line}")
+    for what in left_out(arguments):
+        print(f"  left out; {what}")
     for failure in report.failures:
         print(f"  FAILED {failure}")
     print(f"{report.passed} passed, {report.failed} failed", flush=True)
