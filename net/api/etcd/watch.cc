@@ -202,11 +202,11 @@ class WatchStream final : public Conversation {
       const MessageSize size = next_message(rest, watcher.takes_fragments);
       const auto part = rest.first(size.events);
       rest = rest.subspan(part.size());
-      const kv::Revision reached = rest.empty() ? delivery.until : part.back().record.revision();
-      const bool is_fragment = !rest.empty() && rest.front().record.revision() == reached;
+      const bool is_last = rest.empty() || watcher.takes_fragments;  // clients join fragments
+      const kv::Revision reached = is_last ? delivery.until : part.back().record.revision();
       const auto fields = [&](const FieldOutput& to) {
         to.number(kWatchResponse["watch_id"], delivery.id);
-        to.number(kWatchResponse["fragment"], is_fragment);
+        to.number(kWatchResponse["fragment"], watcher.takes_fragments && !rest.empty());
       };
       const auto event = [news, part](std::size_t i, const FieldOutput& to) {
         write_event(part[i], to);
