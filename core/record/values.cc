@@ -43,6 +43,7 @@ class Writer {
     field(caller.user);
     field(caller.password);
   }
+  void last_field(std::int64_t value) { field(value); }
 
  private:
   void number(std::uint64_t value) { out_.varint(value); }
@@ -97,6 +98,11 @@ class Reader {
     field(caller.password);
     is_good_ = is_good_ && caller.user.size() <= limits::kNameBytes;
   }
+  // Recordings of an earlier release end before it: then it is 0.
+  void last_field(std::int64_t& value) {
+    value = 0;
+    if (in_.remaining() > 0) field(value);
+  }
 
   bool is_good() const { return is_good_ && in_.ok(); }
   bool is_done() const { return is_good() && in_.remaining() == 0; }
@@ -136,7 +142,8 @@ void config_fields(Fields& to, Config& config) {
   auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause] = store;
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
-         scrub_pairs, hello_interval, form, listen_intervals);
+         scrub_pairs, hello_interval, form);
+  to.last_field(listen_intervals);
 }
 
 template <class Value, class Of>

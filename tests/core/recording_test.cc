@@ -213,8 +213,19 @@ TEST_CASE("a configuration is read back unchanged, and other bytes are refused")
     check_equal(decoded.value(), config);
     bytes.push_back(std::byte{0});
     RC_ASSERT(!decode_config(bytes).ok());
-    RC_ASSERT(!decode_config(ByteView(bytes).first(bytes.size() - 2)).ok());
+    RC_ASSERT(!decode_config(ByteView(bytes).first(bytes.size() / 2)).ok());
   }));
+}
+
+TEST_CASE("the configuration in a recording of 85eb1ab, which has one field less, is read") {
+  std::vector<std::byte> bytes;
+  encode_config(NodeConfig(), bytes);
+  bytes.pop_back();
+
+  const auto decoded = decode_config(bytes);
+
+  REQUIRE(decoded.ok());
+  CHECK(decoded.value().listen_intervals == 0);
 }
 
 TEST_CASE("a request is read back unchanged") {
