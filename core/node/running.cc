@@ -277,6 +277,10 @@ bool Running::apply(const raft::Entry& entry, kv::Work& work) {
     verdict = kv::Verdict::kApplied;
     if (is_awaited) writes_.on_done(answer_of(machine_.execution(), entry.index()));
     if (lease != 0) lease_timers_.on_lease(lease);
+    if (origin && compacts) {
+      const auto failure = machine_.execution().failure();
+      if (!failure || failure == kv::Failure::kCompacted) upkeep_.on_client_compaction(node_.now());
+    }
   }
   on_applied(entry, verdict);
   return true;

@@ -164,6 +164,19 @@ def a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash(programs):
         check_equal(output.read_text().count("PUT"), 2, "the events")
 
 
+def compaction_by_time_can_be_off_and_pauses_while_a_client_compacts(programs):
+    with (started(programs, 1, "--history-time", "off", "--history-size", "off") as (off, _),
+          started(programs, 1, "--history-time", "2") as (managed, _), started(programs, 1, "--history-time", "3") as (plain, _)):
+        clients = [Client(each, 0) for each in (off, managed, plain)]
+        clients[1].kv.Compact(pb.CompactionRequest(revision=clients[1].put(b"k")))
+        for client in clients * 3:
+            client.put(b"k")
+        wait_until(lambda: error_of(clients[1].kv.Compact, pb.CompactionRequest(revision=2)) and plain.status(0)["compacted"] == 4,
+                   "a compaction where no client asks for any")
+        check_equal([each.status(0)["compacted"] for each in (off, managed)], [0, 2], "the other clusters")
+        wait_until(lambda: managed.status(0)["compacted"] == 5, "a compaction after the client has stopped")
+
+
 def keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader(programs):
     with started(programs, 3) as (cluster, leader):
         client = Client(cluster, cluster.follower_of(leader))
@@ -254,6 +267,7 @@ main([a_watcher_gets_history_and_large_revisions_and_then_the_progress,
       a_burst_on_one_connection_waits_and_is_not_refused,
       a_watcher_that_lags_gets_whole_revisions_in_messages_that_clients_accept,
       a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash,
+      compaction_by_time_can_be_off_and_pauses_while_a_client_compacts,
       keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader,
       a_lock_goes_to_the_next_client_that_still_waits_and_has_its_lease, an_observer_sees_each_leader_and_each_proclamation,
       vesperctl_watches_over_a_restart_and_the_recording_replays], calm=True)
