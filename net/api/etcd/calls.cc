@@ -13,7 +13,7 @@ constexpr std::size_t kShortRecords = 32;
 constexpr std::size_t kShortBytes = 16 * 1024;
 // In the body of one stream.
 constexpr std::size_t kJsonRequests = 1024;
-// A node counts as starting for at most so many of the longest election timeouts.
+// A node counts as starting for at most the time to form a cluster, and so many election timeouts.
 constexpr int kStartElections = 3;
 
 // gRPC's own service, and its answer SERVING.
@@ -159,10 +159,13 @@ void Calls::after_turn() {
 
 void Calls::follow_start() {
   const LoopTime now = runtime_.loop().now();
-  const std::chrono::nanoseconds election(
-      runtime_.config().raft.election_timeout_max.nanoseconds());
+  if (starts_until_ == kNever) {
+    const node::NodeConfig& config = runtime_.config();
+    const Duration forming = config.hello_interval * (config.listen_intervals + 1);
+    const Duration time = forming + config.raft.election_timeout_max * kStartElections;
+    starts_until_ = now + std::chrono::nanoseconds(time.nanoseconds());
+  }
   const node::NodeView& view = runtime_.view();
-  if (starts_until_ == kNever) starts_until_ = now + kStartElections * election;
   if (!view.leader || view.applied < view.commit) return;
   const raft::Raft& raft = *runtime_.raft();
   if (raft.log().term_at(raft.commit()) == raft.term()) starts_until_ = now;
