@@ -306,9 +306,10 @@ void Membership::say_hello_as_learner(Instant now) {
   next_hello_ = now + node.config().hello_interval * kLearnerHelloIntervals;
   for (const raft::Member& member : running_.raft().configuration().members()) {
     if (member.id == node.config().id) continue;
-    node.send_frame(
-        member.id,
-        Hello{.cluster_size = static_cast<std::uint32_t>(node.config().cluster_size), .heard = {}});
+    // Not the size of the ip list: that may also name members that were added.
+    const std::size_t founders = node.config().is_joining() ? 0 : node.identity().founders.size();
+    node.send_frame(member.id,
+                    Hello{.cluster_size = static_cast<std::uint32_t>(founders), .heard = {}});
   }
 }
 
