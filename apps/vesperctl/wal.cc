@@ -309,11 +309,12 @@ int run_wal_dump(const WalCommand& command) {
     const char* const form =
         command.as_json ? "{{\"file\":\"{}\",\"record\":\"snapshot\",\"term\":{},\"index\":{},"
                           "\"bytes\":{},\"session_bytes\":{},\"store_bytes\":{},"
-                          "\"state_hash\":\"{:016x}\"}}\n"
+                          "\"state_hash\":\"{:016x}\",\"pair_bytes\":{}}}\n"
                         : "{} snapshot to {}/{}: {} bytes, {} of sessions, {} of pairs, state "
                           "{:016x}\n";
     fmt::print(fmt::runtime(form), file.name, header.last.term.value(), header.last.index.value(),
-               file.bytes, header.session_bytes, header.store_bytes, header.state_hash);
+               file.bytes, header.session_bytes, header.store_bytes, header.state_hash,
+               header.store_bytes);  // again, under its name in the first release
   }
   Dumper dumper(command.as_json);
   const auto log = storage::Wal::recover(*directory, identity, {}, snapshot, &dumper);
