@@ -90,6 +90,8 @@ def a_cluster_is_formed_when_all_are_there(programs):
         for node in range(4):
             cluster.start(node)
         wait_until(lambda: "n4" in cluster.log(0), "the log names the missing node")
+        with Cluster(programs, nodes=2) as later:  # a complete cluster forms and elects meanwhile
+            later.start_all()
         for node in range(4):
             view = wait_until(lambda: cluster.status(node), f"node {node} answers while it waits")
             check_equal((view["phase"], view["term"]), ("forming", 0), "waits for the fifth")
