@@ -1,4 +1,4 @@
-"""Runs the commands in the blocks marked `console` of every README.md, in order, and compares what they print.
+"""Runs the commands in the blocks marked `console` of every page, in order, and compares what they print.
 
 Each page has its own folder and shell. A command must end with status 0 and print the lines below it, in this order; it
 may print more. If a line of the page ends with ..., only its beginning is compared. Ports, process ids, terms and
@@ -156,8 +156,8 @@ def test_of(page):
 
 
 def pages():
-    for page in sorted(ROOT.glob("*/README.md")) + [ROOT / "README.md"]:
-        if "```console" in page.read_text():
+    for page in sorted(ROOT.rglob("*.md")):
+        if not page.relative_to(ROOT).parts[0].startswith("build") and "```console" in page.read_text():
             yield str(page.relative_to(ROOT))
 
 

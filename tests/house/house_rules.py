@@ -185,9 +185,9 @@ def anchors(page):
 
 
 def documents(root):
-    """Every link in a README.md has a target, and every source path in it exists."""
+    """Every link in a page has a target, and every source path in it exists."""
     complaints = []
-    for page in sorted(root.rglob("README.md")):
+    for page in sorted(root.rglob("*.md")):
         name = page.relative_to(root).as_posix()
         if name.startswith("build"):
             continue

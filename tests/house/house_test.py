@@ -37,6 +37,7 @@ BROKEN = [
     ("headers", "core/store/a.h", "// What it is: no #pragma once.\n"),
     ("dead", "core/store/a.cc", "int a;\n"),
     ("documents", "core/README.md", "[a page](../net/README.md)\n"),
+    ("documents", "core/STORE.md", "[a page](MISSING.md)\n"),
     ("documents", "README.md", "[a heading](#start)\n"),
     ("documents", "README.md", "Read `core/raft/raft.h` first.\n"),
 ]
