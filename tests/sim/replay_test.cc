@@ -42,6 +42,7 @@ class Life final : public node::Clock,
       : id_(id), disk_(disk), time_(time) {
     config_.id = id;
     config_.cluster_size = kNodes;
+    config_.listen_intervals = 0;  // leaves the short runs time for requests
     config_.wal.segment_bytes = 64 * 1024;
     config_.snapshots.entries = 40;
     config_.snapshots.trailing_entries = 5;
