@@ -179,8 +179,8 @@ class Wal {
   // segments that contain no later entry.
   void compact(Index to);
   // Raises the format of the directory, unless it is that high already. The next flush replaces the
-  // file `identity`; later groups have the new layout. Ensures: no entry or restart that is appended
-  // after this call is written before that file is durable. If the disk has no space for it, the log
+  // identity; later groups have the new layout. Ensures: no entry or restart that is appended
+  // after this call is written before that file is durable. If the disk has no space, the log
   // is full until `try_again` succeeds. Requires: at most kNewestVersion.
   void raise_format(ClusterVersion version);
   // The format in the durable identity.

@@ -13,7 +13,7 @@
 
 namespace vesper::storage::format {
 
-// The highest version in a segment's header. Version 1 had no kLogEnd records. It can still be read.
+// The highest version in a header. Version 1 had no kLogEnd records. It can still be read.
 inline constexpr std::uint32_t kVersion = kVersion3.value();
 inline constexpr std::uint64_t kFirstSegment = 1;
 // Two header sectors come before the groups, one closing sector after them.

@@ -157,7 +157,7 @@ TEST_CASE("if only some sectors of the last write arrived, nothing synced is los
         if (!keeps[i]) lost_bits += bits_in(sector);
         if (!keeps[i]) std::fill(sector.begin(), sector.end(), std::byte{0});
       }
-      // If one 1 bit is all that is lost, a torn write looks like a flipped bit. In layout 2 that is damage.
+      // In layout 2, a torn write that loses one 1 bit looks like a flipped bit, which is damage.
       const bool is_in_doubt = lost_bits == 1;
       const auto recovered = recover(torn.disk);
       if (is_in_doubt && !recovered.ok()) {
