@@ -27,7 +27,7 @@ std::optional<std::string> text_of_json_string(std::string_view json);
 void put_of_version_1(std::string_view key, std::string_view json, Store& store);
 
 // Loads the complete pairs at the start of a snapshot's bytes, and removes them from there. A pair
-// is u32 key length, u32 value length, key, value. Returns their part of the hash. Errors: kInvalid.
+// is u32 key length, u32 value length, key, value. Returns their hash. Errors: kInvalid.
 Result<std::uint64_t> load_pairs_of_version_1(ByteView& bytes, Store& store);
 
 }  // namespace vesper::kv

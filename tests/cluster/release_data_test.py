@@ -204,8 +204,9 @@ def a_new_cluster_has_the_newest_version_and_no_plain_session_numbers(programs):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--record"]:
+        release = types.SimpleNamespace(vesperd=pathlib.Path(sys.argv[3], "vesperd").resolve())
         for size in (1, 3):
-            record(types.SimpleNamespace(vesperd=pathlib.Path(sys.argv[3], "vesperd").resolve()), int(sys.argv[2]), size)
+            record(release, int(sys.argv[2]), size)
     else:
         main([format_1_is_migrated_at_the_start, format_2_stays_until_it_is_raised, a_raise_needs_every_member,
               the_dump_knows_every_command, a_new_cluster_has_the_newest_version_and_no_plain_session_numbers])
