@@ -156,7 +156,7 @@ class Shards(unittest.TestCase):
             ("the end is missing", good[:-1], "m.jsonl:6: unfinished: 4 of 4 runs; run shard 1/2 again to continue"),
             ("runs are missing", good[:3], "m.jsonl:4: unfinished: 2 of 4 runs"),
             ("only the header", good[:1], "m.jsonl:2: unfinished: 0 of 4 runs"),
-            ("nothing", [], "m.jsonl:1: damaged"),
+            ("nothing", [], "m.jsonl:2: unfinished"),
             ("a digit", [*good[:2], good[2].replace('"faults":0', '"faults":1'), *good[3:]], "m.jsonl:3: damaged"),
             ("a digit in the header", [good[0].replace("1..8", "1..7"), *good[1:]], "m.jsonl:1: damaged"),
             ("half a line", [*good[:2], good[2][:40], *good[3:]], "m.jsonl:3: damaged"),
