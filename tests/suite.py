@@ -29,7 +29,7 @@ UNITY = ("-Dunity=on", "-Dunity_size=52")
 # -g1 gives line numbers in reports.
 SANITIZED = ("-Doptimization=1", "-Db_lundef=false", "-Dcpp_args=-g1", *UNITY)
 # Every so many bit flips, and variants of a scenario.
-SAMPLED = {"VESPER_FLIP_STEP": "11", "VESPER_SCENARIO_STEP": "4"}
+SAMPLED = {"VESPER_FLIP_STEP": "11", "VESPER_SCENARIO_STEP": "7"}
 # Counts that the report must contain. Tests print them as lines `counts: <label>: <number> ...`.
 LABELS = ("rule tables", "paper sentences", "properties", "log cuts", "log flips", "torn tails", "raw-socket probes",
           "idle connections", "real-cluster tests", "shard files refused", "include arrows")

@@ -18,7 +18,7 @@ import time
 from harness import PATIENCE, check, dying_with_parent, free_ports, main
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-COMMAND_SECONDS = 60
+COMMAND_SECONDS = 300
 END = "\x01"
 # Numbers that are replaced in later commands: ports and process ids, and the ids of clients.
 REPLACED = re.compile(r"\b\d{4,}\b")

@@ -127,7 +127,7 @@ def check_whole(cluster, expected, version):
 def add_member(cluster):
     node = members.add(cluster, start=False)
     cluster.start(node, *OPTIONS)
-    members.caught_up(cluster, node, 60)
+    members.caught_up(cluster, node)
 
 
 def restart_from_snapshots(cluster):

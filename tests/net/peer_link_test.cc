@@ -362,9 +362,13 @@ TEST_CASE("a caller without a proof is disconnected after a second") {
 }
 
 TEST_CASE("a line that anybody could guess is refused as a secret") {
-  for (const char letter : {'#', ' ', '\0'}) {
+  for (const char letter : {'#', '\0'}) {
     CHECK_FALSE(net::Secret::parse(kSecretText + "\n" + std::string(40, letter)).ok());
   }
+  // A line of spaces is an empty line.
+  const auto padded = net::Secret::parse(kSecretText + "\n" + std::string(40, ' '));
+  REQUIRE(padded.ok());
+  CHECK(padded.value().keys_for("any purpose").size() == 1);
 }
 
 TEST_CASE("a link sends nothing to a node with another secret") {

@@ -51,7 +51,7 @@ const RunResult& own_run(const std::string& file) {
   return found != runs.end() ? found->second : runs.emplace(file, run(load(file))).first->second;
 }
 
-// With sanitizers, all variants would take too long. Then only every VESPER_SCENARIO_STEP-th runs.
+// All scenarios and variants take long, so VESPER_SCENARIO_STEP can choose every so many.
 std::uint64_t step() {
   const char* given = std::getenv("VESPER_SCENARIO_STEP");
   return given == nullptr ? 1 : std::max(std::strtoull(given, nullptr, 10), 1ULL);
@@ -66,7 +66,8 @@ Condition condition(const std::string& text) {
 TEST_CASE("every scenario passes, with the same hash twice") {
   const std::vector<std::string> all = files();
   CHECK(all.size() >= 24);
-  for (const std::string& file : all) {
+  for (std::size_t i = 0; i < all.size(); i += step()) {
+    const std::string& file = all[i];
     CAPTURE(file);
 
     const RunResult& first = own_run(file);

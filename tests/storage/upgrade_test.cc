@@ -34,9 +34,9 @@ class Member final : node::Clock, node::Network, node::Clients, node::Observer {
 
   void hear(node::FrameBody body) {
     Bytes bytes;
-    encode_frame({node.view().cluster, Incarnation(0xc0c1c2c3c4c5c6c7), NodeId(2), NodeId(1),
-                  std::move(body)},
-                 bytes);
+    node::encode_frame({node.view().cluster, Incarnation(0xc0c1c2c3c4c5c6c7), NodeId(2), NodeId(1),
+                        std::move(body)},
+                       bytes);
     node.on_message(SharedBytes::copy_of(bytes));
     node.run_turn();
   }
