@@ -260,6 +260,7 @@ void WorldImpl::take_turn(Member& member) {
   stir(standing.last.value() << 32 ^ standing.durable.value());
   note_members(member);
   if (member.node->stopped()) {
+    note_misdeeds(member);  // a node that has just formed its cluster reads its log in a turn
     if (!member.has_stopped) note_stop(member, member.node->stop_reason());
     return;
   }
