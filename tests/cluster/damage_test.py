@@ -67,7 +67,8 @@ def a_flipped_snapshot_is_repaired(programs):
         leader = start_all(cluster)
         load = Load(cluster, seconds=4, op="put", clients=32)
         node = cluster.follower_of(leader)
-        load.until(lambda: cluster.status(node)["base"] > 0, "a snapshot")
+        # While a first segment is there, its log can replace the snapshot.
+        load.until(lambda: not any(cluster.files(each, "0000001.log") for each in cluster.up()), "the logs are cut")
         load.finish()
         check(cluster.status(node)["base"] > 0, "its log begins after the snapshot")
         cluster.kill(node)
