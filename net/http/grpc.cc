@@ -432,7 +432,11 @@ void GrpcSession::on_data(GrpcCall& call, std::string_view bytes) {
 
 void GrpcSession::on_input_end(GrpcCall& call) {
   call.has_all_input_ = true;
-  if (call.dialog_) call.dialog_->on_requests_end();
+  if (call.dialog_) {
+    if (call.input_.empty()) return call.dialog_->on_requests_end();
+    return call.dialog_->finish(
+        GrpcError{GrpcCode::kInternal, "grpc: the stream ended in the middle of a message"});
+  }
   if (call.state_ == State::kReceiving) on_request_end(call);
 }
 

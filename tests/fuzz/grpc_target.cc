@@ -26,6 +26,7 @@ struct Exchange {
   std::vector<std::string> messages;
   std::string token;
   bool needs_leader = false;
+  bool has_ended = false;  // the requests of a stream, without an error
   std::string output;
 };
 
@@ -36,7 +37,10 @@ class EchoDialog : public net::Dialog {
  private:
   void on_begin() override {}
   void on_request(std::string_view message) override { send(seen_.messages.emplace_back(message)); }
-  void on_requests_end() override { finish(); }
+  void on_requests_end() override {
+    seen_.has_ended = true;
+    finish();
+  }
   net::HttpReply error_as_reply() const override { return {}; }
   std::string error_as_message() const override { return {}; }
 
@@ -178,6 +182,8 @@ bool check_call(std::string_view bytes, std::size_t piece) {
   const std::string data = data_in(seen.output);
   std::string_view replies = data;
   require(take_messages(replies) == expected && replies.empty(), "the client gets all replies");
+  require(seen.has_ended == (is_grpc && last[":path"] == "/many" && bytes.empty()),
+          "a stream ends normally only between two messages");
   if (expected.empty()) return false;
   const std::string_view token = last[last.contains("token") ? "token" : "authorization"];
   require(seen.token == token.substr(0, net::kAuthorizationBytes), "the handler gets the token");
@@ -208,6 +214,7 @@ Target grpc_target() {
   return {check_grpc,
           {head + ":path /one\ngrpc-timeout 50m\ntoken t\nauthorization a\n\n" + message,
            head + ":path /many\nhasleader true\n\n" + message + std::string(5, '\0') + message,
+           head + ":path /many\n\n" + message + message.substr(0, 6),
            "\20F" + call(1, "/one") + call(3, "/many"),
            "\77F" + small_window + call(1, "/many") + cancel + call(3, "/one")}};
 }
