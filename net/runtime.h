@@ -12,6 +12,7 @@
 
 #include "core/node/node.h"
 #include "core/record/recorder.h"
+#include "net/asker.h"
 #include "net/disk/posix_disk.h"
 #include "net/disk/record_file.h"
 #include "net/logger.h"
@@ -32,19 +33,6 @@ class RealClock : public node::Clock {
     const std::chrono::nanoseconds since = std::chrono::steady_clock::now().time_since_epoch();
     return Instant::from_nanoseconds(since.count());
   }
-};
-
-// Receives the node's answers, on the loop's thread.
-class Asker {
- public:
-  virtual ~Asker() = default;
-  // Once for each request, at the end of a round.
-  virtual void answered(RequestId id, const node::Answer& answer) = 0;
-  // After the answers of a turn. Unlike `answered`, it may ask the node.
-  virtual void after_turn() {}
-  // The node has ended; waiting requests get no answer.
-  virtual void ended() = 0;
-  virtual std::size_t waiting() const = 0;
 };
 
 class Runtime : private node::Network,

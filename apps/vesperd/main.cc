@@ -23,6 +23,7 @@
 #include "net/api/service.h"
 #include "net/http/listener.h"
 #include "net/http/server.h"
+#include "net/runtime.h"
 
 namespace {
 

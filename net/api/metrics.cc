@@ -7,6 +7,7 @@
 
 #include "core/base/version.h"
 #include "net/api/status.h"
+#include "net/runtime.h"
 
 namespace vesper::net::api {
 

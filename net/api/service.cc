@@ -7,6 +7,7 @@
 #include "net/page/page.h"
 #include "net/peers/links.h"
 #include "net/peers/stream.h"
+#include "net/runtime.h"
 
 namespace vesper::net {
 

@@ -9,11 +9,13 @@
 #include "net/api/own_names.h"
 #include "net/api/routes.h"
 #include "net/api/survey.h"
+#include "net/asker.h"
 #include "net/http/message.h"
 #include "net/http/server.h"
-#include "net/runtime.h"
 
 namespace vesper::net {
+
+class Runtime;
 
 struct ServiceOptions {
   std::vector<std::string> names;  // by which clients know this node too (net/api/own_names.h)

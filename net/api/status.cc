@@ -9,6 +9,7 @@
 #include "core/base/version.h"
 #include "net/api/replies.h"
 #include "net/http/json.h"
+#include "net/runtime.h"
 
 namespace vesper::net::api {
 

@@ -2,7 +2,10 @@
 #pragma once
 
 #include "net/http/message.h"
-#include "net/runtime.h"
+
+namespace vesper::net {
+class Runtime;
+}
 
 namespace vesper::net::api {
 

@@ -3,10 +3,17 @@
 // its result serves for a moment. Service owns it; only the loop's thread calls it.
 #pragma once
 
+#include <functional>
 #include <future>
 #include <map>
+#include <string>
+#include <vector>
 
-#include "net/runtime.h"
+#include "net/loop/event_loop.h"
+
+namespace vesper::net {
+class Runtime;
+}
 
 namespace vesper::net::api {
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "net/api/etcd/errors.h"
+#include "net/runtime.h"
 
 namespace vesper::net::auth {
 
@@ -18,6 +19,9 @@ std::uint64_t seconds_since_1970() {
 }
 
 }  // namespace
+
+Gate::Gate(Runtime& runtime, std::chrono::seconds token_time)
+    : runtime_(runtime), token_time_(token_time), hasher_(runtime.loop()) {}
 
 const kv::Users& Gate::users() const {
   static const kv::Users kNone;

@@ -8,10 +8,15 @@
 
 #include <unordered_map>
 
+#include "core/node/requests.h"
+#include "core/store/users.h"
 #include "net/auth/hasher.h"
 #include "net/auth/need.h"
 #include "net/http/grpc.h"
-#include "net/runtime.h"
+
+namespace vesper::net {
+class Runtime;
+}
 
 namespace vesper::net::auth {
 
@@ -25,8 +30,7 @@ using Then = std::function<void(Or<Value>)>;
 
 class Gate {
  public:
-  Gate(Runtime& runtime, std::chrono::seconds token_time)
-      : runtime_(runtime), token_time_(token_time), hasher_(runtime.loop()) {}
+  Gate(Runtime& runtime, std::chrono::seconds token_time);
 
   // This node's copy.
   const kv::Users& users() const;

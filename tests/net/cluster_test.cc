@@ -8,6 +8,7 @@
 #include "apps/vesperctl/ports.h"
 #include "net/api/service.h"
 #include "net/http/server.h"
+#include "net/runtime.h"
 #include "tests/net/counts.h"
 #include "tests/net/on_loop.h"
 #include "tests/net/patience.h"

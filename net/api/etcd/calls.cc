@@ -3,6 +3,7 @@
 #include "net/api/etcd/conversation.h"
 #include "net/api/routes.h"
 #include "net/http/json.h"
+#include "net/runtime.h"
 
 namespace vesper::net::etcd {
 
@@ -23,6 +24,22 @@ constexpr std::string_view kServing = "\x08\x01";
 }  // namespace
 
 // --- Requests ---
+
+Calls::Calls(Runtime& runtime, auth::Gate& gate) : runtime_(runtime), gate_(gate) {
+  runtime.loop().add(*this);
+}
+
+bool Calls::is_starting() const {
+  return runtime_.loop().now() < starts_until_;
+}
+
+bool Calls::lacks_leader() const {
+  return !runtime_.view().leader && !is_starting();
+}
+
+void Calls::end_round() {
+  timers_.run(runtime_.loop().now());
+}
 
 bool Calls::has_method(std::string_view grpc_path) {
   return find_grpc_method(grpc_path) != nullptr || grpc_path == kHealthCheck;

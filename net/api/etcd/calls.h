@@ -10,8 +10,12 @@
 #include "net/api/etcd/timers.h"
 #include "net/api/relay.h"
 #include "net/auth/gate.h"
+#include "net/histogram.h"
 #include "net/http/server.h"
-#include "net/runtime.h"
+
+namespace vesper::net {
+class Runtime;
+}
 
 namespace vesper::net::etcd {
 
@@ -27,9 +31,7 @@ inline std::uint64_t member_id(NodeId node) {
 
 class Calls : private EventLoop::User {
  public:
-  Calls(Runtime& runtime, auth::Gate& gate) : runtime_(runtime), gate_(gate) {
-    runtime.loop().add(*this);
-  }
+  Calls(Runtime& runtime, auth::Gate& gate);
 
   static bool has_method(std::string_view grpc_path);
   // Nullptr: the method is a plain call.
@@ -60,7 +62,7 @@ class Calls : private EventLoop::User {
   RequestId ask_for(Conversation& asker, const node::Request& request, Then then, Then if_over);
   Timers& timers() { return timers_; }
   // The node has just started, and has not yet found a leader and applied its log.
-  bool is_starting() const { return runtime_.loop().now() < starts_until_; }
+  bool is_starting() const;
   api::Relay& relay() { return relay_; }
   // Valid until the next call.
   std::string_view encoded(const kv::Operation& operation);
@@ -83,7 +85,7 @@ class Calls : private EventLoop::User {
   };
   using Client = std::variant<JsonClient, std::shared_ptr<GrpcCall>>;
 
-  bool lacks_leader() const { return !runtime_.view().leader && !is_starting(); }
+  bool lacks_leader() const;
   void follow_start();
   void admit(const Method& method, std::string_view protobuf, const Credentials& credentials,
              Client client);
@@ -93,7 +95,7 @@ class Calls : private EventLoop::User {
   void reply(const Client& client, const node::Called& called);
   void fail(const Client& client, const GrpcError& error);
 
-  void end_round() override { timers_.run(runtime_.loop().now()); }
+  void end_round() override;
   LoopTime next_deadline() const override { return timers_.next_deadline(); }
   void on_stop() override {}
 

@@ -1,6 +1,7 @@
 // The service Cluster: lists and changes the members, at any of them.
 #include "net/api/etcd/conversation.h"
 #include "net/api/health.h"
+#include "net/runtime.h"
 
 namespace vesper::net::etcd {
 

@@ -1,6 +1,7 @@
 #include "net/api/etcd/conversation.h"
 
 #include "core/store/rights.h"
+#include "net/runtime.h"
 
 namespace vesper::net::etcd {
 

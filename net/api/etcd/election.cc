@@ -2,6 +2,8 @@
 // candidate has the key NAME/LEASE, with that lease, and the one that was created first has won.
 #include "net/api/etcd/conversation.h"
 
+#include "net/runtime.h"
+
 namespace vesper::net::etcd {
 
 namespace {

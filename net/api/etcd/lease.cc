@@ -1,6 +1,8 @@
 // The service Lease, except grant and revoke, which are plain operations (requests.cc).
 #include "net/api/etcd/conversation.h"
 
+#include "core/store/store.h"
+
 namespace vesper::net::etcd {
 
 namespace {

@@ -1,6 +1,8 @@
 // The service Maintenance, except Snapshot (saved_snapshot.h). Each member answers about itself.
 #include "net/api/etcd/conversation.h"
 
+#include "net/runtime.h"
+
 namespace vesper::net::etcd {
 
 namespace {

@@ -4,6 +4,7 @@
 #include <openssl/sha.h>
 
 #include "net/api/etcd/conversation.h"
+#include "net/runtime.h"
 
 namespace vesper::net::etcd {
 

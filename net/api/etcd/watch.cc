@@ -2,6 +2,8 @@
 // the client's ids and options, and polls only as fast as the client reads.
 #include "net/api/etcd/conversation.h"
 
+#include "net/runtime.h"
+
 namespace vesper::net::etcd {
 
 namespace {
