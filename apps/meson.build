@@ -6,26 +6,37 @@ source_id = static_library('source_id', include_directories: root,
 version = static_library('version', include_directories: root,
   sources: vcs_tag(input: 'version.cc.in', output: 'version.cc', fallback: 'unknown',
     command: ['git', '--git-dir', meson.project_source_root() / '.git', 'rev-parse', '--short=12', 'HEAD']))
+# Optimising CLI11 takes long, and it runs only once. So the files that include it are libraries without optimisation.
+# They are linked last: of several copies of an inline function the linker takes the first.
+run_once = ['optimization=0']
+sim_options = static_library('sim_options', 'vesper-sim/explore.cc', 'vesper-sim/main.cc',
+  dependencies: [sim, cli11, rapidjson], override_options: run_once)
+vesperctl_options = static_library('vesperctl_options', 'vesperctl/main.cc',
+  dependencies: [net, cli11], override_options: run_once)
+vesperd_options = static_library('vesperd_options', 'vesperd/options.cc', 'vesperd/settings.cc',
+  dependencies: [net, cli11], override_options: run_once)
+
 vesper_sim = executable('vesper-sim',
-  'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/explore.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
-  'vesper-sim/junit.cc', 'vesper-sim/main.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc', 'vesper-sim/plan.cc',
+  'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
+  'vesper-sim/junit.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc', 'vesper-sim/plan.cc',
   'vesper-sim/matrix.cc', 'vesper-sim/replay.cc', 'vesper-sim/report.cc',
   'vesper-sim/result.cc', 'vesper-sim/run.cc', 'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc',
   'vesper-sim/shrink.cc', 'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc',
   'vesper-sim/words.cc',
-  link_with: [source_id, version],
-  include_directories: root, dependencies: [sim, cli11, rapidjson], install: true)
+  link_whole: [core_lib, sim_lib, sim_options], link_with: [source_id, version],
+  include_directories: root, dependencies: [sim, rapidjson], install: true)
 # playground/build compiles it to WebAssembly. This build only checks that it still fits the simulator.
 static_library('playground', 'playground/simulator.cc', dependencies: [sim, rapidjson])
 vesperctl = executable('vesperctl',
   'vesperctl/api.cc', 'vesperctl/backup.cc', 'vesperctl/bench.cc', 'vesperctl/cluster.cc',
-  'vesperctl/cluster_client.cc', 'vesperctl/main.cc', 'vesperctl/member.cc', 'vesperctl/move_leader.cc',
+  'vesperctl/cluster_client.cc', 'vesperctl/member.cc', 'vesperctl/move_leader.cc',
   'vesperctl/new_cluster.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc', 'vesperctl/ports.cc',
   'vesperctl/recover.cc', 'vesperctl/request.cc', 'vesperctl/status.cc', 'vesperctl/wal.cc',
   'vesperctl/keys.cc', 'vesperctl/raise_version.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
   'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc',
   'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
-  link_with: version, dependencies: [net, httplib, openssl, nghttp2, cli11, rapidjson], install: true)
+  link_whole: [core_lib, net_lib, vesperctl_options], link_with: version,
+  dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 # A node allocates and frees in bursts, for which mimalloc needs less time than the system's allocator. Sanitizers bring
 # their own.
 allocator = []
@@ -33,8 +44,9 @@ if get_option('b_sanitize') == 'none'
   allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: cpp.find_library('mimalloc'))
 endif
 vesperd = executable('vesperd',
-  'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc', 'vesperd/settings.cc',
-  'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/options.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
-  'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc', link_with: [source_id, version],
-  dependencies: [allocator, net, httplib, openssl, cli11, rapidjson, systemd], install: true)
+  'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc',
+  'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
+  'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc',
+  link_whole: [core_lib, net_lib, vesperd_options], link_with: [source_id, version],
+  dependencies: [allocator, net, httplib, openssl, rapidjson, systemd], install: true)
 subdir('packaging')
