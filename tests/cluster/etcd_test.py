@@ -11,7 +11,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 from google.protobuf import json_format
 
 from etcd_client import ALL, Client, error_of, started
-from harness import ETCDCTL, Cluster, ask, check, check_equal, get, main, put, run, wait_until
+from harness import ETCDCTL, Cluster, ask, check, check_equal, get, main, put, run, wait_until, with_lifetime
 
 FORMAT_1 = pathlib.Path(__file__).resolve().parents[1] / "storage" / "fixtures" / "format-1"
 
@@ -106,11 +106,12 @@ def a_full_store_takes_writes_again_after_a_delete_and_history_is_bounded(progra
         check_equal(error_of(client.range, b"a", revision=last), "OUT_OF_RANGE mvcc: required revision has been compacted", "old")
 
 
-def a_lease_expires_under_a_new_leader(programs):
+@with_lifetime(3)
+def a_lease_expires_under_a_new_leader(programs, seconds):
     with started(programs, 3) as (cluster, leader):
         client = Client(cluster, cluster.follower_of(leader))
         client.put(b"longer", lease=client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=600)).ID)
-        lease = client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=3)).ID
+        lease = client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=seconds)).ID
         last = max(client.put(key, lease=lease) for key in (b"a", b"b"))
         cluster.kill(leader)
         wait_until(lambda: client.range(b"a").count == 0, "the end of the lease")

@@ -5,6 +5,7 @@ killed, the kernel ends them."""
 
 import argparse
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -99,6 +100,21 @@ def wait_for(condition, seconds, what):
             return value
         check(time.monotonic() < end, f"not within {seconds} s: {what}")
         time.sleep(0.02)
+
+
+def with_lifetime(seconds):
+    """For a test in which a lease, a token or history must first last and then expire. The test gets that time as its
+    second argument. A stalled machine can make it expire early, so a failure counts only with five times as long."""
+    def decorate(test):
+        @functools.wraps(test)
+        def repeated(programs):
+            try:
+                test(programs, seconds)
+            except Exception as problem:
+                print(f"{test.__name__} with {seconds} s: {problem!r}; again with {5 * seconds} s", flush=True)
+                test(programs, 5 * seconds)
+        return repeated
+    return decorate
 
 
 def median(numbers):

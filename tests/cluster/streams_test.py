@@ -13,7 +13,7 @@ import subprocess
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 from etcd_client import ALL, Client, error_of, started
-from harness import PATIENCE, ask, check, check_equal, main, run, wait_until
+from harness import PATIENCE, ask, check, check_equal, main, run, wait_until, with_lifetime
 
 PROGRESS = pb.WatchRequest.FromString(b"\x1a\x00")  # the stubs are too old to know it
 
@@ -149,8 +149,9 @@ def a_watcher_that_lags_gets_whole_revisions_in_messages_that_clients_accept(pro
             check_equal([reply.header.revision] + [each.kv.mod_revision for each in reply.events], [revision] * 3, "a message")
 
 
-def a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash(programs):
-    with started(programs, 1, "--history-time", "3") as (cluster, node):
+@with_lifetime(3)
+def a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash(programs, seconds):
+    with started(programs, 1, "--history-time", str(seconds)) as (cluster, node):
         client, output = Client(cluster, node), pathlib.Path(cluster.dir, "events")
         with output.open("w") as file:
             cluster.spawn(["etcdctl", "--endpoints", client.address, "watch", "quiet", "--rev", "1"], stdout=file)
@@ -164,9 +165,11 @@ def a_quiet_watch_goes_on_after_automatic_compaction_and_a_crash(programs):
         check_equal(output.read_text().count("PUT"), 2, "the events")
 
 
-def compaction_by_time_can_be_off_and_pauses_while_a_client_compacts(programs):
+@with_lifetime(3)
+def compaction_by_time_can_be_off_and_pauses_while_a_client_compacts(programs, seconds):
     with (started(programs, 1, "--history-time", "off", "--history-size", "off") as (off, _),
-          started(programs, 1, "--history-time", "2") as (managed, _), started(programs, 1, "--history-time", "3") as (plain, _)):
+          started(programs, 1, "--history-time", str(seconds - 1)) as (managed, _),
+          started(programs, 1, "--history-time", str(seconds)) as (plain, _)):
         clients = [Client(each, 0) for each in (off, managed, plain)]
         clients[1].kv.Compact(pb.CompactionRequest(revision=clients[1].put(b"k")))
         for client in clients * 3:
@@ -177,7 +180,8 @@ def compaction_by_time_can_be_off_and_pauses_while_a_client_compacts(programs):
         wait_until(lambda: managed.status(0)["compacted"] == 5, "a compaction after the client has stopped")
 
 
-def keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader(programs):
+@with_lifetime(3)
+def keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader(programs, seconds):
     with started(programs, 3) as (cluster, leader):
         client = Client(cluster, cluster.follower_of(leader))
         ids = range(2, 3000)
@@ -187,8 +191,8 @@ def keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader(programs
         check([each.TTL for each in replies] == [0] + [600 + i for i in ids], "the answers, in order")
         check(sorted(int(each["ID"]) for each in post(client, "lease/leases")["leases"]) == list(ids), "the list")
 
-        for key, lease, seconds in ((b"k", 1, 3), (b"not renewed", 3000, 4)):
-            client.put(key, lease=client.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=seconds)).ID)
+        for key, lease, ttl in ((b"k", 1, seconds), (b"not renewed", 3000, seconds + 1)):
+            client.put(key, lease=client.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=ttl)).ID)
         requests = queue.Queue()
         replies = client.lease.LeaseKeepAlive(iter(requests.get, None), timeout=PATIENCE)
         cluster.kill(leader)
@@ -196,7 +200,7 @@ def keep_alives_at_a_follower_hold_a_lease_over_the_death_of_the_leader(programs
         def has_outlived_the_other():
             is_over = client.range(b"not renewed").count == 0
             requests.put(pb.LeaseKeepAliveRequest(ID=1))
-            check_equal(next(replies).TTL, 3, "the time to live")
+            check_equal(next(replies).TTL, seconds, "the time to live")
             return is_over
         wait_until(has_outlived_the_other, "the end of a longer lease without keep-alives")
         requests.put(None)

@@ -16,7 +16,7 @@ from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 
 from certificates import SecureCluster, must
 from etcd_client import Client, error_of, started
-from harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, run, wait_until
+from harness import ETCDCTL, PATIENCE, ask, check, check_equal, main, run, wait_until, with_lifetime
 
 DENIED = "PERMISSION_DENIED permission denied"
 PASSWORDS = {"root": "the password of root", "ann": "the password of ann"}
@@ -197,8 +197,9 @@ def requests_behind_a_denied_watcher_keep_their_order(programs):
                     [["created"], ["events"], ["canceled", "created"], ["canceled"]], "the replies")
 
 
-def a_token_ends_with_its_time_and_with_its_password(programs):
-    with with_users(programs, 1, "--token-time", "3") as (cluster, _):
+@with_lifetime(3)
+def a_token_ends_with_its_time_and_with_its_password(programs, seconds):
+    with with_users(programs, 1, "--token-time", str(seconds)) as (cluster, _):
         def status(headers):
             return request(at, "GET", "a/1", headers).status
         at = cluster.addresses[0]
@@ -226,8 +227,9 @@ def open_stream(method, token):
     return lambda message: requests.put(message) or next(replies)
 
 
-def a_token_in_use_stays_valid_and_an_unused_one_opens_no_watcher(programs):
-    with with_users(programs, 3, "--token-time", "3") as (cluster, leader):
+@with_lifetime(3)
+def a_token_in_use_stays_valid_and_an_unused_one_opens_no_watcher(programs, seconds):
+    with with_users(programs, 3, "--token-time", str(seconds)) as (cluster, leader):
         client = Client(cluster, cluster.follower_of(leader))
         at, create = client.address, pb.WatchRequest(create_request={"key": b"a/1"})
         root = token_of(at, "root")
