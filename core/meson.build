@@ -18,4 +18,10 @@ core_sources = files(
 )
 core_lib = static_library('vesper_core', core_sources,
   include_directories: root, dependencies: [fmt, isal, xxhash])
-core = declare_dependency(link_with: core_lib, include_directories: root, dependencies: [fmt])
+# A library of its own, so that a change of a handler does not recompile Raft and the store.
+service_lib = static_library('vesper_service',
+  'service/answers.cc', 'service/auth.cc', 'service/authenticator.cc', 'service/election.cc', 'service/handler.cc',
+  'service/kv.cc', 'service/lease.cc', 'service/maintenance.cc', 'service/members.cc', 'service/passwords.cc',
+  'service/service.cc', 'service/status.cc', 'service/watch.cc',
+  include_directories: root, dependencies: [fmt])
+core = declare_dependency(link_with: [service_lib, core_lib], include_directories: root, dependencies: [fmt])

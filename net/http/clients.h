@@ -13,8 +13,8 @@
 #include <span>
 #include <variant>
 
+#include "core/base/budget.h"
 #include "core/base/hash.h"
-#include "net/http/budget.h"
 #include "net/loop/event_loop.h"
 
 namespace vesper::net {

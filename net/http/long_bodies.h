@@ -9,7 +9,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "net/http/budget.h"
+#include "core/base/budget.h"
 #include "net/loop/event_loop.h"
 
 namespace vesper::net {

@@ -113,7 +113,7 @@ class HttpHandler {
   virtual void on_call_end(const GrpcCall& /*call*/) {}
 };
 
-// What clients use together. One address or user gets at most 8/9 of each (net/http/budget.h).
+// What clients use together. One address or user gets at most 8/9 of each (core/base/budget.h).
 struct HttpLimits {
   // Open connections. A further one replaces an idle one of a client that has many. If there is
   // none, it gets 503 and is closed.

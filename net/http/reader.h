@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "net/http/budget.h"
+#include "core/base/budget.h"
 #include "net/http/head.h"
 #include "net/http/message.h"
 

@@ -117,7 +117,7 @@ std::string data_in(std::string_view frames) {
 Exchange serve(std::string_view frames, std::size_t piece) {
   static const net::EventLoop kLoop;
   const net::HttpLimits limits;
-  const auto room = [&] { return net::Budget(limits.body_bytes); };
+  const auto room = [&] { return Budget(limits.body_bytes); };
   net::HttpBudgets budgets{room(), room(), room(), room(), room(), room(), room()};
   net::HttpClients clients;
   const auto client = clients.find(std::string("client"));

@@ -31,9 +31,9 @@ struct Reading {
 Reading read_in_pieces(std::string_view bytes, std::size_t piece) {
   using Got = net::HttpReader::Got;
   const net::HttpLimits limits{.head_bytes = kHeadBytes};
-  net::Budget budget(limits.body_bytes);
-  net::Budget::Account account;
-  net::Budget::Share share(budget, account);
+  Budget budget(limits.body_bytes);
+  Budget::Account account;
+  Budget::Share share(budget, account);
   net::HttpReader reader(limits);
   Reading reading;
   std::string_view rest = bytes;

@@ -19,6 +19,7 @@ ARROWS = {
     "core/node": ("core/",),
     "core/record": ("core/",),
     "core/offline": ("core/",),
+    "core/service": ("core/",),
     "sim": ("core/", "sim/"),
     "net": ("core/", "net/"),
     "apps": ("core/", "apps/", "sim/", "net/"),

@@ -144,7 +144,7 @@ TEST_CASE("many idle connections make room for a new one, and a client with few 
 }
 
 TEST_CASE("a long value counts for the clients that have not read it, and for no other") {
-  net::Budget budget(1000);
+  Budget budget(1000);
   net::HttpClients clients;
   const auto reader =
       std::make_shared<net::HttpClients::Client>(clients, net::HttpClients::Address{1});

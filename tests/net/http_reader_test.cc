@@ -17,9 +17,9 @@ using Got = net::HttpReader::Got;
 std::vector<std::string> requests_of(std::string_view text, std::size_t piece) {
   const net::HttpLimits limits;
   net::HttpReader reader(limits);
-  net::Budget budget(1000);
-  net::Budget::Account account;
-  net::Budget::Share share(budget, account);
+  Budget budget(1000);
+  Budget::Account account;
+  Budget::Share share(budget, account);
   std::vector<std::string> requests;
   bool in_body = false;
   while (true) {

@@ -29,7 +29,7 @@ constexpr std::size_t kMiB = 1024 * 1024;
 // fit. Returns the response time of the last one.
 milliseconds time_of_answers(net::LongBodies& bodies, milliseconds time) {
   net::LoopTime now{};
-  net::Budget::Account client;
+  Budget::Account client;
   std::vector<std::pair<net::LoopTime, net::LongBodies::Place>> places;
   milliseconds took{};
   for (int i = 0; i < 500; ++i) {

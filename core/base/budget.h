@@ -5,7 +5,7 @@
 
 #include <cstddef>
 
-namespace vesper::net {
+namespace vesper {
 
 class Budget {
  public:
@@ -70,4 +70,4 @@ class Budget {
   std::size_t free_;
 };
 
-}  // namespace vesper::net
+}  // namespace vesper

@@ -1,0 +1,54 @@
+// Limits the calls that wait for the node, and the memory of streams. Each client has a share of
+// both (core/base/budget.h). Service owns it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "core/base/budget.h"
+
+namespace vesper::service {
+
+class Admission {
+  struct Client {
+    std::size_t tickets = 0;
+    Budget::Account requests;
+    Budget::Account bytes;
+  };
+  using Clients = std::map<std::uint64_t, Client>;
+
+ public:
+  Admission(std::size_t requests, std::size_t bytes) : requests_(requests), bytes_(bytes) {}
+
+  // What one call uses. It counts until the work is done, even if its client has left.
+  class Ticket {
+    // First, so that the client's accounts outlive the shares.
+    struct Entry {
+      Clients& all;
+      Clients::iterator own;
+      ~Entry() {
+        if (--own->second.tickets == 0) all.erase(own);
+      }
+    } entry_;
+
+   public:
+    Ticket(Admission& of, std::uint64_t client)
+        : entry_{of.clients_, of.clients_.try_emplace(client).first},
+          requests(of.requests_, entry_.own->second.requests),
+          bytes(of.bytes_, entry_.own->second.bytes) {
+      ++entry_.own->second.tickets;
+    }
+    Budget::Share requests;
+    Budget::Share bytes;
+  };
+
+  // Those with a ticket.
+  std::size_t clients() const { return clients_.size(); }
+
+ private:
+  Budget requests_;
+  Budget bytes_;
+  Clients clients_;
+};
+
+}  // namespace vesper::service

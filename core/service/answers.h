@@ -1,0 +1,29 @@
+// What the node's answers mean for a call.
+#pragma once
+
+#include "core/node/requests.h"
+#include "core/service/status.h"
+
+namespace vesper::service {
+
+RpcError error_of(kv::Failure failure);
+RpcError why_not(const node::Answer& answer, bool has_leader);
+
+template <class... Kinds>
+bool is_any_of(const auto& variant) {
+  return (std::holds_alternative<Kinds>(variant) || ...);
+}
+
+// Of a write with this answer.
+inline Effect effect_of(const node::Answer& answer) {
+  const bool is_refused = is_any_of<node::Failed, node::Rejected, node::Elsewhere, node::Overloaded,
+                                    node::DiskFull, node::Impossible>(answer);
+  return is_refused ? Effect::kNone : Effect::kPossible;
+}
+
+// Whether a linearizable read has reached the store, even if the rules have denied it there.
+inline bool is_read(const node::Answer& answer) {
+  return is_any_of<node::Got, node::Called, node::Failed>(answer);
+}
+
+}  // namespace vesper::service

@@ -1,0 +1,98 @@
+// Calls that need a password's hash, and the lists of users and roles. Other changes of the rules
+// are plain operations.
+#include "core/service/handlers.h"
+
+namespace vesper::service {
+
+namespace {
+
+class AuthenticateHandler final : public HandlerOf<Authenticate> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    after_read_index([this] {
+      const auto then = [this](const Or<Token>& result) {
+        const auto* token = std::get_if<Token>(&result);
+        token != nullptr ? reply(revision(), *token) : finish(std::get<RpcError>(result));
+      };
+      authenticator().make_token(request_.login, options_.credentials.client, while_open(then));
+    });
+  }
+};
+
+class SetPasswordHandler final : public HandlerOf<SetPassword> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    const auto set = [this](const Or<std::string>& verifier) {
+      if (const auto* error = std::get_if<RpcError>(&verifier)) return finish(*error);
+      const kv::SetUser change{request_.user, std::get<std::string>(verifier), request_.is_new};
+      execute(Execute({kv::ChangeRules{change}}), [this](auto& done) { reply(done->revision); });
+    };
+    if (!request_.password) return set(std::string());
+    authenticator().make_verifier(*request_.password, options_.credentials.client, while_open(set));
+  }
+};
+
+class GetRulesHandler final : public HandlerOf<GetRules> {
+  using HandlerOf::HandlerOf;
+  using What = GetRules::What;
+
+  void run() override {
+    after_rights_check([this] {
+      const kv::Users& all = authenticator().users();
+      const auto why = refusal(all);
+      why ? finish(error_of(*why)) : reply(revision(), part_of(all));
+    });
+  }
+
+  // Users may see themselves and their own roles.
+  std::optional<kv::Failure> refusal(const kv::Users& all) const {
+    const auto& [what, name] = request_;
+    if (what != What::kUser && what != What::kRole) return std::nullopt;
+    const bool is_user = what == What::kUser;
+    if (!all.may_do_all(caller()) &&
+        !(is_user ? name == caller().user : all.user(caller().user)->roles.contains(name))) {
+      return kv::Failure::kDenied;
+    }
+    if (is_user ? all.users().contains(name) : all.roles().contains(name)) return std::nullopt;
+    return is_user ? kv::Failure::kUserNotFound : kv::Failure::kRoleNotFound;
+  }
+
+  static std::vector<std::string> names_of(const auto& all) {
+    std::vector<std::string> names;
+    for (const auto& each : all) names.push_back(each.first);
+    return names;
+  }
+
+  ReplyBody part_of(const kv::Users& all) const {
+    const auto& [what, name] = request_;
+    if (what == What::kStatus) return AuthStatus{all.is_enabled(), all.revision() + 1};
+    if (what == What::kUsers) return UserNames{names_of(all.users())};
+    if (what == What::kRoles) return RoleNames{names_of(all.roles())};
+    if (what == What::kUser)
+      return RoleNames{{all.user(name)->roles.begin(), all.user(name)->roles.end()}};
+    const kv::Users::Role everything{{{"", std::string(kv::kNoEnd)}, kv::Rights::kBoth}};
+    return Permissions{name == kv::kRoot ? everything : all.roles().at(name)};
+  }
+};
+
+}  // namespace
+
+SharedHandler handler_for(Opening&& opening, Authenticate request) {
+  return std::make_shared<AuthenticateHandler>(std::move(opening), std::move(request),
+                                               Need::kNothing);
+}
+
+SharedHandler handler_for(Opening&& opening, SetPassword request) {
+  return std::make_shared<SetPasswordHandler>(std::move(opening), std::move(request), Need::kRoot);
+}
+
+SharedHandler handler_for(Opening&& opening, GetRules request) {
+  const bool lists =
+      request.what == GetRules::What::kUsers || request.what == GetRules::What::kRoles;
+  return std::make_shared<GetRulesHandler>(std::move(opening), std::move(request),
+                                           lists ? Need::kRoot : Need::kUser);
+}
+
+}  // namespace vesper::service

@@ -1,0 +1,186 @@
+#include "core/service/authenticator.h"
+
+#include <algorithm>
+
+#include "core/base/hash.h"
+#include "core/store/command.h"
+
+namespace vesper::service {
+
+// Of tokens, and of logins. Those that are forgotten are proved again when they come.
+constexpr std::size_t kRemembered = std::size_t{16} * 1024;
+// About as many as scrypt allows. One wrong request counts up to four times.
+constexpr int kMissesASecond = 16;
+
+void Authenticator::start() {
+  if (replica_.raft() == nullptr) return;
+  const raft::Log& log = replica_.raft()->log();
+  const Index applied = replica_.view().applied;
+  for (Index at = log.last_index(); at > applied && !unapplied_rules_; at = at.previous()) {
+    const auto call = kv::decode_call(log.at(at).payload());
+    if (call && kv::changes_rules(call->operation)) unapplied_rules_ = at;
+  }
+}
+
+const kv::Users& Authenticator::users() const {
+  static const kv::Users kNone;
+  const kv::Store* const store = replica_.store();
+  return store == nullptr ? kNone : store->users();
+}
+
+std::string_view Authenticator::verifier_of(std::string_view user) const {
+  const kv::Users::User* const known = users().user(user);
+  return known == nullptr ? std::string_view() : known->verifier;
+}
+
+std::optional<kv::Failure> Authenticator::refusal(kv::Caller caller, Need need) const {
+  if (need == Need::kNothing) return std::nullopt;
+  if (const auto why = users().refusal(caller)) return why;
+  if (need == Need::kUser || users().may_do_all(caller)) return std::nullopt;
+  return kv::Failure::kDenied;
+}
+
+// --- Tokens ---
+
+// In steps, so that many logins give few different tokens.
+std::uint64_t Authenticator::new_expiry() const {
+  const std::uint64_t step = token_seconds_ / 100 + 1;
+  return (clock_.seconds_since_1970() + token_seconds_) / step * step + step;
+}
+
+// Nullptr: it has expired, or is not genuine.
+const Authenticator::KnownToken* Authenticator::use(const Token& token) {
+  const std::uint64_t now = clock_.seconds_since_1970();
+  const std::pair name(hash64(std::as_bytes(std::span(token.proof))), token);
+  auto place = tokens_.find(name);
+  if (place == tokens_.end()) {
+    const std::string_view verifier = verifier_of(token.user);
+    if (token.expires <= now || !scheme_.is_genuine(token, verifier)) return nullptr;
+    if (tokens_.size() >= kRemembered) forget_unused_tokens();
+    const KnownToken proved{{token.user, kv::password_id(verifier)}, token.expires};
+    place = tokens_.emplace(name, proved).first;
+  }
+  KnownToken& known = place->second;
+  if (known.expires <= now) return nullptr;
+  known.expires = std::max(known.expires, new_expiry());
+  return &known;
+}
+
+// The quarter that was unused for the longest time. They fall back to the time of their login.
+void Authenticator::forget_unused_tokens() {
+  std::vector<decltype(tokens_)::iterator> all;
+  for (auto each = tokens_.begin(); each != tokens_.end(); ++each) all.push_back(each);
+  std::stable_sort(all.begin(), all.end(),
+                   [](auto a, auto b) { return a->second.expires < b->second.expires; });
+  for (std::size_t i = 0; i < all.size() / 4; ++i) tokens_.erase(all[i]);
+}
+
+bool Authenticator::keep_alive(const Authorization& authorization) {
+  const auto* token = std::get_if<Token>(&authorization);
+  return token == nullptr || use(*token) != nullptr;
+}
+
+Authorization Authenticator::for_other_member(const Authorization& authorization) const {
+  const auto* token = std::get_if<Token>(&authorization);
+  if (token == nullptr) return authorization;
+  const std::string_view verifier = verifier_of(token->user);
+  if (!scheme_.is_genuine(*token, verifier)) return authorization;
+  return scheme_.make_token(token->user, new_expiry(), scheme_.key_in(*token, verifier), verifier);
+}
+
+// --- Without waiting ---
+
+std::optional<kv::KeptCaller> Authenticator::identify(const Credentials& credentials) {
+  const Authorization& said = credentials.authorization;
+  if (is_any_of<std::monostate>(said)) return kv::KeptCaller{credentials.certificate};
+  if (const auto* token = std::get_if<Token>(&said)) {
+    if (const KnownToken* const known = use(*token)) return known->caller;
+  } else if (const auto* given = std::get_if<Password>(&said)) {
+    const Login* const login = known_login(*given, credentials.client);
+    if (login != nullptr) return kv::KeptCaller{given->user, kv::password_id(login->verifier)};
+  }
+  return std::nullopt;
+}
+
+// After a few wrong passwords, a client learns nothing here for the rest of the second. Or it could
+// guess at the speed of the network, and only look for a quick success.
+const Authenticator::Login* Authenticator::known_login(const Password& given,
+                                                       std::uint64_t client) {
+  const auto known = logins_.find(given.user);
+  if (known == logins_.end() || known->second.verifier != verifier_of(given.user)) return nullptr;
+  const std::uint64_t now = clock_.seconds_since_1970();
+  if (std::exchange(missed_at_, now) != now) misses_.clear();
+  const auto missed = misses_.find(client);
+  if (missed != misses_.end() && missed->second >= kMissesASecond) return nullptr;
+  const Login& login = known->second;
+  const std::string salt = PasswordScheme::salt_of(login.verifier);
+  if (login.fingerprint == scheme_.fingerprint(given.password, salt)) return &login;
+  ++misses_[client];
+  return nullptr;
+}
+
+std::optional<kv::KeptCaller> Authenticator::admit_now(const Credentials& credentials, Need need) {
+  if (need == Need::kNothing) return kv::KeptCaller();
+  if (unapplied_rules_ && replica_.view().applied < *unapplied_rules_) return std::nullopt;
+  unapplied_rules_.reset();
+  // The node does not check an operator's rights again, and entries that wait may change them.
+  if (need == Need::kRoot && replica_.view().applied < replica_.view().commit) return std::nullopt;
+  std::optional<kv::KeptCaller> caller = identify(credentials);
+  if (caller && refusal(caller->view(), need)) caller.reset();
+  return caller;
+}
+
+// --- With waiting ---
+
+void Authenticator::admit(const Credentials& credentials, Need need,
+                          const Then<kv::KeptCaller>& then) {
+  unapplied_rules_.reset();  // if that entry is not applied now, it was never committed
+  const auto judge = [this, need, then](const kv::KeptCaller& caller) {
+    const auto why = refusal(caller.view(), need);
+    why ? then(error_of(*why)) : then(caller);
+  };
+  if (const auto caller = identify(credentials)) return judge(*caller);
+  if (!users().is_enabled()) return then(kv::KeptCaller());
+  const auto* given = std::get_if<Password>(&credentials.authorization);
+  if (given == nullptr) return then(error_of(kv::Failure::kOldPassword));
+  log_in(*given, credentials.client, [judge, then, user = given->user](const Or<Login>& result) {
+    const auto* login = std::get_if<Login>(&result);
+    login ? judge({user, kv::password_id(login->verifier)}) : then(std::get<RpcError>(result));
+  });
+}
+
+void Authenticator::log_in(const Password& given, std::uint64_t client, const Then<Login>& then) {
+  if (const Login* const login = known_login(given, client)) return then(*login);
+  const std::string salt = PasswordScheme::salt_of(verifier_of(given.user));
+  const Key fingerprint = scheme_.fingerprint(given.password, salt);
+  hashes_.add(given.password, salt, fingerprint, client, [=, this](const std::optional<Key>& key) {
+    if (!key) return then(too_many_requests());
+    const std::string verifier(verifier_of(given.user));
+    // The same password may have been set again meanwhile, with a new salt.
+    if (PasswordScheme::salt_of(verifier) != salt) return log_in(given, client, then);
+    if (!scheme_.is_verified(*key, verifier)) return then(wrong_password());
+    if (logins_.size() >= kRemembered) logins_.clear();
+    then(logins_[given.user] = {fingerprint, *key, verifier});
+  });
+}
+
+void Authenticator::make_token(const Password& given, std::uint64_t client,
+                               const Then<Token>& then) {
+  if (!users().is_enabled()) return then(not_enabled());
+  log_in(given, client, [this, user = given.user, then](const Or<Login>& result) {
+    const auto* login = std::get_if<Login>(&result);
+    if (login == nullptr) return then(std::get<RpcError>(result));
+    then(scheme_.make_token(user, new_expiry(), login->key, login->verifier));
+  });
+}
+
+void Authenticator::make_verifier(const std::string& password, std::uint64_t client,
+                                  const Then<std::string>& then) {
+  const std::string salt = scheme_.new_salt();
+  hashes_.add(password, salt, scheme_.fingerprint(password, salt), client,
+              [this, salt, then](const std::optional<Key>& key) {
+                key ? then(scheme_.verifier_of(*key, salt)) : then(too_many_requests());
+              });
+}
+
+}  // namespace vesper::service

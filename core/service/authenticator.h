@@ -1,0 +1,85 @@
+// Finds out who sends a request: by a token, a password or a certificate. What that user may do
+// with keys is decided by the store (core/store/rights.h), at the request's place in the log.
+//
+// This node's copy of the rules may be old. So nobody is refused before a read barrier.
+#pragma once
+
+#include "core/service/answers.h"
+#include "core/service/hash_queue.h"
+
+namespace vesper::service {
+
+// What a call needs while the access rules are enabled.
+enum class Need : std::uint8_t { kNothing, kUser, kRoot };
+
+template <class Value>
+using Or = std::variant<Value, RpcError>;
+
+class Authenticator {
+ public:
+  // Called once, at once or when a password is hashed.
+  template <class Value>
+  using Then = std::function<void(const Or<Value>&)>;
+
+  Authenticator(const Environment& environment, std::uint64_t token_seconds)
+      : replica_(environment.replica),
+        clock_(environment.wall_clock),
+        token_seconds_(token_seconds),
+        scheme_(environment.crypto),
+        hashes_(environment.hasher) {}
+
+  // The node has read its data directory.
+  void start();
+  void on_hashed(const std::optional<Key>& key) { hashes_.on_hashed(key); }
+
+  // This node's copy.
+  const kv::Users& users() const;
+  std::optional<kv::Failure> refusal(kv::Caller caller, Need need) const;
+
+  // Nullopt: call admit.
+  std::optional<kv::KeptCaller> admit_now(const Credentials& credentials, Need need);
+  // Call these two right after a read barrier.
+  void admit(const Credentials& credentials, Need need, const Then<kv::KeptCaller>& then);
+  void make_token(const Password& given, std::uint64_t client, const Then<Token>& then);
+  void make_verifier(const std::string& password, std::uint64_t client,
+                     const Then<std::string>& then);
+
+  // For a call that was admitted: counts as a use of its token. False: the token has expired.
+  bool keep_alive(const Authorization& authorization);
+  // Another member has not seen the uses that have kept a token valid here.
+  Authorization for_other_member(const Authorization& authorization) const;
+
+ private:
+  struct Login {
+    Key fingerprint;
+    Key key;
+    std::string verifier;
+  };
+  struct KnownToken {
+    kv::KeptCaller caller;
+    std::uint64_t expires = 0;  // each use moves it on
+  };
+
+  std::string_view verifier_of(std::string_view user) const;
+  std::optional<kv::KeptCaller> identify(const Credentials& credentials);
+  std::uint64_t new_expiry() const;
+  const KnownToken* use(const Token& token);
+  void forget_unused_tokens();
+  const Login* known_login(const Password& given, std::uint64_t client);
+  void log_in(const Password& given, std::uint64_t client, const Then<Login>& then);
+
+  const Replica& replica_;
+  const WallClock& clock_;
+  const std::uint64_t token_seconds_;
+  PasswordScheme scheme_;
+  HashQueue hashes_;
+  // That were proved. By a hash first, so that the time of a search does not give a proof away.
+  std::map<std::pair<std::uint64_t, Token>, KnownToken> tokens_;
+  std::map<std::string, Login, std::less<>> logins_;  // the last good one of each user
+  std::map<std::uint64_t, int> misses_;               // wrong passwords in one second, by client
+  std::uint64_t missed_at_ = 0;                       // that second
+  // The last change of the rules in the log at the start. The node may have enforced it before.
+  std::optional<Index> unapplied_rules_;
+};
+
+}  // namespace vesper::service

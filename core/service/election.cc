@@ -1,0 +1,234 @@
+// Locks and elections. They use the same keys as the recipes of etcd's clients: each candidate has
+// the key NAME/LEASE, with that lease, and the one that was created first has won.
+#include <fmt/format.h>
+
+#include "core/service/handlers.h"
+
+namespace vesper::service {
+
+namespace {
+
+// For a candidate that brings no lease, as in etcd.
+constexpr std::int64_t kCandidateSeconds = 60;
+constexpr std::size_t kElectionNameBytes = std::size_t{64} * 1024;
+
+kv::Compare is_created_at(std::string_view key, kv::Revision revision) {
+  return {.keys = {key, {}}, .target = kv::Target::kCreated, .number = revision};
+}
+
+Execute only_if(std::vector<kv::Compare> compares, const auto& then) {
+  kv::Operation operation;
+  auto& all = operation.what.emplace<kv::Transaction>();
+  all.compares = std::move(compares);
+  all.success.emplace_back().what = then;
+  return Execute(operation);
+}
+
+bool has_succeeded(const kv::Outcome& outcome) {
+  return std::get<kv::Decided>(outcome.parts.front()).succeeded;
+}
+
+kv::Record found_in(const kv::Outcome& outcome) {
+  const auto& records = std::get<kv::Ranged>(outcome.parts.back()).records;
+  return records.empty() ? kv::Record() : records.front();
+}
+
+// What the calls that name an election share.
+template <class Asked>
+class ElectionHandler : public HandlerOf<Asked> {
+ protected:
+  using HandlerOf<Asked>::HandlerOf;
+
+  kv::Range first_created() const {
+    return {.keys = {prefix_, end_}, .limit = 1, .sort_by = kv::Target::kCreated};
+  }
+
+  // Waits until one of the watchers has an event, and ends them.
+  void await(const std::vector<kv::Interest>& interests, kv::Revision from) {
+    this->set_long_lived();
+    this->outlive_password();
+    for (const kv::Interest& each : interests)
+      this->tell(node::Watch{this->stream(), watchers_++, each, from, this->caller()});
+    poll();
+  }
+  // The event's revision, or 0 if a watcher has ended.
+  virtual void on_change(kv::Revision at) = 0;
+
+  const std::string prefix_ = this->request_.name + '/';
+
+ private:
+  void poll() {
+    this->template ask<node::Polled>(node::Poll{this->stream()}, [this](const node::Polled& news) {
+      this->use_token();  // for the unlock
+      if (news->deliveries.empty()) return poll();
+      while (watchers_ > 0) this->tell(node::Unwatch{this->stream(), --watchers_});
+      const std::vector<kv::Event>& events = news->deliveries.front().events;
+      on_change(events.empty() ? 0 : events.front().record.revision());
+    });
+  }
+
+  const std::string end_ = this->request_.name + '0';
+  node::WatchId watchers_ = 0;
+};
+
+class CampaignHandler final : public ElectionHandler<Campaign> {
+  using ElectionHandler::ElectionHandler;
+
+  void start() override {
+    if (request_.name.size() > kElectionNameBytes) return finish(error_of(kv::Failure::kTooLarge));
+    if (!hold(4 * (request_.name.size() + request_.value.size())))
+      return finish(too_many_requests());
+    Handler::start();
+  }
+
+  void run() override {
+    if (request_.lease != 0) return enter();
+    request_.lease = new_lease_id(context_.crypto);
+    execute(Execute({kv::Grant{request_.lease, kCandidateSeconds}}), [this](auto&) { enter(); });
+  }
+
+  void enter() {
+    key_ = fmt::format("{}{:x}", prefix_, request_.lease);
+    const kv::Put put{key_, request_.value, request_.lease, /*wants_previous=*/true};
+    const auto then = [this](const Outcome& done) {
+      const kv::Record& before = std::get<kv::Written>(done->parts.front()).previous;
+      created_ = before ? before.fields().created : done->revision;
+      put_at_ = done->revision;
+      outlive_password();
+      is_over() ? on_abandoned() : look_ahead();
+    };
+    execute(Execute({put}), then, then);
+  }
+
+  // In one transaction, so that a candidate whose lease has ended never wins.
+  void look_ahead() {
+    kv::Range ahead = first_created();
+    ahead.descending = true;
+    ahead.created.most = created_ - 1;
+    execute(only_if({is_created_at(key_, created_)}, ahead), [this](const Outcome& seen) {
+      if (!has_succeeded(*seen))
+        return finish(RpcError{Code::kUnknown, "mutex: session is expired"});
+      const kv::Record next = found_in(*seen);
+      if (!next) return win(seen->revision);
+      if (created_ != put_at_) ahead_ = next;
+      await({{.keys = {next.key(), {}}, .skips_puts = true},
+             {.keys = {key_, {}}, .skips_puts = true}},
+            seen->revision + 1);
+    });
+  }
+
+  void on_change(kv::Revision /*at*/) override { look_ahead(); }
+
+  void win(kv::Revision at) {
+    if (request_.is_lock) return reply(at, Locked{key_});
+    reply(at, Elected{request_.name, key_, created_, request_.lease});
+  }
+
+  // A client that gives up leaves the queue. But another call with the same lease may hold the key.
+  // So it is deleted only if no later call has put it, and no earlier one can have won: this call
+  // has created it, or `ahead_` is still before it.
+  void on_abandoned() override {
+    if (put_at_ == 0) return;
+    const kv::Compare is_last{
+        .keys = {key_, {}}, .target = kv::Target::kRevision, .number = put_at_};
+    const kv::Compare has_not_won = ahead_ ? is_created_at(ahead_.key(), ahead_.fields().created)
+                                           : is_created_at(key_, put_at_);
+    const Execute erase = only_if({is_last, has_not_won}, kv::Delete{{key_, {}}});
+    // With a callback, so that the call still counts and a graceful stop waits for it.
+    context_.node.ask(node::Call{as_text(erase.operation), caller()}, while_open([](auto&) {}));
+  }
+
+  std::string key_;
+  kv::Revision created_ = 0;
+  kv::Revision put_at_ = 0;
+  kv::Record ahead_;  // only if an earlier call has created the key
+};
+
+// Unlock and Resign. They succeed even if the key is gone.
+class ReleaseHandler final : public HandlerOf<Execute> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    execute(request_, [this](const Outcome& done) { reply(done->revision); });
+  }
+};
+
+class ProclaimHandler final : public HandlerOf<Execute> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    execute(request_, [this](const Outcome& done) {
+      if (has_succeeded(*done)) return reply(done->revision);
+      finish(RpcError{Code::kUnknown, "election: not leader"});
+    });
+  }
+};
+
+class GetLeaderHandler final : public ElectionHandler<GetLeader> {
+  using ElectionHandler::ElectionHandler;
+
+  void start() override {
+    if (request_.observes) set_long_lived();
+    hold(4 * request_.name.size()) ? Handler::start() : finish(too_many_requests());
+  }
+
+  void run() override {
+    execute(Execute({first_created()}),
+            [this](const Outcome& seen) { on_leader(seen->revision, found_in(*seen)); });
+  }
+
+  // An observer looks at each revision that changes a candidate, so it misses no proclamation.
+  void on_change(kv::Revision at) override {
+    if (at == 0) return run();
+    kv::Range range = first_created();
+    range.revision = at;
+    range.serializable = true;  // the node has it
+    const Execute read({range});
+    ask_any(node::Call{as_text(read.operation), caller()}, [this, at](const node::Answer& answer) {
+      if (is_any_of<node::Failed>(answer)) return run();  // compacted
+      const auto* seen = std::get_if<node::Called>(&answer);
+      seen != nullptr ? on_leader(at, found_in(*seen->outcome)) : fail(answer);
+    });
+  }
+
+  void on_leader(kv::Revision at, const kv::Record& leader) {
+    if (!request_.observes) {
+      if (leader) return reply(at, CurrentLeader{leader});
+      return finish(RpcError{Code::kUnknown, "election: no leader"});
+    }
+    if (leader && std::exchange(told_, leader.hash()) != leader.hash())
+      send(at, CurrentLeader{leader});
+    when_written([this, at] { await({{first_created().keys}}, at + 1); });
+  }
+
+  std::uint64_t told_ = 0;  // the hash of the last leader's record
+};
+
+}  // namespace
+
+SharedHandler handler_for(Opening&& opening, Campaign request) {
+  return std::make_shared<CampaignHandler>(std::move(opening), std::move(request));
+}
+
+SharedHandler handler_for(Opening&& opening, const Unlock& request) {
+  return std::make_shared<ReleaseHandler>(std::move(opening),
+                                          Execute({kv::Delete{{request.key, {}}}}));
+}
+
+SharedHandler handler_for(Opening&& opening, const Proclaim& request) {
+  const kv::Put put{.key = request.key, .value = request.value, .keeps_lease = true};
+  return std::make_shared<ProclaimHandler>(
+      std::move(opening), only_if({is_created_at(request.key, request.created)}, put));
+}
+
+SharedHandler handler_for(Opening&& opening, const Resign& request) {
+  const kv::Delete erase{{request.key, {}}};
+  return std::make_shared<ReleaseHandler>(
+      std::move(opening), only_if({is_created_at(request.key, request.created)}, erase));
+}
+
+SharedHandler handler_for(Opening&& opening, GetLeader request) {
+  return std::make_shared<GetLeaderHandler>(std::move(opening), std::move(request));
+}
+
+}  // namespace vesper::service

@@ -1,0 +1,74 @@
+// The interfaces between the service and the outside, and its settings. The real runtime and the
+// simulator implement them. None of them may call the service back.
+#pragma once
+
+#include "core/node/environment.h"
+#include "core/raft/raft.h"
+#include "core/service/passwords.h"
+#include "core/store/store.h"
+
+namespace vesper::service {
+
+struct Config {
+  std::uint64_t token_seconds = std::uint64_t{24} * 3600;
+  // What streams hold together: 4 KiB each, their watchers and their keep-alives.
+  std::size_t stream_bytes = std::size_t{256} * 1024 * 1024;
+  // Well below the 4 MiB that most clients accept.
+  std::uint64_t watch_message_bytes = std::uint64_t{1536} * 1024;
+  // A stream with more unsent bytes reads no further events.
+  std::size_t unsent_bytes = std::size_t{16} * 1024;
+  // So many keep-alives of one stream wait at the node.
+  std::size_t keep_alive_window = 256;
+  // A stop needs a few round trips and syncs, to transfer the leadership and to finish calls.
+  Duration drain_time = Duration::milliseconds(500);
+};
+
+// The node behind the service.
+class Replica {
+ public:
+  virtual ~Replica() = default;
+  // Returns a new id. Service::on_answer gets the answer in one of the node's next turns.
+  virtual RequestId submit(const node::Request& request) = 0;
+  virtual const node::NodeView& view() const = 0;
+  // Both are null until the cluster is formed.
+  virtual const kv::Store* store() const = 0;
+  virtual const raft::Raft* raft() const = 0;
+};
+
+// The other members, as a client reaches them.
+class Peers {
+ public:
+  virtual ~Peers() = default;
+  virtual std::string address_of(const raft::Member& member) const = 0;
+  // As this cluster spells it. Nullopt: no member can have it.
+  virtual std::optional<std::string> normalize(std::string_view address) const = 0;
+  // Sends a change of the members to the leader's service, as AskNode. Without an authorization,
+  // this node counts as root. The id and the answer are as those of Replica::submit.
+  virtual RequestId relay(NodeId leader, const node::Request& change,
+                          const Authorization& authorization) = 0;
+};
+
+// Members agree on it only roughly, and it may go backwards.
+class WallClock {
+ public:
+  virtual ~WallClock() = default;
+  virtual std::uint64_t seconds_since_1970() const = 0;
+};
+
+class PasswordHasher {
+ public:
+  virtual ~PasswordHasher() = default;
+  // Begins the slow hash. Service::on_hashed gets the result. Requires: none is in progress.
+  virtual void begin(const std::string& password, const std::string& salt) = 0;
+};
+
+struct Environment {
+  const node::Clock& clock;
+  const WallClock& wall_clock;
+  Cryptography& crypto;
+  PasswordHasher& hasher;
+  Replica& replica;
+  Peers& peers;
+};
+
+}  // namespace vesper::service

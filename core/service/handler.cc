@@ -1,0 +1,198 @@
+#include "core/service/handler.h"
+
+#include "core/store/rights.h"
+
+namespace vesper::service {
+
+constexpr Duration kStartPause = Duration::milliseconds(20);
+// A write cannot end with DEADLINE_EXCEEDED (without_retry_signal). It ends so long after its
+// deadline, so that the client's own timer usually comes first and reports that.
+constexpr Duration kWriteDeadlineGrace = Duration::milliseconds(250);
+
+// --- The start ---
+
+Handler::Handler(Opening&& opening, Need need, Wait wait)
+    : context_(opening.context),
+      options_(std::move(opening.options)),
+      need_(need),
+      wait_(wait),
+      responder_(std::move(opening.responder)),
+      on_over_(std::move(opening.on_over)) {
+  if (options_.timeout) deadline_.set(*options_.timeout, [this] { on_deadline(); });
+}
+
+void Handler::start() {
+  if (count_request(true)) await_node(options_.needs_leader);
+}
+
+// A starting node has not lost its leader.
+void Handler::await_node(bool waits_for_start) {
+  if (waits_for_start && context_.phase == Phase::kStarting)
+    return after(kStartPause, [this] { await_node(true); });
+  if (options_.needs_leader && !view().leader) return finish(no_leader());
+  on_node_ready();
+}
+
+void Handler::authenticate() {
+  if (auto known = authenticator().admit_now(options_.credentials, need_)) {
+    caller_ = std::move(*known);
+    return run();
+  }
+  after_read_index([this] {
+    authenticator().admit(options_.credentials, need_, while_open([this](const auto& result) {
+                            if (const auto* error = std::get_if<RpcError>(&result))
+                              return on_refused(*error);
+                            caller_ = std::get<kv::KeptCaller>(result);
+                            run();
+                          }));
+  });
+}
+
+std::optional<kv::Failure> Handler::refusal_of(const kv::Operation& operation) {
+  if (!authenticator().users().is_enabled()) return std::nullopt;
+  if (!use_token()) return kv::Failure::kOldPassword;
+  return kv::refusal_of(operation, caller(), *store());
+}
+
+// --- Accounts ---
+
+// A long-lived call counts only while it waits for the store. False: the call is over.
+bool Handler::count_request(bool is_waiting) {
+  if (!ticket_.requests.resize(is_waiting || !is_long_lived_ ? 1 : 0)) finish(too_many_requests());
+  return !is_over_;
+}
+
+void Handler::set_effect(Effect effect) {
+  effect_ = effect;
+  if (!is_over_) responder_->on_effect(effect);
+}
+
+void Handler::set_long_lived() {
+  if (std::exchange(is_long_lived_, true) || !count_request(false)) return;
+  responder_->on_long_lived();
+  if (context_.phase == Phase::kDraining) on_drain();
+}
+
+// --- Steps ---
+
+void Handler::tell(const node::Request& request) {
+  if (!is_over_) context_.node.ask(request);
+}
+
+void Handler::execute(const Execute& operation, Then then, Then if_over) {
+  if (!count_request(true)) return;
+  const bool is_cancellable = !if_over;
+  auto go_on = [this, self = shared_from_this(), before = effect_, then = std::move(then),
+                if_over = std::move(if_over)](const node::Answer& answer) {
+    operation_.reset();
+    if (effect_of(answer) == Effect::kNone) set_effect(before);
+    const auto* done = std::get_if<node::Called>(&answer);
+    if (done == nullptr) return fail(answer);
+    if (count_request(false)) return then(done->outcome);
+    if (if_over) if_over(done->outcome);
+  };
+  if (operation.access == kv::Access::kWrite) set_effect(Effect::kPossible);
+  const RequestId id =
+      context_.node.ask(node::Call{as_text(operation.operation), caller()}, std::move(go_on));
+  if (is_cancellable) operation_ = id;
+}
+
+void Handler::cancel_operation() {
+  if (operation_) context_.node.ask(node::Cancel{*std::exchange(operation_, std::nullopt)});
+}
+
+void Handler::after_read_index(Step then) {
+  if (!count_request(true)) return;
+  ask_any(read_barrier(wait_), [this, then = std::move(then)](const node::Answer& answer) {
+    count_request(false);
+    is_read(answer) ? then() : fail(answer);
+  });
+}
+
+void Handler::after_rights_check(Step then) {
+  after_read_index([this, then = std::move(then)] {
+    const auto refusal = authenticator().refusal(caller(), need_);
+    refusal ? finish(error_of(*refusal)) : then();
+  });
+}
+
+void Handler::set_timer(Timers::Timer& timer, Duration pause, Step then) {
+  if (is_over_) return;
+  timer.set(pause, [this, then = std::move(then)] {
+    const auto self = shared_from_this();
+    then();
+  });
+}
+
+void Handler::after(Duration pause, Step then) {
+  set_timer(next_step_, pause, std::move(then));
+}
+
+void Handler::when_written(Step then) {
+  if (unsent() == 0) return then();
+  on_written_ = std::move(then);
+}
+
+void Handler::on_written() {
+  if (on_written_) std::exchange(on_written_, {})();
+}
+
+RequestId Handler::stream() {
+  if (!stream_) stream_ = ask<node::Watching>(node::OpenStream{options_.needs_leader}, [](auto) {});
+  return *stream_;
+}
+
+// --- Replies, and the end ---
+
+void Handler::send(kv::Revision at, ReplyBody body) {
+  if (!is_over_) responder_->send({at, std::move(body)});
+}
+
+void Handler::reply(kv::Revision at, ReplyBody body) {
+  send(at, std::move(body));
+  finish();
+}
+
+void Handler::fail(const node::Answer& answer) {
+  if (is_overdue_ && !is_read(answer)) return finish(deadline_exceeded());
+  finish(why_not(answer, view().leader.has_value()));
+}
+
+void Handler::on_deadline() {
+  const auto self = shared_from_this();
+  if (effect_ == Effect::kNone) return finish(deadline_exceeded());
+  is_overdue_ = true;
+  cancel_operation();
+  set_timer(deadline_, kWriteDeadlineGrace, [this] { finish(deadline_exceeded()); });
+}
+
+void Handler::on_drain() {
+  if (is_long_lived_) finish(server_stopped());
+}
+
+// Other nodes may still commit a write.
+void Handler::on_stop() {
+  finish(effect_ == Effect::kPossible ? timed_out() : server_stopped());
+}
+
+void Handler::finish(std::optional<RpcError> error) {
+  if (is_over_) return;
+  release(error.has_value());
+  responder_->end({std::move(error), effect_});
+}
+
+void Handler::cancel() {
+  if (!is_over_) release(true);
+}
+
+void Handler::release(bool is_abandoned) {
+  is_over_ = true;
+  deadline_.cancel();
+  next_step_.cancel();
+  cancel_operation();
+  if (stream_) context_.node.ask(node::CloseStream{*stream_});
+  if (is_abandoned) on_abandoned();
+  on_over_();
+}
+
+}  // namespace vesper::service

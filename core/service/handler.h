@@ -1,0 +1,181 @@
+// One call, from its request to its end. This class does what all calls share: admission, the
+// deadline, the login, and the account of whether the call may have taken effect. Each kind of
+// request has a subclass, which asks the node and goes on when the answer comes.
+#pragma once
+
+#include <memory>
+
+#include "core/node/store_options.h"
+#include "core/service/admission.h"
+#include "core/service/authenticator.h"
+#include "core/service/node_client.h"
+#include "core/service/replies.h"
+#include "core/service/timers.h"
+
+namespace vesper::service {
+
+enum class Phase : std::uint8_t {
+  kStarting,  // the node has not yet found a leader and applied its log
+  kServing,
+  kDraining,
+};
+
+// What handlers use. All of it outlives them.
+struct Context {
+  const Config config;
+  const node::StoreOptions store_options;
+  const Phase& phase;
+  const Replica& replica;
+  NodeClient& node;
+  Peers& peers;
+  Cryptography& crypto;
+  Timers& timers;
+  Admission& admission;
+  Authenticator& authenticator;
+};
+
+struct Opening {
+  const Context& context;
+  CallOptions options;
+  std::unique_ptr<Responder> responder;
+  std::function<void()> on_over;  // it has ended, or was cancelled
+};
+
+// Whoever calls a handler holds a shared pointer to it.
+class Handler : public std::enable_shared_from_this<Handler> {
+ public:
+  explicit Handler(Opening&& opening, Need need = Need::kUser, Wait wait = Wait::kThroughElection);
+  virtual ~Handler() = default;
+
+  // As in Service.
+  virtual void start();
+  virtual void on_message(const Message& /*message*/) {}
+  virtual void on_half_close() {}
+  void on_written();
+  void cancel();
+  void on_drain();
+  void on_stop();
+
+ protected:
+  using Step = std::function<void()>;
+  using Outcome = std::shared_ptr<kv::Outcome>;
+
+  // The work of the call. Its caller is known by then.
+  virtual void run() = 0;
+  // The node has started, and has a leader if the call needs one.
+  virtual void on_node_ready() { authenticate(); }
+  virtual void on_refused(const RpcError& error) { finish(error); }
+  // The call has failed or was cancelled.
+  virtual void on_abandoned() {}
+
+  void await_node(bool waits_for_start);
+  // Goes on with run or on_refused.
+  void authenticate();
+
+  const node::NodeView& view() const { return context_.replica.view(); }
+  const kv::Store* store() const { return context_.replica.store(); }
+  // The node's own; it may be old.
+  kv::Revision revision() const { return store() == nullptr ? 0 : store()->keys().revision(); }
+
+  // --- The caller ---
+  Authenticator& authenticator() const { return context_.authenticator; }
+  kv::Caller caller() const { return caller_.view(); }
+  // False: its token has expired.
+  bool use_token() { return authenticator().keep_alive(options_.credentials.authorization); }
+  // Why this node's rules refuse a further step, or the token has expired.
+  std::optional<kv::Failure> refusal_of(const kv::Operation& operation);
+  // From now on only the user's rights count, and a new password does not end the call.
+  void outlive_password() { caller_.password = 0; }
+
+  // --- Steps. None begins or goes on after the call is over ---
+  // For callbacks: the result keeps the handler alive.
+  auto while_open(auto then) {
+    return [self = shared_from_this(), then = std::move(then)](const auto& result) {
+      if (!self->is_over_) then(result);
+    };
+  }
+  RequestId ask_any(const node::Request& request, auto then) {
+    return is_over_ ? RequestId() : context_.node.ask(request, while_open(std::move(then)));
+  }
+  // Any answer except a Wanted ends the call with an error.
+  template <class Wanted>
+  RequestId ask(const node::Request& request, auto then) {
+    return ask_any(request, [this, then = std::move(then)](const node::Answer& answer) {
+      const auto* wanted = std::get_if<Wanted>(&answer);
+      wanted != nullptr ? then(*wanted) : fail(answer);
+    });
+  }
+  // Ignores the answer.
+  void tell(const node::Request& request);
+  // One at a time. A failure ends the call. If the call ends first, the operation is cancelled;
+  // unless there is `if_over`, which then gets its outcome.
+  using Then = std::function<void(const Outcome&)>;
+  void execute(const Execute& operation, Then then, Then if_over = {});
+  // Goes on when the node has all that was committed before.
+  void after_read_index(Step then);
+  // The same, if the caller still has what the call needs.
+  void after_rights_check(Step then);
+  // One at a time.
+  void after(Duration pause, Step then);
+  // Goes on when the client has taken all replies.
+  void when_written(Step then);
+  // The call's stream of watchers in the node; the first use opens it.
+  RequestId stream();
+
+  // --- Accounts ---
+  // Counts the memory that the call holds. False: there is no room for so much.
+  bool hold(std::size_t bytes) { return ticket_.bytes.resize(kOwnBytes + bytes); }
+  void set_effect(Effect effect);
+  void set_long_lived();
+
+  // --- Replies ---
+  std::size_t unsent() const { return is_over_ ? 0 : responder_->unsent(); }
+  void send(kv::Revision at, ReplyBody body);
+  // Sends the last reply.
+  void reply(kv::Revision at, ReplyBody body = Done());
+  void finish(std::optional<RpcError> error = {});
+  void fail(const node::Answer& answer);
+  bool is_over() const { return is_over_; }
+
+  const Context& context_;
+  const CallOptions options_;
+
+ private:
+  static constexpr std::size_t kOwnBytes = 4096;
+
+  bool count_request(bool is_waiting);
+  void set_timer(Timers::Timer& timer, Duration pause, Step then);
+  void on_deadline();
+  void cancel_operation();
+  void release(bool is_abandoned);
+
+  const Need need_;
+  const Wait wait_;
+  const std::unique_ptr<Responder> responder_;
+  const Step on_over_;
+  Admission::Ticket ticket_{context_.admission, options_.credentials.client};
+  Timers::Timer deadline_{context_.timers};
+  Timers::Timer next_step_{context_.timers};
+  Step on_written_;
+  kv::KeptCaller caller_;
+  std::optional<RequestId> operation_;  // that may be cancelled
+  std::optional<RequestId> stream_;
+  Effect effect_ = Effect::kNone;
+  bool is_long_lived_ = false;
+  bool is_overdue_ = false;
+  bool is_over_ = false;
+};
+
+// A handler that keeps its request.
+template <class Asked>
+class HandlerOf : public Handler {
+ public:
+  HandlerOf(Opening&& opening, Asked request, Need need = Need::kUser,
+            Wait wait = Wait::kThroughElection)
+      : Handler(std::move(opening), need, wait), request_(std::move(request)) {}
+
+ protected:
+  Asked request_;
+};
+
+}  // namespace vesper::service

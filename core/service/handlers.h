@@ -1,0 +1,46 @@
+// The handler for each kind of request.
+#pragma once
+
+#include "core/service/handler.h"
+
+namespace vesper::service {
+
+using SharedHandler = std::shared_ptr<Handler>;
+
+// kv.cc
+SharedHandler handler_for(Opening&& opening, Execute request);
+SharedHandler handler_for(Opening&& opening, AskNode request);
+// watch.cc
+SharedHandler handler_for(Opening&& opening, OpenWatchStream request);
+// lease.cc
+SharedHandler handler_for(Opening&& opening, OpenKeepAliveStream request);
+SharedHandler handler_for(Opening&& opening, GrantLease request);
+SharedHandler handler_for(Opening&& opening, GetLease request);
+SharedHandler handler_for(Opening&& opening, ListLeases request);
+kv::LeaseId new_lease_id(Cryptography& crypto);
+// election.cc
+SharedHandler handler_for(Opening&& opening, Campaign request);
+SharedHandler handler_for(Opening&& opening, const Unlock& request);
+SharedHandler handler_for(Opening&& opening, const Proclaim& request);
+SharedHandler handler_for(Opening&& opening, const Resign& request);
+SharedHandler handler_for(Opening&& opening, GetLeader request);
+// auth.cc
+SharedHandler handler_for(Opening&& opening, Authenticate request);
+SharedHandler handler_for(Opening&& opening, SetPassword request);
+SharedHandler handler_for(Opening&& opening, GetRules request);
+// members.cc
+SharedHandler handler_for(Opening&& opening, ListMembers request);
+SharedHandler handler_for(Opening&& opening, AddMember request);
+SharedHandler handler_for(Opening&& opening, UpdateMember request);
+SharedHandler handler_for(Opening&& opening, PromoteMember request);
+SharedHandler handler_for(Opening&& opening, RemoveMember request);
+// maintenance.cc
+SharedHandler handler_for(Opening&& opening, CheckHealth request);
+SharedHandler handler_for(Opening&& opening, GetStatus request);
+SharedHandler handler_for(Opening&& opening, ManageAlarms request);
+SharedHandler handler_for(Opening&& opening, HashKeys request);
+SharedHandler handler_for(Opening&& opening, Defragment request);
+SharedHandler handler_for(Opening&& opening, MoveLeader request);
+SharedHandler handler_for(Opening&& opening, SaveSnapshot request);
+
+}  // namespace vesper::service

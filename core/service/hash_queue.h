@@ -1,0 +1,64 @@
+// Decides which password is hashed next. Clients take turns, and all who wait for the same password
+// share the work. Authenticator owns it.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+
+#include "core/service/environment.h"
+
+namespace vesper::service {
+
+class HashQueue {
+ public:
+  // Nullopt: too many wait, or the system has no memory.
+  using Then = std::function<void(const std::optional<Key>&)>;
+
+  explicit HashQueue(PasswordHasher& hasher) : hasher_(hasher) {}
+
+  void add(const std::string& password, const std::string& salt, const Key& fingerprint,
+           std::uint64_t client, Then then) {
+    if (jobs_.size() >= (queues_.contains(client) ? kJobs : kJobsMax)) return then(std::nullopt);
+    const auto [job, is_new] = jobs_.try_emplace(fingerprint, Job{password, salt});
+    job->second.waiting.push_back(std::move(then));
+    if (!is_new) return;
+    queues_[client].push_back(fingerprint);
+    if (queues_[client].size() == 1) turns_.push_back(client);
+    if (jobs_.size() == 1) begin_next();
+  }
+
+  void on_hashed(const std::optional<Key>& key) {
+    const std::uint64_t client = turns_.front();
+    turns_.pop_front();
+    std::deque<Key>& queue = queues_.at(client);
+    const auto job = jobs_.extract(queue.front());
+    queue.pop_front();
+    queue.empty() ? void(queues_.erase(client)) : turns_.push_back(client);
+    if (!jobs_.empty()) begin_next();
+    for (const Then& then : job.mapped().waiting) then(key);
+  }
+
+ private:
+  // A few seconds of work. Beyond it, only a client with none waiting may add one.
+  static constexpr std::size_t kJobs = 64;
+  static constexpr std::size_t kJobsMax = 1024;
+
+  struct Job {
+    std::string password;
+    std::string salt;
+    std::vector<Then> waiting;
+  };
+
+  void begin_next() {
+    const Job& next = jobs_.at(queues_.at(turns_.front()).front());
+    hasher_.begin(next.password, next.salt);
+  }
+
+  PasswordHasher& hasher_;
+  std::map<Key, Job> jobs_;                          // by fingerprint
+  std::map<std::uint64_t, std::deque<Key>> queues_;  // by client
+  std::deque<std::uint64_t> turns_;  // the first job of the first client is in progress
+};
+
+}  // namespace vesper::service

@@ -1,0 +1,54 @@
+// Calls that are one request to the node.
+#include "core/service/handlers.h"
+
+namespace vesper::service {
+
+namespace {
+
+class ExecuteHandler final : public HandlerOf<Execute> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    const Execute operation = std::move(request_);  // the node keeps a copy
+    execute(operation, [this](const Outcome& done) { reply(done->revision, Executed{done}); });
+  }
+};
+
+class AskNodeHandler final : public HandlerOf<node::Request> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    if (auto* get = std::get_if<node::Get>(&request_)) get->caller = caller();
+    auto* const put = std::get_if<node::Put>(&request_);
+    if (put != nullptr) put->caller = caller();
+    auto* const session = std::get_if<node::Register>(&request_);
+    if (session != nullptr && !caller().user.empty()) session->owner = kv::owner_of(caller().user);
+    if (!is_any_of<node::Get, node::ListMembers, node::ReadSnapshot>(request_))
+      set_effect(Effect::kPossible);
+    // The node knows no rule yet, so the put goes into the log without its user.
+    const bool lacks_user = put && authenticator().users().for_log(caller()).user != caller().user;
+    ask_any(request_, [this, lacks_user](const node::Answer& answer) {
+      if (effect_of(answer) == Effect::kNone) set_effect(Effect::kNone);
+      const auto* failed = std::get_if<node::Failed>(&answer);
+      const bool is_misjudged = lacks_user && failed && failed->why == kv::Failure::kDenied;
+      reply(0, is_misjudged ? node::Rejected() : answer);
+    });
+  }
+};
+
+}  // namespace
+
+SharedHandler handler_for(Opening&& opening, Execute request) {
+  const Need need = kv::changes_rules(request.operation) ? Need::kRoot : Need::kUser;
+  return std::make_shared<ExecuteHandler>(std::move(opening), std::move(request), need);
+}
+
+SharedHandler handler_for(Opening&& opening, AskNode request) {
+  Need need = Need::kRoot;
+  if (is_any_of<node::Get, node::Put, node::Register>(request.request)) need = Need::kUser;
+  if (is_any_of<node::ListMembers>(request.request)) need = Need::kNothing;
+  return std::make_shared<AskNodeHandler>(std::move(opening), std::move(request.request), need,
+                                          Wait::kBriefly);
+}
+
+}  // namespace vesper::service

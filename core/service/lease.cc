@@ -1,0 +1,148 @@
+// Calls about leases. To revoke one is a plain operation.
+#include <deque>
+
+#include "core/service/handlers.h"
+#include "core/service/stream_handler.h"
+
+namespace vesper::service {
+
+namespace {
+
+constexpr std::int64_t kLeastLeaseSeconds = 2;  // as in etcd
+// A question about a lease counts so much that the clients' budget is used up before the node's
+// limit is reached: the budget is fair, and the limit is not.
+constexpr std::size_t kAskedBytes = Config().stream_bytes / limits::kWaitingKeepAlives;
+
+Records listed_in(const std::shared_ptr<kv::Outcome>& outcome) {
+  return {outcome, &std::get<kv::Ranged>(outcome->parts.front()).records};
+}
+
+class KeepAliveHandler final : public StreamHandler {
+  using StreamHandler::StreamHandler;
+
+  void take(const Message& message) override {
+    if (refusal_) return;
+    waiting_.push_back(std::get<RenewLease>(message).lease);
+    go_on();
+  }
+
+  void on_last_message() override {
+    has_all_ = true;
+    go_on();
+  }
+
+  // The node rejects the poll when it has lost its leader.
+  void follow_leader() override {
+    ask<node::Polled>(node::Poll{stream()}, [this](const auto&) { follow_leader(); });
+  }
+
+  bool has_room(std::size_t asked) {
+    return hold(asked * kAskedBytes + waiting_.size() * sizeof(kv::LeaseId));
+  }
+
+  void go_on() {
+    if (!authenticator().users().is_enabled() && !is_confirming_) confirmed_ = waiting_.size();
+    const std::size_t window = context_.config.keep_alive_window;
+    for (; confirmed_ > 0 && asked_ < window; waiting_.pop_front(), --confirmed_) {
+      const kv::LeaseId id = waiting_.front();
+      // To keep a lease alive needs the same rights as to end it.
+      if (const auto why = refusal_of({kv::Revoke{id}})) {
+        refusal_ = why;
+        has_all_ = true;
+        continue;
+      }
+      if (!has_room(asked_ + 1)) break;
+      ++asked_;
+      ask<node::LeaseTime>(node::KeepAlive{id}, [this, id](node::LeaseTime time) {
+        send(revision(), LeaseRenewed{id, time.granted});
+        --asked_;
+        go_on();
+      });
+    }
+    const bool is_stuck = asked_ == 0 && confirmed_ > 0;
+    if (is_stuck || !has_room(asked_)) return finish(too_many_requests());
+    if (confirmed_ < waiting_.size()) return confirm();
+    if (has_all_ && asked_ == 0) refusal_ ? finish(error_of(*refusal_)) : finish();
+  }
+
+  // This node may not know yet of a new key in the lease, or of a change of the rules.
+  void confirm() {
+    if (std::exchange(is_confirming_, true)) return;
+    after_rights_check([this, count = waiting_.size() - confirmed_] {
+      is_confirming_ = false;
+      confirmed_ += count;
+      go_on();
+    });
+  }
+
+  std::deque<kv::LeaseId> waiting_;
+  std::size_t confirmed_ = 0;  // so many of them can be judged by this node's state
+  bool is_confirming_ = false;
+  std::optional<kv::Failure> refusal_;  // ends the stream when its other leases are renewed
+  std::size_t asked_ = 0;
+  bool has_all_ = false;
+};
+
+class GetLeaseHandler final : public HandlerOf<GetLease> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    if (!hold(kAskedBytes)) return finish(too_many_requests());
+    const kv::LeaseId id = request_.lease;
+    ask<node::LeaseTime>(node::KeepAlive{id, false}, [this, id](node::LeaseTime time) {
+      if (!request_.wants_keys || time.granted == 0) return reply(revision(), LeaseInfo{id, time});
+      execute(Execute({kv::List{id}}), [this, id, time](const Outcome& found) {
+        reply(found->revision, LeaseInfo{id, time, listed_in(found)});
+      });
+    });
+  }
+};
+
+class ListLeasesHandler final : public Handler {
+  using Handler::Handler;
+
+  void run() override {
+    execute(Execute({kv::List()}), [this](const Outcome& found) { check_slice(found, 0); });
+  }
+
+  // The caller must be allowed to read the keys of every lease.
+  void check_slice(const Outcome& found, std::size_t first) {
+    const Records all = listed_in(found);
+    if (!authenticator().refusal(caller(), Need::kRoot) || first == all->size())
+      return reply(found->revision, LeaseList{all});
+    if (!hold(all->capacity() * sizeof(kv::Record))) return finish(too_many_requests());
+    kv::Work work(context_.store_options.slice_keys);
+    for (; first < all->size() && work.is_left(); ++first, work.spend()) {
+      if (const auto why = refusal_of({kv::List{kv::lease_in((*all)[first]).id}}))
+        return finish(error_of(*why));
+    }
+    after({}, [this, found, first] { check_slice(found, first); });
+  }
+};
+
+}  // namespace
+
+kv::LeaseId new_lease_id(Cryptography& crypto) {
+  const std::string bytes = crypto.random_bytes(sizeof(kv::LeaseId));
+  return static_cast<kv::LeaseId>(ByteReader(as_bytes(bytes)).u64() % INT64_MAX + 1);
+}
+
+SharedHandler handler_for(Opening&& opening, OpenKeepAliveStream /*request*/) {
+  return std::make_shared<KeepAliveHandler>(std::move(opening));
+}
+
+SharedHandler handler_for(Opening&& opening, GrantLease request) {
+  const kv::Grant grant{request.lease != 0 ? request.lease : new_lease_id(opening.context.crypto),
+                        std::max(request.seconds, kLeastLeaseSeconds)};
+  return handler_for(std::move(opening), Execute({grant}));
+}
+
+SharedHandler handler_for(Opening&& opening, GetLease request) {
+  return std::make_shared<GetLeaseHandler>(std::move(opening), request);
+}
+
+SharedHandler handler_for(Opening&& opening, ListLeases /*request*/) {
+  return std::make_shared<ListLeasesHandler>(std::move(opening));
+}
+
+}  // namespace vesper::service

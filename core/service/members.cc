@@ -1,0 +1,179 @@
+// Lists and changes the members, at any of them. The node checks each change itself; the checks
+// here only choose the errors that clients know.
+#include "core/service/handlers.h"
+
+namespace vesper::service {
+
+namespace {
+
+class MembersHandler : public Handler {
+ protected:
+  using Handler::Handler;
+
+  // Sets members_ to what this node knows.
+  void list(const Step& then) {
+    ask<node::MembersListed>(node::ListMembers(), [this, then](const node::MembersListed& seen) {
+      members_ = seen->configuration.members();
+      for (raft::Member& each : members_) each.address = context_.peers.address_of(each);
+      then();
+    });
+  }
+
+  std::vector<raft::Member> members_;
+};
+
+class ListMembersHandler final : public MembersHandler {
+ public:
+  ListMembersHandler(Opening&& opening, ListMembers request)
+      : MembersHandler(std::move(opening), Need::kNothing), request_(request) {}
+
+ private:
+  void run() override {
+    const auto answer = [this] { list([this] { reply(0, MemberList{members_}); }); };
+    request_.is_linearizable ? after_read_index(answer) : answer();
+  }
+
+  const ListMembers request_;
+};
+
+using MemberChange = std::variant<AddMember, UpdateMember, PromoteMember, RemoveMember>;
+
+class ChangeMembersHandler final : public MembersHandler {
+ public:
+  ChangeMembersHandler(Opening&& opening, MemberChange request)
+      : MembersHandler(std::move(opening), Need::kRoot), request_(std::move(request)) {}
+
+ private:
+  // Together, long enough for another change or an election to end.
+  static constexpr int kAttempts = 10;
+  static constexpr Duration kRetryPause = Duration::milliseconds(100);
+
+  void run() override {
+    after_rights_check([this] {
+      list([this] { std::visit([this](auto& each) { this->begin(each); }, request_); });
+    });
+  }
+
+  // Each makes its change in members_ too, for the reply: a node that is removed never sees it.
+  void begin(AddMember& add) {
+    if (!take_address(add.address, std::nullopt)) return;
+    members_.push_back({{}, raft::Standing::kLearner, {}, add.address});
+    change(node::AddMember{add.address, !add.is_learner});
+  }
+
+  void begin(UpdateMember& update) {
+    raft::Member* const member = find(update.id);
+    if (member == nullptr || !take_address(update.address, update.id)) return;
+    if (std::exchange(member->address, update.address) == update.address)
+      return reply(0, MemberList{members_});
+    change(node::MoveMember{update.id, update.address});
+  }
+
+  void begin(PromoteMember promote) {
+    raft::Member* const member = find(promote.id);
+    if (member == nullptr) return;
+    if (std::exchange(member->standing, raft::Standing::kVoter) != raft::Standing::kLearner)
+      return refuse("can only promote a learner member");
+    if (member->incarnation == Incarnation()) return refuse_for_now({});
+    change(node::ChangeMembers{{.promote = {promote.id}}});
+  }
+
+  void begin(RemoveMember remove) {
+    if (find(remove.id) == nullptr) return;
+    std::erase_if(members_, [&](const raft::Member& each) { return each.id == remove.id; });
+    change(node::ChangeMembers{{.remove = {remove.id}}});
+  }
+
+  // Nullptr: the call has failed.
+  raft::Member* find(NodeId id) {
+    is_about_self_ = id == view().id;
+    for (raft::Member& each : members_) {
+      if (each.id == id) return &each;
+    }
+    refuse("member not found", Code::kNotFound);
+    return nullptr;
+  }
+
+  // False: the call has failed.
+  bool take_address(std::string& address, std::optional<NodeId> owner) {
+    const auto valid = context_.peers.normalize(address);
+    valid ? void(address = *valid)
+          : refuse("given member URLs are invalid", Code::kInvalidArgument);
+    for (const raft::Member& each : members_) {
+      if (each.address == address && each.id != owner) refuse("Peer URLs already exists");
+    }
+    return !is_over();
+  }
+
+  // etcd's clients follow no redirect.
+  void change(const node::Request& wanted) {
+    set_effect(Effect::kPossible);
+    ask_any(wanted, [this, wanted](const node::Answer& answer) {
+      const auto* elsewhere = std::get_if<node::Elsewhere>(&answer);
+      if (elsewhere == nullptr) return on_answer(answer);
+      const Authorization proof =
+          authenticator().for_other_member(options_.credentials.authorization);
+      context_.node.expect(context_.peers.relay(elsewhere->leader, wanted, proof),
+                           while_open([this](const node::Answer& said) { on_relayed(said); }));
+    });
+  }
+
+  void on_relayed(const node::Answer& answer) {
+    if (!is_any_of<node::MembersChanged>(answer) || is_about_self_) return on_answer(answer);
+    // After a read, the client finds its change in this node's list too.
+    ask_any(read_barrier(Wait::kBriefly), [this, answer](const auto&) { on_answer(answer); });
+  }
+
+  void on_answer(const node::Answer& answer) {
+    set_effect(effect_of(answer));
+    if (const auto* done = std::get_if<node::MembersChanged>(&answer)) {
+      const bool adds = is_any_of<AddMember>(request_);
+      if (adds && !done->added) return fail(node::Unknown());
+      if (adds) members_.back().id = *done->added;
+      return reply(0, MemberList{members_, adds});
+    }
+    const auto* refusal = std::get_if<node::Impossible>(&answer);
+    if (refusal && !refusal->is_for_now) return refuse(refusal->why);
+    if (!is_any_of<node::Unknown>(answer) && ++attempts_ < kAttempts)
+      return after(kRetryPause, [this] { run(); });
+    refusal ? refuse_for_now(refusal->why) : fail(answer);
+  }
+
+  void refuse_for_now(const std::string& why) {
+    if (is_any_of<RemoveMember>(request_)) return refuse("unhealthy cluster", Code::kUnavailable);
+    if (!is_any_of<PromoteMember>(request_)) return refuse(why);
+    refuse("can only promote a learner member which is in sync with leader");
+  }
+
+  void refuse(const std::string& why, Code code = Code::kFailedPrecondition) {
+    finish(RpcError{code, "etcdserver: " + why});
+  }
+
+  MemberChange request_;
+  bool is_about_self_ = false;
+  int attempts_ = 0;
+};
+
+}  // namespace
+
+SharedHandler handler_for(Opening&& opening, ListMembers request) {
+  return std::make_shared<ListMembersHandler>(std::move(opening), request);
+}
+
+SharedHandler handler_for(Opening&& opening, AddMember request) {
+  return std::make_shared<ChangeMembersHandler>(std::move(opening), std::move(request));
+}
+
+SharedHandler handler_for(Opening&& opening, UpdateMember request) {
+  return std::make_shared<ChangeMembersHandler>(std::move(opening), std::move(request));
+}
+
+SharedHandler handler_for(Opening&& opening, PromoteMember request) {
+  return std::make_shared<ChangeMembersHandler>(std::move(opening), request);
+}
+
+SharedHandler handler_for(Opening&& opening, RemoveMember request) {
+  return std::make_shared<ChangeMembersHandler>(std::move(opening), request);
+}
+
+}  // namespace vesper::service

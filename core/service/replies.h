@@ -1,0 +1,134 @@
+// The messages from the service to a client. requests.h says which request gets which.
+#pragma once
+
+#include <span>
+
+#include "core/service/requests.h"
+#include "core/service/status.h"
+#include "core/store/users.h"
+
+namespace vesper::service {
+
+struct Done {};
+struct Executed {
+  std::shared_ptr<kv::Outcome> outcome;  // the receiver may take it apart
+};
+
+inline constexpr node::WatchId kAllWatchers = -1;
+struct WatchCreated {
+  node::WatchId id = 0;
+};
+struct WatchRefused {
+  std::string reason;
+};
+struct WatchEnded {
+  node::WatchId id = 0;
+  kv::Revision compacted = 0;  // not 0: because its next events may be gone
+  std::string reason;          // not empty: because of its user's rights
+};
+// With these two, a watcher has its events up to the reply's revision.
+struct WatchEvents {
+  node::WatchId id = 0;
+  node::Polled owner;  // of the events
+  std::span<const kv::Event> events;
+  std::uint64_t memory = 0;
+  bool is_fragment = false;  // the next message continues this one
+};
+struct WatchProgress {
+  node::WatchId id = kAllWatchers;
+};
+
+struct LeaseRenewed {
+  kv::LeaseId lease = 0;
+  std::int64_t seconds = 0;  // 0: there is no such lease
+};
+using Records = std::shared_ptr<const std::vector<kv::Record>>;
+struct LeaseInfo {
+  kv::LeaseId lease = 0;
+  node::LeaseTime time;
+  Records keys;  // may be null
+};
+struct LeaseList {
+  Records leases;  // for kv::lease_in
+};
+
+struct Locked {
+  std::string key;
+};
+struct Elected {
+  std::string name;
+  std::string key;
+  kv::Revision created = 0;
+  kv::LeaseId lease = 0;
+};
+struct CurrentLeader {
+  kv::Record record;
+};
+
+struct AuthStatus {
+  bool is_enabled = false;
+  std::uint64_t revision = 0;
+};
+struct UserNames {
+  std::vector<std::string> names;
+};
+struct RoleNames {
+  std::vector<std::string> names;
+};
+struct Permissions {
+  kv::Users::Role role;
+};
+
+struct MemberList {
+  std::vector<raft::Member> members;
+  bool is_last_new = false;
+};
+struct MemberStatus {
+  std::uint64_t store_bytes = 0;
+  std::optional<NodeId> leader;
+  Term term;
+  Index commit;
+  Index applied;
+  bool is_learner = false;
+};
+struct AlarmList {
+  std::vector<Alarm> alarms;
+};
+struct KeysHash {
+  std::uint32_t hash = 0;
+  kv::Revision compacted = 0;  // -1: nothing is
+  kv::Revision revision = 0;
+};
+struct SnapshotPart {
+  SharedBytes bytes;
+  std::uint64_t total = 0;
+  std::uint64_t left = 0;  // after this part
+};
+
+using ReplyBody =
+    std::variant<Done, Executed, node::Answer, WatchCreated, WatchRefused, WatchEnded, WatchEvents,
+                 WatchProgress, LeaseRenewed, LeaseInfo, LeaseList, Locked, Elected, CurrentLeader,
+                 Token, AuthStatus, UserNames, RoleNames, Permissions, MemberList, MemberStatus,
+                 AlarmList, KeysHash, SnapshotPart>;
+
+struct Reply {
+  kv::Revision revision = 0;
+  ReplyBody body;
+};
+
+// A transport's side of one call. It may cancel the call from within these functions. None of them
+// is called after the end or a cancel, but the service keeps the object while it works on the call.
+class Responder {
+ public:
+  virtual ~Responder() = default;
+  virtual void send(const Reply& reply) = 0;
+  virtual void end(const Ending& ending) = 0;
+  // Comes before a write begins, and again if the write is refused.
+  virtual void on_effect(Effect /*effect*/) {}
+  // From now on the call waits for its client or for other clients, and not only for the node.
+  virtual void on_long_lived() {}
+  // The memory of the replies that wait for the client's window.
+  virtual std::size_t unsent() const { return 0; }
+};
+
+}  // namespace vesper::service

@@ -1,0 +1,116 @@
+#include "core/service/service.h"
+
+#include "core/service/handlers.h"
+
+namespace vesper::service {
+
+// A node counts as starting for at most the time to form a cluster, and so many election timeouts.
+constexpr int kStartElections = 3;
+
+Service::Service(const Config& config, const node::NodeConfig& node_config,
+                 const Environment& environment)
+    : start_time_(node_config.hello_interval * (node_config.listen_intervals + 1) +
+                  node_config.raft.election_timeout_max * kStartElections),
+      timers_(environment.clock),
+      admission_(node_config.waiting_requests_max, config.stream_bytes),
+      node_(environment.replica),
+      authenticator_(environment, config.token_seconds),
+      context_{config,
+               node_config.store,
+               phase_,
+               environment.replica,
+               node_,
+               environment.peers,
+               environment.crypto,
+               timers_,
+               admission_,
+               authenticator_} {}
+
+// --- Calls ---
+
+CallId Service::open(Request request, CallOptions options, std::unique_ptr<Responder> responder) {
+  const CallId id = last_call_ = last_call_.next();
+  Opening opening{context_, std::move(options), std::move(responder),
+                  [this, id] { calls_.erase(id); }};
+  const SharedHandler handler = std::visit(
+      [&](auto&& each) {
+        return handler_for(std::move(opening), std::forward<decltype(each)>(each));
+      },
+      std::move(request));
+  calls_.emplace_hint(calls_.end(), id, handler);
+  node_.has_stopped() ? handler->on_stop() : handler->start();
+  return id;
+}
+
+SharedHandler Service::find(CallId id) const {
+  const auto found = calls_.find(id);
+  return found == calls_.end() ? nullptr : found->second;
+}
+
+void Service::on_message(CallId id, const Message& message) {
+  if (const auto handler = find(id)) handler->on_message(message);
+}
+
+void Service::on_half_close(CallId id) {
+  if (const auto handler = find(id)) handler->on_half_close();
+}
+
+void Service::on_written(CallId id) {
+  if (const auto handler = find(id)) handler->on_written();
+}
+
+void Service::cancel(CallId id) {
+  if (const auto handler = find(id)) handler->cancel();
+}
+
+std::optional<std::string> Service::user_of(const Credentials& credentials) {
+  const auto caller = authenticator_.admit_now(credentials, Need::kUser);
+  if (!caller) return std::nullopt;
+  return authenticator_.users().is_enabled() ? caller->user : std::string();
+}
+
+// --- The life of the node ---
+
+void Service::start() {
+  phase_ends_ = timers_.now() + start_time_;
+  authenticator_.start();
+}
+
+bool Service::has_caught_up() const {
+  const node::NodeView& view = context_.replica.view();
+  if (!view.leader || view.applied < view.commit) return false;
+  return context_.replica.raft()->log().term_at(view.commit) == view.term;
+}
+
+void Service::run() {
+  if (phase_ == Phase::kStarting && (timers_.now() >= phase_ends_ || has_caught_up()))
+    phase_ = Phase::kServing;
+  node_.run();
+  timers_.run();
+}
+
+Instant Service::next_deadline() const {
+  if (node_.has_due()) return timers_.now();
+  return std::min(timers_.next_deadline(), is_draining() ? phase_ends_ : Instant::never());
+}
+
+void Service::drain() {
+  if (std::exchange(phase_, Phase::kDraining) == Phase::kDraining) return;
+  phase_ends_ = timers_.now() + context_.config.drain_time;
+  for (const auto& [id, handler] : std::map(calls_)) handler->on_drain();
+  // Or the others would wait for an election timeout. The request counts until it is answered.
+  if (context_.replica.view().role == node::Role::kLeader)
+    node_.ask(node::MoveLeader(), [](const node::Answer&) {});
+}
+
+bool Service::may_exit(bool is_sending) const {
+  const bool is_idle = calls_.empty() && node_.size() == 0 && !is_sending;
+  return is_draining() && (is_idle || timers_.now() >= phase_ends_);
+}
+
+void Service::stop() {
+  node_.stop();
+  for (const auto& [id, handler] : std::map(calls_)) handler->on_stop();
+}
+
+}  // namespace vesper::service

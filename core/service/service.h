@@ -1,0 +1,78 @@
+// Everything that a member decides between a decoded request and its reply. A transport passes in
+// what its clients do, and gets replies through each call's Responder. The node's owner passes in
+// the node's answers, and calls run() after each turn and at next_deadline().
+#pragma once
+
+#include "core/node/node.h"
+#include "core/service/handler.h"
+
+namespace vesper::service {
+
+using CallId = StrongId<struct CallIdTag>;
+
+class Service {
+ public:
+  Service(const Config& config, const node::NodeConfig& node_config,
+          const Environment& environment);
+  Service(const Service&) = delete;
+  Service& operator=(const Service&) = delete;
+
+  // --- From a transport. Inputs for a call that is over are ignored ---
+  // The call may end before this returns.
+  CallId open(Request request, CallOptions options, std::unique_ptr<Responder> responder);
+  // Requires: it is a message for this kind of stream.
+  void on_message(CallId id, const Message& message);
+  void on_half_close(CallId id);
+  // Responder::unsent has fallen to 0.
+  void on_written(CallId id);
+  // The client has cancelled the call, or is gone.
+  void cancel(CallId id);
+  // Who is admitted without waiting; the name is empty while the rules are not enabled.
+  std::optional<std::string> user_of(const Credentials& credentials);
+
+  // --- From the node's owner ---
+  // Call it once, after Node::open and before all else.
+  void start();
+  void on_answer(RequestId id, const node::Answer& answer) { node_.on_answer(id, answer); }
+  void on_hashed(const std::optional<Key>& key) { authenticator_.on_hashed(key); }
+  void run();
+  Instant next_deadline() const;
+
+  // Begins a graceful stop: ends the long-lived calls, and transfers the leadership.
+  void drain();
+  bool is_draining() const { return phase_ == Phase::kDraining; }
+  // Whether that stop is complete. `is_sending`: a transport still has replies for its clients.
+  bool may_exit(bool is_sending) const;
+  // The node answers no more: ends all calls, and later ones at once.
+  void stop();
+
+  // What it holds for calls. All are 0 soon after the last call is over.
+  struct Usage {
+    std::size_t calls = 0;
+    std::size_t node_requests = 0;
+    std::size_t timers = 0;
+    std::size_t clients = 0;
+    bool operator==(const Usage&) const = default;
+  };
+  Usage usage() const {
+    return {calls_.size(), node_.size(), timers_.size(), admission_.clients()};
+  }
+
+ private:
+  std::shared_ptr<Handler> find(CallId id) const;
+  bool has_caught_up() const;
+
+  const Duration start_time_;
+  Phase phase_ = Phase::kStarting;
+  Instant phase_ends_ = Instant::never();  // at the latest
+  // Handlers use the first two until they are destroyed, and the next two hold handlers.
+  Timers timers_;
+  Admission admission_;
+  NodeClient node_;
+  Authenticator authenticator_;
+  const Context context_;
+  CallId last_call_;
+  std::map<CallId, std::shared_ptr<Handler>> calls_;
+};
+
+}  // namespace vesper::service

@@ -1,0 +1,28 @@
+#include "core/service/status.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+namespace vesper::service {
+
+// clientv3 repeats any call after these texts (retry_interceptor.go and retry.go).
+constexpr std::array<std::string_view, 6> kRetriedTexts{"etcdserver: invalid auth token",
+                                                        "etcdserver: user name is empty",
+                                                        "etcdserver: revision of auth store is old",
+                                                        "etcdserver: rpc not supported for learner",
+                                                        "there is no address available",
+                                                        "there is no connection available"};
+
+RpcError without_retry_signal(const RpcError& error, Effect effect, bool is_retried_like_read) {
+  if (effect == Effect::kNone) return error;
+  // Even after the deadline: the client's timer may be late, or the deadline may be a proxy's.
+  const bool is_retried = error.code == Code::kCancelled || error.code == Code::kDeadlineExceeded ||
+                          std::ranges::count(kRetriedTexts, error.message) > 0;
+  RpcError status = is_retried ? timed_out() : error;
+  // clientv3 still knows the error by its text.
+  if (status.code == Code::kUnavailable && is_retried_like_read) status.code = Code::kUnknown;
+  return status;
+}
+
+}  // namespace vesper::service

@@ -1,0 +1,91 @@
+// A call with any number of messages in both directions. It takes them in order, and queues those
+// that come while it waits. Its client logs in with the first one.
+#pragma once
+
+#include <list>
+
+#include "core/service/handler.h"
+
+namespace vesper::service {
+
+class StreamHandler : public Handler {
+ public:
+  using Handler::Handler;
+
+  // At a starting node, a watcher would take the replayed log as news.
+  void start() final {
+    set_long_lived();
+    hold(0) ? await_node(true) : finish(too_many_requests());
+  }
+  void on_message(const Message& message) final {
+    if (state_ == State::kTaking) return take(message);
+    if (enqueue(queue_.end(), message) && state_ == State::kUnused) log_in();
+  }
+  void on_half_close() final {
+    is_half_closed_ = true;
+    if (state_ == State::kTaking || state_ == State::kUnused) on_last_message();
+  }
+
+ protected:
+  // The client wants an error when the node loses its leader.
+  virtual void follow_leader() = 0;
+  virtual void take(const Message& message) = 0;
+  virtual void on_last_message() {}
+
+  void run() final {
+    for (state_ = State::kTaking; state_ == State::kTaking && !queue_.empty() && !is_over();) {
+      const Message next = std::move(queue_.front());
+      queue_.pop_front();
+      queued_.bytes.resize(queued_bytes_ -= memory_of(next));
+      take(next);
+      is_taken_again_ = false;
+    }
+    if (state_ == State::kTaking && is_half_closed_) on_last_message();
+  }
+
+  // From within take: takes the message again when the node has all that was committed before.
+  void take_again(const Message& message) {
+    enqueue(queue_.begin(), message);
+    state_ = State::kWaiting;
+    after_read_index([this] {
+      is_taken_again_ = true;
+      // Not now: other answers of this turn belong to the time before the queued messages.
+      after({}, [this] { run(); });
+    });
+  }
+  bool is_taken_again() const { return is_taken_again_; }
+
+ private:
+  enum class State : std::uint8_t { kWaiting, kUnused, kTaking };
+
+  static std::size_t memory_of(const Message& message) {
+    const auto* watch = std::get_if<CreateWatch>(&message);
+    return 256 + (watch == nullptr ? 0 : watch->key.size() + watch->end.size());
+  }
+
+  void on_node_ready() final {
+    if (options_.needs_leader) follow_leader();
+    if (!queue_.empty()) return log_in();
+    state_ = State::kUnused;
+    if (is_half_closed_) on_last_message();
+  }
+  void log_in() {
+    state_ = State::kWaiting;
+    authenticate();
+  }
+  // False: the call is over.
+  bool enqueue(std::list<Message>::iterator before, const Message& message) {
+    queue_.insert(before, message);
+    if (!queued_.bytes.resize(queued_bytes_ += memory_of(message))) finish(too_many_requests());
+    return !is_over();
+  }
+
+  State state_ = State::kWaiting;
+  std::list<Message> queue_;
+  std::size_t queued_bytes_ = 0;
+  Admission::Ticket queued_{context_.admission, options_.credentials.client};
+  bool is_taken_again_ = false;
+  bool is_half_closed_ = false;
+};
+
+}  // namespace vesper::service

@@ -1,0 +1,64 @@
+// Timers that can be cancelled. Service owns them, and runs those that are due.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "core/node/environment.h"
+
+namespace vesper::service {
+
+class Timers {
+  using Place = std::pair<Instant, std::uint64_t>;  // when, and a serial number
+
+ public:
+  explicit Timers(const node::Clock& clock) : clock_(clock) {}
+
+  // Its destructor cancels it. The Timers must outlive it.
+  class Timer {
+   public:
+    explicit Timer(Timers& all) : all_(all) {}
+    ~Timer() { cancel(); }
+    Timer(const Timer&) = delete;
+    Timer& operator=(const Timer&) = delete;
+
+    // Replaces what was set before. `then` may destroy the timer.
+    void set(Duration after, std::function<void()> then) {
+      cancel();
+      place_ = {all_.now() + after, ++all_.serials_};
+      all_.pending_.emplace(*place_, std::move(then));
+    }
+    void cancel() {
+      if (place_) all_.pending_.erase(*std::exchange(place_, std::nullopt));
+    }
+
+   private:
+    Timers& all_;
+    std::optional<Place> place_;
+  };
+
+  Instant now() const { return clock_.now(); }
+  std::size_t size() const { return pending_.size(); }
+  Instant next_deadline() const {
+    return pending_.empty() ? Instant::never() : pending_.begin()->first.first;
+  }
+
+  // Only a few, and none that is set meanwhile: each timer may do a slice of work.
+  void run() {
+    if (pending_.empty()) return;
+    const Place last(now(), serials_);
+    for (int i = 0; i < kTimersAtOnce && !pending_.empty() && pending_.begin()->first <= last;
+         ++i) {
+      pending_.extract(pending_.begin()).mapped()();
+    }
+  }
+
+ private:
+  static constexpr int kTimersAtOnce = 32;
+
+  const node::Clock& clock_;
+  std::map<Place, std::function<void()>> pending_;
+  std::uint64_t serials_ = 0;
+};
+
+}  // namespace vesper::service

@@ -1,0 +1,233 @@
+// A stream of watchers. The node decides what each watcher gets (core/node/watches.h). The handler
+// keeps the client's ids and options, and polls only as fast as the client reads.
+#include <fmt/format.h>
+#include <algorithm>
+
+#include "core/service/handlers.h"
+#include "core/service/stream_handler.h"
+
+namespace vesper::service {
+
+namespace {
+
+constexpr std::size_t kWatcherBytes = 512;  // here and in the node, without its keys
+// A quiet watcher that wants notices gets one with the first poll that ends after this time.
+constexpr Duration kNoticeTime = Duration::seconds(5);
+// How often a stream looks whether compaction is near its watchers, at least.
+constexpr Duration kHistoryCheckTime = Duration::seconds(2);
+
+struct MessageSize {
+  std::size_t events = 0;
+  std::uint64_t bytes = 0;
+};
+
+// As many whole revisions as fit. If the first one does not: all of it, or a fragment.
+MessageSize next_message(std::span<const kv::Event> events, std::uint64_t bytes_max,
+                         bool takes_fragments) {
+  MessageSize size;
+  MessageSize whole;
+  for (const kv::Event& event : events) {
+    if (size.events > 0) {
+      if (event.record.revision() != events[size.events - 1].record.revision()) whole = size;
+      const bool is_full = size.bytes + event.memory() > bytes_max;
+      if (is_full && whole.events > 0) return whole;
+      if (is_full && takes_fragments) return size;
+    }
+    size = {size.events + 1, size.bytes + event.memory()};
+  }
+  return size;
+}
+
+// Go's text of the error, which etcd's client compares to know when it must log in again.
+std::string cancel_reason(kv::Failure why) {
+  const char* code = "PermissionDenied";
+  if (why == kv::Failure::kOldPassword) code = "Unauthenticated";
+  if (why == kv::Failure::kNoUser) code = "InvalidArgument";
+  return fmt::format("rpc error: code = {} desc = {}", code, error_of(why).message);
+}
+
+class WatchHandler final : public StreamHandler {
+  using StreamHandler::StreamHandler;
+
+  struct Watcher {
+    std::size_t memory = 0;
+    bool takes_fragments = false;
+    kv::Revision told = 0;  // its client would continue after this revision
+  };
+
+  void follow_leader() override { poll(); }
+
+  void take(const Message& message) override {
+    if (const auto* wanted = std::get_if<CreateWatch>(&message)) {
+      create(*wanted);
+    } else if (const auto* unwanted = std::get_if<CancelWatch>(&message)) {
+      remove(unwanted->id);
+    } else {
+      ask<node::Watching>(node::WantProgress{stream()}, [this](auto) { owes_progress_ = true; });
+    }
+    poll();
+  }
+
+  // As in etcd, the stream stays open, and each of its watchers is refused.
+  void on_refused(const RpcError& error) override {
+    has_bad_token_ = error.code == Code::kUnauthenticated;
+    has_bad_token_ || error == error_of(kv::Failure::kNoUser) ? run() : finish(error);
+  }
+
+  void create(const CreateWatch& wanted) {
+    // Without the password: a watcher depends only on its user's rights.
+    node::Watch watch{stream(), wanted.id, wanted.interest, wanted.from, {.user = caller().user}};
+    kv::KeyRange& keys = watch.interest.keys = {wanted.key, wanted.end};
+    if (keys.key.empty()) keys.key = kv::kNoEnd;  // the least key
+    if (!keys.reaches(keys.key)) return refuse("mvcc: watcher range is empty");
+    if (const auto why = refusal_of({kv::Range{keys}})) {
+      if (!is_taken_again()) return take_again(wanted);
+      return refuse(cancel_reason(has_bad_token_ ? kv::Failure::kOldPassword : *why));
+    }
+    if (watch.id == 0) {
+      while (watchers_.contains(next_id_)) ++next_id_;
+      watch.id = next_id_++;
+    }
+    if (watchers_.contains(watch.id))
+      return refuse("mvcc: duplicate watch ID provided on the WatchStream");
+    const Watcher watcher{.memory = kWatcherBytes + keys.key.size() + keys.end.size(),
+                          .takes_fragments = wanted.takes_fragments,
+                          .told = watch.from > 0 ? watch.from - 1 : revision()};
+    if (!hold(memory_ + watcher.memory)) return refuse("etcdserver: too many watchers");
+    memory_ += watcher.memory;
+    least_told_ = std::min(least_told_, watcher.told);
+    if (watchers_.empty()) plan_history_check();
+    watchers_.emplace(watch.id, watcher);
+    if (wanted.wants_notices) is_quiet_.emplace(watch.id, true);
+    confirm(watch, WatchCreated{watch.id});
+  }
+
+  // Asks the node too, so that the replies keep the order of the requests.
+  void refuse(const std::string& why) { confirm(node::WantProgress{stream()}, WatchRefused{why}); }
+
+  void confirm(const node::Request& request, const ReplyBody& body) {
+    ask<node::Watching>(request, [this, body](node::Watching now) { send(now.revision, body); });
+  }
+
+  void remove(node::WatchId id) {
+    if (!watchers_.contains(id)) return;
+    forget(id);
+    confirm(node::Unwatch{stream(), id}, WatchEnded{id});
+  }
+
+  void forget(node::WatchId id) {
+    hold(memory_ -= watchers_.extract(id).mapped().memory);
+    is_quiet_.erase(id);
+  }
+
+  // --- From the node ---
+
+  void poll() {
+    if (unsent() > context_.config.unsent_bytes) return when_written([this] { poll(); });
+    if (std::exchange(is_polling_, true)) return;
+    ask<node::Polled>(node::Poll{stream()}, [this](const node::Polled& news) {
+      is_polling_ = false;
+      if (!news->deliveries.empty()) use_token();
+      for (const node::Delivery& delivery : news->deliveries) deliver(news, delivery);
+      if (news->progress != 0) on_progress(news->progress);
+      poll();
+    });
+  }
+
+  // A reply has the watcher's revision, not the node's: some clients continue after it.
+  void deliver(const node::Polled& news, const node::Delivery& delivery) {
+    if (delivery.compacted != 0 || delivery.refusal) {
+      forget(delivery.id);
+      const std::string reason = delivery.refusal ? cancel_reason(*delivery.refusal) : "";
+      return send(0, WatchEnded{delivery.id, delivery.compacted, reason});
+    }
+    if (is_quiet_.contains(delivery.id)) is_quiet_[delivery.id] = false;
+    Watcher& watcher = watchers_.at(delivery.id);
+    watcher.told = delivery.until;
+    for (std::span rest(delivery.events); !rest.empty();) {
+      const MessageSize size =
+          next_message(rest, context_.config.watch_message_bytes, watcher.takes_fragments);
+      const auto part = rest.first(size.events);
+      rest = rest.subspan(part.size());
+      const bool is_fragment = watcher.takes_fragments && !rest.empty();  // clients join them
+      const kv::Revision reached =
+          rest.empty() || is_fragment ? delivery.until : part.back().record.revision();
+      send(reached, WatchEvents{delivery.id, news, part, size.bytes, is_fragment});
+    }
+  }
+
+  void notify(node::WatchId id, kv::Revision progress) {
+    send(progress, WatchProgress{id});
+    (id == kAllWatchers ? least_told_ : watchers_.at(id).told) = progress;
+  }
+
+  void on_progress(kv::Revision progress) {
+    if (std::exchange(owes_progress_, false)) notify(kAllWatchers, progress);
+    if (least_told_ < at_risk_) notify_at_risk(progress);
+    if (is_quiet_.empty() || context_.timers.now() - noticed_at_ < kNoticeTime) return;
+    noticed_at_ = context_.timers.now();
+    for (auto& [id, is_quiet] : is_quiet_) {
+      if (std::exchange(is_quiet, true)) notify(id, progress);
+    }
+  }
+
+  // --- Quiet watchers. After a broken connection, a client continues at the last revision that it
+  // has heard. So it hears a new one, even unasked, before automatic compaction removes that ---
+
+  Duration sample_time() const { return context_.store_options.history_time / 5; }
+
+  void plan_history_check() {
+    const Duration time = sample_time();
+    history_check_.set(time == Duration() ? kHistoryCheckTime : std::min(time, kHistoryCheckTime),
+                       [this] { check_history(); });
+  }
+
+  void check_history() {
+    if (is_over() || watchers_.empty() || store() == nullptr) return;
+    const kv::Table& keys = store()->keys();
+    const Instant now = context_.timers.now();
+    if (sample_time() != Duration() && now - sampled_at_ >= sample_time()) {
+      sampled_at_ = now;
+      at_risk_ = std::max(at_risk_, std::exchange(sample_, keys.revision()));
+    }
+    const std::uint64_t safe = context_.store_options.history_memory_max / 2;
+    if (keys.history_memory() > safe) at_risk_ = std::max(at_risk_, keys.compaction_for(safe));
+    if (least_told_ < at_risk_) tell(node::WantProgress{stream()});
+    plan_history_check();
+  }
+
+  // A notice for the whole stream is better: clients that know no notices ignore it. But older Go
+  // clients continue at the revision of a notice, and would get an event of that revision twice.
+  void notify_at_risk(kv::Revision progress) {
+    least_told_ = at_risk_;
+    const auto is_at_risk = [this](const auto& each) { return each.second.told < at_risk_; };
+    const auto is_current = [progress](const auto& each) { return each.second.told >= progress; };
+    if (std::ranges::none_of(watchers_, is_at_risk)) return;
+    if (std::ranges::none_of(watchers_, is_current)) return notify(kAllWatchers, progress);
+    for (const auto& each : watchers_) {
+      if (is_at_risk(each)) notify(each.first, progress);
+    }
+  }
+
+  std::map<node::WatchId, Watcher> watchers_;
+  std::map<node::WatchId, bool> is_quiet_;  // of those that want notices: no event since the last
+  Instant noticed_at_ = context_.timers.now();
+  Timers::Timer history_check_{context_.timers};
+  Instant sampled_at_ = noticed_at_;
+  kv::Revision sample_ = 0;              // the node's revision at that time
+  kv::Revision at_risk_ = 0;             // earlier revisions may soon be compacted
+  kv::Revision least_told_ = INT64_MAX;  // every watcher has heard of this revision
+  node::WatchId next_id_ = 0;
+  std::size_t memory_ = 0;
+  bool has_bad_token_ = false;
+  bool is_polling_ = false;
+  bool owes_progress_ = false;
+};
+
+}  // namespace
+
+SharedHandler handler_for(Opening&& opening, OpenWatchStream /*request*/) {
+  return std::make_shared<WatchHandler>(std::move(opening));
+}
+
+}  // namespace vesper::service
