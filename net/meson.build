@@ -16,6 +16,6 @@ net_lib = static_library('vesper_net', cluster_page,
   'loop/event_loop.cc',
   'tls/certificates.cc', 'tls/channel.cc', 'tls/node_tls.cc', 'tls/pem_file.cc', 'tls/session.cc',
   'peers/address_book.cc', 'peers/handshake.cc', 'peers/host_lookup.cc', 'peers/ip_list.cc', 'peers/link.cc',
-  'peers/links.cc', 'peers/member_list.cc', 'peers/pacing.cc', 'peers/seal.cc', 'peers/stream.cc',
+  'peers/links.cc', 'peers/member_list.cc', 'peers/seal.cc', 'peers/stream.cc',
   dependencies: [core, openssl, httplib, nghttp2, rapidjson, threads])
 net = declare_dependency(link_with: net_lib, dependencies: [core, threads])

@@ -193,9 +193,6 @@ void Runtime::take_turn() {
   if (recorder_) recorder_->begin_turn();
   node_->run_turn();
   vitals_.after_turn(loop_.now(), node_->raft(), log_syncs());
-  if (leader() != nullptr) {
-    for (const raft::Progress& follower : leader()->progress) pacing_.watch(follower, loop_.now());
-  }
   deadline_ = node_->next_deadline();
   if (recorder_) {
     recorder_->seen(node_->view(), deadline_);
@@ -218,22 +215,9 @@ void Runtime::on_stop() {
   if (recorder_) recorder_->end();
 }
 
-const raft::Leader* Runtime::leader() const {
-  return node_->raft() == nullptr ? nullptr : std::get_if<raft::Leader>(&node_->raft()->role());
-}
-
-// Comes right before the message's frame. A recorder does not pass it on: then nothing waits.
-void Runtime::on_send(const node::NodeView& view, const raft::Message& message) {
-  if (leader() == nullptr) return;
-  const Pacing::Leadership leadership{node_->raft()->configuration(), leader()->progress,
-                                      view.last.value() - view.commit.value(),
-                                      leader()->reads.size()};
-  patience_ = pacing_.patience(message, leadership, loop_.now());
-}
-
 void Runtime::send(NodeId to, ByteView frame) {
   vitals_.bytes_sent += frame.size();
-  peers_.send(to, frame, std::exchange(patience_, {}));
+  peers_.send(to, frame);
 }
 
 void Runtime::meet(const raft::Configuration& configuration) {

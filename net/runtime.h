@@ -20,7 +20,6 @@
 #include "net/loop/file_descriptor.h"
 #include "net/peers/address_book.h"
 #include "net/peers/links.h"
-#include "net/peers/pacing.h"
 #include "net/tls/node_tls.h"
 #include "net/vitals.h"
 
@@ -103,7 +102,6 @@ class Runtime : private node::Network,
   Status open_node(Random random);
   void begin_recording(const node::Environment& environment);
   void take_turn();
-  const raft::Leader* leader() const;
   void end();
   void watch_recording();
 
@@ -112,7 +110,6 @@ class Runtime : private node::Network,
   void on_stop() override;
 
   void send(NodeId to, ByteView frame) override;
-  void on_send(const node::NodeView& view, const raft::Message& message) override;
   void meet(const raft::Configuration& configuration) override;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_event(const node::NodeEvent& event) override;
@@ -139,9 +136,7 @@ class Runtime : private node::Network,
   std::optional<LoopTime> leaves_at_;
   bool has_handed_over_ = false;
   Vitals vitals_;
-  Pacing pacing_;
-  LoopTime::duration patience_{0};  // of the next frame
-  PeerLinks peers_;                 // its end_round() runs after Runtime's
+  PeerLinks peers_;  // its end_round() runs after Runtime's
 
   std::mutex done_mutex_;
   std::vector<storage::DiskDone> done_;   // guarded by done_mutex_

@@ -7,7 +7,7 @@
 
 #include "apps/vesperctl/doctor.h"
 #include "core/node/divergence_note.h"
-#include "core/offline/stored_state.h"
+#include "core/node/stored_state.h"
 #include "net/api/status.h"
 
 namespace vesper::ctl {

@@ -1,7 +1,5 @@
 #include "core/node/consistency.h"
 
-#include "core/node/node.h"
-
 namespace vesper::node {
 
 namespace {
@@ -86,38 +84,34 @@ std::optional<Fingerprint> Consistency::take_to_send() {
 
 // --- Acting on it ---
 
-StateCheck::StateCheck(Running& running)
-    : running_(running), consistency_(running.node().config().id) {}
-
 void StateCheck::on_applied(const raft::Entry& entry) {
   if (!kv::is_check_point(entry.payload())) return;
-  consistency_.on_applied({entry.index(), running_.machine().state_hash()},
-                          running_.raft().configurations().at(entry.index()));
+  consistency_.on_applied({entry.index(), in_.machine.state_hash()},
+                          in_.raft.configurations().at(entry.index()));
 }
 
 void StateCheck::run_turn(Instant now) {
-  Node& node = running_.node();
-  if (node.config().check_interval == Duration()) return;
+  if (in_.check_interval == Duration()) return;
   if (const auto mine = consistency_.take_to_send()) {
-    for (const raft::Member& member : running_.raft().configuration().members()) {
-      if (member.id != node.config().id) node.send_frame(member.id, *mine);
+    for (const raft::Member& member : in_.raft.configuration().members()) {
+      if (member.id != in_.raft.id()) in_.peers.send_frame(member.id, *mine);
     }
   }
   for (const Consistency::Difference& differs : consistency_.take_differences()) {
     ++differences_;
-    node.emit(StateDiffers{differs.node, differs.theirs.index});
-    node.send_frame(differs.node, differs.ours);
+    in_.reporter.emit(StateDiffers{differs.node, differs.theirs.index});
+    in_.peers.send_frame(differs.node, differs.ours);
   }
   if (const auto index = consistency_.outvoted_at()) {
-    return node.stop_for_good(
+    return in_.reporter.stop_for_good(
         "its state after entry " + std::to_string(index->value()) +
         " differs from that of a majority. Do not use this data directory again: "
         "replace this node (vesperctl member replace)");
   }
   if (now >= next_scrub_) {
     next_scrub_ = now + kScrubPause;
-    if (!running_.machine().scrub(node.config().scrub_pairs)) {
-      return node.stop(
+    if (!in_.machine.scrub(in_.scrub_pairs)) {
+      return in_.reporter.stop(
           {ErrorCode::kDiverged, "its memory differs from what was applied; restart it"});
     }
   }
@@ -127,17 +121,16 @@ void StateCheck::run_turn(Instant now) {
 // A lost check point does no harm: a difference remains, and the next check point shows it too. If
 // nothing was applied since the last one, the log needs no new one.
 void StateCheck::propose_check_point(Instant now) {
-  const NodeConfig& config = running_.node().config();
-  storage::Wal& wal = running_.wal();
-  if (!running_.raft().is_leader() || now < next_check_point_) return;
-  if (running_.machine().store().keys().is_sweeping()) return;  // writes would wait behind it
-  next_check_point_ = now + config.check_interval;
-  if (running_.applied() == consistency_.last()) return;
-  if (wal.pending_bytes() > config.unwritten_bytes_max) return;
+  const storage::Wal& wal = in_.wal;
+  if (!in_.raft.is_leader() || now < next_check_point_) return;
+  if (in_.machine.store().keys().is_sweeping()) return;  // writes would wait behind it
+  next_check_point_ = now + in_.check_interval;
+  if (in_.applied == consistency_.last()) return;
+  if (wal.pending_bytes() > in_.unwritten_bytes_max) return;
   command_.clear();
   kv::encode_check_point(command_);
   if (!wal.has_room(storage::Wal::Use::kClientWrite, command_.size())) return;
-  [[maybe_unused]] const auto proposed = running_.raft().propose(command_);
+  [[maybe_unused]] const auto proposed = in_.raft.propose(command_);
 }
 
 }  // namespace vesper::node

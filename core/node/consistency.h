@@ -21,12 +21,12 @@
 #include <optional>
 #include <vector>
 
-#include "core/node/environment.h"
-#include "core/node/wire.h"
+#include "core/node/ports.h"
+#include "core/raft/raft.h"
+#include "core/storage/wal.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::node {
-
-class Running;
 
 class Consistency {
  public:
@@ -83,7 +83,18 @@ class Consistency {
 // header has the hash of that, so a snapshot made from damaged memory does not load.
 class StateCheck {
  public:
-  explicit StateCheck(Running& running);
+  struct Inputs {
+    Duration check_interval;
+    std::size_t scrub_pairs;
+    std::size_t unwritten_bytes_max;
+    raft::Raft& raft;
+    const storage::Wal& wal;
+    kv::StateMachine& machine;
+    const Index& applied;
+    FrameSink& peers;
+    Reporter& reporter;
+  };
+  explicit StateCheck(const Inputs& inputs) : in_(inputs), consistency_(inputs.raft.id()) {}
 
   void on_applied(const raft::Entry& entry);
   void on_fingerprint(NodeId from, Fingerprint theirs) {
@@ -98,7 +109,7 @@ class StateCheck {
  private:
   void propose_check_point(Instant now);
 
-  Running& running_;
+  const Inputs in_;
   Consistency consistency_;
   std::uint64_t differences_ = 0;
   Instant next_check_point_;

@@ -1,7 +1,5 @@
 #include "core/node/disk_health.h"
 
-#include "core/node/node.h"
-
 namespace vesper::node {
 
 namespace {
@@ -19,28 +17,28 @@ Use use_of(const raft::Entry& entry) {
 }  // namespace
 
 void DiskHealth::run_turn(Instant now) {
-  if (running_.is_disk_full() || try_at_ || has_refused_) keep_room(now);
+  if (is_disk_full() || try_at_ || has_refused_) keep_room(now);
   // A leader needs no deadline for this: its heartbeats cause enough turns.
-  if (running_.raft().is_leader()) hand_over_if_disk_hangs(now);
+  if (in_.raft.is_leader()) hand_over_if_disk_hangs(now);
 }
 
 Instant DiskHealth::next_deadline() const {
   if (!try_at_) return Instant::never();
-  const bool hands_over = running_.raft().is_leader() && is_short_of_room();
+  const bool hands_over = in_.raft.is_leader() && is_short_of_room();
   return hands_over ? std::min(*try_at_, hand_over_at_) : *try_at_;
 }
 
 // --- Full ---
 
 bool DiskHealth::is_short_of_room() const {
-  const storage::Wal& wal = running_.wal();
+  const storage::Wal& wal = in_.wal;
   return wal.is_full() && (has_refused_ || !wal.has_room(Use::kClientWrite, 0));
 }
 
 // A smaller write may still fit, but other nodes may have room for this one: the leader hands over.
 Answer DiskHealth::refuse_write() {
   has_refused_ = true;
-  if (running_.wal().is_full()) return DiskFull();
+  if (in_.wal.is_full()) return DiskFull();
   return Overloaded();
 }
 
@@ -50,10 +48,10 @@ bool DiskHealth::takes(raft::Message& message) {
   }
   auto* request = std::get_if<raft::AppendRequest>(&message.body);
   if (request == nullptr || request->entries.empty()) return true;
-  const raft::Log& log = running_.raft().log();
+  const raft::Log& log = in_.raft.log();
   // Raft rejects this request, so it needs no room.
-  if (message.term < running_.raft().term() || !log.contains(request->previous)) return true;
-  storage::Wal& wal = running_.wal();
+  if (message.term < in_.raft.term() || !log.contains(request->previous)) return true;
+  storage::Wal& wal = in_.wal;
   std::size_t taken = 0;
   for (const raft::Entry& entry : request->entries) {
     const std::size_t bytes = entry.record().size();
@@ -67,42 +65,40 @@ bool DiskHealth::takes(raft::Message& message) {
 }
 
 void DiskHealth::keep_room(Instant now) {
-  Node& node = running_.node();
-  const Duration pause = node.config().raft.election_timeout_max;
-  const bool is_full = running_.is_disk_full();
+  const Duration pause = in_.raft.config().election_timeout_max;
+  const bool is_full = is_disk_full();
   if (is_full != try_at_.has_value()) {
     if (is_full) {
-      node.emit(DiskIsFull{running_.wal().room()});
+      in_.reporter.emit(DiskIsFull{in_.wal.room()});
     } else {
-      node.emit(DiskHasRoom());
+      in_.reporter.emit(DiskHasRoom());
     }
     try_at_.reset();
     if (is_full) try_at_ = now + pause;
   }
-  has_refused_ = has_refused_ && running_.wal().is_limited();
+  has_refused_ = has_refused_ && in_.wal.is_limited();
   if (!is_full) return;
   if (now >= *try_at_) {
-    running_.wal().try_again();
-    running_.snapshots().try_again();
+    in_.wal.try_again();
+    in_.snapshots.try_again();
     try_at_ = now + pause;
   }
   hand_over_for_room(now);
 }
 
 void DiskHealth::hand_over_for_room(Instant now) {
-  if (!running_.raft().is_leader() || !is_short_of_room() || now < hand_over_at_) return;
-  hand_over_at_ = now + running_.node().config().raft.election_timeout_max;
+  if (!in_.raft.is_leader() || !is_short_of_room() || now < hand_over_at_) return;
+  hand_over_at_ = now + in_.raft.config().election_timeout_max;
   hand_over_in_turn(now, "this node's disk is full");
 }
 
 void DiskHealth::hand_over_in_turn(Instant now, const char* why) {
-  Node& node = running_.node();
-  const std::vector<raft::Member>& members = running_.raft().configuration().members();
+  const std::vector<raft::Member>& members = in_.raft.configuration().members();
   for (std::size_t i = 0; i < members.size(); ++i) {
     hand_over_to_ = (hand_over_to_ + 1) % members.size();
     const NodeId target = members[hand_over_to_].id;
-    if (target == node.config().id || !running_.raft().transfer(now, target).ok()) continue;
-    node.emit(HandsOver{target, why});
+    if (target == in_.raft.id() || !in_.raft.transfer(now, target).ok()) continue;
+    in_.reporter.emit(HandsOver{target, why});
     return;
   }
 }
@@ -111,7 +107,7 @@ void DiskHealth::hand_over_in_turn(Instant now, const char* why) {
 
 // Whether the log has something to write, or would have if its next segment existed.
 bool DiskHealth::has_log_work() const {
-  return running_.wal().pending_bytes() > 0 || has_refused_;
+  return in_.wal.pending_bytes() > 0 || has_refused_;
 }
 
 void DiskHealth::on_log_at_rest(Instant now) {
@@ -119,20 +115,19 @@ void DiskHealth::on_log_at_rest(Instant now) {
 }
 
 void DiskHealth::hand_over_if_disk_hangs(Instant now) {
-  const storage::Wal& wal = running_.wal();
+  const storage::Wal& wal = in_.wal;
   // Without a batch in flight, the log may still wait for its next segment. (On a full disk,
   // waiting does not help: hand_over_for_room.)
   if (!wal.in_flight() && (wal.is_full() || !has_log_work())) return;
-  Node& node = running_.node();
-  const Duration patience = node.config().raft.election_timeout_max * kPatience;
+  const Duration patience = in_.raft.config().election_timeout_max * kPatience;
   if (now - log_moved_at_ < patience || now < hand_over_at_) return;
   hand_over_at_ = now + patience;
   // Nothing waits to be written, so no node is ahead. Others may lack a segment too.
   if (wal.pending_bytes() == 0) {
     return hand_over_in_turn(now, "this node's log has no next segment");
   }
-  if (!running_.raft().transfer(now, std::nullopt).ok()) return;
-  node.emit(HandsOver{*running_.raft().transfer_target(), "this node's disk hangs"});
+  if (!in_.raft.transfer(now, std::nullopt).ok()) return;
+  in_.reporter.emit(HandsOver{*in_.raft.transfer_target(), "this node's disk hangs"});
 }
 
 }  // namespace vesper::node

@@ -16,18 +16,27 @@
 
 #include <optional>
 
-#include "core/base/time.h"
-#include "core/node/requests.h"
-#include "core/raft/message.h"
+#include "core/node/ports.h"
+#include "core/snapshot/intake.h"
+#include "core/snapshot/snapshots.h"
+#include "core/storage/wal.h"
 
 namespace vesper::node {
 
-class Running;
-
 class DiskHealth {
  public:
-  explicit DiskHealth(Running& running) : running_(running) {}
+  struct Inputs {
+    raft::Raft& raft;
+    storage::Wal& wal;
+    Snapshots& snapshots;
+    const SnapshotIntake& intake;
+    Reporter& reporter;
+  };
+  explicit DiskHealth(const Inputs& inputs) : in_(inputs) {}
 
+  bool is_disk_full() const {
+    return in_.wal.is_full() || in_.snapshots.was_refused() || in_.intake.was_refused();
+  }
   // Called when the log has no room for a client's write. Returns the answer.
   Answer refuse_write();
   // Whether the node accepts the message. If not, the caller drops it, like a lost message. Removes
@@ -48,7 +57,7 @@ class DiskHealth {
   void hand_over_if_disk_hangs(Instant now);
   void hand_over_in_turn(Instant now, const char* why);
 
-  Running& running_;
+  const Inputs in_;
   bool has_refused_ = false;       // a client write, since the log's room became limited
   std::optional<Instant> try_at_;  // next retry; not set if the disk is not full
   Instant log_moved_at_;           // when it last submitted a batch or had nothing to write

@@ -122,7 +122,7 @@ class Observer {
   virtual ~Observer() = default;
   // A Ready was collected; none of its effects has happened yet.
   virtual void on_ready(const NodeView& /*view*/, const raft::Ready& /*ready*/) {}
-  // A message is about to be sent: everything that it acknowledges must be durable.
+  // A message enters the outbox: everything that it acknowledges must be durable.
   virtual void on_send(const NodeView& /*view*/, const raft::Message& /*message*/) {}
   // The log batch `ticket` of the disk's log lane was submitted; it ends with the write `last`.
   virtual void on_log_submitted(const NodeView& /*view*/, std::uint64_t /*ticket*/,

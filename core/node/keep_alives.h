@@ -5,17 +5,22 @@
 
 #include <deque>
 
-#include "core/base/time.h"
-#include "core/node/requests.h"
-#include "core/node/wire.h"
+#include "core/node/ports.h"
+#include "core/node/store_options.h"
+#include "core/raft/raft.h"
 
 namespace vesper::node {
 
-class Running;
-
 class KeepAlives {
  public:
-  explicit KeepAlives(Running& running);
+  struct Inputs {
+    const StoreOptions& options;
+    const Clock& clock;
+    const raft::Raft& raft;
+    FrameSink& peers;  // and this node itself
+    Answers& answers;
+  };
+  KeepAlives(const Inputs& inputs, const Random& random);
 
   void add(RequestId request, KeepAlive asked);
   // Call it before Raft's work is collected.
@@ -31,7 +36,7 @@ class KeepAlives {
     Instant deadline;
   };
 
-  Running& running_;
+  const Inputs in_;
   std::deque<Waiting> waiting_;  // oldest first
   // Begins at a random number, so that a reply to an earlier life of the node does not count.
   std::uint64_t batch_;

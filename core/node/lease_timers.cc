@@ -1,7 +1,5 @@
 #include "core/node/lease_timers.h"
 
-#include "core/node/node.h"
-
 namespace vesper::node {
 
 namespace {
@@ -15,13 +13,13 @@ Instant end_of(const kv::Lease& lease, Instant now) {
 
 // Ensures: leading_ is set if the result is true, and belongs to this term.
 bool LeaseTimers::leads() {
-  const raft::Raft& raft = running_.raft();
+  const raft::Raft& raft = in_.raft;
   if (leading_ && (!raft.is_leader() || leading_->term != raft.term())) {
     if (!leading_->timers.empty()) retired_.push_back(std::move(*leading_));
     leading_.reset();
   }
   if (raft.is_leader() && !leading_)
-    leading_ = Leading{.term = raft.term(), .last_turn = running_.node().now()};
+    leading_ = Leading{.term = raft.term(), .last_turn = in_.clock.now()};
   return raft.is_leader();
 }
 
@@ -39,15 +37,15 @@ LeaseTimers::Timer* LeaseTimers::timer_of(kv::LeaseId id, Instant now) {
   if (const auto found = leading_->timers.find(id); found != leading_->timers.end()) {
     return &found->second;
   }
-  const auto lease = running_.machine().store().lease(id);  // a new leader may not have listed it
+  const auto lease = in_.store.lease(id);  // a new leader may not have listed it
   return lease ? &start(*lease, now) : nullptr;
 }
 
 void LeaseTimers::on_lease(kv::LeaseId id) {
   if (!leads()) return;
-  if (running_.applied().next() == leading_->last_end) has_work_ = true;  // more may be due
-  if (const auto lease = running_.machine().store().lease(id)) {
-    start(*lease, running_.node().now());
+  if (in_.applied.next() == leading_->last_end) has_work_ = true;  // more may be due
+  if (const auto lease = in_.store.lease(id)) {
+    start(*lease, in_.clock.now());
   } else if (const auto gone = leading_->timers.extract(id); gone && gone.mapped().due) {
     leading_->due.erase({*gone.mapped().due, id});
   }
@@ -68,7 +66,7 @@ std::optional<LeaseTime> LeaseTimers::answer(KeepAlive asked, Instant now) {
 void LeaseTimers::on_request(NodeId from, LeaseRequest request) {
   if (!leads()) return;
   // Renewed already now, so that no lease ends while its keep-alive waits for the check.
-  const Instant now = running_.node().now();
+  const Instant now = in_.clock.now();
   for (const KeepAlive asked : request.questions) answer(asked, now);
   std::erase_if(leading_->requests, [from](const auto& each) { return each.first == from; });
   leading_->requests.emplace_back(from, std::move(request));
@@ -87,15 +85,11 @@ void LeaseTimers::on_lost(RequestId read) {
 bool LeaseTimers::serve(Instant now) {
   if (!leads()) return has_work_;
   std::optional<Check>& check = leading_->check;
-  if (!check || !check->index || *check->index > running_.applied()) return has_work_;
+  if (!check || !check->index || *check->index > in_.applied) return has_work_;
   for (const auto& [from, request] : check->requests) {
     LeaseReply reply{.batch = request.batch};
     for (const KeepAlive asked : request.questions) reply.times.push_back(answer(asked, now));
-    if (from == running_.node().config().id) {
-      running_.keep_alives().on_reply(reply);
-    } else {
-      running_.node().send_frame(from, std::move(reply));
-    }
+    in_.peers.send_frame(from, std::move(reply));
   }
   note_stall(check->began, now);
   leading_->checked = check->began;
@@ -108,7 +102,7 @@ bool LeaseTimers::serve(Instant now) {
 
 // A grace is never extended, so a leader that is always slow still ends leases.
 void LeaseTimers::note_stall(Instant since, Instant now) {
-  const raft::RaftConfig& times = running_.node().config().raft;
+  const raft::RaftConfig& times = in_.raft.config();
   std::optional<Stall>& stall = leading_->stall;
   if (stall && stall->grace_ends <= now) stall.reset();
   if (!stall && now - since > times.heartbeat_interval * 2)
@@ -130,24 +124,23 @@ LeaseTimers::Timer* LeaseTimers::first_ended(Instant by, kv::Work& work) {
 
 // A few at a time, so that the clients' writes do not wait behind many thousands.
 void LeaseTimers::revoke_ended(Instant by, Instant now) {
-  const NodeConfig& config = running_.node().config();
-  kv::Work work(config.store.slice_keys);
-  for (std::uint64_t count = 0; count <= config.store.slice_keys / 4; ++count) {
+  kv::Work work(in_.options.slice_keys);
+  for (std::uint64_t count = 0; count <= in_.options.slice_keys / 4; ++count) {
     Timer* const timer = first_ended(by, work);
     if (timer == nullptr) return;
     // With the serial: the log may already have another lease with this id.
-    if (!running_.propose({kv::Revoke{timer->lease.id, timer->lease.serial}}, now)) {
-      leading_->rests_until = now + config.raft.heartbeat_interval;
+    if (!in_.log.propose_own({kv::Revoke{timer->lease.id, timer->lease.serial}}, now)) {
+      leading_->rests_until = now + in_.raft.config().heartbeat_interval;
       return;
     }
-    leading_->last_end = running_.raft().log().last_index();
+    leading_->last_end = in_.raft.log().last_index();
     leading_->due.erase(leading_->due.begin());
     timer->due.reset();
   }
 }
 
 void LeaseTimers::run_turn(Instant now) {
-  kv::Work work(running_.node().config().store.slice_keys);
+  kv::Work work(in_.options.slice_keys);
   if (leads()) lead(now, work);
   for (; !retired_.empty() && work.is_left(); work.spend()) {
     Leading& old = retired_.front();
@@ -163,19 +156,17 @@ void LeaseTimers::lead(Instant now, kv::Work& work) {
   note_stall(std::exchange(own.last_turn, now), now);
   if (!own.has_all) {
     std::vector<kv::Record> found;
-    own.has_all = !running_.machine().store().list_leases(own.listed, work, found);
+    own.has_all = !in_.store.list_leases(own.listed, work, found);
     for (const kv::Record& each : found) start(kv::lease_in(each), now);
   }
-  const auto may_revoke = [&] {
-    return own.last_end <= running_.applied() && now >= own.rests_until;
-  };
+  const auto may_revoke = [&] { return own.last_end <= in_.applied && now >= own.rests_until; };
   // Only after a check: a leader that was paused or cut off first hears the waiting keep-alives.
   if (own.checked && may_revoke()) revoke_ended(*own.checked, now);
   own.checked.reset();
   if (own.check || (own.requests.empty() && !(may_revoke() && first_ended(now, work)))) return;
-  last_read_ = last_read_.next();
-  if (!running_.ask_read_index(last_read_, running_.node().now())) return;
-  own.check = Check{last_read_, now, std::exchange(own.requests, {}), {}};
+  const RequestId read = in_.read_index.next_id();
+  if (!in_.read_index.ask(in_.clock.now())) return;
+  own.check = Check{read, now, std::exchange(own.requests, {}), {}};
 }
 
 }  // namespace vesper::node

@@ -9,18 +9,26 @@
 #include <map>
 #include <set>
 
-#include "core/base/time.h"
-#include "core/node/wire.h"
-#include "core/raft/ready.h"
+#include "core/node/ports.h"
+#include "core/node/read_index.h"
+#include "core/node/store_options.h"
 #include "core/store/store.h"
 
 namespace vesper::node {
 
-class Running;
-
 class LeaseTimers {
  public:
-  explicit LeaseTimers(Running& running) : running_(running) {}
+  struct Inputs {
+    const StoreOptions& options;
+    const Clock& clock;
+    const raft::Raft& raft;
+    const kv::Store& store;
+    const Index& applied;
+    ReadIndex& read_index;
+    Proposer& log;
+    FrameSink& peers;  // and this node itself
+  };
+  explicit LeaseTimers(const Inputs& inputs) : in_(inputs) {}
 
   // From any node, this one too. A request that cannot be served is dropped: it will be repeated.
   void on_request(NodeId from, LeaseRequest request);
@@ -28,16 +36,12 @@ class LeaseTimers {
   void on_lease(kv::LeaseId id);
   // Call it before Raft's work is collected. A leader's heartbeats cause enough turns.
   void run_turn(Instant now);
-  // Whether this read of Raft is one that this class asked for.
-  static bool owns(RequestId read) { return read.value() / kFirstRead.value() == 1; }
   void on_granted(raft::GrantedRead read);
   void on_lost(RequestId read);
   // Call it after entries were applied. True: run_turn has work.
   bool serve(Instant now);
 
  private:
-  static constexpr RequestId kFirstRead{std::uint64_t{1} << 62};
-
   struct Timer {
     kv::Lease lease;
     Instant ends;
@@ -83,11 +87,10 @@ class LeaseTimers {
   Timer* first_ended(Instant by, kv::Work& work);
   void revoke_ended(Instant by, Instant now);
 
-  Running& running_;
+  const Inputs in_;
   std::optional<Leading> leading_;
   std::deque<Leading> retired_;  // they are freed in slices
-  RequestId last_read_ = kFirstRead;
-  bool has_work_ = false;  // for run_turn
+  bool has_work_ = false;        // for run_turn
 };
 
 }  // namespace vesper::node

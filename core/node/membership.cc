@@ -1,7 +1,5 @@
 #include "core/node/membership.h"
 
-#include "core/node/node.h"
-
 namespace vesper::node {
 
 namespace {
@@ -29,9 +27,9 @@ void Membership::look(NodeView& view) const {
 // --- Operator requests ---
 
 void Membership::take(RequestId id, const ListMembers& /*request*/) {
-  const raft::Raft& raft = running_.raft();
+  const raft::Raft& raft = in_.raft;
   auto seen = std::make_shared<MembersView>();
-  seen->cluster = running_.node().identity().cluster;
+  seen->cluster = in_.identity.cluster;
   seen->configuration = raft.configuration();
   seen->index = raft.configurations().latest_index();
   seen->is_committed = seen->index <= raft.commit();
@@ -40,71 +38,60 @@ void Membership::take(RequestId id, const ListMembers& /*request*/) {
   if (const auto* leader = std::get_if<raft::Leader>(&raft.role())) {
     for (const raft::Progress& each : leader->progress) seen->matches.push_back(each.match());
   }
-  running_.node().waiters().answer(id, MembersListed(std::move(seen)));
+  in_.answers.add(id, MembersListed(std::move(seen)));
 }
 
 void Membership::take(RequestId id, const AddMember& request) {
-  if (!running_.may_serve(id)) return;
-  Node& node = running_.node();
-  raft::Raft& raft = running_.raft();
+  raft::Raft& raft = in_.raft;
   const NodeId next = raft.configuration().next_id();
   await_change(
-      id,
-      raft.add_learner(node.now(), request.address, node.config().addresses, request.becomes_voter),
+      id, raft.add_learner(in_.clock.now(), request.address, in_.addresses, request.becomes_voter),
       next);
 }
 
 void Membership::take(RequestId id, const MoveMember& request) {
-  if (!running_.may_serve(id)) return;
-  Node& node = running_.node();
-  raft::Raft& raft = running_.raft();
-  await_change(
-      id, raft.move_member(node.now(), request.id, request.address, node.config().addresses), {});
+  raft::Raft& raft = in_.raft;
+  await_change(id, raft.move_member(in_.clock.now(), request.id, request.address, in_.addresses),
+               {});
 }
 
 void Membership::take(RequestId id, const ChangeMembers& request) {
-  if (!running_.may_serve(id)) return;
-  Node& node = running_.node();
-  await_change(
-      id, running_.raft().change_members(node.now(), request.change, node.config().addresses), {});
+  await_change(id, in_.raft.change_members(in_.clock.now(), request.change, in_.addresses), {});
 }
 
 void Membership::await_change(RequestId id, const Result<LogPosition>& begun,
                               std::optional<NodeId> added) {
-  Node& node = running_.node();
-  Waiters& waiters = node.waiters();
   if (!begun.ok()) {
-    return waiters.answer(id,
-                          Impossible{.why = begun.error().message,
-                                     .is_for_now = begun.error().code == ErrorCode::kUnavailable});
+    return in_.answers.add(id,
+                           Impossible{.why = begun.error().message,
+                                      .is_for_now = begun.error().code == ErrorCode::kUnavailable});
   }
   // A request may still wait for a change that this node began in an earlier term as leader.
-  if (waiters.has(Pending::kChange)) waiters.end(Pending::kChange, Unknown());
+  if (in_.waiters.has(Pending::kChange)) in_.waiters.end(Pending::kChange, Unknown());
   change_ = {.begins = begun.value(), .added = added};
-  waiters.add(Pending::kChange, id, node.now() + node.config().request_timeout);
+  in_.waiters.add(Pending::kChange, id, in_.clock.now() + in_.request_timeout);
 }
 
 // The change is complete when its final configuration (not joint) is committed.
 void Membership::follow_change() {
-  Waiters& waiters = running_.node().waiters();
-  if (!waiters.has(Pending::kChange)) return;
-  const raft::Raft& raft = running_.raft();
+  if (!in_.waiters.has(Pending::kChange)) return;
+  const raft::Raft& raft = in_.raft;
   if (!raft.log().contains(change_.begins)) {
     // Another leader's entry replaced it. Until that entry is committed, ours may still come back.
-    if (raft.commit() >= change_.begins.index) waiters.end(Pending::kChange, Rejected());
+    if (raft.commit() >= change_.begins.index) in_.waiters.end(Pending::kChange, Rejected());
     return;
   }
   const Index latest = raft.configurations().latest_index();
   if (change_.begins.index > raft.commit() || latest > raft.commit()) return;
   if (raft.configuration().is_joint()) return;
-  waiters.end(Pending::kChange, MembersChanged{change_.added});
+  in_.waiters.end(Pending::kChange, MembersChanged{change_.added});
 }
 
 // If Raft refuses, a later turn tries again.
 void Membership::promote_learners(Instant now) {
-  raft::Raft& raft = running_.raft();
-  if (!raft.is_leader() || running_.is_disk_full()) return;
-  if (running_.node().waiters().has(Pending::kChange)) return;  // its answer would wait for this
+  raft::Raft& raft = in_.raft;
+  if (!raft.is_leader()) return;
+  if (in_.waiters.has(Pending::kChange)) return;  // its answer would wait for this
   for (const raft::Member& member : raft.configuration().members()) {
     if (!member.becomes_voter || member.incarnation == Incarnation()) continue;
     if (raft.change_members(now, {.promote = {member.id}}, {}).ok()) return;
@@ -120,7 +107,7 @@ void Membership::follow() {
 }
 
 void Membership::follow_configuration() {
-  const raft::Raft& raft = running_.raft();
+  const raft::Raft& raft = in_.raft;
   const Index index = raft.configurations().latest_index();
   // Below the log's base the term does not matter: nothing there is ever replaced.
   const Index base = raft.log().base().index;
@@ -128,38 +115,36 @@ void Membership::follow_configuration() {
   if (is_same_index && index <= base) return;
   const LogPosition position{index >= base ? raft.log().term_at(index) : Term(), index};
   if (is_same_index && in_force_.position->term == position.term) return;
-  Node& node = running_.node();
   const raft::Configuration& configuration = raft.configuration();
   in_force_ = {.position = position,
                .is_joint = configuration.is_joint(),
-               .is_voter = configuration.is_voter(node.config().id),
+               .is_voter = configuration.is_voter(in_.raft.id()),
                .count = static_cast<std::uint32_t>(configuration.members().size())};
   judged_commit_.reset();
   met_.reset();
-  node.environment().observer.on_configuration(node.view(), index, configuration);
-  if (index > Index(0)) node.emit(MembersInForce{configuration});
+  in_.reporter.emit_configuration(index, configuration);
+  if (index > Index(0)) in_.reporter.emit(MembersInForce{configuration});
 }
 
 // The network uses the committed members: an uncommitted addition may be rolled back, and its id
 // then given to a node at another address. But a move counts at once: after a restart, a node may
 // need the moved member to learn that the move is committed.
 void Membership::meet_members() {
-  const raft::Raft& raft = running_.raft();
+  const raft::Raft& raft = in_.raft;
   const Index latest = raft.configurations().latest_index();
   const auto known = std::pair(latest, latest <= raft.commit());
   if (met_ == known) return;
   met_ = known;
   raft::Configuration members = committed_members();
   members.take_addresses(raft.configuration());
-  running_.node().environment().network.meet(members);
+  in_.network.meet(members);
 }
 
 void Membership::on_restored(Index last) {
   in_force_.position.reset();  // the snapshot may have another configuration at this index
-  Waiters& waiters = running_.node().waiters();
   // The log no longer shows whether this change was the one that was committed.
-  if (waiters.has(Pending::kChange) && change_.begins.index <= last)
-    waiters.end(Pending::kChange, Unknown());
+  if (in_.waiters.has(Pending::kChange) && change_.begins.index <= last)
+    in_.waiters.end(Pending::kChange, Unknown());
 }
 
 // Stops this node if a committed configuration removed it. (If its id is not below next_id, the log
@@ -167,19 +152,18 @@ void Membership::on_restored(Index last) {
 // id: it may have received the log in messages for that member. The answer changes only with the
 // configuration or the commit index.
 void Membership::stop_if_removed() {
-  const Index commit = running_.raft().commit();
+  const Index commit = in_.raft.commit();
   if (judged_commit_ == commit) return;
   judged_commit_ = commit;
-  Node& node = running_.node();
-  const NodeId id = node.config().id;
+  const NodeId id = in_.raft.id();
   const raft::Configuration& members = committed_members();
   const raft::Member* own = members.find(id);
   if (own != nullptr && own->incarnation != Incarnation() &&
-      own->incarnation != node.identity().incarnation) {
-    return node.stop(other_directory(id, "the log says that "));
+      own->incarnation != in_.identity.incarnation) {
+    return in_.reporter.stop(other_directory(id, "the log says that "));
   }
   if (own != nullptr || id >= members.next_id()) return;
-  node.stop(
+  in_.reporter.stop(
       {ErrorCode::kRemoved,
        name_of(id) + " was removed from the cluster; its data directory is not needed any more"});
 }
@@ -189,9 +173,9 @@ void Membership::stop_if_removed() {
 // (Raft::may_campaign). It already contains the latest one's voters with their incarnations. So an
 // empty directory that uses a voter's id, and has lost its votes and entries, is recognized.
 const raft::Configuration& Membership::committed_members() const {
-  const raft::Configurations& all = running_.raft().configurations();
+  const raft::Configurations& all = in_.raft.configurations();
   const Index latest = all.latest_index();
-  return latest > running_.raft().commit() ? all.at(latest.previous()) : all.latest();
+  return latest > in_.raft.commit() ? all.at(latest.previous()) : all.latest();
 }
 
 // --- Frames ---
@@ -206,18 +190,18 @@ bool Membership::is_foreign(const Frame& frame) {
   if (is_foreign) refuse(frame, Refusal::Reason::kRemoved);
   if (member != nullptr && member->incarnation != Incarnation() &&
       member->incarnation != frame.incarnation) {
-    running_.node().ignore("a message of another incarnation of " + name_of(frame.from));
+    in_.reporter.ignore("a message of another incarnation of " + name_of(frame.from));
     is_foreign = true;
   }
   if (!is_foreign && !other_clusters_.empty()) other_clusters_.erase(frame.from);
   if (next_call_ != Instant::never() && !is_foreign && is_founder(frame.from)) {
-    next_call_ = running_.node().now() + running_.node().config().hello_interval * kCallIntervals;
+    next_call_ = in_.clock.now() + in_.hello_interval * kCallIntervals;
   }
   return is_foreign;
 }
 
 void Membership::on_hello(const Frame& frame) {
-  const storage::Identity& identity = running_.node().identity();
+  const storage::Identity& identity = in_.identity;
   if (frame.cluster != ClusterId() && frame.cluster != identity.cluster) {
     return on_other_cluster(frame);
   }
@@ -235,10 +219,9 @@ void Membership::on_hello(const Frame& frame) {
     return refuse(frame, Refusal::Reason::kOtherDirectory);
   }
   // If this fails now, the node's next Hello tries again.
-  raft::Raft& raft = running_.raft();
+  raft::Raft& raft = in_.raft;
   if (raft.is_leader() && frame.incarnation != Incarnation()) {
-    static_cast<void>(
-        raft.set_incarnation(running_.node().now(), frame.from, frame.incarnation).ok());
+    static_cast<void>(raft.set_incarnation(in_.clock.now(), frame.from, frame.incarnation).ok());
   }
 }
 
@@ -247,20 +230,19 @@ void Membership::on_hello(const Frame& frame) {
 // leader of its own. (Older reports may come from wrong nodes that are gone by now.)
 void Membership::on_other_cluster(const Frame& frame) {
   if (frame.cluster == ClusterId()) return;
-  Node& node = running_.node();
-  const raft::Raft& raft = running_.raft();
+  const raft::Raft& raft = in_.raft;
   if (raft.configuration().find(frame.from) != nullptr) {
     other_clusters_[frame.from] = frame.cluster;
     if (std::holds_alternative<raft::Message>(frame.body)) tell_formed(frame.from);
     const std::size_t others = other_clusters_.size();
     const std::size_t all = raft.configuration().members().size();
     if (2 * others > all - 1 && !raft.leader() && std::holds_alternative<Form>(frame.body)) {
-      return node.stop(
+      return in_.reporter.stop(
           {ErrorCode::kMismatch,
            "the data directory belongs to another cluster than most nodes in the list"});
     }
   }
-  node.ignore(name_of(frame.from) + " belongs to another cluster");
+  in_.reporter.ignore(name_of(frame.from) + " belongs to another cluster");
 }
 
 void Membership::refuse(const Frame& frame, Refusal::Reason reason) {
@@ -268,48 +250,46 @@ void Membership::refuse(const Frame& frame, Refusal::Reason reason) {
 }
 
 void Membership::speak(Instant now) {
-  Node& node = running_.node();
   if (!tell_formed_.empty()) {
     for (const NodeId peer : std::exchange(tell_formed_, {})) {
-      node.send_frame(peer, Form{node.identity().founders, node.identity().founding_version});
+      in_.peers.send_frame(peer, Form{in_.identity.founders, in_.identity.founding_version});
     }
   }
   if (!refusals_.empty()) {
-    for (const auto& [to, refusal] : std::exchange(refusals_, {})) node.send_frame(to, refusal);
+    for (const auto& [to, refusal] : std::exchange(refusals_, {}))
+      in_.peers.send_frame(to, refusal);
   }
   if (!in_force_.is_voter) say_hello_as_learner(now);
   if (now >= next_call_) call_founders(now);
 }
 
 bool Membership::is_founder(NodeId id) const {
-  return id.value() < running_.node().identity().founders.size();
+  return id.value() < in_.identity.founders.size();
 }
 
 // All founders may have lost their disks, and be about to form a second cluster (forming.h). Raft's
 // messages are not enough: followers send none until their election timeout. The call is a Hello,
 // not a Form, because a Form can stop a running node of another cluster.
 void Membership::call_founders(Instant now) {
-  Node& node = running_.node();
   next_call_ = Instant::never();
-  if (is_founder(node.config().id)) return;
+  if (is_founder(in_.raft.id())) return;
   for (const raft::Member& member : committed_members().members()) {
     if (!is_founder(member.id)) continue;
-    node.send_frame(member.id, Hello());
-    next_call_ = now + node.config().hello_interval * kCallIntervals;
+    in_.peers.send_frame(member.id, Hello());
+    next_call_ = now + in_.hello_interval * kCallIntervals;
   }
 }
 
 // A voter without a leader campaigns, and is told if it was removed. A learner says Hello instead.
 void Membership::say_hello_as_learner(Instant now) {
-  if (running_.raft().leader() || now < next_hello_) return;
-  Node& node = running_.node();
-  next_hello_ = now + node.config().hello_interval * kLearnerHelloIntervals;
-  for (const raft::Member& member : running_.raft().configuration().members()) {
-    if (member.id == node.config().id) continue;
+  if (in_.raft.leader() || now < next_hello_) return;
+  next_hello_ = now + in_.hello_interval * kLearnerHelloIntervals;
+  for (const raft::Member& member : in_.raft.configuration().members()) {
+    if (member.id == in_.raft.id()) continue;
     // Not the size of the ip list: that may also name members that were added.
-    const std::size_t founders = node.config().is_joining() ? 0 : node.identity().founders.size();
-    node.send_frame(member.id,
-                    Hello{.cluster_size = static_cast<std::uint32_t>(founders), .heard = {}});
+    const std::size_t founders = in_.is_joining ? 0 : in_.identity.founders.size();
+    in_.peers.send_frame(member.id,
+                         Hello{.cluster_size = static_cast<std::uint32_t>(founders), .heard = {}});
   }
 }
 

@@ -14,23 +14,38 @@
 #include <utility>
 #include <vector>
 
-#include "core/node/environment.h"
-#include "core/node/wire.h"
+#include "core/node/ports.h"
+#include "core/node/waiters.h"
+#include "core/raft/raft.h"
+#include "core/storage/identity.h"
 
 namespace vesper::node {
-
-class Running;
 
 // An empty directory cannot use a member's id. The message starts with `says` ("n1 says that ").
 Error other_directory(NodeId id, const std::string& says);
 
 class Membership {
  public:
-  explicit Membership(Running& running) : running_(running) {}
+  struct Inputs {
+    const std::vector<std::string>& addresses;
+    bool is_joining;
+    Duration request_timeout;
+    Duration hello_interval;
+    const storage::Identity& identity;
+    const Clock& clock;
+    raft::Raft& raft;
+    Network& network;
+    FrameSink& peers;
+    Reporter& reporter;
+    Waiters& waiters;
+    Answers& answers;
+  };
+  explicit Membership(const Inputs& inputs) : in_(inputs) {}
 
   // --- Operator requests ---
 
   void take(RequestId id, const ListMembers& request);
+  // These require that this node is the leader.
   void take(RequestId id, const AddMember& request);
   void take(RequestId id, const MoveMember& request);
   void take(RequestId id, const ChangeMembers& request);
@@ -83,7 +98,7 @@ class Membership {
     std::uint32_t count = 0;
   };
 
-  Running& running_;
+  const Inputs in_;
   Change change_;
   InForce in_force_;
   // When the network was last told: the latest configuration's index, and if it was committed.

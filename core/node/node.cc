@@ -70,7 +70,8 @@ Status Node::start_running() {
   if (!stored.ok()) return stored.error();
   std::vector<std::string> notes = std::move(stored.value().log.notes);
   const bool is_doubt_new = stored.value().log.is_doubt_new;
-  phase_.emplace<Running>(*this, std::move(stored.value())).begin(std::move(notes), is_doubt_new);
+  phase_.emplace<Running>(*this, config_, environment_.clock, std::move(stored.value()))
+      .begin(std::move(notes), is_doubt_new);
   return {};
 }
 
@@ -127,7 +128,7 @@ void Node::on_refusal(const Frame& frame, const Refusal& refusal) {
 
 void Node::on_request(RequestId id, const Request& request) {
   auto* const running = std::get_if<Running>(&phase_);
-  if (running == nullptr || stopped()) return waiters_.answer(id, Rejected());
+  if (running == nullptr || stopped()) return answers_.add(id, Rejected());
   running->on_request(id, request);
 }
 
@@ -155,13 +156,11 @@ void Node::run_turn() {
     }
   }
   // The node may have stopped in this turn, and this may be its last one.
-  if (stopped()) waiters_.fail_all();
   if (stopped() && running()) std::get<Running>(phase_).end_calls();
+  outbox_.end_turn(stopped() ? Instant::never() : now);
   // Clients must not call back, so the list does not change in this loop.
-  for (const Waiters::Answered& answered : waiters_.answers()) {
-    environment_.clients.answer(answered.request, answered.answer);
-  }
-  waiters_.answers().clear();
+  for (const auto& [request, answer] : answers_.list) environment_.clients.answer(request, answer);
+  answers_.list.clear();
 }
 
 // This is still start-up: reading the empty log may block.
@@ -179,7 +178,8 @@ void Node::begin_running(Instant now) {
 
 Instant Node::next_deadline() const {
   if (stopped()) return Instant::never();
-  return std::visit([](const auto& phase) { return phase.next_deadline(); }, phase_);
+  const Instant own = std::visit([](const auto& phase) { return phase.next_deadline(); }, phase_);
+  return std::min(own, outbox_.next_deadline());
 }
 
 // --- View, events and frames ---
@@ -204,6 +204,10 @@ Versions Node::versions() const {
 
 void Node::emit(EventBody body) {
   environment_.observer.on_event({std::move(body), view()});
+}
+
+void Node::emit_configuration(Index index, const raft::Configuration& configuration) {
+  environment_.observer.on_configuration(view(), index, configuration);
 }
 
 void Node::ignore(std::string why) {
@@ -237,7 +241,7 @@ void Node::send_frame(NodeId to, FrameBody body) {
                 .body = std::move(body),
                 .version = versions().format},
                scratch_);
-  environment_.network.send(to, scratch_);
+  outbox_.send(to, scratch_);
 }
 
 }  // namespace vesper::node

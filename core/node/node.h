@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/node/forming.h"
+#include "core/node/outbox.h"
 #include "core/node/running.h"
 #include "core/node/store_options.h"
 
@@ -62,7 +63,7 @@ struct Versions {
 
 Role role_of(const raft::Raft& raft);
 
-class Node {
+class Node final : public FrameSink, public Reporter {
  public:
   Node(NodeConfig config, Environment environment);
   Node(const Node&) = delete;
@@ -104,17 +105,17 @@ class Node {
   Instant now() const { return environment_.clock.now(); }
   // The data directory's identity; Forming creates it.
   storage::Identity& identity() { return identity_; }
-  Waiters& waiters() { return waiters_; }
+  Answers& answers() { return answers_; }
+  Outbox& outbox() { return outbox_; }
   // The last result of view().
   NodeView& last_view() { return view_; }
-  void emit(EventBody body);
-  // Counts and reports an input that does not belong here.
-  void ignore(std::string why);
-  void stop(Error error);
-  // Also leaves a note on the disk that prevents a restart (divergence_note.h).
-  void stop_for_good(const std::string& why);
+  void emit(EventBody body) override;
+  void emit_configuration(Index index, const raft::Configuration& configuration) override;
+  void ignore(std::string why) override;
+  void stop(Error error) override;
+  void stop_for_good(const std::string& why) override;
   // For all frames except Raft messages, which are too many to copy (Running::send).
-  void send_frame(NodeId to, FrameBody body);
+  void send_frame(NodeId to, FrameBody body) override;
 
  private:
   const Running* running() const { return std::get_if<Running>(&phase_); }
@@ -127,7 +128,8 @@ class Node {
   const NodeConfig config_;
   Environment environment_;
   storage::Identity identity_;
-  Waiters waiters_;
+  Answers answers_;
+  Outbox outbox_{environment_.network};
   std::optional<Error> stop_reason_;
   std::optional<Instant> last_ignored_;
   std::uint64_t ignored_ = 0;

@@ -1,18 +1,33 @@
 #include "core/node/reads.h"
 
-#include "core/node/node.h"
+#include "core/node/writes.h"
 
 namespace vesper::node {
 
 void Reads::add(RequestId request, ByteView operation, kv::Access access, kv::Caller caller) {
-  const Instant now = running_.node().now();
-  Read read{request, SharedBytes::copy_of(operation),
-            now + running_.node().config().store.call_timeout, next_batch_,
-            kv::KeptCaller::of(caller)};
+  const Instant now = in_.clock.now();
+  Read read{request,
+            SharedBytes::copy_of(operation),
+            now + in_.options.call_timeout,
+            in_.read_index.next_id(),
+            kv::KeptCaller::of(caller),
+            answer_of};
   expires_at_ = std::min(expires_at_, read.deadline);
   if (access == kv::Access::kLocalRead) return ready_.push_back(std::move(read));
   waiting_.push_back(std::move(read));
   ask_at_ = now;
+}
+
+void Reads::add_without_retry(RequestId request, const kv::Operation& operation, kv::Caller caller,
+                              Duration timeout, AnswerOf answer) {
+  const Instant now = in_.clock.now();
+  const RequestId batch = in_.read_index.next_id();
+  if (!in_.read_index.ask(now)) return in_.answers.add(request, Overloaded());
+  scratch_.clear();
+  kv::encode_operation(operation, scratch_);
+  waiting_.push_back({request, SharedBytes::copy_of(scratch_), now + timeout, batch,
+                      kv::KeptCaller::of(caller), std::move(answer), /*retries=*/false});
+  expires_at_ = std::min(expires_at_, now + timeout);
 }
 
 // --- The read index ---
@@ -21,14 +36,18 @@ void Reads::ask(Instant now) {
   if (now < ask_at_) return;
   ask_at_ = Instant::never();
   if (waiting_.empty()) return;
-  const RequestId batch = std::exchange(next_batch_, next_batch_.next());
-  if (!running_.ask_read_index(batch, now)) on_lost(batch);
+  last_batch_ = in_.read_index.next_id();
+  if (!in_.read_index.ask(now)) on_lost(last_batch_);
 }
 
 void Reads::on_lost(RequestId read) {
-  if (read.next() != next_batch_) return;  // a later batch serves its reads too
-  const Node& node = running_.node();
-  ask_at_ = std::min(ask_at_, node.now() + node.config().raft.heartbeat_interval);
+  auto lost = std::partition_point(waiting_.begin(), waiting_.end(),
+                                   [&](const Read& each) { return each.batch < read; });
+  for (; lost != waiting_.end() && lost->batch == read; ++lost) {
+    if (!lost->retries) cancel(lost->request);
+  }
+  if (read != last_batch_) return;  // the last batch serves all calls
+  ask_at_ = std::min(ask_at_, in_.clock.now() + in_.retry_interval);
 }
 
 // --- The store ---
@@ -36,29 +55,24 @@ void Reads::on_lost(RequestId read) {
 bool Reads::serve() {
   for (; !granted_.empty() && !waiting_.empty(); granted_.pop_front()) {
     const raft::GrantedRead granted = granted_.front();
-    if (granted.request >= waiting_.front().batch && granted.index > running_.applied()) break;
+    if (granted.request >= waiting_.front().batch && granted.index > in_.applied) break;
     for (; !waiting_.empty() && waiting_.front().batch <= granted.request; waiting_.pop_front()) {
       ready_.push_back(std::move(waiting_.front()));
     }
   }
   if (waiting_.empty() && !granted_.empty()) granted_.clear();
 
-  const std::uint64_t slice = running_.node().config().store.slice_keys;
+  const std::uint64_t slice = in_.options.slice_keys;
   if (!long_.empty()) {
     const std::size_t place = next_long_read();
     LongRead& read = long_[place];
     read.is_new = false;
-    if (kv::Work work(slice); running_.machine().read(read.execution, work)) {
-      running_.node().waiters().answer(read.request, answer_of(read.execution, read.applied));
+    if (kv::Work work(slice); in_.machine.read(read.execution, work)) {
+      in_.answers.add(read.request, read.answer(read.execution, read.applied));
       long_.erase(long_.begin() + static_cast<std::ptrdiff_t>(place));
     }
   }
-  std::size_t begun = 0;
   for (kv::Work work(slice); !ready_.empty() && work.is_left(); ready_.pop_front()) {
-    if (begun++ % kv::KeyTree::kPrefetchedKeys == 0) {
-      running_.machine().store().keys().tree().prefetch(
-          ready_, [](const Read& read) { return kv::key_of_operation(read.operation.view()); });
-    }
     begin(std::move(ready_.front()), work);
   }
   return !ready_.empty() || !long_.empty();
@@ -78,14 +92,14 @@ void Reads::begin(Read read, kv::Work& work) {
   kv::Operation operation;
   VESPER_CHECK(!kv::decode_operation(read.operation.view(), operation));
   work.spend_decoding(read.operation.size());
-  execution_.begin(std::move(operation), running_.machine().store());
-  execution_.check_rights(read.caller.view(), running_.machine().store());
-  const std::uint64_t share = running_.node().config().store.slice_keys / 8 + 1;
+  execution_.begin(std::move(operation), in_.machine.store());
+  execution_.check_rights(read.caller.view(), in_.machine.store());
+  const std::uint64_t share = in_.options.slice_keys / 8 + 1;
   kv::Work own(share);
-  if (running_.machine().read(execution_, own)) {
-    running_.node().waiters().answer(read.request, answer_of(execution_, running_.applied()));
+  if (in_.machine.read(execution_, own)) {
+    in_.answers.add(read.request, read.answer(execution_, in_.applied));
   } else {
-    long_.push_back({std::move(read), std::move(execution_), running_.applied()});
+    long_.push_back({std::move(read), std::move(execution_), in_.applied});
   }
   work.spend(share - own.left());
 }
@@ -110,7 +124,7 @@ void Reads::expire(Instant now) {
       expires_at_ = std::min(expires_at_, read.deadline);
       return false;
     }
-    running_.node().waiters().answer(read.request, Rejected());
+    in_.answers.add(read.request, Rejected());
     return true;
   };
   std::erase_if(waiting_, ends);

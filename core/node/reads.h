@@ -1,31 +1,43 @@
-// The calls that only read the store, from their arrival to their answer, on a leader or a
-// follower. All that arrive in one turn share one read index. If Raft loses that read, the node
+// The requests that read the store, from their arrival to their answer, on a leader or a
+// follower. Calls that arrive in one turn share one read index. If Raft loses that read, the node
 // asks again. A read that needs more than a small slice of work continues in later turns, at the
 // revision at which it began. Running owns this class.
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <set>
 
-#include "core/base/time.h"
-#include "core/raft/ready.h"
-#include "core/store/execution.h"
+#include "core/node/ports.h"
+#include "core/node/read_index.h"
+#include "core/node/store_options.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::node {
 
-class Running;
-
 class Reads {
  public:
-  explicit Reads(Running& running) : running_(running) {}
+  struct Inputs {
+    const StoreOptions& options;
+    Duration retry_interval;
+    const Clock& clock;
+    kv::StateMachine& machine;
+    const Index& applied;
+    ReadIndex& read_index;
+    Answers& answers;
+  };
+  explicit Reads(const Inputs& inputs) : in_(inputs) {}
 
   // Requires: the operation is valid and does not write.
   void add(RequestId request, ByteView operation, kv::Access access, kv::Caller caller);
+  // A linearizable read that does not wait for a leader. It asks for its own read index, and is
+  // Rejected if Raft loses that.
+  using AnswerOf = std::function<Answer(kv::Execution& done, Index applied)>;
+  void add_without_retry(RequestId request, const kv::Operation& operation, kv::Caller caller,
+                         Duration timeout, AnswerOf answer);
   void cancel(RequestId request) { cancelled_.insert(request); }
   // Call it before Raft's work is collected.
   void ask(Instant now);
-  // Whether this read of Raft is one that this class asked for.
-  static bool owns(RequestId read) { return read >= kFirstBatch; }
   void on_granted(raft::GrantedRead read) { granted_.push_back(read); }
   void on_lost(RequestId read);
   // A snapshot replaced the store: the reads in progress begin again.
@@ -41,14 +53,14 @@ class Reads {
   std::size_t size() const { return waiting_.size() + ready_.size() + long_.size(); }
 
  private:
-  static constexpr RequestId kFirstBatch{std::uint64_t{1} << 63};
-
   struct Read {
     RequestId request;
     SharedBytes operation;
     Instant deadline;
     RequestId batch;  // the read index of this batch, or of a later one, will do
     kv::KeptCaller caller;
+    AnswerOf answer;
+    bool retries = true;
   };
   struct LongRead : Read {
     kv::Execution execution;
@@ -58,17 +70,18 @@ class Reads {
   std::size_t next_long_read();
   void begin(Read read, kv::Work& work);
 
-  Running& running_;
+  const Inputs in_;
   std::deque<Read> waiting_;  // for a read index, or until it is applied; by batch
   std::deque<Read> ready_;
   std::deque<LongRead> long_;  // oldest first
   std::set<RequestId> cancelled_;
   std::size_t turns_ = 0;
   std::deque<raft::GrantedRead> granted_;
-  RequestId next_batch_ = kFirstBatch;
+  RequestId last_batch_;
   Instant ask_at_ = Instant::never();
   Instant expires_at_ = Instant::never();  // no deadline is earlier
   kv::Execution execution_;                // reused, so that a short read allocates less
+  std::vector<std::byte> scratch_;
 };
 
 }  // namespace vesper::node

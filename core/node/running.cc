@@ -34,24 +34,43 @@ Role role_of(const raft::Raft& raft) {
 
 // --- Start ---
 
-Running::Running(Node& node, StoredState stored)
+Running::Running(Node& node, const NodeConfig& config, const Clock& clock, StoredState stored)
     : node_(node),
+      answers_(node.answers()),
       snapshots_(std::move(stored.snapshots)),
-      intake_(node.environment().disk, node.config().sessions),
+      intake_(node.environment().disk, config.sessions),
       machine_(std::move(stored.machine)),
       applied_(snapshots_.newest().last.index),
       wal_(std::move(stored.log.wal)),
       is_end_unmarked_(stored.log.unmarked_after.has_value()),
       doubt_(std::move(stored.log.doubt)),
-      raft_(raft_config(node.config(), node.environment().random, std::move(stored.members)),
+      raft_(raft_config(config, node.environment().random, std::move(stored.members)),
             stored.log.hard_state, raft::Log(stored.log.base, std::move(stored.log.entries)),
             node.now(), snapshots_.newest(), raft_doubt(doubt_), stored.log.unmarked_after),
-      members_(*this),
-      disk_health_(*this),
-      state_check_(*this),
-      writes_(*this),
-      reads_(*this),
-      upkeep_(*this),
+      members_({.addresses = config.addresses,
+                .is_joining = config.is_joining(),
+                .request_timeout = config.request_timeout,
+                .hello_interval = config.hello_interval,
+                .identity = node.identity(),
+                .clock = clock,
+                .raft = raft_,
+                .network = node.environment().network,
+                .peers = node,
+                .reporter = node,
+                .waiters = waiters_,
+                .answers = answers_}),
+      disk_health_({raft_, wal_, snapshots_, intake_, node}),
+      state_check_({config.check_interval, config.scrub_pairs, config.unwritten_bytes_max, raft_,
+                    wal_, machine_, applied_, node, node}),
+      writes_({config.store, clock, raft_, machine_, applied_, *this, node, node, answers_},
+              node.environment().random),
+      reads_({config.store, config.raft.heartbeat_interval, clock, machine_, applied_, read_index_,
+              answers_}),
+      compactor_({config.store, raft_, machine_.store(), applied_, *this}),
+      keep_alives_({config.store, clock, raft_, *this, answers_}, node.environment().random),
+      lease_timers_(
+          {config.store, clock, raft_, machine_.store(), applied_, read_index_, *this, *this}),
+      watches_({config.store, config.raft.election_timeout_max, clock, machine_.store(), answers_}),
       reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
       reported_snapshot_(applied_),
       counts_{.torn_tails = stored.log.torn_tails} {
@@ -131,21 +150,21 @@ void Running::on_disk_done(storage::DiskDone done) {
 void Running::run_turn(Instant now) {
   raft_.tick(now);
   follow_version(now);
-  members_.promote_learners(now);
-  if (node_.waiters().has(Pending::kTransfer)) follow_transfer();
+  if (!disk_health_.is_disk_full()) members_.promote_learners(now);
+  if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
-  upkeep_.run_turn(now);
+  compactor_.run_turn(now);
   keep_alives_.send(now);
   lease_timers_.run_turn(now);
   writes_.send(now);
   reads_.ask(now);
   const bool keeps_snapshots = !snapshots_.is_idle() || !intake_.is_idle();
   if (keeps_snapshots) keep_snapshots(now);
-  send_held();
+  send_held(now);
   // One Ready a turn: after a restart there may be many committed entries to apply, and a leader
   // must send heartbeats in between. (next_deadline says that more is due.)
   if (raft_.collect(ready_)) {
-    carry_out();
+    carry_out(now);
   } else if (!unapplied_.empty()) {
     node_.view();  // for the observer
     apply_committed();
@@ -156,13 +175,11 @@ void Running::run_turn(Instant now) {
   members_.follow();
   if (doubt_ || raft_.doubt()) follow_doubt();
   flush_log(now);
-  Waiters& waiters = node_.waiters();
-  if (waiters.has_granted()) waiters.serve_reads(applied_, machine_.store());
-  if (waiters.wants_snapshot() || snapshots_.has_parts()) serve_snapshots();
+  if (snapshots_.has_parts()) serve_snapshots();
   answer_raise();
-  waiters.expire(now);
   work_on_store(now);
   members_.speak(now);
+  pacing_.end_turn(raft_, now);
   report_role();
   if (unreadable_) return node_.stop(*unreadable_);
   members_.stop_if_removed();
@@ -171,7 +188,7 @@ void Running::run_turn(Instant now) {
 // Carries out one Ready by its contract (core/raft/ready.h). Raft does not change meanwhile, so all
 // calls to the observer share one view. Only applying an entry updates it. (The log's room may be
 // outdated, but only operators read it.)
-void Running::carry_out() {
+void Running::carry_out(Instant now) {
   const NodeView& view = node_.view();
   node_.environment().observer.on_ready(view, ready_);
   if (ready_.write != WriteId()) {
@@ -179,46 +196,47 @@ void Running::carry_out() {
     wal_.append(ready_);
     held_.on_write(ready_.write);
   }
-  for (const raft::Message& message : ready_.send_now) send(view, message);
+  for (const raft::Message& message : ready_.send_now) send(view, message, now);
   for (raft::Message& message : ready_.send_after_durable) held_.hold(std::move(message));
-  send_held();
+  send_held(now);
   for (raft::Entry& entry : ready_.committed) unapplied_.push_back(std::move(entry));
   apply_committed();
   for (const raft::ChunkWanted& wanted : ready_.chunks_wanted) snapshots_.read(wanted);
   for (const raft::ChunkReceived& chunk : ready_.chunks_received) take_chunk(chunk);
   for (const raft::GrantedRead& read : ready_.reads) {
-    if (LeaseTimers::owns(read.request)) {
-      lease_timers_.on_granted(read);
-    } else {
-      Reads::owns(read.request) ? reads_.on_granted(read) : node_.waiters().on_read_granted(read);
-    }
+    lease_timers_.on_granted(read);
+    reads_.on_granted(read);
   }
   for (const RequestId read : ready_.lost_reads) {
-    if (LeaseTimers::owns(read)) {
-      lease_timers_.on_lost(read);
-    } else {
-      Reads::owns(read) ? reads_.on_lost(read) : node_.waiters().on_read_lost(read);
-    }
+    lease_timers_.on_lost(read);
+    reads_.on_lost(read);
   }
 }
 
-void Running::send(const NodeView& view, const raft::Message& message) {
-  Environment& environment = node_.environment();
-  environment.observer.on_send(view, message);
+void Running::send_frame(NodeId to, FrameBody body) {
+  if (to != raft_.id()) return node_.send_frame(to, std::move(body));
+  if (const auto* reply = std::get_if<LeaseReply>(&body)) return keep_alives_.on_reply(*reply);
+  lease_timers_.on_request(to, std::get<LeaseRequest>(std::move(body)));
+}
+
+void Running::send(const NodeView& view, const raft::Message& message, Instant now) {
+  node_.environment().observer.on_send(view, message);
   scratch_.clear();
   encode_raft_frame({node_.identity().cluster, node_.identity().incarnation, format()}, message,
                     scratch_);
-  environment.network.send(message.to, scratch_);
+  const Duration delay = pacing_.delay(message, raft_, now);
+  if (delay == Duration()) return node_.outbox().send(message.to, scratch_);
+  node_.outbox().send_by(now + delay, message.to, scratch_);
 }
 
-void Running::send_held() {
+void Running::send_held(Instant now) {
   if (!held_.has_due()) return;
   const NodeView& view = node_.view();
   while (held_.has_due()) {
     const raft::Message message = held_.take();
     // A message of an earlier term is dropped: nobody counts it any more. As after any loss, its
     // receiver asks again.
-    if (message.term == raft_.term()) send(view, message);
+    if (message.term == raft_.term()) send(view, message, now);
   }
 }
 
@@ -237,10 +255,6 @@ void Running::apply_committed() {
   kv::Work work(slice);
   std::size_t entries = 0;
   for (; entries < limits::kCommittedEntries && !unapplied_.empty(); ++entries) {
-    if (entries % kv::KeyTree::kPrefetchedKeys == 0 && !machine_.is_busy()) {
-      machine_.store().keys().tree().prefetch(
-          unapplied_, [](const raft::Entry& entry) { return kv::key_of_command(entry.payload()); });
-    }
     if (!work.is_left() || !apply(unapplied_.front(), work)) break;
     const ByteView done = unapplied_.front().payload();
     kv::is_call(done) ? work.spend_decoding(done.size()) : work.spend_bytes(done.size());
@@ -279,7 +293,8 @@ bool Running::apply(const raft::Entry& entry, kv::Work& work) {
     if (lease != 0) lease_timers_.on_lease(lease);
     if (origin && compacts) {
       const auto failure = machine_.execution().failure();
-      if (!failure || failure == kv::Failure::kCompacted) upkeep_.on_client_compaction(node_.now());
+      if (!failure || failure == kv::Failure::kCompacted)
+        compactor_.on_client_compaction(node_.now());
     }
   }
   on_applied(entry, verdict);
@@ -294,7 +309,7 @@ void Running::on_applied(const raft::Entry& entry, kv::Verdict verdict) {
   look_at_machine(view);
   const auto hash = machine_.is_settled() ? std::optional(view.state_hash) : std::nullopt;
   node_.environment().observer.on_applied(view, entry, {verdict, hash});
-  node_.waiters().on_applied(entry.position(), verdict);
+  writes_.on_applied(entry.position(), verdict);
 }
 
 void Running::work_on_store(Instant now) {
@@ -305,7 +320,7 @@ void Running::work_on_store(Instant now) {
   const bool hurries = sweeps && (!unapplied_.empty() || watches_.has_streams());
   machine_.sweep(kv::Work(hurries ? options.slice_keys : options.slice_keys / 8 + 1));
   const bool has_reads = reads_.serve();
-  const bool has_watches = watches_.serve(now);
+  const bool has_watches = watches_.serve(now, raft_.leader());
   watches_.expire(now);
   const bool has_leases = lease_timers_.serve(now);
   kv::Work work(options.slice_keys / 16 + 1);
@@ -316,6 +331,7 @@ void Running::work_on_store(Instant now) {
 }
 
 void Running::expire_calls(Instant now) {
+  waiters_.expire(now);
   writes_.expire(now);
   reads_.expire(now);
   keep_alives_.expire(now);
@@ -332,10 +348,9 @@ Instant Running::next_deadline() const {
   if (raft_.has_more_committed() || snapshots_.has_more(raft_) || intake_.has_more()) {
     return node_.now();
   }
-  return std::min({raft_.next_deadline(), node_.waiters().next_deadline(),
-                   disk_health_.next_deadline(), writes_.next_deadline(), reads_.next_deadline(),
-                   keep_alives_.next_deadline(), watches_.next_deadline(), members_.next_deadline(),
-                   next_slice_});
+  return std::min({raft_.next_deadline(), waiters_.next_deadline(), disk_health_.next_deadline(),
+                   writes_.next_deadline(), reads_.next_deadline(), keep_alives_.next_deadline(),
+                   watches_.next_deadline(), members_.next_deadline(), next_slice_});
 }
 
 // --- The view ---
@@ -361,9 +376,8 @@ void Running::look(NodeView& view) const {
   }
   view.torn_tails = counts_.torn_tails;
   view.restored = counts_.restored;
-  view.lease_reads = counts_.lease_reads;
-  view.follower_reads = counts_.follower_reads;
-  view.disk_full = is_disk_full();
+  read_index_.look(view);
+  view.disk_full = disk_health_.is_disk_full();
   view.log_full = wal_.is_full();
   view.log_room = wal_.room();
   look_at_machine(view);
@@ -413,7 +427,6 @@ void Running::restore() {
   reads_.on_restored();
   ++counts_.restored;
   snapshots_.on_installed(whole.id, whole.log_bytes);
-  node_.waiters().on_restored(applied_);
   members_.on_restored(applied_);
   node_.environment().observer.on_restored(node_.view(), whole.id.last, machine_.state_hash());
 }

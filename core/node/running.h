@@ -1,8 +1,8 @@
 // A running node: Raft, its log, the state machine, and the turn that connects them. Tasks with
 // their own state have their own classes: Writes, Reads, KeepAlives and Watches (for clients),
-// Upkeep and LeaseTimers (what a leader proposes by itself), Membership, DiskHealth (a full or
-// hanging disk), StateCheck (whether the state is correct) and HeldMessages (messages that wait for
-// the disk).
+// AutoCompactor and LeaseTimers (what a leader proposes by itself), Membership, DiskHealth (a full
+// or hanging disk), StateCheck (whether the state is correct), HeldMessages (messages that wait for
+// the disk) and Pacing (messages that wait for more). None of them knows Running: see ports.h.
 #pragma once
 
 #include <algorithm>
@@ -14,18 +14,19 @@
 #include <utility>
 #include <vector>
 
+#include "core/node/auto_compactor.h"
 #include "core/node/consistency.h"
 #include "core/node/disk_health.h"
 #include "core/node/keep_alives.h"
 #include "core/node/lease_timers.h"
 #include "core/node/membership.h"
+#include "core/node/pacing.h"
 #include "core/node/reads.h"
-#include "core/node/upkeep.h"
+#include "core/node/stored_state.h"
 #include "core/node/version_poll.h"
 #include "core/node/waiters.h"
 #include "core/node/watches.h"
 #include "core/node/writes.h"
-#include "core/offline/stored_state.h"
 #include "core/snapshot/intake.h"
 
 namespace vesper::node {
@@ -99,11 +100,12 @@ class HeldMessages {
 };
 
 class Node;
+struct NodeConfig;
 
-class Running {
+class Running final : private Proposer, private FrameSink {
  public:
   // Continues from what the data directory holds.
-  Running(Node& node, StoredState stored);
+  Running(Node& node, const NodeConfig& config, const Clock& clock, StoredState stored);
   Running(const Running&) = delete;
   Running& operator=(const Running&) = delete;
 
@@ -118,7 +120,7 @@ class Running {
   void run_turn(Instant now);
   // Checks memory and compares the nodes' states. Call it after a turn.
   void check_state(Instant now) { state_check_.run_turn(now); }
-  // The node has stopped: answers all calls and polls.
+  // The node has stopped: answers all requests.
   void end_calls() {
     expire_calls(Instant::never());
     watches_.reject_polls();
@@ -130,30 +132,14 @@ class Running {
   const kv::StateMachine& machine() const { return machine_; }
   ClusterVersion format() const { return format_; }
 
-  // --- For the classes that it owns ---
+ private:
+  std::optional<Answer> propose(ByteView command, Instant now) override;
+  // For keep-alives, which a leader also sends to itself.
+  void send_frame(NodeId to, FrameBody body) override;
 
-  Node& node() { return node_; }
-  raft::Raft& raft() { return raft_; }
-  storage::Wal& wal() { return wal_; }
-  kv::StateMachine& machine() { return machine_; }
-  Snapshots& snapshots() { return snapshots_; }
-  KeepAlives& keep_alives() { return keep_alives_; }
-  LeaseTimers& lease_timers() { return lease_timers_; }
-  Index applied() const { return applied_; }
-  bool is_disk_full() const {
-    return wal_.is_full() || snapshots_.was_refused() || intake_.was_refused();
-  }
+  // running_requests.cc: the requests
   // Whether this node is the leader and has a place for the request. If not, answers the request.
   bool may_serve(RequestId id);
-  // Appends the command to the log, or returns why not. Requires: this node is the leader.
-  std::optional<Answer> propose(ByteView command, Instant now);
-  // The leader's own. True: it will be committed, or this node's term as the leader ends.
-  bool propose(const kv::Operation& operation, Instant now);
-  // Asks Raft to grant this read. Requires: `now` was read after the request arrived.
-  bool ask_read_index(RequestId read, Instant now);
-
- private:
-  // running_requests.cc: the requests
   bool has_place(RequestId id);
   void take(RequestId id, const Get& get);
   void take(RequestId id, const Put& put);
@@ -164,14 +150,15 @@ class Running {
   void take(RequestId id, const MakeSnapshot& request);
   void take(RequestId id, const ReadSnapshot& request);
   void take(RequestId id, const ListMembers& request) { members_.take(id, request); }
-  void take(RequestId id, const AddMember& request) { members_.take(id, request); }
-  void take(RequestId id, const MoveMember& request) { members_.take(id, request); }
-  void take(RequestId id, const ChangeMembers& request) { members_.take(id, request); }
+  void take(RequestId id, const AddMember& request) { change_members(id, request); }
+  void take(RequestId id, const MoveMember& request) { change_members(id, request); }
+  void take(RequestId id, const ChangeMembers& request) { change_members(id, request); }
   void take(RequestId id, const KeepAlive& request) { keep_alives_.add(id, request); }
   void take(RequestId id, const auto& for_stream) { watches_.take(id, for_stream); }
-  void propose(RequestId id, Waiters::Proposed what);
+  void change_members(RequestId id, const auto& request) {
+    if (may_serve(id)) members_.take(id, request);
+  }
   std::optional<Answer> append(ByteView command, Instant now);
-  void read(RequestId id, std::string_view key, kv::Caller caller = {});
   void follow_transfer();
   void serve_snapshots();
 
@@ -185,9 +172,9 @@ class Running {
   void answer_raise();
 
   // running.cc: the turn
-  void carry_out();
-  void send(const NodeView& view, const raft::Message& message);
-  void send_held();
+  void carry_out(Instant now);
+  void send(const NodeView& view, const raft::Message& message, Instant now);
+  void send_held(Instant now);
   void flush_log(Instant now);
   void apply_committed();
   bool apply(const raft::Entry& entry, kv::Work& work);
@@ -217,11 +204,10 @@ class Running {
   struct Counts {
     std::uint64_t torn_tails = 0;  // cut at start-up
     std::uint64_t restored = 0;    // snapshots installed
-    std::uint64_t lease_reads = 0;
-    std::uint64_t follower_reads = 0;
   };
 
   Node& node_;
+  Answers& answers_;
   Snapshots snapshots_;
   SnapshotIntake intake_;
   kv::StateMachine machine_;
@@ -234,16 +220,19 @@ class Running {
   raft::Raft raft_;
   raft::Ready ready_;
   HeldMessages held_;
+  Pacing pacing_;
   Backlog backlog_;
+  ReadIndex read_index_{raft_};
+  Waiters waiters_{answers_};
   Membership members_;
   DiskHealth disk_health_;
   StateCheck state_check_;
   Writes writes_;
   Reads reads_;
-  Upkeep upkeep_;
-  KeepAlives keep_alives_{*this};
-  LeaseTimers lease_timers_{*this};
-  Watches watches_{*this};
+  AutoCompactor compactor_;
+  KeepAlives keep_alives_;
+  LeaseTimers lease_timers_;
+  Watches watches_;
   // Of the data directory, or on its way there: the log stores it before any later entry.
   ClusterVersion format_ = wal_.format_version();
   std::optional<VersionPoll> version_poll_;

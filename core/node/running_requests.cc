@@ -3,6 +3,19 @@
 
 namespace vesper::node {
 
+namespace {
+
+// Requires: the operation is a range of one key.
+Answer answer_to_get(kv::Execution& execution, Index applied) {
+  if (const auto failure = execution.failure()) return Failed{*failure, applied};
+  const kv::Outcome outcome = execution.take_outcome();
+  const std::vector<kv::Record>& found = std::get<kv::Ranged>(outcome.parts.front()).records;
+  if (found.empty()) return Got();
+  return Got{found.front().shared_value(), found.front().form() == kv::Form::kJson};
+}
+
+}  // namespace
+
 void Running::on_request(RequestId id, const Request& request) {
   std::visit([&](const auto& each) { take(id, each); }, request);
 }
@@ -10,17 +23,17 @@ void Running::on_request(RequestId id, const Request& request) {
 bool Running::may_serve(RequestId id) {
   if (raft_.is_leader()) return has_place(id);
   if (const auto leader = raft_.leader()) {
-    node_.waiters().answer(id, Elsewhere{*leader});
+    answers_.add(id, Elsewhere{*leader});
   } else {
-    node_.waiters().answer(id, Rejected());
+    answers_.add(id, Rejected());
   }
   return false;
 }
 
 bool Running::has_place(RequestId id) {
-  const std::size_t waiting = node_.waiters().size() + writes_.size() + reads_.size();
+  const std::size_t waiting = waiters_.size() + writes_.size() + reads_.size();
   if (waiting < node_.config().waiting_requests_max) return true;
-  node_.waiters().answer(id, Overloaded());
+  answers_.add(id, Overloaded());
   return false;
 }
 
@@ -31,7 +44,7 @@ void Running::take(RequestId id, const Call& call) {
   kv::Operation operation;
   std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation);
   if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
-  if (failure) return node_.waiters().answer(id, Failed{*failure, applied_});
+  if (failure) return answers_.add(id, Failed{*failure, applied_});
   if (!has_place(id)) return;
   const kv::Access access = kv::access_of(operation);
   if (access == kv::Access::kWrite) return writes_.add(id, bytes, call.caller);
@@ -43,37 +56,47 @@ void Running::take(RequestId id, const Call& call) {
 void Running::take(RequestId id, const Cancel& cancel) {
   writes_.cancel(cancel.call);
   reads_.cancel(cancel.call);
-  node_.waiters().answer(id, Cancelled());
+  answers_.add(id, Cancelled());
 }
 
-// --- Writes ---
+// --- /request: its clients find the leader and retry by themselves ---
+
+void Running::take(RequestId id, const Get& get) {
+  VESPER_CHECK(!get.key.empty() && get.key.size() <= limits::kKeyBytes);
+  const bool may_follow = get.at_follower && raft_.leader();
+  if (!(may_follow ? has_place(id) : may_serve(id))) return;
+  reads_.add_without_retry(id, {kv::Range{{get.key, {}}}}, get.caller,
+                           node_.config().request_timeout, answer_to_get);
+}
 
 void Running::take(RequestId id, const Put& put) {
   VESPER_CHECK(!put.key.empty() && put.key.size() <= limits::kKeyBytes);
   VESPER_CHECK(put.value.size() <= limits::kValueBytes);
   if (!may_serve(id)) return;
   const kv::Store& store = machine_.store();
-  const std::uint64_t most = node_.config().store.memory_max;
-  // A sweep is making room. How much can overtake it is bounded.
-  if (store.memory() + limits::kOperationBytes > most && !store.keys().is_sweeping()) {
-    const std::uint64_t growth = store.growth(put.key, put.value.size());
-    if (growth > 0 && store.memory() + growth > most) {
-      return node_.waiters().answer(id, Failed{kv::Failure::kNoSpace, applied_});
-    }
+  // The command does not carry the quota, so the leader checks it. It does not wait for a sweep:
+  // how much can overtake one is bounded.
+  const auto growth = [&] { return store.growth(put.key, put.value.size()); };
+  if (store.check_quota(node_.config().store.memory_max, 1, growth) == kv::Quota::kExceeded) {
+    return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
   }
   scratch_.clear();
   kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once,
                  put.is_json ? kv::Form::kJson : kv::Form::kText,
                  store.users().for_log(put.caller));
-  propose(id, Waiters::Proposed::kPut);
+  writes_.add_without_retry(id, scratch_, node_.config().request_timeout,
+                            [](Index) -> Answer { return PutDone(); });
 }
 
 void Running::take(RequestId id, const Register& request) {
   if (!may_serve(id)) return;
   scratch_.clear();
   kv::encode_register(scratch_, request.owner);
-  propose(id, Waiters::Proposed::kRegister);
+  const auto success = [](Index entry) -> Answer { return Registered{SessionId(entry.value())}; };
+  writes_.add_without_retry(id, scratch_, node_.config().request_timeout, success);
 }
+
+// --- Proposals ---
 
 std::optional<Answer> Running::propose(ByteView command, Instant now) {
   // Once committed, it would stop every member.
@@ -103,71 +126,30 @@ std::optional<Answer> Running::append(ByteView command, Instant now) {
   return std::nullopt;
 }
 
-bool Running::propose(const kv::Operation& operation, Instant now) {
-  std::vector<std::byte> bytes;
-  kv::encode_operation(operation, bytes);
-  scratch_.clear();
-  kv::encode_call({.operation = bytes}, scratch_);
-  return !propose(scratch_, now);
-}
-
-// Proposes the command in scratch_.
-void Running::propose(RequestId id, Waiters::Proposed what) {
-  const Instant now = node_.now();
-  if (auto refusal = propose(scratch_, now)) return node_.waiters().answer(id, std::move(*refusal));
-  const LogPosition position{raft_.term(), raft_.log().last_index()};
-  node_.waiters().add_proposal(id, what, position, now + node_.config().request_timeout);
-}
-
-// --- Reads ---
-
-void Running::take(RequestId id, const Get& get) {
-  VESPER_CHECK(!get.key.empty() && get.key.size() <= limits::kKeyBytes);
-  const bool may_follow = get.at_follower && raft_.leader();
-  if (may_follow ? has_place(id) : may_serve(id)) read(id, get.key, get.caller);
-}
-
-// Begins a linearizable read of this key. An empty key asks for a snapshot instead.
-void Running::read(RequestId id, std::string_view key, kv::Caller caller) {
-  // Read the clock again: the process may have been paused, and the lease may be over.
-  const Instant now = node_.now();
-  Waiters& waiters = node_.waiters();
-  if (!ask_read_index(waiters.next_read(), now)) return waiters.answer(id, Overloaded());
-  waiters.add_read(id, key, now + node_.config().request_timeout, caller);
-}
-
-bool Running::ask_read_index(RequestId read, Instant now) {
-  if (raft_.read_by_lease(now, read)) {
-    ++counts_.lease_reads;
-    return true;
-  }
-  if (raft_.is_leader()) return raft_.read_index(read).ok();
-  if (!raft_.ask_read_index(now, read).ok()) return false;
-  ++counts_.follower_reads;
-  return true;
-}
-
 // --- Snapshots for a backup: any node makes them, and continues to serve ---
 
 void Running::take(RequestId id, const MakeSnapshot& /*request*/) {
-  if (raft_.leader() ? has_place(id) : may_serve(id)) read(id, {});
+  if (!(raft_.leader() ? has_place(id) : may_serve(id))) return;
+  // After any linearizable read, even one that the rules deny, the state is recent enough.
+  const auto promise = [this](kv::Execution&, Index applied) {
+    snapshots_.want(applied);
+    return SnapshotPromised{applied};
+  };
+  reads_.add_without_retry(id, {kv::Transaction()}, {}, node_.config().request_timeout, promise);
 }
 
 void Running::take(RequestId id, const ReadSnapshot& request) {
   if (!has_place(id)) return;
   const Instant now = node_.now();
   if (!snapshots_.read_part(id, request.snapshot, request.offset, now)) {
-    return node_.waiters().answer(id, SnapshotRead());
+    return answers_.add(id, SnapshotRead());
   }
-  node_.waiters().add_part(id, now + node_.config().request_timeout);
+  waiters_.add_part(id, now + node_.config().request_timeout);
 }
 
-// A request for a snapshot has waited like a read, so the state applied now is recent enough.
 void Running::serve_snapshots() {
-  if (node_.waiters().take_snapshot_wanted()) snapshots_.want(applied_);
-  if (!snapshots_.has_parts()) return;
   for (Snapshots::Part& part : snapshots_.take_parts()) {
-    node_.waiters().end_part(part.request, SnapshotRead{std::move(part.bytes)});
+    waiters_.end_part(part.request, SnapshotRead{std::move(part.bytes)});
   }
 }
 
@@ -176,15 +158,14 @@ void Running::serve_snapshots() {
 
 void Running::take(RequestId id, const MoveLeader& request) {
   if (!may_serve(id)) return;
-  Waiters& waiters = node_.waiters();
   const Instant now = node_.now();
   // A request may still wait for an earlier transfer, if this node was elected again since.
-  if (waiters.has(Pending::kTransfer) && !raft_.transfer_target())
-    waiters.end(Pending::kTransfer, Unknown());
+  if (waiters_.has(Pending::kTransfer) && !raft_.transfer_target())
+    waiters_.end(Pending::kTransfer, Unknown());
   if (const Status begun = raft_.transfer(now, request.to); !begun.ok()) {
-    return waiters.answer(id, Impossible{.why = begun.error().message});
+    return answers_.add(id, Impossible{.why = begun.error().message});
   }
-  waiters.add(Pending::kTransfer, id, now + node_.config().request_timeout);
+  waiters_.add(Pending::kTransfer, id, now + node_.config().request_timeout);
   node_.emit(HandsOver{*raft_.transfer_target()});
 }
 
@@ -193,10 +174,9 @@ void Running::follow_transfer() {
   if (raft_.is_leader()) {
     // A TimeoutNow may still arrive, so the result is unknown.
     node_.emit(HandOverFailed());
-    return node_.waiters().end(Pending::kTransfer, Unknown());
+    return waiters_.end(Pending::kTransfer, Unknown());
   }
-  if (const auto leader = raft_.leader())
-    node_.waiters().end(Pending::kTransfer, LeaderMoved{*leader});
+  if (const auto leader = raft_.leader()) waiters_.end(Pending::kTransfer, LeaderMoved{*leader});
 }
 
 }  // namespace vesper::node

@@ -12,11 +12,10 @@ namespace vesper::node {
 
 void Running::take(RequestId id, const RaiseVersion& /*request*/) {
   if (!may_serve(id)) return;
-  Waiters& waiters = node_.waiters();
-  if (waiters.has(Pending::kRaise)) return waiters.answer(id, Overloaded());
+  if (waiters_.has(Pending::kRaise)) return answers_.add(id, Overloaded());
   const NodeConfig& config = node_.config();
   const Instant now = node_.now();
-  waiters.add(Pending::kRaise, id, now + config.request_timeout);
+  waiters_.add(Pending::kRaise, id, now + config.request_timeout);
   // A node leads a term in only one of its runs, so the id is new even after a restart.
   version_poll_.emplace(VersionPoll::Options{.leader = config.id,
                                              .wanted = kNewestVersion,
@@ -34,20 +33,19 @@ void Running::follow_version(Instant now) {
 }
 
 void Running::run_version_poll(Instant now) {
-  Waiters& waiters = node_.waiters();
-  if (!waiters.has(Pending::kRaise) || format() == kNewestVersion) return version_poll_.reset();
+  if (!waiters_.has(Pending::kRaise) || format() == kNewestVersion) return version_poll_.reset();
   const std::vector<NodeId> missing = version_poll_->missing(raft_.configuration());
   if (!raft_.is_leader()) {
-    waiters.end(Pending::kRaise, Rejected());
+    waiters_.end(Pending::kRaise, Rejected());
   } else if (missing.empty()) {
     raise_format(kNewestVersion);
   } else if (version_poll_->is_over(now)) {
     std::string names;
     for (const NodeId id : missing) names += (names.empty() ? "" : ", ") + name_of(id);
-    waiters.end(Pending::kRaise,
-                Impossible{.why = fmt::format("{} did not confirm version {}: start every member "
-                                              "with this release, or remove it from the cluster",
-                                              names, kNewestVersion.value())});
+    waiters_.end(Pending::kRaise,
+                 Impossible{.why = fmt::format("{} did not confirm version {}: start every member "
+                                               "with this release, or remove it from the cluster",
+                                               names, kNewestVersion.value())});
   } else if (const auto request = version_poll_->take_request(now)) {
     for (const NodeId id : missing) node_.send_frame(id, *request);
   }
@@ -81,8 +79,8 @@ void Running::raise_format_for(const std::vector<raft::Entry>& entries) {
 }
 
 void Running::answer_raise() {
-  if (machine_.version() < kNewestVersion || !node_.waiters().has(Pending::kRaise)) return;
-  node_.waiters().end(Pending::kRaise, VersionRaised{machine_.version()});
+  if (machine_.version() < kNewestVersion || !waiters_.has(Pending::kRaise)) return;
+  waiters_.end(Pending::kRaise, VersionRaised{machine_.version()});
 }
 
 }  // namespace vesper::node

@@ -1,6 +1,5 @@
 #include "core/node/watches.h"
 
-#include "core/node/node.h"
 #include "core/store/rights.h"
 
 namespace vesper::node {
@@ -14,28 +13,24 @@ constexpr std::int64_t kLeaderlessElections = 3;
 
 }  // namespace
 
-const kv::Table& Watches::table() const {
-  return running_.machine().store().keys();
-}
-
 // --- Requests ---
 
 // Nullptr: there is no such stream, and the request is answered.
 Watches::Stream* Watches::find(RequestId stream, RequestId asked) {
   if (const auto found = streams_.find(stream); found != streams_.end()) return &found->second;
-  running_.node().waiters().answer(asked, Rejected());
+  in_.answers.add(asked, Rejected());
   return nullptr;
 }
 
 void Watches::confirm(RequestId id) {
-  running_.node().waiters().answer(id, Watching{table().revision()});
+  in_.answers.add(id, Watching{table().revision()});
 }
 
 void Watches::take(RequestId id, const OpenStream& open) {
   if (streams_.empty()) {
     announced_ = table().listed();
     passed_ = 0;
-    led_at_ = running_.node().now();
+    led_at_ = in_.clock.now();
     has_lost_leader_ = false;
     kept_ = {announced_, announced_, led_at_};
   }
@@ -56,7 +51,7 @@ void Watches::take(RequestId id, const Watch& watch) {
   Stream* const stream = find(watch.stream, id);
   if (stream == nullptr) return;
   const auto [place, is_new] = stream->watchers.try_emplace(watch.id);
-  if (!is_new) return running_.node().waiters().answer(id, Impossible{"the watch id is in use"});
+  if (!is_new) return in_.answers.add(id, Impossible{"the watch id is in use"});
   const auto [key, end] = watch.interest.keys;
   const kv::Revision from = watch.from == 0 ? table().revision() + 1 : watch.from;
   Watcher& watcher = place->second;
@@ -92,12 +87,11 @@ void Watches::take(RequestId id, const Unwatch& unwatch) {
 void Watches::take(RequestId id, const Poll& poll) {
   Stream* const stream = find(poll.stream, id);
   if (stream == nullptr) return;
-  Node& node = running_.node();
   if (stream->poll || (stream->needs_leader && has_lost_leader_)) {
-    return node.waiters().answer(id, Rejected());
+    return in_.answers.add(id, Rejected());
   }
   stream->poll = id;
-  stream->deadline = node.now() + node.config().store.call_timeout;
+  stream->deadline = in_.clock.now() + in_.options.call_timeout;
   stream->in_polls = polls_.insert(polls_.end(), stream);
   make_ready(*stream);
 }
@@ -123,9 +117,7 @@ void Watches::remove(Watcher& watcher) {
 }
 
 std::optional<kv::Failure> Watches::refusal_of(const Watcher& watcher) const {
-  const kv::Store& store = running_.machine().store();
-  if (!store.users().is_enabled()) return std::nullopt;
-  return kv::refusal_of({kv::Range{watcher.interest.keys}}, watcher.caller.view(), store);
+  return kv::refusal_of({kv::Range{watcher.interest.keys}}, watcher.caller.view(), in_.store);
 }
 
 // --- From idle to behind ---
@@ -173,22 +165,22 @@ bool Watches::wake_all(kv::Work work) {
   }
   announced_ = table().listed();
   passed_ = 0;
-  rules_ = running_.machine().store().users().revision();
+  rules_ = in_.store.users().revision();
   return true;
 }
 
 // --- From behind to idle ---
 
-bool Watches::serve(Instant now) {
-  const std::uint64_t slice = running_.node().config().store.slice_keys;
+bool Watches::serve(Instant now, std::optional<NodeId> leader) {
+  const std::uint64_t slice = in_.options.slice_keys;
   for (kv::Work work(slice); !closed_.empty() && work.is_left(); work.spend()) {
     auto& watchers = closed_.back().mapped().watchers;
     watchers.empty() ? closed_.pop_back() : remove(watchers.begin()->second);
   }
   if (streams_.empty()) return !closed_.empty();
+  if (leader) led_at_ = now;
   follow_leader(now);
-  if (rules_ != running_.machine().store().users().revision() && !wake_all(kv::Work(slice)))
-    return true;
+  if (rules_ != in_.store.users().revision() && !wake_all(kv::Work(slice))) return true;
   if (announced_ + 1 < table().oldest() && !wake_all(kv::Work(slice))) return true;
   announce(kv::Work(4 * slice));  // more than a turn applies
   if (now - kept_.sampled >= kWatchGrace) kept_ = {kept_.newer, table().listed(), now};
@@ -209,7 +201,7 @@ void Watches::serve(std::deque<RequestId>& streams, kv::Work work) {
     if (stream.poll) serve(stream, work);
     stream.is_ready = stream.poll && !stream.behind.empty();
     if (!stream.is_ready) continue;
-    if (!stream.reader || stream.reader->passed() < running_.node().config().store.slice_keys) {
+    if (!stream.reader || stream.reader->passed() < in_.options.slice_keys) {
       ready_.push_back(stream.id);
     } else {
       long_.insert(&streams == &long_ ? long_.begin() : long_.end(), stream.id);
@@ -273,14 +265,14 @@ kv::Revision Watches::least_progress(const Stream& stream) const {
 }
 
 kv::Revision Watches::progress_of(const Stream& stream) const {
-  if (rules_ != running_.machine().store().users().revision()) return 0;
+  if (rules_ != in_.store.users().revision()) return 0;
   return stream.behind.empty() && announced_ >= least_progress(stream) ? announced_ : 0;
 }
 
 // --- Polls ---
 
 void Watches::answer_poll(Stream& stream, Answer answer) {
-  running_.node().waiters().answer(*stream.poll, std::move(answer));
+  in_.answers.add(*stream.poll, std::move(answer));
   stream.poll.reset();
   polls_.erase(stream.in_polls);
 }
@@ -293,9 +285,7 @@ void Watches::expire(Instant now) {
 }
 
 void Watches::follow_leader(Instant now) {
-  if (running_.raft().leader()) led_at_ = now;
-  const Duration election = running_.node().config().raft.election_timeout_max;
-  const bool is_lost = now - led_at_ >= election * kLeaderlessElections;
+  const bool is_lost = now - led_at_ >= in_.election_timeout_max * kLeaderlessElections;
   if (std::exchange(has_lost_leader_, is_lost) || !is_lost) return;
   for (auto& [id, stream] : streams_) {
     if (stream.needs_leader && stream.poll) answer_poll(stream, Rejected());

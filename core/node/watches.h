@@ -8,17 +8,23 @@
 #include <list>
 #include <set>
 
-#include "core/base/time.h"
-#include "core/node/requests.h"
+#include "core/node/ports.h"
+#include "core/node/store_options.h"
 #include "core/node/watch_index.h"
+#include "core/store/store.h"
 
 namespace vesper::node {
 
-class Running;
-
 class Watches {
  public:
-  explicit Watches(Running& running) : running_(running) {}
+  struct Inputs {
+    const StoreOptions& options;
+    Duration election_timeout_max;
+    const Clock& clock;
+    const kv::Store& store;
+    Answers& answers;
+  };
+  explicit Watches(const Inputs& inputs) : in_(inputs) {}
 
   void take(RequestId id, const OpenStream& open);
   void take(RequestId id, const CloseStream& close);
@@ -28,7 +34,7 @@ class Watches {
   void take(RequestId id, const WantProgress& want);
 
   // Does a turn's share of the work. True: there is more.
-  bool serve(Instant now);
+  bool serve(Instant now, std::optional<NodeId> leader);
   // The store must keep the changes after this revision, even if they are compacted.
   kv::Revision oldest_revision() const { return streams_.empty() ? INT64_MAX : kept_.oldest; }
   bool has_streams() const { return !streams_.empty(); }
@@ -76,7 +82,7 @@ class Watches {
     Instant sampled;
   };
 
-  const kv::Table& table() const;
+  const kv::Table& table() const { return in_.store.keys(); }
   Stream* find(RequestId stream, RequestId asked);
   void confirm(RequestId id);
   void remove(Watcher& watcher);
@@ -94,7 +100,7 @@ class Watches {
   void answer_poll(Stream& stream, Answer answer);
   void follow_leader(Instant now);
 
-  Running& running_;
+  const Inputs in_;
   Streams streams_;
   std::vector<Streams::node_type> closed_;  // their watchers are removed in slices
   WatchIndex<Watcher> idle_;

@@ -1,7 +1,5 @@
 #include "core/node/writes.h"
 
-#include "core/node/node.h"
-
 namespace vesper::node {
 
 Answer answer_of(kv::Execution& execution, Index applied) {
@@ -10,19 +8,36 @@ Answer answer_of(kv::Execution& execution, Index applied) {
   return Called{std::make_shared<kv::Outcome>(execution.take_outcome()), applied};
 }
 
-Writes::Writes(Running& running)
-    : running_(running),
-      self_(running.node().config().id),
-      life_(running.node().environment().random.draw({Purpose::kLife}, 0)) {}
+Writes::Writes(const Inputs& inputs, const Random& random)
+    : in_(inputs), self_(in_.raft.id()), life_(random.draw({Purpose::kLife}, 0)) {}
 
 void Writes::add(RequestId request, ByteView operation, kv::Caller caller) {
-  Node& node = running_.node();
-  if (bytes_ > limits::kWaitingWriteBytes) return node.waiters().answer(request, Overloaded());
-  const Instant deadline = node.now() + node.config().store.call_timeout;
+  if (bytes_ > limits::kWaitingWriteBytes) return in_.answers.add(request, Overloaded());
+  const Instant deadline = in_.clock.now() + in_.options.call_timeout;
   queue_.push_back(
       {request, SharedBytes::copy_of(operation), deadline, kv::KeptCaller::of(caller)});
   bytes_ += operation.size();
   expires_at_ = std::min(expires_at_, deadline);
+}
+
+void Writes::add_without_retry(RequestId request, ByteView command, Duration timeout,
+                               Success success) {
+  const Instant now = in_.clock.now();
+  if (auto refusal = in_.log.propose(command, now))
+    return in_.answers.add(request, std::move(*refusal));
+  const LogPosition position{in_.raft.term(), in_.raft.log().last_index()};
+  // This node led before, lost the end of its log and leads again. An older proposal at this index
+  // may still be in another node's log, so its result is unknown.
+  while (!proposals_.empty() && proposals_.back().position.index >= position.index) {
+    in_.answers.add(proposals_.back().request, Unknown());
+    proposals_.pop_back();
+  }
+  proposals_.push_back({request, position, now + timeout, success});
+}
+
+void Writes::end_proposal(Answer answer) {
+  in_.answers.add(proposals_.front().request, std::move(answer));
+  proposals_.pop_front();
 }
 
 void Writes::cancel(RequestId request) {
@@ -47,8 +62,7 @@ Writes::Write Writes::take(std::size_t place) {
 
 void Writes::give_up(std::size_t place) {
   const Write write = take(place);
-  running_.node().waiters().answer(write.request,
-                                   write.number == 0 ? Answer(Rejected()) : Unknown());
+  in_.answers.add(write.request, write.number == 0 ? Answer(Rejected()) : Unknown());
 }
 
 // --- To the leader ---
@@ -59,8 +73,8 @@ bool Writes::may_send() const {
 
 void Writes::send(Instant now) {
   if (queue_.empty()) return;
-  const raft::RaftConfig& times = running_.node().config().raft;
-  const std::pair leader(running_.raft().term(), running_.raft().leader());
+  const raft::RaftConfig& times = in_.raft.config();
+  const std::pair leader(in_.raft.term(), in_.raft.leader());
   if (std::exchange(leader_, leader) != leader || now >= repeat_at_) sent_ = sent_bytes_ = 0;
   if (sent_ == 0) repeat_at_ = Instant::never();
   send_at_ = std::max(send_at_, now);
@@ -74,25 +88,24 @@ void Writes::send(Instant now) {
 
 // False: this node is the leader, and cannot take the write now.
 bool Writes::send_next() {
-  Node& node = running_.node();
   Write& write = queue_[sent_];
   if (write.is_cancelled) {
     give_up(sent_);
     return true;
   }
-  if (write.number == 0) write.applied = running_.applied();
+  if (write.number == 0) write.applied = in_.applied;
   const std::uint64_t number = write.number == 0 ? ++last_number_ : write.number;
   command_.clear();
   kv::encode_call({.origin = kv::Origin{self_, life_, number, write.applied, write.request},
-                   .memory_max = node.config().store.memory_max,
+                   .memory_max = in_.options.memory_max,
                    .operation = write.operation.view(),
-                   .caller = running_.machine().store().users().for_log(write.caller.view())},
+                   .caller = in_.machine.store().users().for_log(write.caller.view())},
                   command_);
   if (leader_.second != self_) {
-    node.send_frame(*leader_.second, Forward{SharedBytes::copy_of(command_)});
-  } else if (const std::optional<Answer> refusal = running_.propose(command_, send_at_)) {
+    in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(command_)});
+  } else if (const std::optional<Answer> refusal = in_.log.propose(command_, send_at_)) {
     if (write.number != 0 || !std::holds_alternative<DiskFull>(*refusal)) return false;
-    node.waiters().answer(take(sent_).request, *refusal);
+    in_.answers.add(take(sent_).request, *refusal);
     return true;
   }
   write.number = number;
@@ -105,15 +118,15 @@ bool Writes::send_next() {
 void Writes::on_forward(NodeId from, ByteView command) {
   const std::optional<kv::CallCommand> call = kv::decode_call(command);
   if (!call || !call->origin || call->origin->node != from) {
-    return running_.node().ignore("an invalid write from " + name_of(from));
+    return in_.reporter.ignore("an invalid write from " + name_of(from));
   }
-  raft::Raft& raft = running_.raft();
+  raft::Raft& raft = in_.raft;
   if (!raft.is_leader()) return;
   const kv::Origin& origin = *call->origin;
   Proposed& last = proposed_[from];
   // It would have no effect. A slow cluster must not fill its log with repetitions.
   if (last.term == raft.term() && last.life == origin.life && origin.number <= last.number) return;
-  if (running_.propose(command, running_.node().now())) return;
+  if (in_.log.propose(command, in_.clock.now())) return;
   last = {raft.term(), origin.life, origin.number};
   raft.tell_commit(from, raft.log().last_index());
 }
@@ -141,20 +154,33 @@ void Writes::on_done(Answer answer) {
   if (failed && failed->why == kv::Failure::kNoUser && !queue_.front().caller.user.empty()) {
     return number_anew(queue_.front().number);
   }
-  running_.node().waiters().answer(take(0).request, std::move(answer));
+  in_.answers.add(take(0).request, std::move(answer));
+}
+
+void Writes::on_applied(LogPosition position, kv::Verdict verdict) {
+  if (proposals_.empty() || proposals_.front().position.index > position.index) return;
+  // If another leader's entry was committed at this index, the proposal can never take effect.
+  if (proposals_.front().position != position) return end_proposal(Rejected());
+  if (verdict == kv::Verdict::kDenied)
+    return end_proposal(Failed{kv::Failure::kDenied, position.index});
+  if (kv::is_refusal(verdict)) return end_proposal(PutRefused{verdict});
+  end_proposal(proposals_.front().success(position.index));
 }
 
 void Writes::on_restored() {
+  while (!proposals_.empty() && proposals_.front().position.index <= in_.applied)
+    end_proposal(Unknown());
   while (!queue_.empty() && queue_.front().number != 0) {
     const Write& write = queue_.front();
     const kv::Verdict verdict =
-        running_.machine().origins().verdict_on({self_, life_, write.number, write.applied});
+        in_.machine.origins().verdict_on({self_, life_, write.number, write.applied});
     if (verdict == kv::Verdict::kApplied) return;  // it can still take effect
     verdict == kv::Verdict::kRepeated ? give_up(0) : number_anew(write.number);
   }
 }
 
 void Writes::expire(Instant now) {
+  while (!proposals_.empty() && proposals_.front().deadline <= now) end_proposal(Unknown());
   if (now < expires_at_) return;
   expires_at_ = Instant::never();
   for (std::size_t place = 0; place < queue_.size();) {
@@ -167,8 +193,9 @@ void Writes::expire(Instant now) {
 }
 
 Instant Writes::next_deadline() const {
-  if (queue_.empty()) return Instant::never();
-  return std::min({expires_at_, repeat_at_, may_send() ? send_at_ : Instant::never()});
+  const Instant proposal = proposals_.empty() ? Instant::never() : proposals_.front().deadline;
+  if (queue_.empty()) return proposal;
+  return std::min({proposal, expires_at_, repeat_at_, may_send() ? send_at_ : Instant::never()});
 }
 
 }  // namespace vesper::node

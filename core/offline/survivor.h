@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "core/offline/stored_state.h"
+#include "core/node/stored_state.h"
 
 namespace vesper::node {
 

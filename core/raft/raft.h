@@ -229,6 +229,7 @@ class Raft {
   bool has_begun_transfer() const;
   // Whether no other node can be leader at `now`, by this leader's clock. False without leases.
   bool holds_lease(Instant now) const;
+  NodeId id() const { return config_.id; }
   Term term() const { return hard_state().term; }
   const HardState& hard_state() const { return durability_.hard_state(); }
   Index commit() const { return commit_; }

@@ -199,12 +199,6 @@ std::string describe(const CallCommand& call) {
          name_of(call.origin->node) + ")";
 }
 
-std::string_view key_of_command(ByteView payload) {
-  if (const auto call = decode_call(payload)) return key_of_operation(call->operation);
-  const Result<PutCommand> put = decode_put(payload);
-  return put.ok() ? as_text(put.value().key) : "";
-}
-
 std::uint64_t pair_hash(ByteView key, ByteView value) {
   return hash64(value, hash64(key, key.size()));
 }

@@ -50,7 +50,7 @@ struct Origin {
   RequestId request;         // finds the request in a recording or a simulation
 };
 struct CallCommand {
-  std::optional<Origin> origin;  // none: the leader's own (core/node/upkeep.h)
+  std::optional<Origin> origin;  // none: the leader's own (core/node/auto_compactor.h)
   std::uint64_t memory_max = 0;  // it is in the log, so that all nodes decide the same
   ByteView operation;
   Caller caller;  // counts only with an origin
@@ -93,8 +93,6 @@ bool is_check_point(ByteView payload);
 std::optional<ClusterVersion> raises_to(ByteView payload);
 // Errors: kInvalid, for any bytes that encode_put does not produce.
 Result<PutCommand> decode_put(ByteView payload);
-// The key of a put, or key_of_operation of a call; empty: another command.
-std::string_view key_of_command(ByteView payload);
 
 // Hashes a key and its value. The key's length is the first seed, so that moving a byte between key
 // and value changes the hash.

@@ -114,7 +114,7 @@ void Execution::begin(Operation operation, const Store& store, std::uint64_t mem
 }
 
 void Execution::check_rights(Caller caller, const Store& store) {
-  if (store.users().is_enabled()) failure_ = refusal_of(unplanned_.front(), caller, store);
+  failure_ = refusal_of(unplanned_.front(), caller, store);
 }
 
 bool Execution::run(Store& store, Work& work) {
@@ -173,10 +173,11 @@ bool Execution::plan(const Store& store, Work& work) {
     unplanned_.pop_back();
     std::move(branch.rbegin(), branch.rend(), std::back_inserter(unplanned_));
   }
-  if (failure_ || has_space(store)) return true;
-  if (store.keys().is_sweeping()) return false;  // that may make room
-  failure_ = Failure::kNoSpace;
-  return true;
+  if (failure_) return true;
+  const Quota quota =
+      store.check_quota(memory_max_, steps_.size(), [&] { return growth_in(store); });
+  if (quota == Quota::kExceeded) failure_ = Failure::kNoSpace;
+  return quota != Quota::kUndecided;
 }
 
 // The nodes sweep at different times, so no result may depend on how far this one is.
@@ -240,16 +241,14 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
 }
 
 // What the same operation deletes does not count: finding that out may take long.
-bool Execution::has_space(const Store& store) const {
-  const std::uint64_t most = limits::kOperationBytes + steps_.size() * kRecordOverhead;
-  if (memory_max_ == 0 || store.memory() + most <= memory_max_) return true;
+std::uint64_t Execution::growth_in(const Store& store) const {
   std::uint64_t growth = 0;
   for (const Step& step : steps_) {
     if (const auto* put = std::get_if<Put>(&step))
       growth += store.growth(put->key, put->value.size());
     if (std::holds_alternative<Grant>(step)) growth += kRecordOverhead + sizeof(LeaseId);
   }
-  return growth == 0 || store.memory() + growth <= memory_max_;
+  return growth;
 }
 
 // --- The steps ---

@@ -48,7 +48,7 @@ class Execution {
   std::optional<bool> decide(const Transaction& transaction, const Table& keys, Work& work);
   static bool must_wait(const Step& step, const Table& keys);
   std::optional<Failure> check(const Step& step, const Store& store) const;
-  bool has_space(const Store& store) const;
+  std::uint64_t growth_in(const Store& store) const;
   template <class Visit>
   bool scan(const Table& keys, const KeyRange& range, Work& work, Visit visit);
   void collect(const Range& range, const Record& record, Work& work);

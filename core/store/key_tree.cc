@@ -87,38 +87,6 @@ KeyTree::Place KeyTree::find(std::string_view key) const {
   return {node, static_cast<std::size_t>(at - node->keys.begin())};
 }
 
-// Each loop asks for the memory that the next one reads.
-void KeyTree::prefetch(std::span<const std::string_view> keys) const {
-  std::array<const Node*, kPrefetchedKeys> nodes;
-  nodes.fill(root_.get());
-  for (bool descends = true; std::exchange(descends, false);) {
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      if (nodes[i]->children.empty()) continue;
-      nodes[i] = child_for(*nodes[i], keys[i]);
-      __builtin_prefetch(&nodes[i]->children);
-      __builtin_prefetch(&nodes[i]->tags.back());
-      descends = true;
-    }
-  }
-  std::array<const Versions*, kPrefetchedKeys> found;
-  std::size_t count = 0;
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    const auto tags = std::span(nodes[i]->tags).first(nodes[i]->keys.size());
-    const auto tag = std::find(tags.begin(), tags.end(), tag_of(keys[i]));
-    if (tag == tags.end()) continue;
-    found[count] = nodes[i]->keys.data() + (tag - tags.begin());
-    __builtin_prefetch(found[count++]);
-  }
-  for (const Versions* key : std::span(found).first(count)) {
-    key->newest().prefetch();
-    __builtin_prefetch(key->older_.get());
-  }
-  for (const Versions* key : std::span(found).first(count)) {
-    __builtin_prefetch(key->newest().encoded().data() + key->newest().encoded().size() - 1);
-    __builtin_prefetch(key->older().data() + key->older().size());
-  }
-}
-
 std::int64_t KeyTree::live_before(std::string_view key) const {
   const Place place = find(key);
   std::int64_t sum = 0;

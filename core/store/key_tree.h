@@ -77,16 +77,6 @@ class KeyTree {
   };
 
   Place find(std::string_view key) const;
-  // Loads the keys of the next kPrefetchedKeys requests into the processor's cache. Each key costs
-  // several reads from memory, one after the other, but those of different keys can overlap.
-  static constexpr std::size_t kPrefetchedKeys = 16;
-  void prefetch(const auto& requests, auto key_of) const {
-    std::array<std::string_view, kPrefetchedKeys> keys;
-    const std::size_t count = std::min(keys.size(), requests.size());
-    if (count < keys.size() / 4) return;
-    for (std::size_t i = 0; i < count; ++i) keys[i] = key_of(requests[i]);
-    prefetch(std::span(keys).first(count));
-  }
   // Requires: `place` is find(record.key()), and the key is not there.
   void insert(Place place, Record record);
   // These five require place.get().
@@ -122,7 +112,6 @@ class KeyTree {
     Node* next = nullptr;
   };
   static Node* child_for(const Node& node, std::string_view key);
-  void prefetch(std::span<const std::string_view> keys) const;
   static void count(Node* leaf, std::int64_t change);
   static std::vector<Child>::iterator in_parent(const Node& node);
   static Child split_leaf(Node& leaf);

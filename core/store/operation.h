@@ -244,8 +244,6 @@ Access access_of(const Operation& operation);
 void encode_operation(const Operation& operation, std::vector<std::byte>& out);
 // Takes any bytes. Ensures: without a failure, `operation` is valid and has views into them.
 std::optional<Failure> decode_operation(ByteView bytes, Operation& operation);
-// Where a range, a put or a delete begins; empty: another operation. Does not read the rest.
-std::string_view key_of_operation(ByteView bytes);
 // Whether it is a ChangeRules. Does not read the rest.
 bool changes_rules(ByteView bytes);
 

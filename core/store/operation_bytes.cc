@@ -166,12 +166,6 @@ void encode_operation(const Operation& operation, std::vector<std::byte>& out) {
   OperationWriter{ByteWriter(out)}.field(operation);
 }
 
-std::string_view key_of_operation(ByteView bytes) {
-  ByteReader in(bytes);
-  const std::uint64_t tag = in.varint();
-  return tag == kTag<Range> || tag == kTag<Put> || tag == kTag<Delete> ? as_text(in.sized()) : "";
-}
-
 bool changes_rules(ByteView bytes) {
   return ByteReader(bytes).varint() == kTag<ChangeRules>;
 }

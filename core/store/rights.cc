@@ -39,6 +39,7 @@ struct HasRights {
 
 std::optional<Failure> refusal_of(const Operation& operation, Caller caller, const Store& store) {
   const Users& users = store.users();
+  if (!users.is_enabled()) return std::nullopt;
   if (const auto refusal = users.refusal(caller)) return refusal;
   if (users.may_do_all(caller)) return std::nullopt;
   if (HasRights{users.allowed(caller), store}(operation)) return std::nullopt;

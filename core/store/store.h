@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "core/base/limits.h"
 #include "core/store/table.h"
 #include "core/store/users.h"
 
@@ -18,6 +19,9 @@ struct Lease {
 // Requires: the record is from Store::list_leases.
 Lease lease_in(const Record& record);
 
+// kUndecided: a sweep is in progress, and may make room.
+enum class Quota : std::uint8_t { kWithin, kUndecided, kExceeded };
+
 class Store {
  public:
   const Table& keys() const { return keys_; }
@@ -28,6 +32,15 @@ class Store {
   std::uint64_t memory() const { return keys_.live_memory() + leases_.live_memory(); }
   // By how much a put would raise it.
   std::uint64_t growth(std::string_view key, std::size_t value_bytes) const;
+  // Whether a write of at most `records` fits into `memory_max`; 0: no limit. `growth_of` looks up
+  // its keys, so it is called only near the limit.
+  Quota check_quota(std::uint64_t memory_max, std::size_t records, const auto& growth_of) const {
+    const std::uint64_t most = limits::kOperationBytes + records * kRecordOverhead;
+    if (memory_max == 0 || memory() + most <= memory_max) return Quota::kWithin;
+    const std::uint64_t more = growth_of();
+    if (more == 0 || memory() + more <= memory_max) return Quota::kWithin;
+    return keys_.is_sweeping() ? Quota::kUndecided : Quota::kExceeded;
+  }
 
   // --- Changes of keys. They get the next revision, and are invisible until commit() ---
 

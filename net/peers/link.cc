@@ -29,8 +29,6 @@ constexpr std::chrono::seconds kLogPause{60};
 constexpr std::size_t kLoggedBytes = 300;
 // An empty buffer with more capacity than this is freed.
 constexpr std::size_t kKeptFrameBytes = 1024 * 1024;
-// So many bytes gain nothing from waiting for more.
-constexpr std::size_t kPatientBytes = 128 * 1024;
 
 constexpr std::string_view kWelcome = "HTTP/1.1 101 ";
 
@@ -56,9 +54,8 @@ PeerLink::PeerLink(const OwnIdentity& own, NodeId to, NodeAddress address, Event
       logger_(logger),
       backoff_(kBackoffMin) {}
 
-void PeerLink::send(ByteView frame, LoopTime::duration patience) {
-  if (waiting_.size() + frame.size() > kPatientBytes) patience = {};
-  if (state_ == State::kOpen) deadline_ = std::min(deadline_, loop_.now() + patience);
+void PeerLink::send(ByteView frame) {
+  if (state_ == State::kOpen) deadline_ = loop_.now();
   const std::size_t most = kPeerWaitingBytes - FrameSeal::kBytes;
   if (waiting_.size() + frame.size() > most) empty(waiting_, kKeptFrameBytes);
   if (waiting_.empty() || waiting_.size() - last_piece_ >= kPieceBytes) {

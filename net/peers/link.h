@@ -37,9 +37,8 @@ class PeerLink : public EventLoop::Source {
   PeerLink(const PeerLink&) = delete;
   PeerLink& operator=(const PeerLink&) = delete;
 
-  // Copies the frame. It is sent after earlier frames, at the end of the round. With `patience` it
-  // waits that long for more frames, unless one of them has less.
-  void send(ByteView frame, LoopTime::duration patience = {});
+  // Copies the frame. It is sent after earlier frames, at the end of the round.
+  void send(ByteView frame);
   const NodeAddress& address() const { return address_; }
   // The ip list, or the peer after it has proved itself, says that it is here. It may have moved,
   // so the link tries both addresses in turn until one works.

@@ -40,8 +40,8 @@ PeerLinks::Peers::iterator PeerLinks::drop(Peers::iterator peer) {
   return peers_.erase(peer);
 }
 
-void PeerLinks::send(NodeId to, ByteView frame, LoopTime::duration patience) {
-  if (Peer* peer = peer_of(to)) peer->link->send(frame, patience);
+void PeerLinks::send(NodeId to, ByteView frame) {
+  if (Peer* peer = peer_of(to)) peer->link->send(frame);
 }
 
 PeerLinks::Peer* PeerLinks::peer_of(NodeId id) {

@@ -35,7 +35,7 @@ class PeerLinks : public EventLoop::User {
   // Closes the node's link if the book has a new address for it.
   void follow(NodeId id, const NodeAddress& announced);
   // Drops the frame if the node's address is unknown.
-  void send(NodeId to, ByteView frame, LoopTime::duration patience = {});
+  void send(NodeId to, ByteView frame);
 
   const OwnIdentity& own() const { return own_; }
   std::size_t size() const { return peers_.size(); }

@@ -147,21 +147,6 @@ TEST_CASE("a record is refused if its form, its creation or the length of its ke
   CHECK_FALSE(decodes({"", "v", Form::kText, 5, 5}));
 }
 
-TEST_CASE("the key of a command is known before it is applied") {
-  const auto key_of = [](const Operation& operation) {
-    std::vector<std::byte> bytes, command;
-    encode_operation(operation, bytes);
-    encode_call({.operation = bytes}, command);
-    return std::string(key_of_command(command));
-  };
-  CHECK(key_of({Put{"key", "value"}}) == "key");
-  CHECK(key_of({Range{{"from", "to"}}}) == "from");
-  CHECK(key_of({Delete{{"from", "to"}}}) == "from");
-  CHECK(key_of({Compact{1}}).empty());
-  CHECK(key_of_command(put("key", "1").view()) == "key");
-  CHECK(key_of_command({}).empty());
-}
-
 TEST_CASE("the keys on both sides of a large gap in the tree are neighbours") {
   KeyTree tree;
   const auto name = [](int key) { return std::to_string(10'000 + key); };

@@ -8,6 +8,8 @@ FOLDERS = ("core", "sim", "net", "apps", "tests")
 COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70
 
+# From the bottom to the top.
+CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "record", "service")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
 ARROWS = {
     "core/base": ("core/base/",),
@@ -15,11 +17,8 @@ ARROWS = {
     "core/store": ("core/base/", "core/store/"),
     "core/storage": ("core/base/", "core/storage/", "core/raft/entry.h", "core/raft/codec.h", "core/raft/message.h",
                      "core/raft/ready.h"),
-    "core/snapshot": ("core/",),
-    "core/node": ("core/",),
-    "core/record": ("core/",),
-    "core/offline": ("core/",),
-    "core/service": ("core/",),
+    **{f"core/{layer}": tuple(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index(layer) + 1])
+       for layer in ("snapshot", "node", "offline", "record", "service")},
     "sim": ("core/", "sim/"),
     "net": ("core/", "net/"),
     "apps": ("core/", "apps/", "sim/", "net/"),

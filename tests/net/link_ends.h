@@ -74,8 +74,8 @@ class Sender : private net::EventLoop::User {
   }
   ~Sender() override { loop_.stop(); }
   net::EventLoop& loop() { return loop_; }
-  void send(std::vector<std::byte> frame, std::chrono::milliseconds patience = {}) {
-    loop_.post([this, frame = std::move(frame), patience] { link_.send(frame, patience); });
+  void send(std::vector<std::byte> frame) {
+    loop_.post([this, frame = std::move(frame)] { link_.send(frame); });
   }
 
  private:

@@ -65,28 +65,6 @@ TEST_CASE("frames of all sizes arrive over one connection, to a host name or an 
   }
 }
 
-TEST_CASE("a patient frame waits for more frames") {
-  FrameHandler handler;
-  LoopServer test(handler, {});
-  Sender sender(test.server.port());
-  sender.send(short_frame());
-  REQUIRE(becomes_true([&] { return handler.frames.load() == 1; }));
-  sender.send(short_frame(), kBeyondPatience);
-  settle(sender.loop());
-  settle(test.loop());
-  CHECK(handler.frames.load() == 1);
-  SUBCASE("until one cannot wait") {
-    sender.send(short_frame());
-  }
-  SUBCASE("until the shortest patience ends") {
-    sender.send(short_frame(), milliseconds(5));
-  }
-  SUBCASE("until many bytes wait") {
-    sender.send(long_frame(200'000), kBeyondPatience);
-  }
-  CHECK(becomes_true([&] { return handler.frames.load() == 3; }));
-}
-
 TEST_CASE("a link connects again when its peer is back") {
   FrameHandler handler;
   auto test = std::make_unique<LoopServer>(handler, net::HttpLimits{});

@@ -1,6 +1,4 @@
-#include "core/node/upkeep.h"
-
-#include "core/node/node.h"
+#include "core/node/auto_compactor.h"
 
 namespace vesper::node {
 
@@ -8,45 +6,45 @@ namespace vesper::node {
 constexpr Duration kCompactionIntervalMax = Duration::seconds(25 * 3600);
 
 // On every node, like note_revision. The client may miss one of its turns.
-void Upkeep::on_client_compaction(Instant now) {
-  Duration pause = running_.node().config().store.history_time * 2;
+void AutoCompactor::on_client_compaction(Instant now) {
+  Duration pause = in_.options.history_time * 2;
   const Duration interval = now - client_compacted_at_.value_or(now);
   if (interval <= kCompactionIntervalMax) pause = std::max(pause, interval * 3);
   client_compacted_at_ = now;
   suspended_until_ = std::max(suspended_until_, now + pause);
 }
 
-void Upkeep::run_turn(Instant now) {
+void AutoCompactor::run_turn(Instant now) {
   note_revision(now);
-  const raft::Raft& raft = running_.raft();
+  const raft::Raft& raft = in_.raft;
   if (!raft.is_leader()) return leading_.reset();
   if (!leading_ || leading_->term != raft.term()) leading_ = Leading{.term = raft.term()};
   compact(now);
 }
 
 // On every node, so that a new leader knows the age of the history too.
-void Upkeep::note_revision(Instant now) {
-  const Duration kept = running_.node().config().store.history_time;
+void AutoCompactor::note_revision(Instant now) {
+  const Duration kept = in_.options.history_time;
   if (kept == Duration()) return;
   if (!revisions_.empty() && now - revisions_.back().first < kept / 10) return;
   for (; !revisions_.empty() && now - revisions_.front().first >= kept; revisions_.pop_front()) {
     old_revision_ = revisions_.front().second;
   }
-  revisions_.emplace_back(now, running_.machine().store().keys().revision());
+  revisions_.emplace_back(now, in_.store.keys().revision());
 }
 
-void Upkeep::compact(Instant now) {
-  const kv::Table& keys = running_.machine().store().keys();
-  if (running_.applied() < leading_->compaction) return;
-  const std::uint64_t most = running_.node().config().store.history_memory_max;
+void AutoCompactor::compact(Instant now) {
+  const kv::Table& keys = in_.store.keys();
+  if (in_.applied < leading_->compaction) return;
+  const std::uint64_t most = in_.options.history_memory_max;
   kv::Revision to = now < suspended_until_ ? 0 : old_revision_;
   // More than necessary, so that the next write does not need another compaction.
   if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(most / 4 * 3));
   to = std::min(to, keys.listed());  // or it would wait for a sweep, and all writes behind it
   if (to <= std::max<kv::Revision>(keys.compacted(), 1) ||
-      !running_.propose({kv::Compact{to}}, now))
+      !in_.log.propose_own({kv::Compact{to}}, now))
     return;
-  leading_->compaction = running_.raft().log().last_index();
+  leading_->compaction = in_.raft.log().last_index();
 }
 
 }  // namespace vesper::node

@@ -5,17 +5,23 @@
 #include <deque>
 #include <optional>
 
-#include "core/base/time.h"
-#include "core/base/types.h"
-#include "core/store/record.h"
+#include "core/node/ports.h"
+#include "core/node/store_options.h"
+#include "core/raft/raft.h"
+#include "core/store/store.h"
 
 namespace vesper::node {
 
-class Running;
-
-class Upkeep {
+class AutoCompactor {
  public:
-  explicit Upkeep(Running& running) : running_(running) {}
+  struct Inputs {
+    const StoreOptions& options;
+    const raft::Raft& raft;
+    const kv::Store& store;
+    const Index& applied;
+    Proposer& log;
+  };
+  explicit AutoCompactor(const Inputs& inputs) : in_(inputs) {}
 
   // Call it before Raft's work is collected. A leader's heartbeats cause enough turns.
   void run_turn(Instant now);
@@ -33,7 +39,7 @@ class Upkeep {
   void note_revision(Instant now);
   void compact(Instant now);
 
-  Running& running_;
+  const Inputs in_;
   std::deque<std::pair<Instant, kv::Revision>> revisions_;  // samples, oldest first
   kv::Revision old_revision_ = 0;                           // what it replaced is too old
   std::optional<Instant> client_compacted_at_;

@@ -1,34 +1,32 @@
 // Decides which messages of a busy leader may wait for later ones. A follower pays for each wake-up
 // and each sync, however few entries it gets, so fewer and larger deliveries leave time for more
-// writes. To Raft this is a slower network, and safety does not depend on it. Runtime owns it.
+// writes. To Raft this is a slower network, and safety does not depend on it. Running owns it.
 #pragma once
 
-#include <chrono>
 #include <map>
 #include <optional>
 
 #include "core/raft/raft.h"
-#include "net/loop/event_loop.h"
 
-namespace vesper::net {
+namespace vesper::node {
 
 class Pacing {
  public:
   // A leader is busy for kBusyTime after it had this many uncommitted entries.
   static constexpr std::uint64_t kBusyEntries = 16;
-  static constexpr std::chrono::milliseconds kBusyTime{20};
+  static constexpr Duration kBusyTime = Duration::milliseconds(20);
   // Clients that were just answered write again soon. So a batch waits until this share of the
   // recent writers is in it. It waits no longer than its follower took to acknowledge an earlier
   // batch, and no longer than kWhileGathering.
   static constexpr std::uint64_t kGatheredPercent = 90;
-  static constexpr std::chrono::milliseconds kWhileGathering{2};
+  static constexpr Duration kWhileGathering = Duration::milliseconds(2);
   // For a follower that a majority is ahead of: commits do not need it. If one of the majority
   // slows down, this follower overtakes it, and the two change places.
-  static constexpr std::chrono::milliseconds kWhileSpare{20};
+  static constexpr Duration kWhileSpare = Duration::milliseconds(20);
   // Reads need rounds of heartbeats, but only from a majority. For this time after a round for
   // kBusyReads reads, the other followers get their rounds together. Fewer readers are served
   // sooner if the fastest of all followers may answer.
-  static constexpr std::chrono::milliseconds kBetweenRounds{10};
+  static constexpr Duration kBetweenRounds = Duration::milliseconds(10);
   static constexpr std::size_t kBusyReads = 3;
 
   struct Leadership {
@@ -38,32 +36,34 @@ class Pacing {
     std::size_t reads = 0;  // that wait for a round
   };
 
-  // How long this message of a leader may wait.
-  LoopTime::duration patience(const raft::Message& message, const Leadership& leader, LoopTime now);
-  // Call it after each turn.
-  void watch(const raft::Progress& follower, LoopTime now);
+  // How long this message may wait in the outbox.
+  Duration delay(const raft::Message& message, const raft::Raft& raft, Instant now);
+  void end_turn(const raft::Raft& raft, Instant now);
+  // The same two, for the state of a leader.
+  Duration delay(const raft::Message& message, const Leadership& leader, Instant now);
+  void watch(const raft::Progress& follower, Instant now);
 
  private:
   // Entries that leave together.
   struct Batch {
     Index after;
-    LoopTime leaves_at;
+    Instant leaves_at;
   };
   struct Follower {
     Batch newest;
     std::optional<Batch> timed;  // not acknowledged yet
-    LoopTime::duration took{0};
+    Duration took;
     Index told;  // the last commit index that it got at once
   };
-  LoopTime::duration gather(const raft::AppendRequest& append, Follower& follower, LoopTime now);
+  Duration gather(const raft::AppendRequest& append, Follower& follower, Instant now);
   bool may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
-                LoopTime now);
+                Instant now);
 
-  LoopTime busy_until_;
-  LoopTime reading_until_;
+  Instant busy_until_;
+  Instant reading_until_;
   std::uint64_t writers_ = 0;  // the most uncommitted entries, within kBusyTime
-  LoopTime writers_until_;
+  Instant writers_until_;
   std::map<NodeId, Follower> followers_;
 };
 
-}  // namespace vesper::net
+}  // namespace vesper::node

@@ -1,17 +1,19 @@
 // Which messages of a leader wait, and for how long.
-#include "net/peers/pacing.h"
+#include "core/node/pacing.h"
 
 #include <doctest/doctest.h>
 
-namespace vesper::net_test::pacing_test {
+#include "core/node/outbox.h"
+
+namespace vesper::node::pacing_test {
 
 namespace {
 
-using net::Pacing;
-using namespace std::chrono_literals;
-using Wait = net::LoopTime::duration;
-using Waits = std::vector<Wait>;
-constexpr Wait kAtOnce{0};
+constexpr Duration us(std::int64_t count) {
+  return Duration::microseconds(count);
+}
+using Waits = std::vector<Duration>;
+constexpr Duration kAtOnce;
 constexpr auto kSpare = Pacing::kWhileSpare;
 
 // n0 leads five voters, which have acknowledged these indexes.
@@ -25,20 +27,20 @@ struct PacedLeader {
   Waits waits(const raft::MessageBody& body = raft::AppendRequest{{Term(1), Index(100)}}) {
     Waits all;
     for (std::uint32_t to = 1; to < progress.size(); ++to) {
-      all.push_back(pacing.patience({NodeId(0), NodeId(to), Term(1), body},
-                                    {configuration, progress, uncommitted, reads}, now));
+      all.push_back(pacing.delay({NodeId(0), NodeId(to), Term(1), body},
+                                 {configuration, progress, uncommitted, reads}, now));
     }
     return all;
   }
   // For n4, which commits need.
-  Wait append(std::size_t entries) {
+  Duration append(std::size_t entries) {
     raft::AppendRequest request{{Term(1), last}};
     request.entries.resize(entries);
     last = Index(last.value() + entries);
     return waits(request).back();
   }
-  void acknowledge_after(Wait time) {
-    now += time;
+  void acknowledge_after(Duration time) {
+    now = now + time;
     for (raft::Progress& each : progress) {
       each.on_accepted(last, Index(0));
       pacing.watch(each, now);
@@ -50,13 +52,11 @@ struct PacedLeader {
   std::uint64_t uncommitted = Pacing::kBusyEntries;
   std::size_t reads = 0;
   Index last{100};
-  net::LoopTime now;
+  Instant now;
   Pacing pacing;
 };
 
 }  // namespace
-
-TEST_SUITE_BEGIN("pacing");
 
 TEST_CASE("the majority that is ahead gets entries at once, and the others later") {
   CHECK(PacedLeader({100, 100, 90, 100, 80}).waits() == Waits{kAtOnce, kSpare, kAtOnce, kSpare});
@@ -82,13 +82,13 @@ TEST_CASE("a follower whose clients wait for a commit is not spare") {
 TEST_CASE("entries wait as long as their follower took to acknowledge, up to a limit") {
   PacedLeader leader({100, 100, 100, 100, 100});
   CHECK(leader.append(1) == kAtOnce);
-  leader.acknowledge_after(300us);
-  CHECK(leader.append(1) == 300us);
-  leader.now += 100us;
-  CHECK(leader.append(1) == 200us);
-  leader.acknowledge_after(200us + 700us);
-  CHECK(leader.append(1) == 700us);
-  leader.acknowledge_after(10ms);
+  leader.acknowledge_after(us(300));
+  CHECK(leader.append(1) == us(300));
+  leader.now = leader.now + us(100);
+  CHECK(leader.append(1) == us(200));
+  leader.acknowledge_after(us(200) + us(700));
+  CHECK(leader.append(1) == us(700));
+  leader.acknowledge_after(us(10'000));
   CHECK(leader.append(1) == Pacing::kWhileGathering);
 }
 
@@ -96,12 +96,12 @@ TEST_CASE("entries leave as soon as nearly all recent writers have written again
   PacedLeader leader({100, 100, 100, 100, 100});
   leader.uncommitted = 100;
   leader.append(100);
-  leader.acknowledge_after(1ms);
+  leader.acknowledge_after(us(1'000));
   leader.uncommitted = 20;
-  CHECK(leader.append(Pacing::kGatheredPercent - 1) == 1ms);
+  CHECK(leader.append(Pacing::kGatheredPercent - 1) == us(1'000));
   CHECK(leader.append(1) == kAtOnce);
-  leader.acknowledge_after(1ms);
-  CHECK(leader.append(20) == 1ms);
+  leader.acknowledge_after(us(1'000));
+  CHECK(leader.append(20) == us(1'000));
   leader.acknowledge_after(Pacing::kBusyTime);
   CHECK(leader.append(20) == kAtOnce);  // the other 80 have stopped
 }
@@ -123,7 +123,7 @@ TEST_CASE("rounds of heartbeats for many reads go at once only to the majority t
   CHECK(round(4) == Waits{kAtOnce, kAtOnce, kAtOnce, kLater});
   leader.reads = 1;
   CHECK(round(5) == Waits{kAtOnce, kLater, kAtOnce, kLater});
-  leader.now += kLater;
+  leader.now = leader.now + kLater;
   CHECK(round(6) == Waits(4, kAtOnce));
 }
 
@@ -132,10 +132,44 @@ TEST_CASE("nothing waits once the load is light") {
   CHECK(leader.waits().back() == kSpare);
   leader.uncommitted = Pacing::kBusyEntries - 1;
   CHECK(leader.waits().back() == kSpare);
-  leader.now += Pacing::kBusyTime;
+  leader.now = leader.now + Pacing::kBusyTime;
   CHECK(leader.waits() == Waits(4, kAtOnce));
 }
 
-TEST_SUITE_END();
+TEST_CASE("frames wait in the outbox, and leave together in order") {
+  struct : Network {
+    void send(NodeId, ByteView frame) override { sent += as_text(frame).front(); }
+    void meet(const raft::Configuration&) override {}
+    std::string sent;
+  } network;
+  const auto frame = [](std::string_view text) { return as_bytes(text); };
+  const NodeId peer(1);
+  const Instant soon = Instant() + us(1);
+  const Instant late = Instant() + us(2);
+  Outbox outbox(network);
+  outbox.send(peer, frame("a"));
+  outbox.end_turn(Instant());
+  outbox.send_by(late, peer, frame("cc"));
+  outbox.send(NodeId(2), frame("b"));
+  outbox.end_turn(Instant());
+  REQUIRE(network.sent == "ab");
 
-}  // namespace vesper::net_test::pacing_test
+  SUBCASE("in a turn in which one cannot wait") {
+    outbox.send(peer, frame("d"));
+    outbox.send_by(late, peer, frame("e"));
+  }
+  SUBCASE("at the earliest deadline") {
+    outbox.send_by(soon, peer, frame("d"));
+    outbox.send_by(late, peer, frame("e"));
+    CHECK(outbox.next_deadline() == soon);
+    outbox.end_turn(soon);
+  }
+  SUBCASE("when the batch is full") {
+    outbox.send_by(late, peer, frame("d"));
+    outbox.send_by(late, peer, frame(std::string(Outbox::kBatchBytes, 'e')));
+  }
+  CHECK(network.sent == "abcde");
+  CHECK(outbox.next_deadline() == Instant::never());
+}
+
+}  // namespace vesper::node::pacing_test

@@ -1,10 +1,10 @@
-#include "net/peers/pacing.h"
+#include "core/node/pacing.h"
 
 #include <algorithm>
 
 #include "core/raft/quorum.h"
 
-namespace vesper::net {
+namespace vesper::node {
 
 namespace {
 
@@ -16,17 +16,30 @@ bool is_spare(const raft::Progress& follower, const Pacing::Leadership& leader, 
 
 }  // namespace
 
+Duration Pacing::delay(const raft::Message& message, const raft::Raft& raft, Instant now) {
+  const auto* const leader = std::get_if<raft::Leader>(&raft.role());
+  if (leader == nullptr) return {};
+  const std::uint64_t uncommitted = raft.log().last_index().value() - raft.commit().value();
+  const Leadership state{raft.configuration(), leader->progress, uncommitted, leader->reads.size()};
+  return delay(message, state, now);
+}
+
+void Pacing::end_turn(const raft::Raft& raft, Instant now) {
+  if (const auto* const leader = std::get_if<raft::Leader>(&raft.role())) {
+    for (const raft::Progress& follower : leader->progress) watch(follower, now);
+  }
+}
+
 // False also if the follower's own clients wait for the commit index.
 bool Pacing::may_wait(const raft::HeartbeatRequest& heartbeat, const raft::Progress& follower,
-                      LoopTime now) {
+                      Instant now) {
   Index& told = followers_[follower.member()].told;
   if (told >= follower.awaited) return now < reading_until_;
   told = heartbeat.commit;
   return false;
 }
 
-LoopTime::duration Pacing::patience(const raft::Message& message, const Leadership& leader,
-                                    LoopTime now) {
+Duration Pacing::delay(const raft::Message& message, const Leadership& leader, Instant now) {
   if (leader.uncommitted >= kBusyEntries) busy_until_ = now + kBusyTime;
   if (leader.uncommitted >= writers_ || now >= writers_until_) {
     writers_ = leader.uncommitted;
@@ -42,7 +55,7 @@ LoopTime::duration Pacing::patience(const raft::Message& message, const Leadersh
     };
     const bool waits =
         may_wait(*heartbeat, *follower, now) && is_spare(*follower, leader, by_round);
-    return waits ? kBetweenRounds : std::chrono::milliseconds();
+    return waits ? kBetweenRounds : Duration();
   }
   const auto* const append = std::get_if<raft::AppendRequest>(&message.body);
   if (append == nullptr || now >= busy_until_) return {};
@@ -56,12 +69,11 @@ LoopTime::duration Pacing::patience(const raft::Message& message, const Leadersh
   return gather(*append, followers_[message.to], now);
 }
 
-LoopTime::duration Pacing::gather(const raft::AppendRequest& append, Follower& follower,
-                                  LoopTime now) {
+Duration Pacing::gather(const raft::AppendRequest& append, Follower& follower, Instant now) {
   Batch& batch = follower.newest;
   if (now >= batch.leaves_at) {
     batch.after = append.previous.index;
-    batch.leaves_at = now + std::min<LoopTime::duration>(follower.took, kWhileGathering);
+    batch.leaves_at = now + std::min(follower.took, kWhileGathering);
   }
   const std::uint64_t last = append.previous.index.value() + append.entries.size();
   if (last >= batch.after.value() + writers_ * kGatheredPercent / 100) batch.leaves_at = now;
@@ -69,11 +81,11 @@ LoopTime::duration Pacing::gather(const raft::AppendRequest& append, Follower& f
   return batch.leaves_at - now;
 }
 
-void Pacing::watch(const raft::Progress& progress, LoopTime now) {
+void Pacing::watch(const raft::Progress& progress, Instant now) {
   Follower& follower = followers_[progress.member()];
   if (!follower.timed || progress.match() <= follower.timed->after) return;
-  follower.took = std::max(now - follower.timed->leaves_at, LoopTime::duration(0));
+  follower.took = std::max(now - follower.timed->leaves_at, Duration());
   follower.timed.reset();
 }
 
-}  // namespace vesper::net
+}  // namespace vesper::node

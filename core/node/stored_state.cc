@@ -1,4 +1,4 @@
-#include "core/offline/stored_state.h"
+#include "core/node/stored_state.h"
 
 namespace vesper::node {
 

@@ -1,0 +1,118 @@
+// The parts of a node that serve clients, each without a node.
+#include <doctest/doctest.h>
+
+#include "core/node/reads.h"
+#include "core/node/watches.h"
+#include "core/node/writes.h"
+
+namespace vesper::node::node_parts_test {
+namespace {
+
+constexpr Duration kTimeout = Duration::seconds(1);
+
+// The inputs of parts at n0, which follows n1.
+struct Ports : Clock, Proposer, FrameSink, Reporter {
+  Ports() { follow(NodeId(1), Term(1)); }
+  void follow(NodeId leader, Term term) {
+    raft.step(now(), {leader, NodeId(0), term, raft::HeartbeatRequest{}});
+  }
+  template <class Kind>
+  Kind take_answer(RequestId request) {
+    const auto all = std::exchange(answers.list, {});
+    REQUIRE(all.size() == 1);
+    REQUIRE(all.front().first == request);
+    REQUIRE(std::holds_alternative<Kind>(all.front().second));
+    return std::get<Kind>(all.front().second);
+  }
+
+  Instant now() const override { return {}; }
+  std::optional<Answer> propose(ByteView, Instant) override { return Rejected(); }
+  void send_frame(NodeId to, FrameBody body) override {
+    forwarded[to] = as_text(std::get<Forward>(body).command.view());
+  }
+  void emit(EventBody) override {}
+  void emit_configuration(Index, const raft::Configuration&) override {}
+  void ignore(std::string why) override { FAIL(why); }
+  void stop(Error error) override { FAIL(error.message); }
+  void stop_for_good(const std::string& why) override { FAIL(why); }
+
+  StoreOptions options;
+  raft::Raft raft{{.configuration = raft::Configuration::of_founders(std::vector<Incarnation>(3))},
+                  {},
+                  raft::Log({}, {}),
+                  Instant()};
+  kv::StateMachine machine;
+  Index applied;
+  Answers answers;
+  std::map<NodeId, std::string> forwarded;
+};
+
+std::vector<std::byte> encoded(const kv::Operation& operation) {
+  std::vector<std::byte> bytes;
+  kv::encode_operation(operation, bytes);
+  return bytes;
+}
+
+TEST_CASE_FIXTURE(Ports, "a poll waits until a watched key changes") {
+  kv::Store store;
+  Watches watches({options, kTimeout, *this, store, answers});
+  const RequestId stream(1);
+  watches.take(stream, OpenStream());
+  watches.take(RequestId(2), Watch{.stream = stream, .id = 7, .interest = {.keys = {"k", {}}}});
+  watches.take(RequestId(3), Poll{stream});
+  answers.list.clear();
+
+  for (const char* key : {"other", "k"}) {
+    CHECK(answers.list.empty());
+    store.put({.key = key, .value = "v"});
+    store.commit();
+    watches.serve(now(), NodeId(1));
+  }
+
+  const auto news = take_answer<Polled>(RequestId(3));
+  CHECK(news->deliveries.at(0).id == 7);
+  CHECK(news->deliveries.at(0).events.size() == 1);
+  CHECK(news->progress == store.keys().revision());
+}
+
+TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, until its timeout") {
+  Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers}, Random(1));
+  writes.add(RequestId(1), encoded({kv::Put{"k", "v"}}), {});
+
+  writes.send(now());
+  follow(NodeId(2), Term(2));
+  writes.send(now());
+  writes.expire(now() + options.call_timeout);
+
+  CHECK(forwarded.at(NodeId(1)) == forwarded.at(NodeId(2)));
+  take_answer<Unknown>(RequestId(1));
+}
+
+TEST_CASE_FIXTURE(Ports, "a read without retry is rejected, while a call goes on") {
+  ReadIndex read_index(raft);
+  Reads reads({options, kTimeout, *this, machine, applied, read_index, answers});
+  const kv::Operation range{kv::Range{{"k", {}}}};
+  const RequestId first = read_index.next_id();
+  reads.add(RequestId(1), encoded(range), kv::Access::kRead, {});
+  reads.add_without_retry(RequestId(2), range, {}, kTimeout, answer_of);
+  reads.ask(now());
+
+  SUBCASE("if Raft loses it") {
+    reads.on_lost(first);
+    reads.expire(now());
+  }
+  SUBCASE("if its index is not applied in time") {
+    reads.on_granted({first, Index(5)});
+    reads.serve();
+    reads.expire(now() + kTimeout);
+  }
+  take_answer<Rejected>(RequestId(2));
+
+  applied = Index(5);
+  reads.on_granted({first.next(), applied});
+  reads.serve();
+  CHECK(take_answer<Called>(RequestId(1)).applied == applied);
+}
+
+}  // namespace
+}  // namespace vesper::node::node_parts_test
