@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/base/version.h"
+#include "core/service/service.h"
 
 namespace vesper::net {
 
@@ -28,15 +29,6 @@ Result<Random> seeded_by_the_system() {
                  std::string("cannot get a random seed from the system: ") + std::strerror(errno)};
   }
   return Random(seed);
-}
-
-// Index(): there is none after this one.
-Index last_change_of_rules(const raft::Log& log, Index after) {
-  for (Index index = log.last_index(); index > after; index = index.previous()) {
-    const auto call = kv::decode_call(log.at(index).payload());
-    if (call && kv::changes_rules(call->operation)) return index;
-  }
-  return Index();
 }
 
 }  // namespace
@@ -60,7 +52,7 @@ Runtime::~Runtime() {
 }
 
 Status Runtime::start() {
-  VESPER_CHECK(node_ == nullptr);
+  VESPER_CHECK(node_ == nullptr && service_ != nullptr);
   auto random = seeded_by_the_system();
   if (!random.ok()) return random.error();
   auto disk = PosixDisk::open(options_.disk);
@@ -88,7 +80,7 @@ Status Runtime::open_node(Random random) {
     if (recorder_) recorder_->end();
     return opened.error();
   }
-  if (node_->raft()) rules_at_ = last_change_of_rules(node_->raft()->log(), view().applied);
+  service_->start();
   deadline_ = node_->next_deadline();
   if (recorder_) recorder_->seen(node_->view(), deadline_);
   if (record_) record_->set_patience(kRecordingPatience);
@@ -129,19 +121,17 @@ std::optional<Error> Runtime::wait_for_end() {
 
 // --- The loop's thread ---
 
-void Runtime::leave(std::chrono::milliseconds at_most) {
-  if (leaves_at_) return;
-  const bool hands_over = view().role == node::Role::kLeader && ask(kHandOver, node::MoveLeader());
-  has_handed_over_ = !hands_over && view().leader.has_value();
-  leaves_at_ = hands_over || has_handed_over_ ? loop_.now() + at_most : loop_.now();
+void Runtime::attach(service::Service& service, std::function<bool()> is_sending) {
+  service_ = &service;
+  is_sending_ = std::move(is_sending);
 }
 
-bool Runtime::ask(RequestId id, const node::Request& request) {
-  if (has_ended_) return false;
+RequestId Runtime::submit(const node::Request& request) {
+  const RequestId id = new_request();
   if (recorder_) recorder_->on_request(id, request);
   node_->on_request(id, request);
   is_fed_ = true;
-  return true;
+  return id;
 }
 
 void Runtime::note_sender(NodeId id, const std::string& line) {
@@ -162,11 +152,12 @@ LoopTime Runtime::next_deadline() const {
   if (has_ended_) return kNever;
   // A client's next request may arrive after this round's turn, once the server has sent a reply.
   if (is_fed_) return loop_.now();
-  const LoopTime turn = deadline_ == Instant::never()
-                            ? kNever
-                            : LoopTime(std::chrono::nanoseconds(deadline_.nanoseconds()));
+  const Instant next = std::min(deadline_, service_->next_deadline());
+  const LoopTime turn =
+      next == Instant::never() ? kNever : LoopTime(std::chrono::nanoseconds(next.nanoseconds()));
   // The server sends its last replies after this user's round.
-  return leaves_at_ ? std::min(turn, loop_.now() + std::chrono::milliseconds(1)) : turn;
+  return service_->is_draining() ? std::min(turn, loop_.now() + std::chrono::milliseconds(1))
+                                 : turn;
 }
 
 void Runtime::end_round() {
@@ -182,10 +173,8 @@ void Runtime::end_round() {
   }
   taken_.clear();
   if (is_fed_ || deadline_ <= clock_.now()) take_turn();
-  if (!leaves_at_ || has_ended_) return;
-  // The new leader commits what this node had proposed, and reports it with its next message.
-  const bool has_served = has_handed_over_ && (asker_ == nullptr || asker_->waiting() == 0);
-  if (has_served || loop_.now() >= *leaves_at_) end();
+  service_->run();
+  if (node_->stopped() || (service_->is_draining() && service_->may_exit(is_sending_()))) end();
 }
 
 void Runtime::take_turn() {
@@ -198,8 +187,6 @@ void Runtime::take_turn() {
     recorder_->seen(node_->view(), deadline_);
     watch_recording();
   }
-  if (asker_ != nullptr) asker_->after_turn();
-  if (node_->stopped()) end();
 }
 
 // Reports the end first, because ending a recording may wait for a hanging disk.
@@ -211,7 +198,7 @@ void Runtime::end() {
 
 void Runtime::on_stop() {
   if (std::exchange(has_ended_, true)) return;
-  if (asker_ != nullptr) asker_->ended();
+  service_->stop();
   if (recorder_) recorder_->end();
 }
 
@@ -237,12 +224,7 @@ void Runtime::on_event(const node::NodeEvent& event) {
 }
 
 void Runtime::answer(RequestId request, const node::Answer& answer) {
-  if (request == kHandOver) {
-    has_handed_over_ = std::holds_alternative<node::LeaderMoved>(answer);
-    if (!has_handed_over_) leaves_at_ = loop_.now();
-    return;
-  }
-  asker_->answered(request, answer);
+  service_->on_answer(request, answer);
 }
 
 }  // namespace vesper::net

@@ -1,7 +1,7 @@
 // Runs one Node in production, on the thread of an event loop. It passes frames and requests to the
 // node as they arrive, and runs one turn of the node for all of them at the end of a round. It owns
-// the node's disk, its links to other nodes and, if requested, its recording. The routes
-// (net/api/service.h) and vesperd call it.
+// the node's disk, its links to other nodes and, if requested, its recording. It also drives
+// the service in front of the node. The router (net/api/router.h) and vesperd call it.
 #pragma once
 
 #include <chrono>
@@ -12,7 +12,7 @@
 
 #include "core/node/node.h"
 #include "core/record/recorder.h"
-#include "net/asker.h"
+#include "core/service/environment.h"
 #include "net/disk/posix_disk.h"
 #include "net/disk/record_file.h"
 #include "net/logger.h"
@@ -22,6 +22,10 @@
 #include "net/peers/links.h"
 #include "net/tls/node_tls.h"
 #include "net/vitals.h"
+
+namespace vesper::service {
+class Service;
+}
 
 namespace vesper::net {
 
@@ -34,10 +38,11 @@ class RealClock : public node::Clock {
   }
 };
 
-class Runtime : private node::Network,
-                private node::Clients,
-                private node::Observer,
-                private EventLoop::User {
+class Runtime final : public service::Replica,
+                      private node::Network,
+                      private node::Clients,
+                      private node::Observer,
+                      private EventLoop::User {
  public:
   struct Options {
     node::NodeConfig node;
@@ -60,15 +65,13 @@ class Runtime : private node::Network,
   Status start();
 
   // --- Any thread ---
-  // Becomes readable when the node has ended, by itself or because of leave().
+  // Becomes readable when the node has ended, by itself or after a graceful stop.
   int ended_descriptor() const { return ended_.get(); }
-  // Waits for that. nullopt: it ended because of leave().
+  // Waits for that. nullopt: it ended after a graceful stop.
   std::optional<Error> wait_for_end();
 
   // --- The loop's thread, or any thread while the loop does not run ---
-  // Call before a stop. A leader first transfers leadership. The node answers waiting requests
-  // and ends, at the latest after this time.
-  void leave(std::chrono::milliseconds at_most);
+  const node::Clock& clock() const { return clock_; }
   EventLoop& loop() { return loop_; }
   const node::NodeConfig& config() const { return options_.node; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
@@ -77,28 +80,26 @@ class Runtime : private node::Network,
   const Logger& logger() const { return logger_; }
   const std::string& data_directory() const { return options_.disk.directory; }
   // Null until the cluster is formed.
-  const raft::Raft* raft() const { return node_->raft(); }
+  const raft::Raft* raft() const override { return node_->raft(); }
   node::Versions versions() const { return node_->versions(); }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }
   const OwnIdentity& own() const { return peers_.own(); }
-  const node::NodeView& view() const { return node_->view(); }
+  const node::NodeView& view() const override { return node_->view(); }
   // Null until the cluster is formed.
-  const kv::Store* store() const { return node_->machine() ? &node_->machine()->store() : nullptr; }
-  // Whether the log had a change of the access rules at the start that is not applied yet.
-  bool may_lack_rules() const { return rules_at_ != Index() && view().applied < rules_at_; }
-  // Call before the loop starts. The asker must outlive the loop's thread.
-  void set_asker(Asker& asker) { asker_ = &asker; }
+  const kv::Store* store() const override {
+    return node_->machine() ? &node_->machine()->store() : nullptr;
+  }
+
+  // Call before start(). The service must outlive the loop's thread. `is_sending`: see may_exit.
+  void attach(service::Service& service, std::function<bool()> is_sending);
   RequestId new_request() { return last_request_ = last_request_.next(); }
-  // Requires: the id is from new_request(). False: the node has ended, and nothing was done.
-  bool ask(RequestId id, const node::Request& request);
+  RequestId submit(const node::Request& request) override;
   // Stores the address that another node sent about itself. Requires: it is valid.
   void note_sender(NodeId id, const std::string& line);
   void deliver(const SharedBytes& frame);
 
  private:
-  static constexpr RequestId kHandOver{1};
-
   Status open_node(Random random);
   void begin_recording(const node::Environment& environment);
   void take_turn();
@@ -129,12 +130,9 @@ class Runtime : private node::Network,
   bool is_fed_ = false;  // has new input since the last turn
   bool has_ended_ = false;
   Instant deadline_ = Instant::never();  // of the next turn
-  RequestId last_request_ = kHandOver;
-  Asker* asker_ = nullptr;
-  Index rules_at_;  // the last such change
-  // After leave(): the latest time to end, and whether another node leads now.
-  std::optional<LoopTime> leaves_at_;
-  bool has_handed_over_ = false;
+  RequestId last_request_;
+  service::Service* service_ = nullptr;
+  std::function<bool()> is_sending_;
   Vitals vitals_;
   PeerLinks peers_;  // its end_round() runs after Runtime's
 

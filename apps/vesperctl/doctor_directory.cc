@@ -9,6 +9,7 @@
 #include "core/node/divergence_note.h"
 #include "core/node/stored_state.h"
 #include "net/api/status.h"
+#include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
 

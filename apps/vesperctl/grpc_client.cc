@@ -32,7 +32,7 @@ std::string_view chars(const std::uint8_t* data, std::size_t size) {
 }
 
 bool may_pass(const net::GrpcError& error) {
-  using enum net::GrpcCode;
+  using enum service::Code;
   return error.code == kUnavailable || error.code == kDeadlineExceeded ||
          error.code == kCancelled || error.message == net::too_many_requests().message ||
          error.message == net::timed_out().message;

@@ -16,10 +16,16 @@
 #include "apps/vesperctl/request.h"
 #include "core/base/limits.h"
 #include "net/api/etcd/requests.h"
+#include "net/auth/cryptography.h"
 
 namespace vesper::ctl::importing {
 
 namespace {
+
+kv::LeaseId random_lease_id() {
+  const std::string bytes = net::auth::OpenSslCryptography().random_bytes(sizeof(kv::LeaseId));
+  return static_cast<kv::LeaseId>(ByteReader(as_bytes(bytes)).u64() % INT64_MAX + 1);
+}
 
 using namespace std::chrono_literals;
 
@@ -310,10 +316,10 @@ class Import {
   LeaseCopies leases_{source_, target_};
   std::shared_ptr<GrpcClient::Call> watch_;
   std::deque<Change> waiting_;
-  kv::Revision received_ = 0;                // all changes up to it are written, or wait
-  kv::Revision newest_ = 0;                  // of the source, at the last look
-  kv::Revision base_ = 0;                    // of the target, before the first step
-  const std::int64_t run_ = new_lease_id();  // random: tells two imports apart
+  kv::Revision received_ = 0;                   // all changes up to it are written, or wait
+  kv::Revision newest_ = 0;                     // of the source, at the last look
+  kv::Revision base_ = 0;                       // of the target, before the first step
+  const std::int64_t run_ = random_lease_id();  // random: tells two imports apart
   std::int64_t steps_ = 0;
   GrpcClient::Clock::time_point looks_at_, reports_at_, changed_at_;
   bool has_caught_up_ = false;

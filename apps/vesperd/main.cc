@@ -20,7 +20,7 @@
 #include "apps/vesperd/port.h"
 #include "apps/vesperd/stop.h"
 #include "core/base/version.h"
-#include "net/api/service.h"
+#include "net/api/router.h"
 #include "net/http/listener.h"
 #include "net/http/server.h"
 #include "net/runtime.h"
@@ -28,10 +28,6 @@
 namespace {
 
 using vesper::net::LogLevel;
-
-// The time for a leadership transfer after a signal, within the limit in stop.cc: it needs
-// a few round trips and syncs. Without it, the others wait for an election timeout.
-constexpr std::chrono::milliseconds kHandOver{500};
 
 // The parent process may have closed these. Then the first opened files would get their numbers,
 // and log lines would be written to these files.
@@ -179,9 +175,9 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
        .record = options.record,
        .sources = std::string(vesper::app::core_source_id())},
       loop, logger);
-  vesper::net::Service service(runtime, options.service);
-  vesper::net::HttpServer server(loop, within(descriptors, options, logger), service);
-  service.set_server(server);
+  vesper::net::Router router(runtime, options.service);
+  vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
+  router.set_server(server);
   server.use(std::move(port.value().socket));
   if (options.is_tls()) server.use(tls);
   vesper::Status started = runtime.start();
@@ -194,12 +190,7 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   ::sd_notify(0, "READY=1");
   const bool by_signal = wait_for_stop(stop.requested(), runtime.ended_descriptor());
   ::sd_notify(0, "STOPPING=1");
-  if (by_signal) {
-    loop.post([&] {
-      server.go_away();
-      runtime.leave(kHandOver);
-    });
-  }
+  if (by_signal) loop.post([&] { router.drain(); });
   std::optional<vesper::Error> failure = runtime.wait_for_end();
   if (by_signal) failure.reset();
   if (failure) stop.end_with(exit_status_of(*failure), failure->code);

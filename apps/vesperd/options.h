@@ -8,7 +8,7 @@
 
 #include "apps/vesperd/secret.h"
 #include "core/node/node.h"
-#include "net/api/service.h"
+#include "net/api/router_options.h"
 #include "net/disk/record_file.h"
 #include "net/http/message.h"
 #include "net/peers/ip_list.h"
@@ -24,7 +24,7 @@ struct VesperdOptions {
   std::string data_directory;
   bool skips_syncs = false;
   std::string bind_host;  // empty: the host of this node's address
-  net::ServiceOptions service;
+  net::RouterOptions service;
   SecretOptions secret;
   net::NodeTls::Options tls;  // without files: plain text
   bool is_tls() const { return !tls.files.certificate.empty(); }

@@ -30,6 +30,7 @@ class Authenticator {
 
   // The node has read its data directory.
   void start();
+  void stop() { hashes_.forget_waiters(); }
   void on_hashed(const std::optional<Key>& key) { hashes_.on_hashed(key); }
 
   // This node's copy.

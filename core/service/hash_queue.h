@@ -39,6 +39,10 @@ class HashQueue {
     for (const Then& then : job.mapped().waiting) then(key);
   }
 
+  void forget_waiters() {
+    for (auto& [fingerprint, job] : jobs_) job.waiting.clear();
+  }
+
  private:
   // A few seconds of work. Beyond it, only a client with none waiting may add one.
   static constexpr std::size_t kJobs = 64;

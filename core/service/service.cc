@@ -110,6 +110,7 @@ bool Service::may_exit(bool is_sending) const {
 
 void Service::stop() {
   node_.stop();
+  authenticator_.stop();
   for (const auto& [id, handler] : std::map(calls_)) handler->on_stop();
 }
 

@@ -1,6 +1,6 @@
 // The access rules: users, their roles, and the permissions of the roles, as in etcd. They are part
 // of the replicated state, so a write is judged by the rules at its place in the log, on every node
-// alike. Store owns them. Passwords and tokens are the runtime's work (net/auth).
+// alike. Store owns them. Passwords and tokens are in core/service/passwords.h.
 #pragma once
 
 #include <map>

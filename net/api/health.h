@@ -1,7 +1,6 @@
 // GET /health and /readyz: whether this node can answer a linearizable read now.
 #pragma once
 
-#include "net/api/etcd/errors.h"
 #include "net/api/replies.h"
 
 namespace vesper::net::api {
@@ -9,18 +8,14 @@ namespace vesper::net::api {
 struct CheckHealth {
   bool is_json = true;  // as /health answers
 
-  node::Request asked() const { return node::Get{.key = "health", .at_follower = true}; }
-  HttpReply reply(const node::Answer& answer, const AddressBook& /*addresses*/) const {
-    if (etcd::is_read(answer)) return healthy();
+  HttpReply reply(const std::optional<service::RpcError>& error) const {
+    if (!error)
+      return is_json ? HttpReply{200, R"({"health":"true","reason":""})"} : text(200, "ok");
     // etcd's words.
-    const std::string why = std::holds_alternative<node::Overloaded>(answer)
-                                ? "RANGE ERROR:etcdserver: too many requests"
-                                : "RAFT NO LEADER";
+    const std::string why =
+        error == too_many_requests() ? "RANGE ERROR:" + error->message : "RAFT NO LEADER";
     return is_json ? HttpReply{503, R"({"health":"false","reason":")" + why + "\"}"}
                    : text(503, why);
-  }
-  HttpReply healthy() const {
-    return is_json ? HttpReply{200, R"({"health":"true","reason":""})"} : text(200, "ok");
   }
   static HttpReply text(int status, const std::string& line) {
     return {.status = status, .body = line + '\n', .content_type = "text/plain; charset=utf-8"};

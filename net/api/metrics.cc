@@ -75,7 +75,7 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
            "From a leader's append of entries to their commit.");
   to.buckets("", runtime.vitals().commits());
   to.begin("vesper_request_duration_seconds", "histogram",
-           "From a client's request to its reply, on all doors; without streams.");
+           "From a client's request to its reply, on all APIs; without streams.");
   to.buckets("", runtime.vitals().requests());
 }
 
@@ -110,7 +110,7 @@ void add_store_metrics(const kv::Store& store, std::uint64_t limit, MetricsText&
 
 std::string labels_of(const etcd::Method& method) {
   const std::size_t slash = method.grpc_path.rfind('/');
-  constexpr std::string_view kTypes[] = {"unary", "server_stream", "bidi_stream"};
+  constexpr std::string_view kTypes[] = {"unary", "unary", "server_stream", "bidi_stream"};
   return fmt::format(R"(grpc_method="{}",grpc_service="{}",grpc_type="{}")",
                      method.grpc_path.substr(slash + 1), method.grpc_path.substr(1, slash - 1),
                      kTypes[static_cast<std::size_t>(method.shape)]);

@@ -3,6 +3,10 @@
 
 #include "net/api/etcd/calls.h"
 
+namespace vesper::net {
+class Runtime;
+}
+
 namespace vesper::net::api {
 
 HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls,

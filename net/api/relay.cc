@@ -1,7 +1,10 @@
 #include "net/api/relay.h"
 
+#include "net/api/members.h"
+#include "net/auth/authorization.h"
 #include "net/http/client.h"
 #include "net/http/json.h"
+#include "net/runtime.h"
 
 namespace vesper::net::api {
 
@@ -26,6 +29,14 @@ node::Answer answer_in(const httplib::Response& reply) {
   return node::Unknown();
 }
 
+ChangeMembers change_in(const node::Request& request) {
+  if (const auto* add = std::get_if<node::AddMember>(&request))
+    return {ChangeMembers::Add{std::string(add->address), add->becomes_voter}};
+  if (const auto* move = std::get_if<node::MoveMember>(&request))
+    return {ChangeMembers::Move{move->id, std::string(move->address)}};
+  return {std::get<node::ChangeMembers>(request).change};
+}
+
 node::Answer post_members(const NodeAddress& leader, TlsContext tls, const std::string& body,
                           const std::string& authorization) {
   HttpClient client(leader, tls.get());
@@ -40,19 +51,43 @@ node::Answer post_members(const NodeAddress& leader, TlsContext tls, const std::
 
 }  // namespace
 
-Relay::Pending Relay::send(const NodeAddress& leader, TlsContext tls, const ChangeMembers& change,
-                           std::string authorization) {
+std::string Relay::address_of(const raft::Member& member) const {
+  return runtime_.addresses().line_of(member);
+}
+
+std::optional<std::string> Relay::normalize(std::string_view address) const {
+  const AddressBook& book = runtime_.addresses();
+  // Scripts for etcd often have TLS only for clients.
+  const std::string line = runtime_.own().tls ? book.spelt(address) : std::string(address);
+  const bool is_valid = line.size() <= limits::kAddressBytes && parse_address(line).ok() &&
+                        book.check_scheme(line).ok();
+  return is_valid ? std::optional(line) : std::nullopt;
+}
+
+void Relay::post(RequestId id, const node::Answer& answer) {
+  runtime_.loop().post([this, id, answer] { on_answer_(id, answer); });
+}
+
+RequestId Relay::relay(NodeId leader, const node::Request& change,
+                       const service::Authorization& authorization) {
+  const RequestId id = runtime_.new_request();
+  const auto address = runtime_.addresses().find(leader);
+  NodeTls* const tls = runtime_.own().tls;
+  const auto send = [=, this, context = tls ? tls->context() : nullptr,
+                     body = change_in(change).body()] {
+    post(id, post_members(*address, context, body, auth::format_authorization(authorization)));
+  };
   try {
-    if (!last_.valid() || is_answered(last_)) {
-      return last_ = std::async(std::launch::async, post_members, leader, tls, change.body(),
-                                std::move(authorization));
+    if (address &&
+        (!last_.valid() || last_.wait_for(std::chrono::seconds(0)) == std::future_status::ready)) {
+      last_ = std::async(std::launch::async, send);
+      return id;
     }
   } catch (const std::system_error&) {
     // The system has no thread now.
   }
-  std::promise<node::Answer> refusal;
-  refusal.set_value(node::Overloaded());
-  return refusal.get_future();
+  post(id, address ? node::Answer(node::Overloaded()) : node::Rejected());
+  return id;
 }
 
 }  // namespace vesper::net::api

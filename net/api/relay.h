@@ -1,28 +1,40 @@
-// Passes a change of the members to the leader, as POST /members, because etcd's clients follow no
-// redirect. The links between nodes cannot do it: the change may remove either end before the
-// answer is sent. It runs on a thread of its own, one change at a time.
+// Passes a change of the members to the leader, as POST /members. The links between nodes cannot do
+// it: the change may remove either end before the answer is sent. It runs on a thread of its own,
+// one change at a time.
 #pragma once
 
+#include <functional>
 #include <future>
 
-#include "net/api/members.h"
-#include "net/tls/certificates.h"
+#include "core/service/environment.h"
 
-namespace vesper::net::api {
+namespace vesper::net {
 
-class Relay {
+class Runtime;
+
+namespace api {
+
+class Relay final : public service::Peers {
  public:
-  // Holds Overloaded if the last change has no answer yet.
-  using Pending = std::shared_future<node::Answer>;
-  // `authorization`: the client's header. Without one, this node's certificate counts as root.
-  Pending send(const NodeAddress& leader, TlsContext tls, const ChangeMembers& change,
-               std::string authorization);
-  static bool is_answered(const Pending& pending) {
-    return pending.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
-  }
+  // Called on the loop's thread.
+  using OnAnswer = std::function<void(RequestId, const node::Answer&)>;
+
+  Relay(Runtime& runtime, OnAnswer on_answer)
+      : runtime_(runtime), on_answer_(std::move(on_answer)) {}
+
+  std::string address_of(const raft::Member& member) const override;
+  std::optional<std::string> normalize(std::string_view address) const override;
+  RequestId relay(NodeId leader, const node::Request& change,
+                  const service::Authorization& authorization) override;
 
  private:
-  Pending last_;  // so that no caller's copy is the last one, which would wait for the thread
+  void post(RequestId id, const node::Answer& answer);
+
+  Runtime& runtime_;
+  const OnAnswer on_answer_;
+  std::future<void> last_;  // its destructor waits for the thread
 };
 
-}  // namespace vesper::net::api
+}  // namespace api
+
+}  // namespace vesper::net

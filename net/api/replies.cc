@@ -3,7 +3,7 @@
 #include <charconv>
 #include <utility>
 
-#include "net/api/etcd/errors.h"
+#include "core/service/answers.h"
 #include "net/http/json.h"
 
 namespace vesper::net::api {
@@ -32,7 +32,8 @@ struct NotDoneReply {
     return reply;
   }
   HttpReply operator()(const node::Failed& answer) const {
-    if (answer.why != kv::Failure::kNoSpace) return not_admitted_reply(etcd::error_of(answer.why));
+    if (answer.why != kv::Failure::kNoSpace)
+      return not_admitted_reply(service::error_of(answer.why));
     HttpReply reply =
         error_reply(507, "the store is full: delete keys, or raise vesperd --max-store-size");
     reply.headers.emplace_back(kOutcomeHeader, kRejected);
@@ -97,13 +98,13 @@ HttpReply conflict_reply(std::string_view why, bool may_take_effect) {
 HttpReply not_admitted_reply(const GrpcError& error) {
   if (error.code == GrpcCode::kUnavailable) return rejected_reply();
   if (error.code == GrpcCode::kResourceExhausted)
-    return overloaded_reply("too many logins in progress");
+    return overloaded_reply("too many requests in progress");
   const bool is_denied = error.code == GrpcCode::kPermissionDenied;
   const char* why = "this cluster has users: send a password, a token or a user's certificate";
   if (is_denied) why = "permission denied";
   if (error.code == GrpcCode::kUnauthenticated)
     why = "the token is invalid or has expired: log in again";
-  if (error.message == etcd::wrong_password().message) why = "the user or the password is wrong";
+  if (error.message == service::wrong_password().message) why = "the user or the password is wrong";
   HttpReply reply = error_reply(is_denied ? 403 : 401, why);
   reply.headers.emplace_back(kOutcomeHeader, kRejected);
   // Not Basic: a browser would remember the password, and send it for any page.

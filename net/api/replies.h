@@ -30,7 +30,7 @@ HttpReply elsewhere_reply(std::string_view leader, std::string_view echo = {});
 // 409, with the reason and whether the request may still take effect.
 HttpReply conflict_reply(std::string_view why, bool may_take_effect);
 
-// For an error of the gate (net/auth/gate.h).
+// For a call that has ended without an effect, and without an answer of the node.
 HttpReply not_admitted_reply(const GrpcError& error);
 // The reply to any request that was not done.
 HttpReply not_done_reply(const node::Answer& answer, const AddressBook& addresses);

@@ -2,13 +2,11 @@
 
 #include <utility>
 
-#include "core/store/users.h"
-
 namespace vesper::net::api {
 
 namespace {
 
-using Begun = std::variant<HttpReply, Call>;
+using Begun = std::variant<HttpReply, Call, CheckHealth>;
 
 template <class Parsed>
 Begun begin_with(Result<Parsed> parsed) {
@@ -52,7 +50,7 @@ Begun begin_health(const HttpRequest& request, std::string_view path) {
   const CheckHealth check{.is_json = path == "/health"};
   const bool is_local =
       path == "/livez" || request.target.find("serializable=true") != std::string::npos;
-  return is_local ? Begun(check.healthy()) : Call(check);
+  return is_local ? Begun(check.reply(std::nullopt)) : check;
 }
 
 }  // namespace
@@ -61,24 +59,6 @@ HttpReply method_not_allowed(const std::string& method, const char* allowed) {
   HttpReply reply = error_reply(405, "the method " + method + " is not allowed for this path");
   reply.headers = {{"Allow", allowed}};
   return reply;
-}
-
-auth::Need need_of(const Call& call) {
-  if (std::holds_alternative<CheckHealth>(call) || std::holds_alternative<ListMembers>(call))
-    return auth::Need::kNothing;
-  const bool is_for_clients = std::holds_alternative<GetKey>(call) ||
-                              std::holds_alternative<PutKey>(call) ||
-                              std::holds_alternative<OpenSession>(call);
-  return is_for_clients ? auth::Need::kUser : auth::Need::kRoot;
-}
-
-node::Request asked_by(const Call& call, kv::Caller caller) {
-  node::Request request = std::visit([](const auto& each) { return each.asked(); }, call);
-  if (auto* get = std::get_if<node::Get>(&request)) get->caller = caller;
-  if (auto* put = std::get_if<node::Put>(&request)) put->caller = caller;
-  auto* const session = std::get_if<node::Register>(&request);
-  if (session != nullptr && !caller.user.empty()) session->owner = kv::owner_of(caller.user);
-  return request;
 }
 
 Begun begin(HttpRequest request, const ClientNumbers& clients) {

@@ -11,20 +11,15 @@
 #include "net/api/request.h"
 #include "net/api/session.h"
 #include "net/api/snapshot.h"
-#include "net/auth/need.h"
 
 namespace vesper::net::api {
 
 using Call = std::variant<GetKey, PutKey, OpenSession, MoveLeader, ListMembers, ChangeMembers,
-                          MakeSnapshot, ReadSnapshot, CheckHealth, RaiseVersion>;
+                          MakeSnapshot, ReadSnapshot, RaiseVersion>;
 
 // Returns what to ask the node, or an error reply: unknown path, wrong method or invalid body.
 // `clients` must outlive the call.
-std::variant<HttpReply, Call> begin(HttpRequest request, const ClientNumbers& clients);
-auth::Need need_of(const Call& call);
-// It has views into both.
-node::Request asked_by(const Call& call, kv::Caller caller);
-
+std::variant<HttpReply, Call, CheckHealth> begin(HttpRequest request, const ClientNumbers& clients);
 HttpReply method_not_allowed(const std::string& method, const char* allowed);
 
 }  // namespace vesper::net::api

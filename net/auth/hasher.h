@@ -1,31 +1,27 @@
-// Runs slow_key beside the event loop, one password at a time. Its thread has the normal priority,
-// because with a lower one logins time out on a busy host. Clients take turns, and all who wait for
-// the same password share the work. Gate owns it; only the loop's thread calls it.
+// Runs slow_key beside the event loop. Its thread has the normal priority, because with a lower one
+// logins time out on a busy host. Only the loop's thread calls it.
 #pragma once
 
 #include <condition_variable>
-#include <deque>
-#include <map>
 
-#include "net/auth/passwords.h"
+#include "core/service/environment.h"
 #include "net/loop/event_loop.h"
 
 namespace vesper::net::auth {
 
-class Hasher {
+class Hasher final : public service::PasswordHasher {
  public:
-  explicit Hasher(EventLoop& loop);
-  // Requires: the loop's thread has ended.
-  ~Hasher();
+  // Called on the loop's thread.
+  using OnHashed = std::function<void(const std::optional<service::Key>&)>;
 
-  // Whether this client may let another password wait.
-  bool has_room(std::uint64_t client) const;
-  // Called in a later round. Nullopt: the system has no memory, or it has stopped.
-  using Then = std::function<void(const std::optional<Key>&)>;
-  // Requires: has_room(client).
-  void hash(std::string password, std::string salt, std::uint64_t client, Then then);
-  // Calls every Then now, and has no room from now on.
-  void stop();
+  Hasher(EventLoop& loop, OnHashed on_hashed)
+      : loop_(loop), on_hashed_(std::move(on_hashed)), thread_([this] { work(); }) {}
+  // Requires: the loop's thread has ended.
+  ~Hasher() override;
+
+  void begin(const std::string& password, const std::string& salt) override {
+    hand_over({password, salt});
+  }
 
  private:
   struct Input {
@@ -33,19 +29,12 @@ class Hasher {
     std::string salt;
     bool is_last = false;  // instead: the thread ends
   };
-  struct Job {
-    Input input;
-    std::vector<Then> waiting;
-  };
+
   void hand_over(Input input);
   void work();
-  void end(const std::optional<Key>& key);
 
   EventLoop& loop_;
-  bool has_stopped_ = false;
-  std::map<Key, Job> jobs_;                          // by fingerprint
-  std::map<std::uint64_t, std::deque<Key>> queues_;  // by client
-  std::deque<std::uint64_t> turns_;  // the first job of the first client is in progress
+  const OnHashed on_hashed_;
   std::mutex mutex_;
   std::condition_variable has_next_;
   std::optional<Input> next_;  // guarded by mutex_

@@ -27,7 +27,6 @@ struct HttpBudgets {
   Budget client_bodies;
   Budget peer_bodies;
   Budget replies;
-  Budget dialogs;
 };
 
 class HttpClients {
@@ -54,7 +53,6 @@ class HttpClients {
     Budget::Account long_bodies;
     Budget::Account peer_bodies;
     Budget::Account replies;
-    Budget::Account dialogs;
     LoopTime read_at;  // the last round that read from it
 
    private:

@@ -10,32 +10,15 @@ void Dialog::begin(Framing framing, HttpBudgets& budgets,
                    std::shared_ptr<HttpClients::Client> client, std::function<void()> on_output,
                    std::function<void()> on_long_lived) {
   framing_ = framing;
-  budgets_ = &budgets;
   client_ = std::move(client);
-  held_.emplace(budgets.dialogs, client_->dialogs);
   unsent_.emplace(budgets.replies, client_->replies);
   on_output_ = std::move(on_output);
   on_long_lived_ = std::move(on_long_lived);
-  hold(0) ? on_begin() : finish(too_many_requests());
+  on_begin();
 }
 
 void Dialog::set_long_lived() {
   if (on_long_lived_) std::exchange(on_long_lived_, {})();
-}
-
-std::shared_ptr<void> Dialog::charge(std::size_t requests, std::size_t bytes) {
-  struct Charge {
-    Charge(HttpBudgets& of, std::shared_ptr<HttpClients::Client> to)
-        : client(std::move(to)),
-          waits(of.requests, client->requests),
-          held(of.dialogs, client->dialogs) {}
-    std::shared_ptr<HttpClients::Client> client;
-    Budget::Share waits;
-    Budget::Share held;
-  };
-  auto made = std::make_shared<Charge>(*budgets_, client_);
-  if (!made->waits.resize(requests) || !made->held.resize(bytes)) return nullptr;
-  return made;
 }
 
 void Dialog::begin_message(std::size_t size, std::string& out) const {
@@ -79,6 +62,7 @@ void Dialog::send(std::unique_ptr<LongReply> message) {
 void Dialog::finish(std::optional<GrpcError> error) {
   if (std::exchange(is_finished_, true)) return;
   error_ = std::move(error);
+  on_finish();
   if (error_ && has_sent_ && framing_ != Framing::kGrpc) {
     append_message(error_as_message(), queue_.emplace_back().text);
   }

@@ -48,14 +48,9 @@ class Dialog {
   std::size_t unsent() const { return unsent_bytes_; }
   // All messages are written.
   virtual void on_written() {}
-  // Counts the memory that the dialog holds for its client. False: there is no room for so much.
-  bool hold(std::size_t bytes) { return held_->resize(kOwnBytes + bytes); }
-  // The same for work that goes on if the client leaves: it counts until the result is destroyed.
-  // Nullptr: there is no room.
-  std::shared_ptr<void> charge(std::size_t requests, std::size_t bytes);
+  virtual void on_finish() {}
 
  private:
-  static constexpr std::size_t kOwnBytes = 4096;
   // Short messages with their framing, and then perhaps a long one.
   struct Piece {
     std::string text;
@@ -69,9 +64,7 @@ class Dialog {
   void append_message(std::string_view message, std::string& out) const;
 
   Framing framing_ = Framing::kNone;
-  HttpBudgets* budgets_ = nullptr;
   std::shared_ptr<HttpClients::Client> client_;
-  std::optional<Budget::Share> held_;
   std::optional<Budget::Share> unsent_;
   std::size_t unsent_bytes_ = 0;
   std::function<void()> on_output_;

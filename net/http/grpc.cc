@@ -22,9 +22,6 @@ constexpr std::size_t kMethodBytes = 256;
 // that it gets GOAWAY.
 constexpr int kAbandonedBurst = 10'000;
 constexpr std::chrono::milliseconds kAbandonedInterval{1};
-// A write does not end with DEADLINE_EXCEEDED (retry_guard.h). It ends so long after its deadline,
-// so that the client's own timer usually comes first and reports that.
-constexpr std::chrono::milliseconds kWriteDeadlineGrace{250};
 
 std::string_view text_at(const std::uint8_t* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
@@ -55,14 +52,6 @@ GrpcError not_one_message() {
   return {GrpcCode::kInternal, "grpc: the request must be exactly one message"};
 }
 
-GrpcError deadline_exceeded() {
-  return {GrpcCode::kDeadlineExceeded, "context deadline exceeded"};
-}
-
-GrpcError server_stopped() {
-  return {GrpcCode::kUnavailable, "etcdserver: server stopped"};
-}
-
 void append_grpc_prefix(std::size_t size, std::string& out) {
   out += '\0';
   for (const int shift : {24, 16, 8, 0}) out += static_cast<char>(size >> shift);
@@ -75,9 +64,13 @@ GrpcCall::GrpcCall(GrpcSession& session, std::int32_t stream)
       stream_(stream),
       client_(session.context_.client),
       body_(session.context_.budgets.client_bodies, client_->bodies),
-      waits_(session.context_.budgets.requests, client_->requests),
       unsent_(session.context_.budgets.replies, client_->replies),
       began_(session.context_.loop.now()) {}
+
+std::optional<std::chrono::nanoseconds> GrpcCall::time_left() const {
+  if (deadline_ == kNever) return std::nullopt;
+  return deadline_ - std::chrono::steady_clock::now();
+}
 
 Effect GrpcCall::effect() const {
   return dialog_ ? dialog_->effect() : effect_;
@@ -274,9 +267,6 @@ void GrpcSession::count_abandoned() {
 void GrpcSession::go_away() {
   send_goaway(NGHTTP2_NO_ERROR);
   refuse_queued();
-  for (const auto& [stream, call] : calls_) {
-    if (call->dialog_) call->dialog_->finish(server_stopped());
-  }
   context_.on_output();
 }
 
@@ -288,17 +278,12 @@ void GrpcSession::expire() {
                            nghttp2_session_get_stream_remote_window_size(session_, stream) > 0;
     if (is_queued)
       call->stalls_at_ = std::max(call->stalls_at_, progress_at_ + context_.limits.write_time);
-    LoopTime deadline = call->deadline_;
-    if (deadline != kNever && call->effect() == Effect::kPossible) deadline += kWriteDeadlineGrace;
-    const LoopTime ends = std::min(deadline, call->stalls_at_);
+    // Only its reply has the result of a write.
+    const bool is_kept =
+        call->dialog_ || call->state_ == State::kWaiting || call->effect() == Effect::kPossible;
+    const LoopTime ends = std::min(is_kept ? kNever : call->deadline_, call->stalls_at_);
     if (ends > context_.loop.now()) {
       expires_at_ = std::min(expires_at_, ends);
-      continue;
-    }
-    if (call->dialog_ && ends == deadline) {
-      call->deadline_ = kNever;
-      call->dialog_->finish(deadline_exceeded());
-      await_reader(*call);
       continue;
     }
     // After CANCEL, clients would not continue their watchers.
@@ -403,7 +388,6 @@ void GrpcSession::on_headers_end(GrpcCall& call) {
   call.credentials_ = context_.identify(call.credentials_.authorization);
   if (call.client_ != context_.client) {
     call.body_.move_to(context_.client->bodies);
-    call.waits_.move_to(context_.client->requests);
     call.unsent_.move_to(context_.client->replies);
     call.client_ = context_.client;
   }
@@ -445,7 +429,6 @@ void GrpcSession::on_request_end(GrpcCall& call) {
       call.request().size() != announced_length(call.bytes_)) {
     return send_error(call, not_one_message());
   }
-  if (!call.waits_.grow_to(1)) return send_error(call, too_many_requests());
   enter(call, State::kWaiting);
   context_.handler.on_call(calls_.at(call.stream_));
   if (call.state_ == State::kWaiting) empty(call.bytes_, kCallBytes);

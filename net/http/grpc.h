@@ -20,37 +20,13 @@ namespace vesper::net {
 // Every HTTP/2 connection begins with it, and no valid request of HTTP/1 does.
 inline constexpr std::string_view kHttp2Start = "PRI * HTTP/2.0\r\n";
 
-enum class GrpcCode : std::uint8_t {
-  kOk = 0,
-  kCancelled = 1,
-  kUnknown = 2,
-  kInvalidArgument = 3,
-  kDeadlineExceeded = 4,
-  kNotFound = 5,
-  kPermissionDenied = 7,
-  kResourceExhausted = 8,
-  kFailedPrecondition = 9,
-  kOutOfRange = 11,
-  kUnimplemented = 12,
-  kInternal = 13,
-  kUnavailable = 14,
-  kUnauthenticated = 16,
-};
+using GrpcCode = service::Code;
+using GrpcError = service::RpcError;
 inline constexpr std::size_t kGrpcCodes = 17;
-struct GrpcError {
-  GrpcCode code = GrpcCode::kInternal;
-  std::string message;
-};
-// Nothing was done. etcd's words, which its clients know.
-inline GrpcError too_many_requests() {
-  return {GrpcCode::kResourceExhausted, "etcdserver: too many requests"};
-}
-// A write may still take effect.
-inline GrpcError timed_out() {
-  return {GrpcCode::kUnavailable, "etcdserver: request timed out"};
-}
-GrpcError deadline_exceeded();
-GrpcError server_stopped();
+
+using service::deadline_exceeded;
+using service::timed_out;
+using service::too_many_requests;
 GrpcError not_one_message();
 // What comes before a message of this size.
 void append_grpc_prefix(std::size_t size, std::string& out);
@@ -71,6 +47,8 @@ class GrpcCall {
   const Credentials& credentials() const { return credentials_; }
   // Whether the client still waits for the handler's answer.
   bool is_waiting() const { return state_ == State::kWaiting; }
+  // Until the client's deadline. While the handler has the call, it keeps that deadline.
+  std::optional<std::chrono::nanoseconds> time_left() const;
   LoopTime began() const { return began_; }
   // How it has ended.
   GrpcCode code() const { return code_; }
@@ -103,7 +81,6 @@ class GrpcCall {
   const std::int32_t stream_;
   std::shared_ptr<HttpClients::Client> client_;
   Budget::Share body_;
-  Budget::Share waits_;
   Budget::Share unsent_;
   const LoopTime began_;
   GrpcCode code_ = GrpcCode::kCancelled;
@@ -162,7 +139,7 @@ class GrpcSession {
   // Whether a call waits for the server.
   bool is_busy() const { return waiting_ > 0 || !measuring_.empty(); }
 
-  // Tells the client to begin no more calls here. Those in progress continue, except dialogs.
+  // Tells the client to begin no more calls here. Those in progress continue.
   void go_away();
   // Ends the calls whose time is over. No time ends before next_deadline().
   void expire();

@@ -6,17 +6,17 @@
 #include <cstdint>
 #include <string_view>
 
+#include "core/service/status.h"
+
 namespace vesper::net {
 
-struct GrpcError;
-
-// Whether a call has changed the cluster's state, or may still do so.
-enum class Effect : std::uint8_t { kNone, kPossible };
+using service::Effect;
 
 class RetryGuard {
  public:
   // The status that the client gets for this error.
-  static GrpcError status_for(const GrpcError& error, Effect effect, std::string_view method);
+  static service::RpcError status_for(const service::RpcError& error, Effect effect,
+                                      std::string_view method);
   // Whether a status may come without headers before it. Retry policies apply only then.
   static bool allows_trailers_only(Effect effect) { return effect == Effect::kNone; }
   // `code`: that of RST_STREAM.

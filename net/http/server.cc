@@ -59,8 +59,7 @@ HttpServer::HttpServer(EventLoop& loop, HttpLimits limits, HttpHandler& handler)
                .requests = Budget(limits.requests),
                .client_bodies = Budget(limits.body_bytes),
                .peer_bodies = Budget(limits.peer_body_bytes),
-               .replies = Budget(limits.reply_bytes),
-               .dialogs = Budget(limits.dialog_bytes)},
+               .replies = Budget(limits.reply_bytes)},
       values_(budgets_.replies),
       long_bodies_(limits.answer_time / 2),
       scratch_(kReadBytes) {

@@ -54,7 +54,7 @@ class HttpServer : private EventLoop::User,
   void answer(HttpTicket ticket, const HttpReply& reply);
   // Instead of a reply, from within HttpHandler::handle: the messages of the dialog are the body.
   void begin_dialog(HttpTicket ticket, std::shared_ptr<Dialog> dialog);
-  // Call before a stop: ends the dialogs, and tells gRPC clients to go to other nodes.
+  // Call before a stop: tells gRPC clients to go to other nodes.
   void go_away();
   // The connections with a gRPC call or a long reply in progress. Takes linear time.
   std::size_t unfinished();

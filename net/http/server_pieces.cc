@@ -62,7 +62,6 @@ void HttpServer::begin_dialog(HttpTicket ticket, std::shared_ptr<Dialog> dialog)
   connection.dialog->begin(
       connection.form.is_http10 ? Dialog::Framing::kNone : Dialog::Framing::kChunks, budgets_,
       connection.client, [this, &connection] { touch(connection); });
-  if (is_leaving_) connection.dialog->finish(server_stopped());
   touch(connection);
 }
 
@@ -157,7 +156,6 @@ void HttpServer::go_away() {
   if (std::exchange(is_leaving_, true)) return;
   connections_.for_each([](HttpConnection& each) {
     if (each.grpc) each.grpc->go_away();
-    if (each.dialog) each.dialog->finish(server_stopped());
   });
 }
 

@@ -92,6 +92,7 @@ Credentials HttpServer::identify(HttpConnection& connection, std::string_view au
   // Beyond the user's share, it goes on counting for its address.
   HttpConnection::Client other = clients_.find(std::move(user));
   if (budgets_.connections.admits(other->connections, 0)) connection.count_for(std::move(other));
+  found.client = connection.client->hash();
   return found;
 }
 

@@ -118,7 +118,7 @@ Exchange serve(std::string_view frames, std::size_t piece) {
   static const net::EventLoop kLoop;
   const net::HttpLimits limits;
   const auto room = [&] { return Budget(limits.body_bytes); };
-  net::HttpBudgets budgets{room(), room(), room(), room(), room(), room(), room()};
+  net::HttpBudgets budgets{room(), room(), room(), room(), room(), room()};
   net::HttpClients clients;
   const auto client = clients.find(std::string("client"));
   const auto identify = [](std::string_view token) { return net::Credentials{std::string(token)}; };
@@ -132,10 +132,8 @@ Exchange serve(std::string_view frames, std::size_t piece) {
                 session.produce(SIZE_MAX, service.seen.output);
     }
   }
-  require(
-      client->bodies.used + client->requests.used + client->replies.used + client->dialogs.used ==
-          0,
-      "a closed connection holds nothing");
+  require(client->bodies.used + client->requests.used + client->replies.used == 0,
+          "a closed connection holds nothing");
   return service.seen;
 }
 

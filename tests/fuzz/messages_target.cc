@@ -107,21 +107,19 @@ Result<std::string> checked_protobuf_of(const etcd::Message& message, std::strin
 
 bool check_operation(const etcd::Method& method, std::string_view protobuf) {
   const etcd::Parsed read = etcd::read_request(method, protobuf);
-  const auto* operation = std::get_if<kv::Operation>(&read);
-  if (operation == nullptr || kv::validate(*operation)) return false;
-  std::vector<std::byte> logged;
-  kv::encode_operation(*operation, logged);
+  const auto* execute = std::get_if<service::Execute>(std::get_if<service::Request>(&read));
+  if (execute == nullptr) return !std::holds_alternative<etcd::RpcError>(read);
   kv::Operation decoded;
-  require(!kv::decode_operation(logged, decoded), "other nodes can read what this one accepts");
-  std::vector<std::byte> again;
-  kv::encode_operation(decoded, again);
-  require(again == logged, "other nodes read the same operation");
+  const auto failure = kv::decode_operation(execute->operation, decoded);
+  require(failure != kv::Failure::kMalformed || kv::validate(decoded),
+          "a node can read what the decoder has made");
+  if (failure) return false;
+  require(service::Execute(decoded).operation == execute->operation, "it reads the same operation");
   return true;
 }
 
 bool check_etcd(const etcd::Method& method, std::string_view body) {
   const auto protobuf = checked_protobuf_of(*method.request, body);
-  if (!std::holds_alternative<etcd::Method::Read>(method.how)) return protobuf.ok();
   return check_operation(method, protobuf.ok() ? protobuf.value() : body);
 }
 

@@ -9,8 +9,9 @@
 #include <map>
 
 #include "core/store/state_machine.h"
-#include "net/api/etcd/auth_requests.h"
-#include "net/api/etcd/conversation.h"
+#include "net/api/etcd/requests.h"
+#include "net/auth/authorization.h"
+#include "net/auth/cryptography.h"
 #include "net/tls/certificates.h"
 #include "tests/fuzz/targets.h"
 
@@ -19,17 +20,20 @@ namespace vesper::net {
 namespace {
 
 void fuzz_authorization(std::string_view header) {
-  static const auth::Key kKey{"the key of the only password"};
-  static const std::string kVerifier = auth::verifier_of(kKey, auth::salt_of({}));
+  static auth::OpenSslCryptography crypto;
+  static const service::PasswordScheme scheme(crypto);
+  static const service::Key kKey{"the key of the only password"};
+  static const std::string kVerifier = scheme.verifier_of(kKey, scheme.salt_of({}));
   const auto said = auth::parse_authorization(header);
-  if (const auto* given = std::get_if<auth::Password>(&said))
+  VESPER_CHECK(auth::parse_authorization(auth::format_authorization(said)).index() == said.index());
+  if (const auto* given = std::get_if<service::Password>(&said))
     VESPER_CHECK(given->user.find(':') == std::string::npos);
-  const auto* token = std::get_if<auth::Token>(&said);
+  const auto* token = std::get_if<service::Token>(&said);
   if (token == nullptr) return;
-  VESPER_CHECK(!token->is_proved_by(kVerifier) && !token->is_proved_by(token->user));
-  const auto made = auth::Token::make(token->user, token->expires, kKey, kVerifier);
-  const auto again = std::get<auth::Token>(auth::parse_authorization(made.text()));
-  VESPER_CHECK(again.user == token->user && again.is_proved_by(kVerifier));
+  VESPER_CHECK(!scheme.is_genuine(*token, kVerifier) && !scheme.is_genuine(*token, token->user));
+  const auto made = scheme.make_token(token->user, token->expires, kKey, kVerifier);
+  const auto again = auth::parse_authorization(auth::format_authorization(made));
+  VESPER_CHECK(std::get<service::Token>(again) == made && scheme.is_genuine(made, kVerifier));
 }
 
 void fuzz_certificate(std::string_view der) {
@@ -44,22 +48,16 @@ void fuzz_certificate(std::string_view der) {
 
 void read_with(const etcd::Method& method, std::string_view protobuf) {
   const etcd::Parsed read = etcd::read_request(method, protobuf);
-  if (const auto* operation = std::get_if<kv::Operation>(&read)) {
-    std::vector<std::byte> bytes;
-    kv::encode_operation(*operation, bytes);
-    kv::Operation again;
-    VESPER_CHECK(kv::decode_operation(bytes, again) == kv::validate(*operation));
-  }
-  try {
-    etcd::read_account(protobuf, protobuf.size() % 2 == 0);
-  } catch (const protozero::exception&) {
-  }
+  const auto* execute = std::get_if<service::Execute>(std::get_if<service::Request>(&read));
+  kv::Operation operation;
+  if (execute != nullptr)
+    VESPER_CHECK(kv::decode_operation(execute->operation, operation) != kv::Failure::kMalformed);
 }
 
 // The first byte chooses the method. The rest is its request, as protobuf and as JSON.
 void fuzz_requests(std::string_view bytes) {
   if (bytes.empty()) return;
-  const auto all = etcd::rules_methods();
+  const auto all = etcd::auth_methods();
   const etcd::Method& method = all[static_cast<unsigned char>(bytes[0]) % all.size()];
   read_with(method, bytes.substr(1));
   const auto protobuf = etcd::protobuf_of_json(*method.request, bytes.substr(1));
@@ -104,31 +102,6 @@ std::function<void(std::string_view)> prepare_parser(const std::string& name) {
 std::function<void(std::string_view)> chosen_parser;
 
 }  // namespace
-
-// The conversations need a whole node, and are not linked.
-namespace etcd {
-std::span<const Method> auth_methods() {
-  return {};
-}
-std::span<const Method> watch_methods() {
-  return {};
-}
-std::span<const Method> lease_methods() {
-  return {};
-}
-std::span<const Method> election_methods() {
-  return {};
-}
-std::span<const Method> cluster_methods() {
-  return {};
-}
-std::span<const Method> maintenance_methods() {
-  return {};
-}
-std::span<const Method> saved_snapshot_methods() {
-  return {};
-}
-}  // namespace etcd
 
 }  // namespace vesper::net
 

@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "apps/vesperctl/ports.h"
-#include "net/api/service.h"
+#include "net/api/router.h"
 #include "net/http/server.h"
 #include "net/runtime.h"
 #include "tests/net/counts.h"
@@ -34,9 +34,9 @@ class TestNode {
            const std::string& directory)
       : logger_(NodeId(id), net::LogLevel::kOff),
         runtime(options(id, addresses, directory), loop_, logger_),
-        service_(runtime),
-        server(loop_, net::HttpLimits{.idle_time = kBeyondPatience}, service_) {
-    service_.set_server(server);
+        router_(runtime),
+        server(loop_, net::HttpLimits{.idle_time = kBeyondPatience}, router_) {
+    router_.set_server(server);
     REQUIRE(server.bind("127.0.0.1", addresses[id].port).ok());
     const Status started = runtime.start();
     CAPTURE(started.ok() ? "" : started.error().message);
@@ -74,7 +74,7 @@ class TestNode {
   net::Runtime runtime;
 
  private:
-  net::Service service_;
+  net::Router router_;
 
  public:
   net::HttpServer server;

@@ -1,8 +1,8 @@
-#include "net/api/etcd/auth_requests.h"
-
+// Reads the requests of the service Auth.
 #include "core/base/limits.h"
 #include "net/api/etcd/auth_messages.h"
 #include "net/api/etcd/fields.h"
+#include "net/api/etcd/requests.h"
 
 namespace vesper::net::etcd {
 
@@ -21,14 +21,14 @@ std::array<std::string_view, 2> names_in(std::string_view protobuf) {
 }
 
 // Clients could not read a list that has it.
-std::optional<GrpcError> unless_utf8(std::string_view name) {
+std::optional<RpcError> unless_utf8(std::string_view name) {
   std::string escaped;
   if (append_json_escaped(name, escaped)) return std::nullopt;
-  return GrpcError{GrpcCode::kInvalidArgument, "etcdserver: the name is not UTF-8"};
+  return RpcError{Code::kInvalidArgument, "etcdserver: the name is not UTF-8"};
 }
 
 Parsed change_of(auto change) {
-  return kv::Operation{kv::ChangeRules{change}};
+  return service::Execute({kv::ChangeRules{change}});
 }
 
 template <bool kIsEnabled>
@@ -57,7 +57,7 @@ Parsed read_grant(std::string_view protobuf) {
     in.read(kGrantPermissionRequest["perm"], permission);
   }
   if (permission.empty())
-    return GrpcError{GrpcCode::kInvalidArgument, "etcdserver: permission not given"};
+    return RpcError{Code::kInvalidArgument, "etcdserver: permission not given"};
   std::int64_t type = 0;
   for (FieldReader in(permission); in.next();) {
     in.read(kPermission["permType"], type);
@@ -65,7 +65,7 @@ Parsed read_grant(std::string_view protobuf) {
     in.read(kPermission["range_end"], permit.keys.end);
   }
   if (type < 0 || type >= std::ssize(kPermissionTypes))
-    return error_of(kv::Failure::kInvalidChange);
+    return service::error_of(kv::Failure::kInvalidChange);
   permit.rights = static_cast<kv::Rights>(type + 1);  // in the same order, after kNone
   return change_of(permit);
 }
@@ -80,40 +80,15 @@ Parsed read_revocation(std::string_view protobuf) {
   return change_of(permit);
 }
 
-constexpr Method kRulesMethods[] = {
-    {"/etcdserverpb.Auth/AuthEnable", "auth/enable", &kEmpty, read_switch<true>, auth::Need::kRoot},
-    {"/etcdserverpb.Auth/AuthDisable", "auth/disable", &kEmpty, read_switch<false>,
-     auth::Need::kRoot},
-    {"/etcdserverpb.Auth/UserDelete", "auth/user/delete", &kNameRequest, read_name<kv::DropUser>,
-     auth::Need::kRoot},
-    {"/etcdserverpb.Auth/UserGrantRole", "auth/user/grant", &kGrantRoleRequest,
-     read_assignment<true>, auth::Need::kRoot},
-    {"/etcdserverpb.Auth/UserRevokeRole", "auth/user/revoke", &kRevokeRoleRequest,
-     read_assignment<false>, auth::Need::kRoot},
-    {"/etcdserverpb.Auth/RoleAdd", "auth/role/add", &kNameRequest, read_name<kv::AddRole>,
-     auth::Need::kRoot},
-    {"/etcdserverpb.Auth/RoleDelete", "auth/role/delete", &kRoleRequest, read_name<kv::DropRole>,
-     auth::Need::kRoot},
-    {"/etcdserverpb.Auth/RoleGrantPermission", "auth/role/grant", &kGrantPermissionRequest,
-     read_grant, auth::Need::kRoot},
-    {"/etcdserverpb.Auth/RoleRevokePermission", "auth/role/revoke", &kRevokePermissionRequest,
-     read_revocation, auth::Need::kRoot},
-};
-
-}  // namespace
-
-std::span<const Method> rules_methods() {
-  return kRulesMethods;
-}
-
-auth::Password read_login(std::string_view protobuf) {
+// Also for requests that have only a name. What is too long is cut, and stays too long.
+service::Password login_in(std::string_view protobuf) {
   const auto [user, password] = names_in(protobuf);
   return {std::string(user.substr(0, limits::kNameBytes + 1)),
           std::string(password.substr(0, kPasswordBytes + 1))};
 }
 
-std::variant<Account, GrpcError> read_account(std::string_view protobuf, bool is_new) {
-  auto [user, password] = read_login(protobuf);
+Parsed read_account(std::string_view protobuf, bool is_new) {
+  auto [user, password] = login_in(protobuf);
   std::string_view options;
   std::string_view hashed;
   for (FieldReader in(protobuf); in.next();) {
@@ -125,11 +100,55 @@ std::variant<Account, GrpcError> read_account(std::string_view protobuf, bool is
   for (FieldReader in(options); in.next();) in.read(kUserOptions["no_password"], has_none);
   has_none = has_none || (!is_new && password.empty());  // as in etcd
   if (!hashed.empty())
-    return GrpcError{GrpcCode::kUnimplemented,
-                     "etcdserver: hashedPassword is not supported: send the password"};
-  if (password.size() > kPasswordBytes) return error_of(kv::Failure::kTooLarge);
+    return RpcError{Code::kUnimplemented,
+                    "etcdserver: hashedPassword is not supported: send the password"};
+  if (password.size() > kPasswordBytes) return service::error_of(kv::Failure::kTooLarge);
   if (auto error = unless_utf8(user)) return std::move(*error);
-  return Account{std::move(user), has_none ? std::nullopt : std::optional(std::move(password))};
+  return service::SetPassword{std::move(user),
+                              has_none ? std::nullopt : std::optional(std::move(password)), is_new};
+}
+
+Parsed read_login(std::string_view protobuf) {
+  return service::Authenticate{login_in(protobuf)};
+}
+
+using What = service::GetRules::What;
+
+template <What kWhat>
+Parsed read_query(std::string_view protobuf) {
+  return service::GetRules{kWhat, login_in(protobuf).user};
+}
+
+constexpr Method kAuthMethods[] = {
+    {"/etcdserverpb.Auth/AuthEnable", "auth/enable", &kEmpty, read_switch<true>},
+    {"/etcdserverpb.Auth/AuthDisable", "auth/disable", &kEmpty, read_switch<false>},
+    {"/etcdserverpb.Auth/UserDelete", "auth/user/delete", &kNameRequest, read_name<kv::DropUser>},
+    {"/etcdserverpb.Auth/UserGrantRole", "auth/user/grant", &kGrantRoleRequest,
+     read_assignment<true>},
+    {"/etcdserverpb.Auth/UserRevokeRole", "auth/user/revoke", &kRevokeRoleRequest,
+     read_assignment<false>},
+    {"/etcdserverpb.Auth/RoleAdd", "auth/role/add", &kNameRequest, read_name<kv::AddRole>},
+    {"/etcdserverpb.Auth/RoleDelete", "auth/role/delete", &kRoleRequest, read_name<kv::DropRole>},
+    {"/etcdserverpb.Auth/RoleGrantPermission", "auth/role/grant", &kGrantPermissionRequest,
+     read_grant},
+    {"/etcdserverpb.Auth/RoleRevokePermission", "auth/role/revoke", &kRevokePermissionRequest,
+     read_revocation},
+    {"/etcdserverpb.Auth/Authenticate", "auth/authenticate", &kLoginRequest, read_login},
+    {"/etcdserverpb.Auth/AuthStatus", "auth/status", &kEmpty, read_query<What::kStatus>},
+    {"/etcdserverpb.Auth/UserAdd", "auth/user/add", &kUserAddRequest,
+     read_with<read_account, true>},
+    {"/etcdserverpb.Auth/UserChangePassword", "auth/user/changepw", &kPasswordRequest,
+     read_with<read_account, false>},
+    {"/etcdserverpb.Auth/UserGet", "auth/user/get", &kNameRequest, read_query<What::kUser>},
+    {"/etcdserverpb.Auth/UserList", "auth/user/list", &kEmpty, read_query<What::kUsers>},
+    {"/etcdserverpb.Auth/RoleGet", "auth/role/get", &kRoleRequest, read_query<What::kRole>},
+    {"/etcdserverpb.Auth/RoleList", "auth/role/list", &kEmpty, read_query<What::kRoles>},
+};
+
+}  // namespace
+
+std::span<const Method> auth_methods() {
+  return kAuthMethods;
 }
 
 }  // namespace vesper::net::etcd

@@ -1,43 +1,31 @@
-// Serves etcd's API over gRPC and JSON: passes each request to the node, keeps it while it waits,
-// and turns the node's answer into a response or an error. Service owns it.
+// Connects calls of etcd's API, over gRPC and JSON, to the service (core/service/service.h). It
+// decodes, encodes and counts them, and decides nothing. Router owns it.
 #pragma once
 
 #include <map>
-#include <unordered_map>
 
+#include "core/service/service.h"
+#include "net/api/etcd/replies.h"
 #include "net/api/etcd/requests.h"
-#include "net/api/etcd/response.h"
-#include "net/api/etcd/timers.h"
-#include "net/api/relay.h"
-#include "net/auth/gate.h"
-#include "net/histogram.h"
 #include "net/http/server.h"
-
-namespace vesper::net {
-class Runtime;
-}
+#include "net/vitals.h"
 
 namespace vesper::net::etcd {
 
 // Enough for the longest request, with its bytes in base64.
 inline constexpr std::size_t kJsonBytes = 3 * 1024 * 1024;
-// Clients choose their ways by it. Kubernetes asks for progress only from 3.5.13 on.
-inline constexpr std::string_view kEtcdVersion = "3.5.13";
 
-// To etcd's clients, the member id 0 means none.
-inline std::uint64_t member_id(NodeId node) {
-  return node.value() + 1;
-}
-
-class Calls : private EventLoop::User {
+class Calls {
  public:
-  Calls(Runtime& runtime, auth::Gate& gate);
+  Calls(service::Service& service, const service::Replica& replica, Vitals& vitals)
+      : service_(service), replica_(replica), vitals_(vitals) {}
 
+  // As in HttpHandler.
   static bool has_method(std::string_view grpc_path);
-  // Nullptr: the method is a plain call.
   std::shared_ptr<Dialog> open_dialog(const GrpcCall& call);
   void on_grpc(const std::shared_ptr<GrpcCall>& call);
-  // Nullopt: the reply comes later.
+  void on_grpc_end(const GrpcCall& call);
+  // For a POST. Nullopt: the reply comes later.
   std::optional<HttpReply> on_json(const Method& method, const HttpRequest& request,
                                    HttpServer& server, HttpTicket ticket);
 
@@ -47,69 +35,21 @@ class Calls : private EventLoop::User {
     Histogram times;
   };
   using Totals = std::map<const Method*, Total>;
-  void on_grpc_end(const GrpcCall& call);
   const Totals& totals() const { return totals_; }
 
-  // As in Asker.
-  void answered(RequestId id, const node::Answer& answer);
-  void after_turn();
-  void ended();
-  std::size_t waiting() const { return waiting_.size(); }
-
-  // --- For conversations ---
-  using Then = std::function<void(const node::Answer&)>;
-  // `if_over` gets the answer instead of `then` if the conversation is over by then.
-  RequestId ask_for(Conversation& asker, const node::Request& request, Then then, Then if_over);
-  Timers& timers() { return timers_; }
-  // The node has just started, and has not yet found a leader and applied its log.
-  bool is_starting() const;
-  api::Relay& relay() { return relay_; }
-  // Valid until the next call.
-  std::string_view encoded(const kv::Operation& operation);
-  Responder responder() const;
-  Runtime& runtime() { return runtime_; }
-  auth::Gate& gate() { return gate_; }
-
  private:
-  struct Step {
-    std::weak_ptr<Conversation> conversation;
-    Then then;
-    Then if_over;
-  };
-  struct JsonClient {
-    HttpServer* server;
-    HttpTicket ticket;
-    LoopTime began;
-    LoopTime deadline = kNever;
-    std::shared_ptr<Timers::Timer> timer;  // for that deadline
-  };
-  using Client = std::variant<JsonClient, std::shared_ptr<GrpcCall>>;
+  class GrpcResponder;
+  class JsonResponder;
+  class Stream;
 
-  bool lacks_leader() const;
-  void follow_start();
-  void admit(const Method& method, std::string_view protobuf, const Credentials& credentials,
-             Client client);
-  void ask(const Method& method, std::string_view protobuf, kv::Caller caller, Client client);
-  void converse(const Method& method, const HttpRequest& request, JsonClient client);
-  void reply_json(const JsonClient& client, const HttpReply& reply);
-  void reply(const Client& client, const node::Called& called);
-  void fail(const Client& client, const GrpcError& error);
+  // Nullptr: the message is in text_.
+  std::unique_ptr<LongReply> encode(const service::Reply& reply, Encoding encoding,
+                                    bool is_in_stream = false);
 
-  void end_round() override;
-  LoopTime next_deadline() const override { return timers_.next_deadline(); }
-  void on_stop() override {}
-
-  Runtime& runtime_;
-  auth::Gate& gate_;
-  Timers timers_;
-  LoopTime starts_until_ = kNever;                     // set in the node's first turn
-  std::unordered_map<std::uint64_t, Client> waiting_;  // by request
-  std::unordered_map<std::uint64_t, Step> steps_;      // by request
-  // They go on after the node's turn, because they may ask it again.
-  std::vector<std::pair<Step, node::Answer>> due_;
-  api::Relay relay_;
+  service::Service& service_;
+  const service::Replica& replica_;
+  Vitals& vitals_;
   Totals totals_;
-  std::vector<std::byte> operation_;
   std::string text_;
 };
 

@@ -1,27 +1,14 @@
-// etcd's errors. Its clients compare both the code and the text.
+// etcd's errors in JSON.
 #pragma once
 
-#include "core/node/requests.h"
-#include "net/http/grpc.h"
+#include "core/service/status.h"
+#include "net/http/message.h"
 
 namespace vesper::net::etcd {
 
-GrpcError error_of(kv::Failure failure);
-GrpcError why_not(const node::Answer& answer, bool has_leader);
-GrpcError no_leader();
-using net::timed_out;
-GrpcError wrong_password();
-// A client that has a password goes on without it after this error.
-GrpcError not_enabled();
-HttpReply json_error(const GrpcError& error);
-// Of a write with this answer.
-Effect effect_of(const node::Answer& answer);
-
-// Whether a linearizable read has reached the store, even if the rules have denied it there.
-inline bool is_read(const node::Answer& answer) {
-  return std::holds_alternative<node::Got>(answer) ||
-         std::holds_alternative<node::Called>(answer) ||
-         std::holds_alternative<node::Failed>(answer);
-}
+HttpReply json_error(const service::RpcError& error);
+// For a stream, `error` is an object: as its last message, and as a reply in place of all messages.
+std::string json_stream_error(const service::RpcError& error);
+HttpReply json_stream_refusal(const service::RpcError& error);
 
 }  // namespace vesper::net::etcd

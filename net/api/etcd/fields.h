@@ -43,6 +43,9 @@ class FieldReader {
     to = {view.data(), view.size()};
     return true;
   }
+  void read(const Field& field, std::string& to) {
+    if (std::string_view view; read(field, view)) to = view;
+  }
   // A list of numbers, packed or not.
   void read_each(const Field& field, auto take) {
     if (in_.tag() != field.number) return;
@@ -63,6 +66,14 @@ class FieldReader {
   protozero::pbf_reader in_;
   bool is_unread_ = false;
 };
+
+// One field of a message.
+template <class Value = std::int64_t>
+Value field_of(std::string_view protobuf, const Field& field) {
+  Value value{};
+  for (FieldReader in(protobuf); in.next();) in.read(field, value);
+  return value;
+}
 
 // Appends fields in either encoding. Both leave out what is zero or empty.
 struct FieldOutput {

@@ -1,18 +1,14 @@
 #include "net/api/etcd/requests.h"
 
-#include <openssl/rand.h>
-
 #include "core/base/limits.h"
-#include "net/api/etcd/auth_requests.h"
-#include "net/api/etcd/conversation.h"
+#include "net/api/etcd/fields.h"
 
 namespace vesper::net::etcd {
 
 namespace {
 
-// etcd's defaults.
+// etcd's default.
 constexpr std::size_t kLongestRequest = 1536 * 1024;
-constexpr std::int64_t kLeastSeconds = 2;
 
 bool is_value_of(const Field& field, std::int64_t number) {
   return number >= 0 && number < std::ssize(field.values);
@@ -27,10 +23,8 @@ class RequestReader {
   kv::Operation transaction(std::string_view bytes);
   kv::Operation compact(std::string_view bytes);
   kv::Operation skip(std::string_view bytes);
-  kv::Operation grant(std::string_view bytes);
-  kv::Operation revoke(std::string_view bytes);
 
-  std::optional<GrpcError> error;
+  std::optional<RpcError> error;
 
  private:
   kv::Compare compare(std::string_view bytes);
@@ -60,7 +54,7 @@ kv::Operation RequestReader::range(std::string_view bytes) {
   }
   if (!is_value_of(kRangeRequest["sort_order"], order) ||
       !is_value_of(kRangeRequest["sort_target"], target)) {
-    error = {GrpcCode::kInvalidArgument, "etcdserver: invalid sort option"};
+    error = {Code::kInvalidArgument, "etcdserver: invalid sort option"};
     return {};
   }
   range.descending = kSortOrders[order] == "DESCEND";
@@ -108,7 +102,7 @@ kv::Compare RequestReader::compare(std::string_view bytes) {
     in.read(kCompare["lease"], numbers[4]);
   }
   if (!is_value_of(kCompare["result"], relation) || !is_value_of(kCompare["target"], target)) {
-    error = {GrpcCode::kInvalidArgument, "etcdserver: invalid result or target of a compare"};
+    error = {Code::kInvalidArgument, "etcdserver: invalid result or target of a compare"};
     return {};
   }
   compare.relation = static_cast<kv::Compare::Relation>(relation);  // in the same order
@@ -127,7 +121,7 @@ kv::Operation RequestReader::nested(std::string_view bytes) {
     if (in.read(kRequestOp["request_txn"], inner)) read = &RequestReader::transaction;
   }
   if (read != nullptr) return (this->*read)(inner);
-  error = error_of(kv::Failure::kKeyNotFound);  // etcd's answer to an empty operation
+  error = service::error_of(kv::Failure::kKeyNotFound);  // etcd's answer to an empty operation
   return {};
 }
 
@@ -135,7 +129,8 @@ kv::Operation RequestReader::transaction(std::string_view bytes) {
   kv::Transaction all;
   std::string_view inner;
   for (FieldReader in(bytes); !error && in.next();) {
-    if (++parts_ > limits::kTransactionParts) error = error_of(kv::Failure::kTooManyOperations);
+    if (++parts_ > limits::kTransactionParts)
+      error = service::error_of(kv::Failure::kTooManyOperations);
     if (in.read(kTxnRequest["compare"], inner)) all.compares.push_back(compare(inner));
     if (in.read(kTxnRequest["success"], inner)) all.success.push_back(nested(inner));
     if (in.read(kTxnRequest["failure"], inner)) all.failure.push_back(nested(inner));
@@ -153,23 +148,6 @@ kv::Operation RequestReader::skip(std::string_view bytes) {
   return {kv::Skip{std::get<kv::Compact>(compact(bytes).what).revision}};
 }
 
-kv::Operation RequestReader::grant(std::string_view bytes) {
-  kv::Grant grant;
-  for (FieldReader in(bytes); in.next();) {
-    in.read(kGrantRequest["TTL"], grant.seconds);
-    in.read(kGrantRequest["ID"], grant.lease);
-  }
-  grant.seconds = std::max(grant.seconds, kLeastSeconds);
-  if (grant.lease == 0) grant.lease = new_lease_id();
-  return {grant};
-}
-
-kv::Operation RequestReader::revoke(std::string_view bytes) {
-  kv::Revoke revoke;
-  for (FieldReader in(bytes); in.next();) in.read(kLeaseRequest["ID"], revoke.lease);
-  return {revoke};
-}
-
 // --- The methods ---
 
 template <RequestReader::Read kRead>
@@ -177,7 +155,7 @@ Parsed read_by(std::string_view protobuf) {
   RequestReader reader;
   kv::Operation operation = (reader.*kRead)(protobuf);
   if (reader.error) return std::move(*reader.error);
-  return operation;
+  return service::Execute(operation);
 }
 
 constexpr Method kMethods[] = {
@@ -188,18 +166,12 @@ constexpr Method kMethods[] = {
     {"/etcdserverpb.KV/Txn", "kv/txn", &kTxnRequest, read_by<&RequestReader::transaction>},
     {"/etcdserverpb.KV/Compact", "kv/compaction", &kCompactionRequest,
      read_by<&RequestReader::compact>},
-    {"/etcdserverpb.Lease/LeaseGrant", "lease/grant", &kGrantRequest,
-     read_by<&RequestReader::grant>},
-    {"/etcdserverpb.Lease/LeaseRevoke", "lease/revoke", &kLeaseRequest,
-     read_by<&RequestReader::revoke>},
     {"/vesper.KV/Skip", "vesper/skip", &kCompactionRequest, read_by<&RequestReader::skip>},
 };
 
 const Method* find_method(std::string_view Method::*by, std::string_view path) {
-  static const std::span<const Method> services[] = {
-      kMethods,          watch_methods(),       lease_methods(),          election_methods(),
-      cluster_methods(), maintenance_methods(), saved_snapshot_methods(), auth_methods(),
-      rules_methods()};
+  static const std::span<const Method> services[] = {kMethods, coordination_methods(),
+                                                     cluster_methods(), auth_methods()};
   for (const auto service : services) {
     for (const Method& method : service) {
       if (method.*by == path) return &method;
@@ -224,22 +196,14 @@ const Method* find_json_method(std::string_view path) {
 }
 
 Parsed read_request(const Method& method, std::string_view protobuf) {
-  if (protobuf.size() > kLongestRequest) return error_of(kv::Failure::kTooLarge);
+  if (protobuf.size() > kLongestRequest && method.shape != Shape::kBidiStream)
+    return service::error_of(kv::Failure::kTooLarge);
   try {
-    return std::get<Method::Read>(method.how)(protobuf);
+    return method.read(protobuf);
   } catch (const protozero::exception& error) {
-    return not_protobuf(error);
+    return RpcError{Code::kInternal,
+                    std::string("grpc: error unmarshalling request: ") + error.what()};
   }
-}
-
-GrpcError not_protobuf(const std::exception& error) {
-  return {GrpcCode::kInternal, std::string("grpc: error unmarshalling request: ") + error.what()};
-}
-
-kv::LeaseId new_lease_id() {
-  kv::LeaseId id = 0;
-  while (id <= 0) VESPER_CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(&id), sizeof id) == 1);
-  return id;
 }
 
 }  // namespace vesper::net::etcd

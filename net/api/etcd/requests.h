@@ -1,45 +1,59 @@
-// The methods of etcd's API that this node serves, and how their requests become operations on the
-// store. A request in JSON is first turned into protobuf, so both forms mean the same.
+// The methods of etcd's API that this node serves, and how their messages become requests to the
+// service. A request in JSON is first turned into protobuf, so both forms mean the same.
 #pragma once
 
 #include <variant>
 
-#include "core/store/operation.h"
-#include "net/api/etcd/errors.h"
+#include "core/service/answers.h"
+#include "core/service/requests.h"
 #include "net/api/etcd/messages.h"
-#include "net/auth/need.h"
 
 namespace vesper::net::etcd {
 
-class Conversation;
-struct Opening;
+using service::Code;
+using service::RpcError;
 
-enum class Shape : std::uint8_t { kOneReply, kManyReplies, kManyBothWays };
+// kLongUnary: its reply may wait for other clients.
+enum class Shape : std::uint8_t { kUnary, kLongUnary, kServerStream, kBidiStream };
 
-using Parsed = std::variant<kv::Operation, GrpcError>;
+// A Message is for a kBidiStream. Monostate: such a message, which asks for nothing.
+using Parsed = std::variant<std::monostate, service::Request, service::Message, RpcError>;
 
 struct Method {
-  // It is one operation on the store, or a conversation (conversation.h).
-  using Read = Parsed (*)(std::string_view protobuf);
-  using Open = std::shared_ptr<Conversation> (*)(const Opening&);
-
   std::string_view grpc_path;
   std::string_view json_path;  // after /v3/
   const Message* request;
-  std::variant<Read, Open> how;
-  auth::Need need = auth::Need::kUser;
-  Shape shape = Shape::kOneReply;
+  Parsed (*read)(std::string_view protobuf);  // throws as FieldReader does
+  Shape shape = Shape::kUnary;
+  Parsed (*open)(std::string_view) = nullptr;  // the request that opens a kBidiStream
+
+  bool has_one_reply() const { return shape == Shape::kUnary || shape == Shape::kLongUnary; }
 };
+
 // Nullptr: there is no such method.
 const Method* find_grpc_method(std::string_view path);
 const Method* find_json_method(std::string_view path);
 
-// Takes any bytes. The operation has views into them. The node checks whether it is valid.
+// Takes any bytes. The node checks whether an operation is valid.
 Parsed read_request(const Method& method, std::string_view protobuf);
 // Errors: kInvalid, with the field or the place.
 Result<std::string> protobuf_of_json(const Message& message, std::string_view json);
 
-GrpcError not_protobuf(const std::exception& error);
-kv::LeaseId new_lease_id();
+// For a message without fields.
+template <class Request>
+Parsed read_nothing(std::string_view /*protobuf*/) {
+  return Request();
+}
+
+// For two methods with one reader.
+template <auto kRead, bool kFlag>
+Parsed read_with(std::string_view protobuf) {
+  return kRead(protobuf, kFlag);
+}
+
+// In auth_requests.cc, and so on.
+std::span<const Method> auth_methods();
+std::span<const Method> cluster_methods();
+std::span<const Method> coordination_methods();
 
 }  // namespace vesper::net::etcd

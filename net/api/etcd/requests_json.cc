@@ -65,7 +65,8 @@ class Transcoder {
     std::string text;
     if (field.message != nullptr) {
       if (++messages_ > 2 * limits::kTransactionParts) {
-        return Error{ErrorCode::kInvalid, error_of(kv::Failure::kTooManyOperations).message};
+        return Error{ErrorCode::kInvalid,
+                     service::error_of(kv::Failure::kTooManyOperations).message};
       }
       VESPER_TRY(message(*field.message, depth + 1, text));
       writer.add_message(field.number, text);

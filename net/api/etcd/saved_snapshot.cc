@@ -3,8 +3,7 @@
 #include <openssl/evp.h>
 #include <openssl/sha.h>
 
-#include "net/api/etcd/conversation.h"
-#include "net/runtime.h"
+#include "core/storage/disk.h"
 
 namespace vesper::net::etcd {
 
@@ -22,86 +21,24 @@ std::vector<std::byte> padding_of(std::uint64_t snapshot_bytes) {
   return padding;
 }
 
-// Reads the next part from the disk when the client has taken the last one.
-class SaveSnapshot final : public Conversation {
- public:
-  using Conversation::Conversation;
-
- private:
-  void take(std::string_view /*protobuf*/) override {
-    if (!hold(2 * limits::kSnapshotChunkBytes)) return finish(too_many_requests());
-    VESPER_CHECK(hash_ && EVP_DigestInit(hash_.get(), EVP_sha256()) == 1);
-    // Unlike MakeSnapshot, a call waits for a leader.
-    when_current([this] {
-      ask<node::SnapshotPromised>(node::MakeSnapshot(), [this](auto made) { await(made.index); });
-    });
-  }
-  void await(Index wanted) {
-    const node::NodeView& view = runtime().view();
-    if (view.snapshot < wanted) {
-      if (view.disk_full) return fail(node::DiskFull());
-      return after(std::chrono::milliseconds(20), [this, wanted] { await(wanted); });
-    }
-    snapshot_ = view.snapshot;
-    checked_.emplace(view.snapshot_bytes);
-    left_ = view.snapshot_bytes + padding_of(view.snapshot_bytes).size();
-    on_written();
-  }
-  void on_written() override { read_part(kReadAttempts); }
-  void read_part(int attempts) {
-    ask_any(node::ReadSnapshot{snapshot_, checked_->fed()}, [this, attempts](const auto& answer) {
-      const auto* read = std::get_if<node::SnapshotRead>(&answer);
-      if (read == nullptr) return attempts > 1 ? read_part(attempts - 1) : fail(answer);
-      if (read->block) return on_part(read->block->view());
-      finish(
-          GrpcError{GrpcCode::kUnavailable, "a newer snapshot has replaced this one: ask again"});
-    });
-  }
-  void on_part(ByteView part) {
-    // Or the hash would vouch for what the disk has damaged.
-    if (const Status fed = checked_->feed(part); !fed.ok()) {
-      return finish(
-          GrpcError{GrpcCode::kInternal,
-                    "the snapshot is damaged " + fed.error().message + ": ask another member"});
-    }
-    checked_->take(checked_->content().size());
-    send_hashed(part);
-    if (!checked_->is_complete()) return;
-    send_hashed(padding_of(checked_->fed()));
-    Sha256 sum;
-    VESPER_CHECK(EVP_DigestFinal(hash_.get(), sum.data(), nullptr) == 1);
-    send_blob(std::as_bytes(std::span(sum)));
-    finish();
-  }
-  void send_hashed(ByteView blob) {
-    VESPER_CHECK(EVP_DigestUpdate(hash_.get(), blob.data(), blob.size()) == 1);
-    left_ -= blob.size();
-    send_blob(blob);
-  }
-  void send_blob(ByteView blob) {
-    reply(0, [&](const FieldOutput& to) {
-      to.number(kSnapshotResponse["remaining_bytes"], left_);
-      to.bytes(kSnapshotResponse["blob"], as_text(blob));
-    });
-  }
-
-  static constexpr int kReadAttempts = 30;  // the disk may be busy with the next snapshot
-
-  Index snapshot_;
-  std::optional<storage::SnapshotDecoder> checked_;
-  std::uint64_t left_ = 0;
-  std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> hash_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
-};
-
-constexpr Method kSnapshotMethods[] = {
-    {"/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", &kEmpty,
-     open_conversation<SaveSnapshot>, auth::Need::kRoot, Shape::kManyReplies},
-};
-
 }  // namespace
 
-std::span<const Method> saved_snapshot_methods() {
-  return kSnapshotMethods;
+std::vector<service::SnapshotPart> SnapshotWrapper::wrap(const service::SnapshotPart& part) {
+  if (!hash_) {
+    hash_.reset(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+    VESPER_CHECK(hash_ && EVP_DigestInit(hash_.get(), EVP_sha256()) == 1);
+  }
+  const std::vector<std::byte> padding = padding_of(part.total);
+  std::vector<service::SnapshotPart> parts{
+      {.bytes = part.bytes, .left = part.left + padding.size()}};
+  if (part.left == 0) parts.push_back({SharedBytes::copy_of(padding)});
+  for (const service::SnapshotPart& each : parts)
+    VESPER_CHECK(EVP_DigestUpdate(hash_.get(), each.bytes.view().data(), each.bytes.size()) == 1);
+  if (part.left > 0) return parts;
+  Sha256 sum;
+  VESPER_CHECK(EVP_DigestFinal(hash_.get(), sum.data(), nullptr) == 1);
+  parts.push_back({SharedBytes::copy_of(std::as_bytes(std::span(sum)))});
+  return parts;
 }
 
 Result<SharedBytes> unwrap_snapshot(const SharedBytes& file) {

@@ -6,8 +6,20 @@
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
+#include "core/service/replies.h"
+
+struct evp_md_ctx_st;
 
 namespace vesper::net::etcd {
+
+class SnapshotWrapper {
+ public:
+  // Turns the next part of a snapshot into the next parts of such a file.
+  std::vector<service::SnapshotPart> wrap(const service::SnapshotPart& part);
+
+ private:
+  std::shared_ptr<evp_md_ctx_st> hash_;
+};
 
 // Returns the snapshot in such a file, and any other file as it is. Errors: kCorruption.
 Result<SharedBytes> unwrap_snapshot(const SharedBytes& file);

@@ -1,0 +1,101 @@
+// Reads the requests of the services Cluster and Maintenance.
+#include "core/base/limits.h"
+#include "net/api/etcd/fields.h"
+#include "net/api/etcd/requests.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+// The reverse of member_id. Any other number gives an id that no member has.
+NodeId node_in(std::string_view protobuf, const Field& field) {
+  const std::int64_t id = field_of(protobuf, field);
+  return NodeId(id < 1 || id > limits::kNodeIds ? limits::kNodeIds
+                                                : static_cast<std::uint32_t>(id - 1));
+}
+
+Parsed with_address(auto change, std::string_view protobuf, const Field& urls) {
+  std::string_view url;
+  for (FieldReader in(protobuf); in.next();) {
+    if (!in.read(urls, url)) continue;
+    if (!change.address.empty())
+      return RpcError{Code::kInvalidArgument, "etcdserver: a member has only one URL"};
+    change.address = url.substr(0, limits::kAddressBytes + 1);
+  }
+  return change;
+}
+
+Parsed read_member_list(std::string_view protobuf) {
+  return service::ListMembers{field_of<bool>(protobuf, kMemberListRequest["linearizable"])};
+}
+
+Parsed read_member_add(std::string_view protobuf) {
+  const service::AddMember add{{}, field_of<bool>(protobuf, kMemberAddRequest["isLearner"])};
+  return with_address(add, protobuf, kMemberAddRequest["peerURLs"]);
+}
+
+Parsed read_member_update(std::string_view protobuf) {
+  const service::UpdateMember update{node_in(protobuf, kMemberRequest["ID"])};
+  return with_address(update, protobuf, kMemberRequest["peerURLs"]);
+}
+
+Parsed read_member_promote(std::string_view protobuf) {
+  return service::PromoteMember{node_in(protobuf, kMemberRequest["ID"])};
+}
+
+Parsed read_member_remove(std::string_view protobuf) {
+  return service::RemoveMember{node_in(protobuf, kMemberRequest["ID"])};
+}
+
+Parsed read_move_leader(std::string_view protobuf) {
+  return service::MoveLeader{node_in(protobuf, kMoveLeaderRequest["targetID"])};
+}
+
+// The enums have etcd's order. An unknown number counts as the last value.
+Parsed read_alarm(std::string_view protobuf) {
+  const auto up_to = [protobuf](auto last, const Field& field) {
+    const std::int64_t number = field_of(protobuf, field);
+    return number < 0 || number > static_cast<int>(last) ? last
+                                                         : static_cast<decltype(last)>(number);
+  };
+  return service::ManageAlarms{
+      up_to(service::ManageAlarms::Action::kDeactivate, kAlarmRequest["action"]),
+      up_to(service::Alarm::kOther, kAlarmRequest["alarm"])};
+}
+
+Parsed read_hash(std::string_view protobuf, bool wants_revisions) {
+  return service::HashKeys{field_of(protobuf, kHashRequest["revision"]), wants_revisions};
+}
+
+constexpr Method kClusterMethods[] = {
+    {"/etcdserverpb.Cluster/MemberList", "cluster/member/list", &kMemberListRequest,
+     read_member_list},
+    {"/etcdserverpb.Cluster/MemberAdd", "cluster/member/add", &kMemberAddRequest, read_member_add},
+    {"/etcdserverpb.Cluster/MemberUpdate", "cluster/member/update", &kMemberRequest,
+     read_member_update},
+    {"/etcdserverpb.Cluster/MemberPromote", "cluster/member/promote", &kMemberRequest,
+     read_member_promote},
+    {"/etcdserverpb.Cluster/MemberRemove", "cluster/member/remove", &kMemberRequest,
+     read_member_remove},
+    {"/etcdserverpb.Maintenance/Status", "maintenance/status", &kEmpty,
+     read_nothing<service::GetStatus>},
+    {"/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", &kAlarmRequest, read_alarm},
+    {"/etcdserverpb.Maintenance/Hash", "maintenance/hash", &kHashRequest,
+     read_with<read_hash, false>},
+    {"/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", &kHashRequest,
+     read_with<read_hash, true>},
+    {"/etcdserverpb.Maintenance/Defragment", "maintenance/defragment", &kEmpty,
+     read_nothing<service::Defragment>},
+    {"/etcdserverpb.Maintenance/MoveLeader", "maintenance/transfer-leadership", &kMoveLeaderRequest,
+     read_move_leader},
+    {"/etcdserverpb.Maintenance/Snapshot", "maintenance/snapshot", &kEmpty,
+     read_nothing<service::SaveSnapshot>, Shape::kServerStream},
+};
+
+}  // namespace
+
+std::span<const Method> cluster_methods() {
+  return kClusterMethods;
+}
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,246 @@
+#include "net/api/etcd/replies.h"
+
+#include <functional>
+
+#include "core/store/store.h"
+#include "net/api/etcd/auth_messages.h"
+#include "net/api/etcd/response.h"
+#include "net/auth/authorization.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+// The outcome of an operation within both limits is written at once.
+constexpr std::size_t kShortRecords = 32;
+constexpr std::size_t kShortBytes = std::size_t{16} * 1024;
+// So much of a list is written in one go.
+constexpr std::size_t kListBytesAtOnce = std::size_t{32} * 1024;
+
+// The last field of a reply, if it may be long.
+struct List {
+  const Field* field = nullptr;
+  std::size_t size = 0;
+  std::function<void(std::size_t, const FieldOutput&)> element;  // owns what it writes
+  std::uint64_t memory = 0;  // of the records, which the store usually holds too
+};
+
+// Writes each element twice: once to measure it.
+class LongList final : public LongReply {
+ public:
+  LongList(bool is_json, std::string start, List list, std::size_t first, std::string end)
+      : is_json_(is_json),
+        start_(std::move(start)),
+        end_(std::move(end)),
+        list_(std::move(list)),
+        measured_(first),
+        written_(first),
+        left_(start_.size() + end_.size()) {}
+
+  bool measure() override {
+    std::string text(measured_ == 0 ? "[" : "");  // the first has no comma
+    left_ -= text.size();
+    while (measured_ < list_.size && text.size() < kListBytesAtOnce)
+      list_.element(measured_++, {is_json_, text});
+    left_ += text.size();
+    return measured_ == list_.size;
+  }
+  std::size_t left() const override { return left_; }
+  void write(std::size_t bytes, std::string& out) override {
+    std::string text = std::exchange(start_, {});
+    while (written_ < list_.size && text.size() < bytes)
+      list_.element(written_++, {is_json_, text});
+    if (written_ == list_.size) text += end_;
+    left_ -= text.size();
+    out += text;
+  }
+  std::size_t memory() const override {
+    return start_.size() + list_.size * sizeof(kv::Event) + list_.memory / 32;
+  }
+
+ private:
+  const bool is_json_;
+  std::string start_;
+  const std::string end_;
+  const List list_;
+  std::size_t measured_;
+  std::size_t written_;
+  std::size_t left_;
+};
+
+// Writes the fields after the header.
+struct BodyWriter {
+  const FieldOutput to;
+  const std::uint64_t own_id;
+  List rest;
+
+  void operator()(const service::Done&) {}
+  void operator()(const service::Executed&) { VESPER_UNREACHABLE(); }
+  void operator()(const node::Answer&) { VESPER_UNREACHABLE(); }
+
+  void operator()(const service::WatchCreated& body) {
+    to.number(kWatchResponse["watch_id"], body.id);
+    to.number(kWatchResponse["created"], true);
+  }
+  void operator()(const service::WatchRefused& body) {
+    (*this)(service::WatchCreated{service::kAllWatchers});
+    (*this)(service::WatchEnded{.reason = body.reason});
+  }
+  void operator()(const service::WatchEnded& body) {
+    to.number(kWatchResponse["watch_id"], body.id);
+    to.number(kWatchResponse["canceled"], true);
+    to.number(kWatchResponse["compact_revision"], body.compacted);
+    if (!body.reason.empty()) to.text(kWatchResponse["cancel_reason"], body.reason);
+  }
+  void operator()(const service::WatchProgress& body) {
+    to.number(kWatchResponse["watch_id"], body.id);
+  }
+  void operator()(const service::WatchEvents& body) {
+    to.number(kWatchResponse["watch_id"], body.id);
+    to.number(kWatchResponse["fragment"], body.is_fragment);
+    const auto element = [body](std::size_t i, const FieldOutput& out) {
+      const kv::Event& event = body.events[i];
+      out.message(kWatchResponse["events"], [&] {
+        out.number(kEvent["type"], event.record.is_tombstone());
+        out.record(kEvent["kv"], event.record);
+        if (event.previous) out.record(kEvent["prev_kv"], event.previous);
+      });
+    };
+    rest = {&kWatchResponse["events"], body.events.size(), element, body.memory};
+  }
+
+  void operator()(const service::LeaseRenewed& body) {
+    to.number(kLeaseResponse["ID"], body.lease);
+    to.number(kLeaseResponse["TTL"], body.seconds);
+  }
+  void operator()(const service::LeaseInfo& body) {
+    to.number(kLeaseResponse["ID"], body.lease);
+    to.number(kLeaseResponse["TTL"], body.time.granted == 0 ? -1 : body.time.left);
+    to.number(kLeaseResponse["grantedTTL"], body.time.granted);
+    const auto element = [keys = body.keys](std::size_t i, const FieldOutput& out) {
+      out.bytes(kLeaseResponse["keys"], (*keys)[i].key());
+    };
+    if (body.keys) rest = {&kLeaseResponse["keys"], body.keys->size(), element};
+  }
+  void operator()(const service::LeaseList& body) {
+    const auto element = [all = body.leases](std::size_t i, const FieldOutput& out) {
+      out.message(kLeasesField,
+                  [&] { out.number(kLeaseRequest["ID"], kv::lease_in((*all)[i]).id); });
+    };
+    rest = {&kLeasesField, body.leases->size(), element};
+  }
+
+  void operator()(const service::Locked& body) { to.bytes(kLockKeyField, body.key); }
+  void operator()(const service::CurrentLeader& body) { to.record(kEvent["kv"], body.record); }
+  void operator()(const service::Elected& body) {
+    to.message(kLeaderField, [&] {
+      to.bytes(kLeaderKey["name"], body.name);
+      to.bytes(kLeaderKey["key"], body.key);
+      to.number(kLeaderKey["rev"], body.created);
+      to.number(kLeaderKey["lease"], body.lease);
+    });
+  }
+
+  void operator()(const service::Token& body) {
+    to.text(kTokenField, auth::format_authorization(body));
+  }
+  void operator()(const service::AuthStatus& body) {
+    to.number(kAuthStatus["enabled"], body.is_enabled);
+    to.number(kAuthStatus["authRevision"], body.revision);
+  }
+  void operator()(const service::UserNames& body) { texts(kUsersField, body.names); }
+  void operator()(const service::RoleNames& body) { texts(kRolesField, body.names); }
+  void operator()(const service::Permissions& body) {
+    messages(kPermissionsField, body.role, [this](const kv::Users::Role::value_type& each) {
+      to.number(kPermission["permType"], static_cast<int>(each.second) - 1);
+      to.bytes(kPermission["key"], each.first.first);
+      to.bytes(kPermission["range_end"], each.first.second);
+    });
+  }
+
+  void operator()(const service::MemberList& body) {
+    if (body.is_last_new)
+      to.message(kMemberAddResponse["member"], [&] { member(body.members.back()); });
+    messages(body.is_last_new ? kMemberAddResponse["members"] : kMembersField, body.members,
+             [this](const raft::Member& each) { member(each); });
+  }
+  void operator()(const service::MemberStatus& body) {
+    to.text(kStatusResponse["version"], kEtcdVersion);
+    to.number(kStatusResponse["dbSize"], body.store_bytes);
+    to.number(kStatusResponse["leader"], body.leader ? member_id(*body.leader) : 0);
+    to.number(kStatusResponse["raftIndex"], body.commit.value());
+    to.number(kStatusResponse["raftTerm"], body.term.value());
+    to.number(kStatusResponse["raftAppliedIndex"], body.applied.value());
+    to.number(kStatusResponse["dbSizeInUse"], body.store_bytes);
+    to.number(kStatusResponse["isLearner"], body.is_learner);
+  }
+  void operator()(const service::AlarmList& body) {
+    messages(kAlarmsField, body.alarms, [this](service::Alarm each) {
+      to.number(kAlarm["memberID"], own_id);
+      to.number(kAlarm["alarm"], static_cast<int>(each));
+    });
+  }
+  void operator()(const service::KeysHash& body) {
+    to.number(kHashResponse["hash"], body.hash);
+    to.number(kHashResponse["compact_revision"], body.compacted);
+    to.number(kHashResponse["hash_revision"], body.revision);
+  }
+  void operator()(const service::SnapshotPart& body) {
+    to.number(kSnapshotResponse["remaining_bytes"], body.left);
+    to.bytes(kSnapshotResponse["blob"], body.bytes.text());
+  }
+
+  void member(const raft::Member& one) {
+    const bool is_learner = one.standing == raft::Standing::kLearner;
+    const bool has_started = !is_learner || one.incarnation != Incarnation();
+    to.number(kMember["ID"], member_id(one.id));
+    if (has_started) to.text(kMember["name"], name_of(one.id));
+    texts(kMember["peerURLs"], {one.address});
+    if (has_started) texts(kMember["clientURLs"], {one.address});
+    to.number(kMember["isLearner"], is_learner);
+  }
+  void texts(const Field& list, const std::vector<std::string>& all) {
+    if (all.empty()) return;
+    to.begin_list(list);
+    for (const std::string& each : all) to.text(list, each);
+    to.json("]");
+  }
+  void messages(const Field& list, const auto& all, auto fields) {
+    if (all.empty()) return;
+    to.begin_list(list);
+    for (const auto& each : all) to.message(list, [&] { fields(each); });
+    to.json("]");
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat& format,
+                                  std::string& text) {
+  text.clear();
+  if (const auto* executed = std::get_if<service::Executed>(&reply.body)) {
+    Response response(format.encoding, format.responder, executed->outcome);
+    if (response.records() > kShortRecords || !response.measure() || response.left() > kShortBytes)
+      return std::make_unique<Response>(std::move(response));
+    response.write(kShortBytes, text);
+    return nullptr;
+  }
+  const FieldOutput to{format.encoding == Encoding::kJson, text};
+  to.json(format.is_in_stream ? R"({"result":{)" : "{");
+  to.header(format.responder, reply.revision);
+  BodyWriter writer{to, format.responder.member};
+  std::visit(writer, reply.body);
+  List& list = writer.rest;
+  if (list.size > 0) to.begin_list(*list.field);
+  std::size_t written = 0;
+  const std::size_t most = list.memory > kListBytesAtOnce ? 0 : list.size;
+  while (written < most && text.size() < kListBytesAtOnce) list.element(written++, to);
+  std::string end;
+  if (to.is_json) end.append(list.size > 0 ? "]" : "").append(format.is_in_stream ? "}}\n" : "}");
+  if (written < list.size)
+    return std::make_unique<LongList>(to.is_json, text, std::move(list), written, end);
+  text += end;
+  return nullptr;
+}
+
+}  // namespace vesper::net::etcd
