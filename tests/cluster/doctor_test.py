@@ -58,7 +58,8 @@ def patient(programs, *options, kind=Cluster):
     with kind(programs, 3, spare=1) as cluster:
         cluster.start_all(*options)
         cluster.put_done("kept", 1)
-        node = cluster.follower_of(cluster.wait_settled())
+        # Not n0: a new n0 at its address would be taken for the wiped founder, and would form no cluster.
+        node = 1 if cluster.wait_settled() == 2 else 2
         members.caught_up(cluster, node)
         yield cluster, node
         is_healthy(cluster)
