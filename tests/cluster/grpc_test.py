@@ -166,9 +166,14 @@ def only_a_read_is_reset_with_cancel(programs):
     with Cluster(programs, 1) as cluster:
         client = Connection(cluster.addresses[cluster.start_all()])
         client.h2.update_settings({h2.settings.SettingCodes.INITIAL_WINDOW_SIZE: 0})
-        for method, code in (("Put", 2), ("Range", 8)):
-            client.call(framed(KEY), method, {"grpc-timeout": "1S"})
-            check_equal(client.until(h2.events.StreamReset)[-1].error_code, code, f"the reset of {method}")
+        put = client.call(framed(KEY), "Put", {"grpc-timeout": "3S"})
+        client.until(h2.events.ResponseReceived)
+        read = client.call(framed(KEY), "Range", {"grpc-timeout": "3S"})
+        reset = client.until(h2.events.StreamReset)[-1]
+        check_equal((reset.stream_id, reset.error_code), (read, 8), "the first reset")
+        client.h2.increment_flow_control_window(1000, put)
+        trailers = [dict(event.headers) for event in client.until(h2.events.StreamEnded) if hasattr(event, "headers")]
+        check_equal(trailers[-1][b"grpc-status"], b"0", "the status of the put, after its deadline")
 
 
 def damaged_bytes_do_not_harm_the_node(programs):
