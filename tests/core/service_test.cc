@@ -1,0 +1,138 @@
+// Handlers without a node: the test gives the node's answers itself.
+#include "core/service/service.h"
+
+#include <doctest/doctest.h>
+
+namespace vesper::service {
+namespace {
+
+struct Seen {
+  std::vector<Reply> replies;
+  std::optional<Ending> ending;
+  std::size_t unsent = 0;
+};
+
+struct SeenResponder final : Responder {
+  explicit SeenResponder(Seen& to) : seen(to) {}
+  void send(const Reply& reply) override { seen.replies.push_back(reply); }
+  void end(const Ending& ending) override { seen.ending = ending; }
+  std::size_t unsent() const override { return seen.unsent; }
+  Seen& seen;
+};
+
+struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher, Replica, Peers {
+  LoneService() {
+    service.start();
+    pass(Duration::seconds(60));
+  }
+
+  Instant now() const override { return time; }
+  std::uint64_t seconds_since_1970() const override { return 1; }
+  std::string random_bytes(std::size_t count) override { return std::string(count, 'r'); }
+  Key digest(std::string_view) const override { return {}; }
+  Key hmac(std::string_view, std::string_view) const override { return {}; }
+  bool is_equal(std::string_view one, std::string_view other) const override {
+    return one == other;
+  }
+  void begin(const std::string&, const std::string&) override {}
+  const node::NodeView& view() const override { return state; }
+  const kv::Store* store() const override { return nullptr; }
+  const raft::Raft* raft() const override { return nullptr; }
+  std::string address_of(const raft::Member& member) const override { return member.address; }
+  std::optional<std::string> normalize(std::string_view) const override { return std::nullopt; }
+  RequestId relay(NodeId, const node::Request& change, const Authorization&) override {
+    return submit(change);
+  }
+  RequestId submit(const node::Request& request) override {
+    asked.push_back(request);
+    return RequestId(asked.size());
+  }
+
+  CallId open(Seen& seen, const Request& request, const CallOptions& options = {}) {
+    return service.open(request, options, std::make_unique<SeenResponder>(seen));
+  }
+  void answer(std::size_t number, const node::Answer& with) {
+    service.on_answer(RequestId(number), with);
+    service.run();
+  }
+  void pass(Duration span) {
+    time = time + span;
+    service.run();
+  }
+
+  Instant time;
+  node::NodeView state;
+  std::vector<node::Request> asked;  // only their types count: their views have ended
+  Service service{{}, {.waiting_requests_max = 18}, {*this, *this, *this, *this, *this, *this}};
+};
+
+Execute any_put() {
+  return Execute({kv::Put{"key", "value"}});
+}
+
+TEST_CASE("at its deadline a write is cancelled, and its end tells whether it may take effect") {
+  LoneService lone;
+  Seen seen;
+  lone.open(seen, any_put(), {.timeout = Duration::seconds(1)});
+  lone.pass(Duration::seconds(1));
+  REQUIRE(is_any_of<node::Cancel>(lone.asked.back()));
+  REQUIRE(!seen.ending);
+  SUBCASE("it has not left") {
+    lone.answer(1, node::Rejected());
+    CHECK(seen.ending.value().effect == Effect::kNone);
+  }
+  SUBCASE("it has left") {
+    lone.pass(Duration::milliseconds(250));
+    CHECK(seen.ending.value().effect == Effect::kPossible);
+  }
+  CHECK(seen.ending.value().error == deadline_exceeded());
+}
+
+TEST_CASE("a cancelled call counts until the node has answered, and only for its client") {
+  LoneService lone;
+  Seen greedy, other;
+  for (int i = 0; i < 18; ++i) lone.service.cancel(lone.open(greedy, any_put(), {{.client = 1}}));
+  CHECK(greedy.ending.value().error == too_many_requests());
+  lone.open(other, any_put(), {{.client = 2}});
+  CHECK(!other.ending);
+  for (std::size_t number = 1; number <= lone.asked.size(); ++number)
+    lone.answer(number, node::Unknown());
+  CHECK(lone.service.usage() == Service::Usage());
+}
+
+TEST_CASE("a watch stream polls only while its client reads") {
+  LoneService lone;
+  Seen seen{.unsent = Config().unsent_bytes + 1};
+  const CallId call = lone.open(seen, OpenWatchStream());
+  lone.service.on_message(call, CreateWatch{"key"});
+  CHECK(is_any_of<node::Watch>(lone.asked.back()));
+  seen.unsent = 0;
+  lone.service.on_written(call);
+  CHECK(is_any_of<node::Poll>(lone.asked.back()));
+}
+
+TEST_CASE("a graceful stop ends streams at once, and waits for a write") {
+  LoneService lone;
+  Seen stream, write;
+  lone.open(stream, OpenKeepAliveStream());
+  lone.open(write, any_put());
+  lone.service.drain();
+  CHECK(stream.ending.value().error == server_stopped());
+  CHECK(!lone.service.may_exit(false));
+  lone.answer(1, node::Called{std::make_shared<kv::Outcome>()});
+  CHECK(write.replies.size() == 1);
+  CHECK(lone.service.may_exit(false));
+  CHECK(!lone.service.may_exit(true));
+}
+
+TEST_CASE("a stopped service lets go of a call that waits for a password's hash") {
+  LoneService lone;
+  Seen seen;
+  lone.open(seen, SetPassword{"ann", "secret"});
+  lone.service.stop();
+  CHECK(seen.ending.value().error == server_stopped());
+  CHECK(lone.service.usage() == Service::Usage());
+}
+
+}  // namespace
+}  // namespace vesper::service
