@@ -224,7 +224,7 @@ def hunt(build, seeds, jobs, report):
 
 
 def planted(report):
-    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--unity", "--pictures", *PLANTED],
+    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--pictures", *PLANTED],
                               "planted bugs"))
     found = re.search(r"^planted bugs: (.*)$", output or "", re.MULTILINE)
     report.add(f"planted bugs: {found.group(1) if found else 'FAILED'}")

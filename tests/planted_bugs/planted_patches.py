@@ -13,6 +13,7 @@ One or more replacements follow. The old text must be in its file exactly once; 
     -the old text, in one or more lines
     +the new text, in any number of lines
 
+Only the core is compiled with the bug, so a bug in a header must not change the layout of a type that sim uses.
 Anything else is an error, so that the table of all bugs is complete."""
 
 import dataclasses

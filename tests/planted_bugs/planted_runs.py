@@ -1,4 +1,4 @@
-"""Plants bugs in a copy of the source, builds it, and runs vesper-sim there."""
+"""Copies the source, builds it, and runs vesper-sim there."""
 
 import dataclasses
 import os
@@ -13,14 +13,13 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(ROOT / "tests" / "sim"))
 
 import browser
-import planted_patches
 
 WORK = ROOT / "build-planted"
 COPY = WORK / "source"
-# As in tests/suite.py, and at the same depth, so that ccache has the objects that the patches do not change.
+# As in tests/suite.py, and at the same depth, so that ccache has the objects.
 UNITY = ("-Dunity=on", "-Dunity_size=52", "-Doptimization=1", "-Db_staticpic=false", "-Dwerror=true")
 BUILD = COPY / "build"
-PROGRAM = BUILD / "apps" / "vesper-sim"
+PROGRAM = WORK / "vesper-sim"
 FOLDERS = ("core", "sim", "net", "apps", "tests", "scenarios")
 JOBS = str(os.cpu_count() or 1)
 STEPS = re.compile(r"^(before|after): +steps=(\d+) ", re.MULTILINE)
@@ -57,6 +56,7 @@ def must(command, what, **options):
     done = run(command, **options)
     if done.status != 0:
         sys.exit(f"{what} failed:\n{done.output[-4000:]}")
+    return done
 
 
 def sync_copy():
@@ -77,19 +77,11 @@ def sync_copy():
             path.unlink()
 
 
-def apply(planted):
-    for file, text in planted_patches.changed_files(planted, COPY).items():
-        (COPY / file).write_text(text)
-
-
-def configure(is_unity):
-    environment = {**({"CXX": "ccache clang++" if is_unity else "ccache g++"} if shutil.which("ccache") else {}), **os.environ}
-    again = ["--reconfigure"] if (BUILD / "build.ninja").exists() else []
-    options = UNITY if is_unity else ["-Dunity=off"]
-    must(["meson", "setup", *again, "-Ddebug=false", *options, BUILD, COPY], "meson setup", env=environment)
-
-
 def build():
+    """Builds the copy, without a bug."""
+    environment = {**({"CXX": "ccache clang++"} if shutil.which("ccache") else {}), **os.environ}
+    again = ["--reconfigure"] if (BUILD / "build.ninja").exists() else []
+    must(["meson", "setup", *again, "-Ddebug=false", *UNITY, BUILD, COPY], "meson setup", env=environment)
     must(["ninja", "-C", BUILD, "apps/vesper-sim"], "the build", env={**os.environ, "CCACHE_BASEDIR": str(COPY)})
 
 

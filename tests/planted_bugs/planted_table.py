@@ -13,6 +13,7 @@ class Row:
     planted: planted_patches.Planted
     invariant: str  # empty: not found
     seed: str
+    build_cpu: float
     cpu: float
     shrunk: typing.Optional[planted_runs.Shrunk]
 
@@ -31,13 +32,13 @@ class Row:
     def cells(self, with_shrink):
         found = "found" if self.invariant else "NOT FOUND"
         cells = [self.planted.name, self.planted.kind, self.planted.reference or "our own", found, self.invariant or "-",
-                 self.seed if self.invariant else "-", self.finder, f"{self.cpu:.2f}"]
+                 self.seed if self.invariant else "-", self.finder, f"{self.build_cpu:.2f}", f"{self.cpu:.2f}"]
         return cells + [self.small()] if with_shrink else cells
 
 
-HEADS = ("bug", "kind", "source", "found", "invariant", "first seed", "seeds", "CPU s")
+HEADS = ("bug", "kind", "source", "found", "invariant", "first seed", "seeds", "build s", "search s")
 SHRINK_HEAD = "steps made fewer"
-WIDTHS = (36, 12, 38, 10, 26, 10, 26, 7, 0)
+WIDTHS = (36, 12, 38, 10, 26, 10, 26, 7, 8, 0)
 
 
 def heads(with_shrink):
