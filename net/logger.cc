@@ -12,7 +12,7 @@
 #include <ctime>
 #include <utility>
 
-#include "net/http/json.h"
+#include "net/json/json.h"
 
 namespace vesper::net {
 

@@ -10,9 +10,9 @@
 #include <set>
 #include <utility>
 
-#include "net/http/base64.h"
+#include "net/address/ip_list.h"
 #include "net/http/client.h"
-#include "net/peers/ip_list.h"
+#include "net/json/base64.h"
 
 namespace vesper::ctl {
 

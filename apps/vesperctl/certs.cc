@@ -12,7 +12,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/part_file.h"
 #include "apps/vesperctl/request.h"
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 #include "net/tls/pem_file.h"
 
 namespace vesper::ctl {

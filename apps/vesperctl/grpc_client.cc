@@ -7,9 +7,9 @@
 
 #include <algorithm>
 
+#include "net/address/host_lookup.h"
 #include "net/api/etcd/auth_messages.h"
 #include "net/api/etcd/fields.h"
-#include "net/peers/host_lookup.h"
 
 namespace vesper::ctl {
 

@@ -7,10 +7,12 @@
 #include <map>
 #include <span>
 
-#include "net/http/grpc.h"
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
+#include "net/grpc/call.h"
 #include "net/tls/certificates.h"
 #include "net/tls/channel.h"
+
+struct nghttp2_session;
 
 namespace vesper::ctl {
 

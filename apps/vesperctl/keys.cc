@@ -13,7 +13,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
 #include "core/base/text.h"
-#include "net/http/base64.h"
+#include "net/json/base64.h"
 
 namespace vesper::ctl {
 

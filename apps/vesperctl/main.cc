@@ -21,7 +21,7 @@
 #include "apps/vesperctl/status.h"
 #include "apps/vesperctl/words.h"
 #include "core/base/limits.h"
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 
 namespace {
 

@@ -2,7 +2,7 @@
 
 #include <random>
 
-#include "net/http/listener.h"
+#include "net/server/listener.h"
 
 namespace vesper::ctl {
 

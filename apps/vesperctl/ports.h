@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/base/result.h"
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 
 namespace vesper::ctl {
 

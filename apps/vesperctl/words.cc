@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include "apps/vesperctl/api.h"
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 
 namespace vesper::ctl {
 

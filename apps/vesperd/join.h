@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "net/address/ip_list.h"
 #include "net/logger.h"
-#include "net/peers/ip_list.h"
 
 namespace vesper {
 

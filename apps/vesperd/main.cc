@@ -21,9 +21,9 @@
 #include "apps/vesperd/stop.h"
 #include "core/base/version.h"
 #include "net/api/router.h"
-#include "net/http/listener.h"
-#include "net/http/server.h"
 #include "net/runtime.h"
+#include "net/server/listener.h"
+#include "net/server/server.h"
 
 namespace {
 

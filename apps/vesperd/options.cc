@@ -9,7 +9,7 @@
 #include "apps/version.h"
 #include "apps/vesperd/settings.h"
 #include "core/base/text.h"
-#include "net/peers/host_lookup.h"
+#include "net/address/host_lookup.h"
 
 namespace vesper {
 

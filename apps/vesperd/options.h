@@ -8,10 +8,10 @@
 
 #include "apps/vesperd/secret.h"
 #include "core/node/node.h"
+#include "net/address/ip_list.h"
 #include "net/api/router_options.h"
 #include "net/disk/record_file.h"
 #include "net/http/message.h"
-#include "net/peers/ip_list.h"
 #include "net/tls/node_tls.h"
 
 namespace vesper {

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "core/base/text.h"
-#include "net/http/listener.h"
-#include "net/peers/host_lookup.h"
+#include "net/address/host_lookup.h"
+#include "net/server/listener.h"
 
 namespace vesper {
 

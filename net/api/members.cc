@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/base/limits.h"
-#include "net/http/json.h"
+#include "net/json/json.h"
 #include "net/peers/member_list.h"
 
 namespace vesper::net::api {

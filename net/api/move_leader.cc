@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "net/http/json.h"
+#include "net/json/json.h"
 
 namespace vesper::net::api {
 

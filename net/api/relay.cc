@@ -3,7 +3,7 @@
 #include "net/api/members.h"
 #include "net/auth/authorization.h"
 #include "net/http/client.h"
-#include "net/http/json.h"
+#include "net/json/json.h"
 #include "net/runtime.h"
 
 namespace vesper::net::api {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/service/answers.h"
-#include "net/http/json.h"
+#include "net/json/json.h"
 
 namespace vesper::net::api {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "core/node/requests.h"
-#include "net/http/grpc.h"
+#include "net/grpc/call.h"
 #include "net/peers/address_book.h"
 
 namespace vesper::net::api {

@@ -6,7 +6,7 @@
 
 #include "core/base/limits.h"
 #include "core/store/version_1.h"
-#include "net/http/json.h"
+#include "net/json/json.h"
 
 namespace vesper::net::api {
 

@@ -31,8 +31,8 @@ class Router : public HttpHandler, private service::WallClock {
   std::string user_of(const Credentials& credentials) override;
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
   bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
-  std::shared_ptr<Dialog> open_dialog(const GrpcCall& call) override {
-    return etcd_.open_dialog(call);
+  std::shared_ptr<ServerStream> open_stream(const GrpcCall& call) override {
+    return etcd_.open_stream(call);
   }
   void on_call(const std::shared_ptr<GrpcCall>& call) override { etcd_.on_grpc(call); }
   void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }

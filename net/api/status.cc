@@ -8,7 +8,7 @@
 
 #include "core/base/version.h"
 #include "net/api/replies.h"
-#include "net/http/json.h"
+#include "net/json/json.h"
 #include "net/runtime.h"
 
 namespace vesper::net::api {

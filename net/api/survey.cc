@@ -4,7 +4,7 @@
 
 #include "net/api/replies.h"
 #include "net/http/client.h"
-#include "net/http/json.h"
+#include "net/json/json.h"
 #include "net/runtime.h"
 
 namespace vesper::net::api {

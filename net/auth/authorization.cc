@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "core/base/bytes.h"
-#include "net/http/base64.h"
+#include "net/json/base64.h"
 
 namespace vesper::net::auth {
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 #include "net/tls/certificates.h"
 
 namespace vesper::net {

@@ -40,9 +40,12 @@ struct HttpRequest {
   std::optional<std::chrono::nanoseconds> timeout;  // as in HttpHead
 };
 
+// Counts the connections of a server, from 1.
+enum class ConnectionId : std::uint64_t {};
+
 // Identifies a request. Its connection may be closed before the reply is ready.
 struct HttpTicket {
-  std::uint64_t connection = 0;
+  ConnectionId connection{};
   std::uint64_t request = 0;  // counts the connection's requests, from 1
 };
 
@@ -80,7 +83,7 @@ const char* reason_of(int status);
 std::string_view path_of(std::string_view target);
 
 class GrpcCall;
-class Dialog;
+class ServerStream;
 
 class HttpHandler {
  public:
@@ -104,12 +107,12 @@ class HttpHandler {
   // nullopt: the reply comes later, through HttpServer::answer. Must not block the loop's thread.
   virtual std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) = 0;
 
-  // gRPC (grpc.h). on_call gets only the methods that exist. It answers at once or later.
+  // gRPC (net/grpc/call.h). on_call gets only the methods that exist. It answers at once or later.
   virtual bool has_method(std::string_view /*path*/) const { return false; }
   // Nullptr: the call has one request and one reply, and goes to on_call.
-  virtual std::shared_ptr<Dialog> open_dialog(const GrpcCall& /*call*/) { return nullptr; }
+  virtual std::shared_ptr<ServerStream> open_stream(const GrpcCall& /*call*/) { return nullptr; }
   virtual void on_call(const std::shared_ptr<GrpcCall>& /*call*/) {}
-  // For every call, also for dialogs and unknown methods.
+  // For every call, also for streams and unknown methods.
   virtual void on_call_end(const GrpcCall& /*call*/) {}
 };
 

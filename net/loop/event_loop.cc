@@ -12,8 +12,6 @@
 #include <system_error>
 #include <utility>
 
-#include "net/buffers.h"
-
 namespace vesper::net {
 
 namespace {
@@ -22,8 +20,6 @@ namespace {
 // spends on them. So a peer or a second client waits only a few rounds behind 16,000 busy
 // connections.
 constexpr int kEventsARound = 4096;
-// About the size of a connection. The next source loads while one is served.
-constexpr std::size_t kSourceBytes = 512;
 
 Error io_error(const char* what) {
   return {ErrorCode::kIo, std::string(what) + ": " + std::strerror(errno)};
@@ -115,7 +111,6 @@ void EventLoop::wait() {
   now_ = std::chrono::steady_clock::now();
   for (int i = 0; i < count; ++i) {
     const epoll_event& event = events[static_cast<std::size_t>(i)];
-    if (i + 1 < count) prefetch(events[static_cast<std::size_t>(i + 1)].data.ptr, kSourceBytes);
     if (event.data.ptr != nullptr) {
       static_cast<Source*>(event.data.ptr)->on_ready(event.events);
       continue;

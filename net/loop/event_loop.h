@@ -27,7 +27,8 @@ using LoopTime = std::chrono::steady_clock::time_point;
 // Means "no deadline".
 inline constexpr LoopTime kNever = LoopTime::max();
 
-class EventLoop {
+// What code on the loop's thread needs from the loop. Tests replace it to control time.
+class Reactor {
  public:
   // Receives the events of a descriptor.
   class Source {
@@ -48,15 +49,27 @@ class EventLoop {
     virtual void on_stop() = 0;
   };
 
+  virtual ~Reactor() = default;
+  // The user must outlive the loop's thread.
+  virtual void add(User& user) = 0;
+  // Level-triggered. Closing a descriptor ends its watch. Errors: kIo.
+  virtual Status watch(int descriptor, std::uint32_t events, Source& source) = 0;
+  virtual void change(int descriptor, std::uint32_t events, Source& source) = 0;
+  // When this round began.
+  virtual LoopTime now() const = 0;
+  virtual LoopTime read_clock() const = 0;
+};
+
+class EventLoop final : public Reactor {
+ public:
   EventLoop();
   // Calls stop().
-  ~EventLoop();
+  ~EventLoop() override;
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
   // --- Before start() ---
-  // The user must outlive the loop's thread.
-  void add(User& user) { users_.push_back(&user); }
+  void add(User& user) override { users_.push_back(&user); }
   // Errors: kIo if the system has no free descriptor or cannot start a thread.
   Status start();
 
@@ -70,11 +83,10 @@ class EventLoop {
   void wake();
 
   // --- The loop's thread, or any thread before start() ---
-  // Level-triggered. Closing a descriptor ends its watch. Errors: kIo.
-  Status watch(int descriptor, std::uint32_t events, Source& source);
-  void change(int descriptor, std::uint32_t events, Source& source);
-  // When this round began.
-  LoopTime now() const { return now_; }
+  Status watch(int descriptor, std::uint32_t events, Source& source) override;
+  void change(int descriptor, std::uint32_t events, Source& source) override;
+  LoopTime now() const override { return now_; }
+  LoopTime read_clock() const override { return std::chrono::steady_clock::now(); }
 
  private:
   void run();

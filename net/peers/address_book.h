@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "core/raft/configuration.h"
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 
 namespace vesper::net {
 

@@ -17,11 +17,11 @@
 
 #include "core/base/bytes.h"
 #include "core/base/limits.h"
+#include "net/address/host_lookup.h"
+#include "net/address/ip_list.h"
 #include "net/logger.h"
 #include "net/loop/event_loop.h"
 #include "net/peers/handshake.h"
-#include "net/peers/host_lookup.h"
-#include "net/peers/ip_list.h"
 #include "net/tls/channel.h"
 
 namespace vesper::net {

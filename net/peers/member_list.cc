@@ -10,7 +10,7 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
-#include "net/http/json.h"
+#include "net/json/json.h"
 
 namespace vesper::net {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/node/wire.h"
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 #include "net/tls/session.h"
 
 namespace vesper::net {

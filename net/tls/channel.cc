@@ -23,33 +23,60 @@ bool must_try_later() {
 
 }  // namespace
 
+std::optional<std::size_t> Socket::receive(char* to, std::size_t most, int flags) {
+  const ssize_t count = ::recv(descriptor(), to, most, flags | MSG_DONTWAIT);
+  if (count == 0 || (count < 0 && !must_try_later())) return std::nullopt;
+  return static_cast<std::size_t>(std::max<ssize_t>(count, 0));
+}
+
+std::optional<std::size_t> Socket::send(const Pieces& pieces) {
+  constexpr int kFlags = MSG_NOSIGNAL | MSG_DONTWAIT;
+  ssize_t count = 0;
+  if (!pieces[1].empty() || !pieces[2].empty()) {
+    std::array<iovec, 3> list{};
+    for (std::size_t i = 0; i < list.size(); ++i)
+      list[i] = {const_cast<char*>(pieces[i].data()), pieces[i].size()};
+    msghdr message{};
+    message.msg_iov = list.data();
+    message.msg_iovlen = list.size();
+    count = ::sendmsg(descriptor(), &message, kFlags);
+  } else if (!pieces[0].empty()) {
+    count = ::send(descriptor(), pieces[0].data(), pieces[0].size(), kFlags);
+  }
+  if (count < 0 && !must_try_later()) return std::nullopt;
+  return static_cast<std::size_t>(std::max<ssize_t>(count, 0));
+}
+
+void Socket::shut_down(int direction) {
+  ::shutdown(descriptor(), direction);
+}
+
 bool Channel::receive(std::span<char> scratch, std::string& plain) {
-  const ssize_t count = ::recv(socket_.get(), scratch.data(), scratch.size(), MSG_DONTWAIT);
-  if (count <= 0) return count < 0 && must_try_later();
-  const std::string_view bytes(scratch.data(), static_cast<std::size_t>(count));
+  const auto count = is_open() ? socket_->receive(scratch.data(), scratch.size(), 0) : std::nullopt;
+  if (count.value_or(0) == 0) return count.has_value();
+  const std::string_view bytes(scratch.data(), *count);
   if (!tls_) {
     plain += bytes;
     return true;
   }
   if (tls_->decrypt(bytes, plain)) return true;
   // A goodbye may come together with the last bytes. Then the next read reports it again.
-  if (tls_->problem().empty()) ::shutdown(socket_.get(), SHUT_RD);
+  if (tls_->problem().empty()) socket_->shut_down(SHUT_RD);
   return false;
 }
 
 bool Channel::has_input() const {
   char byte = 0;
-  return ::recv(socket_.get(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+  return is_open() && socket_->receive(&byte, 1, MSG_PEEK).value_or(0) > 0;
 }
 
 bool Channel::discard() {
   // With MSG_TRUNC the bytes are discarded without copying them, see tcp(7).
-  const ssize_t count =
-      ::recv(socket_.get(), nullptr, std::size_t{1} << 30, MSG_TRUNC | MSG_DONTWAIT);
-  return count > 0 || (count < 0 && must_try_later());
+  return is_open() && socket_->receive(nullptr, std::size_t{1} << 30, MSG_TRUNC);
 }
 
-std::optional<std::size_t> Channel::send(Pieces pieces, std::size_t& taken) {
+std::optional<std::size_t> Channel::send(Socket::Pieces pieces, std::size_t& taken) {
+  if (!is_open()) return std::nullopt;
   std::size_t skipped = taken;
   for (std::string_view& piece : pieces) {
     const std::size_t skip = std::min(skipped, piece.size());
@@ -57,7 +84,7 @@ std::optional<std::size_t> Channel::send(Pieces pieces, std::size_t& taken) {
     piece.remove_prefix(skip);
   }
   if (!tls_) {
-    const auto count = send_plain(pieces);
+    const auto count = socket_->send(pieces);
     taken += count.value_or(0);
     return count;
   }
@@ -76,26 +103,8 @@ std::optional<std::size_t> Channel::send(Pieces pieces, std::size_t& taken) {
   return count;
 }
 
-std::optional<std::size_t> Channel::send_plain(const Pieces& pieces) {
-  constexpr int kFlags = MSG_NOSIGNAL | MSG_DONTWAIT;
-  ssize_t count = 0;
-  if (!pieces[1].empty() || !pieces[2].empty()) {
-    std::array<iovec, 3> list{};
-    for (std::size_t i = 0; i < list.size(); ++i)
-      list[i] = {const_cast<char*>(pieces[i].data()), pieces[i].size()};
-    msghdr message{};
-    message.msg_iov = list.data();
-    message.msg_iovlen = list.size();
-    count = ::sendmsg(socket_.get(), &message, kFlags);
-  } else if (!pieces[0].empty()) {
-    count = ::send(socket_.get(), pieces[0].data(), pieces[0].size(), kFlags);
-  }
-  if (count < 0 && !must_try_later()) return std::nullopt;
-  return static_cast<std::size_t>(std::max<ssize_t>(count, 0));
-}
-
 bool Channel::send_held(std::size_t& count) {
-  const auto sent = send_plain({tls_->output()});
+  const auto sent = socket_->send({tls_->output()});
   tls_->output().erase(0, sent.value_or(0));
   count += sent.value_or(0);
   return sent.has_value();
@@ -104,22 +113,22 @@ bool Channel::send_held(std::size_t& count) {
 void Channel::say_goodbye() {
   if (!tls_ || !is_open() || held() > 0) return;
   tls_->say_goodbye();
-  send_plain({std::exchange(tls_->output(), {})});
+  socket_->send({std::exchange(tls_->output(), {})});
 }
 
 void Channel::end_output() {
   say_goodbye();
-  ::shutdown(socket_.get(), SHUT_WR);
+  socket_->shut_down(SHUT_WR);
 }
 
 void Channel::drop_output() {
   const linger reset{.l_onoff = 1, .l_linger = 0};
-  ::setsockopt(socket_.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+  ::setsockopt(socket(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
 }
 
 void Channel::close() {
   say_goodbye();
-  socket_.close();
+  socket_.reset();
   tls_.reset();
 }
 

@@ -15,11 +15,31 @@
 
 namespace vesper::net {
 
+// The system calls on a connected socket. Tests replace them.
+class Socket {
+ public:
+  using Pieces = std::array<std::string_view, 3>;
+  explicit Socket(FileDescriptor connected) : descriptor_(std::move(connected)) {}
+  virtual ~Socket() = default;
+
+  // Both return how many bytes they moved, perhaps none. Nullopt: the connection has ended.
+  virtual std::optional<std::size_t> receive(char* to, std::size_t most, int flags);
+  virtual std::optional<std::size_t> send(const Pieces& pieces);
+  virtual void shut_down(int direction);
+  int descriptor() const { return descriptor_.get(); }
+
+ private:
+  FileDescriptor descriptor_;
+};
+
 class Channel {
  public:
   Channel() = default;
   // `tls`: nullptr for plain text.
   explicit Channel(FileDescriptor socket, std::unique_ptr<TlsSession> tls = nullptr)
+      : Channel(socket.is_open() ? std::make_unique<Socket>(std::move(socket)) : nullptr,
+                std::move(tls)) {}
+  Channel(std::unique_ptr<Socket> socket, std::unique_ptr<TlsSession> tls)
       : socket_(std::move(socket)), tls_(std::move(tls)) {}
 
   // Reads once from the socket, through `scratch`, and appends to `plain`: perhaps nothing. With
@@ -33,8 +53,7 @@ class Channel {
   // Sends what it holds, and then takes as much of the pieces as it can, from their byte `taken`
   // on. Increases `taken`. Returns how many bytes the socket accepted; nullopt: the connection has
   // ended. It takes nothing before is_established().
-  using Pieces = std::array<std::string_view, 3>;
-  std::optional<std::size_t> send(Pieces pieces, std::size_t& taken);
+  std::optional<std::size_t> send(Socket::Pieces pieces, std::size_t& taken);
   // Bytes of TLS that the socket has not accepted yet. Call send() when it has room.
   std::size_t held() const { return tls_ ? tls_->output().size() : 0; }
   // Shuts down the sending direction. The other side can still read what was sent.
@@ -43,17 +62,16 @@ class Channel {
   void drop_output();
   void close();
 
-  bool is_open() const { return socket_.is_open(); }
+  bool is_open() const { return socket_ != nullptr; }
   bool is_established() const { return !tls_ || tls_->is_established(); }
-  int socket() const { return socket_.get(); }
+  int socket() const { return socket_ ? socket_->descriptor() : -1; }
   TlsSession* tls() const { return tls_.get(); }
 
  private:
-  std::optional<std::size_t> send_plain(const Pieces& pieces);
   bool send_held(std::size_t& count);
   void say_goodbye();
 
-  FileDescriptor socket_;
+  std::unique_ptr<Socket> socket_;
   std::unique_ptr<TlsSession> tls_;
 };
 

@@ -6,7 +6,7 @@
 #include "apps/vesperd/config_file.h"
 #include "core/base/limits.h"
 #include "core/base/text.h"
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 #include "tests/fuzz/targets.h"
 
 namespace vesper::fuzz {

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <map>
 
-#include "net/http/dialog.h"
+#include "net/grpc/session.h"
 #include "tests/fuzz/targets.h"
 
 namespace vesper::fuzz {
@@ -30,9 +30,9 @@ struct Exchange {
   std::string output;
 };
 
-class EchoDialog : public net::Dialog {
+class EchoStream : public net::ServerStream {
  public:
-  explicit EchoDialog(Exchange& seen) : seen_(seen) {}
+  explicit EchoStream(Exchange& seen) : seen_(seen) {}
 
  private:
   void on_begin() override {}
@@ -55,10 +55,10 @@ struct EchoService : net::HttpHandler {
   bool has_method(std::string_view path) const override {
     return path == "/one" || path == "/many";
   }
-  std::shared_ptr<net::Dialog> open_dialog(const net::GrpcCall& call) override {
+  std::shared_ptr<net::ServerStream> open_stream(const net::GrpcCall& call) override {
     seen.token = call.credentials().authorization;
     seen.needs_leader = call.needs_leader();
-    return call.method() == "/many" ? std::make_shared<EchoDialog>(seen) : nullptr;
+    return call.method() == "/many" ? std::make_shared<EchoStream>(seen) : nullptr;
   }
   void on_call(const std::shared_ptr<net::GrpcCall>& call) override {
     call->reply(seen.messages.emplace_back(call->request()));

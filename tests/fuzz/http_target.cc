@@ -3,7 +3,7 @@
 #include <cstdlib>
 
 #include "core/base/text.h"
-#include "net/http/reader.h"
+#include "net/http1/reader.h"
 #include "tests/fuzz/targets.h"
 
 namespace vesper::fuzz {

@@ -10,6 +10,8 @@ FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
 CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "record", "service")
+NET_LAYERS = ("buffers.", "histogram.", "json/", "loop/", "logger.", "vitals.", "disk/", "address/", "tls/", "http/", "http1/",
+              "grpc/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
 ARROWS = {
     "core/base": ("core/base/",),
@@ -20,7 +22,8 @@ ARROWS = {
     **{f"core/{layer}": tuple(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index(layer) + 1])
        for layer in ("snapshot", "node", "offline", "record", "service")},
     "sim": ("core/", "sim/"),
-    "net": ("core/", "net/"),
+    **{f"net/{layer[:-1]}": ("core/", *(f"net/{lower}" for lower in NET_LAYERS[:height + 1]))
+       for height, layer in enumerate(NET_LAYERS)},
     "apps": ("core/", "apps/", "sim/", "net/"),
     "tests": ("core/", "sim/", "net/", "apps/", "tests/"),
 }
@@ -60,7 +63,7 @@ def without_strings(text):
 
 
 def folder_of(name):
-    return next((folder for folder in ARROWS if name.startswith(folder + "/")), None)
+    return next((folder for folder in ARROWS if name.startswith((folder + "/", folder + "."))), None)
 
 
 def include_arrows(root):
@@ -104,6 +107,14 @@ def determinism(root):
                 if word and not (pattern is FLOATS and name == FLOATS_ARE_READ_IN):
                     complaints.append(f"{name}:{number}: '{word.group()}' is banned here")
     return complaints
+
+
+def narrow_inputs(root):
+    """The parts of a node get what they need, and never keep their owner."""
+    member = re.compile(r"\bRunning\s*(const\s*)?[&*]\s*(const\s+)?\w+\s*(;|\{|= nullptr;)|reference_wrapper<[\w: ]*\bRunning>")
+    return [f"{name}:{number}: no class may hold a reference or a pointer to Running"
+            for path, name in sources(root) if name.startswith("core/")
+            for number, line in enumerate(without_comments(path.read_text()).splitlines(), 1) if member.search(line)]
 
 
 def shape(root):

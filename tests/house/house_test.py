@@ -20,8 +20,15 @@ BROKEN = [
     ("arrows", "core/store/a.h", GOOD_HEADER + '#include "core/raft/log.h"\n'),
     ("arrows", "core/storage/a.h", GOOD_HEADER + '#include "core/raft/raft.h"\n'),
     ("arrows", "sim/a.h", GOOD_HEADER + '#include "net/http/message.h"\n'),
-    ("arrows", "net/a.h", GOOD_HEADER + '#include "sim/world/world.h"\n'),
+    ("arrows", "net/api/a.h", GOOD_HEADER + '#include "sim/world/world.h"\n'),
     ("arrows", "apps/vesperd/main.cc", '#include "sim/world/world.h"\n#include "net/http/message.h"\n'),
+    ("arrows", "net/http/a.h", GOOD_HEADER + '#include "net/peers/link.h"\n'),
+    ("arrows", "net/http/a.h", GOOD_HEADER + '#include "net/http1/reader.h"\n'),
+    ("arrows", "net/peers/a.h", GOOD_HEADER + '#include "net/runtime.h"\n'),
+    ("arrows", "net/logger.cc", '#include "net/http/message.h"\n'),
+    ("arrows", "net/unlisted/a.h", GOOD_HEADER),
+    ("inputs", "core/node/a.h", GOOD_HEADER + "class A {\n  Running& running_;\n};\n"),
+    ("inputs", "core/service/a.cc", "struct A {\n  const node::Running* owner = nullptr;\n};\n"),
     ("determinism", "core/raft/a.cc", "#include <thread>\n"),
     ("determinism", "sim/a.cc", "#include <unordered_map>\n"),
     ("determinism", "sim/a.cc", "std::unordered_set<int> a;\n"),
@@ -47,6 +54,7 @@ def complaints_of(rule, root):
     return {
         "arrows": lambda: rules.include_arrows(root)[0],
         "determinism": lambda: rules.determinism(root),
+        "inputs": lambda: rules.narrow_inputs(root),
         "shape": lambda: rules.shape(root),
         "functions": lambda: rules.functions(root),
         "headers": lambda: rules.headers(root),
@@ -88,7 +96,7 @@ def main():
     complaints = list(check_that_rules_bite())
     arrows, count = rules.include_arrows(ROOT)
     complaints += arrows
-    for rule in ("determinism", "shape", "functions", "headers", "dead", "documents"):
+    for rule in ("determinism", "inputs", "shape", "functions", "headers", "dead", "documents"):
         complaints += complaints_of(rule, ROOT)
     complaints += check_top_level() + check_format()
     for complaint in complaints:

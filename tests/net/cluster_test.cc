@@ -7,8 +7,8 @@
 
 #include "apps/vesperctl/ports.h"
 #include "net/api/router.h"
-#include "net/http/server.h"
 #include "net/runtime.h"
+#include "net/server/server.h"
 #include "tests/net/counts.h"
 #include "tests/net/on_loop.h"
 #include "tests/net/patience.h"

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "net/http/server.h"
 #include "net/loop/event_loop.h"
+#include "net/server/server.h"
 #include "tests/net/on_loop.h"
 
 namespace vesper::net_test {

@@ -1,6 +1,6 @@
 // Parses requests without a socket: the result is the same however the bytes are split.
 // http_server_test.cc tests which requests are refused.
-#include "net/http/reader.h"
+#include "net/http1/reader.h"
 
 #include <doctest/doctest.h>
 

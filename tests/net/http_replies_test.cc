@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "core/base/bytes.h"
-#include "net/http/server.h"
 #include "net/loop/event_loop.h"
+#include "net/server/server.h"
 #include "tests/net/counts.h"
 #include "tests/net/echo_server.h"
 #include "tests/net/patience.h"

@@ -1,5 +1,5 @@
 // The server reads only as many long bodies as it can answer in time. The others wait unread.
-#include "net/http/long_bodies.h"
+#include "net/http1/long_bodies.h"
 
 #include <doctest/doctest.h>
 

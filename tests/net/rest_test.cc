@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "core/base/limits.h"
+#include "net/address/ip_list.h"
 #include "net/api/routes.h"
-#include "net/http/json.h"
-#include "net/peers/ip_list.h"
+#include "net/json/json.h"
 
 namespace vesper::net_test::rest_test {
 

@@ -3,7 +3,7 @@
 #include "net/api/etcd/errors.h"
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/auth/authorization.h"
-#include "net/http/json.h"
+#include "net/json/json.h"
 
 namespace vesper::net::etcd {
 
@@ -33,7 +33,7 @@ bool is_about_keys(const Method& method) {
 }
 
 // The body has the requests one after another.
-void feed_json(const Method& method, std::string_view body, Dialog& stream) {
+void feed_json(const Method& method, std::string_view body, ServerStream& stream) {
   std::size_t count = 0;
   do {
     if (++count > kJsonRequests) return stream.finish(too_many_requests());
@@ -104,7 +104,7 @@ class Calls::JsonResponder final : public service::Responder {
 };
 
 // A call of any shape except kUnary. Its connection owns it.
-class Calls::Stream final : public Dialog {
+class Calls::Stream final : public ServerStream {
  public:
   Stream(Calls& calls, const Method& method, Encoding encoding, service::CallOptions options)
       : calls_(calls), method_(method), encoding_(encoding), options_(std::move(options)) {}
@@ -182,7 +182,7 @@ bool Calls::has_method(std::string_view grpc_path) {
   return find_grpc_method(grpc_path) != nullptr || grpc_path == kHealthCheck;
 }
 
-std::shared_ptr<Dialog> Calls::open_dialog(const GrpcCall& call) {
+std::shared_ptr<ServerStream> Calls::open_stream(const GrpcCall& call) {
   const Method* const method = find_grpc_method(call.method());
   if (method != nullptr) ++totals_[method].started;
   if (method == nullptr || method->shape == Shape::kUnary) return nullptr;
@@ -216,7 +216,7 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
   if (method.shape != Shape::kUnary) {
     const auto stream =
         std::make_shared<Stream>(*this, method, Encoding::kJson, std::move(options));
-    server.begin_dialog(ticket, stream);
+    server.begin_stream(ticket, stream);
     feed_json(method, request.body, *stream);
     return std::nullopt;
   }

@@ -7,7 +7,7 @@
 #include "core/service/service.h"
 #include "net/api/etcd/replies.h"
 #include "net/api/etcd/requests.h"
-#include "net/http/server.h"
+#include "net/server/server.h"
 #include "net/vitals.h"
 
 namespace vesper::net::etcd {
@@ -22,7 +22,7 @@ class Calls {
 
   // As in HttpHandler.
   static bool has_method(std::string_view grpc_path);
-  std::shared_ptr<Dialog> open_dialog(const GrpcCall& call);
+  std::shared_ptr<ServerStream> open_stream(const GrpcCall& call);
   void on_grpc(const std::shared_ptr<GrpcCall>& call);
   void on_grpc_end(const GrpcCall& call);
   // For a POST. Nullopt: the reply comes later.

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "net/http/json.h"
+#include "net/json/json.h"
 
 namespace vesper::net::etcd {
 

@@ -6,8 +6,8 @@
 
 #include "core/store/record.h"
 #include "net/api/etcd/messages.h"
-#include "net/http/base64.h"
-#include "net/http/json.h"
+#include "net/json/base64.h"
+#include "net/json/json.h"
 
 namespace vesper::net::etcd {
 

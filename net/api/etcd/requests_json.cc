@@ -5,8 +5,8 @@
 
 #include "core/base/limits.h"
 #include "net/api/etcd/requests.h"
-#include "net/http/base64.h"
-#include "net/http/json.h"
+#include "net/json/base64.h"
+#include "net/json/json.h"
 
 namespace vesper::net::etcd {
 

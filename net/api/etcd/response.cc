@@ -1,7 +1,7 @@
 #include "net/api/etcd/response.h"
 
 #include "core/store/work.h"
-#include "net/http/base64.h"
+#include "net/json/base64.h"
 
 namespace vesper::net::etcd {
 

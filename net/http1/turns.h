@@ -6,7 +6,7 @@
 #include <list>
 #include <map>
 
-#include "net/http/connection.h"
+#include "net/http/transport.h"
 
 namespace vesper::net {
 
@@ -15,15 +15,15 @@ class Turns {
   bool empty() const { return clients_.empty(); }
 
   // Remove the connection before it ends.
-  void add(HttpConnection& connection) {
-    const auto [client, is_new] = by_client_.try_emplace(connection.client.get());
+  void add(const Transport& connection) {
+    const auto [client, is_new] = by_client_.try_emplace(connection.client().get());
     if (is_new) client->second = clients_.emplace(clients_.end());
     Waiting& waiting = *client->second;
     by_connection_.emplace(&connection, waiting.insert(waiting.end(), &connection));
   }
 
-  void remove(const HttpConnection& connection) {
-    const auto client = by_client_.find(connection.client.get());
+  void remove(const Transport& connection) {
+    const auto client = by_client_.find(connection.client().get());
     client->second->erase(by_connection_.extract(&connection).mapped());
     if (!client->second->empty()) return;
     clients_.erase(client->second);
@@ -33,9 +33,9 @@ class Turns {
   // Offers the turn to the next clients, at most `offers` of them. Removes and returns the request
   // that takes it; nullptr: none does.
   template <class Takes>
-  HttpConnection* give(std::size_t offers, Takes takes) {
+  const Transport* give(std::size_t offers, Takes takes) {
     for (auto client = clients_.begin(); client != clients_.end() && offers-- > 0; ++client) {
-      HttpConnection* const newest = client->back();
+      const Transport* const newest = client->back();
       if (!takes(*newest)) continue;
       clients_.splice(clients_.end(), clients_, client);
       remove(*newest);
@@ -45,10 +45,10 @@ class Turns {
   }
 
  private:
-  using Waiting = std::list<HttpConnection*>;  // of one client, oldest first; never empty
-  std::list<Waiting> clients_;                 // in the order of their turns
+  using Waiting = std::list<const Transport*>;  // of one client, oldest first; never empty
+  std::list<Waiting> clients_;                  // in the order of their turns
   std::map<const HttpClients::Client*, std::list<Waiting>::iterator> by_client_;
-  std::map<const HttpConnection*, Waiting::iterator> by_connection_;
+  std::map<const Transport*, Waiting::iterator> by_connection_;
 };
 
 }  // namespace vesper::net

@@ -1,4 +1,4 @@
-#include "net/http/listener.h"
+#include "net/server/listener.h"
 
 #include <netinet/in.h>
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
 // Splits one connection's bytes into HTTP requests. It rejects everything that two parsers could
 // understand differently. One buffer is used for all requests, so that pipelined ones are not lost.
-// It has no socket and no clock: net/http/connection.h has both.
+// It has no socket and no clock: Http1Connection has both.
 #pragma once
 
 #include <cstddef>
@@ -42,10 +42,9 @@ class HttpReader {
   std::string take_body() { return std::move(body_); }
   HttpReply take_refusal() { return std::move(refusal_); }
 
-  // The unparsed bytes. An upgraded connection reads them here and removes them with consume().
+  // The unparsed bytes.
   std::string_view waiting() const { return std::string_view(buffer_).substr(at_); }
   void consume(std::size_t count);
-  void drop_all();
 
  private:
   enum class Part : std::uint8_t { kLength, kChunkLine, kChunk, kChunkEnd, kTrailer, kWhole };

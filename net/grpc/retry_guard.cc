@@ -1,11 +1,9 @@
-#include "net/http/retry_guard.h"
+#include "net/grpc/retry_guard.h"
 
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
 #include <array>
-
-#include "net/http/grpc.h"
 
 namespace vesper::net {
 
@@ -18,7 +16,8 @@ constexpr std::array<std::string_view, 3> kRetriedWrites{"/etcdserverpb.Lease/Le
 
 }  // namespace
 
-GrpcError RetryGuard::status_for(const GrpcError& error, Effect effect, std::string_view method) {
+service::RpcError RetryGuard::status_for(const service::RpcError& error, Effect effect,
+                                         std::string_view method) {
   return service::without_retry_signal(error, effect,
                                        std::ranges::count(kRetriedWrites, method) > 0);
 }

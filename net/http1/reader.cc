@@ -1,4 +1,4 @@
-#include "net/http/reader.h"
+#include "net/http1/reader.h"
 
 #include <algorithm>
 #include <utility>
@@ -25,16 +25,12 @@ std::string too_long(std::size_t bytes_max) {
 void HttpReader::consume(std::size_t count) {
   at_ += count;
   if (at_ == buffer_.size()) {
-    drop_all();
+    at_ = 0;
+    empty(buffer_, kKeptBytes);
   } else if (at_ >= kCutBytes) {
     buffer_.erase(0, at_);
     at_ = 0;
   }
-}
-
-void HttpReader::drop_all() {
-  at_ = 0;
-  empty(buffer_, kKeptBytes);
 }
 
 HttpReader::Got HttpReader::refuse(int status, std::string_view why) {

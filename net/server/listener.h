@@ -7,8 +7,8 @@
 #include <string>
 
 #include "core/base/result.h"
+#include "net/address/host_lookup.h"
 #include "net/loop/file_descriptor.h"
-#include "net/peers/host_lookup.h"
 
 namespace vesper::net {
 

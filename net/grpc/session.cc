@@ -1,10 +1,9 @@
-#include "net/http/grpc.h"
+#include "net/grpc/session.h"
 
 #include <fmt/core.h>
 #include <nghttp2/nghttp2.h>
 
 #include "net/buffers.h"
-#include "net/http/dialog.h"
 
 namespace vesper::net {
 
@@ -13,7 +12,7 @@ namespace {
 // A request, and a reply: etcd's limits.
 constexpr std::size_t kRequestBytes = 2 * 1024 * 1024;
 constexpr std::size_t kReplyBytes = INT32_MAX;
-// On one connection. More than the budget for dialogs admits, so that these never take all.
+// On one connection. More than the budget for streams admits, so that these never take all.
 constexpr std::uint32_t kStreams = 64 * 1024;
 // Large enough that a long request never waits for the window. The budgets limit the memory.
 constexpr std::int32_t kWindowBytes = 4 * 1024 * 1024;
@@ -22,6 +21,10 @@ constexpr std::size_t kMethodBytes = 256;
 // that it gets GOAWAY.
 constexpr int kAbandonedBurst = 10'000;
 constexpr std::chrono::milliseconds kAbandonedInterval{1};
+constexpr std::size_t kCallSlots = 1024;
+constexpr int kQueuedCallsARound = 128;
+// Beyond so many bytes of queued requests, the connection is not read while the node works for it.
+constexpr std::size_t kQueuedRequestBytes = std::size_t{16} * 1024 * 1024;
 
 std::string_view text_at(const std::uint8_t* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
@@ -52,16 +55,11 @@ GrpcError not_one_message() {
   return {GrpcCode::kInternal, "grpc: the request must be exactly one message"};
 }
 
-void append_grpc_prefix(std::size_t size, std::string& out) {
-  out += '\0';
-  for (const int shift : {24, 16, 8, 0}) out += static_cast<char>(size >> shift);
-}
-
 // --- A call ---
 
 GrpcCall::GrpcCall(GrpcSession& session, std::int32_t stream)
     : session_(&session),
-      stream_(stream),
+      id_(stream),
       client_(session.context_.client),
       body_(session.context_.budgets.client_bodies, client_->bodies),
       unsent_(session.context_.budgets.replies, client_->replies),
@@ -69,16 +67,15 @@ GrpcCall::GrpcCall(GrpcSession& session, std::int32_t stream)
 
 std::optional<std::chrono::nanoseconds> GrpcCall::time_left() const {
   if (deadline_ == kNever) return std::nullopt;
-  return deadline_ - std::chrono::steady_clock::now();
+  return deadline_ - session_->context_.loop.read_clock();
 }
 
 Effect GrpcCall::effect() const {
-  return dialog_ ? dialog_->effect() : effect_;
+  return stream_ ? stream_->effect() : effect_;
 }
 
 void GrpcCall::reply(std::string_view message) {
   if (state_ != State::kWaiting) return;
-  session_->prefetch();
   session_->begin_reply(*this, message.size(), message);
 }
 
@@ -87,7 +84,7 @@ void GrpcCall::reply(std::shared_ptr<LongReply> message) {
   rest_ = std::move(message);
   if (!session_->hold_reply(*this)) return;
   session_->enter(*this, State::kMeasuring);
-  session_->measuring_.push_back(stream_);
+  session_->measuring_.push_back(id_);
   session_->context_.on_output();
 }
 
@@ -101,7 +98,7 @@ struct GrpcSession::Callbacks {
   static GrpcSession& self(void* session) { return *static_cast<GrpcSession*>(session); }
   static GrpcCall* receiving(void* session, std::int32_t stream) {
     GrpcCall* const call = self(session).find(stream);
-    if (call == nullptr || call->dialog_) return call;
+    if (call == nullptr || call->stream_) return call;
     return call->state_ == State::kReceiving || call->state_ == State::kQueued ? call : nullptr;
   }
   static bool opens(const nghttp2_frame* frame) {
@@ -173,13 +170,13 @@ struct GrpcSession::Callbacks {
     const std::optional<std::string_view> part = self(session).next_part(call, most);
     if (!part) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     std::memcpy(to, part->data(), part->size());
-    const Dialog* const dialog = call.dialog_.get();
+    const ServerStream* const source = call.stream_.get();
     const bool has_more =
-        dialog ? dialog->has_output() || !dialog->is_finished() : bool(call.rest_);
+        source ? source->has_output() || !source->is_finished() : bool(call.rest_);
     if (has_more && part->empty()) return NGHTTP2_ERR_DEFERRED;
     if (call.sent_ == call.bytes_.size() && !has_more) {
       *flags = NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-      self(session).send_status(call, dialog ? dialog->error() : std::nullopt);
+      self(session).send_status(call, source ? source->error() : std::nullopt);
     }
     return static_cast<ssize_t>(part->size());
   }
@@ -204,9 +201,7 @@ GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
   nghttp2_option_set_stream_reset_rate_limit(options, UINT32_MAX, UINT32_MAX);
   // etcd's own client sends an :authority that is not a host, which these checks would refuse.
   nghttp2_option_set_no_http_messaging(options, 1);
-  nghttp2_mem memory{&memory_, SessionMemory::allocate, SessionMemory::free,
-                     SessionMemory::allocate_zeros, SessionMemory::reallocate};
-  VESPER_CHECK(nghttp2_session_server_new3(&session_, callbacks, this, options, &memory) == 0);
+  VESPER_CHECK(nghttp2_session_server_new2(&session_, callbacks, this, options) == 0);
   nghttp2_session_callbacks_del(callbacks);
   nghttp2_option_del(options);
   const nghttp2_settings_entry settings[] = {{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kStreams},
@@ -216,11 +211,11 @@ GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
 }
 
 GrpcSession::~GrpcSession() {
-  nghttp2_session_del(session_);
   for (const auto& [stream, call] : calls_) {
     cancel(*call);
     context_.handler.on_call_end(*call);
   }
+  nghttp2_session_del(session_);  // last: the end of one call may answer another
 }
 
 bool GrpcSession::receive(std::string_view bytes) {
@@ -238,11 +233,6 @@ bool GrpcSession::produce(std::size_t bytes, std::string& out) {
     out += text_at(frame, static_cast<std::size_t>(size));
   }
   return true;
-}
-
-void GrpcSession::prefetch() const {
-  net::prefetch(this, sizeof *this);
-  memory_.prefetch();
 }
 
 bool GrpcSession::has_more() const {
@@ -280,14 +270,14 @@ void GrpcSession::expire() {
       call->stalls_at_ = std::max(call->stalls_at_, progress_at_ + context_.limits.write_time);
     // Only its reply has the result of a write.
     const bool is_kept =
-        call->dialog_ || call->state_ == State::kWaiting || call->effect() == Effect::kPossible;
+        call->stream_ || call->state_ == State::kWaiting || call->effect() == Effect::kPossible;
     const LoopTime ends = std::min(is_kept ? kNever : call->deadline_, call->stalls_at_);
     if (ends > context_.loop.now()) {
       expires_at_ = std::min(expires_at_, ends);
       continue;
     }
     // After CANCEL, clients would not continue their watchers.
-    const bool cancels = !call->dialog_ && RetryGuard::allows_reset(NGHTTP2_CANCEL, call->effect());
+    const bool cancels = !call->stream_ && RetryGuard::allows_reset(NGHTTP2_CANCEL, call->effect());
     cancel(*call);
     if (call->has_response_) {
       nghttp2_submit_rst_stream(session_, 0, stream,
@@ -305,12 +295,12 @@ GrpcCall* GrpcSession::find(std::int32_t stream) const {
 
 void GrpcSession::enter(GrpcCall& call, State state) {
   if (call.state_ == State::kQueued) {
-    queued_.erase(call.stream_);
+    queued_.erase(call.id_);
     queued_bytes_ -= call.input_.size();
   }
   if (call.state_ == State::kWaiting) --at_node_;
   if (state == State::kWaiting) ++at_node_;
-  const auto waits = [](State in) { return in == State::kWaiting || in == State::kTalking; };
+  const auto waits = [](State in) { return in == State::kWaiting || in == State::kStreaming; };
   if (waits(std::exchange(call.state_, state))) --waiting_;
   if (waits(state)) ++waiting_;
   call.stalls_at_ = kNever;
@@ -329,7 +319,7 @@ void GrpcSession::cancel(GrpcCall& call) {
   if (call.state_ == State::kWaiting && call.on_cancel) call.on_cancel();
   call.effect_ = call.effect();
   free_slot(call);
-  call.dialog_.reset();
+  call.stream_.reset();
   enter(call, State::kOver);
 }
 
@@ -352,7 +342,6 @@ std::optional<GrpcError> GrpcSession::refusal_of(std::string_view message) {
 }
 
 bool GrpcSession::on_open(std::int32_t stream) {
-  memory_.on_call();
   auto call = std::make_shared<GrpcCall>(*this, stream);
   if (!call->body_.grow_to(kCallBytes) || !guard_.admit(stream)) return false;
   enter(*call, State::kReceiving);
@@ -377,7 +366,7 @@ void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_v
   } else if (name == "grpc-timeout") {
     // Not the loop's time: the round may have begun long before the client sent this.
     if (const auto time = parse_grpc_timeout(value))
-      call.deadline_ = std::chrono::steady_clock::now() + *time;
+      call.deadline_ = context_.loop.read_clock() + *time;
     expires_at_ = std::min(expires_at_, call.deadline_);
   }
 }
@@ -404,7 +393,7 @@ void GrpcSession::on_headers_end(GrpcCall& call) {
 
 void GrpcSession::on_data(GrpcCall& call, std::string_view bytes) {
   if (call.state_ == State::kQueued) return feed_queued(call, bytes);
-  if (call.dialog_) return feed_dialog(call, bytes);
+  if (call.stream_) return feed_stream(call, bytes);
   if (!call.body_.grow_to(kCallBytes + call.bytes_.size() + bytes.size())) {
     return send_error(call, too_many_requests());
   }
@@ -416,9 +405,9 @@ void GrpcSession::on_data(GrpcCall& call, std::string_view bytes) {
 
 void GrpcSession::on_input_end(GrpcCall& call) {
   call.has_all_input_ = true;
-  if (call.dialog_) {
-    if (call.input_.empty()) return call.dialog_->on_requests_end();
-    return call.dialog_->finish(
+  if (call.stream_) {
+    if (call.input_.empty()) return call.stream_->on_requests_end();
+    return call.stream_->finish(
         GrpcError{GrpcCode::kInternal, "grpc: the stream ended in the middle of a message"});
   }
   if (call.state_ == State::kReceiving) on_request_end(call);
@@ -430,7 +419,7 @@ void GrpcSession::on_request_end(GrpcCall& call) {
     return send_error(call, not_one_message());
   }
   enter(call, State::kWaiting);
-  context_.handler.on_call(calls_.at(call.stream_));
+  context_.handler.on_call(calls_.at(call.id_));
   if (call.state_ == State::kWaiting) empty(call.bytes_, kCallBytes);
 }
 
@@ -458,12 +447,12 @@ void GrpcSession::send_status(GrpcCall& call, const std::optional<GrpcError>& er
   constexpr std::size_t kHeaders = 2;  // the others are trailers
   if (!std::exchange(call.has_response_, true)) {
     if (RetryGuard::allows_trailers_only(call.effect())) {
-      nghttp2_submit_response(session_, call.stream_, all.data(), all.size(), nullptr);
+      nghttp2_submit_response(session_, call.id_, all.data(), all.size(), nullptr);
       return;
     }
-    nghttp2_submit_headers(session_, 0, call.stream_, nullptr, all.data(), kHeaders, nullptr);
+    nghttp2_submit_headers(session_, 0, call.id_, nullptr, all.data(), kHeaders, nullptr);
   }
-  nghttp2_submit_trailer(session_, call.stream_, &all[kHeaders], error ? 2 : 1);
+  nghttp2_submit_trailer(session_, call.id_, &all[kHeaders], error ? 2 : 1);
 }
 
 // Counts the reply's memory. False: there is no room, and the call is over.
@@ -479,11 +468,11 @@ bool GrpcSession::hold_reply(GrpcCall& call) {
 void GrpcSession::measure_next() {
   GrpcCall* const call = find(measuring_.front());
   measuring_.pop_front();
-  if (call != nullptr && call->dialog_) nghttp2_session_resume_data(session_, call->stream_);
+  if (call != nullptr && call->stream_) nghttp2_session_resume_data(session_, call->id_);
   if (call == nullptr || call->state_ != State::kMeasuring) return;
   const bool is_measured = call->rest_->measure();
   if (!hold_reply(*call)) return;
-  if (!is_measured) return measuring_.push_back(call->stream_);
+  if (!is_measured) return measuring_.push_back(call->id_);
   const std::size_t size = call->rest_->left();
   if (size <= kReplyBytes) return begin_reply(*call, size, {});
   send_error(*call, {GrpcCode::kResourceExhausted,
@@ -504,13 +493,13 @@ void GrpcSession::send_headers(GrpcCall& call) {
   call.has_response_ = true;
   const std::array headers{header(":status", "200"), header("content-type", "application/grpc")};
   const nghttp2_data_provider provider{.source = {}, .read_callback = Callbacks::on_read};
-  nghttp2_submit_response(session_, call.stream_, headers.data(), headers.size(), &provider);
+  nghttp2_submit_response(session_, call.id_, headers.data(), headers.size(), &provider);
   context_.on_output();
 }
 
 // Nullopt: the stream must be reset.
 std::optional<std::string_view> GrpcSession::next_part(GrpcCall& call, std::size_t most) {
-  if (call.dialog_) return next_of_dialog(call, most);
+  if (call.stream_) return next_of_stream(call, most);
   if (call.state_ != State::kSending) return std::nullopt;
   if (call.rest_ && call.bytes_.size() - call.sent_ < most) {
     enter(call, State::kSending);  // the client reads on
@@ -522,6 +511,128 @@ std::optional<std::string_view> GrpcSession::next_part(GrpcCall& call, std::size
   }
   const std::string_view part = std::string_view(call.bytes_).substr(call.sent_, most);
   call.sent_ += part.size();
+  return part;
+}
+
+// --- Slots ---
+
+// A connection has a limited number of slots, and further calls
+// wait for one, so that a burst does not use up the client's share of requests. Long-lived streams
+// give their slot back: otherwise the call that they wait for could never begin.
+//
+// HTTP/2's limit on streams cannot do this: it counts all streams alike, and gRPC's C library does
+// not begin its queued calls when that limit rises.
+void GrpcSession::run_or_queue(GrpcCall& call) {
+  if (queued_.empty() && slots_ < kCallSlots) return run(call);
+  enter(call, State::kQueued);
+  queued_.insert(call.id_);
+}
+
+void GrpcSession::run(GrpcCall& call) {
+  call.has_slot_ = true;
+  ++slots_;
+  if (auto stream = context_.handler.open_stream(call)) begin_stream(call, std::move(stream));
+}
+
+void GrpcSession::free_slot(GrpcCall& call) {
+  if (std::exchange(call.has_slot_, false)) --slots_;
+}
+
+void GrpcSession::feed_queued(GrpcCall& call, std::string_view bytes) {
+  if (!call.body_.grow_to(kCallBytes + call.input_.size() + bytes.size())) {
+    return send_error(call, too_many_requests());
+  }
+  call.input_ += bytes;
+  queued_bytes_ += bytes.size();
+}
+
+bool GrpcSession::can_run_queued() const {
+  return !queued_.empty() && slots_ < kCallSlots;
+}
+
+void GrpcSession::run_queued() {
+  for (int i = 0; i < kQueuedCallsARound && can_run_queued(); ++i) {
+    GrpcCall& call = *calls_.at(*queued_.begin());
+    enter(call, State::kReceiving);
+    const std::string input = std::exchange(call.input_, {});
+    run(call);
+    on_data(call, input);
+    if (call.has_all_input_) on_input_end(call);
+  }
+}
+
+// Clients send them to another node.
+void GrpcSession::refuse_queued() {
+  while (!queued_.empty()) {
+    GrpcCall& call = *calls_.at(*queued_.begin());
+    cancel(call);
+    nghttp2_submit_rst_stream(session_, 0, call.id_, NGHTTP2_REFUSED_STREAM);
+  }
+}
+
+bool GrpcSession::wants_input() const {
+  return queued_bytes_ < kQueuedRequestBytes || at_node_ == 0;
+}
+
+// --- Streams ---
+
+void GrpcSession::begin_stream(GrpcCall& call, std::shared_ptr<ServerStream> stream) {
+  call.stream_ = std::move(stream);
+  enter(call, State::kStreaming);
+  const auto on_long_lived = [this, &call] {
+    free_slot(call);
+    if (can_run_queued()) context_.on_output();
+  };
+  call.stream_->begin(
+      ServerStream::Framing::kGrpc, context_.budgets, context_.client,
+      [this, &call] { on_stream_output(call); }, on_long_lived);
+}
+
+void GrpcSession::on_stream_output(GrpcCall& call) {
+  if (!call.has_response_ && call.stream_->error()) return send_error(call, *call.stream_->error());
+  await_reader(call);
+  if (!call.has_response_) return send_headers(call);
+  nghttp2_session_resume_data(session_, call.id_);
+  context_.on_output();
+}
+
+// A client may pause for minutes, but not for ever: the messages keep compacted records in memory.
+void GrpcSession::await_reader(GrpcCall& call) {
+  const HttpLimits& limits = context_.limits;
+  const bool is_dispensable = call.stream_->is_finished() && call.effect() == Effect::kNone;
+  call.stalls_at_ = context_.loop.now() + (is_dispensable ? limits.write_time : limits.idle_time);
+  expires_at_ = std::min(expires_at_, call.stalls_at_);
+}
+
+void GrpcSession::feed_stream(GrpcCall& call, std::string_view bytes) {
+  ServerStream& stream = *call.stream_;
+  if (stream.is_finished()) return;
+  std::string_view rest = call.input_ += bytes;
+  while (!stream.is_finished() && rest.size() >= GrpcCall::kPrefixBytes) {
+    if (auto refusal = refusal_of(rest)) return stream.finish(std::move(refusal));
+    const std::size_t length = announced_length(rest);
+    if (rest.size() < GrpcCall::kPrefixBytes + length) break;
+    stream.on_request(rest.substr(GrpcCall::kPrefixBytes, length));
+    rest.remove_prefix(GrpcCall::kPrefixBytes + length);
+  }
+  if (call.input_.erase(0, call.input_.size() - rest.size()).empty())
+    empty(call.input_, kCallBytes);
+  if (!call.body_.resize(kCallBytes + call.input_.capacity())) stream.finish(too_many_requests());
+}
+
+// Nullopt: the stream must be reset.
+std::optional<std::string_view> GrpcSession::next_of_stream(GrpcCall& call, std::size_t most) {
+  if (call.sent_ == call.bytes_.size()) {
+    empty(call.bytes_, call.stream_->has_output() ? 4 * kPartBytes : kCallBytes);
+    call.sent_ = 0;
+    call.stream_->write(kPartBytes, call.bytes_);
+    if (!call.unsent_.resize(call.bytes_.size())) return std::nullopt;
+    if (call.bytes_.empty() && call.stream_->has_output()) measuring_.push_back(call.id_);
+  }
+  const std::string_view part = std::string_view(call.bytes_).substr(call.sent_, most);
+  call.sent_ += part.size();
+  call.stalls_at_ = kNever;
+  if (call.sent_ < call.bytes_.size() || call.stream_->has_output()) await_reader(call);
   return part;
 }
 

@@ -1,4 +1,4 @@
-#include "net/peers/ip_list.h"
+#include "net/address/ip_list.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,4 +1,4 @@
-#include "net/http/base64.h"
+#include "net/json/base64.h"
 
 #include <openssl/evp.h>
 

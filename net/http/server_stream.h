@@ -4,20 +4,30 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 
-#include "net/http/grpc.h"
+#include "core/service/status.h"
+#include "net/http/clients.h"
+#include "net/http/message.h"
 
 namespace vesper::net {
 
-class Dialog {
+using GrpcCode = service::Code;
+using GrpcError = service::RpcError;
+using service::Effect;
+
+// What comes before a message of this size.
+void append_grpc_prefix(std::size_t size, std::string& out);
+
+class ServerStream {
  public:
   // How the client finds the end of a message. HTTP/1.0 has no way.
   enum class Framing : std::uint8_t { kGrpc, kChunks, kNone };
-  virtual ~Dialog() = default;
+  virtual ~ServerStream() = default;
 
   // --- For the connection ---
 
-  // Call it first. `on_output`: there is something to write, or the dialog is over.
+  // Call it first. `on_output`: there is something to write, or the stream is over.
   void begin(Framing framing, HttpBudgets& budgets, std::shared_ptr<HttpClients::Client> client,
              std::function<void()> on_output, std::function<void()> on_long_lived = {});
   virtual void on_request(std::string_view message) = 0;
@@ -41,7 +51,7 @@ class Dialog {
   void set_long_lived();
   // As in GrpcCall.
   void set_effect(Effect effect) { effect_ = effect; }
-  // These do nothing after finish. If the client's share of replies is used up, the dialog fails.
+  // These do nothing after finish. If the client's share of replies is used up, the stream fails.
   void send(std::string_view message);
   void send(std::unique_ptr<LongReply> message);
   // The memory of the messages that are not written yet.

@@ -1,14 +1,19 @@
-#include "net/http/dialog.h"
+#include "net/http/server_stream.h"
 
 #include <fmt/core.h>
 
 namespace vesper::net {
 
-constexpr std::size_t kDialogPieceBytes = 16 * 1024;
+constexpr std::size_t kStreamPieceBytes = 16 * 1024;
 
-void Dialog::begin(Framing framing, HttpBudgets& budgets,
-                   std::shared_ptr<HttpClients::Client> client, std::function<void()> on_output,
-                   std::function<void()> on_long_lived) {
+void append_grpc_prefix(std::size_t size, std::string& out) {
+  out += '\0';
+  for (const int shift : {24, 16, 8, 0}) out += static_cast<char>(size >> shift);
+}
+
+void ServerStream::begin(Framing framing, HttpBudgets& budgets,
+                         std::shared_ptr<HttpClients::Client> client,
+                         std::function<void()> on_output, std::function<void()> on_long_lived) {
   framing_ = framing;
   client_ = std::move(client);
   unsent_.emplace(budgets.replies, client_->replies);
@@ -17,28 +22,28 @@ void Dialog::begin(Framing framing, HttpBudgets& budgets,
   on_begin();
 }
 
-void Dialog::set_long_lived() {
+void ServerStream::set_long_lived() {
   if (on_long_lived_) std::exchange(on_long_lived_, {})();
 }
 
-void Dialog::begin_message(std::size_t size, std::string& out) const {
+void ServerStream::begin_message(std::size_t size, std::string& out) const {
   if (framing_ == Framing::kChunks) out += fmt::format("{:x}\r\n", size);
   if (framing_ == Framing::kGrpc) append_grpc_prefix(size, out);
 }
 
-void Dialog::end_message(std::string& out) const {
+void ServerStream::end_message(std::string& out) const {
   if (framing_ == Framing::kChunks) out += "\r\n";
 }
 
-// Nullptr: the dialog is finished.
-Dialog::Piece* Dialog::make_room(std::size_t memory) {
+// Nullptr: the stream is finished.
+ServerStream::Piece* ServerStream::make_room(std::size_t memory) {
   if (!is_finished_ && !unsent_->resize(unsent_bytes_ + memory)) {
     // With this code, clients continue in a new stream.
     finish(GrpcError{GrpcCode::kUnavailable, "etcdserver: too many replies are not read"});
   }
   if (is_finished_) return nullptr;
   if (queue_.empty()) on_output_();
-  if (queue_.empty() || queue_.back().rest || queue_.back().memory >= kDialogPieceBytes)
+  if (queue_.empty() || queue_.back().rest || queue_.back().memory >= kStreamPieceBytes)
     queue_.emplace_back();
   has_sent_ = true;
   unsent_bytes_ += memory;
@@ -46,20 +51,20 @@ Dialog::Piece* Dialog::make_room(std::size_t memory) {
   return &queue_.back();
 }
 
-void Dialog::append_message(std::string_view message, std::string& out) const {
+void ServerStream::append_message(std::string_view message, std::string& out) const {
   begin_message(message.size(), out);
   end_message(out += message);
 }
 
-void Dialog::send(std::string_view message) {
+void ServerStream::send(std::string_view message) {
   if (Piece* const piece = make_room(message.size())) append_message(message, piece->text);
 }
 
-void Dialog::send(std::unique_ptr<LongReply> message) {
+void ServerStream::send(std::unique_ptr<LongReply> message) {
   if (Piece* const piece = make_room(message->memory())) piece->rest = std::move(message);
 }
 
-void Dialog::finish(std::optional<GrpcError> error) {
+void ServerStream::finish(std::optional<GrpcError> error) {
   if (std::exchange(is_finished_, true)) return;
   error_ = std::move(error);
   on_finish();
@@ -69,7 +74,7 @@ void Dialog::finish(std::optional<GrpcError> error) {
   on_output_();
 }
 
-void Dialog::write(std::size_t bytes, std::string& out) {
+void ServerStream::write(std::size_t bytes, std::string& out) {
   for (const std::size_t end = out.size() + bytes; !queue_.empty() && out.size() < end;) {
     Piece& piece = queue_.front();
     out += std::exchange(piece.text, {});

@@ -1,4 +1,4 @@
-#include "net/peers/host_lookup.h"
+#include "net/address/host_lookup.h"
 
 #include <netdb.h>
 

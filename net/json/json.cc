@@ -1,4 +1,4 @@
-#include "net/http/json.h"
+#include "net/json/json.h"
 
 #include <array>
 #include <charconv>

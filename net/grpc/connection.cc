@@ -1,0 +1,58 @@
+#include "net/grpc/connection.h"
+
+#include "net/buffers.h"
+
+namespace vesper::net {
+
+GrpcConnection::GrpcConnection(ServerContext& server, Transport& transport, std::string input)
+    : server_(server),
+      transport_(transport),
+      input_(std::move(input)),
+      session_({server.loop, server.limits, server.budgets, server.handler, transport.client(),
+                [this] { transport_.schedule_flush(); },
+                [this](std::string_view token) { return transport_.identify(token); }}) {
+  if (server.is_draining) go_away();
+}
+
+void GrpcConnection::on_readable() {
+  if (transport_.receive(input_) > 0) feed();
+}
+
+void GrpcConnection::feed() {
+  if (!session_.receive(input_)) return transport_.close();
+  empty(input_, kIdleBufferBytes);
+  // Most requests only wait for the node now, and their reply will schedule a flush.
+  const bool only_waits =
+      session_.is_busy() && !session_.has_more() && !session_.is_over() && session_.wants_input();
+  if (!only_waits || session_.next_deadline() < transport_.deadline()) transport_.schedule_flush();
+}
+
+void GrpcConnection::flush() {
+  if (!transport_.has_output()) {
+    transport_.mark_active();
+    if (!session_.produce(server_.round.piece_bytes(), transport_.output()))
+      return transport_.close();
+  }
+  if (!transport_.send_piece()) return;
+  const bool is_blocked = transport_.has_output();
+  if (!is_blocked && session_.is_over()) {
+    transport_.switch_to(Successor::kLingering);
+    return transport_.schedule_flush();
+  }
+  const auto timeout = is_blocked ? server_.limits.write_time : server_.limits.idle_time;
+  transport_.set_deadline(std::min(transport_.active_at() + timeout, session_.next_deadline()));
+  // A client that does not read cannot ask for more.
+  if (is_blocked) return transport_.watch(EPOLLOUT);
+  const std::uint32_t reads = session_.wants_input() ? std::uint32_t{EPOLLIN} : 0;
+  transport_.watch(session_.has_more() ? reads | EPOLLOUT : reads);
+}
+
+void GrpcConnection::on_deadline() {
+  const auto silence = server_.loop.now() - transport_.active_at();
+  if (transport_.has_output() && silence >= server_.limits.write_time) return transport_.close();
+  if (silence >= server_.limits.idle_time && !session_.is_busy()) go_away();
+  session_.expire();
+  transport_.schedule_flush();
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,33 @@
+// A connection that speaks gRPC. It moves bytes between a transport and a session, and makes the
+// next piece of output when the one before is sent. net/server/connection.h explains its events.
+#pragma once
+
+#include "net/grpc/session.h"
+#include "net/http/transport.h"
+
+namespace vesper::net {
+
+class GrpcConnection {
+ public:
+  // `input`: what has arrived so far.
+  GrpcConnection(ServerContext& server, Transport& transport, std::string input);
+
+  void on_readable();
+  void flush();
+  void on_deadline();
+
+  // Passes on the input that it has.
+  void feed();
+  void go_away() { session_.go_away(); }
+  void produce_last() { session_.produce(Round::kBulkBytes, transport_.output()); }
+  bool is_idle() const { return !session_.is_busy() && !transport_.channel().has_input(); }
+  bool is_unfinished() const { return session_.has_calls() || transport_.has_output(); }
+
+ private:
+  ServerContext& server_;
+  Transport& transport_;
+  std::string input_;
+  GrpcSession session_;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,50 @@
+#include "net/http/message.h"
+
+#include "net/json/json.h"
+
+namespace vesper::net {
+
+const char* reason_of(int status) {
+  static constexpr std::pair<int, const char*> kReasons[] = {
+      {101, "Switching Protocols"},
+      {200, "OK"},
+      {400, "Bad Request"},
+      {401, "Unauthorized"},
+      {403, "Forbidden"},
+      {404, "Not Found"},
+      {405, "Method Not Allowed"},
+      {408, "Request Timeout"},
+      {409, "Conflict"},
+      {412, "Precondition Failed"},
+      {413, "Payload Too Large"},
+      {421, "Misdirected Request"},
+      {426, "Upgrade Required"},
+      {429, "Too Many Requests"},
+      {431, "Request Header Fields Too Large"},
+      {500, "Internal Server Error"},
+      {503, "Service Unavailable"},
+      {507, "Insufficient Storage"}};
+  for (const auto& [known, reason] : kReasons) {
+    if (known == status) return reason;
+  }
+  return "Other";
+}
+
+HttpReply error_reply(int status, std::string_view why) {
+  HttpReply reply{.status = status, .body = R"({"code":"fail","error":)"};
+  append_json_string(why, reply.body);
+  reply.body += '}';
+  return reply;
+}
+
+HttpReply overloaded_reply(std::string_view why) {
+  HttpReply reply = error_reply(503, why);
+  reply.headers = {{"Retry-After", "1"}, {"Vesper-Outcome", "rejected"}};
+  return reply;
+}
+
+std::string_view path_of(std::string_view target) {
+  return target.substr(0, target.find('?'));
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,137 @@
+#include "net/http/transport.h"
+
+#include "net/buffers.h"
+
+namespace vesper::net {
+
+// Fewer bytes at a time do not count as activity.
+constexpr std::size_t kProgressBytes = 1024;
+
+Transport::Transport(ServerContext& server, Reactor::Source& source, Accepted accepted)
+    : server_(server),
+      source_(source),
+      id_(accepted.id),
+      has_reserved_seat_(accepted.seat == Seat::kReserved),
+      channel_(std::move(accepted.channel)),
+      client_(std::move(accepted.client)),
+      seat_(has_reserved_seat_ ? server.budgets.peer_connections : server.budgets.connections,
+            has_reserved_seat_ ? client_->peer_connections : client_->connections),
+      unsent_(server.budgets.replies, client_->replies) {
+  VESPER_CHECK(seat_.grow_to(1));
+  if (!server.loop.watch(channel_.socket(), watched_, source).ok()) close();
+}
+
+Credentials Transport::credentials(std::string_view authorization) const {
+  TlsSession* const tls = channel_.tls();
+  return {std::string(authorization), tls ? tls->other_user() : std::string(), client_->hash()};
+}
+
+Credentials Transport::identify(std::string_view authorization) {
+  Credentials found = credentials(authorization);
+  if (found.authorization.empty() && found.certificate.empty()) return found;
+  std::string name = server_.handler.user_of(found);
+  if (name.empty() || client_->is(name)) return found;
+  Client user = server_.clients.find(std::move(name));
+  // Beyond the user's share, it goes on counting for its address.
+  if (!server_.budgets.connections.admits(user->connections, 0)) return found;
+  seat_.move_to(user->connections);
+  unsent_.move_to(user->replies);
+  client_ = std::move(user);
+  found.client = client_->hash();
+  return found;
+}
+
+std::size_t Transport::receive(std::string& input, std::size_t most) {
+  const std::size_t before = input.size();
+  const bool goes_on = channel_.receive(std::span(server_.scratch).first(most), input);
+  const std::size_t count = input.size() - before;
+  // A client that ended only its sending side has all replies: nothing is read while one is due.
+  if (!goes_on && (count == 0 || !channel_.is_established())) {
+    close();
+    return 0;
+  }
+  if (count >= kProgressBytes) mark_active();
+  if (channel_.held() > 0) schedule_flush();
+  return count;
+}
+
+bool Transport::attach_value(const SharedBytes& value, std::string_view rest) {
+  value_ = server_.values.hold(value, client_);
+  if (value_) rest_ = rest;
+  return has_value();
+}
+
+bool Transport::has_output() const {
+  const std::size_t size = output_.size() + (value_ ? value_->bytes.size() : 0) + rest_.size();
+  return channel_.held() > 0 || sent_ < size;
+}
+
+void Transport::schedule_flush() {
+  if (!std::exchange(is_flush_scheduled_, true)) server_.flushes.push_back(id_);
+}
+
+std::optional<std::size_t> Transport::send() {
+  const auto count = channel_.send({output_, value_ ? value_->bytes.text() : "", rest_}, sent_);
+  if (!count || has_output()) return count;
+  sent_ = 0;
+  value_.reset();
+  rest_.clear();
+  empty(output_, kIdleBufferBytes);
+  return count;
+}
+
+bool Transport::send_all() {
+  const bool is_bulk = has_value();
+  const bool must_wait = is_bulk && !server_.round.may_send_bulk();
+  const std::optional<std::size_t> count = must_wait ? 0 : send();
+  if (!count || !unsent_.resize(output_.size() + channel_.held())) {
+    close();
+    return false;
+  }
+  if (is_bulk) server_.round.bytes_sent += *count;
+  if (must_wait || *count >= kProgressBytes) mark_active();
+  if (!has_output()) return true;
+  if (!is_blocked()) set_timeout(server_.limits.write_time);
+  watch(EPOLLOUT);
+  return false;
+}
+
+bool Transport::send_piece(std::size_t held) {
+  const std::optional<std::size_t> count = send();
+  server_.round.bytes_sent += count.value_or(0);
+  if (count && unsent_.resize(held + output_.size() + channel_.held())) return true;
+  close();
+  return false;
+}
+
+void Transport::watch(std::uint32_t events) {
+  if (std::exchange(watched_, events) != events)
+    server_.loop.change(channel_.socket(), events, source_);
+}
+
+// A later deadline keeps the timer, which is set again when it fires. So a request costs nothing.
+void Transport::set_deadline(LoopTime time) {
+  deadline_ = time;
+  if (time < timer_) server_.timers.emplace(timer_ = time, id_);
+}
+
+void Transport::set_read_timeout(std::chrono::milliseconds time) {
+  if (is_blocked() && has_output()) return;
+  mark_active();
+  set_timeout(time);
+}
+
+bool Transport::on_timer(LoopTime time) {
+  if (time != timer_) return false;
+  timer_ = kNever;
+  if (deadline_ <= server_.loop.now()) return true;
+  set_deadline(deadline_);
+  return false;
+}
+
+void Transport::close_socket() {
+  if (has_output() && channel_.is_open()) channel_.drop_output();
+  channel_.close();
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,107 @@
+// The part of a connection that outlasts a change of its protocol: the socket, the output that is
+// not sent yet, one deadline, and the client that it counts for. The current protocol drives it.
+#pragma once
+
+#include "net/http/server_context.h"
+#include "net/tls/channel.h"
+
+namespace vesper::net {
+
+// kReserved: for other nodes (HttpLimits::peer_connections).
+enum class Seat : std::uint8_t { kOrdinary, kReserved };
+
+// What replaces the current protocol.
+enum class Successor : std::uint8_t {
+  kGrpc,
+  kUpgraded,
+  kClosing,    // sends the output; lingers only if the client has sent more
+  kLingering,  // sends the output, and gives the client time to read it
+  kClosed,
+};
+
+class Transport {
+ public:
+  using Client = std::shared_ptr<HttpClients::Client>;
+  struct Accepted {
+    ConnectionId id;
+    Channel channel;
+    Client client;
+    Seat seat;
+  };
+  Transport(ServerContext& server, Reactor::Source& source, Accepted accepted);
+
+  ConnectionId id() const { return id_; }
+  Channel& channel() { return channel_; }
+  const Client& client() const { return client_; }
+  bool has_reserved_seat() const { return has_reserved_seat_; }
+  Credentials credentials(std::string_view authorization) const;
+  // The same, and from now on the connection counts for the user that they prove, if any.
+  // Requires: an ordinary seat.
+  Credentials identify(std::string_view authorization);
+
+  // Appends what has arrived, and returns its size. Closes if the connection has ended.
+  std::size_t receive(std::string& input, std::size_t most = kSocketReadBytes);
+
+  std::string& output() { return output_; }
+  // These follow output(), and nothing may follow them. False: the budget does not admit the value.
+  bool attach_value(const SharedBytes& value, std::string_view rest);
+  bool has_value() const { return value_ != nullptr; }
+  bool has_output() const;
+  // The protocol's flush() will run at the end of the round.
+  void schedule_flush();
+  // True: all output is sent. Otherwise it waits for the socket, or has closed.
+  bool send_all();
+  // For output that is made in pieces. `held`: other memory of the reply. False: it has closed.
+  bool send_piece(std::size_t held = 0);
+
+  // `events`: EPOLLIN etc.
+  void watch(std::uint32_t events);
+  void pause_input() { watch(watched_ & ~std::uint32_t{EPOLLIN}); }
+  bool is_reading() const { return (watched_ & EPOLLIN) != 0; }
+  bool is_blocked() const { return watched_ == EPOLLOUT; }
+
+  LoopTime deadline() const { return deadline_; }
+  void set_deadline(LoopTime time);
+  void set_timeout(std::chrono::milliseconds time) { set_deadline(server_.loop.now() + time); }
+  // Does not replace the timeout of blocked output.
+  void set_read_timeout(std::chrono::milliseconds time);
+  // When a request or a reply last made progress.
+  LoopTime active_at() const { return active_at_; }
+  void mark_active() { active_at_ = server_.loop.now(); }
+
+  // The protocol is replaced after it has returned, and gets no further event.
+  void switch_to(Successor successor) { successor_ = successor; }
+  void close() { switch_to(Successor::kClosed); }
+
+  // --- For its owner ---
+  std::optional<Successor> take_successor() { return std::exchange(successor_, {}); }
+  void on_flush() { is_flush_scheduled_ = false; }
+  // For each of its entries in ServerContext::timers. True: the deadline has passed.
+  bool on_timer(LoopTime time);
+  void close_socket();
+  void leave_seat() { seat_.give_back(); }
+
+ private:
+  std::optional<std::size_t> send();
+
+  ServerContext& server_;
+  Reactor::Source& source_;
+  const ConnectionId id_;
+  const bool has_reserved_seat_;
+  Channel channel_;
+  Client client_;
+  Budget::Share seat_;
+  Budget::Share unsent_;
+  std::string output_;
+  std::shared_ptr<const UnsentValues::Value> value_;
+  std::string rest_;
+  std::size_t sent_ = 0;  // of output_, value_ and rest_
+  std::uint32_t watched_ = EPOLLIN;
+  bool is_flush_scheduled_ = false;
+  std::optional<Successor> successor_;
+  LoopTime active_at_;
+  LoopTime deadline_ = kNever;
+  LoopTime timer_ = kNever;  // its one valid entry in ServerContext::timers
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,320 @@
+#include "net/http1/connection.h"
+
+namespace vesper::net {
+
+// Every HTTP/2 connection begins with it, and no valid request of HTTP/1 does.
+constexpr std::string_view kHttp2Start = "PRI * HTTP/2.0\r\n";
+constexpr std::string_view kTlsStart = "\x16\x03";
+constexpr const char* kTooManyBodies = "too many requests with long bodies in progress";
+// Read size for a head, in which most requests fit. The rest of a long body may not be needed.
+constexpr std::size_t kHeadReadBytes = 16 * 1024;
+
+Http1Connection::Http1Connection(ServerContext& server, Http1Queues& queues, Transport& transport)
+    : server_(server), queues_(queues), transport_(transport), reader_(server.limits) {
+  await_head();
+}
+
+Http1Connection::~Http1Connection() {
+  if (state_ == State::kQueued) queues_.turns.remove(transport_);
+}
+
+// --- Events ---
+
+void Http1Connection::on_readable() {
+  const bool is_body = state_ == State::kBody;
+  // Until the reply, further input stays in the system's buffer, even the connection's end.
+  if (!is_body && state_ != State::kHead) return transport_.pause_input();
+  if (is_body && server_.round.bytes_read >= Round::kBulkBytes) return;
+  TlsSession* const handshake =
+      transport_.channel().is_established() ? nullptr : transport_.channel().tls();
+  const auto count =
+      transport_.receive(reader_.input(), is_body ? kSocketReadBytes : kHeadReadBytes);
+  if (is_body) server_.round.bytes_read += count;
+  if (handshake && !handshake->problem().empty()) {
+    // The client gets TLS's alert, or words that it can read.
+    const HttpReply words = error_reply(400, "this node speaks only TLS: use https://");
+    if (handshake->is_plain_text()) append_reply(words, {.close = true}, handshake->output());
+    transport_.switch_to(Successor::kLingering);
+    return transport_.schedule_flush();
+  }
+  if (handshake && handshake->is_established()) set_read_timeout();
+  if (count > 0) read_request();
+}
+
+// While the client does not accept the output, its next request has to wait.
+void Http1Connection::flush() {
+  if (stream_) return flush_stream();
+  if (long_reply_) return flush_long_reply();
+  if (!transport_.send_all()) return;
+  if (state_ == State::kHead || state_ == State::kBody) {
+    if (!transport_.is_reading()) set_read_timeout();
+    transport_.watch(EPOLLIN);
+    read_request();
+  } else if (transport_.is_blocked()) {
+    transport_.watch(0);
+  }
+}
+
+void Http1Connection::on_deadline() {
+  // The client does not read replies, so it would not read a refusal either.
+  if (transport_.is_blocked()) return transport_.close();
+  if (state_ == State::kHead && has_begun_ && !transport_.has_output())
+    return refuse(error_reply(408, "the request's head took too long"));
+  if (state_ == State::kQueued) return refuse(overloaded_reply(kTooManyBodies));
+  if (state_ != State::kBody) return transport_.close();
+  if (!place_) return refuse(error_reply(408, "the body took too long"));
+  // A slow client may continue unless others wait.
+  if (!queues_.turns.empty()) return refuse(overloaded_reply(kTooManyBodies));
+  place_.reset();
+  set_read_timeout();
+}
+
+bool Http1Connection::is_idle() const {
+  if (transport_.is_blocked()) return !is_waiting();
+  const bool reads = state_ == State::kHead || state_ == State::kBody;
+  return reads && !transport_.has_output() && !transport_.channel().has_input();
+}
+
+// --- Requests ---
+
+void Http1Connection::await_head() {
+  state_ = State::kHead;
+  has_begun_ = false;
+  set_read_timeout();
+  if (!reader_.has_bytes()) return;
+  state_ = State::kPipelined;
+  queues_.pipelined.push_back(transport_.id());
+}
+
+void Http1Connection::set_read_timeout() {
+  const HttpLimits& limits = server_.limits;
+  if (state_ == State::kQueued) return transport_.set_read_timeout(limits.answer_time * 3 / 4);
+  if (place_) return transport_.set_read_timeout(std::min(limits.answer_time, limits.body_time));
+  if (transport_.has_reserved_seat())
+    return transport_.set_read_timeout(std::min(limits.head_time, limits.peer_time));
+  if (state_ == State::kBody) return transport_.set_read_timeout(limits.body_time);
+  const bool has_begun = has_begun_ || !transport_.channel().is_established();
+  transport_.set_read_timeout(has_begun ? limits.head_time : limits.idle_time);
+}
+
+void Http1Connection::read_pipelined() {
+  state_ = State::kHead;
+  read_request();
+  // flush() continues to read. A long value has a turn of its own to be sent.
+  if (!transport_.has_value()) transport_.schedule_flush();
+}
+
+// Parses what has arrived, and handles at most one request.
+void Http1Connection::read_request() {
+  // Replies to pipelined requests are collected, up to a limit.
+  const bool is_full = transport_.output().size() >= kSocketReadBytes || transport_.has_value();
+  if (is_full || transport_.is_blocked()) return;
+  const bool is_new = state_ == State::kHead && requests_ == 0;
+  if (is_new && reader_.waiting().starts_with(kHttp2Start))
+    return transport_.switch_to(transport_.has_reserved_seat() ? Successor::kClosed
+                                                               : Successor::kGrpc);
+  if (is_new && reader_.waiting().starts_with(kTlsStart))
+    return refuse(error_reply(400, "this node has no certificate: use http://"));
+  if (state_ == State::kBody || read_head()) read_body();
+}
+
+// True: the body may be read now.
+bool Http1Connection::read_head() {
+  const HttpReader::Got got = reader_.read_head();
+  if (got == HttpReader::Got::kRefused) refuse(reader_.take_refusal());
+  // Set once, at the first byte: further bytes do not extend the time.
+  if (got == HttpReader::Got::kMore && reader_.has_bytes() && !std::exchange(has_begun_, true))
+    set_read_timeout();
+  if (got != HttpReader::Got::kHead) return false;
+  const HttpHead& head = reader_.head();
+  const bool is_peer = server_.handler.is_from_peer(path_of(head.target));
+  if (transport_.has_reserved_seat() && !is_peer) {
+    refuse(overloaded_reply("too many connections"));
+    return false;
+  }
+  form_ = {
+      .close = !head.keep_alive, .is_http10 = head.is_http10, .is_head = head.method == "HEAD"};
+  if (!is_peer) transport_.identify(head.authorization);
+  body_.emplace(is_peer ? server_.budgets.peer_bodies : server_.budgets.client_bodies,
+                is_peer ? transport_.client()->peer_bodies : transport_.client()->bodies);
+  reader_.begin_body(server_.handler.body_bytes_max(head.target));
+  state_ = State::kBody;
+  has_begun_ = false;
+  return is_peer || admit_body();
+}
+
+// False: the request waits for its turn, or was refused.
+bool Http1Connection::admit_body() {
+  HttpHandler& handler = server_.handler;
+  const HttpHead& head = reader_.head();
+  const std::size_t bytes = reader_.body_bytes();
+  if (bytes < LongBodies::kLongBytes || bytes > handler.body_bytes_max(head.target)) return true;
+  auto reply = handler.refusal(head);
+  if (!reply) reply = handler.reply_without_body(head.method, head.target, bytes);
+  if (reply) {
+    refuse(*reply);
+    return false;
+  }
+  has_begun_ = true;
+  if (!take_place(bytes)) {
+    state_ = State::kQueued;
+    queues_.turns.add(transport_);
+    transport_.pause_input();
+  }
+  set_read_timeout();
+  return state_ == State::kBody;
+}
+
+bool Http1Connection::take_turn() {
+  if (!take_place(reader_.body_bytes())) return false;
+  state_ = State::kBody;
+  set_read_timeout();
+  transport_.schedule_flush();  // which continues to read
+  return true;
+}
+
+// True also if the body needs no place.
+bool Http1Connection::take_place(std::size_t bytes) {
+  if (place_ || bytes < LongBodies::kLongBytes) return true;
+  Budget::Account& account = transport_.client()->long_bodies;
+  if (!queues_.long_bodies.has_room(account, bytes)) return false;
+  place_.emplace(queues_.long_bodies.take(account, bytes));
+  return true;
+}
+
+void Http1Connection::read_body() {
+  const HttpReader::Got got = reader_.read_body(*body_);
+  if (got == HttpReader::Got::kRefused) return refuse(reader_.take_refusal());
+  // Also if the body is here already: the replies must not depend on how the bytes arrived.
+  if (reader_.take_wants_continue()) {
+    transport_.output() += "HTTP/1.1 100 Continue\r\n\r\n";
+    transport_.schedule_flush();
+  }
+  if (got == HttpReader::Got::kWhole) return handle();
+  if (!std::exchange(has_begun_, true)) set_read_timeout();
+}
+
+void Http1Connection::handle() {
+  const HttpHead& head = reader_.head();
+  HttpRequest request{.method = std::string(head.method),
+                      .target = std::string(head.target),
+                      .body = reader_.take_body(),
+                      .idempotency_key = std::optional<std::string>(head.idempotency_key),
+                      .upgrade = std::string(head.upgrade),
+                      .credentials = transport_.credentials(head.authorization),
+                      .needs_leader = head.needs_leader,
+                      .tls = transport_.channel().tls(),
+                      .timeout = head.timeout};
+  state_ = State::kWaiting;
+  transport_.set_deadline(kNever);
+  if (!take_place(request.body.size())) return respond(overloaded_reply(kTooManyBodies));
+  if (place_) place_->asked(server_.loop.now());
+  const HttpTicket ticket{transport_.id(), ++requests_};
+  // Exceptions are not caught: the node could not continue after one, so it must end the process.
+  auto reply = server_.handler.refusal(head);
+  if (!reply) reply = server_.handler.handle(ticket, std::move(request));
+  if (reply) respond(*reply);
+}
+
+bool Http1Connection::may_wait() {
+  return waiting_.emplace(server_.budgets.requests, transport_.client()->requests).grow_to(1);
+}
+
+// --- Replies ---
+
+void Http1Connection::end_request() {
+  if (state_ == State::kQueued) queues_.turns.remove(transport_);
+  state_ = State::kAnswered;
+  body_.reset();
+  waiting_.reset();
+  place_.reset();
+}
+
+void Http1Connection::refuse(const HttpReply& reply) {
+  end_request();
+  append_reply(reply, {.close = true}, transport_.output());
+  transport_.switch_to(Successor::kLingering);
+  transport_.schedule_flush();
+}
+
+void Http1Connection::respond(const HttpReply& reply) {
+  if (place_ && reply.status != 503) place_->answered(server_.loop.now());
+  end_request();
+  if (reply.long_body) {
+    long_reply_ = reply.long_body;
+    transport_.set_timeout(server_.limits.write_time);
+    return transport_.schedule_flush();
+  }
+  if (!reply.value.empty() && !form_.is_head && !transport_.attach_value(reply.value, reply.rest))
+    return respond(overloaded_reply("too many bytes of replies in progress"));
+  upgrade_ = reply.stream;
+  // A reserved seat is for a node, which upgrades at once.
+  form_.close |= transport_.has_reserved_seat() && !upgrade_;
+  append_reply(reply, form_, transport_.output());
+  if (upgrade_ || form_.close) {
+    transport_.switch_to(upgrade_ ? Successor::kUpgraded : Successor::kClosing);
+  } else {
+    await_head();
+  }
+  if (!transport_.has_value()) return transport_.schedule_flush();
+  queues_.long_values.push_back(transport_.id());
+  transport_.set_timeout(server_.limits.write_time);
+  transport_.pause_input();
+}
+
+void Http1Connection::flush_long_reply() {
+  LongReply& body = *long_reply_;
+  if (!transport_.has_output()) {
+    transport_.mark_active();
+    transport_.set_timeout(server_.limits.write_time);
+    if (state_ == State::kAnswered && body.measure()) {
+      state_ = State::kSending;
+      append_reply({.long_body = long_reply_}, form_, transport_.output());
+    }
+    if (state_ == State::kSending) body.write(server_.round.piece_bytes(), transport_.output());
+  }
+  if (state_ == State::kSending && body.left() == 0) return end_pieces();
+  if (transport_.send_piece(body.memory())) transport_.watch(EPOLLOUT);
+}
+
+void Http1Connection::begin_stream(std::shared_ptr<ServerStream> stream) {
+  end_request();
+  form_.close |= form_.is_http10;
+  stream_ = std::move(stream);
+  stream_->begin(form_.is_http10 ? ServerStream::Framing::kNone : ServerStream::Framing::kChunks,
+                 server_.budgets, transport_.client(), [this] { transport_.schedule_flush(); });
+  transport_.schedule_flush();
+}
+
+void Http1Connection::flush_stream() {
+  ServerStream& stream = *stream_;
+  if (!transport_.has_output()) {
+    transport_.mark_active();
+    if (state_ == State::kAnswered && (stream.has_output() || stream.is_finished())) {
+      state_ = State::kSending;
+      if (stream.error() && !stream.has_output()) {
+        append_reply(stream.error_as_reply(), form_, transport_.output());
+        return end_pieces();
+      }
+      append_stream_head(form_, transport_.output());
+    }
+    stream.write(server_.round.piece_bytes(), transport_.output());
+    if (stream.is_finished() && !stream.has_output()) {
+      if (!form_.is_http10) transport_.output() += "0\r\n\r\n";
+      return end_pieces();
+    }
+  }
+  if (!transport_.send_piece()) return;
+  const bool has_more = transport_.has_output() || stream.has_output() || stream.is_finished();
+  transport_.set_deadline(has_more ? transport_.active_at() + server_.limits.write_time : kNever);
+  transport_.watch(has_more ? EPOLLOUT : EPOLLRDHUP);
+}
+
+void Http1Connection::end_pieces() {
+  long_reply_.reset();
+  stream_.reset();
+  form_.close ? transport_.switch_to(Successor::kClosing) : await_head();
+  transport_.schedule_flush();
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,89 @@
+// A connection that speaks HTTP/1, as each does at first. It reads one request, passes it to the
+// handler, and sends the reply before the next. net/server/connection.h explains its events.
+#pragma once
+
+#include "net/http/server_stream.h"
+#include "net/http1/long_bodies.h"
+#include "net/http1/reader.h"
+#include "net/http1/reply.h"
+#include "net/http1/turns.h"
+
+namespace vesper::net {
+
+// Where the connections of one server wait for their turn.
+struct Http1Queues {
+  LongBodies long_bodies;
+  Turns turns;                           // for take_turn()
+  std::deque<ConnectionId> pipelined;    // for read_pipelined()
+  std::deque<ConnectionId> long_values;  // for flush()
+};
+
+class Http1Connection {
+ public:
+  Http1Connection(ServerContext& server, Http1Queues& queues, Transport& transport);
+  ~Http1Connection();
+
+  void on_readable();
+  void flush();
+  void on_deadline();
+
+  void read_pipelined();
+  // False: there is still no room for its long body.
+  bool take_turn();
+  // As in HttpServer. These require is_waiting().
+  bool may_wait();
+  void respond(const HttpReply& reply);
+  void begin_stream(std::shared_ptr<ServerStream> stream);
+
+  bool is_waiting() const { return state_ == State::kWaiting; }
+  bool waits_for(HttpTicket ticket) const { return is_waiting() && ticket.request == requests_; }
+  bool sends_pieces() const { return long_reply_ || stream_; }
+  bool is_idle() const;
+  // For its successor.
+  std::string unread() const { return std::string(reader_.waiting()); }
+  std::shared_ptr<ByteStream> upgrade() const { return upgrade_; }
+
+ private:
+  enum class State : std::uint8_t {
+    kPipelined,  // has read ahead into its next request, which waits for its turn
+    kHead,       // reads a request's head, or waits for one
+    kQueued,     // waits for permission to read a long body
+    kBody,       // reads the body
+    kWaiting,    // for the handler
+    kAnswered,   // a reply in pieces has not sent its head yet
+    kSending,    // the pieces
+  };
+
+  void await_head();
+  void set_read_timeout();
+  void read_request();
+  bool read_head();
+  bool admit_body();
+  bool take_place(std::size_t bytes);
+  void read_body();
+  void handle();
+  void end_request();
+  void refuse(const HttpReply& reply);
+  void flush_long_reply();
+  void flush_stream();
+  void end_pieces();
+
+  ServerContext& server_;
+  Http1Queues& queues_;
+  Transport& transport_;
+  HttpReader reader_;
+  State state_ = State::kHead;
+  bool has_begun_ = false;      // the head or body has begun, and its timeout is set
+  std::uint64_t requests_ = 0;  // handled so far
+  ReplyForm form_;
+  // What the current request uses of the budgets.
+  std::optional<Budget::Share> body_;
+  std::optional<Budget::Share> waiting_;
+  std::optional<LongBodies::Place> place_;
+  // At most one of these follows the head of a reply.
+  std::shared_ptr<LongReply> long_reply_;
+  std::shared_ptr<ServerStream> stream_;
+  std::shared_ptr<ByteStream> upgrade_;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,45 @@
+#include "net/http1/reply.h"
+
+#include <fmt/format.h>
+
+#include <iterator>
+#include <string_view>
+
+namespace vesper::net {
+
+namespace {
+
+void append_header(std::string_view name, std::string_view value, std::string& out) {
+  out.append(name).append(": ").append(value).append("\r\n");
+}
+
+}  // namespace
+
+void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
+  fmt::format_to(std::back_inserter(out), "HTTP/1.1 {} {}\r\n", reply.status,
+                 reason_of(reply.status));
+  for (const auto& [name, value] : reply.headers) append_header(name, value, out);
+  if (form.close) {
+    append_header("Connection", "close", out);
+  } else if (form.is_http10) {
+    append_header("Connection", "keep-alive", out);
+  }
+  // Without either header (RFC 9110 section 8.6).
+  if (reply.status != 101) {
+    append_header("Content-Type", reply.content_type, out);
+    fmt::format_to(std::back_inserter(out), "Content-Length: {}\r\n",
+                   reply.long_body ? reply.long_body->left()
+                                   : reply.body.size() + reply.value.size() + reply.rest.size());
+  }
+  out.append("\r\n");
+  if (!form.is_head) out.append(reply.body);
+}
+
+void append_stream_head(ReplyForm form, std::string& out) {
+  out += "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n";
+  if (form.close) append_header("Connection", "close", out);
+  if (!form.is_http10) append_header("Transfer-Encoding", "chunked", out);
+  out += "\r\n";
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,44 @@
+// A connection that sends its last output. Then it may linger: closing with unread input resets a
+// connection, and the client may lose the reply.
+#pragma once
+
+#include "net/http/transport.h"
+
+namespace vesper::net {
+
+class ClosingConnection {
+ public:
+  ClosingConnection(Transport& transport, Successor kind)
+      : transport_(transport), must_linger_(kind == Successor::kLingering) {}
+
+  void on_readable() {
+    if (!transport_.channel().discard()) transport_.close();
+  }
+  void flush() {
+    if (is_lingering_ || !transport_.send_all()) return;
+    // Others need a reserved seat.
+    is_lingering_ =
+        !transport_.has_reserved_seat() && (must_linger_ || transport_.channel().has_input());
+    if (!is_lingering_) return transport_.close();
+    transport_.channel().end_output();
+    transport_.set_timeout(kPauseTime);
+    transport_.watch(0);
+  }
+  void on_deadline() {
+    if (!is_lingering_ || transport_.is_reading()) return transport_.close();
+    transport_.set_timeout(kDiscardTime);
+    transport_.watch(EPOLLIN);
+  }
+
+ private:
+  // At first nothing is read: most clients close at once and need not send the rest of a long body.
+  // Then input is discarded: other clients read the reply only after they have sent everything.
+  static constexpr std::chrono::milliseconds kPauseTime{100};
+  static constexpr std::chrono::milliseconds kDiscardTime{2000};
+
+  Transport& transport_;
+  const bool must_linger_;
+  bool is_lingering_ = false;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,119 @@
+#include "net/server/connection.h"
+
+namespace vesper::net {
+
+Connection::Connection(ServerContext& server, Http1Queues& queues, Transport::Accepted accepted)
+    : server_(server), transport_(server, *this, std::move(accepted)) {
+  protocol_.emplace<Http1Connection>(server, queues, transport_);
+  switch_protocol();
+}
+
+template <class Event>
+void Connection::dispatch(Event event) {
+  if (!transport_.channel().is_open()) return;
+  switch_protocol();  // a reply may have chosen one since the last event
+  std::visit(event, protocol_);
+  switch_protocol();
+}
+
+void Connection::switch_protocol() {
+  while (const std::optional<Successor> next = transport_.take_successor()) {
+    switch (*next) {
+      case Successor::kGrpc:
+        protocol_.emplace<GrpcConnection>(server_, transport_, http1()->unread()).feed();
+        break;
+      case Successor::kUpgraded:
+        protocol_.emplace<UpgradedConnection>(server_, transport_, http1()->upgrade(),
+                                              http1()->unread());
+        break;
+      case Successor::kClosing:
+      case Successor::kLingering:
+        protocol_.emplace<ClosingConnection>(transport_, *next);
+        break;
+      case Successor::kClosed:
+        return close();
+    }
+  }
+}
+
+void Connection::on_ready(std::uint32_t events) {
+  if ((events & (EPOLLERR | EPOLLHUP | EPOLLRDHUP)) != 0) close();
+  if (!transport_.channel().is_open()) return;
+  if ((events & EPOLLOUT) != 0) {
+    const bool sends_pieces = grpc() || (http1() && http1()->sends_pieces());
+    if (!sends_pieces || ++server_.round.pieces <= Round::kPieces) transport_.schedule_flush();
+  }
+  if ((events & EPOLLIN) == 0) return;
+  if (is_trusted() || has_time_to_read()) return dispatch([](auto& to) { to.on_readable(); });
+  if (!std::exchange(is_postponed_, true)) server_.postponed.push_back(transport_.id());
+}
+
+bool Connection::has_time_to_read() {
+  const LoopTime began = server_.loop.now();
+  const auto used = [&] { return server_.loop.read_clock() - began; };
+  if (std::exchange(transport_.client()->read_at, began) != began)
+    return transport_.channel().is_established() || used() < Round::kHandshakeTime;
+  return server_.postponed.empty() && used() < Round::kReadTime;
+}
+
+void Connection::read_postponed() {
+  is_postponed_ = false;
+  if (transport_.is_reading()) dispatch([](auto& to) { to.on_readable(); });
+}
+
+void Connection::on_timer(LoopTime time) {
+  if (transport_.on_timer(time)) dispatch([](auto& to) { to.on_deadline(); });
+}
+
+void Connection::flush() {
+  transport_.on_flush();
+  dispatch([](auto& to) { to.flush(); });
+}
+
+void Connection::answer(HttpTicket ticket, const HttpReply& reply) {
+  if (!http1() || !http1()->waits_for(ticket)) return;
+  transport_.channel().is_open() ? http1()->respond(reply) : release();
+}
+
+void Connection::go_away() {
+  if (grpc()) grpc()->go_away();
+}
+
+void Connection::send_last() {
+  if (grpc()) grpc()->produce_last();
+  transport_.send_piece();
+}
+
+void Connection::close() {
+  if (!transport_.channel().is_open()) return;
+  transport_.close_socket();
+  // A request counts until it is answered. Otherwise a client could fill the node with requests
+  // that it abandons.
+  if (!http1() || !http1()->is_waiting()) release();
+}
+
+void Connection::release() {
+  protocol_.emplace<Closed>();
+  transport_.leave_seat();
+  server_.closed.push_back(transport_.id());
+}
+
+bool Connection::is_trusted() const {
+  const auto* const upgraded = std::get_if<UpgradedConnection>(&protocol_);
+  return upgraded != nullptr && upgraded->is_trusted();
+}
+
+bool Connection::is_idle_for(std::chrono::milliseconds time) {
+  if (transport_.has_reserved_seat() || server_.loop.now() - transport_.active_at() < time)
+    return false;
+  return http1() ? http1()->is_idle() : transport_.is_blocked() || (grpc() && grpc()->is_idle());
+}
+
+bool Connection::is_unfinished() const {
+  if (const auto* const requests = std::get_if<Http1Connection>(&protocol_))
+    return requests->sends_pieces();
+  const auto* const calls = std::get_if<GrpcConnection>(&protocol_);
+  return calls != nullptr && calls->is_unfinished();
+}
+
+}  // namespace vesper::net

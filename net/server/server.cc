@@ -1,0 +1,252 @@
+#include "net/server/server.h"
+
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <string>
+#include <utility>
+
+#include "net/server/listener.h"
+
+namespace vesper::net {
+
+namespace {
+
+// The system's maximum: a client that is rejected here retries only after a second.
+constexpr int kBacklog = 65'535;
+// About a millisecond of work. One read can bring hundreds of requests.
+constexpr int kPipelinedARound = 128;
+constexpr int kAcceptsARound = 256;
+constexpr int kProbeSeconds = 60;  // of silence, until TCP asks whether the client is still there
+// What the system holds for a client that does not read. No budget counts these bytes.
+constexpr int kUnsentBytes = 32 * 1024;
+// If a new connection has no room, so many open ones are examined. One of them may be ended if it
+// has kept the server waiting for kIdleTime, and its client has more than kFewConnections.
+constexpr int kExamined = 256;
+constexpr std::chrono::milliseconds kIdleTime{250};
+constexpr std::size_t kFewConnections = 128;
+// Pause before the next accept if the system has no descriptor or memory left.
+constexpr std::chrono::milliseconds kAcceptPause{10};
+
+ConnectionId take_first(std::deque<ConnectionId>& queue) {
+  const ConnectionId first = queue.front();
+  queue.pop_front();
+  return first;
+}
+
+}  // namespace
+
+HttpServer::HttpServer(Reactor& loop, HttpLimits limits, HttpHandler& handler)
+    : context_{loop, limits, handler}, http1_{LongBodies(limits.answer_time / 2)} {
+  loop.add(*this);
+}
+
+// --- Accepting ---
+
+Status HttpServer::bind(const std::string& host, std::uint16_t port) {
+  auto bound = bind_socket(host, port);
+  if (!bound.ok()) return bound.error();
+  use(std::move(bound.value()));
+  return {};
+}
+
+void HttpServer::use(FileDescriptor bound) {
+  listener_ = std::move(bound);
+  port_ = port_of(listener_);
+}
+
+Status HttpServer::serve() {
+  VESPER_CHECK(listener_.is_open());
+  // Connections inherit it. Without it, the watch of a vanished client would last for ever.
+  const int on = 1;
+  ::setsockopt(listener_.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  ::setsockopt(listener_.get(), IPPROTO_TCP, TCP_KEEPIDLE, &kProbeSeconds, sizeof kProbeSeconds);
+  ::setsockopt(listener_.get(), IPPROTO_TCP, TCP_KEEPINTVL, &kProbeSeconds, sizeof kProbeSeconds);
+  if (::listen(listener_.get(), kBacklog) != 0 ||
+      ::fcntl(listener_.get(), F_SETFL, O_NONBLOCK) != 0) {
+    return Error{ErrorCode::kIo,
+                 "cannot listen on port " + std::to_string(port_) + ": " + std::strerror(errno)};
+  }
+  return context_.loop.watch(listener_.get(), EPOLLIN, *this);
+}
+
+void HttpServer::on_ready(std::uint32_t /*events*/) {
+  for (int i = 0; i < kAcceptsARound; ++i) {
+    sockaddr_storage from{};
+    socklen_t size = sizeof from;
+    FileDescriptor socket(::accept4(listener_.get(), reinterpret_cast<sockaddr*>(&from), &size,
+                                    SOCK_CLOEXEC | SOCK_NONBLOCK));
+    if (socket.is_open()) {
+      take_in(std::move(socket), from);
+      continue;
+    }
+    if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+      // Stop watching the listener: it would be ready again at once, and accept would fail again.
+      context_.loop.change(listener_.get(), 0, *this);
+      accept_again_ = context_.loop.now() + kAcceptPause;
+    }
+    if (errno == EINTR || errno == ECONNABORTED) continue;
+    return;
+  }
+}
+
+void HttpServer::take_in(FileDescriptor socket, const sockaddr_storage& from) {
+  Transport::Client client = context_.clients.find(from);
+  const Seat seat = make_room(*client) ? Seat::kOrdinary : Seat::kReserved;
+  if (seat == Seat::kReserved && !make_peer_room(*client)) return refuse_connection(socket.get());
+  const int on = 1;
+  ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytes, sizeof kUnsentBytes);
+  // The system gives up these bytes too, also after the connection was closed.
+  const auto timeout = static_cast<unsigned>(context_.limits.write_time.count());
+  ::setsockopt(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout, sizeof timeout);
+  add(Channel(std::move(socket), tls_ ? tls_->answer() : nullptr), std::move(client), seat);
+}
+
+void HttpServer::add(Channel channel, Transport::Client client, Seat seat) {
+  const ConnectionId id{++accepted_};
+  connections_.try_emplace(id, context_, http1_,
+                           Transport::Accepted{id, std::move(channel), std::move(client), seat});
+  if (seat == Seat::kReserved) unproven_.push_back(id);
+}
+
+// Ends idle connections of clients that have at least as many as this one. False: there is no room.
+bool HttpServer::make_room(const HttpClients::Client& client) {
+  for (int i = 0; !context_.budgets.connections.admits(client.connections, 1); ++i) {
+    if (connections_.empty() || i == kExamined) return false;
+    auto next = connections_.find(examined_next_);
+    if (next == connections_.end()) next = connections_.begin();
+    Connection& other = (next++)->second;
+    examined_next_ = next == connections_.end() ? ConnectionId() : next->first;
+    const std::size_t held = other.client().connections.used;
+    if (held > kFewConnections && held >= client.connections.used && other.is_idle_for(kIdleTime))
+      other.close();
+  }
+  return true;
+}
+
+// Ends connections in reserved seats that have given no proof, for which a node needs only a
+// moment: the oldest of the client that has the most. False: nodes have all seats.
+bool HttpServer::make_peer_room(const HttpClients::Client& client) {
+  const auto held = [this](ConnectionId id) { return find(id)->client().peer_connections.used; };
+  std::erase_if(unproven_, [this](ConnectionId id) { return !find(id) || find(id)->is_trusted(); });
+  while (!context_.budgets.peer_connections.admits(client.peer_connections, 1)) {
+    if (unproven_.empty()) return false;
+    const auto chosen = std::ranges::max_element(unproven_, {}, held);
+    find(*chosen)->close();
+    unproven_.erase(chosen);
+  }
+  return true;
+}
+
+// For connections beyond the limit. They are not worth a handshake.
+void HttpServer::refuse_connection(int socket) const {
+  if (tls_ != nullptr) return;
+  std::string text;
+  append_reply(overloaded_reply("too many connections"), {.close = true}, text);
+  ::send(socket, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  ::shutdown(socket, SHUT_WR);
+  std::array<char, 4096> rest;
+  ::recv(socket, rest.data(), rest.size(), MSG_DONTWAIT);
+}
+
+// --- For the handler ---
+
+bool HttpServer::may_wait(HttpTicket ticket) {
+  Http1Connection* const http1 = find_http1(ticket.connection);
+  return http1 != nullptr && http1->may_wait();
+}
+
+void HttpServer::answer(HttpTicket ticket, const HttpReply& reply) {
+  if (Connection* const connection = find(ticket.connection)) connection->answer(ticket, reply);
+}
+
+void HttpServer::begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream) {
+  find_http1(ticket.connection)->begin_stream(std::move(stream));
+}
+
+void HttpServer::go_away() {
+  if (std::exchange(context_.is_draining, true)) return;
+  for (auto& [id, connection] : connections_) connection.go_away();
+}
+
+std::size_t HttpServer::unfinished() const {
+  const auto counts = [](const auto& entry) { return entry.second.is_unfinished(); };
+  return static_cast<std::size_t>(std::ranges::count_if(connections_, counts));
+}
+
+// --- Rounds ---
+
+Connection* HttpServer::find(ConnectionId id) {
+  const auto found = connections_.find(id);
+  return found == connections_.end() || found->second.is_closed() ? nullptr : &found->second;
+}
+
+Http1Connection* HttpServer::find_http1(ConnectionId id) {
+  Connection* const connection = find(id);
+  return connection ? connection->http1() : nullptr;
+}
+
+LoopTime HttpServer::next_deadline() const {
+  if (!http1_.long_values.empty() || !http1_.pipelined.empty()) return context_.loop.now();
+  return std::min(context_.timers.empty() ? kNever : context_.timers.top().first, accept_again_);
+}
+
+void HttpServer::end_round() {
+  read_postponed();
+  while (!context_.timers.empty() && context_.timers.top().first <= context_.loop.now()) {
+    const auto [time, id] = context_.timers.top();
+    context_.timers.pop();
+    if (Connection* const connection = find(id)) connection->on_timer(time);
+  }
+  if (accept_again_ <= context_.loop.now()) {
+    accept_again_ = kNever;
+    context_.loop.change(listener_.get(), EPOLLIN, *this);
+  }
+  // One request of each connection in turn.
+  for (int i = 0; i < kPipelinedARound && !http1_.pipelined.empty(); ++i) {
+    if (auto* const http1 = find_http1(take_first(http1_.pipelined))) http1->read_pipelined();
+  }
+  do {
+    while (!context_.flushes.empty()) {
+      if (Connection* const connection = find(take_first(context_.flushes))) connection->flush();
+    }
+    give_turns();
+  } while (!context_.flushes.empty());
+  while (!context_.closed.empty()) connections_.erase(take_first(context_.closed));
+  context_.round = {};
+}
+
+// In their own order: that of epoll would favour the same connections in every round.
+void HttpServer::read_postponed() {
+  if (context_.postponed.empty()) return;
+  const LoopTime until = context_.loop.read_clock() + Round::kReadTime;
+  do {
+    if (Connection* const next = find(take_first(context_.postponed))) next->read_postponed();
+  } while (!context_.postponed.empty() && context_.loop.read_clock() < until);
+}
+
+void HttpServer::give_turns() {
+  const auto takes = [this](const Transport& next) { return find_http1(next.id())->take_turn(); };
+  while (http1_.turns.give(LongBodies::kClientsLeast, takes)) continue;
+  // Long values start one after another, after those in progress: in parallel, all would be late.
+  if (!http1_.long_values.empty() && context_.round.may_send_bulk())
+    context_.flushes.push_back(take_first(http1_.long_values));
+}
+
+void HttpServer::on_stop() {
+  // Disconnects the clients in the backlog at once.
+  listener_.close();
+  go_away();
+  for (auto& [id, connection] : connections_) connection.send_last();
+  // The end of a call may answer another request, which must not find a half-destroyed connection.
+  std::exchange(connections_, {}).clear();
+  context_.closed.clear();
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,83 @@
+// The server of one port. It accepts connections, limits their number, and gives each its turn in
+// the rounds of the loop, on whose thread it runs. A handler replies at once or later; replies are
+// sent together at the end of a round, with one send per connection.
+//
+// The server of cpp-httplib is not used (vesperctl uses its client): it executes parts of bodies as
+// requests, delays a stop and needs a thread for each connection.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "net/server/connection.h"
+#include "net/tls/node_tls.h"
+
+namespace vesper::net {
+
+class HttpServer : private Reactor::User, private Reactor::Source {
+ public:
+  // Adds itself to the loop: users that were added before end their round first. Loop and handler
+  // must outlive the server, and the loop's thread must have ended before the server does.
+  HttpServer(Reactor& loop, HttpLimits limits, HttpHandler& handler);
+  HttpServer(const HttpServer&) = delete;
+  HttpServer& operator=(const HttpServer&) = delete;
+
+  // Binds the port; 0: the system chooses one. Call once. The system refuses connections until
+  // serve(). Errors: kIo, naming the address and the reason.
+  Status bind(const std::string& host, std::uint16_t port);
+  // The same with a socket from bind_socket().
+  void use(FileDescriptor bound);
+  // From now on it speaks only TLS. `tls` must outlive the server.
+  void use(NodeTls& tls) { tls_ = &tls; }
+  // Starts to listen. Clients are served while the loop runs. Requires: bound, and the loop's
+  // thread is not running. Call once. Errors: kIo.
+  Status serve();
+  std::uint16_t port() const { return port_; }
+
+  // --- The loop's thread ---
+  std::size_t connections() const { return connections_.size() - context_.closed.size(); }
+  HttpClients& clients() { return context_.clients; }
+  // Serves a connection. Requires: the budget for such seats admits the client.
+  void add(Channel channel, Transport::Client client, Seat seat);
+  // Call before a request waits for its reply. False: too many do, or too many of this client.
+  bool may_wait(HttpTicket ticket);
+  // Sends a reply that the handler did not return at once. Ignored if the client has disconnected.
+  void answer(HttpTicket ticket, const HttpReply& reply);
+  // Instead of a reply, from within HttpHandler::handle: the messages of the stream are the body.
+  void begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream);
+  // Call before a stop: tells gRPC clients to go to other nodes.
+  void go_away();
+  // The connections with a gRPC call or a long reply in progress. Takes linear time.
+  std::size_t unfinished() const;
+
+ private:
+  void on_ready(std::uint32_t events) override;  // the listener
+  void end_round() override;
+  LoopTime next_deadline() const override;
+  void on_stop() override;
+
+  void take_in(FileDescriptor socket, const sockaddr_storage& from);
+  bool make_room(const HttpClients::Client& client);
+  bool make_peer_room(const HttpClients::Client& client);
+  void refuse_connection(int socket) const;
+  // Nullptr: it has ended.
+  Connection* find(ConnectionId id);
+  Http1Connection* find_http1(ConnectionId id);
+  void read_postponed();
+  void give_turns();
+
+  ServerContext context_;
+  Http1Queues http1_;
+  NodeTls* tls_ = nullptr;
+  std::uint16_t port_ = 0;
+  FileDescriptor listener_;
+  LoopTime accept_again_ = kNever;
+  std::uint64_t accepted_ = 0;
+  ConnectionId examined_next_{};
+  std::vector<ConnectionId> unproven_;  // in reserved seats; some have proved themselves since
+  std::unordered_map<ConnectionId, Connection> connections_;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,56 @@
+// A connection from another node, after its upgrade from HTTP. All input goes to a ByteStream.
+#pragma once
+
+#include "net/buffers.h"
+#include "net/http/transport.h"
+
+namespace vesper::net {
+
+class UpgradedConnection {
+ public:
+  UpgradedConnection(ServerContext& server, Transport& transport,
+                     std::shared_ptr<ByteStream> stream, std::string input)
+      : limits_(server.limits),
+        transport_(transport),
+        stream_(std::move(stream)),
+        input_(std::move(input)),
+        share_(server.budgets.peer_bodies, transport.client()->peer_bodies) {
+    set_timeout();
+  }
+
+  void on_readable() {
+    if (transport_.receive(input_) > 0) feed();
+  }
+  void flush() {
+    if (!transport_.send_all()) return;
+    if (!transport_.is_reading()) set_timeout();
+    transport_.watch(EPOLLIN);
+    feed();
+  }
+  void on_deadline() { transport_.close(); }
+  bool is_trusted() const { return stream_->is_trusted(); }
+
+ private:
+  // A node that vanished must not keep its connection. A living one reconnects when it needs to.
+  void set_timeout() {
+    transport_.set_read_timeout(is_trusted() ? limits_.idle_time : limits_.peer_time);
+  }
+
+  void feed() {
+    const auto taken = stream_->take(input_);
+    if (!taken.ok()) return transport_.close();
+    // Only bytes that are proved to come from a node extend the time.
+    if (is_trusted() && taken.value() > 0) set_timeout();
+    if (input_.erase(0, taken.value()).empty()) empty(input_, kIdleBufferBytes);
+    share_.give_back();
+    if (!share_.grow_to(input_.size())) transport_.close();
+  }
+
+  const HttpLimits& limits_;
+  Transport& transport_;
+  const std::shared_ptr<ByteStream> stream_;
+  std::string input_;
+  Budget::Share share_;
+};
+
+}  // namespace vesper::net
