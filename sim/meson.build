@@ -19,13 +19,25 @@ sim_sources = files(
   'world/answers.cc', 'world/crowd.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/links.cc',
   'world/old_frames.cc', 'world/session_client.cc', 'world/tamper.cc', 'world/world.cc', 'world/world_faults.cc',
   'world/calls.cc', 'world/world_frames.cc', 'world/world_members.cc', 'world/world_nodes.cc', 'world/world_traffic.cc',
-  'world/watch_client.cc',
+  'world/watch_client.cc', 'world/world_frontends.cc', 'search/hunt_service.cc',
 )
 # The page of a picture, as C++.
 picture_page = custom_target('picture_page', input: 'picture/page.html', output: 'picture_page.cc',
   depend_files: files('picture/causes.js', 'picture/draw.js', 'picture/input.js', 'picture/run.js', 'picture/view.js',
     'picture/viewer.css', 'picture/viewer.html', 'picture/words.js'),
   command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
-sim_lib = static_library('vesper_sim', sim_sources, picture_page,
+# Two parts of it are compiled apart, because only they need the headers of core/service.
+sim_clients = static_library('vesper_sim_clients',
+  'clients/client.cc', 'clients/key_workloads.cc', 'clients/lease_workloads.cc', 'clients/operator_workloads.cc',
+  'clients/probe.cc', 'clients/watch_stream.cc', 'clients/workloads.cc', 'service/call.cc', 'service/connection.cc',
+  'service/server.cc', 'scenario/service_run.cc',
+  include_directories: root, dependencies: [fmt])
+sim_service_checks = static_library('vesper_sim_service_checks',
+  'check/service/checker.cc', 'check/service/compaction.cc', 'check/service/effects.cc',
+  'check/service/election_judges.cc', 'check/service/identity.cc', 'check/service/judge.cc',
+  'check/service/key_judges.cc', 'check/service/lease_judges.cc', 'check/service/locks.cc',
+  'check/service/operator_judges.cc', 'check/service/user_judges.cc', 'check/service/watch_judge.cc',
+  include_directories: root, dependencies: [fmt])
+sim_lib = static_library('vesper_sim', sim_sources, picture_page, link_whole: [sim_clients, sim_service_checks],
   include_directories: root, dependencies: [core, isal, tomlplusplus, rapidjson])
 sim = declare_dependency(link_with: sim_lib, include_directories: root, dependencies: [core, tomlplusplus])

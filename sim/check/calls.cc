@@ -17,7 +17,7 @@ void CallChecker::on_other_taken(Instant at, const node::Node& node, RequestId i
   const node::NodeView& view = node.view();
   applied_[view.id] = view.applied;
   if (const auto* get = std::get_if<node::Get>(&request))
-    gets_[id] = {std::string(get->key), get->caller};
+    gets_[id] = {std::string(get->key), kv::KeptCaller::of(get->caller)};
   watches_.on_taken(id, request, state_of(view.id));
 }
 
@@ -47,7 +47,12 @@ void CallChecker::judge_rights(NodeId node, const kv::Operation& operation, kv::
 void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                              const node::Applied& applied) {
   applied_[view.id] = entry.index();
-  if (entry.index() != last().next()) return;
+  if (entry.index() == last().next()) apply_first(at, view, entry, applied);
+  if (listener_ != nullptr) listener_->on_applied(view.id, entry.index());
+}
+
+void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                              const node::Applied& applied) {
   term_ = entry.term();
   violations_.set_now(at);
   moments_.push_back(model_.now());
@@ -92,6 +97,7 @@ void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& ca
   taken.entry = last();
   const auto refusal = model_.refusal(operation, taken.call->caller, model_.now());
   taken.expected = refusal ? *refusal : model_.write(operation, memory_max_);
+  if (listener_ != nullptr) listener_->on_write(operation, taken.expected, true);
   if (taken.is_rejected) report("rejected-write", node, taken, "applies it after it was rejected");
   if (!std::holds_alternative<kv::Outcome>(taken.expected)) return;
   leases_.on_done(at, node, {term_, last()}, operation, true);
@@ -100,7 +106,9 @@ void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& ca
 void CallChecker::apply_upkeep(Instant at, NodeId node, ByteView bytes) {
   kv::Operation operation;
   VESPER_CHECK(!kv::decode_operation(bytes, operation));
-  const bool is_done = std::holds_alternative<kv::Outcome>(model_.write(operation, 0));
+  const StoreModel::Expected result = model_.write(operation, 0);
+  if (listener_ != nullptr) listener_->on_write(operation, result, false);
+  const bool is_done = std::holds_alternative<kv::Outcome>(result);
   if (is_done) leases_.on_done(at, node, {term_, last()}, operation, false);
 }
 
@@ -115,7 +123,7 @@ void CallChecker::on_request_answered(Instant at, NodeId node, RequestId request
     const bool is_denied = std::holds_alternative<node::Failed>(answer);
     const auto& [key, caller] = get.mapped();
     if (is_denied || std::holds_alternative<node::Got>(answer))
-      judge_rights(node, {kv::Range{{key, {}}}}, caller, state_of(node), is_denied);
+      judge_rights(node, {kv::Range{{key, {}}}}, caller.view(), state_of(node), is_denied);
   }
   const auto found = taken_.find(request);
   if (found == taken_.end()) return;

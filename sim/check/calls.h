@@ -16,6 +16,16 @@
 
 namespace vesper::sim {
 
+// Follows the model.
+class ModelListener {
+ public:
+  virtual ~ModelListener() = default;
+  // The model has just taken this entry's operation: a client's, or else the leader's own.
+  virtual void on_write(const kv::Operation& operation, const StoreModel::Expected& result,
+                        bool is_of_client) = 0;
+  virtual void on_applied(NodeId node, Index entry) = 0;
+};
+
 class CallChecker final : public Checker {
  public:
   // `fastest`: the highest drift of a clock, at least 0. `altered` must outlive
@@ -27,6 +37,15 @@ class CallChecker final : public Checker {
         watches_(model_, violations_, is_prompt) {}
 
   const LeaseChecker& leases() const { return leases_; }
+  const StoreModel& model() const { return model_; }
+  bool is_any_altered() const { return altered_.any(); }
+  // The last entry that any node has applied.
+  Index last() const { return Index(moments_.size() - 1); }
+  StoreModel::Moment state_after(Index entry) const {
+    return moments_[static_cast<std::size_t>(std::min(entry, last()).value())];
+  }
+  // It must outlive the last event.
+  void set_listener(ModelListener& listener) { listener_ = &listener; }
 
   void on_call_taken(Instant at, RequestId request, OperationId id,
                      const SharedCall& call) override;
@@ -51,10 +70,9 @@ class CallChecker final : public Checker {
     bool is_rejected = false;
   };
 
-  Index last() const { return Index(moments_.size() - 1); }
-  StoreModel::Moment state_of(NodeId node) {
-    return moments_[static_cast<std::size_t>(std::min(applied_[node], last()).value())];
-  }
+  StoreModel::Moment state_of(NodeId node) { return state_after(applied_[node]); }
+  void apply_first(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                   const node::Applied& applied);
   void apply_write(Instant at, NodeId node, const kv::CallCommand& call);
   void judge_rights(NodeId node, const kv::Operation& operation, kv::Caller caller,
                     StoreModel::Moment at, bool is_denied);
@@ -65,9 +83,10 @@ class CallChecker final : public Checker {
   const Altered& altered_;
   const std::uint64_t memory_max_;
   StoreModel model_;
+  ModelListener* listener_ = nullptr;
   std::vector<StoreModel::Moment> moments_{1};  // by index: after that entry
   std::map<RequestId, Taken> taken_;            // until nothing more may happen to them
-  std::map<RequestId, std::pair<std::string, kv::Caller>> gets_;
+  std::map<RequestId, std::pair<std::string, kv::KeptCaller>> gets_;
   std::map<NodeId, Index> applied_;
   Term term_;  // of the last entry
   LeaseChecker leases_;

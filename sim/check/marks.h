@@ -105,6 +105,36 @@ inline constexpr const char* kMarkNames[] = {
     "bit restored by its mark",
     "empty founder called by a later member",
     "cluster version raised",
+    "graceful stop",
+    "call refused by GOAWAY",
+    "call waited for a slot",
+    "call repeated by its library",
+    "call cancelled",
+    "call past its deadline",
+    "call over a limit",
+    "client paused",
+    "client crashed",
+    "connection broken",
+    "stream's window full",
+    "stream ended: no leader",
+    "stream ended: half-closed",
+    "login",
+    "token outlived its first time",
+    "token refused",
+    "renewal refused",
+    "lease renewed on a stream",
+    "watch resumed",
+    "watch fragment",
+    "progress notice",
+    "lock or election won",
+    "lock won after a wait",
+    "guarded write refused",
+    "waiter left the queue",
+    "snapshot saved by a client",
+    "members changed by a client",
+    "change relayed to the leader",
+    "history compacted by age",
+    "calls probed at a member",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 
@@ -124,6 +154,9 @@ class Marks {
  public:
   void hit(Mark mark, std::uint64_t times = 1) { times_[mark.place()] += times; }
   std::uint64_t operator[](Mark mark) const { return times_[mark.place()]; }
+  void add(const Marks& other) {
+    for (std::size_t i = 0; i < kMarks; ++i) times_[i] += other.times_[i];
+  }
   // All counters, in the order of kMarkNames.
   std::array<std::uint64_t, kMarks>& times() { return times_; }
   const std::array<std::uint64_t, kMarks>& times() const { return times_; }

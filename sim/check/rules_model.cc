@@ -21,22 +21,22 @@ std::optional<kv::Failure> RulesModel::change(const kv::ChangeRules& change) {
 }
 
 RulesModel::Outcome RulesModel::make(const kv::SetAuth& set) {
-  if (set.is_enabled && !passwords_.contains("root")) return kv::Failure::kNoRootUser;
+  if (set.is_enabled && !verifiers_.contains("root")) return kv::Failure::kNoRootUser;
   if (set.is_enabled && !assigned_.contains({"root", "root"})) return kv::Failure::kNoRootRole;
   is_enabled_ = set.is_enabled;
   return {};
 }
 
 RulesModel::Outcome RulesModel::make(const kv::SetUser& set) {
-  const bool exists = passwords_.contains(Name(set.user));
+  const bool exists = verifiers_.contains(Name(set.user));
   if (exists == set.is_new) return exists ? kv::Failure::kUserExists : kv::Failure::kUserNotFound;
-  passwords_[Name(set.user)] = kv::password_id(set.verifier);
+  verifiers_[Name(set.user)] = set.verifier;
   return {};
 }
 
 RulesModel::Outcome RulesModel::make(const kv::DropUser& drop) {
   if (is_enabled_ && drop.user == "root") return kv::Failure::kInvalidChange;
-  if (passwords_.erase(Name(drop.user)) == 0) return kv::Failure::kUserNotFound;
+  if (verifiers_.erase(Name(drop.user)) == 0) return kv::Failure::kUserNotFound;
   std::erase_if(assigned_, [&](const auto& each) { return each.first == drop.user; });
   return {};
 }
@@ -55,7 +55,7 @@ RulesModel::Outcome RulesModel::make(const kv::DropRole& drop) {
 
 RulesModel::Outcome RulesModel::make(const kv::Assign& assign) {
   const std::pair<Name, Name> both(assign.user, assign.role);
-  if (!passwords_.contains(both.first)) return kv::Failure::kUserNotFound;
+  if (!verifiers_.contains(both.first)) return kv::Failure::kUserNotFound;
   if (assign.is_granted) {
     if (both.second != "root" && !roles_.contains(both.second)) return kv::Failure::kRoleNotFound;
     assigned_.insert(both);
@@ -82,8 +82,8 @@ std::optional<kv::Failure> RulesModel::refusal(const kv::Operation& operation, k
   if (!is_enabled_) return {};
   const Name user(caller.user);
   if (user.empty()) return kv::Failure::kNoUser;
-  const bool exists = passwords_.contains(user);
-  if (caller.password != 0 && (!exists || passwords_.at(user) != caller.password))
+  const bool exists = verifiers_.contains(user);
+  if (caller.password != 0 && (!exists || kv::password_id(verifiers_.at(user)) != caller.password))
     return kv::Failure::kOldPassword;
   if (assigned_.contains({user, "root"}) || (exists && may(user, operation, keys_of))) return {};
   return kv::Failure::kDenied;

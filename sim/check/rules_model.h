@@ -19,6 +19,10 @@ class RulesModel {
   std::optional<kv::Failure> refusal(const kv::Operation& operation, kv::Caller caller,
                                      const KeysOfLease& keys_of) const;
   bool is_enabled() const { return is_enabled_; }
+  const auto& verifiers() const { return verifiers_; }
+  const auto& roles() const { return roles_; }
+  const auto& assigned() const { return assigned_; }
+  const auto& permitted() const { return permitted_; }
 
  private:
   using Name = std::string;
@@ -35,7 +39,7 @@ class RulesModel {
   bool may(const Name& user, const kv::Operation& operation, const KeysOfLease& keys_of) const;
 
   bool is_enabled_ = false;
-  std::map<Name, std::uint64_t> passwords_;  // of all users
+  std::map<Name, std::string> verifiers_;  // of all users
   std::set<Name> roles_;
   std::set<std::pair<Name, Name>> assigned_;                                    // user, role
   std::map<std::tuple<Name, std::string, std::string>, kv::Rights> permitted_;  // role, key, end

@@ -34,6 +34,9 @@ class StoreModel {
   std::vector<kv::Event> events(const kv::Interest& interest, kv::Revision from,
                                 kv::Revision to) const;
 
+  std::vector<kv::KeyValue> find(kv::KeyRange range, kv::Revision at) const;
+  const RulesModel& rules(Moment at) const { return rules_[at.rules]; }
+
   Moment now() const { return now_; }
   std::uint64_t keys() const { return keys_; }
   std::uint64_t memory() const { return memory_; }
@@ -54,7 +57,6 @@ class StoreModel {
     kv::Outcome outcome;
   };
 
-  std::vector<kv::KeyValue> find(kv::KeyRange range, kv::Revision at) const;
   bool succeeds(const kv::Transaction& transaction, kv::Revision at) const;
   std::optional<kv::Failure> check(const kv::Operation& operation, Moment at,
                                    std::uint64_t& growth) const;

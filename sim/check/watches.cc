@@ -4,6 +4,16 @@
 
 namespace vesper::sim {
 
+bool are_same_events(const std::vector<kv::Event>& got, const std::vector<kv::Event>& wanted,
+                     kv::Revision compacted) {
+  const auto is_same = [&](const kv::Event& one, const kv::Event& other) {
+    if (one.record.hash() != other.record.hash()) return false;
+    if (!one.previous) return !other.previous || one.record.revision() <= compacted;
+    return other.previous && one.previous.hash() == other.previous.hash();
+  };
+  return std::equal(got.begin(), got.end(), wanted.begin(), wanted.end(), is_same);
+}
+
 void WatchChecker::report(const char* invariant, NodeId node, const Watcher& watcher,
                           const std::string& what) {
   violations_.report(
@@ -20,7 +30,7 @@ void WatchChecker::on_taken(RequestId id, const node::Request& request, StoreMod
                .end = std::string(watch->interest.keys.end),
                .interest = watch->interest,
                .next = watch->from == 0 ? state.revision + 1 : watch->from,
-               .caller = watch->caller};
+               .caller = kv::KeptCaller::of(watch->caller)};
     watcher.interest.keys = {};
     watcher.must_end = watcher.next < state.compacted;
     asked_[id] = {watch->stream, state.revision};
@@ -85,10 +95,11 @@ void WatchChecker::judge_silence(NodeId node, const Stream& stream, kv::Revision
 
 bool WatchChecker::judge_rights(NodeId node, const Watcher& watcher,
                                 std::optional<kv::Failure> told, StoreModel::Moment state) {
-  const auto due = model_.refusal({kv::Range{{watcher.key, watcher.end}}}, watcher.caller, state);
+  const auto due =
+      model_.refusal({kv::Range{{watcher.key, watcher.end}}}, watcher.caller.view(), state);
   if (told != due) {
     report("watch-rights", node, watcher,
-           fmt::format("{} is told {}; the model says {}", kv::describe(watcher.caller),
+           fmt::format("{} is told {}; the model says {}", kv::describe(watcher.caller.view()),
                        told ? kv::describe(*told) : "news", due ? kv::describe(*due) : "news"));
   }
   return told.has_value();
@@ -109,15 +120,9 @@ void WatchChecker::judge(NodeId node, Stream& stream, const node::Delivery& deli
     stream.erase(delivery.id);
     return;
   }
-  const auto is_same = [&](const kv::Event& got, const kv::Event& wanted) {
-    if (got.record.hash() != wanted.record.hash()) return false;
-    if (!got.previous) return !wanted.previous || got.record.revision() <= state.compacted;
-    return wanted.previous && got.previous.hash() == wanted.previous.hash();
-  };
   const std::vector<kv::Event>& got = delivery.events;
   const std::vector<kv::Event> wanted = owed(watcher, delivery.until);
-  if (delivery.until > state.revision ||
-      !std::equal(got.begin(), got.end(), wanted.begin(), wanted.end(), is_same)) {
+  if (delivery.until > state.revision || !are_same_events(got, wanted, state.compacted)) {
     report("watch-events", node, watcher,
            fmt::format("gets {} up to revision {} of the node's {}; the model has {}",
                        kv::describe(got), delivery.until, state.revision, kv::describe(wanted)));

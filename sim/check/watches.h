@@ -16,6 +16,10 @@
 
 namespace vesper::sim {
 
+// An event may lack a previous value that is compacted.
+bool are_same_events(const std::vector<kv::Event>& got, const std::vector<kv::Event>& wanted,
+                     kv::Revision compacted);
+
 class WatchChecker {
  public:
   // Both must outlive this. `is_prompt`: one turn of a node is enough for all its watchers.
@@ -33,7 +37,7 @@ class WatchChecker {
     kv::Interest interest;  // without the keys
     kv::Revision next = 0;
     bool must_end = false;
-    kv::Caller caller;
+    kv::KeptCaller caller;
   };
   using Stream = std::map<node::WatchId, Watcher>;
   struct Asked {

@@ -50,6 +50,10 @@ const char* verb(ProcessFault::Kind kind) {
       return "slow down";
     case ProcessFault::Kind::kAskedToRaise:
       return "raise the version at";
+    case ProcessFault::Kind::kTerminated:
+      return "stop";
+    case ProcessFault::Kind::kExited:
+      return "exit of";
   }
   VESPER_UNREACHABLE();
 }

@@ -58,6 +58,8 @@ struct ProcessFault {
     kWiped,         // its disk was emptied
     kSlowed,        // how late it reacts was changed
     kAskedToRaise,  // the cluster version
+    kTerminated,    // a graceful stop begins
+    kExited,        // and ends
   };
   Kind kind = Kind::kCrashed;
   NodeId node;

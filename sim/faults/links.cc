@@ -86,7 +86,7 @@ LinkSpec LinkChanges::applied_to(LinkSpec link) const {
 bool LinkChanges::is_worse_than(const LinkSpec& usual) const {
   return (delay && !(*delay == usual.delay)) || (drop && drop->value() > usual.drop.value()) ||
          (duplicate && duplicate->value() > usual.duplicate.value()) ||
-         (burst && !(*burst == usual.burst)) ||
+         (burst && burst->drop.value() > Parts() && !(*burst == usual.burst)) ||
          (corrupt && corrupt->value() > usual.corrupt.value()) ||
          (replay && replay->value() > usual.replay.value());
 }

@@ -44,6 +44,7 @@ bool Calm::run(Stage& stage) const {
   world.set_network(calm.network);
   for (const auto& [ends, link] : calm.links) world.set_link(ends.first, ends.second, link);
   world.release_held();
+  world.restart_in_turn({}, {});
   stage.disturbed = {};
   for (const NodeId node : stage.all()) {
     world.mend_disk(node);

@@ -28,6 +28,39 @@ struct Restart : OnNodes {
   void strike(Stage& stage, NodeId node) const { stage.world.restart(node); }
 };
 
+struct Stop : OnNodes {
+  static constexpr ActionWord kWord{"stop", "a process ends gracefully, as with SIGTERM",
+                                    "node = \"leader\"\ndown_for = \"1s\""};
+  Range<Duration> down_for;  // 0: until a step restarts it
+
+  void keys(auto& visitor) {
+    OnNodes::keys(visitor);
+    visitor.may("down_for", down_for);
+  }
+  void strike(Stage& stage, NodeId node) const {
+    const Duration time = down_for.value();
+    stage.world.terminate(node, time == Duration() ? std::nullopt : std::optional(time));
+  }
+  bool operator==(const Stop&) const = default;
+};
+
+struct RollingRestart : OnNodes {
+  static constexpr ActionWord kWord{"rolling-restart",
+                                    "an operator stops and starts these nodes, one at a time",
+                                    "node = \"all\""};
+  Range<Duration> down_for;
+
+  void keys(auto& visitor) {
+    OnNodes::keys(visitor);
+    visitor.may("down_for", down_for);
+  }
+  bool run(Stage& stage, const std::vector<NodeId>& on) const {
+    stage.world.restart_in_turn(on, down_for.value());
+    return true;
+  }
+  bool operator==(const RollingRestart&) const = default;
+};
+
 struct Pause : OnNodes {
   static constexpr ActionWord kWord{"pause", "a process stops for a while, as with SIGSTOP",
                                     "node = \"leader\""};

@@ -35,7 +35,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 27> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 35> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
@@ -63,6 +63,16 @@ inline constexpr std::array<Bound<std::uint64_t>, 27> kNumbers = {{
     // Every node keeps every key that was written.
     {"[[clients]]", "keys", 1, 1'000'000},
     {"[[clients]]", "value_bytes", 0, limits::kValueBytes},
+    {"[service]", "token_seconds", 2, kBillion},
+    // The calls at the end of a run need so much.
+    {"[service]", "requests_max", 3, limits::kWaitingRequests},
+    {"[service]", "stream_bytes", 24 * 1024, kBillion},
+    {"[service]", "message_bytes", 1, kBillion},
+    {"[service]", "keep_alive_window", 1, kBillion},
+    {"[service]", "window_bytes", 1, kBillion},
+    {"[service]", "call_slots", 1, 1024},
+    // The clients of each workload.
+    {"[service]", "", 0, 16},
     // Far below limits::kTerm, so that the elections of a run cannot reach it.
     {"[[preset]]", "term", 0, 1'000 * kBillion},
     // More messages than any run sends.
@@ -85,13 +95,14 @@ inline constexpr std::int64_t kElectionTimeouts = 10'000;
 inline constexpr Duration kTimeout = Duration::seconds(600);
 inline constexpr Duration kTick = Duration::milliseconds(1);
 
-inline constexpr std::array<Bound<Duration>, 11> kDurations = {{
+inline constexpr std::array<Bound<Duration>, 12> kDurations = {{
     {"scenario", "duration", Duration::nanoseconds(1), kDay},
     {"[cluster]", "election_timeout_min", kTick, kTimeout},
     {"[cluster]", "election_timeout_max", kTick, kTimeout},
     {"[cluster]", "heartbeat_interval", kTick, kTimeout},
     {"[cluster]", "request_timeout", kTick, kTimeout},
-    {"[cluster]", "history_time", kTick, kDay},
+    {"[cluster]", "history_time", Duration(), kDay},
+    {"[service]", "think_time", kTick, kDay},
     {"[[clients]]", "timeout", kTick, kDay},
     // Each change of a link between good and bad needs a draw.
     {"", "mean_good", kTick, kDay},

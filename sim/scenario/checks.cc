@@ -8,12 +8,6 @@ namespace vesper::sim {
 
 namespace {
 
-template <class Wanted>
-bool has_step(const Scenario& scenario) {
-  return std::any_of(scenario.steps.begin(), scenario.steps.end(),
-                     [](const Step& step) { return std::holds_alternative<Wanted>(step.action); });
-}
-
 ProgressChecker::Bounds bounds_of(const Scenario& scenario) {
   constexpr std::int64_t kMillion = 1'000'000;
   const ClusterSpec& cluster = scenario.cluster;
@@ -96,7 +90,8 @@ Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
   // Only if it is needed: the model's memory grows with the length of the run.
   const auto calls = [](const ClientsSpec& clients) { return clients.uses_store(); };
-  if (std::any_of(scenario_.clients.begin(), scenario_.clients.end(), calls)) all.add(calls_);
+  if (scenario_.service || std::any_of(scenario_.clients.begin(), scenario_.clients.end(), calls))
+    all.add(calls_);
   return all;
 }
 

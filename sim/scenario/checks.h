@@ -43,6 +43,7 @@ class Checks final : public WorldObserver {
     return nullptr;
   }
   const FaultBudget& budget() const { return budget_; }
+  CallChecker& calls() { return calls_; }
   // Checks that need the whole run.
   std::optional<Violation> at_end(const World& world) const;
   // As of the last observe.

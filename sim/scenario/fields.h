@@ -100,4 +100,24 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field("delay", clients.delay);
 }
 
+template <class Visitor>
+void visit_fields(Visitor& visitor, ServiceSpec& spec) {
+  visitor.field("writers", spec.writers);
+  visitor.field("watchers", spec.watchers);
+  visitor.field("lease_holders", spec.lease_holders);
+  visitor.field("candidates", spec.candidates);
+  visitor.field("operators", spec.operators);
+  visitor.field("compact_every", spec.compact_every);
+  visitor.field("users", spec.users);
+  visitor.field("think_time", spec.think_time);
+  visitor.field("fault_every", spec.fault_every);
+  visitor.field("token_seconds", spec.token_seconds);
+  visitor.field("requests_max", spec.requests_max);
+  visitor.field("stream_bytes", spec.stream_bytes);
+  visitor.field("message_bytes", spec.message_bytes);
+  visitor.field("keep_alive_window", spec.keep_alive_window);
+  visitor.field("window_bytes", spec.window_bytes);
+  visitor.field("call_slots", spec.call_slots);
+}
+
 }  // namespace vesper::sim

@@ -32,6 +32,9 @@ class Parser {
     per_node(reader, "disk", scenario_.disk, scenario_.disks);
     per_node(reader, "clock", scenario_.clock, scenario_.clocks);
     for_each(reader, "clients", [&](const toml::table& table) { clients(table); });
+    if (const toml::table* table = sub_table(reader, "service")) {
+      spec(*table, "[service]", scenario_.service.emplace());
+    }
     for_each(reader, "preset", [&](const toml::table& table) { preset(table); });
     for_each(reader, "step", [&](const toml::table& table) { step(table); });
     for_each(reader, "expect", [&](const toml::table& table) { expectation(table); });

@@ -67,6 +67,7 @@ constexpr Counter kCounters[] = {
     {"calls", &WorldCounts::calls},
     {"keep_alives", &WorldCounts::keep_alives},
     {"watched", &WorldCounts::watched},
+    {"served", &WorldCounts::served},
     {"denied", &WorldCounts::denied},
     {"faults", &WorldCounts::faults},
     {"redirects", &WorldCounts::redirects},  // answers that name another node

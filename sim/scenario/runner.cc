@@ -10,6 +10,7 @@
 #include "sim/scenario/expectations.h"
 #include "sim/scenario/progress_probe.h"
 #include "sim/scenario/script.h"
+#include "sim/scenario/service_run.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {
@@ -29,6 +30,7 @@ class Run {
         faults_(scenario_.cluster.machines()),
         recovery_(scenario_.cluster.election_timeout_max.value()),
         world_(world_config_of(scenario_), all_observers(options)),
+        service_(scenario_, world_, checks_.calls()),
         script_(scenario_, world_),
         expectations_(scenario_, script_),
         events_most_(options.events_most) {
@@ -37,6 +39,7 @@ class Run {
 
   RunResult run() {
     world_.start();
+    service_.start_clients();
     script_.start();
     after_change();
     const Instant end = Instant() + scenario_.duration;
@@ -53,6 +56,7 @@ class Run {
     }
     result_.counts = world_.counts();
     result_.marks = marker_.marks(world_);
+    result_.marks.add(service_.marks());
     result_.marks.hit("fault budget left", checks_.budget().times_left());
     result_.recovery = recovery_.recovery();
     for (const auto& [step, at] : script_.idle()) {
@@ -124,6 +128,7 @@ class Run {
     check_pace();
     checks_.observe(world_, script_.is_disturbing());
     if (const Violation* violation = checks_.violation()) fail(*violation);
+    if (service_.violation()) fail(*service_.violation());
     // Only at the moment when the majority is lost, not as long as it is missing.
     if (std::exchange(had_majority_, checks_.has_majority()) && !had_majority_) {
       const Blame blame = find_blame(world_, faults_);
@@ -149,24 +154,28 @@ class Run {
       return fail("step", fmt::format("the step {} never ran", describe_step(*step)));
     }
     script_.stop_crashing();
+    service_.stop_clients();
+    world_.restart_in_turn({}, {});
+    const auto take_event = [&] {
+      world_.step();
+      return !is_broken();
+    };
+    const ProgressProbe probe{.step = take_event,
+                              .bound = checks_.progress_bound(),
+                              .must_work = checks_.budget().must_work(world_),
+                              .faults = &faults_};
     if (scenario_.at_end.progress) {
-      const auto take_event = [&] {
-        world_.step();
-        return !is_broken();
-      };
-      const Duration bound = checks_.progress_bound();
       checks_.on_clients_end();
-      const ProgressProbe probe{.step = take_event,
-                                .bound = bound,
-                                .must_work = checks_.budget().must_work(world_),
-                                .faults = &faults_};
       Probed probed = probe_progress(world_, probe);
       if (probed.missing) fail("progress", std::move(*probed.missing));
       result_.stuck = std::move(probed.stuck);
     }
     if (!failed()) judge_values();
     if (failed()) return;
-    if (const auto violation = checks_.at_end(world_)) fail(*violation);
+    if (const auto violation = checks_.at_end(world_)) return fail(*violation);
+    if (!scenario_.at_end.progress || !result_.stuck.empty() || script_.is_disturbing()) return;
+    service_.probe(probe);
+    if (service_.violation()) fail(*service_.violation());
   }
 
   void judge_values() {
@@ -203,6 +212,7 @@ class Run {
   Instant paced_at_;
   std::uint64_t paced_events_ = 0;
   World world_;
+  ServiceRun service_;
   Script script_;
   Expectations expectations_;
   const std::uint64_t events_most_;

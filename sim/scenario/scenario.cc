@@ -122,6 +122,7 @@ Scenario drawn(Scenario scenario, std::uint64_t seed) {
   for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
     draw(seed, "clients", i, scenario.clients[i]);
   }
+  if (scenario.service) draw(seed, "service", 0, *scenario.service);
   for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
     Drawer drawer(seed, hash64(as_bytes("step"), i));
     std::visit([&](auto& action) { action.keys(drawer); }, scenario.steps[i].action);

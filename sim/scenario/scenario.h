@@ -4,6 +4,7 @@
 // ranges until `drawn` chooses a value for a seed.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "sim/faults/list.h"
 #include "sim/scenario/condition.h"
 #include "sim/scenario/values.h"
+#include "sim/service/spec.h"
 
 namespace vesper::sim {
 
@@ -169,12 +171,19 @@ struct Scenario {
   ClockSpec clock;
   std::map<std::uint32_t, ClockSpec> clocks;
   std::vector<ClientsSpec> clients;
+  std::optional<ServiceSpec> service;
   std::vector<PresetSpec> presets;
   std::vector<Step> steps;
   std::vector<Expectation> expectations;
   FinalSpec at_end;
   bool operator==(const Scenario&) const = default;
 };
+
+template <class Wanted>
+bool has_step(const Scenario& scenario) {
+  return std::any_of(scenario.steps.begin(), scenario.steps.end(),
+                     [](const Step& step) { return std::holds_alternative<Wanted>(step.action); });
+}
 
 // Replaces every range by a number drawn for this seed. Each draw depends on its place in the file,
 // so adding or removing a range does not change the others. Ensures: the result has this seed.

@@ -289,6 +289,10 @@ std::string serialize_scenario(const Scenario& scenario) {
     writer.table("[[clients]]");
     writer.differences(clients, ClientsSpec());
   }
+  if (scenario.service) {
+    writer.table("[service]");
+    writer.differences(*scenario.service, ServiceSpec());
+  }
   for (const PresetSpec& preset : scenario.presets) writer.preset(preset);
   for (const Step& step : scenario.steps) writer.step(step);
   for (const Expectation& expect : scenario.expectations) writer.expectation(expect);

@@ -41,6 +41,9 @@ class Trace : public WorldObserver {
   void on_register(Instant at, ClientId client, NodeId node) override;
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
   void on_give_up(Instant at, OperationId id) override;
+  void on_note(Instant at, NodeId node, const std::string& text) override {
+    line(at, name_of(node), text);
+  }
   void on_fault(Instant at, const Fault& fault) override;
   void on_event_end(Instant /*at*/, std::uint64_t event) override { event_ = event; }
 

@@ -83,6 +83,7 @@ WorldConfig world_config_of(const Scenario& scenario) {
     config.clocks[NodeId(node)] = own_or(scenario.clocks, node, scenario.clock);
   }
   config.clients = scenario.clients;
+  config.has_users = scenario.service && scenario.service->users;
   for (const PresetSpec& preset : scenario.presets) {
     config.presets[NodeId(preset.node)] = preset_of(preset);
   }

@@ -46,6 +46,7 @@ enum Concern : std::uint64_t {
   kVersions = 29,
   kSparseTears = 30,
   kWipedFounders = 31,
+  kService = 32,
 };
 
 template <std::size_t N>
@@ -266,6 +267,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_hunt_versions(stream(seed, kVersions), window, scenario);
   draw_hunt_sparse_tears(stream(seed, kSparseTears), window, scenario);
   draw_hunt_wiped_founders(stream(seed, kWipedFounders), calm_at, scenario);
+  draw_hunt_service(stream(seed, kService), window, scenario);
 
   Step calm;
   calm.time = calm_at;

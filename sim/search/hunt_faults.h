@@ -53,6 +53,10 @@ void draw_hunt_link_settings(RandomStream draws, Scenario& scenario);
 // Ends loss, corruption and replay of frames, including what draw_hunt_link_settings has set.
 actions::Network lossless(const Scenario& scenario);
 
+// hunt_service.cc: every run ends with calls at each member. Some have clients of the service all
+// the time, graceful stops and rolling restarts. Call it last.
+void draw_hunt_service(RandomStream draws, FaultWindow window, Scenario& scenario);
+
 // hunt_returns.cc: leaders lose leadership and win it again while answers from their first
 // leadership are still in flight; reads at an old leader while its successor is elected.
 void draw_hunt_returns(RandomStream draws, FaultWindow window, Scenario& scenario);

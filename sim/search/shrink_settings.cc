@@ -104,6 +104,30 @@ constexpr Quieter kQuieter[] = {
      [](ClientsSpec& c) { c.timeout = ClientsSpec().timeout; }},
 };
 
+void add_service_parts(std::vector<Simplification>& all) {
+  all.push_back({"the service's clients", [](Scenario& s) { s.service.reset(); }});
+  const auto add = [&](const char* what, auto change) {
+    all.push_back({what, [change](Scenario& s) {
+                     if (s.service) change(*s.service);
+                   }});
+  };
+  using Spec = ServiceSpec;
+  for (const auto count : {&Spec::writers, &Spec::watchers, &Spec::lease_holders, &Spec::candidates,
+                           &Spec::operators}) {
+    add("a workload", [count](Spec& spec) { spec.*count = 0; });
+    add("half of a workload",
+        [count](Spec& spec) { spec.*count = ((spec.*count).value() + 1) / 2; });
+  }
+  add("the compactor", [](Spec& spec) { spec.compact_every = Duration(); });
+  add("logins", [](Spec& spec) { spec.users = false; });
+  add("faults of clients", [](Spec& spec) { spec.fault_every = Duration(); });
+  for (const auto limit :
+       {&Spec::token_seconds, &Spec::requests_max, &Spec::stream_bytes, &Spec::message_bytes,
+        &Spec::keep_alive_window, &Spec::window_bytes, &Spec::call_slots}) {
+    add("a limit of the service", [limit](Spec& spec) { spec.*limit = Spec().*limit; });
+  }
+}
+
 template <class T>
 void erase_at(std::vector<T>& from, std::size_t at) {
   from.erase(from.begin() + static_cast<std::ptrdiff_t>(at));
@@ -134,6 +158,7 @@ std::vector<Simplification> less_load(const Scenario& scenario) {
       all.push_back({each.what, [i, &each](Scenario& s) { each.apply(s.clients[i]); }});
     }
   }
+  if (scenario.service) add_service_parts(all);
   for (std::size_t i = 0; i < scenario.presets.size(); ++i) {
     all.push_back({"the first content of a disk", [i](Scenario& s) { erase_at(s.presets, i); }});
   }

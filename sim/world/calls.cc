@@ -185,6 +185,15 @@ kv::Caller draw_caller(RandomStream& draws) {
   return {user, draws.below(2) == 0 ? 0 : kv::password_id(any_text(draws, kVerifiers))};
 }
 
+SharedCall copy_call(std::string_view operation, kv::Caller caller) {
+  const auto call = std::make_shared<DrawnCall>();
+  const ByteView bytes = as_bytes(operation);
+  call->encoded.assign(bytes.begin(), bytes.end());
+  call->caller = {call->texts.emplace_front(caller.user), caller.password};
+  if (kv::decode_operation(call->encoded, call->operation)) return nullptr;
+  return kv::has_duplicate_key(call->operation) ? nullptr : call;
+}
+
 SharedCall draw_call(RandomStream& draws, const CallMix& mix) {
   const auto call = std::make_shared<DrawnCall>();
   call->operation = CallDrawer(draws, mix, *call).any();

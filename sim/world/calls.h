@@ -31,6 +31,8 @@ struct CallMix {
   std::uint64_t set_up = 0;       // the steps that are known to be done
 };
 SharedCall draw_call(RandomStream& draws, const CallMix& mix);
+// Nullptr: the operation fails in every state.
+SharedCall copy_call(std::string_view operation, kv::Caller caller);
 // Often root. Its name lives for ever.
 kv::Caller draw_caller(RandomStream& draws);
 

@@ -226,6 +226,7 @@ struct WorldConfig {
   std::map<NodeId, DiskSpec> disks;
   std::map<NodeId, ClockSpec> clocks;
   std::vector<ClientsSpec> clients;
+  bool has_users = false;  // as with ClientsSpec::users: other clients enable the access rules
   // Whether the cluster is formed before it starts (presets imply this) or forms itself.
   bool preformed = false;
   // At the start. An older one than the newest implies `preformed`.

@@ -21,7 +21,8 @@ Crowd::Crowd(const WorldConfig& config)
     : random_(config.seed),
       delay_(config.network.delay),
       nodes_(config.all_nodes()),
-      crowds_(config.clients) {
+      crowds_(config.clients),
+      has_users_(config.has_users) {
   for (std::uint32_t crowd = 0; crowd < crowds_.size(); ++crowd) {
     VESPER_CHECK(crowds_[crowd].keys.value() > 0);
     has_users_ = has_users_ || crowds_[crowd].users;

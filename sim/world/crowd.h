@@ -95,6 +95,9 @@ class Crowd {
   // One operation by a client that makes no other.
   std::uint32_t single_operation(NodeId node, OperationKind kind, std::string_view key,
                                  std::string_view value);
+  // For an operation that reaches its node through a frontend.
+  OperationId new_operation() { return OperationId(next_id_++); }
+  ClientId new_client() { return ClientId(next_single_++); }
   OpenOperation& operation(std::uint32_t slot) { return operations_[slot]; }
   std::size_t slots() const { return operations_.size(); }
   std::uint64_t open() const { return open_ + pausing_; }

@@ -24,6 +24,7 @@ enum class EventKind : std::uint8_t {
   kClientTick,     // what: a client
   kClientRetry,    // what: a client; generation: the operation's id
   kOperator,       // generation: counts the changes of the wanted members
+  kTask,           // what: a task of World::after
 };
 
 struct Event {

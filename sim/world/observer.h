@@ -133,6 +133,9 @@ class WorldObserver {
   // operation was answered.
   virtual void on_try_end(Instant /*at*/, OperationId /*id*/) {}
 
+  // --- A step of a call at this member's service, for people.
+  virtual void on_note(Instant /*at*/, NodeId /*node*/, const std::string& /*text*/) {}
+
   // --- Faults and their ends.
   virtual void on_fault(Instant /*at*/, const Fault& /*fault*/) {}
 

@@ -25,8 +25,8 @@ using CallsOf =
              &Of::on_node_event, &Of::on_request_taken, &Of::on_call_taken, &Of::on_other_taken,
              &Of::on_request_answered, &Of::on_damage, &Of::on_disk_error, &Of::on_clock_jumped,
              &Of::on_clock_stopped, &Of::on_frame, &Of::on_corrupted, &Of::on_invoke, &Of::on_retry,
-             &Of::on_register, &Of::on_answer, &Of::on_give_up, &Of::on_try_end, &Of::on_fault,
-             &Of::on_event_end>;
+             &Of::on_register, &Of::on_answer, &Of::on_give_up, &Of::on_try_end, &Of::on_note,
+             &Of::on_fault, &Of::on_event_end>;
 
 // The observers of one call.
 template <auto kCall>

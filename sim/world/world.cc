@@ -70,6 +70,9 @@ void WorldImpl::step() {
     case EventKind::kOperator:
       on_operator(event);
       break;
+    case EventKind::kTask:
+      tasks.extract(event.what).mapped()();
+      break;
   }
   observers.tell<&WorldObserver::on_event_end>(now, number);
 }

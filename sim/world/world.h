@@ -40,6 +40,8 @@ class World : private WorldImpl {
   using WorldImpl::advance_to;
   // Processes every event up to and including `at`, then advances to `at`.
   void run_until(Instant at);
+  // Runs the task as an event of its own.
+  void after(Duration delay, std::function<void()> task);
 
   // --- Faults. Each call that changes something counts as a fault. The observers are told. ---
   // Messages between different groups are lost. A node that is in no group is isolated. Replaces an
@@ -126,6 +128,11 @@ class World : private WorldImpl {
   void transfer(NodeId node, std::optional<NodeId> target);
   // An operator asks the leader to raise the cluster version. False: there is no leader.
   bool raise_version();
+  // An operator stops the process gracefully, and starts it again after `down_for`. False: it does
+  // not run, or has no frontend.
+  bool terminate(NodeId id, std::optional<Duration> down_for);
+  // The same for each node, when the one before knows a leader again. Replaces an earlier list.
+  void restart_in_turn(std::vector<NodeId> nodes, Duration down_for);
 
   // An operator changes the cluster's voters to these, step by step: it adds, starts and promotes
   // new machines, and removes others. It gives up after 20 s.
@@ -158,6 +165,25 @@ class World : private WorldImpl {
   void end_client_losses() { crowd.end_losses(); }
   // Operations that were invoked and neither answered nor given up.
   std::uint64_t open_operations() const { return crowd.open(); }
+
+  // --- For frontends ---
+  // Call it before start. The frontend must outlive the last event.
+  void attach(NodeId id, Frontend& frontend) { member(id).frontend = &frontend; }
+  // Gives the request to a running node, between its turns. Another turn follows.
+  RequestId submit(NodeId to, const node::Request& request);
+  RequestId new_request_id() { return RequestId(kOfFrontend | ++frontend_requests); }
+  void wake(NodeId id) { plan_turn(member(id)); }
+  // Ends a graceful stop, between turns.
+  void exit(NodeId id);
+  const node::Clock& clock(NodeId id) const { return member(id).clock; }
+  void count_served() { ++WorldImpl::counts.served; }
+  // Adds to the hash of the run.
+  using WorldImpl::stir;
+  // Calls `text` only if somebody reads it.
+  void note(NodeId at, const auto& text) const {
+    if (observers.is_heard<&WorldObserver::on_note>())
+      observers.tell<&WorldObserver::on_note>(now(), at, text());
+  }
 
   // --- Queries ---
   const WorldConfig& config() const { return WorldImpl::config; }
@@ -192,6 +218,9 @@ class World : private WorldImpl {
     const Member* const leader = leading_member();
     return leader == nullptr ? std::nullopt : std::optional(leader->id);
   }
+
+ private:
+  void roll_on();
 };
 
 }  // namespace vesper::sim

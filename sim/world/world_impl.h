@@ -1,11 +1,13 @@
 // The parts of World and how they work together. Only World uses it. world.cc: the event loop and
 // World's own functions. world_nodes.cc: starts, turns and crashes of nodes. world_frames.cc:
 // frames between nodes. world_traffic.cc: requests and answers. world_members.cc: the operator who
-// changes the members. world_faults.cc: faults of disks and clocks.
+// changes the members. world_faults.cc: faults of disks and clocks. world_frontends.cc: the
+// requests of frontends, and graceful stops.
 #pragma once
 
 #include <array>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,6 +20,7 @@
 #include "sim/world/crowd.h"
 #include "sim/world/disk.h"
 #include "sim/world/event_queue.h"
+#include "sim/world/frontend.h"
 #include "sim/world/links.h"
 #include "sim/world/observers.h"
 #include "sim/world/old_frames.h"
@@ -66,6 +69,7 @@ struct WorldCounts {
   std::uint64_t doubts = 0;          // starts of a node whose log was shortened by damage
   std::uint64_t repairs = 0;         // ends of such a doubt: the log is repaired
   std::uint64_t spikes = 0;          // disk operations with a random extra delay
+  std::uint64_t served = 0;          // calls of the service that ended without an error
 };
 
 // What happens to a frame that is about to be sent.
@@ -98,6 +102,8 @@ class DiskWatcher {
 
 // This bit is set in the id of an operator's request.
 inline constexpr std::uint64_t kOfOperator = std::uint64_t{1} << 63;
+// And this one in that of a frontend.
+inline constexpr std::uint64_t kOfFrontend = std::uint64_t{1} << 62;
 
 class WorldImpl;
 
@@ -123,6 +129,8 @@ class Member final : public node::Network,
                         const raft::Configuration& configuration) override;
   void on_event(const node::NodeEvent& event) override;
   void finish_in(storage::DiskLane lane, Duration after) override;
+  // Of the node and its frontend. Requires: it is up.
+  Instant next_deadline() const;
 
   // Inputs that arrived while the process was paused.
   struct Frame {
@@ -166,6 +174,9 @@ class Member final : public node::Network,
   Instant timer_at = Instant::never();  // in the world's time
   std::deque<Input> inbox;
   std::size_t inbox_traffic = 0;  // frames and requests in it
+  Frontend* frontend = nullptr;
+  std::map<RequestId, OperationId> frontend_puts;  // that wait for the node
+  std::optional<Duration> down_for;  // after a graceful stop; none: until it is restarted
 
  private:
   WorldImpl& world_;
@@ -187,10 +198,12 @@ class WorldImpl {
   // world_nodes.cc
   void preset_disks();
   void start_node(Member& member);
-  void crash(Member& member, CrashLoss loss);
+  void crash(Member& member, CrashLoss loss,
+             ProcessFault::Kind kind = ProcessFault::Kind::kCrashed);
   void pause(Member& member);
   void resume(Member& member);
   void after_input(Member& member);
+  void plan_turn(Member& member);
   void take_turn(Member& member);
   void note_standing(Member& member);
   void arm_timer(Member& member);
@@ -257,6 +270,10 @@ class WorldImpl {
   Member* leading_member() const;
   Member* find_leading_member() const;
 
+  // world_frontends.cc
+  void answer_frontend(Member& member, RequestId id, const node::Answer& answer);
+  void crash_frontend(Member& member);
+
   const WorldConfig config;
   const Observers observers;
 
@@ -291,6 +308,16 @@ class WorldImpl {
   OldFrames old_frames;
   Interceptor* interceptor = nullptr;
   DiskWatcher* disk_watcher = nullptr;
+
+  std::map<std::uint32_t, std::function<void()>> tasks;
+  std::uint32_t last_task = 0;
+  std::uint64_t frontend_requests = 0;
+  struct Rolling {
+    std::vector<NodeId> nodes;  // that have yet to come back
+    Duration down_for;
+    std::uint32_t life = 0;  // not 0: the first was told to stop in this life
+  };
+  Rolling rolling;
 
   std::uint64_t operator_requests = 0;
   // The voters that the operator wants, and when it gives up.

@@ -48,6 +48,7 @@ void Member::send(NodeId to, ByteView frame) {
 void Member::answer(RequestId request, const node::Answer& answer) {
   if (is_silenced) return;
   world_.observers.tell<&WorldObserver::on_request_answered>(world_.now, id, request, answer);
+  if ((request.value() & kOfFrontend) != 0) return world_.answer_frontend(*this, request, answer);
   world_.answer(request, answer);
 }
 void Member::on_ready(const node::NodeView& seen, const raft::Ready& ready) {
@@ -87,6 +88,10 @@ void Member::finish_in(storage::DiskLane lane, Duration after) {
                      .generation = life,
                      .who = id.value(),
                      .kind = EventKind::kDiskDone});
+}
+
+Instant Member::next_deadline() const {
+  return std::min(node->next_deadline(), frontend ? frontend->next_deadline() : Instant::never());
 }
 
 // --- Lives ---
@@ -149,6 +154,7 @@ void WorldImpl::start_node(Member& member) {
     member.damage = is_found ? Member::Damage::kFound : Member::Damage::kNone;
   }
   observers.tell<&WorldObserver::on_opened>(now, *member.node);
+  if (member.frontend != nullptr) member.frontend->on_start();
   take_turn(member);
 }
 
@@ -156,12 +162,14 @@ void WorldImpl::note_stop(Member& member, const Error& reason) {
   leader_now.reset();
   member.has_stopped = true;
   stir(static_cast<std::uint64_t>(reason.code));
+  if (member.frontend != nullptr && !member.is_silenced) member.frontend->on_stop();
   reset_connections(member.id);
   observers.tell<&WorldObserver::on_stopped>(now, member.id, reason);
 }
 
-void WorldImpl::crash(Member& member, CrashLoss loss) {
-  tell(ProcessFault{ProcessFault::Kind::kCrashed, member.id});
+void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
+  tell(ProcessFault{kind, member.id});
+  crash_frontend(member);
   for (const std::uint64_t ticket : member.disk.crash(loss)) {
     observers.tell<&WorldObserver::on_log_durable>(now, member.id, ticket);
   }
@@ -191,6 +199,7 @@ void WorldImpl::resume(Member& member) {
   tell(ProcessFault{ProcessFault::Kind::kResumed, member.id});
   member.inbox_traffic = 0;
   for (Member::Input& input : std::exchange(member.inbox, {})) feed(member, std::move(input));
+  if (member.frontend != nullptr) member.frontend->on_resume();
   if (!member.has_stopped) take_turn(member);
 }
 
@@ -229,7 +238,10 @@ void WorldImpl::feed(Member& member, Member::Input input) {
 // --- Turns ---
 
 void WorldImpl::after_input(Member& member) {
-  if (member.turn_delay_max == Duration()) return take_turn(member);
+  member.turn_delay_max == Duration() ? take_turn(member) : plan_turn(member);
+}
+
+void WorldImpl::plan_turn(Member& member) {
   if (std::exchange(member.is_turn_due, true)) return;
   queue.push({.at = now + member.turn_delays.between(Duration(), member.turn_delay_max),
               .generation = member.life,
@@ -264,13 +276,14 @@ void WorldImpl::take_turn(Member& member) {
     if (!member.has_stopped) note_stop(member, member.node->stop_reason());
     return;
   }
+  if (member.frontend != nullptr && !member.is_silenced) member.frontend->after_turn();
   arm_timer(member);
 }
 
 // One timer per node. If a deadline moves to a later time, the old timer fires first and is set
 // again. So heartbeats do not fill the queue.
 void WorldImpl::arm_timer(Member& member) {
-  const Instant local = member.node->next_deadline();
+  const Instant local = member.next_deadline();
   Instant at = member.clock.world_at(local);
   if (at < now) at = now;
   if (at >= member.timer_at) return;
@@ -285,7 +298,7 @@ void WorldImpl::on_timer(const Event& event) {
   ++counts.timers;
   member.timer_at = Instant::never();
   if (member.is_paused) return;
-  if (member.node->next_deadline() > member.clock.now()) return arm_timer(member);
+  if (member.next_deadline() > member.clock.now()) return arm_timer(member);
   take_turn(member);
 }
 

@@ -1,0 +1,292 @@
+// Keeps the facts, and passes each event to the rules that it concerns. Its own rules:
+//   nothing-left   each stream in a node belongs to an open, long-lived call
+//   graceful-stop  a leader that drains hands over; the process ends when its calls have, or after
+//                  half a second
+//   limit          "too many requests" comes only near a limit
+//   token          a member relays a call with a token that is valid at every member
+//   watch-resume   across all its streams, a program gets each change once and in order
+#include "sim/check/service/checker.h"
+
+#include "sim/check/service/compaction.h"
+#include "sim/check/service/effects.h"
+#include "sim/check/service/judge.h"
+#include "sim/check/service/locks.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// The most that one turn adds to a member's uptime, and how often its open calls are looked at.
+constexpr Duration kUptimeStep = Duration::milliseconds(100);
+constexpr Duration kDrainTime = Duration::milliseconds(500);
+
+class ServiceChecker final : public ServiceObserver, public ModelListener {
+ public:
+  explicit ServiceChecker(Facts facts) : facts_(std::move(facts)) {}
+
+ private:
+  struct Life : MemberFacts {
+    std::map<std::uint64_t, std::unique_ptr<Judge>> judges;  // of the open attempts
+    std::set<RequestId> streams;
+    // Calls that failed still count while the node works on them: until when, and their memory.
+    std::multimap<Duration, std::uint64_t> lingering;
+    Index kept;  // applied and durable
+    Duration checked_at;
+    Duration drained_uptime;
+    bool must_hand_over = false;
+  };
+  Life& life_of(NodeId member) { return lives_[member.value()]; }
+  Judge* judge_of(const Attempt& attempt) {
+    const auto& judges = life_of(attempt.member).judges;
+    const auto found = judges.find(attempt.id);
+    return found == judges.end() ? nullptr : found->second.get();
+  }
+
+  // --- The model ---
+
+  void on_write(const kv::Operation& operation, const StoreModel::Expected& result,
+                bool is_of_client) override {
+    const auto* outcome = std::get_if<kv::Outcome>(&result);
+    if (is_of_client && is_any_of<kv::Compact>(operation.what) &&
+        (outcome || std::get<kv::Failure>(result) == kv::Failure::kCompacted))
+      compactions_.on_client_compaction();
+    if (outcome == nullptr) return;
+    const Index entry = facts_.calls.last();
+    if (const auto* grant = std::get_if<kv::Grant>(&operation.what))
+      facts_.leases.push_back({grant->lease, entry});
+    if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what)) {
+      std::find_if(facts_.leases.rbegin(), facts_.leases.rend(), [&](const auto& each) {
+        return each.id == revoke->lease;
+      })->ended = entry;
+    }
+    effects_.on_write(operation);
+    locks_.on_write(operation, *outcome);
+  }
+
+  void on_applied(NodeId member, Index entry) override { compactions_.on_applied(member, entry); }
+
+  // --- A member ---
+
+  void on_start(NodeId member) override {
+    const Index kept = life_of(member).kept;
+    Life& life = life_of(member) = Life();
+    const node::NodeView& view = facts_.world.view(member);
+    if (!view.doubt && kept <= view.last) life.enforced = kept;
+    life.id = member;
+    life.started = life.last_turn = facts_.now(member);
+    tokens_.lives.erase(member);
+    locks_.on_start(member);
+    compactions_.on_start(member);
+  }
+
+  void on_submit(NodeId member, RequestId id, const node::Request& request) override {
+    Life& life = life_of(member);
+    const auto* call = std::get_if<node::Call>(&request);
+    life.waiting.emplace(id, Exchange{++life.submitted, request,
+                                      call ? copy_call(call->operation, call->caller) : nullptr});
+    if (is_any_of<node::OpenStream>(request)) life.streams.insert(id);
+    if (const auto* close = std::get_if<node::CloseStream>(&request))
+      life.streams.erase(close->stream);
+    if (is_any_of<node::MoveLeader>(request)) life.must_hand_over = false;
+  }
+
+  void on_relay(NodeId member, const service::Authorization& proof) override {
+    const auto* token = std::get_if<service::Token>(&proof);
+    if (!token || token->expires > wall_seconds(facts_.world, member)) return;
+    const auto& verifiers = facts_.model.rules(facts_.state_of(member)).verifiers();
+    if (verifiers.contains(token->user) &&
+        verifiers.at(token->user) == own_or(tokens_.verifiers, *token, {}))
+      facts_.report("token", member,
+                    "a change goes to the leader with a token that has expired there");
+  }
+
+  void on_answer(NodeId member, RequestId id, const node::Answer& answer) override {
+    Life& life = life_of(member);
+    const auto asked = life.waiting.extract(id);
+    VESPER_CHECK(!asked.empty());
+    Exchange& done = life.answered.emplace_back(std::move(asked.mapped()));
+    done.answer = answer;
+    if (done.call && StoreModel::writes(done.call->operation) && !is_any_of<node::Called>(answer))
+      life.failed_write = std::max(life.failed_write, done.serial);
+  }
+
+  void before_run(NodeId member) override {
+    Life& life = life_of(member);
+    const Instant now = facts_.now(member);
+    life.uptime = life.uptime + std::min(now - std::exchange(life.last_turn, now), kUptimeStep);
+    if (now - life.led_at.value_or(life.started) >= facts_.config.raft.election_timeout_max * 2)
+      life.lost_uptime = life.uptime;
+    if (const raft::Raft* const raft = facts_.world.node(member).raft(); raft && raft->leader()) {
+      life.led_at = now;
+      life.led_uptime = life.uptime;
+    }
+    if (has_clients_) compactions_.after_turn(member);
+  }
+
+  void after_run(NodeId member) override {
+    Life& life = life_of(member);
+    life.answered.clear();
+    if (life.drained_at) {
+      if (life.must_hand_over)
+        facts_.report("graceful-stop", member, "the leader drains without handing over");
+      if (life.uptime - life.drained_uptime > kDrainTime * 2)
+        facts_.report("graceful-stop", member, "the process does not end");
+    } else if (life.submitted + life.judges.size() == 0 ||
+               life.uptime - life.checked_at < kUptimeStep) {
+      return;
+    }
+    life.checked_at = life.uptime;
+    const node::NodeView& view = facts_.world.view(member);
+    life.kept = std::min(view.applied, view.durable);
+    life.lingering.erase(life.lingering.begin(), life.lingering.lower_bound(life.uptime));
+    std::size_t long_lived = 0;
+    for (const auto& [id, judge] : life.judges) {
+      judge->check_time();
+      if (judge->is_long_lived()) ++long_lived;
+    }
+    if (life.streams.size() > long_lived)
+      facts_.report("nothing-left", member,
+                    fmt::format("the node has {} streams for {} long-lived calls",
+                                life.streams.size(), long_lived));
+    locks_.check_queues(life);
+    effects_.on_members(facts_.world.members());
+  }
+
+  void on_drain(NodeId member) override {
+    Life& life = life_of(member);
+    life.drained_at = facts_.now(member);
+    life.drained_uptime = life.uptime;
+    life.must_hand_over = facts_.world.view(member).role == node::Role::kLeader;
+  }
+
+  void on_stop(NodeId member, bool is_graceful) override {
+    Life& life = life_of(member);
+    life.is_stopping = true;
+    if (!is_graceful || facts_.now(member) - *life.drained_at >= kDrainTime) return;
+    const auto is_work = [](const auto& each) {
+      return is_any_of<node::Call, node::MoveLeader>(each.second.request);
+    };
+    if (!life.judges.empty() || std::any_of(life.waiting.begin(), life.waiting.end(), is_work))
+      facts_.report("graceful-stop", member, "the process ends early, with work in progress");
+  }
+
+  // --- An attempt ---
+
+  void on_open(const Attempt& attempt) override {
+    Life& life = life_of(attempt.member);
+    const Case of{facts_, life, tokens_, attempt};
+    std::unique_ptr<Judge> judge = election_judge(of, locks_);
+    for (const auto make : {key_judge, watch_judge, lease_judge, user_judge, operator_judge}) {
+      if (!judge) judge = make(of);
+    }
+    VESPER_CHECK(judge != nullptr);
+    life.judges.emplace(attempt.id, std::move(judge));
+    effects_.on_open(attempt);
+  }
+
+  void on_message(const Attempt& attempt, const service::Message& message) override {
+    if (Judge* const judge = judge_of(attempt)) judge->on_message(message);
+  }
+  void on_half_close(const Attempt& attempt) override {
+    if (Judge* const judge = judge_of(attempt)) judge->on_half_close();
+  }
+  void on_long_lived(const Attempt& attempt) override {
+    if (Judge* const judge = judge_of(attempt)) judge->on_long_lived();
+  }
+  void on_unsent(const Attempt& attempt, std::size_t bytes) override {
+    if (Judge* const judge = judge_of(attempt)) judge->on_unsent(bytes);
+  }
+
+  void on_reply(const Attempt& attempt, const service::Reply& reply) override {
+    if (Judge* const judge = judge_of(attempt)) return judge->on_reply(reply);
+    facts_.report("reply", attempt.member, describe(attempt) + ", gets a reply after its end");
+  }
+
+  void on_end(const Attempt& attempt, const service::Ending& ending) override {
+    Judge* const judge = judge_of(attempt);
+    if (judge == nullptr)
+      return facts_.report("reply", attempt.member, describe(attempt) + ", ends twice");
+    judge->on_end(ending);
+    if (ending.error == service::too_many_requests()) check_limits(attempt);
+    if (ending.error) linger(attempt);
+    effects_.on_end(attempt, ending);
+    close(attempt, ending.error && ending.effect == service::Effect::kPossible);
+  }
+
+  void on_cancel(const Attempt& attempt) override {
+    linger(attempt);
+    close(attempt, true);
+  }
+
+  void linger(const Attempt& attempt) {
+    Life& life = life_of(attempt.member);
+    const Judge& judge = *judge_of(attempt);
+    if (life.submitted > judge.opened().submitted || attempt.call->as<service::SetPassword>())
+      life.lingering.emplace(life.uptime + facts_.time_for(2), judge.memory());
+  }
+
+  void check_limits(const Attempt& attempt) {
+    facts_.marks.hit("call over a limit");
+    const Life& life = life_of(attempt.member);
+    std::uint64_t requests = life.lingering.size() + life.answered.size();
+    std::uint64_t memory = 0;
+    for (const Exchange& each : life.answered) {
+      if (is_any_of<node::Overloaded>(each.answer)) return;
+    }
+    for (const auto& [id, each] : life.waiting) requests += each.call ? 1U : 0U;
+    for (const auto& [until, bytes] : life.lingering) memory += bytes;
+    for (const auto& [id, judge] : life.judges) {
+      requests += judge->is_long_lived() ? 0U : 1U;
+      memory += judge->memory();
+    }
+    // One client may use 8/9 of each.
+    if (requests * 9 >= facts_.spec.requests_max.value() * 8 ||
+        memory * 9 >= facts_.spec.stream_bytes.value() * 8)
+      return;
+    facts_.report("limit", attempt.member,
+                  fmt::format("{}, is refused, but at most {} requests and {} bytes are in use",
+                              describe(attempt), requests, memory));
+  }
+
+  void close(const Attempt& attempt, bool is_abandoned) {
+    const auto judge = life_of(attempt.member).judges.extract(attempt.id);
+    judge.mapped()->close();
+    if (is_abandoned) locks_.on_abandoned(attempt, judge.mapped()->opened());
+  }
+
+  // --- A client library ---
+
+  void on_retry(const Attempt& attempt, const service::Ending& ending) override {
+    effects_.on_retry(attempt, ending);
+  }
+
+  void on_watched(const kv::Interest& interest, kv::Revision after,
+                  const std::vector<kv::Event>& events) override {
+    const auto due = facts_.model.events(interest, after + 1, events.back().record.revision());
+    if (are_same_events(events, due, facts_.model.now().compacted)) return;
+    facts_.report(
+        "watch-resume", {},
+        fmt::format("after revision {}, a watcher of {} gets {}; the model has {}", after,
+                    kv::describe(interest.keys), kv::describe(events), kv::describe(due)));
+  }
+
+  Facts facts_;
+  const bool has_clients_ = facts_.spec.has_clients();
+  Tokens tokens_;
+  EffectChecker effects_{facts_};
+  LockChecker locks_{facts_};
+  CompactionChecker compactions_{facts_};
+  std::vector<Life> lives_ = std::vector<Life>(facts_.world.config().all_nodes());
+};
+
+}  // namespace
+
+std::unique_ptr<ServiceObserver> make_service_checker(const World& world, const ServiceSpec& spec,
+                                                      CallChecker& calls, Violations& violations,
+                                                      Marks& marks) {
+  auto checker = std::make_unique<ServiceChecker>(Facts{world, spec, calls, violations, marks});
+  calls.set_listener(*checker);
+  return checker;
+}
+
+}  // namespace vesper::sim

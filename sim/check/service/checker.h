@@ -1,0 +1,14 @@
+// The rules for what clients of the service see. They follow net/ETCD.md; sim/README.md lists them.
+#pragma once
+
+#include "sim/check/calls.h"
+#include "sim/service/cluster.h"
+
+namespace vesper::sim {
+
+// All must outlive the result. It becomes the listener of `calls`.
+std::unique_ptr<ServiceObserver> make_service_checker(const World& world, const ServiceSpec& spec,
+                                                      CallChecker& calls, Violations& violations,
+                                                      Marks& marks);
+
+}  // namespace vesper::sim

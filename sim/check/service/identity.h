@@ -1,0 +1,54 @@
+// Who an attempt's credentials prove, by the model's rules and by the times of tokens.
+#pragma once
+
+#include "sim/check/service/facts.h"
+
+namespace vesper::sim {
+
+struct Tokens {
+  // At one member, by its wall clock. Its end is not known: a call uses its token at some time
+  // between its start and its end.
+  struct Life {
+    std::uint64_t valid_before = 0;
+    std::uint64_t expired_at = 0;  // unless a call with it is open
+    int open_calls = 0;
+  };
+  std::map<service::Token, std::string> verifiers;  // at the login
+  std::map<NodeId, std::map<service::Token, Life>> lives;
+};
+
+class Identity {
+ public:
+  Identity(const Facts& facts, Tokens& tokens, const Attempt& attempt);
+  // The attempt is over.
+  void close();
+
+  const std::string& user() const { return user_; }
+  // Its token had expired for certain when the attempt began.
+  bool has_expired() const { return has_expired_; }
+  // Whether the credentials count at this moment, and their user may do this.
+  bool may(const kv::Operation& operation, Moment at) const;
+  bool user_may(const kv::Operation& operation, Moment at) const {
+    return !facts_.model.refusal(operation, {user_}, at);
+  }
+  // In each state since this entry, the rules were enabled and the credentials counted.
+  bool is_proved_since(Index entry) const;
+  bool may_have_expired() const;
+  // The member has accepted the token, at this time or later.
+  void on_used(std::uint64_t wall);
+
+ private:
+  bool is_proved(const RulesModel& rules) const;
+  std::uint64_t wall_now() const { return wall_seconds(facts_.world, member_); }
+
+  const Facts& facts_;
+  const NodeId member_;
+  const service::Authorization said_;
+  std::string user_;
+  std::optional<std::string> verifier_;  // of a token that a login has given
+  Tokens::Life* life_ = nullptr;
+  bool is_invalid_ = false;  // no member has made the token
+  bool has_expired_ = false;
+};
+
+}  // namespace vesper::sim

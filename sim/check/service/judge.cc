@@ -1,0 +1,193 @@
+#include "sim/check/service/judge.h"
+
+namespace vesper::sim {
+
+Judge::Judge(const Case& of)
+    : facts_(of.facts),
+      member_(of.member),
+      attempt_(of.attempt),
+      opened_(of.facts.arrival(of.member)),
+      identity_(of.facts, of.tokens, of.attempt),
+      must_fail_(of.attempt.options.needs_leader && !facts_.world.view(member_.id).leader &&
+                 member_.uptime > facts_.start_time()) {}
+
+// --- For subclasses ---
+
+void Judge::report(const char* rule, const std::string& what) const {
+  facts_.report(rule, member_.id, describe(attempt_) + ", " + what);
+}
+
+void Judge::expect(bool holds, const service::Reply& reply, const char* otherwise,
+                   const char* rule) const {
+  if (!holds) report(rule, fmt::format("gets {}, {}", describe(reply), otherwise));
+}
+
+void Judge::expect_current(const service::Reply& reply) const {
+  expect(reply.revision >= facts_.calls.state_after(opened_.newest).revision &&
+             reply.revision <= facts_.model.now().revision,
+         reply, "which the store did not have during the call");
+}
+
+void Judge::expect_rights(const kv::Operation& operation, Index since, const Arrival& asked) {
+  if (facts_.ever(since, [&](Moment at) { return identity_.may(operation, at); })) {
+    if (identity_.is_proved_since(opened_.own)) identity_.on_used(asked.wall);
+  } else if (identity_.has_expired()) {
+    report("token", "is served, although its token has expired at this member");
+  } else {
+    report("access",
+           fmt::format(
+               "is served, although '{}' has not had the password or the rights since entry {}",
+               identity_.user(), since.value()));
+  }
+}
+
+bool Judge::lacks_rights(Index since) const {
+  return needs_ && facts_.ever(since, [&](Moment at) { return !identity_.user_may(*needs_, at); });
+}
+
+bool Judge::may_be_unknown(Index since) const {
+  return (identity_.may_have_expired() || !identity_.is_proved_since(since)) &&
+         facts_.ever(opened_.own, [&](Moment at) { return facts_.model.rules(at).is_enabled(); });
+}
+
+bool Judge::has_answer(const std::function<bool(const Exchange&)>& fits) const {
+  return std::any_of(member_.answered.begin(), member_.answered.end(), [&](const Exchange& each) {
+    return each.serial > opened_.submitted && fits(each);
+  });
+}
+
+Duration Judge::waited(Duration since) const {
+  if (unsent_ > 0) return {};
+  return member_.uptime - std::max({since, blocked_at_, facts_.start_time()});
+}
+
+// --- Replies and time ---
+
+void Judge::on_unsent(std::size_t bytes) {
+  if (std::exchange(unsent_, bytes) > 0) blocked_at_ = member_.uptime;
+}
+
+void Judge::on_reply(const service::Reply& reply) {
+  expect(++replies_ == 1 || call_.is_stream(), reply, "after another reply");
+  expect(!must_fail_, reply, "although the member had no leader", "has-leader");
+  judge(reply);
+  if (replies_ == 1 && needs_ && !call_.takes_messages())
+    expect_rights(*needs_,
+                  is_linearizable_ ? opened_.newest : std::max(opened_.own, member_.enforced),
+                  opened_);
+}
+
+void Judge::check_time() {
+  const Duration age = member_.uptime - opened_.uptime;
+  const std::optional<Duration> timeout = attempt_.options.timeout;
+  // A write has 250 ms more.
+  if (timeout && age > *timeout + Duration::milliseconds(600))
+    report("deadline",
+           fmt::format("is open {} ms after its deadline", milliseconds_in(age - *timeout)));
+  if (must_fail_) report("has-leader", "goes on, although the member had no leader");
+  if (!long_lived_at_) {
+    if (call_.takes_messages() || replies_ > 0)
+      report("call-slot", "is a stream, and keeps other calls of its connection waiting");
+    if (waited(opened_.uptime) > facts_.time_for(steps_) + Duration::seconds(2))
+      report("call-hangs", fmt::format("is open for {} ms", milliseconds_in(age)));
+    return;
+  }
+  if (member_.drained_at) report("graceful-stop", "stays open while the member drains");
+  const Duration leaderless = waited(std::max(member_.led_uptime, *long_lived_at_));
+  if (attempt_.options.needs_leader && !call_.as<service::SaveSnapshot>() &&
+      leaderless > std::max(facts_.start_time(), facts_.time_for(1)))
+    report("has-leader",
+           fmt::format("stays open after {} ms without a leader", milliseconds_in(leaderless)));
+  check_progress();
+}
+
+// --- The end ---
+
+void Judge::on_end(const service::Ending& ending) {
+  if (!ending.error) {
+    if (!may_succeed()) report("reply", "ends with OK before it is complete");
+  } else if (!explains(*ending.error)) {
+    judge_error(*ending.error);
+  }
+}
+
+bool Judge::has_node_failed() const {
+  const bool is_lost =
+      member_.lost_uptime && member_.uptime - *member_.lost_uptime < Duration::milliseconds(300);
+  return has_answer([&](const Exchange& each) {
+    if (!is_any_of<node::Rejected, node::Unknown, node::Elsewhere, node::LeaderMoved>(each.answer))
+      return false;
+    return !is_any_of<node::Poll>(each.request) || (attempt_.options.needs_leader && is_lost);
+  });
+}
+
+void Judge::judge_error(const service::RpcError& error) const {
+  using service::Code;
+  const auto is = [&](Code code, std::string_view text) {
+    return error.code == code && error.message.ends_with(text);
+  };
+  bool has_cause = false;
+  if (error.code == Code::kDeadlineExceeded) {
+    facts_.marks.hit("call past its deadline");
+    const Duration age = facts_.now(member_.id) - opened_.at;
+    if (attempt_.options.timeout && age >= *attempt_.options.timeout) return;
+    return report("deadline",
+                  fmt::format("ends after {} us, before its deadline", age.nanoseconds() / 1000));
+  }
+  if (is(Code::kUnavailable, "no leader")) return judge_no_leader();
+  if (is(Code::kPermissionDenied, "permission denied") ||
+      is(Code::kUnauthenticated, "invalid auth token") ||
+      is(Code::kInvalidArgument, "user name is empty") ||
+      is(Code::kInvalidArgument, "invalid user ID or password")) {
+    return judge_refusal(error);
+  }
+  if (is(Code::kUnavailable, "server stopped")) {
+    has_cause = member_.is_stopping ||
+                (member_.drained_at && (call_.is_stream() || call_.as<service::Campaign>()));
+  } else if (is(Code::kUnavailable, "request timed out")) {
+    has_cause = member_.is_stopping || has_node_failed();
+  } else if (is(Code::kResourceExhausted, "too many requests")) {
+    has_cause = true;  // the rule "limit" needs all calls of the member (checker.cc)
+  } else {
+    has_cause = has_answer([&](const Exchange& each) {
+      if (is_any_of<node::DiskFull>(each.answer))
+        return is(Code::kResourceExhausted, "space exceeded");
+      const auto* failed = std::get_if<node::Failed>(&each.answer);
+      return failed && !call_.is_stream() && error.message.ends_with(kv::describe(failed->why));
+    });
+  }
+  if (!has_cause)
+    report("call-error", fmt::format("ends with \"{}\", without a cause", error.message));
+}
+
+void Judge::judge_no_leader() const {
+  const node::NodeView& view = facts_.world.view(member_.id);
+  if (view.leader) return report("has-leader", "ends with \"no leader\", but the member has one");
+  if (replies_ > 0) facts_.marks.hit("stream ended: no leader");
+  if (has_node_failed() || (call_.as<service::GetStatus>() && view.phase == node::Phase::kForming))
+    return;
+  const Instant now = facts_.now(member_.id);
+  const bool is_new = now == opened_.at || opened_.uptime <= facts_.start_time();
+  if (!attempt_.options.needs_leader || replies_ > 0 || !is_new)
+    return report("has-leader", "ends with \"no leader\", although it should wait for one");
+  if (!member_.led_at && !member_.drained_at &&
+      now - member_.started < facts_.config.raft.election_timeout_max * 3)
+    report("has-leader", "ends with \"no leader\" at a member that is still starting");
+}
+
+void Judge::judge_refusal(const service::RpcError& error) const {
+  // A password may be proved by the member's old rules, and then be set again with another salt.
+  const bool is_current = is_linearizable_ && !call_.is_stream() &&
+                          !is_any_of<service::Password>(attempt_.options.credentials.authorization);
+  const Index since = is_current ? opened_.newest : opened_.own;
+  const bool is_of_token = error.code == service::Code::kUnauthenticated;
+  if (is_of_token) facts_.marks.hit("token refused");
+  if (needs_ && may_be_unknown(since)) return;
+  if (error.code == service::Code::kPermissionDenied && lacks_rights(since)) return;
+  report(is_of_token ? "token" : "access",
+         fmt::format(
+             "ends with \"{}\", although '{}' has had a valid login and the rights since entry {}",
+             error.message, identity_.user(), since.value()));
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,78 @@
+// Calls that are one request to the node: the reply is the node's answer to that request.
+#include "sim/check/service/judge.h"
+#include "sim/world/answers.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class ExecuteJudge final : public Judge {
+ public:
+  explicit ExecuteJudge(const Case& of) : Judge(of) {
+    needs_ = call_.decoded ? call_.decoded->operation : for_any_user();
+    is_linearizable_ = !StoreModel::may_be_stale(*needs_);
+    steps_ = 2;
+  }
+
+ private:
+  void judge(const service::Reply& reply) override {
+    const auto* done = body_of<service::Executed>(reply);
+    const auto fits = [&](const Exchange& each) {
+      const auto* called = std::get_if<node::Called>(&each.answer);
+      return called && each.call->encoded == call_.as<service::Execute>()->operation &&
+             kv::hash_of(*called->outcome) == kv::hash_of(*done->outcome) &&
+             reply.revision == called->outcome->revision;
+    };
+    expect(done && has_answer(fits), reply, "which is not the store's result");
+  }
+};
+
+class AskNodeJudge final : public Judge {
+ public:
+  explicit AskNodeJudge(const Case& of) : Judge(of) {
+    if (!is_any_of<node::ListMembers>(request_)) needs_ = for_root();
+    if (is_any_of<node::Get, node::Put, node::Register>(request_)) needs_ = for_any_user();
+    is_linearizable_ = false;
+    steps_ = 2;
+  }
+
+ private:
+  void judge(const service::Reply& reply) override {
+    const auto* answer = body_of<node::Answer>(reply);
+    if (answer == nullptr) return;
+    const auto fits = [&](const Exchange& each) {
+      if (each.request.index() != request_.index()) return false;
+      const auto* session = std::get_if<node::Register>(&each.request);
+      if (session && identity_.is_proved_since(opened_.own) &&
+          session->owner != kv::owner_of(identity_.user()))
+        return false;
+      return each.answer.index() == answer->index() ||
+             (is_any_of<node::Rejected>(*answer) && is_any_of<node::Failed>(each.answer));
+    };
+    expect(has_answer(fits), reply, "which is not the node's answer for this user");
+    if (const auto* get = std::get_if<node::Get>(&request_))
+      judge_rights({kv::Range{{get->key, {}}}}, *answer);
+    if (const auto* put = std::get_if<node::Put>(&request_))
+      judge_rights({kv::Put{put->key}}, *answer);
+  }
+
+  void judge_rights(const kv::Operation& operation, const node::Answer& answer) {
+    if (is_done(answer)) return expect_rights(operation, opened_.newest, opened_);
+    const auto* failed = std::get_if<node::Failed>(&answer);
+    if (!failed || failed->why == kv::Failure::kNoSpace || may_be_unknown(opened_.own)) return;
+    if (!facts_.ever(opened_.newest, [&](Moment at) { return !identity_.user_may(operation, at); }))
+      report("access", "is refused, although its user has the rights");
+  }
+
+  const node::Request& request_ = call_.as<service::AskNode>()->request;
+};
+
+}  // namespace
+
+std::unique_ptr<Judge> key_judge(const Case& of) {
+  if (of.attempt.call->as<service::Execute>()) return std::make_unique<ExecuteJudge>(of);
+  if (of.attempt.call->as<service::AskNode>()) return std::make_unique<AskNodeJudge>(of);
+  return nullptr;
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,182 @@
+// Calls about leases.
+//   renewal  each keep-alive gets one reply, in time, and only after the leader has renewed that
+//            lease; a half-closed stream ends after the last one
+#include "core/store/store.h"
+#include "sim/check/service/judge.h"
+
+namespace vesper::sim {
+
+namespace {
+
+std::optional<node::LeaseTime> time_in(const Exchange& exchange, kv::LeaseId lease, bool renews) {
+  const auto* asked = std::get_if<node::KeepAlive>(&exchange.request);
+  const auto* time = std::get_if<node::LeaseTime>(&exchange.answer);
+  if (!asked || !time || asked->lease != lease || asked->renews != renews) return std::nullopt;
+  return *time;
+}
+
+class KeepAliveJudge final : public Judge {
+ public:
+  explicit KeepAliveJudge(const Case& of) : Judge(of) { needs_ = for_any_user(); }
+
+ private:
+  void on_message(const service::Message& message) override {
+    unanswered_.emplace(std::get<service::RenewLease>(message).lease, facts_.arrival(member_));
+  }
+
+  void judge(const service::Reply& reply) override {
+    const auto* renewed = body_of<service::LeaseRenewed>(reply);
+    if (!renewed || !unanswered_.contains(renewed->lease))
+      return expect(false, reply, "unasked", "renewal");
+    const Arrival asked = unanswered_.extract(unanswered_.lower_bound(renewed->lease)).mapped();
+    const auto fits = [&](const Exchange& each) {
+      const auto time = time_in(each, renewed->lease, true);
+      return time && time->granted == renewed->seconds && each.serial > asked.submitted;
+    };
+    expect(has_answer(fits), reply, "which the leader has not said", "renewal");
+    // A member that knows of no rules does not ask for newer ones.
+    const bool knows_rules =
+        !facts_.ever(asked.own, [&](Moment at) { return !facts_.model.rules(at).is_enabled(); });
+    expect_rights({kv::Revoke{renewed->lease}}, knows_rules ? asked.newest : asked.own, asked);
+    facts_.marks.hit("lease renewed on a stream");
+    served_at_ = member_.uptime;
+  }
+
+  std::uint64_t memory() const override { return Judge::memory() * (1 + unanswered_.size()); }
+
+  bool may_succeed() const override {
+    facts_.marks.hit("stream ended: half-closed");
+    return is_half_closed_ && unanswered_.empty();
+  }
+
+  bool lacks_rights(Index /*since*/) const override {
+    facts_.marks.hit("renewal refused");
+    return std::any_of(unanswered_.begin(), unanswered_.end(), [&](const auto& each) {
+      return facts_.ever(each.second.own, [&](Moment at) {
+        return !identity_.user_may({kv::Revoke{each.first}}, at);
+      });
+    });
+  }
+
+  void check_progress() override {
+    if (unanswered_.empty() && !is_half_closed_) served_at_ = member_.uptime;
+    if (waited(served_at_) > facts_.time_for(3))
+      report("renewal", unanswered_.empty() ? "is half-closed, and does not end"
+                                            : "gets no reply for a keep-alive");
+  }
+
+  std::multimap<kv::LeaseId, Arrival> unanswered_;
+  Duration served_at_ = opened_.uptime;
+};
+
+class GrantJudge final : public Judge {
+ public:
+  explicit GrantJudge(const Case& of) : Judge(of) { needs_ = for_any_user(); }
+
+ private:
+  void judge(const service::Reply& reply) override {
+    const auto* done = body_of<service::Executed>(reply);
+    const auto* granted = done ? std::get_if<kv::Granted>(&done->outcome->parts.front()) : nullptr;
+    const service::GrantLease& asked = *call_.as<service::GrantLease>();
+    const auto is_it = [&](const Facts::Lease& each) {
+      return each.id == granted->lease && each.granted > opened_.newest;
+    };
+    expect(granted && granted->seconds == std::max<std::int64_t>(asked.seconds, 2) &&
+               (asked.lease == 0 ? granted->lease > 0 : granted->lease == asked.lease) &&
+               std::any_of(facts_.leases.rbegin(), facts_.leases.rend(), is_it),
+           reply, "which is not the lease that it has asked for");
+  }
+};
+
+// GetLease and ListLeases. What changes during the call may be in a list or not.
+class LeaseListJudge final : public Judge {
+ public:
+  explicit LeaseListJudge(const Case& of) : Judge(of) {
+    needs_ = for_any_user();
+    is_linearizable_ = one_ == nullptr;
+  }
+
+ private:
+  std::uint64_t memory() const override { return 2 * Judge::memory(); }
+
+  std::vector<kv::KeyValue> leased_keys(Moment at) const {
+    auto keys = facts_.model.find({{}, kv::kNoEnd}, at.revision);
+    std::erase_if(keys, [&](const kv::KeyValue& each) {
+      return one_ ? each.lease != one_->lease : each.lease == 0;
+    });
+    return keys;
+  }
+
+  bool lacks_rights(Index since) const override {
+    return (!one_ || one_->wants_keys) && facts_.ever(since, [&](Moment at) {
+      const auto keys = leased_keys(at);
+      return std::any_of(keys.begin(), keys.end(), [&](const kv::KeyValue& each) {
+        return !identity_.user_may({kv::Range{{each.key, {}}}}, at);
+      });
+    });
+  }
+
+  // Those that have not changed during the call. The caller must have the right to read them.
+  std::set<std::string_view> lasting_keys() {
+    std::set<std::string_view> keys;
+    for (const kv::KeyValue& each : leased_keys(facts_.model.now())) {
+      if (each.revision > facts_.calls.state_after(opened_.newest).revision) continue;
+      keys.insert(each.key);
+      expect_rights({kv::Range{{each.key, {}}}}, opened_.newest, opened_);
+    }
+    return keys;
+  }
+
+  void judge(const service::Reply& reply) override { one_ ? judge_one(reply) : judge_all(reply); }
+
+  void judge_one(const service::Reply& reply) {
+    const auto* info = body_of<service::LeaseInfo>(reply);
+    if (info == nullptr) return;
+    const auto fits = [&](const Exchange& each) {
+      const auto time = time_in(each, one_->lease, false);
+      return time && time->granted == info->time.granted && time->left == info->time.left;
+    };
+    if (!one_->wants_keys || info->time.granted == 0)
+      return expect(info->lease == one_->lease && has_answer(fits) && !info->keys, reply,
+                    "which is not the time that was left");
+    if (!info->keys) return expect(false, reply, "without the keys");
+    std::set<std::string_view> missing = lasting_keys();
+    for (const kv::Record& each : *info->keys) {
+      missing.erase(each.key());
+      const auto is_leased = [&](Moment at) {
+        return facts_.find(each.key(), at.revision).value_or(kv::KeyValue()).lease == one_->lease;
+      };
+      expect(facts_.ever(opened_.newest, is_leased), reply, "with a key that is not in the lease");
+    }
+    expect(missing.empty(), reply, "without one of its keys");
+  }
+
+  void judge_all(const service::Reply& reply) {
+    const auto* list = body_of<service::LeaseList>(reply);
+    if (list == nullptr) return;
+    lasting_keys();
+    std::set<kv::LeaseId> listed;
+    for (const kv::Record& each : *list->leases) listed.insert(kv::lease_in(each).id);
+    for (const Facts::Lease& each : facts_.leases) {
+      if (each.ended <= opened_.newest) continue;
+      const bool lasts = each.granted <= opened_.newest && each.ended > facts_.calls.last();
+      expect(listed.erase(each.id) == 1 || !lasts, reply, "without a lease that lives");
+    }
+    expect(listed.empty(), reply, "with a lease that does not live");
+  }
+
+  const service::GetLease* const one_ = call_.as<service::GetLease>();
+};
+
+}  // namespace
+
+std::unique_ptr<Judge> lease_judge(const Case& of) {
+  const service::Request& request = of.attempt.call->request;
+  if (is_any_of<service::OpenKeepAliveStream>(request)) return std::make_unique<KeepAliveJudge>(of);
+  if (is_any_of<service::GrantLease>(request)) return std::make_unique<GrantJudge>(of);
+  if (is_any_of<service::GetLease, service::ListLeases>(request))
+    return std::make_unique<LeaseListJudge>(of);
+  return nullptr;
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,62 @@
+#include "sim/check/service/locks.h"
+
+namespace vesper::sim {
+
+std::optional<kv::KeyValue> first_candidate(const Facts& facts, const std::string& name,
+                                            kv::Revision at) {
+  std::optional<kv::KeyValue> first;
+  for (const kv::KeyValue& each : facts.model.find({name + '/', name + '0'}, at)) {
+    if (!first || each.created < first->created) first = each;
+  }
+  return first;
+}
+
+void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& outcome) {
+  if (winners_.empty() || is_any_of<kv::Revoke>(operation.what)) return;
+  const kv::Revision before = facts_.calls.state_after(facts_.calls.last().previous()).revision;
+  for (const kv::Event& event :
+       facts_.model.events({{{}, kv::kNoEnd}, true, true}, before + 1, outcome.revision)) {
+    const std::string key(event.record.key());
+    const kv::Revision created = event.previous ? event.previous.fields().created : 0;
+    if (!winners_.contains(key) || winners_.at(key).created != created) continue;
+    if (!released_.contains({key, 0}) && !released_.contains({key, created}))
+      facts_.report("lock-holder", {},
+                    fmt::format("{} takes {} from its holder, who has not let go",
+                                kv::describe(operation), key));
+  }
+  const auto* guarded = std::get_if<kv::Transaction>(&operation.what);
+  if (!guarded || guarded->compares.size() != 1) return;
+  const auto winner = winners_.find(guarded->compares.front().keys.key);
+  if (winner == winners_.end()) return;
+  if (!std::get<kv::Decided>(outcome.parts.front()).succeeded)
+    return facts_.marks.hit("guarded write refused");
+  const auto holder = first_candidate(facts_, winner->second.name, before);
+  if (!holder || holder->key != winner->first)
+    facts_.report("lock-fencing", {},
+                  fmt::format("{} succeeds, but {} no longer holds the lock",
+                              kv::describe(operation), winner->first));
+}
+
+void LockChecker::on_abandoned(const Attempt& attempt, const Arrival& opened) {
+  if (attempt.call->as<service::Campaign>())
+    abandoned_[attempt.member].emplace_back(attempt, opened);
+}
+
+void LockChecker::check_queues(const MemberFacts& member) {
+  if (!abandoned_.contains(member.id)) return;
+  for (const auto& [id, each] : member.waiting) {
+    if (each.call && StoreModel::writes(each.call->operation)) return;
+  }
+  const auto all = abandoned_.extract(member.id);
+  for (const auto& [attempt, opened] : all.mapped()) {
+    if (member.failed_write > opened.submitted) continue;
+    const service::Campaign& campaign = *attempt.call->as<service::Campaign>();
+    const auto left = facts_.find(candidate_key(campaign), facts_.model.now().revision);
+    if (!left) facts_.marks.hit("waiter left the queue");
+    if (left && left->version == 1 && left->value == campaign.value)
+      facts_.report("lock-queue", member.id,
+                    describe(attempt) + ", has given up, but its key stays in the queue");
+  }
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,46 @@
+// The rules for locks and elections that span several calls.
+//   lock-holder   a winner is the first in its queue, until it lets go or its lease ends
+//   lock-fencing  a write that is guarded by a winner's key succeeds only while that one holds
+//   lock-queue    a waiter that gives up leaves the queue, if its member can write
+#pragma once
+
+#include "sim/check/service/facts.h"
+
+namespace vesper::sim {
+
+// The candidate whose key was created first.
+std::optional<kv::KeyValue> first_candidate(const Facts& facts, const std::string& name,
+                                            kv::Revision at);
+inline std::string candidate_key(const service::Campaign& campaign) {
+  return fmt::format("{}/{:x}", campaign.name, campaign.lease);
+}
+
+class LockChecker {
+ public:
+  explicit LockChecker(const Facts& facts) : facts_(facts) {}
+
+  void on_won(const std::string& name, const kv::KeyValue& winner) {
+    winners_[std::string(winner.key)] = {name, winner.created};
+  }
+  // A client has sent an Unlock (`created` is 0) or a Resign.
+  void on_release(const std::string& key, kv::Revision created) { released_.emplace(key, created); }
+  // The attempt has ended without a win, and may have put its key.
+  void on_abandoned(const Attempt& attempt, const Arrival& opened);
+  void on_start(NodeId member) { abandoned_.erase(member); }
+  // The model has just carried it out.
+  void on_write(const kv::Operation& operation, const kv::Outcome& outcome);
+  void check_queues(const MemberFacts& member);
+
+ private:
+  struct Winner {
+    std::string name;
+    kv::Revision created = 0;
+  };
+
+  const Facts& facts_;
+  std::map<std::string, Winner, std::less<>> winners_;  // by key
+  std::set<std::pair<std::string, kv::Revision>> released_;
+  std::map<NodeId, std::vector<std::pair<Attempt, Arrival>>> abandoned_;
+};
+
+}  // namespace vesper::sim

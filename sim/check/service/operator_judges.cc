@@ -1,0 +1,221 @@
+// An operator's calls: members, snapshots and maintenance.
+#include "core/storage/snapshot_format.h"
+#include "sim/check/service/judge.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class MembersJudge final : public Judge {
+ public:
+  explicit MembersJudge(const Case& of) : Judge(of) {
+    if (list_ != nullptr) return;
+    needs_ = for_root();
+    steps_ = 50;
+  }
+
+ private:
+  void judge(const service::Reply& reply) override {
+    const auto* said = body_of<service::MemberList>(reply);
+    if (said == nullptr) return;
+    if (list_ != nullptr) return judge_list(*said, reply);
+    facts_.marks.hit("members changed by a client");
+    expect(shows_change(said->members, *said), reply, "which does not show the change");
+    // Unless others have changed the members again.
+    const raft::Configuration& now = facts_.world.members();
+    const bool is_listed = has_answer_of<node::MembersListed>();
+    expect(shows_change(now.members(), *said) || is_listed || now != before_, reply,
+           "but the change is not committed");
+  }
+
+  void judge_list(const service::MemberList& said, const service::Reply& reply) const {
+    const auto fits = [&](const Exchange& each) {
+      const auto* seen = std::get_if<node::MembersListed>(&each.answer);
+      if (seen == nullptr) return false;
+      std::vector<raft::Member> members = (*seen)->configuration.members();
+      for (raft::Member& one : members) one.address = address_of(one);
+      return members == said.members;
+    };
+    expect(has_answer(fits), reply, "which are not the members");
+    expect(!list_->is_linearizable || facts_.world.view(member_.id).applied >= opened_.newest,
+           reply, "from an old state");
+  }
+
+  bool shows_change(const std::vector<raft::Member>& members,
+                    const service::MemberList& said) const {
+    const auto has = [&](const auto& fits) {
+      return std::any_of(members.begin(), members.end(), fits);
+    };
+    if (const auto* add = call_.as<service::AddMember>()) {
+      return said.is_last_new && said.members.back().id >= before_.next_id() &&
+             has([&](auto& each) {
+               return each.id == said.members.back().id && each.address == add->address;
+             });
+    }
+    if (const auto* update = call_.as<service::UpdateMember>())
+      return has(
+          [&](auto& each) { return each.id == update->id && address_of(each) == update->address; });
+    if (const auto* promote = call_.as<service::PromoteMember>())
+      return has([&](auto& each) {
+        return each.id == promote->id && each.standing == raft::Standing::kVoter;
+      });
+    return !has([&](auto& each) { return each.id == call_.as<service::RemoveMember>()->id; });
+  }
+
+  bool explains(const service::RpcError& error) const override {
+    if (list_ != nullptr) return false;
+    return has_answer([&](const Exchange& each) {
+      const auto* seen = std::get_if<node::MembersListed>(&each.answer);
+      return seen ? is_refused_by((*seen)->configuration, error.message)
+                  : is_any_of<node::Impossible>(each.answer);
+    });
+  }
+
+  bool is_refused_by(const raft::Configuration& seen, std::string_view why) const {
+    std::optional<NodeId> id;
+    std::string address;
+    if (const auto* add = call_.as<service::AddMember>()) address = add->address;
+    if (const auto* update = call_.as<service::UpdateMember>())
+      std::tie(id, address) = std::tie(update->id, update->address);
+    if (const auto* promote = call_.as<service::PromoteMember>()) id = promote->id;
+    if (const auto* remove = call_.as<service::RemoveMember>()) id = remove->id;
+    const raft::Member* const named = id ? seen.find(*id) : nullptr;
+    if (why.ends_with("member not found")) return id && !named;
+    if (why.ends_with("URLs are invalid")) return address.empty();
+    if (why.ends_with("a learner member"))
+      return named && named->standing != raft::Standing::kLearner;
+    if (why.ends_with("in sync with leader")) return named && named->incarnation == Incarnation();
+    // Each AddMember has an address of its own, so only its own repetition can meet it.
+    return why.ends_with("URLs already exists") && id &&
+           std::any_of(seen.members().begin(), seen.members().end(),
+                       [&](auto& each) { return each.id != id && address_of(each) == address; });
+  }
+
+  const service::ListMembers* const list_ = call_.as<service::ListMembers>();
+  const raft::Configuration before_ = facts_.world.members();
+};
+
+class SnapshotJudge final : public Judge {
+ public:
+  explicit SnapshotJudge(const Case& of) : Judge(of) { needs_ = for_root(); }
+
+ private:
+  void judge(const service::Reply& reply) override {
+    const auto* part = body_of<service::SnapshotPart>(reply);
+    if (part == nullptr) return;
+    if (!file_) file_.emplace(part->total);
+    if (!file_->feed(part->bytes.view()).ok())
+      return expect(false, reply, "which does not continue a valid snapshot");
+    expect(part->left == part->total - file_->fed(), reply, "with a wrong count of the rest");
+    expect(file_->header().last.index >= opened_.newest, reply,
+           "of a snapshot that lacks acknowledged writes");
+    expect(unsent_ == 0, reply, "although its client does not read", "flow-control");
+    if (file_->is_complete()) facts_.marks.hit("snapshot saved by a client");
+  }
+
+  bool may_succeed() const override { return file_ && file_->is_complete(); }
+  std::uint64_t memory() const override {
+    return Judge::memory() + 2 * limits::kSnapshotChunkBytes;
+  }
+
+  bool explains(const service::RpcError& error) const override {
+    if (error == service::error_of(kv::Failure::kNoSpace))
+      return facts_.world.view(member_.id).disk_full;
+    return has_answer_of<node::SnapshotRead>() &&
+           error.message.find("snapshot") != std::string::npos;
+  }
+
+  std::optional<storage::SnapshotDecoder> file_;
+};
+
+class MaintenanceJudge final : public Judge {
+ public:
+  explicit MaintenanceJudge(const Case& of) : Judge(of) {
+    if (alarms_ != nullptr) needs_ = for_any_user();
+    if (hash_ || move_ || call_.as<service::Defragment>()) needs_ = for_root();
+    is_linearizable_ = false;
+  }
+
+ private:
+  void judge(const service::Reply& reply) override {
+    const node::NodeView& view = facts_.world.view(member_.id);
+    if (hash_ != nullptr) return judge_hash(reply);
+    if (view.phase != node::Phase::kForming)
+      expect(reply.revision == facts_.state_of(member_.id).revision, reply,
+             "which is not the member's");
+    if (call_.as<service::CheckHealth>()) {
+      expect(
+          view.applied >= opened_.newest && has_answer_of<node::Got, node::Called, node::Failed>(),
+          reply, "without a linearizable read");
+    } else if (move_ != nullptr) {
+      expect(view.leader == move_->to, reply, "but another member leads");
+    } else if (alarms_ != nullptr) {
+      judge_alarms(reply, view);
+    } else if (call_.as<service::GetStatus>()) {
+      const auto* said = body_of<service::MemberStatus>(reply);
+      expect(said && said->leader == view.leader && said->term == view.term &&
+                 said->commit == view.commit && said->applied == view.applied &&
+                 said->is_learner != view.is_voter,
+             reply, "which is not the member's state");
+    }
+  }
+
+  std::uint64_t memory() const override {
+    return Judge::memory() + (hash_ ? 64 * facts_.model.keys() : 0);
+  }
+
+  void judge_alarms(const service::Reply& reply, const node::NodeView& view) const {
+    using service::Alarm;
+    std::vector<Alarm> due;
+    if (view.disk_full && alarms_->alarm != Alarm::kCorrupt) due.push_back(Alarm::kNoSpace);
+    if (view.doubt && alarms_->alarm != Alarm::kNoSpace) due.push_back(Alarm::kCorrupt);
+    if (alarms_->action != service::ManageAlarms::Action::kGet) due.clear();
+    const auto* said = body_of<service::AlarmList>(reply);
+    const bool may_be_full = facts_.config.store.memory_max < limits::kStoreMemory;
+    expect(said && (said->alarms == due || may_be_full), reply,
+           "which are not the member's alarms");
+  }
+
+  void judge_hash(const service::Reply& reply) const {
+    const kv::Revision at = hash_->revision > 0 ? hash_->revision : reply.revision;
+    std::uint64_t sum = 1;
+    for (const kv::KeyValue& each : facts_.model.find({{}, kv::kNoEnd}, at))
+      sum += kv::Record(each).hash();
+    const auto* said = body_of<service::KeysHash>(reply);
+    expect(said && said->hash == static_cast<std::uint32_t>(sum) &&
+               (!hash_->wants_revisions || said->revision == at),
+           reply, "which is not the hash of the keys");
+  }
+
+  bool explains(const service::RpcError& error) const override {
+    if (hash_ && error == service::error_of(kv::Failure::kFutureRevision) &&
+        hash_->revision <= facts_.calls.state_after(opened_.newest).revision)
+      report("call-error", "takes an acknowledged revision for a future one");
+    if (alarms_ != nullptr)
+      return error.code == service::Code::kUnimplemented &&
+             alarms_->action == service::ManageAlarms::Action::kActivate;
+    if (error.message.ends_with("not leader"))
+      return move_ && facts_.world.view(member_.id).role != node::Role::kLeader;
+    return move_ && error.message.ends_with("bad leader transferee") &&
+           has_answer_of<node::Impossible>();
+  }
+
+  const service::ManageAlarms* const alarms_ = call_.as<service::ManageAlarms>();
+  const service::HashKeys* const hash_ = call_.as<service::HashKeys>();
+  const service::MoveLeader* const move_ = call_.as<service::MoveLeader>();
+};
+
+}  // namespace
+
+std::unique_ptr<Judge> operator_judge(const Case& of) {
+  using namespace service;
+  const Request& request = of.attempt.call->request;
+  if (is_any_of<ListMembers, AddMember, UpdateMember, PromoteMember, RemoveMember>(request))
+    return std::make_unique<MembersJudge>(of);
+  if (is_any_of<SaveSnapshot>(request)) return std::make_unique<SnapshotJudge>(of);
+  if (is_any_of<CheckHealth, GetStatus, ManageAlarms, HashKeys, Defragment, MoveLeader>(request))
+    return std::make_unique<MaintenanceJudge>(of);
+  return nullptr;
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,223 @@
+// A stream of watchers, as its client sees it.
+//   watch-stream  requests are answered in order; each watcher gets the model's changes once, and
+//                 may continue after any revision that it hears; it ends only for a true reason
+//   watch-size    a message is within the limit, unless it cannot be split
+//   watch-stalls  a client that reads gets its replies, events and notices in time
+//   watch-quiet   a watcher hears a newer revision before its last one is as old as the history
+//   flow-control  no more is read for a client that does not read
+#include "sim/check/service/judge.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class WatchJudge final : public Judge {
+ public:
+  explicit WatchJudge(const Case& of) : Judge(of) { needs_ = for_any_user(); }
+
+ private:
+  struct Watcher {
+    service::CreateWatch wanted;
+    Arrival asked;
+    kv::Revision next = 0;
+    std::vector<kv::Event> fragments;
+    // All are uptimes.
+    Duration heard_at;
+    Duration current_at;       // when it last knew the member's revision
+    Duration complete_at;      // when it last had all its events
+    kv::Revision scanned = 0;  // it lacks no event up to here
+
+    kv::Operation read() const { return {kv::Range{{wanted.key, wanted.end}}}; }
+  };
+
+  bool may_succeed() const override { return false; }
+  // Its unanswered messages may all be queued.
+  std::uint64_t memory() const override {
+    return Judge::memory() + 1024 * (watchers_.size() + unconfirmed_.size() + cancelled_.size());
+  }
+
+  void on_message(const service::Message& message) override {
+    if (unconfirmed_.empty() && !progress_asked_at_) answered_at_ = member_.uptime;
+    if (const auto* create = std::get_if<service::CreateWatch>(&message)) {
+      unconfirmed_.push_back({*create, facts_.arrival(member_)});
+    } else if (const auto* cancel = std::get_if<service::CancelWatch>(&message)) {
+      cancelled_[cancel->id] = member_.uptime;
+    } else if (!progress_asked_at_) {
+      progress_asked_at_ = member_.uptime;
+    }
+  }
+
+  void require(bool holds, const service::Reply& reply, const char* otherwise) const {
+    expect(holds, reply, otherwise, "watch-stream");
+  }
+
+  Watcher* find(node::WatchId id, const service::Reply& reply) {
+    require(watchers_.contains(id), reply, "but has no such watcher");
+    return watchers_.contains(id) ? &watchers_.at(id) : nullptr;
+  }
+
+  std::vector<kv::Event> owed(const Watcher& watcher, kv::Revision until) const {
+    kv::Interest interest = watcher.wanted.interest;
+    interest.keys = {watcher.wanted.key, watcher.wanted.end};
+    return facts_.model.events(interest, std::max(watcher.next, watcher.scanned + 1), until);
+  }
+
+  void judge(const service::Reply& reply) override {
+    if (const auto* news = std::get_if<service::WatchEvents>(&reply.body)) {
+      if (Watcher* const watcher = find(news->id, reply)) on_events(*watcher, *news, reply);
+    } else if (const auto* progress = std::get_if<service::WatchProgress>(&reply.body)) {
+      facts_.marks.hit("progress notice");
+      if (progress->id == service::kAllWatchers) {
+        progress_asked_at_.reset();
+        for (auto& [id, watcher] : watchers_) advance(watcher, reply);
+      } else if (Watcher* const watcher = find(progress->id, reply)) {
+        advance(*watcher, reply);
+      }
+    } else if (const auto* ended = std::get_if<service::WatchEnded>(&reply.body)) {
+      if (const Watcher* const watcher = find(ended->id, reply))
+        require(may_end(*watcher, *ended), reply, "without a cause");
+      watchers_.erase(ended->id);
+    } else {
+      require(!unconfirmed_.empty(), reply, "but has not asked for a watcher");
+      if (unconfirmed_.empty()) return;
+      on_created(unconfirmed_.front(), reply);
+      unconfirmed_.pop_front();
+      answered_at_ = member_.uptime;
+    }
+  }
+
+  void on_created(Watcher& watcher, const service::Reply& reply) {
+    if (const auto* refused = std::get_if<service::WatchRefused>(&reply.body))
+      return require(may_refuse(watcher, refused->reason), reply, "without a cause");
+    const auto* created = body_of<service::WatchCreated>(reply);
+    if (created == nullptr) return;
+    require(watcher.wanted.id == 0 || watcher.wanted.id == created->id, reply,
+            "but has asked for another id");
+    require(reply.revision >= facts_.calls.state_after(watcher.asked.own).revision, reply,
+            "which is older than the request");
+    require(member_.led_at || facts_.now(member_.id) - member_.started >=
+                                  facts_.config.raft.election_timeout_max * 3,
+            reply, "from a member that has yet to replay its log");
+    expect_rights(watcher.read(), watcher.asked.own, watcher.asked);
+    watcher.next = watcher.wanted.from == 0 ? reply.revision + 1 : watcher.wanted.from;
+    watcher.heard_at = watcher.current_at = watcher.complete_at = member_.uptime;
+    require(watchers_.emplace(created->id, watcher).second, reply, "but that id is in use");
+    if (own_or(cancelled_, created->id, {}) < watcher.asked.uptime) cancelled_.erase(created->id);
+  }
+
+  bool may_refuse(const Watcher& watcher, std::string_view reason) const {
+    const service::CreateWatch& wanted = watcher.wanted;
+    if (reason.ends_with("range is empty")) return !wanted.end.empty() && wanted.end <= wanted.key;
+    if (reason.ends_with("on the WatchStream"))
+      return wanted.id != 0 && watchers_.contains(wanted.id);
+    if (reason.ends_with("too many watchers"))
+      return facts_.spec.stream_bytes != ServiceSpec().stream_bytes;
+    return may_be_unknown(opened_.own) || facts_.ever(watcher.asked.newest, [&](Moment at) {
+      return !identity_.user_may(watcher.read(), at);
+    });
+  }
+
+  bool may_end(const Watcher& watcher, const service::WatchEnded& ended) const {
+    const Moment state = facts_.state_of(member_.id);
+    if (ended.compacted != 0)
+      return watcher.next < state.compacted && ended.compacted == state.compacted;
+    if (ended.reason.empty()) return cancelled_.contains(ended.id);
+    // The second: it began before the rules were enabled.
+    return !identity_.user_may(watcher.read(), state) ||
+           (ended.reason.ends_with("user name is empty") && may_be_unknown(opened_.own));
+  }
+
+  void on_events(Watcher& watcher, const service::WatchEvents& news, const service::Reply& reply) {
+    if (news.events.empty()) return require(false, reply, "which is empty");
+    const bool takes_fragments = watcher.wanted.takes_fragments;
+    const bool can_split = takes_fragments ? news.events.size() > 1
+                                           : news.events.front().record.revision() !=
+                                                 news.events.back().record.revision();
+    expect(!can_split || size_of(reply) - size_of({}) <= facts_.spec.message_bytes.value(), reply,
+           "which is over the limit of a message", "watch-size");
+    require(takes_fragments || !news.is_fragment, reply, "as a fragment");
+    if (std::exchange(last_read_, news.owner) != news.owner) {
+      blind_reads_ = unsent_ > facts_.spec.window_bytes.value() ? blind_reads_ + 1 : 0;
+      expect(blind_reads_ <= 2, reply, "although its client does not read", "flow-control");
+    }
+    expect(identity_.user_may(watcher.read(), facts_.state_of(member_.id)), reply,
+           "which its user may not read", "access");
+    if (!identity_.may_have_expired() && identity_.is_proved_since(opened_.own))
+      identity_.on_used(wall_seconds(facts_.world, member_.id));
+    watcher.fragments.insert(watcher.fragments.end(), news.events.begin(), news.events.end());
+    news.is_fragment ? facts_.marks.hit("watch fragment") : advance(watcher, reply);
+  }
+
+  // The client now believes that the watcher has all its events up to the reply's revision.
+  void advance(Watcher& watcher, const service::Reply& reply) {
+    const Moment state = facts_.state_of(member_.id);
+    const std::vector<kv::Event> due = owed(watcher, reply.revision);
+    if (!are_same_events(std::exchange(watcher.fragments, {}), due, state.compacted) ||
+        reply.revision < watcher.next - 1 || reply.revision > state.revision) {
+      report("watch-stream", fmt::format("gets {}; from revision {} to there, the model has {}",
+                                         describe(reply), watcher.next, kv::describe(due)));
+    }
+    watcher.heard_at = member_.uptime;
+    if (reply.revision >= watcher.next) watcher.current_at = watcher.complete_at = member_.uptime;
+    watcher.next = reply.revision + 1;
+  }
+
+  void check_progress() override {
+    const auto is_late = [&](Duration since) {
+      return waited(std::max(since, answered_at_)) > facts_.time_for(3);
+    };
+    if (!unconfirmed_.empty() && is_late({}))
+      report("watch-stalls", "gets no reply for a new watcher");
+    if (!facts_.is_prompt()) return;
+    const kv::Revision revision = facts_.state_of(member_.id).revision;
+    for (const auto& [id, watcher] : watchers_) {
+      if (watcher.next > revision + 1) ahead_at_ = member_.uptime;
+    }
+    if (progress_asked_at_ && is_late(std::max(*progress_asked_at_, ahead_at_)))
+      report("watch-stalls", "is not told the progress");
+    for (auto& [id, watcher] : watchers_) {
+      if (cancelled_.contains(id) && cancelled_.at(id) > watcher.asked.uptime &&
+          is_late(cancelled_.at(id)))
+        report("watch-stalls", fmt::format("has cancelled watcher {} in vain", id));
+      check_progress(id, watcher, revision);
+    }
+  }
+
+  void check_progress(node::WatchId id, Watcher& watcher, kv::Revision revision) {
+    if (watcher.next > revision) watcher.current_at = member_.uptime;
+    if (owed(watcher, revision).empty()) {
+      watcher.scanned = revision;
+      watcher.complete_at = member_.uptime;
+    }
+    if (waited(watcher.complete_at) > Duration::seconds(1))
+      report("watch-stalls", fmt::format("does not get {} for watcher {}",
+                                         kv::describe(owed(watcher, revision)), id));
+    if (watcher.wanted.wants_notices &&
+        waited(std::max(watcher.heard_at, ahead_at_)) > Duration::seconds(10) + facts_.time_for(2))
+      report("watch-stalls", fmt::format("gets no notices for watcher {}", id));
+    const Duration kept = facts_.config.store.history_time;
+    if (kept != Duration() &&
+        waited(std::max(watcher.current_at, ahead_at_)) > std::max(kept, Duration::seconds(1)))
+      report("watch-quiet",
+             fmt::format("leaves watcher {} at revision {}, which is old enough to be compacted",
+                         id, watcher.next - 1));
+  }
+
+  std::deque<Watcher> unconfirmed_;
+  std::map<node::WatchId, Watcher> watchers_;
+  std::map<node::WatchId, Duration> cancelled_;
+  std::optional<Duration> progress_asked_at_;
+  Duration answered_at_;
+  Duration ahead_at_;  // when a watcher last began in the future, which holds back all progress
+  node::Polled last_read_;
+  int blind_reads_ = 0;  // in a row
+};
+
+}  // namespace
+
+std::unique_ptr<Judge> watch_judge(const Case& of) {
+  return of.attempt.call->as<service::OpenWatchStream>() ? std::make_unique<WatchJudge>(of)
+                                                         : nullptr;
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,226 @@
+#include "sim/clients/client.h"
+
+#include "sim/clients/retries.h"
+#include "sim/service/server.h"
+
+namespace vesper::sim {
+
+// Fewer and slower than clientv3's, to save events.
+constexpr int kCallAttempts = 5;
+constexpr Duration kCallBackoff = Duration::milliseconds(100);
+
+Client::Client(Cluster& cluster, std::uint64_t id, ClientOptions options)
+    : cluster_(cluster),
+      id_(id),
+      options_(std::move(options)),
+      draws_(cluster.draws(Cluster::Draws::kClient, id)) {
+  renew_token();
+}
+
+// --- The process ---
+
+void Client::run(const std::function<void()>& step) {
+  is_paused_ ? held_.push_back(step) : step();
+}
+
+void Client::after(Duration delay, std::function<void()> step) {
+  cluster_.world.after(delay, [this, life = life_, step = std::move(step)] {
+    if (life == life_) run(step);
+  });
+}
+
+void Client::pause(Duration time) {
+  if (std::exchange(is_paused_, true)) return;
+  cluster_.world.after(time, [this, life = life_] {
+    if (life != life_) return;
+    is_paused_ = false;
+    for (const auto& step : std::exchange(held_, {})) run(step);
+  });
+}
+
+void Client::break_connections(Duration silence) {
+  member_.reset();
+  for (const auto& [member, each] : std::exchange(connections_, {})) {
+    if (each) each->reset(silence);
+  }
+}
+
+void Client::crash(Duration silence) {
+  ++life_;
+  is_paused_ = false;
+  held_.clear();
+  calls_.clear();
+  break_connections(silence);
+  token_.reset();
+  renew_token();
+}
+
+// --- Calls ---
+
+Client::Open* Client::find(std::uint64_t id) {
+  const auto found = calls_.find(id);
+  return found == calls_.end() ? nullptr : &found->second;
+}
+
+std::uint64_t Client::call(service::Request request, CallSettings settings, Then then) {
+  const std::uint64_t id = ++cluster_.last_id;
+  const auto made =
+      std::make_shared<ClientCall>(ClientCall{id, std::move(request), settings.bytes});
+  if (const auto* execute = made->as<service::Execute>())
+    made->decoded = copy_call(as_text(execute->operation), {});
+  if (settings.timeout) {
+    after(*settings.timeout + options_.timer_lag,
+          [this, id] { finish(id, service::deadline_exceeded()); });
+  }
+  calls_.emplace(id,
+                 Open{std::move(settings), std::move(then), cluster_.world.now(), {.call = made}});
+  made->as<service::Authenticate>() ? begin(id) : log_in_and_begin(id);
+  return id;
+}
+
+void Client::send(std::uint64_t id, const service::Message& message) {
+  Open* const open = find(id);
+  if (open == nullptr || open->is_half_closed) return;
+  open->connection ? open->connection->send(open->attempt.id, message)
+                   : open->unsent.push_back(message);
+}
+
+void Client::half_close(std::uint64_t id) {
+  Open* const open = find(id);
+  if (open && !std::exchange(open->is_half_closed, true) && open->connection)
+    open->connection->half_close(open->attempt.id);
+}
+
+void Client::cancel(std::uint64_t id) {
+  finish(id, service::RpcError{service::Code::kCancelled, "context canceled"});
+}
+
+void Client::stop_reading(std::uint64_t id, Duration time) {
+  if (Open* const open = find(id)) open->reads_at = cluster_.world.now() + time;
+  after(time, [this, id] { read(id); });
+}
+
+void Client::finish(std::uint64_t id, std::optional<service::RpcError> error) {
+  const auto found = calls_.extract(id);
+  if (!found) return;
+  Open& open = found.mapped();
+  if (open.connection) open.connection->cancel(open.attempt.id);
+  if (open.then) open.then({std::move(error), std::move(open.reply)});
+}
+
+// --- Logins ---
+
+void Client::renew_token() {
+  must_log_in_ = options_.login == ClientOptions::Login::kToken ||
+                 (options_.login == ClientOptions::Login::kOneToken && !token_);
+}
+
+void Client::log_in_and_begin(std::uint64_t id) {
+  if (!must_log_in_) return begin(id);
+  call(service::Authenticate{{options_.user, options_.password()}},
+       {.timeout = Duration::seconds(3)}, [this, id](const Response& response) {
+         if (response.error && response.error != service::not_enabled())
+           return finish(id, response.error);
+         must_log_in_ = false;
+         if (const auto* token = response.as<service::Token>()) token_ = *token;
+         begin(id);
+       });
+}
+
+service::Credentials Client::credentials() const {
+  service::Credentials said{.client = id_};
+  if (token_) said.authorization = *token_;
+  if (options_.login == ClientOptions::Login::kCertificate) said.certificate = options_.user;
+  if (options_.login == ClientOptions::Login::kPassword)
+    said.authorization = service::Password{options_.user, options_.password()};
+  return said;
+}
+
+// --- Attempts ---
+
+bool Client::connect(Open& open) {
+  if (!member_ || options_.spreads_calls) {
+    const std::vector<raft::Member>& all = cluster_.world.members().members();
+    member_ = all[static_cast<std::size_t>(draws_.below(all.size()))].id;
+  }
+  const NodeId member = open.attempt.member = open.settings.member.value_or(*member_);
+  std::shared_ptr<Connection>& connection = connections_[member];
+  if (!connection || !connection->takes_calls()) {
+    if (!cluster_.server(member).is_listening()) {
+      member_.reset();
+      return false;
+    }
+    connection = cluster_.server(member).accept();
+  }
+  open.connection = connection;
+  return true;
+}
+
+void Client::begin(std::uint64_t id) {
+  Open* const open = find(id);
+  if (open == nullptr) return;
+  if (!connect(*open)) return after(kCallBackoff, [this, id] { begin(id); });
+  Attempt& attempt = open->attempt;
+  attempt.id = ++cluster_.last_id;
+  attempt.options = {.credentials = credentials(), .needs_leader = open->settings.needs_leader};
+  if (const auto& other = open->settings.authorization)
+    attempt.options.credentials = {*other, {}, id_};
+  if (const auto timeout = open->settings.timeout) {
+    attempt.options.timeout =
+        std::max(open->began + *timeout - cluster_.world.now(), Duration::milliseconds(1));
+  }
+  open->connection->open(
+      attempt,
+      {[this, id](const service::Reply& reply) { run([this, id, reply] { on_reply(id, reply); }); },
+       [this, id](const service::Ending& ending, Connection::Cause cause) {
+         run([this, id, ending, cause] { on_end(id, ending, cause); });
+       }});
+  for (const service::Message& message : std::exchange(open->unsent, {}))
+    open->connection->send(attempt.id, message);
+  if (open->is_half_closed) open->connection->half_close(attempt.id);
+}
+
+void Client::on_reply(std::uint64_t id, const service::Reply& reply) {
+  Open* const open = find(id);
+  if (open == nullptr) return;
+  // As 4 MiB are to the service's 1.5 MiB.
+  if (is_any_of<service::WatchEvents>(reply.body) &&
+      size_of(reply) > cluster_.spec.message_bytes.value() * 8 / 3) {
+    return finish(id,
+                  service::RpcError{service::Code::kResourceExhausted, "the message is too large"});
+  }
+  open->reply = reply;
+  open->unread_bytes += size_of(reply);
+  read(id);
+  // A copy, because the program may cancel the call.
+  if (open->settings.on_reply) CallSettings(open->settings).on_reply(reply);
+}
+
+void Client::read(std::uint64_t id) {
+  Open* const open = find(id);
+  if (open == nullptr || cluster_.world.now() < open->reads_at) return;
+  if (open->unread_bytes <= cluster_.spec.window_bytes.value() / 2) return;
+  open->connection->acknowledge(open->attempt.id, std::exchange(open->unread_bytes, 0));
+}
+
+void Client::on_end(std::uint64_t id, const service::Ending& ending, Connection::Cause cause) {
+  Open* const open = find(id);
+  if (open == nullptr) return;
+  open->connection.reset();
+  if (!ending.error) return finish(id, {});
+  const ClientCall& asked = *open->attempt.call;
+  if (cause == Connection::Cause::kRefused && !asked.takes_messages()) return begin(id);
+  if (asks_for_login(ending.error->message) && !open->settings.authorization) renew_token();
+  if (ending.error == service::no_leader() && draws_.below(2) == 0) member_.reset();
+  const Retry retry = open->reply ? Retry::kNo : retry_after(*ending.error, asked);
+  if (retry == Retry::kNo || (retry == Retry::kAfterLogin && !must_log_in_) ||
+      ++open->attempts == kCallAttempts) {
+    return finish(id, ending.error);
+  }
+  cluster_.marks.hit("call repeated by its library");
+  if (cause == Connection::Cause::kStatus) cluster_.observer.on_retry(open->attempt, ending);
+  after(kCallBackoff,
+        [this, id, retry] { retry == Retry::kAfterLogin ? log_in_and_begin(id) : begin(id); });
+}
+
+}  // namespace vesper::sim

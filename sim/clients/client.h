@@ -1,0 +1,119 @@
+// A client library, and the process that it runs in. It connects, logs in, keeps deadlines and
+// repeats calls (retries.h). A program is a chain of callbacks; none runs from within call().
+#pragma once
+
+#include "sim/service/connection.h"
+
+namespace vesper::sim {
+
+struct ClientOptions {
+  enum class Login : std::uint8_t {
+    kCertificate,
+    kPassword,  // with each call
+    kToken,
+    kOneToken,  // never logs in again
+  };
+  std::string user{kv::kRoot};
+  Login login = Login::kCertificate;
+  std::function<std::string()> password;
+  // Each call goes to any member. Otherwise the client stays with one while it can connect.
+  bool spreads_calls = false;
+  // Its own timer for a deadline fires so late.
+  Duration timer_lag;
+};
+
+struct CallSettings {
+  std::optional<Duration> timeout;
+  bool needs_leader = false;
+  std::optional<NodeId> member;  // no other will do
+  std::function<void(const service::Reply&)> on_reply;
+  std::shared_ptr<const std::string> bytes;             // as in ClientCall
+  std::optional<service::Authorization> authorization;  // instead of the client's own
+};
+
+struct Response {
+  std::optional<service::RpcError> error;
+  std::optional<service::Reply> reply;  // the last one
+
+  // Nullptr: the call has failed.
+  template <class Wanted>
+  const Wanted* as() const {
+    return reply && !error ? std::get_if<Wanted>(&reply->body) : nullptr;
+  }
+  // The first part of an operation's outcome.
+  template <class Wanted>
+  const Wanted* part() const {
+    const auto* done = as<service::Executed>();
+    return done == nullptr ? nullptr : std::get_if<Wanted>(&done->outcome->parts.front());
+  }
+};
+
+class Client {
+ public:
+  // It must outlive the world's last event.
+  Client(Cluster& cluster, std::uint64_t id, ClientOptions options);
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+
+  // --- For its program. The id of a call that is over is ignored ---
+  using Then = std::function<void(const Response&)>;
+  std::uint64_t call(service::Request request, CallSettings settings, Then then = {});
+  void send(std::uint64_t id, const service::Message& message);
+  void half_close(std::uint64_t id);
+  // The call ends with CANCELLED, at once.
+  void cancel(std::uint64_t id);
+  // The call's window does not open for this time.
+  void stop_reading(std::uint64_t id, Duration time);
+  void after(Duration delay, std::function<void()> step);
+  // It logs in before its next attempt, if it is one that does.
+  void renew_token();
+  RandomStream& draws() { return draws_; }
+  Cluster& cluster() const { return cluster_; }
+
+  // --- Faults. Servers notice after the silence ---
+  void pause(Duration time);
+  void break_connections(Duration silence);
+  // No callback runs any more. Another program may start.
+  void crash(Duration silence);
+
+ private:
+  struct Open {
+    CallSettings settings;
+    Then then;
+    Instant began;
+    Attempt attempt;
+    int attempts = 0;
+    std::shared_ptr<Connection> connection;  // null between attempts
+    std::vector<service::Message> unsent;
+    bool is_half_closed = false;
+    std::size_t unread_bytes = 0;
+    Instant reads_at;
+    std::optional<service::Reply> reply;
+  };
+
+  Open* find(std::uint64_t id);
+  void run(const std::function<void()>& step);
+  void log_in_and_begin(std::uint64_t id);
+  void begin(std::uint64_t id);
+  bool connect(Open& open);
+  service::Credentials credentials() const;
+  void on_reply(std::uint64_t id, const service::Reply& reply);
+  void read(std::uint64_t id);
+  void on_end(std::uint64_t id, const service::Ending& ending, Connection::Cause cause);
+  void finish(std::uint64_t id, std::optional<service::RpcError> error);
+
+  Cluster& cluster_;
+  const std::uint64_t id_;
+  const ClientOptions options_;
+  RandomStream draws_;
+  std::uint64_t life_ = 0;
+  bool is_paused_ = false;
+  std::vector<std::function<void()>> held_;  // during a pause
+  std::optional<NodeId> member_;
+  std::map<NodeId, std::shared_ptr<Connection>> connections_;
+  std::optional<service::Token> token_;
+  bool must_log_in_ = false;
+  std::map<std::uint64_t, Open> calls_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,46 @@
+// Renews the leases of a client on one stream, each after a third of its time.
+#pragma once
+
+#include "sim/clients/client.h"
+
+namespace vesper::sim {
+
+class LeaseKeeper {
+ public:
+  // It must last until the client crashes.
+  LeaseKeeper(Client& client, bool needs_leader) : client_(client), needs_leader_(needs_leader) {}
+
+  // Until it is removed, or a reply says that it has ended.
+  void add(kv::LeaseId lease, std::int64_t seconds) {
+    if (leases_.insert(lease).second) renew(lease, Duration::seconds(seconds) / 3);
+  }
+  void remove(kv::LeaseId lease) { leases_.erase(lease); }
+  const std::set<kv::LeaseId>& leases() const { return leases_; }
+  // The current one; 0: none.
+  std::uint64_t call() const { return call_; }
+
+ private:
+  void renew(kv::LeaseId lease, Duration interval) {
+    if (!leases_.contains(lease)) return;
+    if (call_ == 0) open();
+    client_.send(call_, service::RenewLease{lease});
+    client_.after(interval, [this, lease, interval] { renew(lease, interval); });
+  }
+
+  void open() {
+    const auto on_reply = [this](const service::Reply& reply) {
+      const auto& renewed = std::get<service::LeaseRenewed>(reply.body);
+      if (renewed.seconds == 0) remove(renewed.lease);
+    };
+    call_ = client_.call(service::OpenKeepAliveStream(),
+                         {.needs_leader = needs_leader_, .on_reply = on_reply},
+                         [this](const Response&) { call_ = 0; });
+  }
+
+  Client& client_;
+  const bool needs_leader_;
+  std::uint64_t call_ = 0;
+  std::set<kv::LeaseId> leases_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,129 @@
+// Programs that look after the cluster, its members and its users.
+#include "sim/clients/workload.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class OperatorWorkload final : public Workload {
+  using Workload::Workload;
+
+  void step() override {
+    step_later();
+    if (one_in(4)) return change_members();
+    if (one_in(12)) {
+      const std::uint64_t id = call(service::SaveSnapshot());
+      if (one_in(2)) client_.stop_reading(id, up_to(1000));
+      return;
+    }
+    call(any_request());
+  }
+
+  NodeId any_machine() {
+    return NodeId(static_cast<std::uint32_t>(below(cluster_.servers.size())));
+  }
+
+  service::Request any_request() {
+    using namespace service;
+    const std::string user = one_of(kWorkloadUsers);
+    if (one_in(12)) return MoveLeader{any_machine()};
+    if (one_in(4)) return GetRules{static_cast<GetRules::What>(below(5)), user};
+    if (one_in(6)) return Authenticate{{user, one_in(2) ? "wrong" : board_.passwords[user]}};
+    if (one_in(4))
+      return HashKeys{one_in(2) ? 0 : std::max<kv::Revision>(board_.revision - below(5), 1),
+                      !one_in(4)};
+    if (one_in(4)) return ListMembers{one_in(2)};
+    if (one_in(5))
+      return ManageAlarms{static_cast<ManageAlarms::Action>(below(3)),
+                          static_cast<Alarm>(below(3))};
+    if (one_in(6)) return AskNode{node::ListMembers()};
+    if (one_in(6)) return AskNode{node::MakeSnapshot()};
+    if (one_in(3)) return Defragment();
+    return one_in(2) ? Request(CheckHealth()) : GetStatus();
+  }
+
+  // It promotes and removes only the members that a client has added.
+  void change_members() {
+    World& world = cluster_.world;
+    const raft::Member last = world.members().members().back();
+    if (one_in(3)) {
+      const NodeId id = any_machine();
+      const char* const kind =
+          id == last.id && last.address.starts_with("added") ? "added" : "moved";
+      call(service::UpdateMember{id, one_in(5) ? address_of(last) : kind + unique_value(cluster_)});
+    } else if (last.address.starts_with("added") && last.id.value() >= world.config().nodes) {
+      if (!world.has_begun(last.id)) world.restart(last.id);
+      one_in(3) ? call(service::RemoveMember{last.id}) : call(service::PromoteMember{last.id});
+    } else if (board_.spares > 0) {
+      --board_.spares;
+      call(service::AddMember{"added" + unique_value(cluster_), !one_in(3)});
+    } else {
+      one_in(2) ? call(service::AddMember()) : call(service::RemoveMember{NodeId(limits::kNodes)});
+    }
+  }
+};
+
+// Sets the users up. Then it takes something from one of them now and then, and gives it back.
+// Each user has a role of its own name.
+class AdministratorWorkload final : public Workload {
+ public:
+  AdministratorWorkload(Client& client, Noticeboard& board) : Workload(client, board) {
+    for (const char* user : kWorkloadUsers) plan_user(user);
+    plan_.emplace_back(service::SetPassword{std::string(kv::kRoot)});
+    plan(kv::Assign{kv::kRoot, kv::kRoot});
+    plan(kv::SetAuth{true});
+  }
+
+ private:
+  void step() override {
+    if (plan_.empty()) return client_.after(think_time() * 8, [this] { disturb(); });
+    call(plan_.front(), [this](const Response& response) {
+      if (response.error && response.error->code != service::Code::kFailedPrecondition)
+        return client_.after(up_to(300), [this] { step(); });
+      plan_.pop_front();
+      step();
+    });
+  }
+
+  void plan(const auto& change) { plan_.emplace_back(service::Execute({kv::ChangeRules{change}})); }
+
+  void plan_user(const std::string& user) {
+    plan_.emplace_back(service::SetPassword{user, board_.passwords[user]});
+    if (user == kWorkloadUsers.back()) return plan(kv::Assign{user, kv::kRoot});
+    plan(kv::AddRole{user});
+    plan(kv::Assign{user, user});
+    plan(kv::Permit{user, {"s/", "s0"}, kv::Rights::kBoth});
+    if (user == kWorkloadUsers.front()) plan(kv::Permit{user, {"t/", "t0"}, kv::Rights::kBoth});
+  }
+
+  void disturb() {
+    const std::string user = one_of(kWorkloadUsers);
+    if (one_in(3)) {
+      plan_.emplace_back(
+          service::SetPassword{user, board_.passwords[user] = unique_value(cluster_), false});
+      plan(kv::SetAuth{true});
+      return step();
+    }
+    kv::ChangeRules change{kv::DropUser{user}};
+    if (one_in(2))
+      change = {kv::Assign{user, user == kWorkloadUsers.back() ? kv::kRoot : std::string_view(user),
+                           false}};
+    if (one_in(3)) change = {kv::Permit{user, {"s/", "s0"}, kv::Rights::kRead}};
+    plan_user(user);
+    execute({change}, [this](const Response&) { client_.after(up_to(3000), [this] { step(); }); });
+  }
+
+  std::deque<service::Request> plan_;
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> make_operator(Client& client, Noticeboard& board) {
+  return std::make_unique<OperatorWorkload>(client, board);
+}
+
+std::unique_ptr<Workload> make_administrator(Client& client, Noticeboard& board) {
+  return std::make_unique<AdministratorWorkload>(client, board);
+}
+
+}  // namespace vesper::sim

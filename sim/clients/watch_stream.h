@@ -1,0 +1,47 @@
+// The watchers of a client, on one stream. It joins fragments. When the stream ends, it opens
+// another, and each watcher continues after the last revision that it has heard.
+#pragma once
+
+#include "sim/clients/client.h"
+
+namespace vesper::sim {
+
+class WatchStream {
+ public:
+  // It must last until the client crashes.
+  WatchStream(Client& client, bool needs_leader) : client_(client), needs_leader_(needs_leader) {
+    open();
+  }
+
+  using OnEvents = std::function<void(const std::vector<kv::Event>&)>;
+  // The watcher lasts until it is removed, refused or compacted.
+  std::uint64_t add(const service::CreateWatch& wanted, OnEvents on_events = {});
+  void remove(std::uint64_t number);
+  bool has(std::uint64_t number) const { return watchers_.contains(number); }
+  // The current one.
+  std::uint64_t call() const { return call_; }
+
+ private:
+  struct Watcher {
+    service::CreateWatch wanted;  // `from` moves on
+    OnEvents on_events;
+    kv::Revision delivered = 0;  // to the program
+    std::vector<kv::Event> fragments;
+  };
+
+  void open();
+  void create(std::uint64_t number);
+  void on_reply(const service::Reply& reply);
+  void on_created(const service::Reply& reply);
+  void on_events(Watcher& watcher, const service::WatchEvents& news, kv::Revision revision);
+
+  Client& client_;
+  const bool needs_leader_;
+  std::uint64_t call_ = 0;
+  std::uint64_t last_number_ = 0;
+  std::map<std::uint64_t, Watcher> watchers_;
+  std::deque<std::uint64_t> unconfirmed_;
+  std::map<node::WatchId, std::uint64_t> confirmed_;
+};
+
+}  // namespace vesper::sim

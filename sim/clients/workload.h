@@ -1,0 +1,95 @@
+// A random program on top of a Client. Its keys begin with "s/", or with "t/", which only some
+// users may use. Draws are made in statements or in braces, where their order is defined.
+#pragma once
+
+#include "sim/clients/client.h"
+#include "sim/world/draws.h"
+
+namespace vesper::sim {
+
+// What the programs of a world know of each other. It outlives their crashes.
+struct Noticeboard {
+  kv::Revision revision = 1;  // the newest in a reply
+  kv::LeaseId lease = 1;      // the last that was granted
+  std::map<std::string, std::string> passwords;
+  std::uint32_t spares = 0;  // machines that may still be added
+};
+
+// The last one has the role root.
+inline constexpr std::array<const char*, 4> kWorkloadUsers{"u0", "u1", "u2", "admin"};
+
+// A value that no other call writes. The rules know a call's write by it.
+inline std::string unique_value(Cluster& cluster) {
+  return '#' + std::to_string(++cluster.last_id);
+}
+
+class Workload {
+ public:
+  Workload(Client& client, Noticeboard& board) : client_(client), board_(board) {}
+  virtual ~Workload() = default;
+  // Does something, and sees to it that another step follows.
+  virtual void step() = 0;
+
+ protected:
+  std::int64_t below(std::uint64_t bound) {
+    return static_cast<std::int64_t>(client_.draws().below(bound));
+  }
+  bool one_in(std::uint64_t count) { return below(count) == 0; }
+  const auto& one_of(const auto& all) {
+    return *std::next(std::begin(all), static_cast<std::ptrdiff_t>(below(std::size(all))));
+  }
+  Duration up_to(std::uint64_t milliseconds) {
+    return Duration::microseconds(1 + below(1000 * milliseconds));
+  }
+  std::string any_key() {
+    const char* const prefix = one_in(6) ? "t/k" : "s/k";
+    return prefix + std::to_string(below(4));
+  }
+  Duration think_time() { return exponential(client_.draws(), cluster_.spec.think_time.value()); }
+  void step_later() {
+    client_.after(think_time(), [this] { step(); });
+  }
+
+  service::Authorization wrong_login() {
+    const char* const user = one_of(kWorkloadUsers);
+    const service::Authorization all[] = {
+        {}, service::Garbled(), service::Token{user, UINT32_MAX}, service::Password{user, "wrong"}};
+    return one_of(all);
+  }
+
+  // With a random deadline. Some have a wrong login, and some are cancelled early.
+  std::uint64_t call(service::Request request, Client::Then then = {}, CallSettings settings = {}) {
+    if (!settings.timeout && !one_in(6)) settings.timeout = one_in(6) ? up_to(30) : up_to(4000);
+    settings.needs_leader = one_in(4);
+    if (cluster_.spec.users && one_in(16)) settings.authorization = wrong_login();
+    const std::uint64_t id =
+        client_.call(std::move(request), std::move(settings),
+                     [this, then = std::move(then)](const Response& response) {
+                       if (response.reply)
+                         board_.revision = std::max(board_.revision, response.reply->revision);
+                       if (then) then(response);
+                     });
+    if (one_in(16)) client_.after(up_to(20), [this, id] { client_.cancel(id); });
+    return id;
+  }
+  void execute(const kv::Operation& operation, Client::Then then = {}) {
+    call(service::Execute(operation), std::move(then));
+  }
+
+  Client& client_;
+  Noticeboard& board_;
+  Cluster& cluster_ = client_.cluster();
+};
+
+// key_workloads.cc
+std::unique_ptr<Workload> make_writer(Client& client, Noticeboard& board);
+std::unique_ptr<Workload> make_watcher(Client& client, Noticeboard& board);
+std::unique_ptr<Workload> make_compactor(Client& client, Noticeboard& board);
+// lease_workloads.cc
+std::unique_ptr<Workload> make_lease_holder(Client& client, Noticeboard& board);
+std::unique_ptr<Workload> make_candidate(Client& client, Noticeboard& board);
+// operator_workloads.cc
+std::unique_ptr<Workload> make_operator(Client& client, Noticeboard& board);
+std::unique_ptr<Workload> make_administrator(Client& client, Noticeboard& board);
+
+}  // namespace vesper::sim

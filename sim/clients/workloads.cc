@@ -1,0 +1,80 @@
+#include "sim/clients/workloads.h"
+
+namespace vesper::sim {
+
+Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
+    : cluster_(cluster), board_{.spares = spares} {
+  const ServiceSpec& spec = cluster.spec;
+  for (const char* user : kWorkloadUsers) board_.passwords[user] = unique_value(cluster);
+  // Fixed ids, so that a client keeps its draws when shrinking removes others.
+  add(make_writer, 100, spec.writers.value(), 10);
+  add(make_watcher, 200, spec.watchers.value(), 10);
+  add(make_lease_holder, 300, spec.lease_holders.value(), 0);
+  add(make_candidate, 400, spec.candidates.value(), 10);
+  add(make_operator, 500, spec.operators.value(), 50);
+  add(make_compactor, 600, spec.compact_every.value() > Duration() ? 1 : 0, 100);
+  if (!spec.users) return;
+  // It has no faults, and a certificate: nobody could repair its password.
+  processes_.push_back(
+      {std::make_unique<Client>(cluster, 700, ClientOptions{.spreads_calls = true}),
+       make_administrator, cluster.draws(Cluster::Draws::kClientFaults, 700)});
+  start(processes_.back());
+}
+
+void Workloads::add(Maker make, std::uint64_t first_id, std::uint64_t count,
+                    std::uint64_t root_percent) {
+  using Login = ClientOptions::Login;
+  constexpr Login kLogins[] = {Login::kToken,    Login::kToken,    Login::kToken,
+                               Login::kOneToken, Login::kPassword, Login::kCertificate};
+  for (std::uint64_t id = first_id; id < first_id + count; ++id) {
+    RandomStream draws = cluster_.draws(Cluster::Draws::kClientFaults, id);
+    ClientOptions options{.spreads_calls = draws.below(3) == 0,
+                          .timer_lag = Duration::milliseconds(draws.below(2) == 0 ? 0 : 1200)};
+    if (cluster_.spec.users) {
+      const auto other = static_cast<std::size_t>(draws.below(kWorkloadUsers.size() - 1));
+      options.user =
+          draws.below(100) < root_percent ? kWorkloadUsers.back() : kWorkloadUsers[other];
+      options.login = kLogins[draws.below(std::size(kLogins))];
+      options.password = [this, user = options.user] { return board_.passwords[user]; };
+    }
+    processes_.push_back({std::make_unique<Client>(cluster_, id, options), make, draws});
+    start(processes_.back());
+    if (cluster_.spec.fault_every.value() > Duration()) plan_fault(processes_.back());
+  }
+}
+
+void Workloads::start(Process& process) {
+  process.client->after(process.faults.between(Duration(), Duration::seconds(1)), [this, &process] {
+    process.program = process.make(*process.client, board_);
+    process.program->step();
+  });
+}
+
+void Workloads::plan_fault(Process& process) {
+  const Duration gap = exponential(process.faults, cluster_.spec.fault_every.value());
+  cluster_.world.after(gap + Duration::milliseconds(1), [this, &process] {
+    if (has_stopped_) return;
+    const Duration time = process.faults.between(Duration(), Duration::seconds(2));
+    const Duration silence = process.faults.below(2) == 0 ? time : Duration();
+    const std::uint64_t kind = process.faults.below(3);
+    if (kind == 0) {
+      cluster_.marks.hit("client paused");
+      process.client->pause(time * 3);
+    } else if (kind == 1) {
+      cluster_.marks.hit("connection broken");
+      process.client->break_connections(silence);
+    } else {
+      cluster_.marks.hit("client crashed");
+      process.client->crash(silence);
+      start(process);
+    }
+    plan_fault(process);
+  });
+}
+
+void Workloads::stop() {
+  has_stopped_ = true;
+  for (Process& process : processes_) process.client->crash({});
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,36 @@
+// The clients that a ServiceSpec names, each with its workload, and their random faults.
+#pragma once
+
+#include <list>
+
+#include "sim/clients/workload.h"
+
+namespace vesper::sim {
+
+class Workloads {
+ public:
+  // Starts them. `spares`: the machines that their operators may add.
+  Workloads(Cluster& cluster, std::uint32_t spares);
+  // All crash, and none starts again.
+  void stop();
+
+ private:
+  using Maker = std::unique_ptr<Workload> (*)(Client&, Noticeboard&);
+  struct Process {
+    std::unique_ptr<Client> client;
+    Maker make;
+    RandomStream faults;
+    std::unique_ptr<Workload> program;
+  };
+
+  void add(Maker make, std::uint64_t first_id, std::uint64_t count, std::uint64_t root_percent);
+  void start(Process& process);
+  void plan_fault(Process& process);
+
+  Cluster& cluster_;
+  Noticeboard board_;
+  std::list<Process> processes_;
+  bool has_stopped_ = false;
+};
+
+}  // namespace vesper::sim

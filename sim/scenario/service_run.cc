@@ -1,0 +1,88 @@
+#include "sim/scenario/service_run.h"
+
+#include <fmt/core.h>
+
+#include "sim/check/service/checker.h"
+#include "sim/clients/probe.h"
+#include "sim/clients/workloads.h"
+#include "sim/scenario/budget.h"
+#include "sim/service/server.h"
+
+namespace vesper::sim {
+
+struct ServiceRun::Parts {
+  Parts(const Scenario& of, World& world, CallChecker& calls, Violations& violations, Marks& marks)
+      : scenario(of),
+        spec(of.service.value_or(ServiceSpec())),
+        checker(make_service_checker(world, spec, calls, violations, marks)),
+        cluster{world, spec, *checker, marks} {}
+
+  const Scenario& scenario;
+  const ServiceSpec spec;
+  const std::unique_ptr<ServiceObserver> checker;
+  Cluster cluster;
+  std::list<Server> servers;
+  std::optional<Workloads> workloads;
+  std::optional<Probe> probe;
+};
+
+ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& calls) {
+  if (!scenario.service && !has_step<actions::Stop>(scenario) &&
+      !has_step<actions::RollingRestart>(scenario))
+    return;
+  parts_ = std::make_unique<Parts>(scenario, world, calls, violations_, marks_);
+  for (std::uint32_t id = 0; id < world.config().all_nodes(); ++id) {
+    Server& server = parts_->servers.emplace_back(parts_->cluster, NodeId(id));
+    parts_->cluster.servers.push_back(&server);
+    world.attach(NodeId(id), server);
+  }
+}
+
+ServiceRun::~ServiceRun() = default;
+
+void ServiceRun::start_clients() {
+  if (!parts_) return;
+  const bool steps_use_spares = has_step<actions::Members>(parts_->scenario);
+  parts_->workloads.emplace(parts_->cluster,
+                            steps_use_spares ? 0 : parts_->cluster.world.config().spares);
+}
+
+void ServiceRun::stop_clients() {
+  if (parts_) parts_->workloads->stop();
+}
+
+void ServiceRun::probe(const ProgressProbe& how) {
+  if (!parts_ || !parts_->scenario.service) return;
+  World& world = parts_->cluster.world;
+  const auto must_serve = [&](NodeId id) {
+    const std::optional<NodeId> leader = world.leader();
+    return world.members().find(id) != nullptr && can_vote(world, id) &&
+           !has_broken_disk(world, *how.faults, id) &&
+           (!leader || leader == id || world.stays_connected(*leader, id)) &&
+           !find_blame(world, *how.faults).is_stuck;
+  };
+  const auto report = [&](const char* rule, NodeId id, const std::string& what) {
+    violations_.set_now(world.now());
+    violations_.report(rule, fmt::format("after the last fault, at {}, {}", name_of(id), what),
+                       {.nodes = {id}});
+  };
+  world.set_network({});  // over slow links, a healthy call may time out
+  Probe& client = parts_->probe.emplace(parts_->cluster, how.step);
+  for (NodeId id; id.value() < world.config().all_nodes() && !violation(); id = id.next()) {
+    if (!must_serve(id)) continue;
+    const Server& server = parts_->cluster.server(id);
+    const auto failure = client.try_member(id, parts_->spec.has_clients());
+    if (failure && must_serve(id))
+      return report("call-succeeds", id, "again and again " + *failure);
+    if (client.wait(how.bound, [&] { return server.usage() == service::Service::Usage(); }))
+      continue;
+    const service::Service::Usage left = server.usage();
+    return report(
+        "nothing-left", id,
+        fmt::format(
+            "all clients are gone, but {} calls, {} requests, {} timers and {} accounts remain",
+            left.calls, left.node_requests, left.timers, left.clients));
+  }
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,35 @@
+// The service's part of a run: a server at each member, the clients of [service], and their rules.
+#pragma once
+
+#include <memory>
+
+#include "sim/check/calls.h"
+#include "sim/check/marks.h"
+#include "sim/scenario/progress_probe.h"
+#include "sim/scenario/scenario.h"
+
+namespace vesper::sim {
+
+class ServiceRun {
+ public:
+  // All must outlive this. Requires: the scenario is drawn, and the world has not started.
+  ServiceRun(const Scenario& scenario, World& world, CallChecker& calls);
+  ~ServiceRun();
+
+  void start_clients();
+  // They vanish in the middle of their work.
+  void stop_clients();
+  // For a cluster that works: calls succeed at each member, and leave nothing behind.
+  void probe(const ProgressProbe& how);
+
+  const std::optional<Violation>& violation() const { return violations_.first(); }
+  const Marks& marks() const { return marks_; }
+
+ private:
+  struct Parts;
+  Violations violations_;
+  Marks marks_;
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,54 @@
+// A client's call, and its attempts at the members.
+#pragma once
+
+#include "core/service/answers.h"
+#include "core/service/replies.h"
+#include "sim/world/calls.h"
+
+namespace vesper::sim {
+
+using service::is_any_of;
+
+struct ClientCall {
+  std::uint64_t id = 0;
+  service::Request request;
+  std::shared_ptr<const std::string> bytes;  // an AskNode has views into them
+  SharedCall decoded;                        // of a valid Execute
+
+  template <class Wanted>
+  const Wanted* as() const {
+    return std::get_if<Wanted>(&request);
+  }
+  template <class Wanted>
+  const Wanted* operation() const {
+    return decoded ? std::get_if<Wanted>(&decoded->operation.what) : nullptr;
+  }
+  bool takes_messages() const {
+    return is_any_of<service::OpenWatchStream, service::OpenKeepAliveStream>(request);
+  }
+  // It has any number of replies.
+  bool is_stream() const {
+    const auto* leader = as<service::GetLeader>();
+    return takes_messages() || as<service::SaveSnapshot>() || (leader && leader->observes);
+  }
+};
+
+struct Attempt {
+  std::uint64_t id = 0;
+  std::shared_ptr<const ClientCall> call;
+  service::CallOptions options;
+  NodeId member;
+  bool is_relayed = false;  // by another member
+};
+
+// For windows and limits: about the size of the message.
+std::size_t size_of(const service::Reply& reply);
+
+// For people.
+std::string describe(const service::Request& request);
+std::string describe(const Attempt& attempt);
+std::string describe(const service::Message& message);
+std::string describe(const service::Reply& reply);
+std::string describe(const service::Ending& ending);
+
+}  // namespace vesper::sim

@@ -1,0 +1,40 @@
+// The servers of a world, and what they share with their clients.
+#pragma once
+
+#include "sim/check/marks.h"
+#include "sim/service/observer.h"
+#include "sim/service/spec.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+class Server;
+
+// The members' wall clocks differ by less than a second. Faults of clocks do not change them.
+inline std::uint64_t wall_seconds(const World& world, NodeId member) {
+  const Instant shown = world.now() + Duration::milliseconds(member.value() * 370 % 1000);
+  return 1'800'000'000 + static_cast<std::uint64_t>(shown.nanoseconds() / 1'000'000'000);
+}
+
+inline std::string address_of(const raft::Member& member) {
+  return member.address.empty() ? name_of(member.id) : member.address;
+}
+
+struct Cluster {
+  World& world;
+  const ServiceSpec& spec;
+  ServiceObserver& observer;
+  Marks& marks;
+  std::vector<Server*> servers;  // by the member's id
+  std::uint64_t last_id = 0;     // of calls and attempts
+
+  Server& server(NodeId member) const { return *servers[member.value()]; }
+
+  enum class Draws : std::uint8_t { kServer = 100, kCrypto, kClient, kClientFaults };
+  RandomStream draws(Draws kind, std::uint64_t whose) const {
+    return {Random(world.config().seed),
+            {Purpose::kClient, whose, static_cast<std::uint64_t>(kind)}};
+  }
+};
+
+}  // namespace vesper::sim

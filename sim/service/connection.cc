@@ -1,0 +1,251 @@
+#include "sim/service/connection.h"
+
+#include "sim/service/server.h"
+
+namespace vesper::sim {
+
+void Connection::note(const Stream& stream, const char* verb, const auto&... what) const {
+  cluster_.world.note(member_, [&] {
+    return (("call " + std::to_string(stream.attempt.call->id) + verb) + ... + describe(what));
+  });
+}
+
+class Connection::Responder final : public service::Responder {
+ public:
+  Responder(std::shared_ptr<Connection> connection, SharedStream stream)
+      : connection_(std::move(connection)), stream_(std::move(stream)) {}
+
+  void send(const service::Reply& reply) override {
+    connection_->note(*stream_, " gets ", reply);
+    cluster_.world.stir(mix64(size_of(reply), static_cast<std::uint64_t>(reply.revision)));
+    cluster_.observer.on_reply(stream_->attempt, reply);
+    stream_->unsent.push_back(reply);
+    stream_->unsent_bytes += size_of(reply);
+    connection_->flush(*stream_);
+    if (stream_->unsent.size() == 1) cluster_.marks.hit("stream's window full");
+  }
+
+  void end(const service::Ending& ending) override {
+    connection_->note(*stream_, " ends with ", ending);
+    cluster_.observer.on_end(stream_->attempt, ending);
+    stream_->ending = ending;
+    if (ending.error) {
+      const ClientCall& call = *stream_->attempt.call;
+      const bool is_retried_like_read =
+          is_any_of<service::GrantLease, service::MoveLeader>(call.request) ||
+          call.operation<kv::Revoke>();
+      stream_->ending->error =
+          service::without_retry_signal(*ending.error, ending.effect, is_retried_like_read);
+      cluster_.world.stir(static_cast<std::uint64_t>(ending.error->code));
+    } else {
+      cluster_.world.count_served();
+    }
+    connection_->free_slot(*stream_);
+    connection_->flush(*stream_);
+  }
+
+  void on_long_lived() override {
+    cluster_.observer.on_long_lived(stream_->attempt);
+    connection_->free_slot(*stream_);
+  }
+
+  std::size_t unsent() const override { return stream_->unsent_bytes; }
+
+ private:
+  const std::shared_ptr<Connection> connection_;
+  const SharedStream stream_;
+  Cluster& cluster_ = connection_->cluster_;
+};
+
+Connection::Connection(Cluster& cluster, NodeId member, std::uint64_t seed)
+    : cluster_(cluster),
+      member_(member),
+      draws_(Random(seed), {Purpose::kClientDelay}),
+      free_slots_(cluster.spec.call_slots.value()) {}
+
+// --- The wire ---
+
+Duration Connection::delay(Instant& last_arrival) {
+  const Duration most = Duration::milliseconds(draws_.below(50) == 0 ? 60 : 2);
+  last_arrival = std::max(last_arrival,
+                          cluster_.world.now() + draws_.between(Duration::microseconds(50), most));
+  return last_arrival - cluster_.world.now();
+}
+
+void Connection::to_server(Server::Input input) {
+  if (is_closed_) return;
+  cluster_.server(member_).post(
+      delay(at_server_), [self = shared_from_this(),
+                          input = std::move(input)](service::Service& running) { input(running); });
+}
+
+void Connection::to_stream(std::uint64_t id,
+                           std::function<void(service::Service&, Stream&)> input) {
+  if (!listeners_.contains(id)) return;
+  to_server([this, id, input = std::move(input)](service::Service& running) {
+    if (const SharedStream stream = own_or(streams_, id, {})) input(running, *stream);
+  });
+}
+
+void Connection::to_client(std::function<void()> output) {
+  cluster_.world.after(delay(at_client_),
+                       [self = shared_from_this(), output = std::move(output)] { output(); });
+}
+
+// --- The client's side ---
+
+void Connection::open(const Attempt& attempt, Listener listener) {
+  listeners_.emplace(attempt.id, std::move(listener));
+  to_server([this, attempt](service::Service& running) {
+    streams_.emplace(attempt.id, std::make_shared<Stream>(Stream{attempt}));
+    waiting_.insert(attempt.id);
+    if (is_going_away_) return refuse_waiting();
+    if (free_slots_ == 0) cluster_.marks.hit("call waited for a slot");
+    begin_calls(running);
+  });
+}
+
+void Connection::send(std::uint64_t id, const service::Message& message) {
+  to_stream(id, [this, message](service::Service& running, Stream& stream) {
+    stream.early.push_back(message);
+    pass_on(running, stream);
+  });
+}
+
+void Connection::half_close(std::uint64_t id) {
+  to_stream(id, [this](service::Service& running, Stream& stream) {
+    stream.is_half_closed = true;
+    pass_on(running, stream);
+  });
+}
+
+void Connection::acknowledge(std::uint64_t id, std::size_t bytes) {
+  to_stream(id, [this, bytes](service::Service& running, Stream& stream) {
+    stream.unread_bytes -= bytes;
+    if (stream.unsent.empty()) return;
+    flush(stream);
+    if (stream.unsent.empty()) running.on_written(*stream.call);
+  });
+}
+
+void Connection::cancel(std::uint64_t id) {
+  to_stream(id, [this](service::Service& running, Stream& stream) { drop(running, stream); });
+  listeners_.erase(id);
+}
+
+void Connection::reset(Duration silence) {
+  at_server_ = std::max(at_server_, cluster_.world.now() + silence);
+  to_server([this](service::Service& running) {
+    is_closed_ = true;
+    for (const auto& [id, stream] : std::exchange(streams_, {})) drop(running, *stream);
+  });
+  break_at_client();
+}
+
+void Connection::end_at_client(std::uint64_t id, const service::Ending& ending, Cause cause) {
+  if (const auto listener = listeners_.extract(id)) listener.mapped().on_end(ending, cause);
+}
+
+void Connection::break_at_client() {
+  takes_calls_ = false;
+  const service::RpcError error{service::Code::kUnavailable, "the connection is broken"};
+  while (!listeners_.empty())
+    end_at_client(listeners_.begin()->first, {error, service::Effect::kPossible}, Cause::kBroken);
+}
+
+// --- The server's side ---
+
+void Connection::begin_calls(service::Service& running) {
+  while (free_slots_ > 0 && !waiting_.empty()) {
+    const SharedStream stream = streams_.at(waiting_.extract(waiting_.begin()).value());
+    const Attempt& attempt = stream->attempt;
+    --free_slots_;
+    stream->has_slot = true;
+    cluster_.world.note(member_, [&] { return "opens " + describe(attempt); });
+    cluster_.observer.on_open(attempt);
+    stream->call = running.open(attempt.call->request, attempt.options,
+                                std::make_unique<Responder>(shared_from_this(), stream));
+    pass_on(running, *stream);
+  }
+}
+
+void Connection::pass_on(service::Service& running, Stream& stream) {
+  if (!stream.call) return;
+  for (const service::Message& message : std::exchange(stream.early, {})) {
+    note(stream, " sends ", message);
+    cluster_.observer.on_message(stream.attempt, message);
+    running.on_message(*stream.call, message);
+  }
+  if (!stream.is_half_closed) return;
+  note(stream, " is half-closed");
+  cluster_.observer.on_half_close(stream.attempt);
+  running.on_half_close(*stream.call);
+}
+
+void Connection::free_slot(Stream& stream) {
+  if (!std::exchange(stream.has_slot, false)) return;
+  ++free_slots_;
+  if (waiting_.empty()) return;
+  cluster_.server(member_).post(
+      {}, [self = shared_from_this()](service::Service& running) { self->begin_calls(running); });
+}
+
+void Connection::flush(Stream& stream) {
+  const std::uint64_t id = stream.attempt.id;
+  for (; !stream.unsent.empty() && stream.unread_bytes < cluster_.spec.window_bytes.value();
+       stream.unsent.pop_front()) {
+    const std::size_t size = size_of(stream.unsent.front());
+    stream.unsent_bytes -= size;
+    stream.unread_bytes += size;
+    to_client([this, id, reply = std::move(stream.unsent.front())] {
+      // A copy, because the client may cancel the call.
+      if (listeners_.contains(id)) Listener(listeners_.at(id)).on_reply(reply);
+    });
+  }
+  cluster_.observer.on_unsent(stream.attempt, stream.unsent_bytes);
+  if (!stream.unsent.empty() || !stream.ending) return;
+  to_client([this, id, ending = *stream.ending] { end_at_client(id, ending, Cause::kStatus); });
+  streams_.erase(id);
+}
+
+void Connection::drop(service::Service& running, Stream& stream) {
+  streams_.erase(stream.attempt.id);
+  waiting_.erase(stream.attempt.id);
+  if (!stream.call || stream.ending) return;
+  note(stream, " is cancelled");
+  cluster_.marks.hit("call cancelled");
+  cluster_.observer.on_cancel(stream.attempt);
+  running.cancel(*stream.call);
+  free_slot(stream);
+}
+
+void Connection::go_away() {
+  is_going_away_ = true;
+  to_client([this] { takes_calls_ = false; });
+  refuse_waiting();
+}
+
+void Connection::refuse_waiting() {
+  for (const std::uint64_t id : std::exchange(waiting_, {})) {
+    streams_.erase(id);
+    cluster_.marks.hit("call refused by GOAWAY");
+    to_client([this, id] {
+      end_at_client(id,
+                    {service::RpcError{service::Code::kUnavailable, "the connection is draining"}},
+                    Cause::kRefused);
+    });
+  }
+}
+
+void Connection::close() {
+  is_closed_ = true;
+  streams_.clear();
+  to_client([this] { break_at_client(); });
+}
+
+bool Connection::is_sending() const {
+  return std::any_of(streams_.begin(), streams_.end(),
+                     [](const auto& each) { return !each.second->unsent.empty(); });
+}
+
+}  // namespace vesper::sim

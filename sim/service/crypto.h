@@ -1,0 +1,46 @@
+// Seeded and cheap stand-ins for the cryptographic functions. They resist no attacker.
+#pragma once
+
+#include "core/base/random.h"
+#include "core/service/passwords.h"
+
+namespace vesper::sim {
+
+inline service::Key keyed_hash(std::string_view key, std::string_view text) {
+  std::uint64_t word = hash64(as_bytes(text), hash64(as_bytes(key)));
+  service::Key sum;
+  for (char& each : sum) each = static_cast<char>(word = mix64(word, 1));
+  return sum;
+}
+
+class SimCrypto final : public service::Cryptography {
+ public:
+  explicit SimCrypto(RandomStream draws) : draws_(draws) {}
+
+  std::string random_bytes(std::size_t count) override {
+    std::string bytes(count, '\0');
+    for (char& each : bytes) each = static_cast<char>(draws_.next());
+    return bytes;
+  }
+  service::Key digest(std::string_view text) const override { return keyed_hash({}, text); }
+  service::Key hmac(std::string_view key, std::string_view text) const override {
+    return keyed_hash(key, text);
+  }
+  bool is_equal(std::string_view one, std::string_view other) const override {
+    return one == other;
+  }
+
+ private:
+  RandomStream draws_;
+};
+
+// A verifier is the salt, and the digest of the password's slow hash.
+inline bool is_password_of(std::string_view password, std::string_view verifier) {
+  if (verifier.size() < sizeof(service::Key)) return false;
+  const service::Key key =
+      keyed_hash(verifier.substr(0, verifier.size() - sizeof(service::Key)), password);
+  const service::Key sum = keyed_hash({}, {key.data(), key.size()});
+  return verifier.ends_with(std::string_view(sum.data(), sum.size()));
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,156 @@
+#include "sim/service/server.h"
+
+namespace vesper::sim {
+
+Server::Server(Cluster& cluster, NodeId id)
+    : cluster_(cluster),
+      world_(cluster.world),
+      id_(id),
+      draws_(cluster.draws(Cluster::Draws::kServer, id.value())),
+      crypto_(cluster.draws(Cluster::Draws::kCrypto, id.value())) {}
+
+std::shared_ptr<Connection> Server::accept() {
+  std::erase_if(connections_, [](const auto& each) { return each->is_closed(); });
+  return connections_.emplace_back(std::make_shared<Connection>(cluster_, id_, draws_.next()));
+}
+
+void Server::post(Duration delay, Input input) {
+  world_.after(delay, [this, life = life_, input = std::move(input)] {
+    if (life != life_) return;
+    if (world_.is_paused(id_)) return held_.push_back(input);
+    input(*service_);
+    world_.wake(id_);
+  });
+}
+
+// --- The life of the process ---
+
+void Server::on_start() {
+  const ServiceSpec& spec = cluster_.spec;
+  const auto size = [](Range<std::uint64_t> number) {
+    return static_cast<std::size_t>(number.value());
+  };
+  const service::Config config{.token_seconds = spec.token_seconds.value(),
+                               .stream_bytes = size(spec.stream_bytes),
+                               .watch_message_bytes = spec.message_bytes.value(),
+                               .unsent_bytes = size(spec.window_bytes),
+                               .keep_alive_window = size(spec.keep_alive_window)};
+  node::NodeConfig of_node = world_.config().node;
+  of_node.waiting_requests_max = size(spec.requests_max);
+  service_.emplace(config, of_node,
+                   service::Environment{world_.clock(id_), *this, crypto_, *this, *this, *this});
+  cluster_.observer.on_start(id_);
+  service_->start();
+}
+
+void Server::on_answer(RequestId id, const node::Answer& answer) {
+  if (!service_) return;
+  cluster_.observer.on_answer(id_, id, answer);
+  service_->on_answer(id, answer);
+}
+
+void Server::after_turn() {
+  if (!service_) return;
+  cluster_.observer.before_run(id_);
+  service_->run();
+  cluster_.observer.after_run(id_);
+  if (!service_->is_draining()) return;
+  const auto is_sending = [](const auto& each) { return each->is_sending(); };
+  if (!service_->may_exit(std::any_of(connections_.begin(), connections_.end(), is_sending)))
+    return;
+  stop(true);
+  world_.after({}, [this, life = life_] {
+    if (life == life_) world_.exit(id_);
+  });
+}
+
+Instant Server::next_deadline() const {
+  return service_ ? service_->next_deadline() : Instant::never();
+}
+
+void Server::on_resume() {
+  for (const Input& input : std::exchange(held_, {})) input(*service_);
+}
+
+void Server::on_terminate() {
+  if (!service_) return;
+  post({}, [this](service::Service& running) {
+    if (running.is_draining()) return;
+    cluster_.marks.hit("graceful stop");
+    cluster_.observer.on_drain(id_);
+    for (const auto& each : connections_) each->go_away();
+    running.drain();
+  });
+}
+
+void Server::stop(bool is_graceful) {
+  if (!service_) return;
+  cluster_.observer.on_stop(id_, is_graceful);
+  service_->stop();
+  on_crash();
+}
+
+void Server::on_crash() {
+  ++life_;
+  held_.clear();
+  service_.reset();
+  for (const auto& each : std::exchange(connections_, {})) each->close();
+}
+
+// --- The service's environment ---
+
+RequestId Server::submit(const node::Request& request) {
+  const RequestId id = world_.submit(id_, request);
+  cluster_.observer.on_submit(id_, id, request);
+  return id;
+}
+
+const kv::Store* Server::store() const {
+  const kv::StateMachine* const machine = world_.node(id_).machine();
+  return machine == nullptr ? nullptr : &machine->store();
+}
+
+std::optional<std::string> Server::normalize(std::string_view address) const {
+  if (address.empty()) return std::nullopt;
+  return std::string(address);
+}
+
+void Server::begin(const std::string& password, const std::string& salt) {
+  post(draws_.between(Duration::milliseconds(5), Duration::milliseconds(80)),
+       [key = keyed_hash(salt, password)](service::Service& running) { running.on_hashed(key); });
+}
+
+RequestId Server::relay(NodeId leader, const node::Request& change,
+                        const service::Authorization& authorization) {
+  const RequestId id = world_.new_request_id();
+  cluster_.observer.on_submit(id_, id, change);
+  cluster_.observer.on_relay(id_, authorization);
+  const auto answer = [this, id, life = life_](const node::Answer& said) {
+    if (life == life_) post({}, [this, id, said](service::Service&) { on_answer(id, said); });
+  };
+  if (!cluster_.server(leader).is_listening() || !world_.is_connected(id_, leader)) {
+    answer(node::Rejected());
+    return id;
+  }
+  cluster_.marks.hit("change relayed to the leader");
+  node::Request copy = change;
+  const auto address = std::make_shared<std::string>();
+  if (auto* add = std::get_if<node::AddMember>(&copy)) add->address = *address = add->address;
+  if (auto* move = std::get_if<node::MoveMember>(&copy)) move->address = *address = move->address;
+  const auto call =
+      std::make_shared<ClientCall>(ClientCall{++cluster_.last_id, service::AskNode{copy}, address});
+  const auto said = std::make_shared<node::Answer>(node::Unknown());
+  const std::shared_ptr<Connection> connection = cluster_.server(leader).accept();
+  connection->open(
+      {++cluster_.last_id, call, {{authorization, std::string(kv::kRoot)}}, leader, true},
+      {[said](const service::Reply& reply) { *said = std::get<node::Answer>(reply.body); },
+       [said, answer](const service::Ending& ending, Connection::Cause /*cause*/) {
+         if (!ending.error || ending.effect == service::Effect::kPossible) return answer(*said);
+         if (ending.error->code == service::Code::kUnavailable) return answer(node::Rejected());
+         answer(node::Impossible{ending.error->message});
+       }});
+  world_.after(world_.config().node.request_timeout * 2, [connection] { connection->reset(); });
+  return id;
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,66 @@
+// One member's service (core/service), with the environment that the real runtime gives it.
+#pragma once
+
+#include "core/service/service.h"
+#include "sim/service/connection.h"
+#include "sim/service/crypto.h"
+
+namespace vesper::sim {
+
+class Server final : public Frontend,
+                     service::Replica,
+                     service::Peers,
+                     service::WallClock,
+                     service::PasswordHasher {
+ public:
+  Server(Cluster& cluster, NodeId id);
+
+  bool is_listening() const { return service_ && !service_->is_draining(); }
+  // Requires: is_listening().
+  std::shared_ptr<Connection> accept();
+  // Nothing while the process is down.
+  service::Service::Usage usage() const {
+    return service_ ? service_->usage() : service::Service::Usage();
+  }
+
+  // Runs the input after the delay, or when a pause is over; but only in this life of the process.
+  using Input = std::function<void(service::Service&)>;
+  void post(Duration delay, Input input);
+
+  void on_start() override;
+  void on_answer(RequestId id, const node::Answer& answer) override;
+  void after_turn() override;
+  Instant next_deadline() const override;
+  void on_resume() override;
+  void on_terminate() override;
+  void on_stop() override { stop(false); }
+  void on_crash() override;
+
+ private:
+  RequestId submit(const node::Request& request) override;
+  const node::NodeView& view() const override { return world_.view(id_); }
+  const kv::Store* store() const override;
+  const raft::Raft* raft() const override { return world_.node(id_).raft(); }
+  std::string address_of(const raft::Member& member) const override {
+    return sim::address_of(member);
+  }
+  std::optional<std::string> normalize(std::string_view address) const override;
+  RequestId relay(NodeId leader, const node::Request& change,
+                  const service::Authorization& authorization) override;
+  std::uint64_t seconds_since_1970() const override { return wall_seconds(world_, id_); }
+  void begin(const std::string& password, const std::string& salt) override;
+
+  void stop(bool is_graceful);
+
+  Cluster& cluster_;
+  World& world_;
+  const NodeId id_;
+  RandomStream draws_;
+  SimCrypto crypto_;
+  std::optional<service::Service> service_;
+  std::uint64_t life_ = 0;
+  std::vector<Input> held_;  // during a pause
+  std::vector<std::shared_ptr<Connection>> connections_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,41 @@
+// The settings of the members' services (service::Config), their transport, and their clients.
+#pragma once
+
+#include "sim/world/config.h"
+
+namespace vesper::sim {
+
+struct ServiceSpec {
+  // How many clients run each workload (sim/clients/workloads.h).
+  Range<std::uint64_t> writers;
+  Range<std::uint64_t> watchers;
+  Range<std::uint64_t> lease_holders;
+  Range<std::uint64_t> candidates;
+  Range<std::uint64_t> operators;
+  // Not 0: a client compacts the history so often.
+  Range<Duration> compact_every;
+  // Clients log in, and an administrator keeps changing their passwords and rights.
+  bool users = false;
+  // Both are means for one client: between its steps, and between its pauses, broken connections
+  // and crashes (0: it has none).
+  Range<Duration> think_time = Duration::milliseconds(400);
+  Range<Duration> fault_every = Duration::seconds(10);
+
+  Range<std::uint64_t> token_seconds = 24 * 3600;
+  Range<std::uint64_t> requests_max = limits::kWaitingRequests;
+  Range<std::uint64_t> stream_bytes = 256 * 1024 * 1024;
+  Range<std::uint64_t> message_bytes = 1536 * 1024;
+  Range<std::uint64_t> keep_alive_window = 256;
+  // Of a stream. The service queues as much again.
+  Range<std::uint64_t> window_bytes = 16 * 1024;
+  // Calls that run at a time on one connection, besides the long-lived ones.
+  Range<std::uint64_t> call_slots = 4;
+
+  bool has_clients() const {
+    return users || compact_every.high > Duration() ||
+           writers.high + watchers.high + lease_holders.high + candidates.high + operators.high > 0;
+  }
+  bool operator==(const ServiceSpec&) const = default;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,28 @@
+// The part of a member's process that stands between its clients and its node. The world drives it
+// together with the node; sim/service/server.h implements it.
+#pragma once
+
+#include "core/base/time.h"
+#include "core/node/requests.h"
+
+namespace vesper::sim {
+
+class Frontend {
+ public:
+  virtual ~Frontend() = default;
+  // The node has read its disk.
+  virtual void on_start() = 0;
+  // To World::submit, from within a turn.
+  virtual void on_answer(RequestId id, const node::Answer& answer) = 0;
+  virtual void after_turn() = 0;
+  // By the node's clock.
+  virtual Instant next_deadline() const = 0;
+  virtual void on_resume() = 0;
+  // Like SIGTERM. It calls World::exit when it is ready.
+  virtual void on_terminate() = 0;
+  // The node has stopped itself.
+  virtual void on_stop() = 0;
+  virtual void on_crash() = 0;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,161 @@
+// The simulated clients and their connections, and that the service's rules notice wrong replies.
+// The planted bugs of the kind "service" test the rules against wrong services.
+#include <doctest/doctest.h>
+
+#include "sim/check/service/checker.h"
+#include "sim/clients/client.h"
+#include "sim/clients/retries.h"
+#include "sim/scenario/parser.h"
+#include "sim/scenario/runner.h"
+#include "sim/service/server.h"
+
+namespace vesper::sim::service_test {
+namespace {
+
+// One member that leads.
+struct Single {
+  Single() {
+    cluster.servers = {&server};
+    world.attach({}, server);
+    world.start();
+    run(2000);
+  }
+  void run(std::int64_t ms) { world.run_until(world.now() + Duration::milliseconds(ms)); }
+  std::string broken() const { return violations.first() ? violations.first()->invariant : ""; }
+  // Only the rules hear of it.
+  Attempt pretend(const service::Request& request, const service::CallOptions& options = {}) {
+    Attempt attempt{1000, std::make_shared<ClientCall>(ClientCall{1000, request}), options};
+    rules->on_open(attempt);
+    return attempt;
+  }
+
+  Violations violations;
+  Altered altered{1, violations};
+  CallChecker calls{altered, 0, {}, true};
+  World world{{.nodes = 1, .preformed = true}, {&calls}};
+  const ServiceSpec spec{.window_bytes = 100, .call_slots = 1};
+  Marks marks;
+  std::unique_ptr<ServiceObserver> rules =
+      make_service_checker(world, spec, calls, violations, marks);
+  Cluster cluster{world, spec, *rules, marks};
+  Server server{cluster, {}};
+  Client client{cluster, 1, {}};
+};
+
+TEST_CASE("the library repeats a grant after UNAVAILABLE, but no other write") {
+  const ClientCall grant{1, service::GrantLease()};
+  const ClientCall unlock{2, service::Unlock()};
+
+  CHECK(retry_after(service::timed_out(), grant) == Retry::kYes);
+  CHECK(retry_after(service::timed_out(), unlock) == Retry::kNo);
+  CHECK(retry_after(service::deadline_exceeded(), unlock) == Retry::kYes);
+  CHECK(retry_after(service::error_of(kv::Failure::kOldPassword), unlock) == Retry::kAfterLogin);
+}
+
+TEST_CASE_FIXTURE(Single, "a full window holds events back, and a crash leaves nothing behind") {
+  kv::Revision heard = 0;
+  const std::uint64_t stream =
+      client.call(service::OpenWatchStream(),
+                  {.on_reply = [&](const service::Reply& reply) { heard = reply.revision; }});
+  client.send(stream, service::CreateWatch{"k"});
+  client.stop_reading(stream, Duration::seconds(2));
+  for (int i = 0; i < 9; ++i) client.call(service::Execute({kv::Put{"k"}}), {});
+
+  run(1000);
+  CHECK(heard == 2);
+  run(2000);
+  CHECK(heard == 10);
+  CHECK(server.usage().calls == 1);
+  client.crash({});
+  run(100);
+  CHECK(server.usage() == service::Service::Usage());
+  CHECK(broken() == "");
+}
+
+TEST_CASE_FIXTURE(Single, "a call that crosses a GOAWAY is made again after the restart") {
+  std::optional<Response> response;
+  client.call(service::Execute({kv::Put{"k", "#first"}}), {});
+  client.call(service::Execute({kv::Put{"k", "#second"}}), {},
+              [&](const Response& got) { response = got; });
+  while (marks["call waited for a slot"] == 0 && !response) world.step();
+
+  world.terminate({}, Duration::milliseconds(10));
+  run(4000);
+
+  CHECK(marks["call refused by GOAWAY"] == 1);
+  REQUIRE((response && !response->error));
+  CHECK(response->reply->revision == 3);
+  CHECK(broken() == "");
+}
+
+TEST_CASE("an error without its cause breaks a rule") {
+  const std::pair<service::RpcError, std::string> cases[] = {
+      {service::deadline_exceeded(), "deadline"},
+      {service::no_leader(), "has-leader"},
+      {service::server_stopped(), "call-error"},
+      {service::timed_out(), "call-error"},
+      {service::too_many_requests(), "limit"},
+      {service::error_of(kv::Failure::kDenied), "access"},
+      {service::error_of(kv::Failure::kOldPassword), "token"}};
+  for (const auto& each : cases) {
+    Single one;
+    one.rules->on_end(one.pretend(service::ListLeases(), {.timeout = Duration::seconds(1)}),
+                      {each.first});
+    CHECK(one.broken() == each.second);
+  }
+}
+
+TEST_CASE_FIXTURE(Single, "wrong replies, repeated writes and silence break rules") {
+  std::string rule;
+  SUBCASE("a lock without a key") {
+    rules->on_reply(pretend(service::Campaign{"lock", 1, "", true}),
+                    {1, service::Locked{"lock/1"}});
+    rule = "lock-holder";
+  }
+  SUBCASE("one write twice") {
+    for (int i = 0; i < 2; ++i) client.call(service::Execute({kv::Put{"k", "#same"}}), {});
+    rule = "at-most-once";
+  }
+  SUBCASE("an event that never was") {
+    rules->on_watched({{"k", {}}}, 1, {{kv::Record::tombstone("k", 2), {}}});
+    rule = "watch-resume";
+  }
+  SUBCASE("no reply") {
+    pretend(service::GetStatus());
+    rule = "call-hangs";
+  }
+  run(200'000);
+  CHECK(broken() == rule);
+}
+
+TEST_CASE("the workloads reach what the rules are about") {
+  const char* const text = R"(
+version = 1
+name = "all"
+duration = "40s"
+cluster = { nodes = 3, spares = 1 }
+[service]
+writers = 2
+watchers = 6
+lease_holders = 2
+candidates = 4
+operators = 4
+users = true
+token_seconds = 3
+message_bytes = 300
+window_bytes = 200
+)";
+  const RunResult result = run_scenario(parse_scenario(text, "all").value(), {});
+
+  CHECK_MESSAGE(result.passed, result.detail);
+  for (const Mark mark : {Mark("call repeated by its library"), Mark("stream's window full"),
+                          Mark("token outlived its first time"), Mark("watch resumed"),
+                          Mark("watch fragment"), Mark("lock won after a wait"),
+                          Mark("waiter left the queue"), Mark("snapshot saved by a client"),
+                          Mark("change relayed to the leader"), Mark("calls probed at a member")}) {
+    CHECK_MESSAGE(result.marks[mark] > 0, std::string(kMarkNames[mark.place()]));
+  }
+}
+
+}  // namespace
+}  // namespace vesper::sim::service_test
