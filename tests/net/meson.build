@@ -11,3 +11,9 @@ foreach suite : ['greedy_client', 'http_server', 'http_bounds', 'http_replies', 
 endforeach
 test('net_posix_disk_memory', net_test, args: ['--test-suite=posix_disk_memory'], suite: 'net', timeout: 120,
   env: {'MALLOC_PERTURB_': '0'})
+
+transport_test = executable('transport_test',
+  'transport/model_clients.cc', 'transport/model_handler.cc', 'transport/transport_test.cc',
+  dependencies: [net, nghttp2, openssl], override_options: test_code)
+test('net_transport', transport_test, suite: 'net', timeout: 120)
+test('net_transport_bugs_apply', find_program('transport/planted'), args: ['--apply-only'], suite: 'house')

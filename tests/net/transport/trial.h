@@ -1,0 +1,127 @@
+// What the parts of the seeded transport test share in one seed: random draws, the clock, and a
+// record of each call as its client and its handler saw it.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "core/base/random.h"
+#include "net/grpc/call.h"
+
+namespace vesper::transport_test {
+
+using namespace std::chrono_literals;
+using net::LoopTime;
+using service::Code;
+using service::RpcError;
+using Span = std::chrono::microseconds;
+
+// If the rule does not hold, prints it with the seed and ends the program.
+void require(bool holds, const char* rule);
+// Counts a situation that the seeds must reach.
+enum class Event : std::uint8_t {
+  kReply,
+  kRepeat,
+  kReset,
+  kDeadline,
+  kGoAway,
+  kFlood,
+  kBreak,
+  kHttp1
+};
+void count(Event event);
+
+struct Method {
+  std::string_view path;
+  bool writes = false;
+  bool is_stream = false;
+};
+inline constexpr Method kRange{"/etcdserverpb.KV/Range"};
+inline constexpr Method kPut{.path = "/etcdserverpb.KV/Put", .writes = true};
+inline constexpr Method kGrant{.path = "/etcdserverpb.Lease/LeaseGrant", .writes = true};
+inline constexpr Method kWatch{.path = "/etcdserverpb.Watch/Watch", .is_stream = true};
+inline constexpr Method kLock{.path = "/v3lockpb.Lock/Lock", .writes = true, .is_stream = true};
+
+using Headers = std::vector<std::pair<std::string, std::string>>;
+
+// One attempt.
+struct Call {
+  const Method* method = nullptr;
+  std::string request;  // begins with its index in Trial::calls
+  std::string token;
+  std::string authorization;  // counts only without a token
+  bool needs_leader = false;
+  std::optional<Span> timeout;
+  LoopTime deadline = net::kNever;
+
+  // At the handler.
+  bool has_arrived = false;
+  bool takes_effect = false;
+  bool has_long_reply = false;
+  bool is_finished = false;
+  std::deque<std::string> replies;  // that the client has not received yet
+  std::optional<RpcError> error;
+
+  // At the client.
+  bool has_ended = false;
+  bool is_repeated = false;
+
+  void check_once() const {
+    require(!is_repeated || !takes_effect, "a call that the client repeats never takes effect");
+  }
+};
+
+struct Trial {
+  explicit Trial(std::uint64_t seed) : random(Random(seed), {Purpose::kTest}) {}
+
+  bool one_in(std::uint64_t times) { return random.below(times) == 0; }
+  template <class Value>
+  Value pick(std::initializer_list<Value> values) {
+    return values.begin()[random.below(values.size())];
+  }
+  Span up_to(Span most) {
+    return Span(random.between(1, static_cast<std::uint64_t>(most.count())));
+  }
+  // Most are short, and some fill several windows.
+  std::string text() {
+    const std::size_t size = random.below(one_in(4 + calls.size() / 8) ? 3 * window : 40);
+    std::string bytes = std::to_string(random.next());
+    while (bytes.size() < size) bytes += bytes + std::to_string(bytes.size());
+    return bytes.substr(0, size);
+  }
+
+  Call& new_call(const Method& method) {
+    Call call{&method, std::to_string(calls.size()) + ' ' + text()};
+    if (one_in(3)) call.token = pick({"ann", "bob"});
+    if (one_in(3)) call.authorization = pick({"ann", "proxy"});
+    call.needs_leader = one_in(2);
+    if (one_in(4)) call.timeout = up_to(pick<Span>({5ms, 300ms, 60s}));
+    if (call.timeout) call.deadline = clock + *call.timeout;
+    return calls.emplace_back(std::move(call));
+  }
+  // In a random order. `prefix`: that of custom metadata in this protocol.
+  Headers metadata_of(const Call& call, const std::string& prefix) {
+    Headers all;
+    const auto add = [&](const std::string& name, const std::string& value) {
+      all.emplace(one_in(2) ? all.begin() : all.end(), name, value);
+    };
+    if (!call.token.empty()) add(prefix + "token", call.token);
+    if (!call.authorization.empty()) add("authorization", call.authorization);
+    if (call.needs_leader) add(prefix + "hasleader", "true");
+    if (call.timeout) add("grpc-timeout", std::to_string(call.timeout->count()) + 'u');
+    return all;
+  }
+
+  RandomStream random;
+  const bool has_tls = one_in(4);
+  // Then the server may refuse or drop anything, but the other rules hold.
+  const bool has_small_budgets = one_in(8);
+  const std::size_t window = pick<std::size_t>({16, 1000, 65'535});
+  const std::size_t socket_bytes = pick<std::size_t>({500, 20'000, 300'000});
+  LoopTime clock = LoopTime() + 1h;
+  bool is_draining = false;
+  std::deque<Call> calls;
+  std::vector<const Method*> repeats;  // that the client has not begun yet
+};
+
+}  // namespace vesper::transport_test
