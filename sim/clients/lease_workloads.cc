@@ -11,6 +11,7 @@ class LeaseWorkload final : public Workload {
 
   void step() override {
     step_later();
+    if (!std::exchange(has_idle_stream_, true)) open_idle_stream();
     if (std::ssize(keeper_.leases()) < most_ && !one_in(4)) return grant();
     const kv::LeaseId lease = any_lease();
     if (one_in(8)) return keeper_.remove(lease);
@@ -39,6 +40,13 @@ class LeaseWorkload final : public Workload {
     execute({kv::Put{any_key() + "/leased", unique_value(cluster_), lease}});
   }
 
+  // As a library does before its program needs one.
+  void open_idle_stream() {
+    const service::Request kinds[] = {service::OpenWatchStream(), service::OpenKeepAliveStream()};
+    client_.call(one_of(kinds), {.needs_leader = true},
+                 [this](const Response&) { has_idle_stream_ = false; });
+  }
+
   // On a stream of its own, which may also stay idle.
   void renew_once() {
     const std::uint64_t id = call(service::OpenKeepAliveStream(), {}, {.timeout = up_to(12'000)});
@@ -47,6 +55,7 @@ class LeaseWorkload final : public Workload {
     if (one_in(2)) client_.half_close(id);
   }
 
+  bool has_idle_stream_ = false;
   const std::int64_t most_ = 2 + below(10);
   LeaseKeeper keeper_{client_, one_in(2)};
 };
@@ -72,6 +81,7 @@ class CandidateWorkload final : public Workload {
       const auto* granted = response.part<kv::Granted>();
       if (granted == nullptr) return step_later();
       keeper_.add(lease_ = granted->lease, granted->seconds);
+      if (one_in(10)) client_.after(up_to(500), [this] { execute({kv::Revoke{lease_}}); });
       campaign();
     });
   }
@@ -102,7 +112,7 @@ class CandidateWorkload final : public Workload {
     if (one_in(8)) call(candidacy(), {}, {.timeout = up_to(5)});
     // A resignation of an earlier term comes late.
     if (one_in(12)) call(service::Resign{key, created - 1});
-    client_.after(think_time() / 2, [this, key, created] {
+    client_.after(one_in(12) ? up_to(8000) : think_time() / 2, [this, key, created] {
       const auto then = [this, key, created](const Response&) {
         one_in(2) ? hold(key, created) : release(key, created);
       };

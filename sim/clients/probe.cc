@@ -100,7 +100,9 @@ bool Probe::try_elections() {
 
 bool Probe::try_users() {
   const std::string user = "probe" + unique_value(cluster_);
-  return call(service::SetPassword{user, "secret"}) && call(service::GetRules()) &&
+  const SharedPending other = open(service::SetPassword{user + "b", "another"});
+  return call(service::SetPassword{user, "secret"}) && succeeds(other) &&
+         call(service::GetRules()) &&
          (!last_.as<service::AuthStatus>()->is_enabled ||
           call(service::Authenticate{{user, "secret"}})) &&
          execute({kv::ChangeRules{kv::DropUser{user}}});

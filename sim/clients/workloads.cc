@@ -11,7 +11,7 @@ Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
   add(make_watcher, 200, spec.watchers.value(), 10);
   add(make_lease_holder, 300, spec.lease_holders.value(), 0);
   add(make_candidate, 400, spec.candidates.value(), 10);
-  add(make_operator, 500, spec.operators.value(), 50);
+  add(make_operator, 500, spec.operators.value(), 60);
   add(make_compactor, 600, spec.compact_every.value() > Duration() ? 1 : 0, 100);
   if (!spec.users) return;
   // It has no faults, and a certificate: nobody could repair its password.

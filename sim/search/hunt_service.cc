@@ -52,7 +52,7 @@ void draw_workloads(RandomStream& draws, ServiceSpec& spec) {
   spec.watchers = draws.below(4);
   spec.lease_holders = draws.below(3);
   if (draws.chance_ppm(700'000)) spec.candidates = draws.between(2, 4);
-  spec.operators = draws.below(2);
+  spec.operators = draws.below(3);
   if (draws.chance_ppm(300'000)) spec.compact_every = ms(draws.between(1500, 6000));
   spec.think_time = ms(draws.between(250, 800));
   spec.fault_every = ms(draws.between(4000, 30'000));

@@ -17,7 +17,7 @@ class ServiceObserver {
   virtual void on_relay(NodeId member, const service::Authorization& proof) = 0;
   // Around Service::run, which follows each turn.
   virtual void before_run(NodeId member) = 0;
-  virtual void after_run(NodeId member) = 0;
+  virtual void after_run(NodeId member, Instant next_deadline) = 0;
   virtual void on_drain(NodeId member) = 0;
   // Comes before Service::stop.
   virtual void on_stop(NodeId member, bool is_graceful) = 0;

@@ -53,7 +53,7 @@ void Server::after_turn() {
   if (!service_) return;
   cluster_.observer.before_run(id_);
   service_->run();
-  cluster_.observer.after_run(id_);
+  cluster_.observer.after_run(id_, service_->next_deadline());
   if (!service_->is_draining()) return;
   const auto is_sending = [](const auto& each) { return each->is_sending(); };
   if (!service_->may_exit(std::any_of(connections_.begin(), connections_.end(), is_sending)))

@@ -1,5 +1,6 @@
 // Keeps the facts, and passes each event to the rules that it concerns. Its own rules:
-//   nothing-left   each stream in a node belongs to an open, long-lived call
+//   nothing-left   each stream in a node belongs to an open, long-lived call, and the node is
+//                  told of each put that is cancelled
 //   graceful-stop  a leader that drains hands over; the process ends when its calls have, or after
 //                  half a second
 //   limit          "too many requests" comes only near a limit
@@ -28,6 +29,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   struct Life : MemberFacts {
     std::map<std::uint64_t, std::unique_ptr<Judge>> judges;  // of the open attempts
     std::set<RequestId> streams;
+    std::set<RequestId> orphans;  // puts whose calls are over
     // Calls that failed still count while the node works on them: until when, and their memory.
     std::multimap<Duration, std::uint64_t> lingering;
     Index kept;  // applied and durable
@@ -88,6 +90,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     if (const auto* close = std::get_if<node::CloseStream>(&request))
       life.streams.erase(close->stream);
     if (is_any_of<node::MoveLeader>(request)) life.must_hand_over = false;
+    const auto* cancel = std::get_if<node::Cancel>(&request);
+    if (cancel && life.waiting.contains(cancel->call))
+      life.waiting.at(cancel->call).is_cancelled = true;
   }
 
   void on_relay(NodeId member, const service::Authorization& proof) override {
@@ -123,9 +128,13 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     if (has_clients_) compactions_.after_turn(member);
   }
 
-  void after_run(NodeId member) override {
+  void after_run(NodeId member, Instant next_deadline) override {
     Life& life = life_of(member);
     life.answered.clear();
+    for (const RequestId id : std::exchange(life.orphans, {})) {
+      if (life.waiting.contains(id) && !life.waiting.at(id).is_cancelled)
+        facts_.report("nothing-left", member, "the node goes on with a put whose call is over");
+    }
     if (life.drained_at) {
       if (life.must_hand_over)
         facts_.report("graceful-stop", member, "the leader drains without handing over");
@@ -141,7 +150,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     life.lingering.erase(life.lingering.begin(), life.lingering.lower_bound(life.uptime));
     std::size_t long_lived = 0;
     for (const auto& [id, judge] : life.judges) {
-      judge->check_time();
+      judge->check_time(next_deadline);
       if (judge->is_long_lived()) ++long_lived;
     }
     if (life.streams.size() > long_lived)
@@ -198,6 +207,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   }
 
   void on_reply(const Attempt& attempt, const service::Reply& reply) override {
+    const auto* refused = std::get_if<service::WatchRefused>(&reply.body);
+    if (refused && refused->reason.ends_with("too many watchers")) check_limits(attempt);
     if (Judge* const judge = judge_of(attempt)) return judge->on_reply(reply);
     facts_.report("reply", attempt.member, describe(attempt) + ", gets a reply after its end");
   }
@@ -221,6 +232,11 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void linger(const Attempt& attempt) {
     Life& life = life_of(attempt.member);
     const Judge& judge = *judge_of(attempt);
+    for (const auto& [id, each] : life.waiting) {
+      if (attempt.call->operation<kv::Put>() && each.call &&
+          each.call->encoded == attempt.call->decoded->encoded)
+        life.orphans.insert(id);
+    }
     if (life.submitted > judge.opened().submitted || attempt.call->as<service::SetPassword>())
       life.lingering.emplace(life.uptime + facts_.time_for(2), judge.memory());
   }
@@ -235,6 +251,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     }
     for (const auto& [id, each] : life.waiting) requests += each.call ? 1U : 0U;
     for (const auto& [until, bytes] : life.lingering) memory += bytes;
+    memory += life.answered.size() * 10 * 1024;  // what calls have given back in this turn
     for (const auto& [id, judge] : life.judges) {
       requests += judge->is_long_lived() ? 0U : 1U;
       memory += judge->memory();
@@ -251,7 +268,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void close(const Attempt& attempt, bool is_abandoned) {
     const auto judge = life_of(attempt.member).judges.extract(attempt.id);
     judge.mapped()->close();
-    if (is_abandoned) locks_.on_abandoned(attempt, judge.mapped()->opened());
+    if (is_abandoned)
+      locks_.on_abandoned(attempt, judge.mapped()->opened(), judge.mapped()->is_long_lived());
   }
 
   // --- A client library ---

@@ -36,10 +36,11 @@ void EffectChecker::on_open(const Attempt& attempt) {
 
 void EffectChecker::on_end(const Attempt& attempt, const service::Ending& ending) {
   const ClientCall& call = *attempt.call;
-  // The manual promises it for these two errors. A campaign has written its key before it waits.
+  // These errors tell a client so. A campaign has written its key before it waits.
   const bool is_promised =
       !call.as<service::Campaign>() &&
-      (ending.error == service::no_leader() || ending.error == service::too_many_requests());
+      (ending.error == service::no_leader() || ending.error == service::too_many_requests() ||
+       ending.error == service::server_stopped());
   if (ending.effect == service::Effect::kPossible && !is_promised) return;
   const bool writes = is_any_of<service::Unlock, service::Resign, service::SetPassword,
                                 service::PromoteMember, service::RemoveMember>(call.request) ||

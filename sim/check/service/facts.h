@@ -21,6 +21,7 @@ struct Exchange {
   node::Request request;     // its views have expired
   SharedCall call;
   node::Answer answer;
+  bool is_cancelled = false;
 };
 
 // Of one life of a member.

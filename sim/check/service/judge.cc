@@ -77,13 +77,16 @@ void Judge::on_reply(const service::Reply& reply) {
                   opened_);
 }
 
-void Judge::check_time() {
+void Judge::check_time(Instant next_run) {
   const Duration age = member_.uptime - opened_.uptime;
   const std::optional<Duration> timeout = attempt_.options.timeout;
   // A write has 250 ms more.
   if (timeout && age > *timeout + Duration::milliseconds(600))
     report("deadline",
            fmt::format("is open {} ms after its deadline", milliseconds_in(age - *timeout)));
+  if (timeout && next_run > std::max(opened_.at + *timeout, facts_.now(member_.id)) +
+                                Duration::milliseconds(250))
+    report("deadline", "has a deadline for which the service would not wake up");
   if (must_fail_) report("has-leader", "goes on, although the member had no leader");
   if (!long_lived_at_) {
     if (call_.takes_messages() || replies_ > 0)
@@ -104,6 +107,9 @@ void Judge::check_time() {
 // --- The end ---
 
 void Judge::on_end(const service::Ending& ending) {
+  if (ending.effect == service::Effect::kNone &&
+      (!ending.error || ending.error == service::timed_out()) && may_take_effect())
+    report("no-effect", "may take effect, but ends as a call that has none");
   if (!ending.error) {
     if (!may_succeed()) report("reply", "ends with OK before it is complete");
   } else if (!explains(*ending.error)) {

@@ -36,7 +36,7 @@ class Judge {
   // After on_end, or because it is cancelled.
   void close() { identity_.close(); }
   // Call it often, after the service has run.
-  void check_time();
+  void check_time(Instant next_run);
   const Arrival& opened() const { return opened_; }
   // At least what the call may count against Config::stream_bytes.
   virtual std::uint64_t memory() const { return std::uint64_t{5} * 1024; }
@@ -49,6 +49,8 @@ class Judge {
   // Whether its user has lacked a right for the call, since this entry.
   virtual bool lacks_rights(Index since) const;
   virtual void check_progress() {}
+  // For the writes that effects.h cannot follow: the node has not refused this one.
+  virtual bool may_take_effect() const { return false; }
 
   void report(const char* rule, const std::string& what) const;
   // Reports the reply unless it `holds`.

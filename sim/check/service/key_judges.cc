@@ -40,6 +40,8 @@ class AskNodeJudge final : public Judge {
   void judge(const service::Reply& reply) override {
     const auto* answer = body_of<node::Answer>(reply);
     if (answer == nullptr) return;
+    may_write_ =
+        is_any_of<node::PutDone, node::Registered, node::MembersChanged, node::Unknown>(*answer);
     const auto fits = [&](const Exchange& each) {
       if (each.request.index() != request_.index()) return false;
       const auto* session = std::get_if<node::Register>(&each.request);
@@ -64,6 +66,9 @@ class AskNodeJudge final : public Judge {
       report("access", "is refused, although its user has the rights");
   }
 
+  bool may_take_effect() const override { return may_write_; }
+
+  bool may_write_ = false;
   const node::Request& request_ = call_.as<service::AskNode>()->request;
 };
 

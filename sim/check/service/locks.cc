@@ -37,9 +37,9 @@ void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& ou
                               kv::describe(operation), winner->first));
 }
 
-void LockChecker::on_abandoned(const Attempt& attempt, const Arrival& opened) {
+void LockChecker::on_abandoned(const Attempt& attempt, const Arrival& opened, bool has_waited) {
   if (attempt.call->as<service::Campaign>())
-    abandoned_[attempt.member].emplace_back(attempt, opened);
+    abandoned_[attempt.member].push_back({attempt, opened, has_waited});
 }
 
 void LockChecker::check_queues(const MemberFacts& member) {
@@ -48,12 +48,17 @@ void LockChecker::check_queues(const MemberFacts& member) {
     if (each.call && StoreModel::writes(each.call->operation)) return;
   }
   const auto all = abandoned_.extract(member.id);
-  for (const auto& [attempt, opened] : all.mapped()) {
+  for (const auto& [attempt, opened, has_waited] : all.mapped()) {
     if (member.failed_write > opened.submitted) continue;
     const service::Campaign& campaign = *attempt.call->as<service::Campaign>();
     const auto left = facts_.find(candidate_key(campaign), facts_.model.now().revision);
     if (!left) facts_.marks.hit("waiter left the queue");
-    if (left && left->version == 1 && left->value == campaign.value)
+    if (!left || left->value != campaign.value) continue;
+    // The key of an earlier call stays if that one may have won.
+    const auto gone = facts_.model.events(
+        {.keys = {campaign.name + '/', campaign.name + '0'}, .skips_puts = true}, left->revision,
+        INT64_MAX);
+    if (left->version == 1 || (has_waited && gone.empty()))
       facts_.report("lock-queue", member.id,
                     describe(attempt) + ", has given up, but its key stays in the queue");
   }

@@ -25,13 +25,18 @@ class LockChecker {
   // A client has sent an Unlock (`created` is 0) or a Resign.
   void on_release(const std::string& key, kv::Revision created) { released_.emplace(key, created); }
   // The attempt has ended without a win, and may have put its key.
-  void on_abandoned(const Attempt& attempt, const Arrival& opened);
+  void on_abandoned(const Attempt& attempt, const Arrival& opened, bool has_waited);
   void on_start(NodeId member) { abandoned_.erase(member); }
   // The model has just carried it out.
   void on_write(const kv::Operation& operation, const kv::Outcome& outcome);
   void check_queues(const MemberFacts& member);
 
  private:
+  struct Abandoned {
+    Attempt attempt;
+    Arrival opened;
+    bool has_waited = false;
+  };
   struct Winner {
     std::string name;
     kv::Revision created = 0;
@@ -40,7 +45,7 @@ class LockChecker {
   const Facts& facts_;
   std::map<std::string, Winner, std::less<>> winners_;  // by key
   std::set<std::pair<std::string, kv::Revision>> released_;
-  std::map<NodeId, std::vector<std::pair<Attempt, Arrival>>> abandoned_;
+  std::map<NodeId, std::vector<Abandoned>> abandoned_;
 };
 
 }  // namespace vesper::sim

@@ -21,11 +21,16 @@ class MembersJudge final : public Judge {
     if (list_ != nullptr) return judge_list(*said, reply);
     facts_.marks.hit("members changed by a client");
     expect(shows_change(said->members, *said), reply, "which does not show the change");
-    // Unless others have changed the members again.
     const raft::Configuration& now = facts_.world.members();
-    const bool is_listed = has_answer_of<node::MembersListed>();
-    expect(shows_change(now.members(), *said) || is_listed || now != before_, reply,
-           "but the change is not committed");
+    // Others may have changed the members again, or the call had nothing to change.
+    expect(shows_change(now.members(), *said) || now != before_ ||
+               has_answer_of<node::MembersListed>(),
+           reply, "but the change is not committed");
+    const auto* add = call_.as<service::AddMember>();
+    const raft::Member* const added = add ? now.find(said->members.back().id) : nullptr;
+    if (added && added->standing == raft::Standing::kLearner)
+      expect(added->becomes_voter != add->is_learner, reply,
+             "but the new member is of the other kind");
   }
 
   void judge_list(const service::MemberList& said, const service::Reply& reply) const {
@@ -162,6 +167,14 @@ class MaintenanceJudge final : public Judge {
 
   std::uint64_t memory() const override {
     return Judge::memory() + (hash_ ? 64 * facts_.model.keys() : 0);
+  }
+
+  bool may_take_effect() const override {
+    return move_ && has_answer([&](const Exchange& each) {
+             const auto* asked = std::get_if<node::MoveLeader>(&each.request);
+             return asked && asked->to == move_->to && each.serial == opened_.submitted + 1 &&
+                    is_any_of<node::LeaderMoved, node::Unknown>(each.answer);
+           });
   }
 
   void judge_alarms(const service::Reply& reply, const node::NodeView& view) const {

@@ -77,6 +77,7 @@ class WatchJudge final : public Judge {
       if (const Watcher* const watcher = find(ended->id, reply))
         require(may_end(*watcher, *ended), reply, "without a cause");
       watchers_.erase(ended->id);
+      cancelled_.erase(ended->id);
     } else {
       require(!unconfirmed_.empty(), reply, "but has not asked for a watcher");
       if (unconfirmed_.empty()) return;
@@ -95,8 +96,10 @@ class WatchJudge final : public Judge {
             "but has asked for another id");
     require(reply.revision >= facts_.calls.state_after(watcher.asked.own).revision, reply,
             "which is older than the request");
-    require(member_.led_at || facts_.now(member_.id) - member_.started >=
-                                  facts_.config.raft.election_timeout_max * 3,
+    const bool has_replayed =
+        member_.led_at && reply.revision >= facts_.calls.state_after(member_.enforced).revision;
+    require(has_replayed || facts_.now(member_.id) - member_.started >=
+                                facts_.config.raft.election_timeout_max * 3,
             reply, "from a member that has yet to replay its log");
     expect_rights(watcher.read(), watcher.asked.own, watcher.asked);
     watcher.next = watcher.wanted.from == 0 ? reply.revision + 1 : watcher.wanted.from;
@@ -110,8 +113,7 @@ class WatchJudge final : public Judge {
     if (reason.ends_with("range is empty")) return !wanted.end.empty() && wanted.end <= wanted.key;
     if (reason.ends_with("on the WatchStream"))
       return wanted.id != 0 && watchers_.contains(wanted.id);
-    if (reason.ends_with("too many watchers"))
-      return facts_.spec.stream_bytes != ServiceSpec().stream_bytes;
+    if (reason.ends_with("too many watchers")) return true;  // see the rule "limit"
     return may_be_unknown(opened_.own) || facts_.ever(watcher.asked.newest, [&](Moment at) {
       return !identity_.user_may(watcher.read(), at);
     });
