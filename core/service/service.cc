@@ -73,12 +73,15 @@ std::optional<std::string> Service::user_of(const Credentials& credentials) {
 
 void Service::start() {
   phase_ends_ = timers_.now() + start_time_;
+  recovered_ = context_.replica.view().last;
   authenticator_.start();
 }
 
 bool Service::has_caught_up() const {
   const node::NodeView& view = context_.replica.view();
   if (!view.leader || view.applied < view.commit) return false;
+  // A follower may hear of its leader before it learns the commit index.
+  if (view.applied < std::min(recovered_, view.last)) return false;
   return context_.replica.raft()->log().term_at(view.commit) == view.term;
 }
 

@@ -65,6 +65,7 @@ class Service {
   const Duration start_time_;
   Phase phase_ = Phase::kStarting;
   Instant phase_ends_ = Instant::never();  // at the latest
+  Index recovered_;                        // the end of the log at the start
   // Handlers use the first two until they are destroyed, and the next two hold handlers.
   Timers timers_;
   Admission admission_;
