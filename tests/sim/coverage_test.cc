@@ -164,7 +164,7 @@ TEST_CASE("the report adds up the runs, and names the marks that no run reached"
         std::string::npos);
   const std::size_t never = report.find("\nnever happened: cluster formed, restart, ");
   CHECK(never != std::string::npos);
-  CHECK(report.find("crash", never) == std::string::npos);
+  CHECK(report.find(" crash,", never) == std::string::npos);
   const std::string json = coverage.json();
   CHECK(json.starts_with("{\"runs\": 3, \"reached\": {\"crash\": {\"runs\": 2, \"times\": 4}"));
   CHECK(json.find("\"never_reached\": [\"cluster formed\"") != std::string::npos);

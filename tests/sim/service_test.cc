@@ -72,14 +72,17 @@ TEST_CASE_FIXTURE(Single, "a full window holds events back, and a crash leaves n
   CHECK(broken() == "");
 }
 
-TEST_CASE_FIXTURE(Single, "a call that crosses a GOAWAY is made again after the restart") {
+TEST_CASE_FIXTURE(Single, "a call that GOAWAY refuses is made again after the restart") {
   std::optional<Response> response;
   client.call(service::Execute({kv::Put{"k", "#first"}}), {});
   client.call(service::Execute({kv::Put{"k", "#second"}}), {},
               [&](const Response& got) { response = got; });
-  while (marks["call waited for a slot"] == 0 && !response) world.step();
+  world.pause({});  // so that both calls and the signal come at once
+  run(100);
 
   world.terminate({}, Duration::milliseconds(10));
+  run(1);
+  world.resume({});
   run(4000);
 
   CHECK(marks["call refused by GOAWAY"] == 1);
