@@ -21,7 +21,7 @@ import pathlib
 import re
 
 KINDS = ("election", "replication", "commit", "persistence", "snapshot", "membership", "reads", "sessions", "liveness",
-         "detection", "determinism", "store", "forwarding", "watches", "leases", "users")
+         "detection", "determinism", "store", "forwarding", "watches", "leases", "users", "service")
 # A source begins with a report that anyone can look up.
 REFERENCE = re.compile(r"[\w.-]+/[\w.-]+ (?:issue|pull request) #\d+")
 FINDERS = ("seeds", "scenario", "verify")
