@@ -184,7 +184,9 @@ class GetLeaderHandler final : public ElectionHandler<GetLeader> {
     range.revision = at;
     range.serializable = true;  // the node has it
     const Execute read({range});
+    if (!count_request(true)) return;
     ask_any(node::Call{as_text(read.operation), caller()}, [this, at](const node::Answer& answer) {
+      count_request(false);
       if (is_any_of<node::Failed>(answer)) return run();  // compacted
       const auto* seen = std::get_if<node::Called>(&answer);
       seen != nullptr ? on_leader(at, found_in(*seen->outcome)) : fail(answer);

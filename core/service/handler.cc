@@ -22,7 +22,9 @@ Handler::Handler(Opening&& opening, Need need, Wait wait)
 }
 
 void Handler::start() {
-  if (count_request(true)) await_node(options_.needs_leader);
+  // Anybody may ask for the status or the members, even while writes use up their share.
+  if ((need_ == Need::kNothing && hold(0)) || count_request(true))
+    await_node(options_.needs_leader);
 }
 
 // A starting node has not lost its leader.
@@ -56,7 +58,6 @@ std::optional<kv::Failure> Handler::refusal_of(const kv::Operation& operation) {
 
 // --- Accounts ---
 
-// A long-lived call counts only while it waits for the store. False: the call is over.
 bool Handler::count_request(bool is_waiting) {
   if (!ticket_.requests.resize(is_waiting || !is_long_lived_ ? 1 : 0)) finish(too_many_requests());
   return !is_over_;
@@ -154,8 +155,8 @@ void Handler::reply(kv::Revision at, ReplyBody body) {
 }
 
 void Handler::fail(const node::Answer& answer) {
-  if (is_overdue_ && !is_read(answer)) return finish(deadline_exceeded());
-  finish(why_not(answer, view().leader.has_value()));
+  if (!is_overdue_ || is_read(answer)) return finish(why_not(answer, view().leader.has_value()));
+  if (effect_ == Effect::kNone) finish(deadline_exceeded());  // otherwise after its grace
 }
 
 void Handler::on_deadline() {

@@ -125,6 +125,8 @@ class Handler : public std::enable_shared_from_this<Handler> {
   // --- Accounts ---
   // Counts the memory that the call holds. False: there is no room for so much.
   bool hold(std::size_t bytes) { return ticket_.bytes.resize(kOwnBytes + bytes); }
+  // A long-lived call counts only while it waits for the store. False: the call is over.
+  bool count_request(bool is_waiting);
   void set_effect(Effect effect);
   void set_long_lived();
 
@@ -143,7 +145,6 @@ class Handler : public std::enable_shared_from_this<Handler> {
  private:
   static constexpr std::size_t kOwnBytes = 4096;
 
-  bool count_request(bool is_waiting);
   void set_timer(Timers::Timer& timer, Duration pause, Step then);
   void on_deadline();
   void cancel_operation();

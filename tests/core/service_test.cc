@@ -82,6 +82,8 @@ TEST_CASE("at its deadline a write is cancelled, and its end tells whether it ma
     CHECK(seen.ending.value().effect == Effect::kNone);
   }
   SUBCASE("it has left") {
+    lone.answer(1, node::Unknown());
+    CHECK(!seen.ending);
     lone.pass(Duration::milliseconds(250));
     CHECK(seen.ending.value().effect == Effect::kPossible);
   }
@@ -94,6 +96,7 @@ TEST_CASE("a cancelled call counts until the node has answered, and only for its
   for (int i = 0; i < 18; ++i) lone.service.cancel(lone.open(greedy, any_put(), {{.client = 1}}));
   CHECK(greedy.ending.value().error == too_many_requests());
   lone.open(other, any_put(), {{.client = 2}});
+  lone.open(other, ListMembers(), {{.client = 1}});
   CHECK(!other.ending);
   for (std::size_t number = 1; number <= lone.asked.size(); ++number)
     lone.answer(number, node::Unknown());

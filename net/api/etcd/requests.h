@@ -13,7 +13,7 @@ namespace vesper::net::etcd {
 using service::Code;
 using service::RpcError;
 
-// kLongUnary: its reply may wait for other clients.
+// kLongUnary: it may take many steps, which a JSON client cancels by closing its connection.
 enum class Shape : std::uint8_t { kUnary, kLongUnary, kServerStream, kBidiStream };
 
 // A Message is for a kBidiStream. Monostate: such a message, which asks for nothing.
