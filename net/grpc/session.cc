@@ -268,9 +268,10 @@ void GrpcSession::expire() {
                            nghttp2_session_get_stream_remote_window_size(session_, stream) > 0;
     if (is_queued)
       call->stalls_at_ = std::max(call->stalls_at_, progress_at_ + context_.limits.write_time);
+    const bool is_handled =
+        call->stream_ ? call->stream_->keeps_deadline() : call->state_ == State::kWaiting;
     // Only its reply has the result of a write.
-    const bool is_kept =
-        call->stream_ || call->state_ == State::kWaiting || call->effect() == Effect::kPossible;
+    const bool is_kept = is_handled || call->effect() == Effect::kPossible;
     const LoopTime ends = std::min(is_kept ? kNever : call->deadline_, call->stalls_at_);
     if (ends > context_.loop.now()) {
       expires_at_ = std::min(expires_at_, ends);

@@ -32,6 +32,8 @@ class ServerStream {
              std::function<void()> on_output, std::function<void()> on_long_lived = {});
   virtual void on_request(std::string_view message) = 0;
   virtual void on_requests_end() = 0;
+  // False: the connection has to end the call at its deadline.
+  virtual bool keeps_deadline() const { return true; }
   bool has_output() const { return !queue_.empty(); }
   // Appends about so many bytes. While a long message is measured, that may be none.
   void write(std::size_t bytes, std::string& out);

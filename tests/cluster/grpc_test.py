@@ -33,7 +33,8 @@ class Connection:
         self.h2.send_headers(stream, {":method": "POST", ":scheme": "http", ":authority": "#any=[name]",
                                       ":path": "/etcdserverpb." + (method if "/" in method else "KV/" + method),
                                       "content-type": "application/grpc", **dict(headers)}.items())
-        self.h2.send_data(stream, body, end_stream=True)
+        if body is not None:
+            self.h2.send_data(stream, body, end_stream=True)
         return stream
 
     def until(self, kind):
@@ -156,7 +157,8 @@ def a_write_in_doubt_gets_no_status_on_which_clients_repeat_it(programs):
         client = Connection(cluster.addresses[leader])
         for method, body, statuses in (("Put", put_of(b"k"), [None, b"14"]), ("Lease/LeaseGrant", grant, [None, b"2"]),
                                        ("Auth/UserAdd", user, [None, b"14"]), ("Put", put_of(b""), [b"3"]),
-                                       ("Range", framed(KEY), [b"4"]), ("Lease/LeaseLeases", framed(b""), [b"4"])):
+                                       ("Range", framed(KEY), [b"4"]), ("Lease/LeaseLeases", framed(b""), [b"4"]),
+                                       ("Maintenance/Snapshot", None, [b"4"])):
             client.call(body, method, {"grpc-timeout": "50m"})
             blocks = [dict(event.headers) for event in client.until(h2.events.StreamEnded) if hasattr(event, "headers")]
             check_equal([each.get(b"grpc-status") for each in blocks], statuses, f"headers and trailers of {method}")

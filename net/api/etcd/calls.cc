@@ -120,6 +120,8 @@ class Calls::Stream final : public ServerStream {
     calls_.service_.on_half_close(id_);
   }
 
+  bool keeps_deadline() const override { return id_ != service::CallId(); }
+
   // As in etcd, a request that is not valid JSON gets the plain form.
   HttpReply error_as_reply() const override {
     const bool is_malformed = !has_request_ && error()->code == Code::kInvalidArgument;
