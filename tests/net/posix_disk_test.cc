@@ -39,6 +39,8 @@ std::vector<std::byte> bytes_of(std::string_view text) {
 // The thread sanitizer needs additional memory for each byte of the program, used or not.
 #ifdef __SANITIZE_THREAD__
 constexpr bool kMemoryIsOurs = false;
+#elif defined(__has_feature)
+constexpr bool kMemoryIsOurs = !__has_feature(thread_sanitizer);
 #else
 constexpr bool kMemoryIsOurs = true;
 #endif
