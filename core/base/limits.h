@@ -21,6 +21,12 @@ inline constexpr std::size_t kEntryPayloadBytes = kOperationBytes + 512;
 // its compares and operations together. More: it fails with too many operations.
 inline constexpr std::size_t kTransactionOperations = 128;
 inline constexpr std::size_t kTransactionParts = 1024;
+// Keys that its compares and ranges visit, beyond one pass over the store (core/store/cost.h). More:
+// it fails before it begins.
+inline constexpr std::uint64_t kTransactionScan = 1'000'000;
+// Bytes that the puts of one operation copy to keep their values, beyond half the limit of the
+// history. More: it fails.
+inline constexpr std::uint64_t kCopiedBytes = std::uint64_t{4} << 20;
 // A lease's time to live. Longer: the grant fails.
 inline constexpr std::int64_t kLeaseSeconds = 9'000'000'000;
 // The name of a user or a role, and what verifies a password. Longer: it fails as too large.

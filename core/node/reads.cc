@@ -94,6 +94,7 @@ void Reads::begin(Read read, kv::Work& work) {
   work.spend_decoding(read.operation.size());
   execution_.begin(std::move(operation), in_.machine.store());
   execution_.check_rights(read.caller.view(), in_.machine.store());
+  execution_.limit_cost(in_.machine.store());
   const std::uint64_t share = in_.options.slice_keys / 8 + 1;
   kv::Work own(share);
   if (in_.machine.read(execution_, own)) {

@@ -13,6 +13,24 @@ const Record* Table::get(std::string_view key, Revision at) const {
   return versions == nullptr ? nullptr : get(*versions, at);
 }
 
+std::int64_t Table::count(KeyRange keys) const {
+  const auto ranks = [this](KeyRange range) {
+    const std::int64_t first = tree_.live_before(range.key);
+    const std::int64_t last = range.end == kNoEnd ? tree_.live() : tree_.live_before(range.end);
+    return std::pair(first, std::max(first, last));
+  };
+  const auto [from, to] = ranks(keys);
+  if (!sweep_) return to - from;
+  const auto [swept_from, swept_to] = ranks({sweep_->key, sweep_->end});
+  return to - from - (std::clamp(swept_to, from, to) - std::clamp(swept_from, from, to));
+}
+
+KeyTree::Place Table::skip_deleted(KeyTree::Place place) const {
+  place = tree_.next_live(place);
+  if (place.get() == nullptr || !is_swept(place.get()->key())) return place;
+  return sweep_->end == kNoEnd ? tree_.end() : tree_.next_live(tree_.find(sweep_->end));
+}
+
 KeyTree::Place Table::resume(const Record& passed, std::string_view start) const {
   KeyTree::Place place = tree_.find(passed ? passed.key() : start);
   if (passed && place.get(passed.key()) != nullptr) place.advance();

@@ -31,6 +31,9 @@ class Table {
     return sweep_ && at >= sweep_->revision && is_swept(key.key()) ? nullptr : key.at(at);
   }
   std::int64_t size() const { return tree_.live() - (sweep_ ? sweep_->keys_left : 0); }
+  // Both are about the keys at newest(), and take logarithmic time. Requires: the range has an end.
+  std::int64_t count(KeyRange keys) const;
+  KeyTree::Place skip_deleted(KeyTree::Place place) const;
   // The place after this record's key, or without a record the place of `start`.
   KeyTree::Place resume(const Record& passed, std::string_view start = {}) const;
   // Oldest first. From oldest() on, all revisions can be read: that is compacted(), or less while
@@ -63,12 +66,9 @@ class Table {
   // Deletes the range's `count` keys, as the last change of a revision. Requires: !is_sweeping().
   void begin_sweep(KeyRange keys, std::int64_t count);
   bool is_sweeping() const { return sweep_.has_value(); }
-  // Whether a sweep's range has this key, or one of these. Such a key must not be changed.
+  // Whether a sweep's range has this key. Such a key must not be changed.
   bool is_swept(std::string_view key) const {
     return sweep_ && key >= sweep_->key && KeyRange{sweep_->key, sweep_->end}.reaches(key);
-  }
-  bool is_swept(KeyRange keys) const {
-    return is_swept(keys.key) || (sweep_ && sweep_->key > keys.key && keys.reaches(sweep_->key));
   }
   // Both require: is_sweeping().
   std::string_view sweep_end() const { return sweep_->end; }

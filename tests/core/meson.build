@@ -5,7 +5,7 @@ test_main = declare_dependency(
   include_directories: root, dependencies: [rapidcheck])
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
-names = ['base', 'change_reader', 'codec', 'consistency', 'formation', 'full_sessions', 'kv', 'operation', 'random',
+names = ['base', 'change_reader', 'codec', 'consistency', 'cost', 'formation', 'full_sessions', 'kv', 'operation', 'random',
          'recording', 'service', 'sessions', 'users', 'golden_bytes', 'node_parts', 'pacing', 'words']
 sources = []
 foreach name : names
