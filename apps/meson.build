@@ -45,7 +45,7 @@ if get_option('b_sanitize') == 'none'
 endif
 vesperd = executable('vesperd',
   'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc',
-  'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
+  'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/memory_limit.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc',
   link_whole: [core_lib, net_lib, vesperd_options], link_with: [source_id, version],
   dependencies: [allocator, net, httplib, openssl, rapidjson, systemd], install: true)

@@ -1,7 +1,7 @@
 core_sources = files(
   'base/bytes.cc', 'base/check.cc', 'base/hash.cc', 'base/text.cc',
   'node/consistency.cc', 'node/disk_health.cc', 'node/divergence_note.cc', 'node/events.cc', 'node/forming.cc',
-  'node/membership.cc', 'node/node.cc', 'node/running.cc', 'node/running_requests.cc', 'node/waiters.cc',
+  'node/membership.cc', 'node/memory_budget.cc', 'node/node.cc', 'node/running.cc', 'node/running_requests.cc', 'node/waiters.cc',
   'node/keep_alives.cc', 'node/lease_timers.cc', 'node/reads.cc', 'node/auto_compactor.cc', 'node/watches.cc',
   'node/outbox.cc', 'node/pacing.cc', 'node/running_version.cc', 'node/stored_state.cc', 'node/wire.cc', 'node/writes.cc',
   'offline/restoration.cc', 'offline/survivor.cc',
@@ -22,6 +22,6 @@ core_lib = static_library('vesper_core', core_sources,
 service_lib = static_library('vesper_service',
   'service/answers.cc', 'service/auth.cc', 'service/authenticator.cc', 'service/election.cc', 'service/handler.cc',
   'service/kv.cc', 'service/lease.cc', 'service/maintenance.cc', 'service/members.cc', 'service/passwords.cc',
-  'service/service.cc', 'service/status.cc', 'service/watch.cc',
+  'service/service.cc', 'service/status.cc', 'service/unread_events.cc', 'service/unread_results.cc', 'service/watch.cc',
   include_directories: root, dependencies: [fmt])
 core = declare_dependency(link_with: [service_lib, core_lib], include_directories: root, dependencies: [fmt])

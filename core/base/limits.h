@@ -21,8 +21,8 @@ inline constexpr std::size_t kEntryPayloadBytes = kOperationBytes + 512;
 // its compares and operations together. More: it fails with too many operations.
 inline constexpr std::size_t kTransactionOperations = 128;
 inline constexpr std::size_t kTransactionParts = 1024;
-// Keys that its compares and ranges visit, beyond one pass over the store (core/store/cost.h). More:
-// it fails before it begins.
+// Keys that its compares and ranges visit, beyond one pass over the store (core/store/cost.h).
+// More: it fails before it begins.
 inline constexpr std::uint64_t kTransactionScan = 1'000'000;
 // Bytes that the puts of one operation copy to keep their values, beyond half the limit of the
 // history. More: it fails.
@@ -33,7 +33,8 @@ inline constexpr std::int64_t kLeaseSeconds = 9'000'000'000;
 inline constexpr std::size_t kNameBytes = 256;
 // All users, roles and permissions, as in a snapshot. Full: changes that add to them fail.
 inline constexpr std::size_t kRulesBytes = 1024 * 1024;
-// The memory of the current keys. Full: writes that need more fail.
+// The memory of the current keys; vesperd takes it from its MemoryPlan instead. Full: writes that
+// need more fail.
 inline constexpr std::uint64_t kStoreMemory = std::uint64_t{4} << 30;
 // The memory of their older versions. Full: the leader compacts the oldest.
 inline constexpr std::uint64_t kHistoryMemory = 256 * 1024 * 1024;

@@ -202,6 +202,12 @@ Versions Node::versions() const {
   return {.cluster = machine()->version(), .format = running()->format()};
 }
 
+MemoryUse Node::memory() const {
+  if (running() != nullptr) return running()->memory();
+  const std::uint64_t limit = config_.store.memory_limit;
+  return {limit, limit, std::min(config_.store.memory_max, MemoryPlan(limit).keys())};
+}
+
 void Node::emit(EventBody body) {
   environment_.observer.on_event({std::move(body), view()});
 }

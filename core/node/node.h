@@ -97,6 +97,7 @@ class Node final : public FrameSink, public Reporter {
     return running() == nullptr ? nullptr : &running()->machine();
   }
   Versions versions() const;
+  MemoryUse memory() const;
 
   // --- For Forming and Running ---
 

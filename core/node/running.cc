@@ -62,11 +62,13 @@ Running::Running(Node& node, const NodeConfig& config, const Clock& clock, Store
       disk_health_({raft_, wal_, snapshots_, intake_, node}),
       state_check_({config.check_interval, config.scrub_pairs, config.unwritten_bytes_max, raft_,
                     wal_, machine_, applied_, node, node}),
-      writes_({config.store, clock, raft_, machine_, applied_, *this, node, node, answers_},
-              node.environment().random),
+      budget_({config.store, raft_, machine_, node}),
+      writes_(
+          {config.store, clock, raft_, machine_, applied_, *this, node, node, answers_, budget_},
+          node.environment().random),
       reads_({config.store, config.raft.heartbeat_interval, clock, machine_, applied_, read_index_,
               answers_}),
-      compactor_({config.store, raft_, machine_.store(), applied_, *this}),
+      compactor_({config.store, raft_, machine_.store(), applied_, *this, budget_}),
       keep_alives_({config.store, clock, raft_, *this, answers_}, node.environment().random),
       lease_timers_(
           {config.store, clock, raft_, machine_.store(), applied_, read_index_, *this, *this}),
@@ -123,6 +125,8 @@ void Running::on_frame(Frame& frame) {
     if (version_poll_) version_poll_->on_reply(frame.from, *reply);
     return;
   }
+  if (const auto* limit = std::get_if<MemoryLimit>(&frame.body))
+    return budget_.on_limit(frame.from, *limit);
   auto& message = std::get<raft::Message>(frame.body);
   if (!wal_.is_limited() || disk_health_.takes(message)) raft_.step(node_.now(), message);
   if (raft_.contradiction()) stop_contradicted();
@@ -153,6 +157,7 @@ void Running::run_turn(Instant now) {
   if (!disk_health_.is_disk_full()) members_.promote_learners(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
+  budget_.run_turn(now);
   compactor_.run_turn(now);
   keep_alives_.send(now);
   lease_timers_.run_turn(now);
@@ -265,7 +270,7 @@ void Running::apply_committed() {
   machine_.free(oldest_revision(), freeing);
 }
 
-// False: the entry is not done. The work is used up, it waits for a sweep, or it is unreadable.
+// False: not done. The work is used up, it waits for a sweep or for memory, or it is unreadable.
 bool Running::apply(const raft::Entry& entry, kv::Work& work) {
   VESPER_CHECK(entry.index() == applied_.next());
   const auto& [origin, lease, compacts] = machine_.last_call();
@@ -273,6 +278,7 @@ bool Running::apply(const raft::Entry& entry, kv::Work& work) {
       (snapshots_.is_postponed() || !machine_.may_begin(entry.payload()))) {
     return false;
   }
+  if (!machine_.is_busy() && budget_.must_pause()) return false;
   kv::Verdict verdict = kv::Verdict::kNone;
   if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
     const auto begun = machine_.begin(entry.index(), entry.shared_payload());
@@ -323,10 +329,13 @@ void Running::work_on_store(Instant now) {
   const bool has_watches = watches_.serve(now, raft_.leader());
   watches_.expire(now);
   const bool has_leases = lease_timers_.serve(now);
-  kv::Work work(options.slice_keys / 16 + 1);
+  const bool is_tight = budget_.is_tight();
+  if (is_tight) watches_.end_grace();
+  kv::Work work(is_tight ? 2 * options.slice_keys : options.slice_keys / 16 + 1);
   const bool has_garbage = machine_.free(oldest_revision(), work);
   next_slice_ = has_garbage || sweeps ? now + kFreeingPause : Instant::never();
-  if (has_reads || has_watches || has_leases || hurries || !unapplied_.empty())
+  const bool may_apply = !unapplied_.empty() && (machine_.is_busy() || !budget_.must_pause());
+  if (has_reads || has_watches || has_leases || hurries || may_apply || (is_tight && has_garbage))
     next_slice_ = now + options.slice_pause;
 }
 
@@ -381,6 +390,12 @@ void Running::look(NodeView& view) const {
   view.log_full = wal_.is_full();
   view.log_room = wal_.room();
   look_at_machine(view);
+}
+
+MemoryUse Running::memory() const {
+  MemoryUse use = budget_.use();
+  use.reads = reads_.memory();
+  return use;
 }
 
 // The fields that change when an entry is applied.

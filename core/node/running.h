@@ -20,6 +20,7 @@
 #include "core/node/keep_alives.h"
 #include "core/node/lease_timers.h"
 #include "core/node/membership.h"
+#include "core/node/memory_budget.h"
 #include "core/node/pacing.h"
 #include "core/node/reads.h"
 #include "core/node/stored_state.h"
@@ -128,6 +129,7 @@ class Running final : private Proposer, private FrameSink {
   Instant next_deadline() const;
 
   void look(NodeView& view) const;
+  MemoryUse memory() const;
   const raft::Raft& raft() const { return raft_; }
   const kv::StateMachine& machine() const { return machine_; }
   ClusterVersion format() const { return format_; }
@@ -145,6 +147,7 @@ class Running final : private Proposer, private FrameSink {
   void take(RequestId id, const Put& put);
   void take(RequestId id, const Call& call);
   void take(RequestId id, const Cancel& cancel);
+  void take(RequestId id, const DelayLongReads& request);
   void take(RequestId id, const Register& request);
   void take(RequestId id, const MoveLeader& request);
   void take(RequestId id, const MakeSnapshot& request);
@@ -227,6 +230,7 @@ class Running final : private Proposer, private FrameSink {
   Membership members_;
   DiskHealth disk_health_;
   StateCheck state_check_;
+  MemoryBudget budget_;
   Writes writes_;
   Reads reads_;
   AutoCompactor compactor_;

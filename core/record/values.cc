@@ -43,7 +43,7 @@ class Writer {
     field(caller.user);
     field(caller.password);
   }
-  void last_field(std::int64_t value) { field(value); }
+  void last_field(auto value) { field(value); }
 
  private:
   void number(std::uint64_t value) { out_.varint(value); }
@@ -99,7 +99,7 @@ class Reader {
     is_good_ = is_good_ && caller.user.size() <= limits::kNameBytes;
   }
   // Recordings of an earlier release end before it: then it is 0.
-  void last_field(std::int64_t& value) {
+  void last_field(auto& value) {
     value = 0;
     if (in_.remaining() > 0) field(value);
   }
@@ -139,11 +139,13 @@ void config_fields(Fields& to, Config& config) {
   auto& [entries, bytes, trailing_entries, trailing_bytes, chunk_bytes] = snapshots;
   auto& [sessions_max, numbers_max] = sessions;
   fields(to, segment_bytes, entries, bytes, trailing_entries, trailing_bytes, chunk_bytes);
-  auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause] = store;
+  auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause,
+         memory_limit] = store;
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);
   to.last_field(listen_intervals);
+  to.last_field(memory_limit);
 }
 
 template <class Value, class Of>

@@ -18,13 +18,15 @@ class Execution {
   void begin(Operation operation, const Store& store, std::uint64_t memory_max = 0);
   // Call it right after begin, unless the operation is the node's own.
   void check_rights(Caller caller, const Store& store);
-  // Bounds what it scans and copies. `history_max` is where the leader compacts. Call it before run,
-  // except for a write before cluster version 3.
+  // Bounds what it scans and copies. `history_max` is where the leader compacts. Call it before
+  // run, except for a write before cluster version 3.
   void limit_cost(const Store& store, std::uint64_t history_max = 0);
   // True: it is done.
   bool run(Store& store, Work& work);
   // Nobody waits for the outcome: from now on, only the changes are made.
   void drop_outcome() { has_outcome_ = false; }
+  // Of its lists of records, which grow by doubling.
+  std::uint64_t memory() const { return 2 * kReferenceBytes * collected_; }
   Revision oldest_revision() const { return compacted_; }
 
   // --- When it is done ---

@@ -140,6 +140,7 @@ void Table::overwrite(KeyValue fields) {
     live_memory_ -= known->newest().memory();
     doomed_.add(known->newest().weight());
     dropped_ = doomed_;
+    freed_memory_ = dropped_.memory;
     Record record(fields);
     added_.add(record.weight());
     live_memory_ += record.memory();
@@ -178,8 +179,13 @@ bool Table::free(Revision kept, Work& work) {
   const Revision floor = std::min(kept, capture_ ? capture_->compacted : compacted_);
   oldest_ = std::max(oldest_, floor);
   for (; work.is_left(); work.spend()) {
-    const bool has_doom = !dooms_.empty() && dooms_.front().revision <= compacted_;
-    if (has_doom) dooms_.pop_front();
+    const Revision done =
+        cleared_ < changes_.size() ? std::min(floor, changes_[cleared_].revision() - 1) : floor;
+    const bool has_doom = !dooms_.empty() && dooms_.front().revision <= done;
+    if (has_doom) {
+      freed_memory_ = std::min(dooms_.front().sum.memory, dropped_.memory);
+      dooms_.pop_front();
+    }
     if (!changes_.empty() && changes_.front().revision() < floor) {
       drop_replaced(changes_.front(), floor, work);
       changes_.pop_front();

@@ -96,6 +96,9 @@ class Table {
   // Record::memory of the current keys, and of the records that a compaction can remove.
   std::uint64_t live_memory() const { return live_memory_; }
   std::uint64_t history_memory() const { return doomed_.memory - dropped_.memory; }
+  // Of the compacted records that are not freed yet, and of all that were freed.
+  std::uint64_t compacted_memory() const { return dropped_.memory - freed_memory_; }
+  std::uint64_t freed_memory() const { return freed_memory_; }
   // The first revision whose compaction leaves at most so much history; at most revision().
   Revision compaction_for(std::uint64_t memory) const;
   // Frees what is compacted, except what reads at `kept` or later need. True: there is more.
@@ -187,8 +190,9 @@ class Table {
   std::size_t cleared_ = 0;         // for so many at the front, what they replaced is freed
   std::deque<Doom> dooms_;          // by revision
   Weight added_;
-  Weight doomed_;   // the part of added_ that was replaced, or is a tombstone
-  Weight dropped_;  // the part of doomed_ that is compacted
+  Weight doomed_;                   // the part of added_ that was replaced, or is a tombstone
+  Weight dropped_;                  // the part of doomed_ that is compacted
+  std::uint64_t freed_memory_ = 0;  // a part of dropped_
   std::uint64_t live_memory_ = 0;
   std::optional<Sweep> sweep_;
   std::optional<Capture> capture_;

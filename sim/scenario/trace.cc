@@ -107,6 +107,9 @@ struct RequestText {
     return fmt::format("unwatch {}", end.id);
   }
   std::string operator()(const node::Poll&) const { return "poll"; }
+  std::string operator()(const node::DelayLongReads& delay) const {
+    return delay.is_on ? "delay long reads" : "resume long reads";
+  }
   std::string operator()(const node::WantProgress&) const { return "want progress"; }
 };
 
@@ -211,6 +214,9 @@ struct FrameText {
   }
   std::string operator()(const node::LeaseReply& body) const {
     return fmt::format("LeaseReply batch {}", body.batch);
+  }
+  std::string operator()(const node::MemoryLimit& body) const {
+    return fmt::format("MemoryLimit {}", body.bytes);
   }
   std::string operator()(const node::Fingerprint& body) const {
     return fmt::format("Fingerprint index {} state {:016x}", body.index.value(), body.state_hash);
