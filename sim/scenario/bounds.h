@@ -56,6 +56,8 @@ inline constexpr std::array<Bound<std::uint64_t>, 35> kNumbers = {{
     {"[cluster]", "snapshot_chunk_bytes", 512, limits::kSnapshotChunkBytes},
     {"[cluster]", "scrub_pairs", 1, kBillion},
     {"[cluster]", "slice_keys", 1, kBillion},
+    {"[cluster]", "memory_limit", 0, 1'000 * kBillion},
+    {"[cluster]", "memory_step", 0, 1'000 * kBillion},
     {"[cluster]", "store_bytes_max", 1, 1'000 * kBillion},
     // 1'000'000 is a clock that stands still, and no lease can allow for that.
     {"[cluster]", "lease_drift_ppm", 0, 999'999},

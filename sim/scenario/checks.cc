@@ -88,6 +88,7 @@ Checks::Checks(const Scenario& scenario)
 
 Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
+  all.add(memory_);
   // Only if it is needed: the model's memory grows with the length of the run.
   const auto calls = [](const ClientsSpec& clients) { return clients.uses_store(); };
   if (scenario_.service || std::any_of(scenario_.clients.begin(), scenario_.clients.end(), calls))

@@ -35,6 +35,8 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
   visitor.field("history_time", cluster.store.history_time);
   visitor.field("slice_keys", cluster.store.slice_keys);
   visitor.field("slice_pause", cluster.store.slice_pause);
+  visitor.field("memory_limit", cluster.store.memory_limit);
+  visitor.field("memory_step", cluster.store.memory_step);
   visitor.field("preformed", cluster.preformed);
   visitor.field("version", cluster.version);
 }

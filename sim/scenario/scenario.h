@@ -25,6 +25,9 @@ struct StoreSpec {
   Range<Duration> history_time = node::StoreOptions().history_time;
   Range<std::uint64_t> slice_keys = limits::kSliceKeys;
   Range<Duration> slice_pause = Duration::milliseconds(1);
+  // That of n0; 0: no node has one. Each further node has `memory_step` more.
+  Range<std::uint64_t> memory_limit = 0;
+  Range<std::uint64_t> memory_step = 0;
   bool operator==(const StoreSpec&) const = default;
 };
 

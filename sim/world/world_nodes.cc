@@ -128,6 +128,8 @@ void WorldImpl::start_node(Member& member) {
 
   node::NodeConfig node_config = config.node;
   node_config.id = member.id;
+  if (config.node.store.memory_limit != 0)
+    node_config.store.memory_limit += config.memory_step * member.id.value();
   if (member.id.value() < config.nodes) {
     node_config.cluster_size = config.nodes;
     // A run begins when the founders have listened for an older cluster, and heard none.
