@@ -12,6 +12,7 @@ core_sources = files(
   'snapshot/intake.cc', 'snapshot/loader.cc', 'snapshot/snapshots.cc', 'snapshot/writer.cc',
   'storage/doubt.cc', 'storage/identity.cc', 'storage/small_file.cc', 'storage/snapshot_format.cc', 'storage/wal.cc',
   'storage/wal_format.cc', 'storage/wal_recovery.cc', 'storage/wal_salvage.cc', 'storage/wal_space.cc',
+  'storage/file_window.cc', 'storage/wal_reader.cc',
   'store/command.cc', 'store/cost.cc', 'store/execution.cc', 'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc',
   'store/operation_words.cc', 'store/origins.cc', 'store/record.cc', 'store/sessions.cc', 'store/state_machine.cc',
   'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc', 'store/version_1.cc',

@@ -109,6 +109,13 @@ inline constexpr std::uint64_t kReserveBytes = 1024 * 1024;
 inline constexpr std::size_t kScrubPairs = 64;
 // Committed entries handed out in one Ready. Full: the rest comes with the next.
 inline constexpr std::size_t kCommittedEntries = 4096;
+// The memory of those that are handed out and not applied. Full: the rest waits in the log.
+inline constexpr std::size_t kUnappliedBytes = 2 * 1024 * 1024;
+// The memory of the log's newest entries. Full: the oldest are only on disk.
+inline constexpr std::uint64_t kLogCacheBytes = 16 * 1024 * 1024;
+// A snapshot in progress keeps the values that later entries replace. So it must write this many
+// bytes for each that is applied, after twice the log's cache. Otherwise applying waits.
+inline constexpr std::uint64_t kSnapshotLead = 6;
 
 // Client sessions in the replicated state; all nodes must have the same limit. Full: a new session
 // expires another one (core/store/expiry_order.h).

@@ -129,7 +129,7 @@ std::optional<Answer> Running::append(ByteView command, Instant now) {
   const Duration wait = backlog_.wait(raft_.term(), raft_.commit(), now);
   // The others may commit without this node's disk, so Raft's own limit is not enough here.
   const bool is_behind = wal_.pending_bytes() > node_.config().unwritten_bytes_max ||
-                         unapplied_.size() > limits::kWaitingRequests;
+                         raft_.commit() > applied_.plus(limits::kWaitingRequests);
   if (is_behind || wait > node_.config().request_timeout * 3 / 4) return Overloaded();
   if (!wal_.has_room(storage::Wal::Use::kClientWrite, command.size())) {
     return disk_health_.refuse_write();

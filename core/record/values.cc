@@ -135,7 +135,7 @@ void config_fields(Fields& to, Config& config) {
          listen_intervals] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
-  auto& [segment_bytes] = wal;
+  auto& [segment_bytes, cache_bytes] = wal;
   auto& [entries, bytes, trailing_entries, trailing_bytes, chunk_bytes] = snapshots;
   auto& [sessions_max, numbers_max] = sessions;
   fields(to, segment_bytes, entries, bytes, trailing_entries, trailing_bytes, chunk_bytes);
@@ -146,6 +146,7 @@ void config_fields(Fields& to, Config& config) {
          scrub_pairs, hello_interval, form);
   to.last_field(listen_intervals);
   to.last_field(memory_limit);
+  to.last_field(cache_bytes);
 }
 
 template <class Value, class Of>
@@ -419,7 +420,9 @@ Seen seen_of(const NodeView& view, Instant deadline) {
   const auto& [id, phase, role, term, vote, leader, commit, applied, base, last, snapshot, durable,
                is_end_unmarked, configuration, is_joint, is_voter, members, cluster, incarnation,
                state_hash, keys, sessions, torn_tails, restored, lease_reads, follower_reads,
-               disk_full, log_full, snapshot_bytes, log_room, checks, differences, doubt] = view;
+               disk_full, log_full, snapshot_bytes, log_room, checks, differences, doubt,
+               found_rule_change] = view;
+  static_cast<void>(found_rule_change);  // it follows from the files that were read
   return numbers_of(id, phase, role, term, vote, leader, commit, applied, base, last, snapshot,
                     durable, is_end_unmarked, configuration, is_joint, is_voter, members, cluster,
                     incarnation, state_hash, keys, sessions, torn_tails, restored, lease_reads,

@@ -334,6 +334,28 @@ Result<Record> Table::next_to_load(ByteView& bytes) {
   return record;
 }
 
+// Counts a record of a snapshot. False: it is beyond the limit.
+bool Table::admit(const Record& record) {
+  const bool has_its_past = record.revision() > compacted_;
+  if (record.is_tombstone()) {
+    if (has_its_past) --loaded_.keys;
+  } else {
+    if (!has_its_past || record.fields().version == 1) ++loaded_.keys;
+    loaded_.memory += record.memory();
+  }
+  loaded_.is_whole = loaded_.memory <= load_memory_max_;
+  if (!loaded_.is_whole) added_.hash += record.weight().hash;
+  return loaded_.is_whole;
+}
+
+Table Table::take_records() {
+  Table rest;
+  rest.newest_ = rest.revision_ = revision_;
+  rest.oldest_ = rest.freed_ = rest.compacted_ = compacted_;
+  rest.added_.hash = added_.hash - dropped_.hash;
+  return std::exchange(*this, std::move(rest));
+}
+
 Status Table::load_record(KeyTree::Place place, Record record) {
   const Revision at = record.revision();
   if (at > revision_ || (!changes_.empty() && at < changes_.back().revision())) {

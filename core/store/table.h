@@ -126,12 +126,24 @@ class Table {
       Result<Record> next = next_to_load(bytes);
       if (!next.ok()) return next.error();
       if (!next.value()) return {};
+      if (!admit(next.value())) continue;
       const KeyTree::Place place = tree_.find(next.value().key());
       before_add(place, next.value());
       VESPER_TRY(load_record(place, std::move(next.value())));
     }
   }
   bool is_loaded() const { return to_load_ == 0U; }
+  // Beyond this memory, `load` only counts and hashes the records. Such a table verifies a
+  // snapshot, and is of no other use.
+  void limit_load(std::uint64_t memory) { load_memory_max_ = memory; }
+  struct Loaded {
+    std::uint64_t memory = 0;  // without tombstones
+    std::int64_t keys = 0;
+    bool is_whole = true;
+  };
+  const Loaded& loaded() const { return loaded_; }
+  // Moves all records into the result. This table keeps only its revisions and its hash.
+  Table take_records();
 
  private:
   static constexpr std::size_t kHeadBytes = 24;
@@ -176,6 +188,7 @@ class Table {
   void doom(const Weight& weight, Revision at);
   void drop_replaced(const Change& change, Revision floor, Work& work);
   Result<Record> next_to_load(ByteView& bytes);
+  bool admit(const Record& record);
   Status load_record(KeyTree::Place place, Record record);
   bool scrub_older(Work work);
 
@@ -197,6 +210,8 @@ class Table {
   std::optional<Sweep> sweep_;
   std::optional<Capture> capture_;
   std::optional<std::uint64_t> to_load_;  // bytes of records
+  std::uint64_t load_memory_max_ = UINT64_MAX;
+  Loaded loaded_;
   Scrub scrub_;
 };
 

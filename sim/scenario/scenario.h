@@ -51,6 +51,7 @@ struct ClusterSpec {
   Range<std::uint64_t> snapshot_entries = 500'000;
   Range<std::uint64_t> snapshot_bytes = 64 * 1024 * 1024;
   Range<std::uint64_t> trailing_entries = 20'000;
+  Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
   // The part of a snapshot that one message carries; a multiple of 512.
   Range<std::uint64_t> snapshot_chunk_bytes = 256 * 1024;
   // A node's turn comes up to this long after its first input, so that inputs can collect.

@@ -18,6 +18,7 @@ node::NodeConfig node_config_of(const ClusterSpec& cluster) {
   config.raft.lease_reads = cluster.lease_reads;
   config.raft.lease_drift_ppm = static_cast<std::int64_t>(cluster.lease_drift_ppm.value());
   config.wal.segment_bytes = cluster.segment_bytes.value();
+  config.wal.cache_bytes = cluster.log_cache_bytes.value();
   config.snapshots.entries = cluster.snapshot_entries.value();
   config.snapshots.bytes = cluster.snapshot_bytes.value();
   config.snapshots.trailing_entries = cluster.trailing_entries.value();

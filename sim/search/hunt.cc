@@ -80,6 +80,9 @@ ClusterSpec draw_cluster(RandomStream draws) {
       one_of(draws, std::array<std::uint64_t, 3>{16 * 1024, 64 * 1024, 256 * 1024});
   if (draws.chance_ppm(400'000)) cluster.turn_delay_max = us(draws.between(10, 4000));
   cluster.preformed = draws.chance_ppm(700'000);
+  if (draws.chance_ppm(500'000)) {
+    cluster.log_cache_bytes = one_of(draws, std::array<std::uint64_t, 3>{0, 1024, 8192});
+  }
   return cluster;
 }
 
