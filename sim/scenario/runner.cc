@@ -35,6 +35,8 @@ class Run {
         expectations_(scenario_, script_),
         events_most_(options.events_most) {
     result_.seed = scenario_.seed;
+    if (options.make_driver)
+      driver_ = options.make_driver(service_.cluster(), checks_.calls().model());
   }
 
   RunResult run() {
@@ -43,10 +45,10 @@ class Run {
     script_.start();
     after_change();
     const Instant end = Instant() + scenario_.duration;
-    while (!failed() && !is_cut() && go_on(end)) {
+    while (!failed() && !is_cut() && !ends_early() && go_on(end)) {
     }
     if (!failed() && !is_cut()) {
-      if (world_.now() < end) world_.advance_to(end);
+      if (world_.now() < end && !ends_early()) world_.advance_to(end);
       judge_end();
     }
     result_.passed = !failed();
@@ -78,6 +80,7 @@ class Run {
 
   bool failed() const { return !result_.violation.empty(); }
   bool is_cut() const { return world_.counts().events >= events_most_; }
+  bool ends_early() const { return driver_ && driver_->is_done(); }
 
   void fail(std::string id, std::string detail) {
     if (failed()) return;
@@ -142,6 +145,7 @@ class Run {
   void after_change() {
     if (is_broken()) return;
     recovery_.observe(world_, checks_.has_leader());
+    if (const auto broken = driver_ ? driver_->after_event() : std::nullopt) return fail(*broken);
     script_.run_due(world_.now());
     if (!expectations_.is_any()) return;
     if (auto failed = expectations_.check(world_.now())) fail(std::move(*failed));
@@ -216,6 +220,7 @@ class Run {
   Script script_;
   Expectations expectations_;
   const std::uint64_t events_most_;
+  std::unique_ptr<Driver> driver_;
   RunResult result_;
 };
 

@@ -10,6 +10,7 @@
 #include "sim/check/marks.h"
 #include "sim/check/recovery.h"
 #include "sim/check/violation.h"
+#include "sim/scenario/driver.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/world.h"
 
@@ -21,6 +22,8 @@ struct RunOptions {
   Observers observers;
   // The run ends after so many events, without a verdict on its end.
   std::uint64_t events_most = UINT64_MAX;
+  // Optional. Requires: the scenario has a service.
+  MakeDriver make_driver;
 };
 
 struct RunResult {

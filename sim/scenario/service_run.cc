@@ -40,6 +40,10 @@ ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& call
 
 ServiceRun::~ServiceRun() = default;
 
+Cluster& ServiceRun::cluster() {
+  return parts_->cluster;
+}
+
 void ServiceRun::start_clients() {
   if (!parts_) return;
   const bool steps_use_spares = has_step<actions::Members>(parts_->scenario);

@@ -10,6 +10,8 @@
 
 namespace vesper::sim {
 
+struct Cluster;
+
 class ServiceRun {
  public:
   // All must outlive this. Requires: the scenario is drawn, and the world has not started.
@@ -22,6 +24,8 @@ class ServiceRun {
   // For a cluster that works: calls succeed at each member, and leave nothing behind.
   void probe(const ProgressProbe& how);
 
+  // Requires: the scenario has a service.
+  Cluster& cluster();
   const std::optional<Violation>& violation() const { return violations_.first(); }
   const Marks& marks() const { return marks_; }
 

@@ -1,0 +1,27 @@
+// Code that takes part in a run beside the scenario's steps: it may have clients, inject faults and
+// check rules of its own. The run owns it. Property tests (sim/property) are drivers.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "sim/check/violation.h"
+
+namespace vesper::sim {
+
+struct Cluster;
+class StoreModel;
+
+class Driver {
+ public:
+  virtual ~Driver() = default;
+  // Called at the start, and after each event until it is done.
+  virtual std::optional<Violation> after_event() = 0;
+  // The run then goes to its final checks, whatever its duration is.
+  virtual bool is_done() const = 0;
+};
+
+using MakeDriver = std::function<std::unique_ptr<Driver>(Cluster&, const StoreModel&)>;
+
+}  // namespace vesper::sim
