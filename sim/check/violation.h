@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "core/base/time.h"
@@ -12,11 +13,31 @@
 
 namespace vesper::sim {
 
+// A call of a client of the service: ClientCall::id.
+struct CallRef {
+  std::uint64_t call = 0;
+  std::int64_t part = -1;  // of a stream: a watcher's id, or the lease of a keep-alive
+  auto operator<=>(const CallRef&) const = default;
+};
+// The write that made this revision, and the one that made the nth change of the access rules.
+using RevisionRef = StrongId<struct RevisionRefTag>;
+using RulesRef = StrongId<struct RulesRefTag>;
+// A rule names an operation by what it knows of it. An Index means the write in that entry.
+using OperationRef = std::variant<OperationId, RequestId, CallRef, Index, RevisionRef, RulesRef>;
+
+struct WitnessOperation {
+  OperationRef operation;
+  std::string role;  // its part in the violation: "the watcher misses this change"
+};
+// The first is the one at fault.
+using Witnesses = std::vector<WitnessOperation>;
+
 // What a violation is about, as far as known.
 struct Evidence {
   std::vector<NodeId> nodes;
-  std::vector<Index> entries;  // of the log
-  std::vector<OperationId> operations;
+  std::vector<Index> entries;           // of the log
+  std::vector<OperationId> operations;  // gets and puts whose roles the detail tells
+  Witnesses witnesses;
 };
 
 struct Violation {

@@ -25,8 +25,9 @@ struct Cluster {
   const ServiceSpec& spec;
   ServiceObserver& observer;
   Marks& marks;
-  std::vector<Server*> servers;  // by the member's id
-  std::uint64_t last_id = 0;     // of calls and attempts
+  std::vector<Server*> servers;                       // by the member's id
+  std::uint64_t last_id = 0;                          // of calls and attempts
+  std::map<std::uint64_t, std::string> client_names;  // by the client's id, for pictures
 
   Server& server(NodeId member) const { return *servers[member.value()]; }
 
