@@ -2,7 +2,7 @@ sim_sources = files(
   'check/altered.cc', 'check/applied.cc', 'check/coverage.cc', 'check/history.cc', 'check/history_checker.cc',
   'check/linearizability.cc', 'check/logs.cc', 'check/marker.cc', 'check/memberships.cc', 'check/progress.cc',
   'check/promotions.cc', 'check/reads.cc', 'check/recovery.cc', 'check/room.cc', 'check/safety.cc', 'check/sessions.cc',
-  'check/calls.cc', 'check/rules_model.cc',
+  'check/calls.cc', 'check/evidence.cc', 'check/rules_model.cc',
   'check/leases.cc', 'check/store_model.cc', 'check/terms.cc', 'check/watches.cc', 'check/witness.cc',
   'faults/clients.cc', 'faults/fault.cc', 'faults/links.cc', 'faults/list.cc', 'faults/messages.cc', 'faults/stage.cc',
   'picture/pack.cc', 'picture/picture.cc',
@@ -13,7 +13,7 @@ sim_sources = files(
   'scenario/text_guard.cc', 'scenario/trace.cc', 'scenario/trail.cc', 'scenario/world_config.cc',
   'search/hunt.cc', 'search/hunt_disks.cc', 'search/hunt_faults.cc', 'search/hunt_links.cc', 'search/hunt_members.cc',
   'search/hunt_returns.cc', 'search/shrink.cc', 'search/shrink_frames.cc', 'search/shrink_settings.cc',
-  'search/shrink_steps.cc',
+  'search/shrink_steps.cc', 'search/shrink_turns.cc',
   'search/explore/catalog.cc', 'search/explore/explorer.cc', 'search/explore/ledger.cc', 'search/explore/machine.cc',
   'search/explore/state.cc', 'search/explore/to_scenario.cc',
   'world/answers.cc', 'world/crowd.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/links.cc',
@@ -24,10 +24,11 @@ sim_sources = files(
 # The page of a picture, as C++.
 picture_page = custom_target('picture_page', input: 'picture/page.html', output: 'picture_page.cc',
   depend_files: files('picture/causes.js', 'picture/draw.js', 'picture/input.js', 'picture/run.js', 'picture/view.js',
-    'picture/viewer.css', 'picture/viewer.html', 'picture/words.js'),
+    'picture/viewer.css', 'picture/viewer.html', 'picture/words.js', 'picture/rows.js', 'picture/draw_rows.js'),
   command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
 # Two parts of it are compiled apart, because only they need the headers of core/service.
 sim_clients = static_library('vesper_sim_clients',
+  'clients/turns.cc', 'picture/operation_log.cc', 'picture/summaries.cc',
   'clients/client.cc', 'clients/key_workloads.cc', 'clients/lease_workloads.cc', 'clients/operator_workloads.cc',
   'clients/probe.cc', 'clients/watch_stream.cc', 'clients/workloads.cc', 'service/call.cc', 'service/connection.cc',
   'service/server.cc', 'scenario/service_run.cc',

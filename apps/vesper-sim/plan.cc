@@ -6,7 +6,7 @@
 
 #include "apps/vesper-sim/commands.h"
 #include "core/base/hash.h"
-#include "sim/scenario/runner.h"
+#include "sim/picture/operation_log.h"
 #include "sim/scenario/serializer.h"
 #include "sim/search/hunt.h"
 
@@ -87,8 +87,8 @@ std::size_t HuntPlan::number_of(const HuntPlan& part, std::size_t run) const {
 RunItem runner_of(const HuntPlan& plan, std::size_t first) {
   return [&plan, first](std::size_t item, LastEvent& last) {
     const std::size_t run = first + item;
-    return sim::run_scenario(plan.scenario_of(run),
-                             {.seed = plan.seed_of(run), .observers = {&last}});
+    return sim::run_with_witnesses(plan.scenario_of(run),
+                                   {.seed = plan.seed_of(run), .observers = {&last}}, {&last});
   };
 }
 

@@ -100,6 +100,7 @@ std::string members_of(const sim::RunResult& result) {
       fmt::join(result.marks.times(), ","), fmt::join(recovery, ","));
   if (!result.stuck.empty()) text += fmt::format(",\"stuck\":{}", json_text(result.stuck));
   if (result.passed) return text;
+  if (!result.witnesses.empty()) text += ",\"witnesses\":" + json_text(result.witnesses);
   return text + fmt::format(",\"violation\":{},\"detail\":{},\"found\":{}",
                             json_text(result.violation), json_text(result.detail),
                             json_text(result.found));
@@ -131,6 +132,7 @@ sim::RunResult read_result(JsonMembers& in) {
     result.violation = in.text("violation");
     result.detail = in.text("detail");
     result.found = in.text("found");
+    if (in.has("witnesses")) result.witnesses = in.text("witnesses");
   }
   return result;
 }

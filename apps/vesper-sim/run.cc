@@ -22,6 +22,7 @@
 #include "apps/vesper-sim/picture.h"
 #include "apps/vesper-sim/result.h"
 #include "core/base/text.h"
+#include "sim/picture/operation_log.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"
@@ -169,7 +170,7 @@ int run_here(const sim::Scenario& scenario, const Form& form, Shared& shared, st
   watch_run(shared.last, [](const Ended& why) {
     _exit(why.violation == kHangs.violation ? kExitHangs : kExitAborted);
   });
-  const sim::RunResult result = sim::run_scenario(scenario, options);
+  const sim::RunResult result = sim::run_with_witnesses(scenario, options, {&shared.last});
   unwatch_run();
   print_result(form, result, wall_seconds() - start);
   if (!result.passed) {
@@ -343,8 +344,8 @@ double cpu_seconds() {
 std::string fail_line(const std::string& scenario, const sim::RunResult& result) {
   const std::string found = result.found.empty() ? "" : fmt::format("found: {}\n", result.found);
   return fmt::format("{}: {}\n{}FAIL scenario={} seed={} violation={} at={}s event={}",
-                     result.violation, result.detail, found, scenario, result.seed,
-                     result.violation, seconds_text(result.at), result.event);
+                     result.violation, result.detail, found + result.witnesses, scenario,
+                     result.seed, result.violation, seconds_text(result.at), result.event);
 }
 
 std::string slug(const std::string& name) {

@@ -12,8 +12,12 @@
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/picture.h"
+#include "sim/picture/operation_log.h"
+#include "sim/scenario/parser.h"
+#include "sim/scenario/serializer.h"
 #include "sim/search/hunt.h"
 #include "sim/search/shrink.h"
+#include "sim/search/shrink_parts.h"
 
 namespace vesper::app {
 
@@ -23,22 +27,27 @@ namespace {
 // invariant, `detail` has nodes and numbers, which may differ in a smaller run.
 bool is_own_rule(const sim::RunResult& result) {
   return result.violation == "expectation" || result.violation == "step" ||
-         result.violation == "final";
+         result.violation == "final" || result.violation == "answer";
 }
 bool is_same(const sim::RunResult& a, const sim::RunResult& b) {
+  // Any get has a wrong answer without the put that it expects.
+  if (a.violation == "answer" && a.found != b.found) return false;
   return a.violation == b.violation && (!is_own_rule(a) || a.detail == b.detail);
 }
+
+using Runner = std::function<sim::RunResult(const sim::Scenario&, const sim::RunOptions&)>;
 
 // Runs each in a separate process. Returns the results in order, ending where `go_on` says false.
 std::vector<sim::RunResult> run_all(const std::vector<sim::Scenario>& scenarios,
                                     std::size_t processes,
-                                    const std::function<bool(const sim::RunResult&)>& go_on) {
+                                    const std::function<bool(const sim::RunResult&)>& go_on,
+                                    const Runner& runner = sim::run_scenario) {
   std::vector<sim::RunResult> results;
   run_jobs(
       {.items = scenarios.size(), .processes = processes},
       [&](std::size_t item, LastEvent& last) {
         const sim::Scenario& scenario = scenarios[item];
-        return sim::run_scenario(scenario, {.seed = scenario.seed, .observers = {&last}});
+        return runner(scenario, {.seed = scenario.seed, .observers = {&last}});
       },
       [&](std::size_t item, const sim::RunResult& result) {
         results.push_back(result);
@@ -48,9 +57,32 @@ std::vector<sim::RunResult> run_all(const std::vector<sim::Scenario>& scenarios,
   return results;
 }
 
+sim::RunResult run_explained(const sim::Scenario& scenario, const sim::RunOptions& options) {
+  return sim::run_with_witnesses(scenario, options, options.observers);
+}
+
+// In a separate process, like every run of code that has a bug. The first run finds its last event.
+sim::Scenario list_turns_apart(const sim::Scenario& scenario) {
+  const auto always = [](const sim::RunResult&) { return true; };
+  const std::vector<sim::RunResult> failed = run_all({scenario}, 1, always);
+  if (failed.empty()) return scenario;
+  const auto list = [&](const sim::Scenario& same, sim::RunOptions options) {
+    options.events_most = failed.front().event;
+    return sim::RunResult{.detail = sim::serialize_scenario(sim::with_listed_turns(same, options))};
+  };
+  const std::vector<sim::RunResult> text = run_all({scenario}, 1, always, list);
+  const auto listed = sim::parse_scenario(text.empty() ? "" : text.front().detail, "listed");
+  return listed.ok() ? listed.value() : scenario;
+}
+
 std::size_t clients_of(const sim::Scenario& scenario) {
-  std::size_t count = 0;
-  for (const sim::ClientsSpec& clients : scenario.clients) count += clients.count.value();
+  std::size_t count = sim::count_listed(scenario, sim::Grain::kClient);
+  for (const sim::ClientsSpec& clients : scenario.clients) {
+    if (!clients.only) count += clients.count.value();
+  }
+  if (scenario.service && !scenario.service->only) {
+    for (const std::uint64_t each : scenario.service->client_counts()) count += each;
+  }
   return count;
 }
 
@@ -63,6 +95,11 @@ std::string size_of(const sim::Scenario& scenario) {
 
 std::string deliveries_of(const sim::RunResult& result) {
   return fmt::format(" deliveries={}", result.counts.deliveries);
+}
+
+std::string listed_turns_of(const sim::Scenario& scenario) {
+  const std::size_t count = sim::count_listed(scenario, sim::Grain::kTurn);
+  return count == 0 ? "" : fmt::format(" turns={}", count);
 }
 
 void print_removed(const std::vector<std::string>& removed) {
@@ -89,9 +126,9 @@ int shrink_and_write(const ShrinkJob& job) {
     return kExitBadInput;
   }
   const sim::RunResult& wanted = first.front();
+  const auto is_time_left = [&] { return wall_seconds() - start < job.seconds; };
   const sim::FindFailed find =
       [&](const std::vector<sim::Scenario>& candidates) -> std::optional<sim::FailedCandidate> {
-    const auto is_time_left = [&] { return wall_seconds() - start < job.seconds; };
     if (!is_time_left()) return std::nullopt;
     const auto results = run_all(candidates, job.processes, [&](const sim::RunResult& result) {
       return !is_same(result, wanted) && is_time_left();
@@ -104,10 +141,12 @@ int shrink_and_write(const ShrinkJob& job) {
   sim::Shrunk shrunk = sim::shrink_scenario(job.scenario,
                                             {.at = wanted.at,
                                              .may_come_earlier = !is_own_rule(wanted),
-                                             .is_standstill = wanted.violation == "progress"},
-                                            find);
+                                             .is_standstill = wanted.violation == "progress",
+                                             .is_time_over = std::not_fn(is_time_left)},
+                                            find, list_turns_apart);
   sim::Scenario& small = shrunk.scenario;
-  const std::vector<sim::RunResult> twice = run_all({small, small}, job.processes, always);
+  const std::vector<sim::RunResult> twice =
+      run_all({small, small}, job.processes, always, run_explained);
   if (twice.size() != 2 || !is_same(twice[0], wanted) || !is_same(twice[1], wanted) ||
       twice[0].hash != twice[1].hash || twice[0].event != twice[1].event) {
     fmt::print(stderr,
@@ -119,8 +158,9 @@ int shrink_and_write(const ShrinkJob& job) {
   if (!write_scenario(job.file, small)) return kExitBadInput;
   print_removed(shrunk.removed);
   fmt::print("before: {}{}\nafter:  {}{} (of {} smaller ones tried, in {:.1f} s)\n",
-             size_of(job.scenario), deliveries_of(wanted), size_of(small), deliveries_of(twice[0]),
-             shrunk.tried, wall_seconds() - start);
+             size_of(job.scenario), deliveries_of(wanted), size_of(small),
+             deliveries_of(twice[0]) + listed_turns_of(small), shrunk.tried,
+             wall_seconds() - start);
   fmt::print("{}\nreplay: vesper-sim run {}\n", fail_line(small.name, twice[0]), job.file);
   return write_picture_beside(small, twice[0], job.file) ? kExitViolation : kExitBadInput;
 }

@@ -139,7 +139,9 @@ void AppliedChecker::on_first_put(const node::NodeView& view, const raft::Entry&
                        fmt::format("n{} applies entry {}, a put, but its client was told that it "
                                    "will never take effect",
                                    view.id.value(), entry.index().value()),
-                       {.nodes = {view.id}, .entries = {entry.index()}});
+                       {.nodes = {view.id},
+                        .entries = {entry.index()},
+                        .witnesses = {{entry.index(), "is rejected, but takes effect"}}});
   }
 }
 
@@ -179,7 +181,7 @@ void AppliedChecker::on_answer(OperationId id, const node::Answer& answer) {
                                    id.value()),
                        {.operations = {id}});
   } else if (const auto* refused = std::get_if<node::PutRefused>(&answer)) {
-    sessions_.on_told(refused->verdict);
+    sessions_.on_told(id, refused->verdict);
     if (!may_take_effect(answer)) reject(id, put);
   } else if (is_done(answer) || std::holds_alternative<node::Impossible>(answer)) {
     violations_.report(

@@ -6,7 +6,7 @@ namespace vesper::sim {
 
 void CallChecker::on_call_taken(Instant /*at*/, RequestId request, OperationId id,
                                 const SharedCall& call) {
-  taken_.emplace(request, Taken{.id = id, .call = call, .newest = last()});
+  taken_.emplace(request, Taken{.request = request, .id = id, .call = call, .newest = last()});
 }
 
 void CallChecker::on_other_taken(Instant at, const node::Node& node, RequestId id,
@@ -22,27 +22,40 @@ void CallChecker::on_other_taken(Instant at, const node::Node& node, RequestId i
 }
 
 void CallChecker::report(const char* invariant, NodeId node, const Taken& taken,
-                         const std::string& what) {
-  Evidence evidence{.nodes = {node}, .operations = {taken.id}};
+                         const std::string& what, const Witnesses& others) {
+  Evidence evidence{.nodes = {node},
+                    .witnesses = Witnesses{{taken.request, "gets a wrong answer"}} + others};
+  const std::string name =
+      taken.id == OperationId() ? "" : fmt::format("operation {}, ", taken.id.value());
   if (taken.entry != Index()) evidence.entries = {taken.entry};
   violations_.report(invariant,
-                     fmt::format("operation {}, {}{}: {} {}", taken.id.value(),
-                                 kv::describe(taken.call->operation),
+                     fmt::format("{}{}{}: {} {}", name, kv::describe(taken.call->operation),
                                  kv::describe(taken.call->caller), name_of(node), what),
                      std::move(evidence));
 }
 
-void CallChecker::judge_rights(NodeId node, const kv::Operation& operation, kv::Caller caller,
-                               StoreModel::Moment at, bool is_denied) {
+void CallChecker::judge_rights(NodeId node, OperationRef asked, const kv::Operation& operation,
+                               kv::Caller caller, StoreModel::Moment at, bool is_denied) {
   if (model_.refusal(operation, caller, at).has_value() == is_denied) return;
   violations_.report(
       "rights",
       fmt::format("{} {} {}{}, but the model does not", name_of(node),
                   is_denied ? "denies" : "allows", kv::describe(operation), kv::describe(caller)),
-      {.nodes = {node}});
+      {.nodes = {node},
+       .witnesses = Witnesses{{asked, is_denied ? "is denied" : "is allowed"}} +
+                    deciding_rule(model_, operation, caller, at)});
 }
 
 // --- The log ---
+
+void CallChecker::tell_change(Instant at, const kv::Operation& operation) const {
+  if (!audience_.is_heard<&WorldObserver::on_store_change>()) return;
+  const StoreModel::Moment now = model_.now();
+  const kv::Revision from = state_after(last().previous()).revision + 1;
+  audience_.tell<&WorldObserver::on_store_change>(
+      at, StoreChange{last(), operation, now.revision, now.rules,
+                      model_.events({{{}, kv::kNoEnd}}, from, now.revision)});
+}
 
 void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                              const node::Applied& applied) {
@@ -59,8 +72,8 @@ void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft
   const bool is_denied = applied.verdict == kv::Verdict::kDenied;
   if (is_denied || (model_.now().rules > 0 && !kv::is_call(entry.payload()))) {
     if (const auto put = kv::decode_put(entry.payload()); put.ok()) {
-      judge_rights(view.id, {kv::Put{as_text(put.value().key)}}, put.value().caller, model_.now(),
-                   is_denied);
+      judge_rights(view.id, last(), {kv::Put{as_text(put.value().key)}}, put.value().caller,
+                   model_.now(), is_denied);
     }
   }
   if (applied.verdict != kv::Verdict::kApplied || kv::registers(entry.payload())) return;
@@ -69,13 +82,16 @@ void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft
   } else {
     const kv::PutCommand put = kv::decode_put(entry.payload()).value();
     model_.put(as_text(put.key), as_text(entry.payload().subspan(put.value_offset)), put.form);
+    tell_change(at, {kv::Put{as_text(put.key)}});
   }
   moments_.back() = model_.now();
   if (view.keys == model_.keys() || altered_.is_altered(view.id)) return;
   violations_.report("store-model",
                      fmt::format("{} has {} keys after entry {}, the model has {}",
                                  name_of(view.id), view.keys, last().value(), model_.keys()),
-                     {.nodes = {view.id}, .entries = {last()}});
+                     {.nodes = {view.id},
+                      .entries = {last()},
+                      .witnesses = {{last(), "leaves a wrong number of keys"}}});
 }
 
 void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& call) {
@@ -85,7 +101,7 @@ void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& ca
         "exactly-once",
         fmt::format("{} applies entry {}, a write that has taken effect before or was never sent",
                     name_of(node), last().value()),
-        {.nodes = {node}, .entries = {last()}});
+        {.nodes = {node}, .entries = {last()}, .witnesses = {{last(), "takes effect again"}}});
   }
   Taken& taken = found->second;
   const kv::Operation& operation = taken.call->operation;
@@ -100,6 +116,7 @@ void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& ca
   if (listener_ != nullptr) listener_->on_write(operation, taken.expected, true);
   if (taken.is_rejected) report("rejected-write", node, taken, "applies it after it was rejected");
   if (!std::holds_alternative<kv::Outcome>(taken.expected)) return;
+  tell_change(at, operation);
   leases_.on_done(at, node, {term_, last()}, operation, true);
 }
 
@@ -108,8 +125,9 @@ void CallChecker::apply_upkeep(Instant at, NodeId node, ByteView bytes) {
   VESPER_CHECK(!kv::decode_operation(bytes, operation));
   const StoreModel::Expected result = model_.write(operation, 0);
   if (listener_ != nullptr) listener_->on_write(operation, result, false);
-  const bool is_done = std::holds_alternative<kv::Outcome>(result);
-  if (is_done) leases_.on_done(at, node, {term_, last()}, operation, false);
+  if (!std::holds_alternative<kv::Outcome>(result)) return;
+  tell_change(at, operation);
+  leases_.on_done(at, node, {term_, last()}, operation, false);
 }
 
 // --- The answers ---
@@ -123,7 +141,7 @@ void CallChecker::on_request_answered(Instant at, NodeId node, RequestId request
     const bool is_denied = std::holds_alternative<node::Failed>(answer);
     const auto& [key, caller] = get.mapped();
     if (is_denied || std::holds_alternative<node::Got>(answer))
-      judge_rights(node, {kv::Range{{key, {}}}}, caller.view(), state_of(node), is_denied);
+      judge_rights(node, request, {kv::Range{{key, {}}}}, caller.view(), state_of(node), is_denied);
   }
   const auto found = taken_.find(request);
   if (found == taken_.end()) return;
@@ -152,17 +170,24 @@ void CallChecker::judge(NodeId node, Taken& taken, Index place,
   } else if (place < taken.newest && !StoreModel::may_be_stale(operation)) {
     return report("stale-read", node, taken,
                   fmt::format("reads the state after entry {}, but entry {} was applied before",
-                              place.value(), taken.newest.value()));
+                              place.value(), taken.newest.value()),
+                  {{taken.newest, "was applied before the read began"}});
   } else {
     const StoreModel::Moment then = moments_[static_cast<std::size_t>(place.value())];
     const auto refusal = model_.refusal(operation, taken.call->caller, then);
     taken.expected = refusal ? *refusal : model_.read(operation, then);
   }
   if (altered_.is_altered(node) || StoreModel::is_same(answer, taken.expected)) return;
+  const StoreModel::Moment before = state_after(taken.entry == Index() ? place : place.previous());
+  const auto* failure = std::get_if<kv::Failure>(&answer);
+  const bool is_of_rights = (failure && *failure == kv::Failure::kDenied) ||
+                            model_.refusal(operation, taken.call->caller, before);
   report(
       "store-model", node, taken,
       fmt::format("answers {}; after entry {} the model answers {}", StoreModel::describe(answer),
-                  place.value(), StoreModel::describe(taken.expected)));
+                  place.value(), StoreModel::describe(taken.expected)),
+      is_of_rights ? deciding_rule(model_, operation, taken.call->caller, before)
+                   : last_write(model_, operation, before.revision));
 }
 
 }  // namespace vesper::sim

@@ -13,6 +13,7 @@
 #include "sim/check/leases.h"
 #include "sim/check/watches.h"
 #include "sim/world/calls.h"
+#include "sim/world/observers.h"
 
 namespace vesper::sim {
 
@@ -46,6 +47,8 @@ class CallChecker final : public Checker {
   }
   // It must outlive the last event.
   void set_listener(ModelListener& listener) { listener_ = &listener; }
+  // They hear of each change of the model.
+  void set_audience(const Observers& audience) { audience_ = audience; }
 
   void on_call_taken(Instant at, RequestId request, OperationId id,
                      const SharedCall& call) override;
@@ -62,6 +65,7 @@ class CallChecker final : public Checker {
 
  private:
   struct Taken {
+    RequestId request;
     OperationId id;
     SharedCall call;
     Index newest;  // the last entry that any node had applied at that time
@@ -74,15 +78,18 @@ class CallChecker final : public Checker {
   void apply_first(Instant at, const node::NodeView& view, const raft::Entry& entry,
                    const node::Applied& applied);
   void apply_write(Instant at, NodeId node, const kv::CallCommand& call);
-  void judge_rights(NodeId node, const kv::Operation& operation, kv::Caller caller,
-                    StoreModel::Moment at, bool is_denied);
+  void judge_rights(NodeId node, OperationRef asked, const kv::Operation& operation,
+                    kv::Caller caller, StoreModel::Moment at, bool is_denied);
   void apply_upkeep(Instant at, NodeId node, ByteView bytes);
   void judge(NodeId node, Taken& taken, Index place, const StoreModel::Expected& answer);
-  void report(const char* invariant, NodeId node, const Taken& taken, const std::string& what);
+  void report(const char* invariant, NodeId node, const Taken& taken, const std::string& what,
+              const Witnesses& others = {});
+  void tell_change(Instant at, const kv::Operation& operation) const;
 
   const Altered& altered_;
   const std::uint64_t memory_max_;
   StoreModel model_;
+  Observers audience_;
   ModelListener* listener_ = nullptr;
   std::vector<StoreModel::Moment> moments_{1};  // by index: after that entry
   std::map<RequestId, Taken> taken_;            // until nothing more may happen to them

@@ -4,9 +4,12 @@
 
 namespace vesper::sim {
 
-void LeaseChecker::promise(Life& life, Instant from, std::int64_t seconds) const {
+void LeaseChecker::promise(Life& life, Instant from, std::int64_t seconds, OperationRef to) const {
   const Duration time = Duration::seconds(seconds) - Duration::microseconds(1);
-  life.promised = std::max(life.promised, from + time / (1'000'000 + fastest_.ppm) * 1'000'000);
+  const Instant until = from + time / (1'000'000 + fastest_.ppm) * 1'000'000;
+  if (until <= life.promised) return;
+  life.promised = until;
+  life.promised_to = to;
 }
 
 void LeaseChecker::check(NodeId node, kv::LeaseId id, const Life& life) {
@@ -14,7 +17,11 @@ void LeaseChecker::check(NodeId node, kv::LeaseId id, const Life& life) {
   violations_.report("lease-time",
                      fmt::format("entry {} ends lease {} {} us too early", life.ended->value(), id,
                                  (life.promised - *life.expired).nanoseconds() / 1000),
-                     {.nodes = {node}, .entries = {*life.ended}});
+                     {.nodes = {node},
+                      .entries = {*life.ended},
+                      .witnesses = {{*life.ended, "ends the lease too early"},
+                                    {life.promised_to, "is promised more time"},
+                                    {life.granted, "grants the lease"}}});
 }
 
 void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
@@ -24,7 +31,7 @@ void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
   if (const auto* grant = std::get_if<kv::Grant>(&operation.what)) {
     lives_[grant->lease].push_back(
         {.seconds = grant->seconds, .granted = entry.index, .touched = at});
-    promise(lives_[grant->lease].back(), at + jumps_, grant->seconds);
+    promise(lives_[grant->lease].back(), at + jumps_, grant->seconds, entry.index);
   } else if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what)) {
     Life& life = lives_.at(revoke->lease).back();
     life.ended = entry.index;
@@ -34,7 +41,7 @@ void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
 }
 
 void LeaseChecker::on_taken(Instant at, RequestId id, node::KeepAlive asked, Index last) {
-  asked_[id] = {asked, at + jumps_, last};
+  asked_[id] = {asked, at + jumps_, last, id};
   if (auto& lives = lives_[asked.lease]; asked.renews && !lives.empty()) lives.back().touched = at;
 }
 
@@ -45,25 +52,63 @@ void LeaseChecker::on_answer(Instant at, NodeId node, RequestId id, const node::
   std::vector<Life>& lives = lives_[asked.what.lease];
   if (asked.what.renews && !lives.empty()) lives.back().touched = at;
   const auto* time = std::get_if<node::LeaseTime>(&answer);
-  if (time == nullptr) return;
+  if (time == nullptr) {
+    constexpr std::size_t kKept = 16;
+    std::deque<Failed>& failed = failed_[node];
+    if (failed.size() == kKept) failed.pop_back();
+    return failed.push_front({asked, at + jumps_});
+  }
+  const auto meant = meant_by(asked, *time);
+  if (!meant) {
+    const std::string said = time->granted == 0
+                                 ? "does not exist"
+                                 : fmt::format("has {} of {} s", time->left, time->granted);
+    return violations_.report(
+        "lease-answer",
+        fmt::format("{} says that lease {} {}, which was not true since entry {}", name_of(node),
+                    asked.what.lease, said, asked.last.value()),
+        {.nodes = {node}, .witnesses = witnesses_of(node, asked, *time)});
+  }
+  if (meant->size() != 1) return;
+  promise(*meant->front(), asked.at, time->left, id);
+  check(node, asked.what.lease, *meant->front());
+}
+
+std::optional<std::vector<LeaseChecker::Life*>> LeaseChecker::meant_by(const Asked& asked,
+                                                                       node::LeaseTime time) {
+  std::vector<Life>& lives = lives_[asked.what.lease];
   std::vector<Life*> meant;
   for (auto life = lives.rbegin(); life != lives.rend(); ++life) {
     if (life->ended && *life->ended <= asked.last) break;
-    if (life->seconds == time->granted) meant.push_back(&*life);
+    if (life->seconds == time.granted) meant.push_back(&*life);
   }
   const bool has_lived =
       !lives.empty() && !lives.back().ended && lives.back().granted <= asked.last;
-  const bool fits = asked.what.renews ? time->left == time->granted : time->left <= time->granted;
-  if (!fits || (time->granted == 0 ? has_lived : meant.empty())) {
-    violations_.report(
-        "lease-answer",
-        fmt::format("{} says that lease {} has {} of {} s, which was not true since entry {}",
-                    name_of(node), asked.what.lease, time->left, time->granted, asked.last.value()),
-        {.nodes = {node}});
+  const bool fits = asked.what.renews ? time.left == time.granted : time.left <= time.granted;
+  if (!fits || (time.granted == 0 ? has_lived : meant.empty())) return std::nullopt;
+  return meant;
+}
+
+Witnesses LeaseChecker::witnesses_of(NodeId node, const Asked& asked, node::LeaseTime time) {
+  Witnesses all{{asked.id, "gets a wrong answer"}};
+  const auto add_state = [&](kv::LeaseId lease) {
+    if (lives_[lease].empty()) {
+      all.back().role += fmt::format(" (lease {} was never granted)", lease);
+    } else if (const Life& life = lives_[lease].back(); life.ended) {
+      all.push_back({*life.ended, fmt::format("ends lease {}", lease)});
+    } else {
+      all.push_back({life.granted,
+                     fmt::format("lease {} still lives, and is one of {} s", lease, life.seconds)});
+    }
+  };
+  add_state(asked.what.lease);
+  for (const Failed& other : failed_[node]) {
+    if (other.at < asked.at || !meant_by(other.asked, time)) continue;
+    all.push_back({other.asked.id, "waited beside it in vain; the wrong answer fits this one"});
+    add_state(other.asked.what.lease);
+    break;
   }
-  if (meant.size() != 1) return;
-  promise(*meant.front(), asked.at, time->left);
-  check(node, asked.what.lease, *meant.front());
+  return all;
 }
 
 std::optional<Violation> LeaseChecker::late(Instant calm_since) const {
@@ -78,7 +123,9 @@ std::optional<Violation> LeaseChecker::late(Instant calm_since) const {
         .detail = fmt::format("lease {} of {} s has not been renewed for {} ms, and lives", id,
                               life.seconds, age.nanoseconds() / 1'000'000),
         .at = last_write_,
-        .evidence = {.entries = {life.granted}}};
+        .evidence = {.entries = {life.granted},
+                     .witnesses = {{life.granted, "grants the lease that does not end"},
+                                   {life.promised_to, "is promised the latest end"}}}};
   }
   return std::nullopt;
 }

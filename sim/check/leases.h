@@ -6,6 +6,7 @@
 // A jump of any clock counts as time that has passed.
 #pragma once
 
+#include <deque>
 #include <map>
 
 #include "sim/check/violation.h"
@@ -33,7 +34,8 @@ class LeaseChecker {
     std::int64_t seconds = 0;
     Index granted;
     Instant promised;  // it must not expire before; with jumps
-    Instant touched;   // the last time that it may have been renewed
+    OperationRef promised_to;
+    Instant touched;  // the last time that it may have been renewed
     std::optional<Index> ended;
     std::optional<Instant> expired;  // with jumps
   };
@@ -41,8 +43,17 @@ class LeaseChecker {
     node::KeepAlive what;
     Instant at;  // with jumps
     Index last;
+    RequestId id;
   };
-  void promise(Life& life, Instant from, std::int64_t seconds) const;
+  // A keep-alive that has ended without a time.
+  struct Failed {
+    Asked asked;
+    Instant at;  // with jumps
+  };
+  void promise(Life& life, Instant from, std::int64_t seconds, OperationRef to) const;
+  // The lives that the answer may be about. None: it is wrong.
+  std::optional<std::vector<Life*>> meant_by(const Asked& asked, node::LeaseTime time);
+  Witnesses witnesses_of(NodeId node, const Asked& asked, node::LeaseTime time);
   void check(NodeId node, kv::LeaseId id, const Life& life);
 
   const Drift fastest_;
@@ -50,7 +61,8 @@ class LeaseChecker {
   Duration jumps_;  // of all clocks so far
   std::map<kv::LeaseId, std::vector<Life>> lives_;
   std::map<RequestId, Asked> asked_;
-  Term term_;  // of the last write
+  std::map<NodeId, std::deque<Failed>> failed_;  // the last few, the newest first
+  Term term_;                                    // of the last write
   Instant term_began_;
   Instant last_write_;
 };

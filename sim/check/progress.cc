@@ -59,10 +59,12 @@ void ProgressChecker::watch_requests(Instant at) {
     if (waiting.in_turn.empty()) continue;
     const Duration age = at - waiting.in_turn.front().second;
     if (age <= bounds_.request) continue;
-    violations_.report("request-hangs",
-                       fmt::format("n{} has not answered a request for {} ms", node,
-                                   age.nanoseconds() / 1'000'000),
-                       {.nodes = {NodeId(static_cast<std::uint32_t>(node))}});
+    violations_.report(
+        "request-hangs",
+        fmt::format("n{} has not answered a request for {} ms", node,
+                    age.nanoseconds() / 1'000'000),
+        {.nodes = {NodeId(static_cast<std::uint32_t>(node))},
+         .witnesses = {{waiting.in_turn.front().first, "gets no answer from its node"}}});
   }
 }
 

@@ -44,7 +44,7 @@ void SessionChecker::check_expiry(Index index, SessionId session, kv::Verdict ve
       fmt::format("entry {}: session {} {}", index.value(), session.value(),
                   is_kept ? "has expired, but other sessions were unused for longer"
                           : "should have expired, because newer ones took its place"),
-      {.entries = {index}});
+      {.entries = {index}, .witnesses = {{index, "gets a wrong verdict"}}});
 }
 
 std::string SessionChecker::why_wrong(kv::IdempotencyKey once, std::uint64_t body,
@@ -91,7 +91,7 @@ void SessionChecker::on_judged(Index index, kv::IdempotencyKey once, std::uint64
     violations_.report("exactly-once",
                        fmt::format("entry {}, number {} of session {}, {}", index.value(),
                                    once.number.value(), once.session.value(), wrong),
-                       {.entries = {index}});
+                       {.entries = {index}, .witnesses = {{index, "gets a wrong verdict"}}});
   }
   if (verdict == kv::Verdict::kApplied) {
     applied_.emplace(once, body);
@@ -101,11 +101,12 @@ void SessionChecker::on_judged(Index index, kv::IdempotencyKey once, std::uint64
   check_expiry(index, once.session, verdict);
 }
 
-void SessionChecker::on_told(kv::Verdict refusal) {
+void SessionChecker::on_told(OperationId id, kv::Verdict refusal) {
   if (refusal == kv::Verdict::kExpired) return;
   violations_.report("exactly-once",
                      fmt::format("a client that follows the rules is refused (verdict {})",
-                                 static_cast<unsigned>(refusal)));
+                                 static_cast<unsigned>(refusal)),
+                     {.witnesses = {{id, "is refused"}}});
 }
 
 }  // namespace vesper::sim

@@ -31,7 +31,7 @@ class SessionChecker {
   // No attempt of the request is left.
   void forget(kv::IdempotencyKey once) { applied_.erase(once); }
   // The client was refused with this verdict.
-  void on_told(kv::Verdict refusal);
+  void on_told(OperationId id, kv::Verdict refusal);
 
  private:
   void check_expiry(Index index, SessionId session, kv::Verdict verdict);

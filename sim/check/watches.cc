@@ -15,12 +15,14 @@ bool are_same_events(const std::vector<kv::Event>& got, const std::vector<kv::Ev
 }
 
 void WatchChecker::report(const char* invariant, NodeId node, const Watcher& watcher,
-                          const std::string& what) {
+                          const std::string& what, const Witnesses& others) {
+  Witnesses witnesses{{judged_, "gets a wrong answer for the watcher"}};
+  if (watcher.request) witnesses.push_back({*watcher.request, "the watcher"});
   violations_.report(
       invariant,
       fmt::format("at {}, the watcher of {} from revision {} {}", name_of(node),
                   kv::describe(kv::KeyRange{watcher.key, watcher.end}), watcher.next, what),
-      {.nodes = {node}});
+      {.nodes = {node}, .witnesses = witnesses + others});
 }
 
 void WatchChecker::on_taken(RequestId id, const node::Request& request, StoreModel::Moment state) {
@@ -30,7 +32,8 @@ void WatchChecker::on_taken(RequestId id, const node::Request& request, StoreMod
                .end = std::string(watch->interest.keys.end),
                .interest = watch->interest,
                .next = watch->from == 0 ? state.revision + 1 : watch->from,
-               .caller = kv::KeptCaller::of(watch->caller)};
+               .caller = kv::KeptCaller::of(watch->caller),
+               .request = id};
     watcher.interest.keys = {};
     watcher.must_end = watcher.next < state.compacted;
     asked_[id] = {watch->stream, state.revision};
@@ -51,11 +54,12 @@ void WatchChecker::on_answer(NodeId node, RequestId id, const node::Answer& answ
                              StoreModel::Moment state) {
   const auto asked = asked_.extract(id);
   if (!asked) return;
+  judged_ = id;
   const auto refuse = [&](kv::Revision told) {
     violations_.report("watch-progress",
                        fmt::format("{} tells a stream revision {}; it had {} when it was asked",
                                    name_of(node), told, asked.mapped().revision),
-                       {.nodes = {node}});
+                       {.nodes = {node}, .witnesses = {{id, "is told a wrong revision"}}});
   };
   const auto* watching = std::get_if<node::Watching>(&answer);
   if (watching && watching->revision != asked.mapped().revision) refuse(watching->revision);
@@ -76,7 +80,8 @@ void WatchChecker::on_answer(NodeId node, RequestId id, const node::Answer& answ
     if (const auto missed = owed(watcher, progress);
         !missed.empty() || progress < watcher.next - 1) {
       report("watch-progress", node, watcher,
-             fmt::format("is told progress {}, and lacks {}", progress, kv::describe(missed)));
+             fmt::format("is told progress {}, and lacks {}", progress, kv::describe(missed)),
+             first_difference({}, missed));
     }
     watcher.next = progress + 1;
   }
@@ -86,11 +91,16 @@ void WatchChecker::judge_silence(NodeId node, const Stream& stream, kv::Revision
                                  StoreModel::Moment state) {
   const auto is_ahead = [&](const auto& each) { return each.second.next > state.revision + 1; };
   if (asked_at != state.revision || std::any_of(stream.begin(), stream.end(), is_ahead)) return;
+  Witnesses witnesses{{judged_, "gets neither an event nor the progress"}};
+  for (const auto& [id, watcher] : stream) {
+    witnesses.push_back({*watcher.request, "a watcher of that stream"});
+    witnesses = witnesses + first_difference({}, owed(watcher, asked_at));
+  }
   violations_.report("watch-silent",
                      fmt::format("{} has been at revision {} during a whole poll, and tells "
                                  "neither an event nor the progress",
                                  name_of(node), asked_at),
-                     {.nodes = {node}});
+                     {.nodes = {node}, .witnesses = witnesses});
 }
 
 bool WatchChecker::judge_rights(NodeId node, const Watcher& watcher,
@@ -100,7 +110,9 @@ bool WatchChecker::judge_rights(NodeId node, const Watcher& watcher,
   if (told != due) {
     report("watch-rights", node, watcher,
            fmt::format("{} is told {}; the model says {}", kv::describe(watcher.caller.view()),
-                       told ? kv::describe(*told) : "news", due ? kv::describe(*due) : "news"));
+                       told ? kv::describe(*told) : "news", due ? kv::describe(*due) : "news"),
+           deciding_rule(model_, {kv::Range{{watcher.key, watcher.end}}}, watcher.caller.view(),
+                         state));
   }
   return told.has_value();
 }
@@ -125,7 +137,8 @@ void WatchChecker::judge(NodeId node, Stream& stream, const node::Delivery& deli
   if (delivery.until > state.revision || !are_same_events(got, wanted, state.compacted)) {
     report("watch-events", node, watcher,
            fmt::format("gets {} up to revision {} of the node's {}; the model has {}",
-                       kv::describe(got), delivery.until, state.revision, kv::describe(wanted)));
+                       kv::describe(got), delivery.until, state.revision, kv::describe(wanted)),
+           first_difference(got, wanted));
   }
   watcher.next = delivery.until + 1;
 }

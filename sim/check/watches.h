@@ -11,8 +11,7 @@
 // and repeats nothing.
 #pragma once
 
-#include "sim/check/store_model.h"
-#include "sim/check/violation.h"
+#include "sim/check/evidence.h"
 
 namespace vesper::sim {
 
@@ -38,6 +37,7 @@ class WatchChecker {
     kv::Revision next = 0;
     bool must_end = false;
     kv::KeptCaller caller;
+    std::optional<RequestId> request;  // that made it
   };
   using Stream = std::map<node::WatchId, Watcher>;
   struct Asked {
@@ -52,13 +52,15 @@ class WatchChecker {
   void judge(NodeId node, Stream& stream, const node::Delivery& delivery, StoreModel::Moment state);
   void judge_silence(NodeId node, const Stream& stream, kv::Revision asked_at,
                      StoreModel::Moment state);
-  void report(const char* invariant, NodeId node, const Watcher& watcher, const std::string& what);
+  void report(const char* invariant, NodeId node, const Watcher& watcher, const std::string& what,
+              const Witnesses& others = {});
 
   const StoreModel& model_;
   Violations& violations_;
   const bool is_prompt_;
   std::map<RequestId, Stream> streams_;
   std::map<RequestId, Asked> asked_;  // Poll and Watch
+  RequestId judged_;                  // the one of them that is being answered
 };
 
 }  // namespace vesper::sim

@@ -17,6 +17,13 @@ Client::Client(Cluster& cluster, std::uint64_t id, ClientOptions options)
   renew_token();
 }
 
+void Client::tell(std::uint64_t id, const CallStep::What& what) const {
+  const Observers& audience = cluster_.world.audience();
+  if (!audience.is_heard<&WorldObserver::on_call_step>()) return;
+  const std::string name = own_or(cluster_.client_names, id_, "client " + std::to_string(id_));
+  audience.tell<&WorldObserver::on_call_step>(cluster_.world.now(), CallStep{id, what, name});
+}
+
 // --- The process ---
 
 void Client::run(const std::function<void()>& step) {
@@ -31,6 +38,7 @@ void Client::after(Duration delay, std::function<void()> step) {
 
 void Client::pause(Duration time) {
   if (std::exchange(is_paused_, true)) return;
+  note("is paused", time);
   cluster_.world.after(time, [this, life = life_] {
     if (life != life_) return;
     is_paused_ = false;
@@ -46,6 +54,9 @@ void Client::break_connections(Duration silence) {
 }
 
 void Client::crash(Duration silence) {
+  note("exits");
+  const std::optional gone = service::RpcError{service::Code::kCancelled, "the client is gone"};
+  for (const auto& [id, open] : calls_) tell(id, CallStep::Finished{gone});
   ++life_;
   is_paused_ = false;
   held_.clear();
@@ -68,6 +79,7 @@ std::uint64_t Client::call(service::Request request, CallSettings settings, Then
       std::make_shared<ClientCall>(ClientCall{id, std::move(request), settings.bytes});
   if (const auto* execute = made->as<service::Execute>())
     made->decoded = copy_call(as_text(execute->operation), {});
+  tell(id, CallStep::Began{*made});
   if (settings.timeout) {
     after(*settings.timeout + options_.timer_lag,
           [this, id] { finish(id, service::deadline_exceeded()); });
@@ -96,7 +108,10 @@ void Client::cancel(std::uint64_t id) {
 }
 
 void Client::stop_reading(std::uint64_t id, Duration time) {
-  if (Open* const open = find(id)) open->reads_at = cluster_.world.now() + time;
+  if (Open* const open = find(id)) {
+    open->reads_at = cluster_.world.now() + time;
+    note("does not read its stream", time);
+  }
   after(time, [this, id] { read(id); });
 }
 
@@ -104,6 +119,7 @@ void Client::finish(std::uint64_t id, std::optional<service::RpcError> error) {
   const auto found = calls_.extract(id);
   if (!found) return;
   Open& open = found.mapped();
+  tell(id, CallStep::Finished{error});
   if (open.connection) open.connection->cancel(open.attempt.id);
   if (open.then) open.then({std::move(error), std::move(open.reply)});
 }

@@ -67,6 +67,10 @@ class Client {
   void after(Duration delay, std::function<void()> step);
   // It logs in before its next attempt, if it is one that does.
   void renew_token();
+  // Leaves a mark in the client's lane of a picture.
+  void note(std::string_view text, Duration lasts = {}) const {
+    tell(0, CallStep::Noted{text, lasts});
+  }
   RandomStream& draws() { return draws_; }
   Cluster& cluster() const { return cluster_; }
 
@@ -91,6 +95,7 @@ class Client {
     std::optional<service::Reply> reply;
   };
 
+  void tell(std::uint64_t id, const CallStep::What& what) const;
   Open* find(std::uint64_t id);
   void run(const std::function<void()>& step);
   void log_in_and_begin(std::uint64_t id);

@@ -48,7 +48,7 @@ class WatcherWorkload final : public Workload {
   using Workload::Workload;
 
   void step() override {
-    client_.after(think_time() * (is_calm_ && !watchers_.empty() ? 10 : 1), [this] { step(); });
+    step_after(think_time() * (is_calm_ && !watchers_.empty() ? 10 : 1));
     std::erase_if(watchers_, [this](std::uint64_t each) { return !stream_.has(each); });
     if (std::ssize(watchers_) < most_) return watchers_.push_back(stream_.add(draw_watcher()));
     if (most_ == 0) return;
@@ -92,8 +92,7 @@ class CompactorWorkload final : public Workload {
     execute({kv::Put{"s/compacted", unique_value(cluster_)}}, [this](const Response& response) {
       if (!response.error) seen_ = response.reply->revision;
     });
-    client_.after(std::max(cluster_.spec.compact_every.value(), Duration::milliseconds(1)),
-                  [this] { step(); });
+    step_after(std::max(cluster_.spec.compact_every.value(), Duration::milliseconds(1)));
   }
 
   kv::Revision seen_ = 0;

@@ -75,13 +75,15 @@ class AdministratorWorkload final : public Workload {
   }
 
  private:
-  void step() override {
-    if (plan_.empty()) return client_.after(think_time() * 8, [this] { disturb(); });
+  void step() override { plan_.empty() ? disturb() : follow_plan(); }
+
+  void follow_plan() {
+    if (plan_.empty()) return step_after(think_time() * 8);
     call(plan_.front(), [this](const Response& response) {
       if (response.error && response.error->code != service::Code::kFailedPrecondition)
-        return client_.after(up_to(300), [this] { step(); });
+        return client_.after(up_to(300), [this] { follow_plan(); });
       plan_.pop_front();
-      step();
+      follow_plan();
     });
   }
 
@@ -102,7 +104,7 @@ class AdministratorWorkload final : public Workload {
       plan_.emplace_back(
           service::SetPassword{user, board_.passwords[user] = unique_value(cluster_), false});
       plan(kv::SetAuth{true});
-      return step();
+      return follow_plan();
     }
     kv::ChangeRules change{kv::DropUser{user}};
     if (one_in(2))
@@ -110,7 +112,8 @@ class AdministratorWorkload final : public Workload {
                            false}};
     if (one_in(3)) change = {kv::Permit{user, {"s/", "s0"}, kv::Rights::kRead}};
     plan_user(user);
-    execute({change}, [this](const Response&) { client_.after(up_to(3000), [this] { step(); }); });
+    execute({change},
+            [this](const Response&) { client_.after(up_to(3000), [this] { follow_plan(); }); });
   }
 
   std::deque<service::Request> plan_;

@@ -42,6 +42,7 @@ Probe::SharedPending Probe::open(const service::Request& request) {
 
 bool Probe::has_replies(const SharedPending& pending, int count) {
   wait(patience_, [&] { return pending->replies >= count || pending->response; });
+  last_call_ = pending->id;
   last_ = pending->response.value_or(Response());
   failure_ = pending->name +
              (last_.error ? " ends with \"" + last_.error->message + '"' : " lacks a reply");

@@ -8,14 +8,19 @@ namespace vesper::sim {
 class Probe {
  public:
   // `step` runs one event; false: the run is over.
-  Probe(Cluster& cluster, std::function<bool()> step) : cluster_(cluster), step_(std::move(step)) {}
+  Probe(Cluster& cluster, std::function<bool()> step) : cluster_(cluster), step_(std::move(step)) {
+    cluster.client_names[kId] = "final probe";
+  }
 
   // Which call has failed in each of a few tries, and how. `is_full`: more than a write and a read.
   std::optional<std::string> try_member(NodeId member, bool is_full);
   // False: the time has passed, or the run is over.
   bool wait(Duration most, const std::function<bool()>& is_done);
+  // The one that it has waited for last.
+  std::uint64_t last_call() const { return last_call_; }
 
  private:
+  static constexpr std::uint64_t kId = 900;
   struct Pending {
     std::uint64_t id = 0;
     std::string name;
@@ -45,8 +50,9 @@ class Probe {
   const Duration election_ = cluster_.world.config().node.raft.election_timeout_max;
   const Duration patience_ =
       Duration::seconds(5) + election_ * 4 + cluster_.world.config().node.request_timeout * 4;
-  Client client_{cluster_, 900, {}};
+  Client client_{cluster_, kId, {}};
   NodeId member_;
+  std::uint64_t last_call_ = 0;
   Response last_;
   std::string failure_;
   bool is_over_ = false;

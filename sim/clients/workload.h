@@ -2,7 +2,7 @@
 // users may use. Draws are made in statements or in braces, where their order is defined.
 #pragma once
 
-#include "sim/clients/client.h"
+#include "sim/clients/turns.h"
 #include "sim/world/draws.h"
 
 namespace vesper::sim {
@@ -27,10 +27,15 @@ class Workload {
  public:
   Workload(Client& client, Noticeboard& board) : client_(client), board_(board) {}
   virtual ~Workload() = default;
-  // Does something, and sees to it that another step follows.
-  virtual void step() = 0;
+  void start(Turns& turns) {
+    turns_ = &turns;
+    turns.take([this] { step(); });
+  }
 
  protected:
+  // Does something, and sees to it that one more step follows.
+  virtual void step() = 0;
+
   std::int64_t below(std::uint64_t bound) {
     return static_cast<std::int64_t>(client_.draws().below(bound));
   }
@@ -46,9 +51,10 @@ class Workload {
     return prefix + std::to_string(below(4));
   }
   Duration think_time() { return exponential(client_.draws(), cluster_.spec.think_time.value()); }
-  void step_later() {
-    client_.after(think_time(), [this] { step(); });
+  void step_after(Duration delay) {
+    turns_->take_after(delay, [this] { step(); });
   }
+  void step_later() { step_after(think_time()); }
 
   service::Authorization wrong_login() {
     const char* const user = one_of(kWorkloadUsers);
@@ -57,18 +63,19 @@ class Workload {
     return one_of(all);
   }
 
-  // With a random deadline. Some have a wrong login, and some are cancelled early.
+  // With a random deadline. Some have a wrong login, and some are cancelled early. 0: the
+  // scenario leaves it out, and `then` never runs.
   std::uint64_t call(service::Request request, Client::Then then = {}, CallSettings settings = {}) {
     if (!settings.timeout && !one_in(6)) settings.timeout = one_in(6) ? up_to(30) : up_to(4000);
     settings.needs_leader = one_in(4);
     if (cluster_.spec.users && one_in(16)) settings.authorization = wrong_login();
-    const std::uint64_t id =
-        client_.call(std::move(request), std::move(settings),
-                     [this, then = std::move(then)](const Response& response) {
-                       if (response.reply)
-                         board_.revision = std::max(board_.revision, response.reply->revision);
-                       if (then) then(response);
-                     });
+    auto on_end = [this, then = std::move(then)](const Response& response) {
+      if (response.reply) board_.revision = std::max(board_.revision, response.reply->revision);
+      if (then) then(response);
+    };
+    std::uint64_t id = 0;
+    if (turns_->admit_call())
+      id = client_.call(std::move(request), std::move(settings), std::move(on_end));
     if (one_in(16)) client_.after(up_to(20), [this, id] { client_.cancel(id); });
     return id;
   }
@@ -79,6 +86,9 @@ class Workload {
   Client& client_;
   Noticeboard& board_;
   Cluster& cluster_ = client_.cluster();
+
+ private:
+  Turns* turns_ = nullptr;
 };
 
 // key_workloads.cc

@@ -6,23 +6,24 @@ Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
     : cluster_(cluster), board_{.spares = spares} {
   const ServiceSpec& spec = cluster.spec;
   for (const char* user : kWorkloadUsers) board_.passwords[user] = unique_value(cluster);
-  // Fixed ids, so that a client keeps its draws when shrinking removes others.
-  add(make_writer, 100, spec.writers.value(), 10);
-  add(make_watcher, 200, spec.watchers.value(), 10);
-  add(make_lease_holder, 300, spec.lease_holders.value(), 0);
-  add(make_candidate, 400, spec.candidates.value(), 10);
-  add(make_operator, 500, spec.operators.value(), 60);
-  add(make_compactor, 600, spec.compact_every.value() > Duration() ? 1 : 0, 100);
+  // The ids are those of ServiceSpec::has_client.
+  add("writer", make_writer, 100, spec.writers.value(), 10);
+  add("watcher", make_watcher, 200, spec.watchers.value(), 10);
+  add("lease holder", make_lease_holder, 300, spec.lease_holders.value(), 0);
+  add("candidate", make_candidate, 400, spec.candidates.value(), 10);
+  add("operator", make_operator, 500, spec.operators.value(), 60);
+  add("compactor", make_compactor, 600, spec.compact_every.value() > Duration() ? 1 : 0, 100);
   if (!spec.users) return;
   // It has no faults, and a certificate: nobody could repair its password.
   processes_.push_back(
       {std::make_unique<Client>(cluster, 700, ClientOptions{.spreads_calls = true}),
-       make_administrator, cluster.draws(Cluster::Draws::kClientFaults, 700)});
+       make_administrator, cluster.draws(Cluster::Draws::kClientFaults, 700), 700});
+  cluster.client_names[700] = "administrator 700";
   start(processes_.back());
 }
 
-void Workloads::add(Maker make, std::uint64_t first_id, std::uint64_t count,
-                    std::uint64_t root_percent) {
+void Workloads::add(const std::string& name, Maker make, std::uint64_t first_id,
+                    std::uint64_t count, std::uint64_t root_percent) {
   using Login = ClientOptions::Login;
   constexpr Login kLogins[] = {Login::kToken,    Login::kToken,    Login::kToken,
                                Login::kOneToken, Login::kPassword, Login::kCertificate};
@@ -37,7 +38,9 @@ void Workloads::add(Maker make, std::uint64_t first_id, std::uint64_t count,
       options.login = kLogins[draws.below(std::size(kLogins))];
       options.password = [this, user = options.user] { return board_.passwords[user]; };
     }
-    processes_.push_back({std::make_unique<Client>(cluster_, id, options), make, draws});
+    processes_.push_back({std::make_unique<Client>(cluster_, id, options), make, draws, id});
+    if (processes_.back().turns.has_none()) continue;
+    cluster_.client_names[id] = name + ' ' + std::to_string(id);
     start(processes_.back());
     if (cluster_.spec.fault_every.value() > Duration()) plan_fault(processes_.back());
   }
@@ -46,7 +49,7 @@ void Workloads::add(Maker make, std::uint64_t first_id, std::uint64_t count,
 void Workloads::start(Process& process) {
   process.client->after(process.faults.between(Duration(), Duration::seconds(1)), [this, &process] {
     process.program = process.make(*process.client, board_);
-    process.program->step();
+    process.program->start(process.turns);
   });
 }
 
@@ -62,6 +65,7 @@ void Workloads::plan_fault(Process& process) {
       process.client->pause(time * 3);
     } else if (kind == 1) {
       cluster_.marks.hit("connection broken");
+      process.client->note("loses its connections");
       process.client->break_connections(silence);
     } else {
       cluster_.marks.hit("client crashed");

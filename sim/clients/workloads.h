@@ -20,10 +20,13 @@ class Workloads {
     std::unique_ptr<Client> client;
     Maker make;
     RandomStream faults;
+    std::uint64_t id = 0;
+    Turns turns{*client, id};
     std::unique_ptr<Workload> program;
   };
 
-  void add(Maker make, std::uint64_t first_id, std::uint64_t count, std::uint64_t root_percent);
+  void add(const std::string& name, Maker make, std::uint64_t first_id, std::uint64_t count,
+           std::uint64_t root_percent);
   void start(Process& process);
   void plan_fault(Process& process);
 

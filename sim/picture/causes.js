@@ -2,7 +2,6 @@
 // the put that replaced the value.
 function namedOperations(run) {
   const named = run.operations.map(id => run.asked.get(id));
-  if (named.includes(undefined)) return [];  // before the picture begins
   if (!named.length && run.witnesses.length && run.entries.length) {
     const [index] = run.entries, text = run.entryTexts.get(`${run.termAt(run.latest(run.witnesses[0]), index)}/${index}`);
     return [...run.asked.values()].filter(each => each.text === text).slice(-1);
@@ -15,15 +14,46 @@ function namedOperations(run) {
   return later ? [get, later] : named;
 }
 
+// These rules name operations too, but what breaks them is usually found among elections and logs.
+const RULES_OF_LOG = ["stale-read", "lost-write", "rejected-write", "exactly-once", "request-hangs", "call-succeeds"];
+const STANDSTILLS = ["progress", "hang", "expectation", "step", "final"];
+const FEW_OPERATIONS = 24;
+
+// The causes of a wrong answer: its witnesses, the messages that carry them, and what happened to the nodes meanwhile. In a
+// small run, all other operations count too. Without witnesses, the last ones do.
+function findClientCauses(run, causes) {
+  const named = [...causes.operations.values()], all = [...run.asked.values()].filter(each => each.topic !== "stream");
+  const isSmall = all.length <= FEW_OPERATIONS, shown = [...named, ...isSmall ? all : named.length ? [] : all.slice(-FEW_OPERATIONS / 2)];
+  causes.context = new Set(shown.map(each => each.id));
+  causes.first = Math.min(...shown.map(each => each.start));
+  for (const operation of named) {
+    if (operation.node >= 0) causes.moments.set(operation.node, new Set());
+    if (operation !== named[0] && operation.topic !== "lease") continue;
+    const carriers = /^(renew|time of) /.test(operation.text) ? /^Lease/ : /^(Forward|ReadIndex|Snapshot)/;
+    const frames = run.frames.filter(frame => frame.sent >= operation.start && frame.sent <= run.endOf(operation) &&
+        [frame.from, frame.to].includes(operation.node) && carriers.test(run.patterns[frame.pattern]));
+    for (const frame of frames.slice(-4)) causes.frames.add(frame);
+  }
+  const faults = run.faults.slice(Math.max(0, run.place(run.faults, causes.first)));
+  causes.faults = new Set(faults.slice(-8));
+  causes.isOfClients = true;
+  return causes;
+}
+
 // What led to the violation. It begins with the last change and the last messages of each witness, with the last write of the
 // entry in question on each node, and with what a node heard during the operation in question. What arrived in such an event
 // is a cause, and so is what its sender was when it sent that. Without a witness (nothing happened that should have), there
 // is none.
 function findCauses(run) {
   const causes = {frames: new Set(), moments: new Map(), faults: new Set(), first: run.lastMoment,
-                  last: run.lastMoment, operations: new Map(namedOperations(run).map(each => [each.id, each]))};
-  if (!run.witnesses.length && !run.entries.length && !causes.operations.size) return causes;
-  const endOf = operation => operation.end < 0 ? run.lastMoment : operation.end;
+                  last: run.lastMoment, operations: new Map(namedOperations(run).map(each => [each.id, each])),
+                  context: new Set()};
+  causes.story = [...causes.operations.values()].slice(0, 8).sort((a, b) => a.start - b.start);
+  const namesNothing = !run.witnesses.length && !run.entries.length && !causes.operations.size;
+  if (namesNothing ? run.violation && !STANDSTILLS.includes(run.violation) && run.changes.length && run.asked.size
+                   : causes.story.some(each => each.role) && !RULES_OF_LOG.includes(run.violation)) return findClientCauses(run, causes);
+  if (namesNothing) return causes;
+  const endOf = operation => run.endOf(operation);
   // A history is judged long after its operations.
   if (run.violation === "linearizability") causes.last = Math.max(...[...causes.operations.values()].map(endOf));
   const arrivals = new Map();
@@ -67,6 +97,8 @@ function findCauses(run) {
   }
   for (const operation of causes.operations.values()) {
     const {node, start} = operation, end = endOf(operation);
+    causes.first = Math.min(causes.first, start);
+    if (node < 0) continue;
     add(node, start);
     add(node, before(node, end, hasChanged));
     // Heartbeats confirm a read.

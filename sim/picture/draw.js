@@ -2,7 +2,6 @@
 
 const COLOURS = ["#2b7bb9", "#dd7435", "#2f9461", "#8a56b0", "#b8952a", "#c94f7c", "#2a9d9d", "#7d6b5d"];
 const colour = term => term > 0 ? COLOURS[(term - 1) % COLOURS.length] : "#999";
-const OUTCOMES = ["#8fc7a3", "#c9c9c9", "#f0cf7a"];  // done, without effect, unknown
 
 function context(canvas) {
   const scale = devicePixelRatio || 1, w = canvas.clientWidth, h = canvas.clientHeight;
@@ -32,7 +31,7 @@ function drawBands(c, x, y, most, isMap = false) {
   for (const [node, bands] of run.bands.entries()) {
     for (let i = 0; i < bands.length; ++i) {
       const band = bands[i], from = x(Math.max(band.m, 0)), to = i + 1 < bands.length ? x(bands[i + 1].m) : x(run.lastMoment);
-      if (!isMap && (to < LEFT || from > lanes.clientWidth)) continue;
+      if (!isMap && (to < measured.left || from > lanes.clientWidth)) continue;
       const height = !band.up || band.stopped ? 1 : band.role === 3 ? most : band.role > 0 ? most * 0.5 : most * 0.33;
       c.fillStyle = !band.up || band.stopped ? "#bbb" : colour(band.term);
       c.globalAlpha = band.paused ? 0.3 : 1;
@@ -44,7 +43,7 @@ function drawBands(c, x, y, most, isMap = false) {
           : band.full ? "reports a full disk" : "";
       if (!isMap && label && to - from > 60) {
         c.fillStyle = "#b3122b";
-        c.fillText(label, Math.max(from, LEFT) + 4, y(node) + most / 2 + 11);
+        c.fillText(label, Math.max(from, measured.left) + 4, y(node) + most / 2 + 11);
       }
     }
   }
@@ -93,7 +92,7 @@ function drawFrame(c, frame, strength) {
   c.globalAlpha = 1;
 }
 function label(c, text, x, y, paint = "#222") {
-  const wide = c.measureText(text).width, at = Math.min(Math.max(x, LEFT), measured.width - wide - 6);
+  const wide = c.measureText(text).width, at = Math.min(Math.max(x, measured.left), measured.width - wide - 6);
   c.fillStyle = "#fcfcfaee";
   c.fillRect(at - 2, y - 10, wide + 4, 14);
   c.fillStyle = paint;
@@ -147,7 +146,7 @@ function drawFaults(c) {
   const ends = [0, 0];
   for (const fault of run.faults) {
     const x = px(fault.m);
-    if (x < LEFT - 2 || x > measured.width) continue;
+    if (x < measured.left - 2 || x > measured.width) continue;
     const isPale = switches.led && !causes.faults.has(fault);
     c.fillStyle = isPale ? "#b3122b18" : "#b3122b50";
     c.fillRect(x, TOP - 8, 1.2, run.states.length * laneHeight() + 8);
@@ -157,39 +156,6 @@ function drawFaults(c) {
     ends[row] = x + c.measureText(text).width + 8;
     c.fillStyle = "#b3122b";
     c.fillText(text, x, 14 + row * 14);
-  }
-}
-function drawOperations(c) {
-  const top = TOP + run.states.length * laneHeight() + 12;
-  const ends = Array(run.rows).fill(-Infinity).fill(Infinity, 0, causes.operations.size);  // the first rows are for those named
-  for (const operation of run.asked.values()) {
-    const from = px(operation.start), to = px(operation.end < 0 ? run.lastMoment : operation.end);
-    if (to < LEFT || from > measured.width) continue;
-    const row = causes.operations.has(operation.id) ? -1 : ends.findIndex(end => end <= from);
-    if (row < 0) continue;
-    ends[row] = to + 1;
-    c.globalAlpha = switches.led ? 0.4 : 1;
-    c.fillStyle = OUTCOMES[operation.outcome];
-    c.fillRect(from, top + row * 15, Math.max(to - from, 1), 12);
-    const text = `${operation.who} ${operation.text}: ${operation.answer}`, begin = Math.max(from, LEFT) + 3;
-    if (to - begin < 50) continue;
-    c.save();
-    c.beginPath();
-    c.rect(begin, top + row * 15, to - begin, 12);
-    c.clip();
-    c.fillStyle = "#222";
-    c.fillText(text, begin, top + row * 15 + 10);
-    c.restore();
-  }
-  c.globalAlpha = 1;
-  for (const [row, operation] of [...causes.operations.values()].entries()) {
-    const from = px(operation.start), to = px(operation.end < 0 ? run.lastMoment : operation.end), y = top + row * 15;
-    if (to < LEFT || from > measured.width) continue;
-    c.fillStyle = "#d00020";
-    c.fillRect(from, y, Math.max(to - from, 3), 12);
-    const text = `${operation.who} ${operation.text} at n${operation.node}: ${operation.answer}`;
-    const left = from - c.measureText(text).width - 5;
-    label(c, text, left > LEFT ? left : to + 8, y + 10, "#b3122b");
   }
 }
 function drawMap() {
@@ -208,23 +174,22 @@ function draw() {
   drawFaults(c);
   c.save();
   c.beginPath();
-  c.rect(LEFT, 0, lanes.clientWidth, lanes.clientHeight);
+  c.rect(measured.left, 0, lanes.clientWidth, lanes.clientHeight);
   c.clip();
   drawBands(c, px, laneY, 15);
   drawFrames(c);
   if (switches.led) drawChanges(c);
-  drawOperations(c);
+  c.restore();
+  const bottom = TOP + run.states.length * laneHeight();
+  drawBelowNodes(c, bottom, lanes.clientHeight);
   if (run.isFutureOpen) {
     c.fillStyle = "#fcfcfaa0";
-    c.fillRect(Math.max(px(cursor), 0), TOP, measured.width, lanes.clientHeight);
+    c.fillRect(Math.max(px(cursor), measured.left), TOP, measured.width, lanes.clientHeight);
   }
-  c.restore();
   c.fillStyle = "#222";
   c.font = "bold 12px system-ui, sans-serif";
   for (const node of run.states.keys()) c.fillText("n" + node, 10, laneY(node) + 4);
   c.font = "11px system-ui, sans-serif";
-  const bottom = TOP + run.states.length * laneHeight();
-  if (run.rows) c.fillText("clients", 2, bottom + 22);
   if (run.violation) {
     c.fillStyle = "#d00020";
     c.fillRect(px(run.lastMoment), TOP - 8, 2, bottom - TOP + 8);

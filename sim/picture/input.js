@@ -10,16 +10,29 @@ function frameAt(x, y) {
   }
   return best;
 }
+function frameTip(frame) {
+  const end = !run.isKnown(frame.to) ? "its receiver was not recorded" : frame.end < 0 ? "has not arrived"
+      : `${frame.fate === ARRIVED ? "arrived" : FATES[frame.fate]}, ${run.seconds(frame.end)}`;
+  return `n${frame.from} → n${frame.to} ${run.words(frame)}\nsent ${run.seconds(frame.sent)}; ${end}`;
+}
+function itemTip({text, start, end, operation}) {
+  if (start === undefined) return text;
+  return `${text}\n${operation ? whoAndWhere(operation) + ", " : ""}${run.seconds(start)}${end > start ? " to " + run.seconds(end) : ""}`;
+}
+function scrollRows(by) {
+  rowsShown.first += by;
+  draw();
+}
 function hover(event) {
   const frame = frameAt(event.offsetX, event.offsetY);
   if (frame !== hovered) { hovered = frame; draw(); }
-  $("tip").style.display = frame ? "block" : "none";
-  if (!frame) return;
-  const end = !run.isKnown(frame.to) ? "its receiver was not recorded" : frame.end < 0 ? "has not arrived"
-      : `${frame.fate === ARRIVED ? "arrived" : FATES[frame.fate]}, ${run.seconds(frame.end)}`;
-  $("tip").textContent = `n${frame.from} → n${frame.to} ${run.words(frame)}\nsent ${run.seconds(frame.sent)}; ${end}`;
+  const {offsetX: x, offsetY: y} = event;
+  const item = rowsShown.boxes.find(box => box.low - 2 <= x && x <= box.high + 2 && box.y <= y && y < box.y + LINE)?.item;
+  $("tip").style.display = frame || item ? "block" : "none";
+  if (!frame && !item) return;
+  $("tip").textContent = frame ? frameTip(frame) : itemTip(item);
   $("tip").style.left = Math.min(event.clientX + 14, innerWidth - 440) + "px";
-  $("tip").style.top = event.clientY + 14 + "px";
+  $("tip").style.top = Math.min(event.clientY + 14, innerHeight - $("tip").offsetHeight) + "px";
 }
 function listen() {
   let drag = null;
@@ -40,6 +53,7 @@ function listen() {
   lanes.onpointerleave = () => { $("tip").style.display = "none"; };
   lanes.onwheel = event => {
     event.preventDefault();
+    if (event.offsetX < measured.left) return scrollRows(Math.sign(event.deltaY));
     zoom(Math.exp(event.deltaY * 0.0015), event.offsetX);
   };
   const jump = event => {
@@ -55,6 +69,7 @@ function listen() {
   const keys = {
     ArrowRight: event => event.shiftKey ? show(view.from + (view.to - view.from) / 4, view.to + (view.to - view.from) / 4) : step(1),
     ArrowLeft: event => event.shiftKey ? show(view.from - (view.to - view.from) / 4, view.to - (view.to - view.from) / 4) : step(-1),
+    ArrowUp: () => scrollRows(-1), ArrowDown: () => scrollRows(1),
     "+": () => zoom(0.7), "=": () => zoom(0.7), "-": () => zoom(1.4),
     "0": () => show(-1, xs.at(-1) + 1),
     v: () => showEnd(), n: () => search(true), "/": () => $("search").focus(),
@@ -72,7 +87,7 @@ function listen() {
   $("help").onclick = keys.Escape;
   for (const name in switches) {
     $(name).onchange = () => {
-      const from = momentAt(LEFT), to = momentAt(LEFT + width());
+      const from = momentAt(measured.left), to = momentAt(measured.left + width());
       switches[name] = $(name).checked;
       layOut();
       show(xs[from] - 1, xs[to] + 1);
@@ -85,7 +100,7 @@ function listen() {
 function showEnd() {
   // A failure without causes is a standstill. Its last messages show what repeats.
   const repeats = run.violation ? run.frames.filter(isShown).at(-30)?.sent ?? 0 : 0;
-  const from = xs[causes.moments.size ? causes.first : repeats], to = xs[causes.last], edge = (to - from) * 0.04 + 0.5;
+  const from = xs[hasCauses() ? causes.first : repeats], to = xs[causes.last], edge = (to - from) * 0.04 + 0.5;
   show(Math.min(from - edge, to - 20), to + edge);
   select(causes.last);
 }
@@ -98,7 +113,8 @@ function openRun(data) {
   run = new Run(data);
   run.bands = run.states.map((_, node) => bandsOf(node));
   causes = findCauses(run);
-  cursor = 0;
+  run.rows = rowsOf(run, causes.story);
+  cursor = rowsShown.first = 0;
   hovered = found = null;
   describeResult();
   layOut();

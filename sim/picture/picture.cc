@@ -8,7 +8,6 @@
 
 #include "core/store/command.h"
 #include "sim/scenario/trace.h"
-#include "sim/world/answers.h"
 
 namespace vesper::sim {
 
@@ -16,12 +15,6 @@ namespace {
 
 // The page compares its own state with so many checks, spread over the run.
 constexpr std::size_t kChecks = 20;
-
-// For keys and values of clients.
-std::string shortened(std::string_view text) {
-  constexpr std::size_t kShown = 60;
-  return std::string(text.substr(0, kShown)) + (text.size() > kShown ? "..." : "");
-}
 
 std::int64_t microseconds(Instant at) {
   return at.nanoseconds() / 1000;
@@ -88,9 +81,21 @@ void Picture::begin_record(Kind kind, Instant at) {
 template <class... Values>
 void Picture::add(Kind kind, Instant at, const Values&... values) {
   if (!is_recording()) return;
-  begin_record(kind, at);
+  add_moment(event_ + 1, at);
+  append(kind, values...);
+}
+
+template <class... Values>
+void Picture::append(Kind kind, const Values&... values) {
+  json_.StartArray();
+  json_.Uint(static_cast<unsigned>(kind));
   (add_value(values), ...);
   json_.EndArray();
+}
+
+void Picture::add_value(const std::optional<OperationLog::Stamp>& stamp) {
+  json_.Uint64(stamp ? stamp->event : 0);
+  json_.Int64(stamp ? microseconds(stamp->at) : 0);
 }
 
 void Picture::add_value(std::string_view text) {
@@ -110,7 +115,7 @@ void Picture::add_pattern(std::string_view text) {
         number = number * 10 + static_cast<std::uint64_t>(digit - '0');
       }
       numbers.push_back(number);
-      pattern += '#';
+      pattern += '\t';
     } else {
       pattern += text.substr(0, std::max<std::size_t>(digits, 1));
     }
@@ -265,6 +270,7 @@ void Picture::on_opened(Instant at, const node::Node& node) {
 
 void Picture::on_crash(Instant at, NodeId node) {
   seen(node) = {};
+  log_.on_crash(at, node);
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kCrashed));
 }
 
@@ -334,29 +340,48 @@ void Picture::on_frame(Instant at, const FrameStep& step) {
   json_.EndArray();
 }
 
+OperationLog& Picture::log_at(Instant at) {
+  if (is_recording()) add_moment(event_ + 1, at);
+  return log_;
+}
+
 void Picture::on_invoke(Instant at, const Operation& operation) {
-  add(Kind::kInvoke, at, operation.id.value(), operation.client.value(), operation.node,
-      static_cast<std::uint64_t>(operation.kind),
-      shortened(operation.call ? describe(*operation.call) : operation.key),
-      shortened(operation.value));
+  log_at(at).on_invoke(at, operation);
 }
 
 void Picture::on_retry(Instant at, OperationId id, NodeId node) {
-  add(Kind::kAsk, at, id.value(), node);
+  log_at(at).on_retry(at, id, node);
 }
 
 void Picture::on_answer(Instant at, OperationId id, const node::Answer& answer) {
-  const Outcome outcome = is_done(answer)           ? Outcome::kDone
-                          : may_take_effect(answer) ? Outcome::kUnknown
-                                                    : Outcome::kFailed;
-  const SharedBytes* const value = value_of(answer);
-  add(Kind::kAnswer, at, id.value(), static_cast<std::uint64_t>(outcome),
-      shortened(describe(answer)), shortened(value != nullptr ? value->text() : ""));
+  log_at(at).on_answer(at, id, answer);
 }
 
 void Picture::on_give_up(Instant at, OperationId id) {
-  add(Kind::kAnswer, at, id.value(), static_cast<std::uint64_t>(Outcome::kUnknown),
-      std::string_view("no answer"));
+  log_at(at).on_give_up(at, id);
+}
+
+void Picture::on_call_step(Instant at, const CallStep& step) {
+  log_at(at).on_call_step(at, step);
+}
+
+void Picture::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                           OperationId operation) {
+  log_at(at).on_submitted(at, node, id, request, operation);
+}
+
+void Picture::on_request_answered(Instant at, NodeId node, RequestId id,
+                                  const node::Answer& answer) {
+  log_at(at).on_request_answered(at, node, id, answer);
+}
+
+void Picture::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                         const node::Applied& applied) {
+  log_at(at).on_applied(at, view, entry, applied);
+}
+
+void Picture::on_store_change(Instant at, const StoreChange& change) {
+  log_at(at).on_store_change(at, change);
 }
 
 void Picture::on_fault(Instant at, const Fault& fault) {
@@ -381,16 +406,53 @@ void Picture::on_event_end(Instant at, std::uint64_t event) {
     }
     add_check(event);
   }
+  log_.on_event_end(at, event);
   event_ = event;
   at_once_ = std::exchange(now_, at) == at ? at_once_ + 1 : 0;
 }
 
 // --- The result ---
 
+void Picture::add_operations(const Evidence& evidence) {
+  const std::vector<OperationLog::Named> witnesses = log_.witnesses(evidence);
+  const auto witness_number = [&](const OperationLog::Logged* operation) -> std::size_t {
+    for (std::size_t i = 0; i < witnesses.size(); ++i) {
+      if (witnesses[i].operation == operation) return i + 1;
+    }
+    return 0;
+  };
+  const auto is_before = [this](const std::optional<OperationLog::Stamp>& stamp) {
+    return stamp && stamp->event <= begin_;
+  };
+  for (const OperationLog::Logged& each : log_.operations()) {
+    const std::size_t witness = witness_number(&each);
+    if (witness == 0 && (each.is_internal || is_before(each.end))) continue;
+    const Summary& asked = each.asked;
+    append(Kind::kOperation, each.client, number_of(each.node), asked.text + each.caller,
+           static_cast<std::uint64_t>(asked.topic), asked.subject, asked.value, each.start,
+           each.end, static_cast<std::uint64_t>(each.outcome), each.answer,
+           each.is_internal ? 1U : 0U, static_cast<std::uint64_t>(each.lasts.nanoseconds() / 1000));
+    for (const auto& [when, text] : each.notes) {
+      if (!is_before(when)) append(Kind::kProgress, when, text);
+    }
+    if (witness != 0) append(Kind::kWitness, witness - 1, witnesses[witness - 1].role);
+  }
+  for (const OperationLog::Change& each : log_.changes()) {
+    if (is_before(each.when)) continue;
+    append(Kind::kChange, each.when, static_cast<std::uint64_t>(each.revision), each.text,
+           witness_number(log_.find(each.entry)));
+  }
+  for (const OperationLog::Lifetime& each : log_.lifetimes()) {
+    if (is_before(each.end)) continue;
+    append(Kind::kLifetime, std::to_string(each.lease), each.key, each.text, each.start, each.end);
+  }
+}
+
 std::string Picture::json(std::string_view scenario, const RunResult& result,
                           std::optional<NodeId> recorded) {
   // The picture reaches to the violation, even if nothing happened in the time before it.
   if (microseconds(result.at) > told_time_) add_moment(std::max(event_, told_event_), result.at);
+  add_operations(result.evidence);
   json_.EndArray();
   rapidjson::StringBuffer buffer;
   Json json(buffer);
@@ -422,7 +484,6 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   text("stuck", result.stuck);
   numbers("witnesses", result.evidence.nodes);
   numbers("entries", result.evidence.entries);
-  numbers("operations", result.evidence.operations);
   json.Key("patterns");
   json.StartArray();
   std::vector<std::string_view> patterns(patterns_.size());

@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/scenario/runner.h"
+#include "sim/picture/operation_log.h"
 
 namespace vesper::sim {
 
@@ -51,6 +51,14 @@ class Picture final : public WorldObserver {
   void on_retry(Instant at, OperationId id, NodeId node) override;
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
   void on_give_up(Instant at, OperationId id) override;
+  void on_call_step(Instant at, const CallStep& step) override;
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override;
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override;
+  void on_store_change(Instant at, const StoreChange& change) override;
   void on_fault(Instant at, const Fault& fault) override;
   void on_event_end(Instant at, std::uint64_t event) override;
 
@@ -67,15 +75,17 @@ class Picture final : public WorldObserver {
     kLife,    // node, Life
     kFault,   // text, nodes...
     kNote,    // node, text
-    kInvoke,  // operation, client, node, OperationKind, key, value
-    kAsk,     // operation, node: a further attempt
-    kAnswer,  // operation, Outcome, text, the value that a get found
     kVoters,  // node, the voters as it knows them...
     kLink,    // from, to, LinkFault::Kind
     kGroups,  // an array of nodes for each part of the network; none: all links are healed
+    // The rest come last, from the OperationLog. A stamp is an event and its microseconds; 0, 0: none.
+    kOperation,  // client, node + 1, text, Topic, subject, value, two stamps, Outcome, answer, is internal, microseconds of a mark
+    kProgress,   // stamp, text: a note on the last operation
+    kWitness,    // place, role: the violation names the last operation
+    kChange,     // stamp, revision, text, the place of its witness + 1
+    kLifetime,   // lease, key, text, two stamps
   };
   enum class Life : std::uint8_t { kStarted, kCrashed, kPaused, kResumed, kStopped, kWiped };
-  enum class Outcome : std::uint8_t { kDone, kFailed, kUnknown };
 
   struct OnDisk {
     Index last;
@@ -102,10 +112,13 @@ class Picture final : public WorldObserver {
   void begin_record(Kind kind, Instant at);
   template <class... Values>
   void add(Kind kind, Instant at, const Values&... values);
+  template <class... Values>
+  void append(Kind kind, const Values&... values);
+  void add_value(const std::optional<OperationLog::Stamp>& stamp);
   void add_value(std::uint64_t number) { json_.Uint64(number); }
   void add_value(std::string_view text);
   void add_value(NodeId node) { json_.Uint(node.value()); }
-  // A text as the number of its pattern, and the numbers in it: "vote 3" is "vote #" and 3.
+  // A text as the number of its pattern, and the numbers in it: "vote 3" is "vote \t" and 3.
   void add_pattern(std::string_view text);
   void add_entry(Instant at, const raft::Entry& entry);
   void add_changes(Instant at, NodeId id, Seen& node);
@@ -114,6 +127,9 @@ class Picture final : public WorldObserver {
   void add_links(Instant at, const Fault& fault);
   void add_disk(Instant at, NodeId id, Seen& node);
   void add_log(Instant at, NodeId id, Seen& node);
+  // For what happens at this time, which becomes a moment of the picture.
+  OperationLog& log_at(Instant at);
+  void add_operations(const Evidence& evidence);
   // What the nodes themselves say, so that a test can compare the page with it.
   void add_check(std::uint64_t event);
 
@@ -121,6 +137,7 @@ class Picture final : public WorldObserver {
   rapidjson::StringBuffer records_;
   Json json_{records_};
   const std::uint64_t begin_;
+  OperationLog log_{begin_};
   static constexpr std::uint64_t kAtOnceMost = 2000;
   std::uint64_t at_once_ = 0;  // events at this instant so far
   Instant now_;

@@ -5,9 +5,11 @@ const LIFE = ["starts", "crashes", "is paused", "goes on", "stops", "loses its d
 const FATES = ["", "", "waits", "", "lost on the way", "lost: the link is cut", "lost: the node is not running",
                "lost: too many frames wait"];
 const ARRIVED = 3, FIRST_LOSS = 4;
+const LIFETIME = 17;  // the kind of its record
 const EMPTY = {role: 0, term: 0, vote: 0, commit: 0, applied: 0, base: 0, snapshot: 0, log: [], last: 0, wrote: 0, saved: 0,
                disk: 0, diskTerm: 0, diskVote: 0, doubt: 0, full: 0, voters: []};
-const DONE = 0, UNKNOWN = 2;
+const DONE = 0;
+const TOPICS = ["other", "get", "put", "lease", "lock", "watcher", "stream", "mark"];
 
 const voteName = vote => vote ? `n${vote - 1}` : "–";
 const diskText = state => `term ${state.diskTerm}, vote ${voteName(state.diskVote)}, entries to ${state.disk}`;
@@ -32,14 +34,19 @@ class Run {
     this.byNumber = new Map();
     this.faults = [];
     this.asked = new Map();  // operations, by id
+    this.operations = [];  // the ids of those that the violation names
+    this.changes = [];
+    this.lifetimes = [];
+    this.nameLeases(data.records);
     this.entryTexts = new Map();
     this.lines = [];  // what happened, in order: {m, node, text}
     this.states = Array.from({length: data.nodes}, () => [{m: -1, begun: false, up: false, paused: false, stopped: false, ...EMPTY}]);
     this.networks = [{m: -1, groups: [], cut: [], clogged: []}];
     const readers = [this.event, this.frame, this.fate, this.state, this.log, this.disk, this.entry, this.life,
-                     this.fault, this.note, this.invoke, this.again, this.answer, this.voters, this.link, this.groups];
+                     this.fault, this.note, this.voters, this.link, this.groups,
+                     this.operation, this.progress, this.witness, this.storeChange, this.lifetime];
     // Of each pattern: what the picture must know about such messages.
-    this.kinds = data.patterns.map(words => ({hasTerm: words.includes(" term #"), isBeat: words.startsWith("Heartbeat"),
+    this.kinds = data.patterns.map(words => ({hasTerm: words.includes(" term \t"), isBeat: words.startsWith("Heartbeat"),
                                               isReply: words.includes("Reply")}));
     for (const record of data.records) readers[record[0]].call(this, record);
     delete this.records;
@@ -47,7 +54,21 @@ class Run {
     this.lastMoment = this.events.length - 1;
     // A failed check names no witness. Most likely it is the node that was at work.
     if (this.violation === "check") this.witnesses = this.lines.flatMap(line => line.node ?? []).slice(-1);
-    this.rows = Math.min(5, this.asked.size);
+    this.lines.sort((a, b) => a.m - b.m);
+  }
+
+  // The ids that a service chooses have up to 19 digits, and are hexadecimal in the keys of locks. Here they are L1, L2, ...
+  nameLeases(records) {
+    this.leaseNames = new Map();
+    for (const [kind, lease] of records) {
+      if (kind !== LIFETIME || lease.length < 12 || this.leaseNames.has(lease)) continue;
+      const name = "L" + (this.leaseNames.size / 2 + 1);
+      this.leaseNames.set(lease, name).set(BigInt(lease).toString(16), name);
+    }
+  }
+  brief(text) {
+    return text.replace(/\b[0-9a-f]{10,}\b/g, id => this.leaseNames.get(id) ?? id).replace(/batch \d{10,}(\d{3})/, "batch …$1")
+               .replace(/\.{4,}/g, "…");
   }
 
   // Records
@@ -109,20 +130,6 @@ class Run {
     this.lines.push({m: this.m, text: "⚡ " + text, isFault: true});
   }
   note([, node, text]) { this.lines.push({m: this.m, node, text: `n${node} ${text}`}); }
-  invoke([, id, client, node, kind, key, value]) {
-    const isPut = kind === 1, isCall = kind === 3;  // OperationKind; a call has its words in `key`
-    const text = isCall ? key : isPut ? `put ${key} ${value}` : `get ${key}`;
-    // A recording does not know its clients.
-    const who = this.recorded === undefined ? `c${client}` : "a client";
-    this.asked.set(id, {id, who, node, isPut, key, value, text, start: this.m, end: -1, outcome: UNKNOWN, answer: "no answer"});
-    this.lines.push({m: this.m, operation: id, text: `${who} asks n${node}: ${text} (operation ${id})`});
-  }
-  again([, id, node]) { this.lines.push({m: this.m, operation: id, text: `operation ${id} asks n${node}`}); }
-  answer([, id, outcome, answer, found]) {
-    const operation = this.asked.get(id);
-    if (operation) Object.assign(operation, {end: this.m, outcome, answer}, operation.isPut ? {} : {value: found});
-    this.lines.push({m: this.m, operation: id, text: `operation ${id}: ${answer}`});
-  }
   voters([, node, ...voters]) { this.change(node, {voters}); }
   link([, from, to, kind]) {
     const [list, begins] = [["cut", true], ["cut", false], ["clogged", true], ["clogged", false]][kind] ?? [];
@@ -132,6 +139,33 @@ class Run {
   }
   groups([, ...groups]) {
     this.networks.push({...(groups.length ? this.networks.at(-1) : this.networks[0]), m: this.m, groups});
+  }
+  operation([, client, node, words, kind, key, value, startEvent, time, endEvent, endTime, outcome, said, isInternal, lasts]) {
+    const id = this.asked.size, topic = TOPICS[kind], text = this.brief(words), answer = this.brief(said);
+    const start = this.momentOfStamp(startEvent, time), end = lasts ? this.momentAtTime(time + lasts) : this.momentOfStamp(endEvent, endTime);
+    const who = this.recorded === undefined ? client : "a client";  // a recording does not know its clients
+    this.asked.set(id, {id, who, node: node - 1, topic, isPut: topic === "put", key, value, text, time, start, end, outcome, answer,
+                        isInternal, notes: []});
+    this.lines.push({m: start, operation: id, text: `${who}${node ? ` asks n${node - 1}` : ""}: ${text}`});
+    if (end >= 0 && answer) this.lines.push({m: end, operation: id, text: `${who}: ${text} → ${answer}`});
+  }
+  progress([, event, time, words]) {
+    const {id, who, text, notes} = this.asked.get(this.asked.size - 1), m = this.momentOfStamp(event, time);
+    notes.push({m, text: this.brief(words)});
+    this.lines.push({m, operation: id, text: `${who}: ${text}: ${this.brief(words)}`});
+  }
+  witness([, place, role]) {
+    this.operations[place] = this.asked.size - 1;
+    this.asked.get(this.asked.size - 1).role = this.brief(role);
+  }
+  storeChange([, event, time, revision, words, witness]) {
+    const change = {m: this.momentOfStamp(event, time), revision, text: (revision ? `r${revision} ` : "") + this.brief(words),
+                    operation: this.operations[witness - 1]};
+    this.changes.push(change);
+    this.lines.push({...change, text: "the store: " + change.text});
+  }
+  lifetime([, lease, key, text, startEvent, time, endEvent, endTime]) {
+    this.lifetimes.push({lease, key, text, start: this.momentOfStamp(startEvent, time), end: this.momentOfStamp(endEvent, endTime)});
   }
 
   latest(node) { return this.states[node][this.states[node].length - 1]; }
@@ -150,7 +184,7 @@ class Run {
   words(frame) {
     let i = 6;
     return `#${frame.number} ` + (frame.original ? `repeats #${frame.original}: ` : "") +
-        this.patterns[frame.pattern].replace(/#/g, () => frame.record[i++]);
+        this.brief(this.patterns[frame.pattern].replace(/\t/g, () => frame.record[i++]));
   }
   text(line) {
     if (!line.frame) return line.text;
@@ -165,6 +199,8 @@ class Run {
   // The last moment that is not after this event, or this time.
   momentOf(event) { return Math.max(0, countWhile(this.events, each => each <= event) - 1); }
   momentAtTime(time) { return Math.max(0, countWhile(this.times, each => each <= time) - 1); }
+  momentOfStamp(event, time) { return event ? Math.min(this.momentOf(event), this.momentAtTime(time)) : -1; }
+  endOf(span) { return span.end < 0 ? this.lastMoment : span.end; }
   heardDuring({node, start, end}) {
     return this.frames.filter(frame => frame.to === node && frame.fate === ARRIVED && frame.end >= start && (end < 0 || frame.end <= end));
   }

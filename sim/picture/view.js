@@ -18,16 +18,19 @@ function layOut() {
     from = to;
   }
 }
-const LEFT = 40, TOP = 46;
-const measured = {width: 0, laneHeight: 0};  // once for each drawing
+const TOP = 46;
+const measured = {width: 0, left: 0, laneHeight: 0};  // once for each drawing
 function measure() {
   measured.width = lanes.clientWidth;
-  measured.laneHeight = (lanes.clientHeight - TOP - 18 - run.rows * 15) / run.states.length;
+  measured.left = run.rows.length > 1 || causes.story.length ? 130 : 50;
+  const height = lanes.clientHeight - TOP, count = run.states.length;
+  const least = Math.min(height * (causes.isOfClients ? 0.3 : 0.55) / count, 70);
+  measured.laneHeight = Math.min(Math.max(least, (height - heightBelowNodes()) / count), causes.isOfClients ? 90 : Infinity);
 }
-const width = () => measured.width - LEFT - 12;
-const px = m => LEFT + (xs[m] - view.from) / (view.to - view.from) * width();
+const width = () => measured.width - measured.left - 12;
+const px = m => measured.left + (xs[m] - view.from) / (view.to - view.from) * width();
 function momentAt(x) {
-  const wanted = view.from + (x - LEFT) / width() * (view.to - view.from);
+  const wanted = view.from + (x - measured.left) / width() * (view.to - view.from);
   const low = Math.min(countWhile(xs, each => each < wanted), xs.length - 1);
   return low > 0 && wanted - xs[low - 1] < xs[low] - wanted ? low - 1 : low;
 }
@@ -37,8 +40,8 @@ function show(from, to) {
   view = {from: begin, to: begin + size};
   draw();
 }
-function zoom(by, x = LEFT + width() / 2) {
-  const at = view.from + (x - LEFT) / width() * (view.to - view.from);
+function zoom(by, x = measured.left + width() / 2) {
+  const at = view.from + (x - measured.left) / width() * (view.to - view.from);
   show(at - (at - view.from) * by, at + (view.to - at) * by);
 }
 function select(m, isFar = false) {
@@ -51,9 +54,10 @@ function select(m, isFar = false) {
 }
 // The switches at the top.
 const switches = {led: false, beats: false, true: false};
+const hasCauses = () => causes.moments.size + causes.operations.size + causes.context.size > 0;
 const isShown = frame => switches.led ? causes.frames.has(frame) : switches.beats || !frame.kind.isBeat;
 function isLineShown(line) {
-  if (line === found || causes.operations.has(line.operation)) return true;
+  if (line === found || causes.operations.has(line.operation) || causes.context.has(line.operation)) return true;
   if (line.frame) return isShown(line.frame);
   return !switches.led || (line.isFault ? [...causes.faults].some(fault => fault.m === line.m)
                                             : causes.moments.get(line.node)?.has(line.m));

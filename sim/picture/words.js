@@ -3,6 +3,7 @@
 const escaped = text => String(text).replace(/[&<>"]/g, c => `&#${c.charCodeAt(0)};`);
 
 const namesOf = nodes => nodes.map(node => "n" + node).join(" ");
+const whoAndWhere = ({who, node}) => node < 0 ? who : `${who} at n${node}`;
 const roleOf = state => !state.begun ? "unused" : !state.up ? "down" : state.stopped ? "stopped" : state.paused ? "paused"
     : ROLES[state.role];
 const knownStates = () => [...run.states.keys()].filter(node => run.isKnown(node)).map(node => [node, run.stateAt(node, cursor)]);
@@ -75,17 +76,28 @@ function explainHistory() {
           `Only later, from ${run.seconds(late.start)} on, ${did(late)}${heard(late)}.`,
           `However, in the log the second operation belongs before the first, so no order agrees with both the log and the clock.`];
 }
+function describeWitness(operation, place) {
+  const p = document.createElement("p");
+  p.className = "witness";
+  p.style.setProperty("--paint", witnessColour(operation));
+  p.innerHTML = `<i>${place + 1}</i><small>${(operation.time / 1e6).toFixed(3)} s</small>
+      ${escaped(whoAndWhere(operation))}: ${escaped(withAnswer(operation))} <b>${escaped(operation.role ?? "")}</b>`;
+  p.onclick = () => select(operation.start);
+  return p;
+}
 function describeResult() {
   document.title = $("name").textContent = run.scenario + (run.recorded === undefined ? `, seed ${run.seed}` : "");
   const isHistory = run.violation === "linearizability" && causes.operations.size;
   $("verdict").className = run.violation ? "bad" : "good";
   $("verdict").textContent = run.violation ? "failed: " + run.violation : "passed";
   $("go").textContent = run.violation ? "violation" : "end";
-  $("led").checked = switches.led = causes.moments.size > 0;
-  $("led").disabled = !causes.moments.size;
-  const sentences = [...(isHistory ? explainHistory() : [run.detail]), run.found && `Found: ${run.found}`,
+  $("led").checked = switches.led = hasCauses();
+  $("led").disabled = !hasCauses();
+  const sentences = [...(isHistory ? explainHistory() : [run.brief(run.detail)]), run.found && `Found: ${run.found}`,
                      !run.violation && run.stuck && `The cluster is stuck: ${run.stuck}`,
                      run.skipped && `The picture leaves out the first ${run.skipped} events.`];
   $("why").innerHTML = (run.violation && `<b class="bad">${escaped(run.violation)}</b>`) +
       sentences.filter(Boolean).map(text => `<p>${escaped(text)}</p>`).join("");
+  $("why").append(...causes.story.map(describeWitness));
+  $("viewer").classList.toggle("of-clients", Boolean(causes.isOfClients));
 }

@@ -35,7 +35,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 35> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 37> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
@@ -71,6 +71,9 @@ inline constexpr std::array<Bound<std::uint64_t>, 35> kNumbers = {{
     {"[service]", "keep_alive_window", 1, kBillion},
     {"[service]", "window_bytes", 1, kBillion},
     {"[service]", "call_slots", 1, 1024},
+    // A client counts up to it.
+    {"[service].only", "draw", 0, 10'000'000},
+    {"[service].only", "calls", 1, kBillion},
     // The clients of each workload.
     {"[service]", "", 0, 16},
     // Far below limits::kTerm, so that the elections of a run cannot reach it.

@@ -38,7 +38,7 @@ bool asks_steadily(const ClientsSpec& clients, Parts share) {
   constexpr std::uint64_t kLeast = 2;  // per second
   const bool is_heard = clients.lose_requests.value().per_million == 0 &&
                         clients.lose_answers.value().per_million == 0;
-  if (!is_heard || clients.uses_store()) return false;
+  if (!is_heard || clients.uses_store() || clients.only) return false;
   return clients.rate.value().per_kilosecond / 1'000 * share.per_million >= kLeast * 1'000'000;
 }
 

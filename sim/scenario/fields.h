@@ -98,6 +98,7 @@ void visit_fields(Visitor& visitor, ClientsSpec& clients) {
   visitor.field("lose_requests", clients.lose_requests);
   visitor.field("lose_answers", clients.lose_answers);
   visitor.field("delay", clients.delay);
+  visitor.field("only", clients.only);
 }
 
 template <class Visitor>
@@ -118,6 +119,7 @@ void visit_fields(Visitor& visitor, ServiceSpec& spec) {
   visitor.field("keep_alive_window", spec.keep_alive_window);
   visitor.field("window_bytes", spec.window_bytes);
   visitor.field("call_slots", spec.call_slots);
+  visitor.field("only", spec.only);
 }
 
 }  // namespace vesper::sim

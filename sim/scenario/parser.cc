@@ -34,6 +34,8 @@ class Parser {
     for_each(reader, "clients", [&](const toml::table& table) { clients(table); });
     if (const toml::table* table = sub_table(reader, "service")) {
       spec(*table, "[service]", scenario_.service.emplace());
+      check_turns(TableReader(*table, "[service]", problems_), scenario_.service->only,
+                  [&](std::uint64_t id) { return scenario_.service->has_client(id); });
     }
     for_each(reader, "preset", [&](const toml::table& table) { preset(table); });
     for_each(reader, "step", [&](const toml::table& table) { step(table); });
@@ -125,6 +127,8 @@ class Parser {
     if (!clients.sessions && clients.twice.high.per_million > 0) {
       reader.problem_at("twice", "needs sessions = true: a put without a session is never retried");
     }
+    check_turns(reader, clients.only,
+                [&](std::uint64_t place) { return place < clients.count.low; });
     clients_ += clients.count.high;
     rate_ += clients.rate.high.per_kilosecond;
     if (clients_ > bounds::kClients) {
@@ -134,6 +138,16 @@ class Parser {
     if (rate_ > bounds::kRate.per_kilosecond) {
       reader.problem_at("rate", fmt::format("expected at most {} in all [[clients]]",
                                             format_rate(bounds::kRate)));
+    }
+  }
+
+  static void check_turns(TableReader reader, const std::optional<ClientTurns>& turns,
+                          const std::function<bool(std::uint64_t)>& exists) {
+    for (const ClientTurn& turn : turns.value_or(ClientTurns())) {
+      if (!exists(turn.client))
+        reader.problem_at(
+            "only",
+            fmt::format("this table has no client {}: add it, or remove its turns", turn.client));
     }
   }
 

@@ -180,6 +180,32 @@ void TableReader::read(const toml::node& node, std::string_view key, BurstSpec& 
   inner.finish();
 }
 
+void TableReader::read(const toml::node& node, std::string_view key, ClientTurns& out) {
+  const char* const form = "a list such as [{ client = 0, at = \"1.5s\", draw = 7 }]";
+  if (!node.is_array()) return wanted(node, key, form);
+  for (const toml::node& item : *node.as_array()) {
+    if (!item.is_table()) return wanted(item, key, form);
+    TableReader inner(*item.as_table(), fmt::format("{}.{}", name_, key), problems_);
+    for (const char* each : {"client", "at", "draw"}) {
+      if (!inner.has(each)) inner.problem(fmt::format("expected the key \"{}\"", each));
+    }
+    ClientTurn turn;
+    inner.field("client", turn.client);
+    inner.field("at", turn.at);
+    inner.field("draw", turn.draw);
+    if (const toml::node* calls = name_ == "[service]" ? inner.take("calls") : nullptr) {
+      if (!calls->is_array()) return inner.wanted(*calls, "calls", "a list such as [1, 3]");
+      turn.calls.emplace();
+      for (const toml::node& call : *calls->as_array())
+        inner.read(call, "calls", turn.calls->emplace_back());
+    }
+    inner.finish();
+    if (!out.empty() && turn.at < out.back().at)
+      inner.problem_at("at", "expected no earlier time than that of the turn before");
+    out.push_back(std::move(turn));
+  }
+}
+
 void TableReader::read(const toml::node& node, std::string_view key, Selector& out) {
   const auto text = node.value_exact<std::string>();
   if (!text) return wanted(node, key, "a node such as \"n0\" or \"leader\"");

@@ -63,6 +63,7 @@ class TableReader {
   void read(const toml::node& node, std::string_view key, Drift& out);
   void read(const toml::node& node, std::string_view key, DelaySpec& out);
   void read(const toml::node& node, std::string_view key, BurstSpec& out);
+  void read(const toml::node& node, std::string_view key, ClientTurns& out);
   void read(const toml::node& node, std::string_view key, Selector& out);
   void read(const toml::node& node, std::string_view key, std::vector<Selector>& out);
   void read(const toml::node& node, std::string_view key, std::vector<std::vector<Selector>>& out);

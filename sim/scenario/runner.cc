@@ -71,6 +71,7 @@ class Run {
 
  private:
   Observers all_observers(const RunOptions& options) {
+    checks_.calls().set_audience(options.observers);
     Observers observers = checks_.observers();
     observers.add(marker_);
     observers.add(faults_);

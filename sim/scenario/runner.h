@@ -45,6 +45,8 @@ struct RunResult {
   // Steps that ran and changed nothing, such as damage to a part that the disk does not have.
   std::vector<std::string> idle_steps;
   std::uint64_t hash = 0;
+  // A line for each operation in `evidence`. Only run_with_witnesses fills it (sim/picture).
+  std::string witnesses;
 };
 
 // The same scenario and seed give the same result on every machine, including the hash.

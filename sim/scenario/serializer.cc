@@ -96,6 +96,16 @@ std::string text_of(const DelaySpec& delay) {
   return text + " }";
 }
 
+std::string text_of(const ClientTurns& turns) {
+  std::string text;
+  for (const ClientTurn& turn : turns) {
+    text +=
+        fmt::format("  {{ client = {}, at = {}, draw = {}{} }},\n", turn.client, text_of(turn.at),
+                    turn.draw, turn.calls ? ", calls = " + list_of(*turn.calls) : "");
+  }
+  return turns.empty() ? "[]" : "[\n" + text + "]";
+}
+
 std::string text_of(const BurstSpec& burst) {
   return fmt::format("{{ drop = {}, mean_good = {}, mean_bad = {} }}", text_of(burst.drop),
                      text_of(burst.mean_good), text_of(burst.mean_bad));

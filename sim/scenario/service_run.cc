@@ -65,10 +65,11 @@ void ServiceRun::probe(const ProgressProbe& how) {
            (!leader || leader == id || world.stays_connected(*leader, id)) &&
            !find_blame(world, *how.faults).is_stuck;
   };
-  const auto report = [&](const char* rule, NodeId id, const std::string& what) {
+  const auto report = [&](const char* rule, NodeId id, const std::string& what,
+                          const Witnesses& witnesses = {}) {
     violations_.set_now(world.now());
     violations_.report(rule, fmt::format("after the last fault, at {}, {}", name_of(id), what),
-                       {.nodes = {id}});
+                       {.nodes = {id}, .witnesses = witnesses});
   };
   world.set_network({});  // over slow links, a healthy call may time out
   Probe& client = parts_->probe.emplace(parts_->cluster, how.step);
@@ -77,7 +78,8 @@ void ServiceRun::probe(const ProgressProbe& how) {
     const Server& server = parts_->cluster.server(id);
     const auto failure = client.try_member(id, parts_->spec.has_clients());
     if (failure && must_serve(id))
-      return report("call-succeeds", id, "again and again " + *failure);
+      return report("call-succeeds", id, "again and again " + *failure,
+                    {{CallRef{client.last_call()}, "the last try"}});
     if (client.wait(how.bound, [&] { return server.usage() == service::Service::Usage(); }))
       continue;
     const service::Service::Usage left = server.usage();

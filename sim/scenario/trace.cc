@@ -126,6 +126,7 @@ struct AnswerText {
   std::string operator()(const node::Called& called) const { return kv::describe(*called.outcome); }
   std::string operator()(const node::Failed& failed) const { return kv::describe(failed.why); }
   std::string operator()(const node::LeaseTime& time) const {
+    if (time.granted == 0) return "no such lease";
     return fmt::format("{} of {} s", time.left, time.granted);
   }
   std::string operator()(const node::Polled& news) const {
@@ -207,10 +208,14 @@ struct FrameText {
     return "Forward " + (call ? kv::describe(*call) : "invalid");
   }
   std::string operator()(const node::LeaseRequest& body) const {
-    return fmt::format("LeaseRequest batch {} leases {}", body.batch, body.questions.size());
+    std::vector<std::string> all;
+    for (const node::KeepAlive& each : body.questions) all.push_back(RequestText()(each));
+    return fmt::format("LeaseRequest batch {} [{}]", body.batch, fmt::join(all, ", "));
   }
   std::string operator()(const node::LeaseReply& body) const {
-    return fmt::format("LeaseReply batch {}", body.batch);
+    std::vector<std::string> all;
+    for (const auto& each : body.times) all.push_back(each ? AnswerText()(*each) : "undecided");
+    return fmt::format("LeaseReply batch {} [{}]", body.batch, fmt::join(all, ", "));
   }
   std::string operator()(const node::Fingerprint& body) const {
     return fmt::format("Fingerprint index {} state {:016x}", body.index.value(), body.state_hash);

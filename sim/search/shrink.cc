@@ -19,10 +19,13 @@ constexpr int kRounds = 8;
 // scenario stays long, each candidate is also tried with this many other seeds.
 constexpr std::uint64_t kOtherSeeds = 8;
 constexpr std::size_t kLong = 8;  // steps
+// Candidates that are made at a time. The caller may run them in parallel.
+constexpr std::size_t kBatch = 8;
 
 struct Candidate {
   Scenario scenario;
   std::string removed;
+  std::size_t place = 0;  // in the list that it was made from
 };
 
 // A scenario that changes when it is written and read back cannot be replayed from its file.
@@ -38,12 +41,17 @@ class Shrinker {
     shrunk_.scenario = std::move(scenario);
   }
 
-  Shrunk run() {
+  Shrunk run(const ListTurns& list_turns) {
     take_away();
     if (shrunk_.scenario.steps.size() > kLong) {
       other_seeds_ = kOtherSeeds;
       take_away();
       other_seeds_ = 0;
+    }
+    // Only now: listed turns fit one seed and one cluster, while rates find the failure anew.
+    if (list_turns) {
+      const Scenario listed = list_turns(shrunk_.scenario);
+      if (listed != shrunk_.scenario && try_all({{listed, "the rates of clients"}})) take_away();
     }
     // With fewer frames, some steps that only lost frames are not needed any more.
     if (lose_frames()) {
@@ -57,6 +65,7 @@ class Shrinker {
  private:
   // Adopts the first candidate that fails. Returns false if none does.
   bool try_all(std::vector<Candidate> candidates) {
+    if (failure_.is_time_over && failure_.is_time_over()) return false;
     std::erase_if(candidates, [](const Candidate& each) { return !is_a_file(each.scenario); });
     if (candidates.empty()) return false;
     std::vector<Scenario> scenarios;
@@ -81,6 +90,7 @@ class Shrinker {
     const std::size_t each = scenarios.size() / candidates.size();
     shrunk_.scenario = std::move(scenarios[failed->index]);
     shrunk_.removed.push_back(std::move(candidates[failed->index / each].removed));
+    place_ = candidates[failed->index / each].place;
     failure_.at = failed->at;
     deliveries_ = failed->deliveries;
     return true;
@@ -90,25 +100,29 @@ class Shrinker {
     for (int round = 0; round < kRounds; ++round) {
       const Scenario before = shrunk_.scenario;
       cut_time();
+      remove_each(Grain::kClient, "single clients");
+      remove_each(Grain::kTurn, "single operations");
+      remove_each(Grain::kCall, "single calls");
       remove_chains();
       remove_steps();
       // A removal changes the indexes of what follows, so the list is made again each time.
-      while (simplify(fewer_machines(shrunk_.scenario))) {
+      for (place_ = 0; simplify(fewer_machines(shrunk_.scenario));) {
       }
-      while (simplify(less_load(shrunk_.scenario))) {
+      for (place_ = 0; simplify(less_load(shrunk_.scenario));) {
       }
-      while (simplify(usual_settings())) {
+      for (place_ = 0; simplify(usual_settings());) {
       }
       round_times();
       if (shrunk_.scenario == before) break;
     }
   }
 
+  // Begins at the way that worked last: those before it wait for the next round.
   bool simplify(const std::vector<Simplification>& ways) {
     std::vector<Candidate> candidates;
-    for (const Simplification& way : ways) {
-      Candidate candidate{shrunk_.scenario, way.what};
-      way.apply(candidate.scenario);
+    for (std::size_t i = place_; i < ways.size(); ++i) {
+      Candidate candidate{shrunk_.scenario, ways[i].what, i};
+      ways[i].apply(candidate.scenario);
       // A [[link]] that only lists lost frames keeps following [network].
       for (LinkOverride& link : candidate.scenario.links) {
         if (link.link == shrunk_.scenario.network) link.link = candidate.scenario.network;
@@ -155,6 +169,23 @@ class Shrinker {
         candidates.push_back(std::move(candidate));
       }
       if (!try_all(std::move(candidates))) size /= 2;
+    }
+  }
+
+  // The same for what random clients do. There may be thousands, so each size gets one pass.
+  void remove_each(Grain grain, const char* what) {
+    std::size_t count = count_listed(shrunk_.scenario, grain);
+    for (std::size_t size = (count + 1) / 2; size > 0; size = std::min(size / 2, count)) {
+      for (std::size_t begin = 0; begin < count;) {
+        std::vector<Candidate> candidates;
+        for (; begin < count && candidates.size() < kBatch; begin += size) {
+          candidates.push_back({shrunk_.scenario, what, begin});
+          remove_listed(candidates.back().scenario, grain, begin, begin + size);
+        }
+        if (!try_all(std::move(candidates))) continue;
+        begin = place_;
+        count = count_listed(shrunk_.scenario, grain);
+      }
     }
   }
 
@@ -229,13 +260,19 @@ class Shrinker {
   Failure failure_;
   std::uint64_t other_seeds_ = 0;
   std::uint64_t deliveries_ = 0;  // of the last adopted candidate
+  std::size_t place_ = 0;         // likewise
   Shrunk shrunk_;
 };
 
 }  // namespace
 
 Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed) {
-  return Shrinker(std::move(scenario), failure, find_failed).run();
+  return shrink_scenario(std::move(scenario), failure, find_failed, {});
+}
+
+Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed,
+                       const ListTurns& list_turns) {
+  return Shrinker(std::move(scenario), failure, find_failed).run(list_turns);
 }
 
 }  // namespace vesper::sim

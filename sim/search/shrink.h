@@ -1,4 +1,4 @@
-// Makes a failing scenario small: removes steps, clients, nodes, faults and time as long as the
+// Makes a failing scenario small: removes steps, operations, clients, nodes, faults and time as long as the
 // rest still breaks the same invariant (delta debugging: Zeller and Hildebrandt, 2002). It runs
 // nothing itself. The caller says which of several candidates fails, and can run them in parallel.
 #pragma once
@@ -24,6 +24,12 @@ struct FailedCandidate {
 using FindFailed =
     std::function<std::optional<FailedCandidate>(const std::vector<Scenario>& candidates)>;
 
+// Runs the scenario. Returns one that lists the turns which its random clients
+// have taken (ClientTurn), and so has the same run. Requires: the scenario is drawn.
+Scenario with_listed_turns(Scenario scenario, RunOptions options);
+// Does that up to the scenario's violation, wherever the caller runs scenarios.
+using ListTurns = std::function<Scenario(const Scenario& failing)>;
+
 struct Shrunk {
   Scenario scenario;
   std::vector<std::string> removed;  // what was removed, one line each
@@ -36,10 +42,15 @@ struct Failure {
   bool may_come_earlier = true;
   // The cluster makes no progress. A correct one makes none either if enough frames are lost.
   bool is_standstill = false;
+  // Optional. Once it is true, no more candidates are tried.
+  std::function<bool()> is_time_over;
 };
 // Requires: the scenario is drawn and fails in this way. Ensures: the result is the last candidate
 // that failed, or the scenario itself. It can be written to a file and read back unchanged, and may
 // have another seed. Deterministic if `find_failed` is.
 Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed);
+// Also removes single random clients, and single operations of them.
+Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed,
+                       const ListTurns& list_turns);
 
 }  // namespace vesper::sim

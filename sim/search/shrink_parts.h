@@ -28,6 +28,16 @@ std::vector<Step> without(const std::vector<Step>& steps, StepSpan span);
 // Rounds times to the nearest multiple of `unit`.
 std::vector<Step> rounded(std::vector<Step> steps, Duration unit);
 
+// --- What random clients do, if the scenario lists their turns (shrink_turns.cc) ---
+
+enum class Grain : std::uint8_t { kClient, kTurn, kCall };
+// Numbers the clients, turns or calls from 0, and removes those from `begin` up to `end`. Returns
+// how many there were.
+std::size_t remove_listed(Scenario& scenario, Grain grain, std::size_t begin, std::size_t end);
+inline std::size_t count_listed(Scenario scenario, Grain grain) {
+  return remove_listed(scenario, grain, 0, 0);
+}
+
 // --- Frames that are lost by number (shrink_frames.cc) ---
 
 struct Direction {

@@ -88,7 +88,7 @@ constexpr Quieter kQuieter[] = {
     {"most requests of a group of clients",
      [](ClientsSpec& c) {
        const std::uint64_t rate = c.rate.value().per_kilosecond;
-       if (rate > kLeastRate) c.rate = Rate{std::max(rate / 4, kLeastRate)};
+       if (rate > kLeastRate && !c.only) c.rate = Rate{std::max(rate / 4, kLeastRate)};
      }},
     {"all keys except one", [](ClientsSpec& c) { c.keys = 1; }},
     {"long values", [](ClientsSpec& c) { c.value_bytes = ClientsSpec().value_bytes; }},
@@ -117,6 +117,9 @@ void add_service_parts(std::vector<Simplification>& all) {
     add("a workload", [count](Spec& spec) { spec.*count = 0; });
     add("half of a workload",
         [count](Spec& spec) { spec.*count = ((spec.*count).value() + 1) / 2; });
+    add("a client of a workload", [count](Spec& spec) {
+      spec.*count = std::max<std::uint64_t>((spec.*count).value(), 1) - 1;
+    });
   }
   add("the compactor", [](Spec& spec) { spec.compact_every = Duration(); });
   add("logins", [](Spec& spec) { spec.users = false; });
@@ -152,13 +155,17 @@ std::vector<Simplification> fewer_machines(const Scenario& scenario) {
 
 std::vector<Simplification> less_load(const Scenario& scenario) {
   std::vector<Simplification> all;
-  for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
+  // Whole groups first, because each makes all later runs faster. The last one first, because a
+  // group's place decides its draws.
+  for (std::size_t i = scenario.clients.size(); i-- > 0;) {
     all.push_back({"a group of clients", [i](Scenario& s) { erase_at(s.clients, i); }});
+  }
+  if (scenario.service) add_service_parts(all);
+  for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
     for (const Quieter& each : kQuieter) {
       all.push_back({each.what, [i, &each](Scenario& s) { each.apply(s.clients[i]); }});
     }
   }
-  if (scenario.service) add_service_parts(all);
   for (std::size_t i = 0; i < scenario.presets.size(); ++i) {
     all.push_back({"the first content of a disk", [i](Scenario& s) { erase_at(s.presets, i); }});
   }

@@ -41,6 +41,31 @@ struct Attempt {
   bool is_relayed = false;  // by another member
 };
 
+// What happens to a client or to one of its calls, for observers. Only valid while they are told.
+struct CallStep {
+  // At the client:
+  struct Began {
+    const ClientCall& call;
+  };
+  struct Finished {
+    const std::optional<service::RpcError>& error;
+  };
+  struct Noted {
+    std::string_view text;
+    Duration lasts;
+  };
+  // At the member:
+  struct Opened {
+    const Attempt& attempt;
+  };
+  using What = std::variant<Began, Finished, Noted, Opened, const service::Message*,
+                            const service::Reply*, const service::Ending*>;
+
+  std::uint64_t call = 0;
+  What what;
+  std::string client;  // its name, for a step at the client
+};
+
 // For windows and limits: about the size of the message.
 std::size_t size_of(const service::Reply& reply);
 

@@ -10,6 +10,11 @@ void Connection::note(const Stream& stream, const char* verb, const auto&... wha
   });
 }
 
+void Connection::tell(const Stream& stream, const CallStep::What& what) const {
+  cluster_.world.audience().tell<&WorldObserver::on_call_step>(
+      cluster_.world.now(), CallStep{stream.attempt.call->id, what});
+}
+
 class Connection::Responder final : public service::Responder {
  public:
   Responder(std::shared_ptr<Connection> connection, SharedStream stream)
@@ -17,6 +22,7 @@ class Connection::Responder final : public service::Responder {
 
   void send(const service::Reply& reply) override {
     connection_->note(*stream_, " gets ", reply);
+    connection_->tell(*stream_, &reply);
     cluster_.world.stir(mix64(size_of(reply), static_cast<std::uint64_t>(reply.revision)));
     cluster_.observer.on_reply(stream_->attempt, reply);
     stream_->unsent.push_back(reply);
@@ -27,6 +33,7 @@ class Connection::Responder final : public service::Responder {
 
   void end(const service::Ending& ending) override {
     connection_->note(*stream_, " ends with ", ending);
+    connection_->tell(*stream_, &ending);
     cluster_.observer.on_end(stream_->attempt, ending);
     stream_->ending = ending;
     if (ending.error) {
@@ -162,6 +169,7 @@ void Connection::begin_calls(service::Service& running) {
     --free_slots_;
     stream->has_slot = true;
     cluster_.world.note(member_, [&] { return "opens " + describe(attempt); });
+    tell(*stream, CallStep::Opened{attempt});
     cluster_.observer.on_open(attempt);
     stream->call = running.open(attempt.call->request, attempt.options,
                                 std::make_unique<Responder>(shared_from_this(), stream));
@@ -173,6 +181,7 @@ void Connection::pass_on(service::Service& running, Stream& stream) {
   if (!stream.call) return;
   for (const service::Message& message : std::exchange(stream.early, {})) {
     note(stream, " sends ", message);
+    tell(stream, &message);
     cluster_.observer.on_message(stream.attempt, message);
     running.on_message(*stream.call, message);
   }

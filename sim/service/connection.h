@@ -68,6 +68,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void flush(Stream& stream);
   void drop(service::Service& running, Stream& stream);
   void refuse_waiting();
+  void tell(const Stream& stream, const CallStep::What& what) const;
   void note(const Stream& stream, const char* verb, const auto&... what) const;
 
   Cluster& cluster_;

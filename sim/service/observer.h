@@ -38,7 +38,8 @@ class ServiceObserver {
   virtual void on_retry(const Attempt& attempt, const service::Ending& ending) = 0;
   // It gives a program the events of a watcher that had all up to `after`.
   virtual void on_watched(const kv::Interest& interest, kv::Revision after,
-                          const std::vector<kv::Event>& events) = 0;
+                          const std::vector<kv::Event>& events, std::uint64_t call,
+                          node::WatchId watcher) = 0;
 };
 
 }  // namespace vesper::sim

@@ -30,10 +30,26 @@ struct ServiceSpec {
   Range<std::uint64_t> window_bytes = 16 * 1024;
   // Calls that run at a time on one connection, besides the long-lived ones.
   Range<std::uint64_t> call_slots = 4;
+  // The clients take no other turns.
+  std::optional<ClientTurns> only;
 
   bool has_clients() const {
     return users || compact_every.high > Duration() ||
            writers.high + watchers.high + lease_holders.high + candidates.high + operators.high > 0;
+  }
+  // Workload n has the ids from 100 * n on, so a client keeps its draws when others are removed.
+  std::array<std::uint64_t, 8> client_counts() const {
+    return {0,
+            writers.low,
+            watchers.low,
+            lease_holders.low,
+            candidates.low,
+            operators.low,
+            compact_every.low > Duration(),
+            users};
+  }
+  bool has_client(std::uint64_t id) const {
+    return id / 100 < client_counts().size() && id % 100 < client_counts()[id / 100];
   }
   bool operator==(const ServiceSpec&) const = default;
 };

@@ -158,6 +158,19 @@ struct ClockChange {
   std::optional<bool> stands_still;       // from now on
 };
 
+// One turn of a random client, which is the same whatever other turns there are. A shrunk scenario
+// lists the turns that its failure needs.
+struct ClientTurn {
+  std::uint64_t client = 0;  // its place in its group, or the id of a client of the service
+  Duration at;
+  std::uint64_t draw = 0;  // where in the client's random numbers it begins
+  // A client of the service makes only these calls until its next turn, counted from 1.
+  std::optional<std::vector<std::uint64_t>> calls;
+  bool operator==(const ClientTurn&) const = default;
+};
+// Ordered by time.
+using ClientTurns = std::vector<ClientTurn>;
+
 // A group of clients that share a few keys. Each client has one operation at a time.
 struct ClientsSpec {
   Range<std::uint64_t> count = 1;
@@ -188,6 +201,8 @@ struct ClientsSpec {
   Range<Parts> lose_answers;
   // Between client and node, in each direction; nullopt: the same as between nodes.
   std::optional<DelaySpec> delay;
+  // The clients take no other turns, and none while `rate` is 0.
+  std::optional<ClientTurns> only;
 
   bool uses_store() const { return calls || keepers || watchers; }
   bool operator==(const ClientsSpec&) const = default;

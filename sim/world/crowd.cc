@@ -1,5 +1,7 @@
 #include "sim/world/crowd.h"
 
+#include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -32,6 +34,10 @@ Crowd::Crowd(const WorldConfig& config)
       RandomStream gaps(random_, {Purpose::kClient, drawn_for, kGaps});
       const NodeId leader(static_cast<std::uint32_t>(gaps.below(nodes_)));
       clients_.push_back({.crowd = crowd, .drawn_for = drawn_for, .gaps = gaps, .leader = leader});
+      if (const auto& only = crowds_[crowd].only) {
+        std::copy_if(only->rbegin(), only->rend(), std::back_inserter(clients_.back().listed),
+                     [i](const ClientTurn& turn) { return turn.client == i; });
+      }
     }
   }
   next_single_ = clients_.size();
@@ -65,10 +71,24 @@ bool Crowd::is_lost(const OpenOperation& operation, Way way) const {
   return happens(is_there ? crowd->lose_requests : crowd->lose_answers, losses);
 }
 
-Duration Crowd::next_gap(std::uint32_t client) {
+ClientTurn Crowd::begin_turn(std::uint32_t client_index, Instant now) {
+  Client& client = clients_[client_index];
+  if (!client.listed.empty()) {
+    if (!client.is_waiting) client.operations = client.listed.back().draw;
+    client.listed.pop_back();
+  }
+  return {client.drawn_for & UINT32_MAX, now - Instant(), client.operations};
+}
+
+Duration Crowd::next_gap(std::uint32_t client, Instant now) {
   const ClientsSpec& crowd = crowds_[clients_[client].crowd];
   const auto rate = static_cast<std::int64_t>(crowd.rate.value().per_kilosecond);
   if (rate == 0) return kNever;
+  if (crowd.only) {
+    ClientTurns& listed = clients_[client].listed;
+    while (!listed.empty() && Instant() + listed.back().at < now) listed.pop_back();
+    return listed.empty() ? kNever : Instant() + listed.back().at - now;
+  }
   const Duration mean =
       Duration::nanoseconds(kKilosecond / rate) * static_cast<std::int64_t>(crowd.count.value());
   return exponential(clients_[client].gaps, mean);

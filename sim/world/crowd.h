@@ -70,7 +70,10 @@ class Crowd {
   bool has_users() const { return has_users_; }
   bool is_idle(std::uint32_t client) const { return !clients_[client].is_waiting; }
   // The time until the client's next turn; kNever if the rate of its crowd is 0.
-  Duration next_gap(std::uint32_t client);
+  Duration next_gap(std::uint32_t client, Instant now);
+  // That time has passed.
+  ClientTurn begin_turn(std::uint32_t client, Instant now);
+  std::uint32_t group_of(std::uint32_t client) const { return clients_[client].crowd; }
   void set_rate(Rate rate) {
     for (ClientsSpec& crowd : crowds_) crowd.rate = rate;
   }
@@ -130,6 +133,7 @@ class Crowd {
     bool is_waiting = false;
     SessionClient session;  // used in a crowd with sessions
     WatchClient watch;      // used in a crowd of watchers
+    ClientTurns listed;     // those left of ClientsSpec::only, the next one last
   };
   // The purpose of a random draw for one operation. Each purpose has its own stream.
   enum class Concern : std::uint8_t { kWhat, kThere, kBack };

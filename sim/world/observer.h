@@ -59,6 +59,17 @@ struct FrameStep {
   bool is_corrupt = false;     // its bytes were changed on the way
 };
 
+// What an entry has done to the model of the store.
+struct StoreChange {
+  Index entry;
+  const kv::Operation& operation;
+  kv::Revision revision = 0;  // after it
+  std::size_t rules = 0;      // changes of the access rules so far
+  std::vector<kv::Event> events;
+};
+
+struct CallStep;  // sim/service/call.h
+
 class WorldObserver {
  public:
   virtual ~WorldObserver() = default;
@@ -97,6 +108,9 @@ class WorldObserver {
   // A request was handed to the node; the node answered it, even if its client no longer waits. The
   // id is the one that the node uses.
   virtual void on_request_taken(Instant /*at*/, NodeId /*node*/, RequestId /*request*/) {}
+  // The same with its content. `operation` is 0 if the member's service asks.
+  virtual void on_submitted(Instant /*at*/, NodeId /*node*/, RequestId /*id*/,
+                            const node::Request& /*request*/, OperationId /*operation*/) {}
   virtual void on_call_taken(Instant /*at*/, RequestId /*request*/, OperationId /*id*/,
                              const SharedCall& /*call*/) {}
   // A keep-alive, a request for a stream, or a get in a world with users.
@@ -132,6 +146,14 @@ class WorldObserver {
   // An attempt is over: it can no longer reach a node. The last attempt may end long after the
   // operation was answered.
   virtual void on_try_end(Instant /*at*/, OperationId /*id*/) {}
+  // A random client takes a turn, or makes a further call in it. `group`: its place in
+  // WorldConfig::clients; none: it is a client of the service.
+  virtual void on_client_turn(Instant /*at*/, std::optional<std::uint32_t> /*group*/,
+                              const ClientTurn& /*turn*/) {}
+  virtual void on_call_step(Instant /*at*/, const CallStep& /*step*/) {}
+
+  // --- The store. Only runs that keep a model of it tell this (sim/check/calls.h).
+  virtual void on_store_change(Instant /*at*/, const StoreChange& /*change*/) {}
 
   // --- A step of a call at this member's service, for people.
   virtual void on_note(Instant /*at*/, NodeId /*node*/, const std::string& /*text*/) {}

@@ -26,6 +26,7 @@ using CallsOf =
              &Of::on_request_answered, &Of::on_damage, &Of::on_disk_error, &Of::on_clock_jumped,
              &Of::on_clock_stopped, &Of::on_frame, &Of::on_corrupted, &Of::on_invoke, &Of::on_retry,
              &Of::on_register, &Of::on_answer, &Of::on_give_up, &Of::on_try_end, &Of::on_note,
+             &Of::on_submitted, &Of::on_client_turn, &Of::on_call_step, &Of::on_store_change,
              &Of::on_fault, &Of::on_event_end>;
 
 // The observers of one call.

@@ -179,6 +179,7 @@ class World : private WorldImpl {
   void count_served() { ++WorldImpl::counts.served; }
   // Adds to the hash of the run.
   using WorldImpl::stir;
+  const Observers& audience() const { return observers; }
   // Calls `text` only if somebody reads it.
   void note(NodeId at, const auto& text) const {
     if (observers.is_heard<&WorldObserver::on_note>())

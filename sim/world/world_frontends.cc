@@ -16,6 +16,7 @@ RequestId World::submit(NodeId to, const node::Request& request) {
   Member& asked = member(to);
   const RequestId id = new_request_id();
   observers.tell<&WorldObserver::on_request_taken>(now(), to, id);
+  observers.tell<&WorldObserver::on_submitted>(now(), to, id, request, OperationId());
   if (const auto* call = std::get_if<node::Call>(&request)) {
     const SharedCall copy = copy_call(call->operation, call->caller);
     // A list has no single place in the log.

@@ -231,7 +231,9 @@ void WorldImpl::feed(Member& member, Member::Input input) {
     if (operation.other || (operation.kind == OperationKind::kGet && crowd.has_users())) {
       observers.tell<&WorldObserver::on_other_taken>(now, *member.node, id, operation.request());
     }
-    member.node->on_request(id, operation.request());
+    const node::Request asked = operation.request();
+    observers.tell<&WorldObserver::on_submitted>(now, member.id, id, asked, operation.id);
+    member.node->on_request(id, asked);
   }
 }
 

@@ -21,7 +21,7 @@ bool WorldImpl::put_in_inbox(Member& member, Member::Input input) {
 }
 
 void WorldImpl::tick_client_in(std::uint32_t client) {
-  const Duration gap = crowd.next_gap(client);
+  const Duration gap = crowd.next_gap(client, now);
   if (gap == Crowd::kNever) return;
   queue.push({.at = now + gap,
               .what = client,
@@ -33,8 +33,10 @@ void WorldImpl::tick_client_in(std::uint32_t client) {
 void WorldImpl::on_client_tick(const Event& event) {
   if (event.generation != tick_generation) return;
   ++counts.client_steps;
+  const ClientTurn turn = crowd.begin_turn(event.what, now);
   tick_client_in(event.what);
   if (!crowd.is_idle(event.what)) return;
+  observers.tell<&WorldObserver::on_client_turn>(now, crowd.group_of(event.what), turn);
   const std::uint32_t slot = crowd.next_operation(event.what);
   const OpenOperation& operation = crowd.operation(slot);
   const Duration timeout = crowd.timeout_of(operation);

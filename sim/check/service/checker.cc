@@ -102,7 +102,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     if (verifiers.contains(token->user) &&
         verifiers.at(token->user) == own_or(tokens_.verifiers, *token, {}))
       facts_.report("token", member,
-                    "a change goes to the leader with a token that has expired there");
+                    "a change goes to the leader with a token that has expired there",
+                    {{own_or(tokens_.logins, *token, {}), "gets the token"}});
   }
 
   void on_answer(NodeId member, RequestId id, const node::Answer& answer) override {
@@ -133,7 +134,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     life.answered.clear();
     for (const RequestId id : std::exchange(life.orphans, {})) {
       if (life.waiting.contains(id) && !life.waiting.at(id).is_cancelled)
-        facts_.report("nothing-left", member, "the node goes on with a put whose call is over");
+        facts_.report("nothing-left", member, "the node goes on with a put whose call is over",
+                      {{id, "is not cancelled"}});
     }
     if (life.drained_at) {
       if (life.must_hand_over)
@@ -153,10 +155,14 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       judge->check_time(next_deadline);
       if (judge->is_long_lived()) ++long_lived;
     }
-    if (life.streams.size() > long_lived)
+    if (life.streams.size() > long_lived) {
+      Witnesses streams;
+      for (const RequestId id : life.streams) streams.push_back({id, "is still open"});
       facts_.report("nothing-left", member,
                     fmt::format("the node has {} streams for {} long-lived calls",
-                                life.streams.size(), long_lived));
+                                life.streams.size(), long_lived),
+                    streams);
+    }
     locks_.check_queues(life);
     effects_.on_members(facts_.world.members());
   }
@@ -172,11 +178,14 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     Life& life = life_of(member);
     life.is_stopping = true;
     if (!is_graceful || facts_.now(member) - *life.drained_at >= kDrainTime) return;
-    const auto is_work = [](const auto& each) {
-      return is_any_of<node::Call, node::MoveLeader>(each.second.request);
-    };
-    if (!life.judges.empty() || std::any_of(life.waiting.begin(), life.waiting.end(), is_work))
-      facts_.report("graceful-stop", member, "the process ends early, with work in progress");
+    Witnesses work;
+    for (const auto& [id, judge] : life.judges)
+      work.push_back(witness_of(judge->attempt(), "is cut off"));
+    for (const auto& [id, each] : life.waiting) {
+      if (is_any_of<node::Call, node::MoveLeader>(each.request)) work.push_back({id, "is cut off"});
+    }
+    if (!work.empty())
+      facts_.report("graceful-stop", member, "the process ends early, with work in progress", work);
   }
 
   // --- An attempt ---
@@ -210,13 +219,15 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     const auto* refused = std::get_if<service::WatchRefused>(&reply.body);
     if (refused && refused->reason.ends_with("too many watchers")) check_limits(attempt);
     if (Judge* const judge = judge_of(attempt)) return judge->on_reply(reply);
-    facts_.report("reply", attempt.member, describe(attempt) + ", gets a reply after its end");
+    facts_.report("reply", attempt.member, describe(attempt) + ", gets a reply after its end",
+                  {witness_of(attempt, "gets a reply after its end")});
   }
 
   void on_end(const Attempt& attempt, const service::Ending& ending) override {
     Judge* const judge = judge_of(attempt);
     if (judge == nullptr)
-      return facts_.report("reply", attempt.member, describe(attempt) + ", ends twice");
+      return facts_.report("reply", attempt.member, describe(attempt) + ", ends twice",
+                           {witness_of(attempt, "ends twice")});
     judge->on_end(ending);
     if (ending.error == service::too_many_requests()) check_limits(attempt);
     if (ending.error) linger(attempt);
@@ -262,7 +273,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       return;
     facts_.report("limit", attempt.member,
                   fmt::format("{}, is refused, but at most {} requests and {} bytes are in use",
-                              describe(attempt), requests, memory));
+                              describe(attempt), requests, memory),
+                  {witness_of(attempt, "is refused below the limits")});
   }
 
   void close(const Attempt& attempt, bool is_abandoned) {
@@ -279,13 +291,15 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   }
 
   void on_watched(const kv::Interest& interest, kv::Revision after,
-                  const std::vector<kv::Event>& events) override {
+                  const std::vector<kv::Event>& events, std::uint64_t call,
+                  node::WatchId watcher) override {
     const auto due = facts_.model.events(interest, after + 1, events.back().record.revision());
     if (are_same_events(events, due, facts_.model.now().compacted)) return;
-    facts_.report(
-        "watch-resume", {},
-        fmt::format("after revision {}, a watcher of {} gets {}; the model has {}", after,
-                    kv::describe(interest.keys), kv::describe(events), kv::describe(due)));
+    facts_.report("watch-resume", {},
+                  fmt::format("after revision {}, a watcher of {} gets {}; the model has {}", after,
+                              kv::describe(interest.keys), kv::describe(events), kv::describe(due)),
+                  Witnesses{{CallRef{call, watcher}, "gives its program wrong events"}} +
+                      first_difference(events, due));
   }
 
   Facts facts_;

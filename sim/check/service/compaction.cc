@@ -41,17 +41,22 @@ void CompactionChecker::judge(NodeId member, const Seen& seen, ByteView command)
   if (!call || call->origin || kv::decode_operation(call->operation, operation)) return;
   const auto* compact = std::get_if<kv::Compact>(&operation.what);
   if (compact == nullptr) return;
-  const auto refuse = [&](const char* why) {
+  const auto refuse = [&](const char* why, const Witnesses& witnesses) {
     facts_.report("auto-compaction", member,
-                  fmt::format("the leader compacts up to revision {}, {}", compact->revision, why));
+                  fmt::format("the leader compacts up to revision {}, {}", compact->revision, why),
+                  witnesses);
   };
+  const RevisionRef last(static_cast<std::uint64_t>(compact->revision));
   const Instant now = facts_.now(member);
   const Duration kept = facts_.config.store.history_time;
-  if (kept == Duration()) return refuse("although the limit by time is off");
-  if (now < seen.was_paused_until) return refuse("although a client compacts regularly");
+  if (kept == Duration())
+    return refuse("although the limit by time is off", {{last, "makes that revision"}});
+  if (now < seen.was_paused_until)
+    return refuse("although a client compacts regularly",
+                  {{*of_clients_.rbegin(), "is the last compaction by a client"}});
   const auto reached = seen.reached.lower_bound(compact->revision);
   if (reached == seen.reached.end() || now - reached->second < kept)
-    return refuse("which is too young");
+    return refuse("which is too young", {{last, "makes that revision"}});
   facts_.marks.hit("history compacted by age");
 }
 

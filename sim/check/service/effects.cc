@@ -47,7 +47,8 @@ void EffectChecker::on_end(const Attempt& attempt, const service::Ending& ending
                       (call.decoded && StoreModel::writes(call.decoded->operation));
   if (writes && !ending.error)
     facts_.report("no-effect", attempt.member,
-                  describe(attempt) + ", succeeds, but is said to have no effect");
+                  describe(attempt) + ", succeeds, but is said to have no effect",
+                  {witness_of(attempt, "is said to have no effect")});
   const auto found = tallies_.find(tag_of(call));
   if (found == tallies_.end()) return;
   --found->second.possible;
@@ -58,7 +59,8 @@ void EffectChecker::on_retry(const Attempt& attempt, const service::Ending& endi
   if (ending.effect == service::Effect::kNone) return;
   facts_.report("at-most-once", attempt.member,
                 fmt::format("{}, ends with {}, on which its library repeats it", describe(attempt),
-                            describe(ending)));
+                            describe(ending)),
+                {witness_of(attempt, "may take effect, and is repeated")});
 }
 
 void EffectChecker::on_write(const kv::Operation& operation) {
@@ -86,7 +88,8 @@ void EffectChecker::check(const Tally& tally) const {
   facts_.report(
       is_twice ? "at-most-once" : "no-effect", tally.last.member,
       describe(tally.last) + (is_twice ? ", takes effect twice"
-                                       : ", takes effect, but has ended as one that has none"));
+                                       : ", takes effect, but has ended as one that has none"),
+      {witness_of(tally.last, is_twice ? "takes effect twice" : "fails, but takes effect")});
 }
 
 }  // namespace vesper::sim

@@ -12,6 +12,7 @@ class CampaignJudge final : public Judge {
  public:
   CampaignJudge(const Case& of, LockChecker& locks) : Judge(of), locks_(locks) {
     needs_ = {kv::Put{key_, {}, asked_.lease, true}};
+    locks.on_campaign(key_, judged_);
   }
 
  private:
@@ -21,8 +22,16 @@ class CampaignJudge final : public Judge {
     const bool is_first = first && first->lease != 0 &&
                           (asked_.lease == 0 ? first->value == asked_.value
                                              : first->key == key_ && first->lease == asked_.lease);
-    expect(is_first, reply, "but its key and lease are not the first in the queue", "lock-holder");
-    if (!is_first) return;
+    if (!is_first) {
+      Witnesses others = first ? locks_.owner_of(*first) : Witnesses();
+      if (!facts_.find(key_, reply.revision))
+        others = others + last_write(facts_.model, kv::KeyRange{key_, {}}, reply.revision);
+      return report(
+          "lock-holder",
+          fmt::format("is told that it has won at revision {}, but is not the first in the queue",
+                      reply.revision),
+          others);
+    }
     if (asked_.is_lock) {
       const auto* locked = body_of<service::Locked>(reply);
       expect(locked && locked->key == first->key, reply, "which is not its key");
@@ -31,7 +40,7 @@ class CampaignJudge final : public Judge {
                  elected->created == first->created && elected->lease == first->lease,
              reply, "which does not describe its key");
     }
-    locks_.on_won(asked_.name, *first);
+    locks_.on_won(asked_.name, *first, judged_);
     facts_.marks.hit("lock or election won");
     if (is_long_lived()) facts_.marks.hit("lock won after a wait");
   }
@@ -53,8 +62,13 @@ class CampaignJudge final : public Judge {
         (is_queued && first_candidate(facts_, asked_.name, now)->key != key_))
       must_wait_at_ = member_.uptime;
     if (waited(*must_wait_at_) > facts_.time_for(facts_.is_prompt() ? 1 : 4))
-      report("lock-waiter", is_queued ? "still waits, although the lock is free"
-                                      : "still waits, although its key is gone");
+      report("lock-waiter",
+             is_queued ? "still waits, although the lock is free"
+                       : "still waits, although its key is gone",
+             last_write(facts_.model,
+                        is_queued ? kv::KeyRange{asked_.name + '/', asked_.name + '0'}
+                                  : kv::KeyRange{key_, {}},
+                        now));
   }
 
   LockChecker& locks_;
@@ -140,9 +154,12 @@ class LeaderJudge final : public Judge {
     // After a compaction or a loss of its rights, it begins anew.
     if (told_ && state.compacted <= told_at_.revision && state.rules == told_at_.rules) {
       for (const kv::Event& each :
-           facts_.model.events({{prefix_, end_}}, told_at_.revision + 1, reply.revision - 1))
-        expect(!is_news(each.record.revision()), reply, "and has missed a change before it",
-               "observer");
+           facts_.model.events({{prefix_, end_}}, told_at_.revision + 1, reply.revision - 1)) {
+        if (is_news(each.record.revision()))
+          report("observer",
+                 fmt::format("gets {}, and has missed a change before it", describe(reply)),
+                 first_difference({}, {each}));
+      }
     }
     told_ = leader;
     told_at_ = {.revision = reply.revision, .rules = state.rules};
@@ -151,7 +168,10 @@ class LeaderJudge final : public Judge {
 
   void check_progress() override {
     if (!is_news(facts_.state_of(member_.id).revision)) informed_at_ = member_.uptime;
-    if (waited(informed_at_) > facts_.time_for(4)) report("observer", "is not told of the leader");
+    if (waited(informed_at_) > facts_.time_for(4))
+      report("observer", "is not told of the leader",
+             last_write(facts_.model, kv::KeyRange{prefix_, end_},
+                        facts_.state_of(member_.id).revision));
   }
 
   const std::string& name_ = call_.as<service::GetLeader>()->name;

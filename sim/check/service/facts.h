@@ -15,6 +15,10 @@ inline std::int64_t milliseconds_in(Duration time) {
   return time.nanoseconds() / 1'000'000;
 }
 
+inline WitnessOperation witness_of(const Attempt& attempt, std::string role) {
+  return {CallRef{attempt.call->id}, std::move(role)};
+}
+
 // A request of a service to its node.
 struct Exchange {
   std::uint64_t serial = 0;  // counts the member's requests
@@ -99,11 +103,14 @@ struct Facts {
   // One turn of a node is enough for all its watchers.
   bool is_prompt() const { return config.store.slice_keys >= limits::kSliceKeys; }
 
-  void report(const char* rule, std::optional<NodeId> member, const std::string& what) const {
+  void report(const char* rule, std::optional<NodeId> member, const std::string& what,
+              const Witnesses& witnesses = {}) const {
     if (calls.is_any_altered()) return;  // the model does not know that node's state
     violations.set_now(world.now());
-    if (!member) return violations.report(rule, what, {.entries = {calls.last()}});
-    violations.report(rule, fmt::format("at {}, {}", name_of(*member), what), {.nodes = {*member}});
+    if (!member)
+      return violations.report(rule, what, {.entries = {calls.last()}, .witnesses = witnesses});
+    violations.report(rule, fmt::format("at {}, {}", name_of(*member), what),
+                      {.nodes = {*member}, .witnesses = witnesses});
   }
 };
 

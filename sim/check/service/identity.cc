@@ -6,6 +6,7 @@ namespace vesper::sim {
 
 Identity::Identity(const Facts& facts, Tokens& tokens, const Attempt& attempt)
     : facts_(facts),
+      tokens_(tokens),
       member_(attempt.member),
       said_(attempt.options.credentials.authorization),
       user_(attempt.options.credentials.certificate) {
@@ -53,6 +54,16 @@ bool Identity::is_proved_since(Index entry) const {
       return false;
   }
   return true;
+}
+
+Witnesses Identity::witnesses(const kv::Operation& operation) const {
+  Witnesses all;
+  if (!has_expired_)
+    all = deciding_rule(facts_.model.now(), [&](Moment at) { return may(operation, at); });
+  const auto* token = std::get_if<service::Token>(&said_);
+  if (token && tokens_.logins.contains(*token))
+    all.push_back({tokens_.logins.at(*token), "gets the token"});
+  return all;
 }
 
 bool Identity::may_have_expired() const {

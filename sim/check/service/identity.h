@@ -14,6 +14,7 @@ struct Tokens {
     int open_calls = 0;
   };
   std::map<service::Token, std::string> verifiers;  // at the login
+  std::map<service::Token, CallRef> logins;
   std::map<NodeId, std::map<service::Token, Life>> lives;
 };
 
@@ -36,12 +37,15 @@ class Identity {
   bool may_have_expired() const;
   // The member has accepted the token, at this time or later.
   void on_used(std::uint64_t wall);
+  // The login, and the change of the rules that decides about the operation.
+  Witnesses witnesses(const kv::Operation& operation) const;
 
  private:
   bool is_proved(const RulesModel& rules) const;
   std::uint64_t wall_now() const { return wall_seconds(facts_.world, member_); }
 
   const Facts& facts_;
+  const Tokens& tokens_;
   const NodeId member_;
   const service::Authorization said_;
   std::string user_;

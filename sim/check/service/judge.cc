@@ -13,8 +13,9 @@ Judge::Judge(const Case& of)
 
 // --- For subclasses ---
 
-void Judge::report(const char* rule, const std::string& what) const {
-  facts_.report(rule, member_.id, describe(attempt_) + ", " + what);
+void Judge::report(const char* rule, const std::string& what, const Witnesses& others) const {
+  facts_.report(rule, member_.id, describe(attempt_) + ", " + what,
+                Witnesses{{judged_, what}} + others);
 }
 
 void Judge::expect(bool holds, const service::Reply& reply, const char* otherwise,
@@ -32,12 +33,14 @@ void Judge::expect_rights(const kv::Operation& operation, Index since, const Arr
   if (facts_.ever(since, [&](Moment at) { return identity_.may(operation, at); })) {
     if (identity_.is_proved_since(opened_.own)) identity_.on_used(asked.wall);
   } else if (identity_.has_expired()) {
-    report("token", "is served, although its token has expired at this member");
+    report("token", "is served, although its token has expired at this member",
+           identity_.witnesses(operation));
   } else {
     report("access",
            fmt::format(
                "is served, although '{}' has not had the password or the rights since entry {}",
-               identity_.user(), since.value()));
+               identity_.user(), since.value()),
+           identity_.witnesses(operation));
   }
 }
 
@@ -71,6 +74,7 @@ void Judge::on_reply(const service::Reply& reply) {
   expect(++replies_ == 1 || call_.is_stream(), reply, "after another reply");
   expect(!must_fail_, reply, "although the member had no leader", "has-leader");
   judge(reply);
+  judged_ = {call_.id};
   if (replies_ == 1 && needs_ && !call_.takes_messages())
     expect_rights(*needs_,
                   is_linearizable_ ? opened_.newest : std::max(opened_.own, member_.enforced),
@@ -102,6 +106,7 @@ void Judge::check_time(Instant next_run) {
     report("has-leader",
            fmt::format("stays open after {} ms without a leader", milliseconds_in(leaderless)));
   check_progress();
+  judged_ = {call_.id};
 }
 
 // --- The end ---
@@ -193,7 +198,8 @@ void Judge::judge_refusal(const service::RpcError& error) const {
   report(is_of_token ? "token" : "access",
          fmt::format(
              "ends with \"{}\", although '{}' has had a valid login and the rights since entry {}",
-             error.message, identity_.user(), since.value()));
+             error.message, identity_.user(), since.value()),
+         identity_.witnesses(needs_.value_or(for_any_user())));
 }
 
 }  // namespace vesper::sim

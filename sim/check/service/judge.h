@@ -37,6 +37,7 @@ class Judge {
   void close() { identity_.close(); }
   // Call it often, after the service has run.
   void check_time(Instant next_run);
+  const Attempt& attempt() const { return attempt_; }
   const Arrival& opened() const { return opened_; }
   // At least what the call may count against Config::stream_bytes.
   virtual std::uint64_t memory() const { return std::uint64_t{5} * 1024; }
@@ -52,7 +53,8 @@ class Judge {
   // For the writes that effects.h cannot follow: the node has not refused this one.
   virtual bool may_take_effect() const { return false; }
 
-  void report(const char* rule, const std::string& what) const;
+  // The call is the first witness.
+  void report(const char* rule, const std::string& what, const Witnesses& others = {}) const;
   // Reports the reply unless it `holds`.
   void expect(bool holds, const service::Reply& reply, const char* otherwise,
               const char* rule = "reply") const;
@@ -88,6 +90,7 @@ class Judge {
   std::uint64_t replies_ = 0;
   std::size_t unsent_ = 0;
   bool is_half_closed_ = false;
+  CallRef judged_{call_.id};  // with the watcher or the keep-alive that is being judged
 
  private:
   void judge_error(const service::RpcError& error) const;

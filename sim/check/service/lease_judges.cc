@@ -28,6 +28,7 @@ class KeepAliveJudge final : public Judge {
     const auto* renewed = body_of<service::LeaseRenewed>(reply);
     if (!renewed || !unanswered_.contains(renewed->lease))
       return expect(false, reply, "unasked", "renewal");
+    judged_.part = renewed->lease;
     const Arrival asked = unanswered_.extract(unanswered_.lower_bound(renewed->lease)).mapped();
     const auto fits = [&](const Exchange& each) {
       const auto time = time_in(each, renewed->lease, true);
@@ -60,6 +61,7 @@ class KeepAliveJudge final : public Judge {
 
   void check_progress() override {
     if (unanswered_.empty() && !is_half_closed_) served_at_ = member_.uptime;
+    if (!unanswered_.empty()) judged_.part = unanswered_.begin()->first;
     if (waited(served_at_) > facts_.time_for(3))
       report("renewal", unanswered_.empty() ? "is half-closed, and does not end"
                                             : "gets no reply for a keep-alive");

@@ -11,6 +11,15 @@ std::optional<kv::KeyValue> first_candidate(const Facts& facts, const std::strin
   return first;
 }
 
+Witnesses LockChecker::owner_of(const kv::KeyValue& first) const {
+  const std::string key(first.key);
+  if (winners_.contains(key) && winners_.at(key).created == first.created)
+    return {{winners_.at(key).call, "holds the lock"}};
+  OperationRef owner = RevisionRef(static_cast<std::uint64_t>(first.created));
+  if (campaigns_.contains(key)) owner = campaigns_.at(key);
+  return {{owner, "is the first in the queue"}};
+}
+
 void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& outcome) {
   if (winners_.empty() || is_any_of<kv::Revoke>(operation.what)) return;
   const kv::Revision before = facts_.calls.state_after(facts_.calls.last().previous()).revision;
@@ -22,7 +31,10 @@ void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& ou
     if (!released_.contains({key, 0}) && !released_.contains({key, created}))
       facts_.report("lock-holder", {},
                     fmt::format("{} takes {} from its holder, who has not let go",
-                                kv::describe(operation), key));
+                                kv::describe(operation), key),
+                    {{facts_.calls.last(), "deletes the holder's key"},
+                     {winners_.at(key).call, "holds the lock, and has not let go"},
+                     {own_or(campaigns_, key, {}), "asks again with the same lease"}});
   }
   const auto* guarded = std::get_if<kv::Transaction>(&operation.what);
   if (!guarded || guarded->compares.size() != 1) return;
@@ -34,7 +46,10 @@ void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& ou
   if (!holder || holder->key != winner->first)
     facts_.report("lock-fencing", {},
                   fmt::format("{} succeeds, but {} no longer holds the lock",
-                              kv::describe(operation), winner->first));
+                              kv::describe(operation), winner->first),
+                  Witnesses{{facts_.calls.last(), "succeeds without the lock"},
+                            {winner->second.call, "held the lock earlier"}} +
+                      (holder ? owner_of(*holder) : Witnesses()));
 }
 
 void LockChecker::on_abandoned(const Attempt& attempt, const Arrival& opened, bool has_waited) {
@@ -60,7 +75,9 @@ void LockChecker::check_queues(const MemberFacts& member) {
         INT64_MAX);
     if (left->version == 1 || (has_waited && gone.empty()))
       facts_.report("lock-queue", member.id,
-                    describe(attempt) + ", has given up, but its key stays in the queue");
+                    describe(attempt) + ", has given up, but its key stays in the queue",
+                    Witnesses{witness_of(attempt, "has given up, but its key stays in the queue")} +
+                        last_write(facts_.model, kv::KeyRange{left->key, {}}, left->revision));
   }
 }
 

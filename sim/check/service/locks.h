@@ -19,8 +19,9 @@ class LockChecker {
  public:
   explicit LockChecker(const Facts& facts) : facts_(facts) {}
 
-  void on_won(const std::string& name, const kv::KeyValue& winner) {
-    winners_[std::string(winner.key)] = {name, winner.created};
+  void on_campaign(const std::string& key, CallRef call) { campaigns_[key] = call; }
+  void on_won(const std::string& name, const kv::KeyValue& winner, CallRef call) {
+    winners_[std::string(winner.key)] = {name, winner.created, call};
   }
   // A client has sent an Unlock (`created` is 0) or a Resign.
   void on_release(const std::string& key, kv::Revision created) { released_.emplace(key, created); }
@@ -30,6 +31,8 @@ class LockChecker {
   // The model has just carried it out.
   void on_write(const kv::Operation& operation, const kv::Outcome& outcome);
   void check_queues(const MemberFacts& member);
+  // The call that the first key of a queue belongs to.
+  Witnesses owner_of(const kv::KeyValue& first) const;
 
  private:
   struct Abandoned {
@@ -40,10 +43,12 @@ class LockChecker {
   struct Winner {
     std::string name;
     kv::Revision created = 0;
+    CallRef call;
   };
 
   const Facts& facts_;
   std::map<std::string, Winner, std::less<>> winners_;  // by key
+  std::map<std::string, CallRef> campaigns_;            // the last for each key
   std::set<std::pair<std::string, kv::Revision>> released_;
   std::map<NodeId, std::vector<Abandoned>> abandoned_;
 };

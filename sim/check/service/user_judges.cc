@@ -28,6 +28,7 @@ class LoginJudge final : public Judge {
                token->expires <= wall_seconds(facts_.world, member_.id) + time + time / 100 + 1,
            reply, "with a wrong time", "token");
     tokens_.verifiers[*token] = verifier_at(facts_.state_of(member_.id));
+    tokens_.logins[*token] = {call_.id};
     facts_.marks.hit("login");
   }
 

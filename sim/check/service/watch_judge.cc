@@ -52,6 +52,7 @@ class WatchJudge final : public Judge {
   }
 
   Watcher* find(node::WatchId id, const service::Reply& reply) {
+    judged_.part = id;
     require(watchers_.contains(id), reply, "but has no such watcher");
     return watchers_.contains(id) ? &watchers_.at(id) : nullptr;
   }
@@ -69,7 +70,10 @@ class WatchJudge final : public Judge {
       facts_.marks.hit("progress notice");
       if (progress->id == service::kAllWatchers) {
         progress_asked_at_.reset();
-        for (auto& [id, watcher] : watchers_) advance(watcher, reply);
+        for (auto& [id, watcher] : watchers_) {
+          judged_.part = id;
+          advance(watcher, reply);
+        }
       } else if (Watcher* const watcher = find(progress->id, reply)) {
         advance(*watcher, reply);
       }
@@ -92,6 +96,7 @@ class WatchJudge final : public Judge {
       return require(may_refuse(watcher, refused->reason), reply, "without a cause");
     const auto* created = body_of<service::WatchCreated>(reply);
     if (created == nullptr) return;
+    judged_.part = created->id;
     require(watcher.wanted.id == 0 || watcher.wanted.id == created->id, reply,
             "but has asked for another id");
     require(reply.revision >= facts_.calls.state_after(watcher.asked.own).revision, reply,
@@ -142,8 +147,9 @@ class WatchJudge final : public Judge {
       blind_reads_ = unsent_ > facts_.spec.window_bytes.value() ? blind_reads_ + 1 : 0;
       expect(blind_reads_ <= 2, reply, "although its client does not read", "flow-control");
     }
-    expect(identity_.user_may(watcher.read(), facts_.state_of(member_.id)), reply,
-           "which its user may not read", "access");
+    if (!identity_.user_may(watcher.read(), facts_.state_of(member_.id)))
+      report("access", fmt::format("gets {}, which its user may not read", describe(reply)),
+             identity_.witnesses(watcher.read()));
     if (!identity_.may_have_expired() && identity_.is_proved_since(opened_.own))
       identity_.on_used(wall_seconds(facts_.world, member_.id));
     watcher.fragments.insert(watcher.fragments.end(), news.events.begin(), news.events.end());
@@ -154,10 +160,13 @@ class WatchJudge final : public Judge {
   void advance(Watcher& watcher, const service::Reply& reply) {
     const Moment state = facts_.state_of(member_.id);
     const std::vector<kv::Event> due = owed(watcher, reply.revision);
-    if (!are_same_events(std::exchange(watcher.fragments, {}), due, state.compacted) ||
-        reply.revision < watcher.next - 1 || reply.revision > state.revision) {
-      report("watch-stream", fmt::format("gets {}; from revision {} to there, the model has {}",
-                                         describe(reply), watcher.next, kv::describe(due)));
+    const std::vector<kv::Event> got = std::exchange(watcher.fragments, {});
+    if (!are_same_events(got, due, state.compacted) || reply.revision < watcher.next - 1 ||
+        reply.revision > state.revision) {
+      report("watch-stream",
+             fmt::format("gets {}; from revision {} to there, the model has {}", describe(reply),
+                         watcher.next, kv::describe(due)),
+             first_difference(got, due));
     }
     watcher.heard_at = member_.uptime;
     if (reply.revision >= watcher.next) watcher.current_at = watcher.complete_at = member_.uptime;
@@ -178,6 +187,7 @@ class WatchJudge final : public Judge {
     if (progress_asked_at_ && is_late(std::max(*progress_asked_at_, ahead_at_)))
       report("watch-stalls", "is not told the progress");
     for (auto& [id, watcher] : watchers_) {
+      judged_.part = id;
       if (cancelled_.contains(id) && cancelled_.at(id) > watcher.asked.uptime &&
           is_late(cancelled_.at(id)))
         report("watch-stalls", fmt::format("has cancelled watcher {} in vain", id));
@@ -192,8 +202,10 @@ class WatchJudge final : public Judge {
       watcher.complete_at = member_.uptime;
     }
     if (waited(watcher.complete_at) > Duration::seconds(1))
-      report("watch-stalls", fmt::format("does not get {} for watcher {}",
-                                         kv::describe(owed(watcher, revision)), id));
+      report(
+          "watch-stalls",
+          fmt::format("does not get {} for watcher {}", kv::describe(owed(watcher, revision)), id),
+          first_difference({}, owed(watcher, revision)));
     if (watcher.wanted.wants_notices &&
         waited(std::max(watcher.heard_at, ahead_at_)) > Duration::seconds(10) + facts_.time_for(2))
       report("watch-stalls", fmt::format("gets no notices for watcher {}", id));

@@ -1,0 +1,35 @@
+// When the random program of one client takes its turns: when it likes, or as ServiceSpec::only
+// lists them. It outlives the client's crashes.
+#pragma once
+
+#include "sim/clients/client.h"
+
+namespace vesper::sim {
+
+class Turns {
+ public:
+  // Requires: the client has drawn nothing yet.
+  Turns(Client& client, std::uint64_t id);
+
+  bool has_none() const { return listed_ && listed_->empty(); }
+  // The program is ready for another turn, and wants it now, or after the delay.
+  void take(const std::function<void()>& turn);
+  void take_after(Duration delay, const std::function<void()>& turn);
+  // Counts a call of the current turn. False: it is left out.
+  bool admit_call();
+
+ private:
+  void begin(Instant due);
+  bool is_heard() const;
+  void tell() const;
+
+  Client& client_;
+  const RandomStream first_draws_;
+  RandomStream counted_draws_;                    // first_draws_ after told_.draw numbers
+  std::optional<std::deque<ClientTurn>> listed_;  // those that are left
+  std::optional<std::vector<std::uint64_t>> admitted_;
+  std::uint64_t calls_ = 0;
+  ClientTurn told_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,137 @@
+// Records what all clients ask and get, in words, and what their writes do to the store. It knows
+// each operation by all the names that a rule may use for it (OperationRef). Picture owns one.
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "sim/scenario/runner.h"
+
+namespace vesper::sim {
+
+// For keys and values of clients.
+inline std::string shortened(std::string_view text, std::size_t most = 60) {
+  return std::string(text.substr(0, most)) + (text.size() > most ? "..." : "");
+}
+
+// What an operation asks, and the lane that it belongs to.
+struct Summary {
+  // In the order of TOPICS in run.js. kMark is no operation, but something that happens to a client.
+  enum class Topic : std::uint8_t { kOther, kGet, kPut, kLease, kLock, kWatcher, kStream, kMark };
+  std::string text;
+  Topic topic = Topic::kOther;
+  std::string subject;  // the key, the lease, the candidate's key, or the watched keys
+  std::string value;    // of a put, or what a get has found
+};
+
+class OperationLog final : public WorldObserver {
+ public:
+  struct Stamp {
+    Instant at;
+    std::uint64_t event = 0;
+  };
+  enum class Outcome : std::uint8_t { kDone, kFailed, kUnknown };
+  // An operation, a call, or a watcher or a keep-alive of a stream.
+  struct Logged {
+    std::string client;
+    std::optional<NodeId> node;  // that it has asked last
+    Summary asked;
+    Stamp start;
+    bool is_internal = false;  // a service or the leader asks
+    std::string caller;        // " as 'ann'"
+    std::optional<Stamp> end;
+    Outcome outcome = Outcome::kUnknown;
+    std::string answer;  // before the end: what is on its way to the client
+    std::vector<std::pair<Stamp, std::string>> notes;  // replies of a stream, and further attempts
+    Duration lasts;                                    // of a mark
+  };
+  struct Change {
+    Stamp when;
+    Index entry;
+    kv::Revision revision = 0;  // 0: it has made none
+    std::string text;
+  };
+  // Of a lease, or of a key that was created with it.
+  struct Lifetime {
+    kv::LeaseId lease = 0;
+    std::string key;
+    std::string text;
+    Stamp start;
+    std::optional<Stamp> end;
+  };
+  struct Named {
+    const Logged* operation = nullptr;
+    std::string role;
+  };
+
+  // Leaves out the plain gets and puts up to this event: a long run has millions.
+  explicit OperationLog(std::uint64_t begin) : begin_(begin) {}
+  OperationLog(const OperationLog&) = delete;
+  OperationLog& operator=(const OperationLog&) = delete;
+
+  const std::deque<Logged>& operations() const { return operations_; }
+  const std::vector<Change>& changes() const { return changes_; }
+  const std::deque<Lifetime>& lifetimes() const { return lifetimes_; }
+  // Nullptr: it is not known.
+  const Logged* find(const OperationRef& name) const;
+  // The operations in the evidence that are known, each once.
+  std::vector<Named> witnesses(const Evidence& evidence) const;
+
+  void on_invoke(Instant at, const Operation& operation) override;
+  void on_retry(Instant at, OperationId id, NodeId node) override;
+  void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
+  void on_give_up(Instant at, OperationId id) override;
+  void on_call_step(Instant at, const CallStep& step) override;
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override;
+  void on_crash(Instant at, NodeId node) override;
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override;
+  void on_store_change(Instant at, const StoreChange& change) override;
+  void on_event_end(Instant /*at*/, std::uint64_t event) override { event_ = event; }
+
+ private:
+  struct NodeStream {
+    NodeId node;
+    std::map<node::WatchId, Logged*> watchers;  // except those that a call's replies describe
+  };
+
+  Stamp stamp(Instant at) const { return {at, event_ + 1}; }
+  Logged* named(const OperationRef& name) const {
+    return own_or<OperationRef, Logged*>(names_, name, nullptr);
+  }
+  Logged& add(Instant at, std::string client, std::optional<NodeId> node, Summary asked);
+  void end(Instant at, Logged& operation, Outcome outcome, std::string answer) const;
+  void end_call(Instant at, std::uint64_t call, const std::string& why);
+  void on_stream_reply(Instant at, Logged& stream, const CallStep& step);
+  // The only open call at this node that asks the same.
+  Logged* served_by(NodeId node, const Summary& asked) const;
+  void follow_stream(Instant at, NodeId node, RequestId id, const node::Request& request);
+  void end_watcher(Instant at, RequestId stream, node::WatchId id, const std::string& why);
+  void end_stream(Instant at, RequestId stream);
+
+  const std::uint64_t begin_;
+  std::uint64_t event_ = 0;  // the last one that is over
+  std::deque<Logged> operations_;
+  std::map<OperationRef, Logged*> names_;
+  std::map<OperationRef, Index> entries_;  // of revisions and changes of the rules
+  std::map<std::string, Logged*> puts_;    // of /request, by their text
+  Logged* service_put_ = nullptr;          // it is about to get its OperationId
+  Index applied_;
+  // Of each open call: itself, or the watchers and keep-alives that have had no reply yet.
+  std::map<std::uint64_t, std::vector<Logged*>> unanswered_;
+  std::map<RequestId, NodeStream> streams_;
+  std::map<RequestId, RequestId> polls_;  // to their streams
+  std::vector<Change> changes_;
+  std::deque<Lifetime> lifetimes_;
+  std::map<kv::LeaseId, Lifetime*> leases_;
+  std::map<std::string, Lifetime*> leased_keys_;
+};
+
+// As run_scenario, and fills RunResult::witnesses. A run whose violation names operations is made
+// twice, so that the others need no log. `again` are the observers of the second run.
+RunResult run_with_witnesses(const Scenario& scenario, RunOptions options, const Observers& again);
+
+}  // namespace vesper::sim

@@ -1,0 +1,77 @@
+// The rows below the nodes: revisions, leases, locks, watchers and clients. A row has a name and items. An item lasts from one
+// moment to another, and has a text, a look (draw_rows.js), and perhaps the operation that it shows.
+/* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^rowsOf$"}] */
+
+const outcomeLook = operation => operation.end < 0 ? "open" : ["done", "failed", "unknown"][operation.outcome];
+const withAnswer = operation => operation.text + (operation.answer && " → " + operation.answer);
+
+function itemOf(operation, text = withAnswer(operation)) {
+  return {start: operation.start, end: operation.end, text, look: operation.topic === "mark" ? "mark" : outcomeLook(operation), operation};
+}
+function grouped(list, keyOf) {
+  const groups = new Map();
+  for (const each of list) {
+    const key = keyOf(each);
+    groups.has(key) ? groups.get(key).push(each) : groups.set(key, [each]);
+  }
+  return groups;
+}
+
+function revisionRow(run) {
+  return {name: "revisions", items: run.changes.map(({m, revision, text, operation}) =>
+    ({start: m, end: m, text, brief: revision ? "r" + revision : text, look: "change", operation: run.asked.get(operation)}))};
+}
+
+function leaseRows(run, operations) {
+  const lives = run.lifetimes.filter(each => !each.key).map(each => ({...each, look: "lease"}));
+  const asked = operations.map(each => ({...itemOf(each, withAnswer(each).replace(/ lease \w+/, "").replace("time of", "time left")), lease: each.key}))
+                          .filter(item => !item.text.startsWith("grant"));
+  return [...grouped([...lives, ...asked], each => each.lease)].map(([lease, items]) =>
+    ({name: "lease " + run.brief(lease), title: "lease " + lease, items}));
+}
+
+// The keys of a lock form a queue, in the order of their creation.
+function lockRows(run, campaigns) {
+  const lockOf = each => each.key.slice(0, each.key.lastIndexOf("/"));
+  const queues = grouped(run.lifetimes.filter(each => each.key), lockOf), byKey = grouped(campaigns, each => each.key);
+  return [...grouped(campaigns, lockOf)].map(([lock, calls]) => {
+    const items = [];
+    let free = 0;
+    for (const life of queues.get(lock) ?? []) {
+      const who = byKey.get(life.key)?.[0].who ?? run.brief(life.key), end = life.end < 0 ? Infinity : life.end;
+      if (free > life.start) items.push({start: life.start, end: free < end ? free : life.end, text: `${who} waits in the queue`, look: "waits"});
+      if (free < end) items.push({start: Math.max(free, life.start), end: life.end, text: `${who} holds it`, look: "holds"});
+      free = Math.max(free, end);
+    }
+    for (const operation of calls.filter(each => each.role && each.answer)) {
+      const m = run.endOf(operation);
+      items.push({start: m, end: m, text: `${operation.who} hears: ${operation.answer}`, look: "change", operation});
+    }
+    return {name: "lock " + lock, items};
+  });
+}
+
+function watcherRows(watchers) {
+  return [...grouped(watchers, each => each.who + each.key).values()].map(same => ({
+    name: "watch " + same[0].key,
+    items: [...same.map(each => ({...itemOf(each, `${each.who} at n${each.node}: ${each.text}`), look: "watcher"})),
+            ...same.flatMap(each => each.notes.map(({m, text}) => ({start: m, end: m, text, look: "change"})))],
+  }));
+}
+
+// The clients that only get and put are many, and share a row.
+function clientRows(operations) {
+  const isPlain = each => ["get", "put"].includes(each.topic) && /^(c\d+|a client)$/.test(each.who);
+  return [...grouped(operations, each => isPlain(each) ? "clients" : each.who)].map(([name, own]) =>
+    ({name, items: own.map(each => itemOf(each, (isPlain(each) ? each.who + " " : "") + withAnswer(each)))}));
+}
+
+// Rows with a witness come first.
+function rowsOf(run, witnesses) {
+  const all = [...run.asked.values()], about = topic => all.filter(each => each.topic === topic);
+  const isElsewhere = each => each.isInternal || ["watcher", "stream"].includes(each.topic) || each.text.startsWith("renew ");
+  const rows = [...lockRows(run, about("lock")), ...watcherRows(about("watcher")), ...leaseRows(run, about("lease")),
+                ...clientRows(all.filter(each => !isElsewhere(each)))];
+  const hasWitness = row => row.items.some(item => witnesses.includes(item.operation));
+  return [revisionRow(run), ...rows.filter(hasWitness), ...rows.filter(row => !hasWitness(row))].filter(row => row.items.length);
+}

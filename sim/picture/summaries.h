@@ -1,0 +1,22 @@
+// Requests and answers in few words. A request reads the same at a service and at its node.
+#pragma once
+
+#include "sim/picture/operation_log.h"
+#include "sim/service/call.h"
+
+namespace vesper::sim {
+
+Summary summary_of(const kv::Operation& operation);
+Summary summary_of(const node::Request& request);
+Summary summary_of(const ClientCall& call);
+Summary summary_of(const service::Message& message);
+// " as 'ann'", or nothing.
+std::string caller_in(const node::Request& request);
+std::string caller_in(const Attempt& attempt);
+
+std::string in_brief(const kv::Event& event);
+std::string in_brief(const node::Delivery& delivery);
+std::string in_brief(const node::Answer& answer);
+std::string in_brief(const service::Reply& reply);
+
+}  // namespace vesper::sim
