@@ -16,6 +16,7 @@
 #include <new>
 #include <sstream>
 
+#include "apps/source_id.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/junit.h"
@@ -80,15 +81,48 @@ void print_story(const sim::RunResult& result) {
                                 Mark("damaged directory refused"),
                                 Mark("snapshot installed"),
                                 Mark("entries truncated")};
-  fmt::print("happened: {} of {} operations succeeded", result.counts.successes,
-             result.counts.operations);
+  const sim::WorldCounts& counts = result.counts;
+  fmt::print("happened: {} of {} operations succeeded", counts.successes + counts.store_successes,
+             counts.operations);
+  if (counts.store_refusals > 0)
+    fmt::print(", {} were rightly refused by the store", counts.store_refusals);
+  if (counts.served > 0) fmt::print(", {} calls of the service succeeded", counts.served);
   for (const Mark mark : kTold) {
     if (result.marks[mark] == 0) continue;
     fmt::print(", {} {}", sim::kMarkNames[mark.place()], result.marks[mark]);
   }
+  if (counts.missed_transfers > 0)
+    fmt::print(", transfer won by another node {}", counts.missed_transfers);
   fmt::print("\n");
+  for (const std::string& request : result.failed_requests) fmt::print("request: {}\n", request);
   for (const std::string& step : result.idle_steps) {
     fmt::print("no effect: the step {} changed nothing\n", step);
+  }
+}
+
+std::string own_version() {
+  return fmt::format("{}+{}", kVesperVersion, run_source_id());
+}
+
+void print_warnings(const std::string& file, const sim::Scenario& scenario) {
+  for (const std::string& warning : scenario.warnings.value) fmt::print(stderr, "{}\n", warning);
+  const std::string& writer = scenario.written_by;
+  if (writer.empty() || writer == kVesperVersion || writer == own_version()) return;
+  fmt::print(stderr,
+             "{}: warning: written by version {}, and this is {}. The seed may give another run "
+             "now, so try more: vesper-sim hunt {} --seeds 1..100\n",
+             file, json_text(writer), json_text(own_version()), file);
+}
+
+// For a run that fails on a line of its own file.
+void print_hint(const sim::Scenario& scenario, std::uint64_t seed) {
+  if (scenario.seed_dependent && seed != scenario.seed) {
+    fmt::print(stderr, "note: this scenario says that it depends on its own seed, {}\n",
+               scenario.seed);
+  } else {
+    fmt::print(stderr,
+               "note: a line of the scenario failed, not a built-in rule. Timing differs "
+               "between seeds, and between versions\n");
   }
 }
 
@@ -118,12 +152,13 @@ void print_json(const std::string& scenario, const sim::RunResult& result, doubl
   const std::string at = seconds_text(result.at);
   fmt::print(
       "{{\"result\": \"{}\", \"scenario\": {}, \"seed\": {}, \"stuck\": {}, "
-      "\"violation\": {}, \"detail\": {}, "
+      "\"violation\": {}, \"detail\": {}, \"found\": {}, \"line\": {}, "
       "\"at\": {}, \"event\": {}, \"events\": {}, \"faults\": {}, \"operations\": {}, "
       "\"simulated\": {}, \"wall\": {:.3f}, \"hash\": \"{:016x}\"}}\n",
       result.passed ? "PASS" : "FAIL", json_text(scenario), result.seed,
       result.stuck.empty() ? "null" : json_text(result.stuck),
-      result.passed ? "null" : json_text(result.violation), json_text(result.detail), at,
+      result.passed ? "null" : json_text(result.violation), json_text(result.detail),
+      json_text(result.found), result.line == 0 ? "null" : std::to_string(result.line), at,
       result.event, result.counts.events, result.counts.faults, result.counts.operations, at, wall,
       result.hash);
 }
@@ -172,6 +207,7 @@ int run_here(const sim::Scenario& scenario, const Form& form, Shared& shared, st
   });
   const sim::RunResult result = sim::run_with_witnesses(scenario, options, {&shared.last});
   unwatch_run();
+  if (result.line != 0 && !form.json) print_hint(scenario, seed);
   print_result(form, result, wall_seconds() - start);
   if (!result.passed) {
     const std::string failure = fail_line(form.scenario, result);
@@ -321,7 +357,10 @@ Result<sim::Scenario> load_scenario(const std::string& name) {
   }
   const Result<std::string> text = read_file(path.string());
   if (!text.ok()) return text.error();
-  return sim::parse_scenario(text.value(), path.lexically_normal().string());
+  const std::string file = path.lexically_normal().string();
+  Result<sim::Scenario> parsed = sim::parse_scenario(text.value(), file);
+  if (parsed.ok()) print_warnings(file, parsed.value());
+  return parsed;
 }
 
 Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::uint64_t> seed) {
@@ -330,7 +369,9 @@ Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::u
 }
 
 bool write_scenario(const std::string& path, const sim::Scenario& scenario) {
-  return write_file(path, sim::serialize_scenario(scenario));
+  sim::Scenario stamped = scenario;
+  stamped.written_by = own_version();
+  return write_file(path, sim::serialize_scenario(stamped));
 }
 
 double wall_seconds() {
@@ -343,8 +384,9 @@ double cpu_seconds() {
 
 std::string fail_line(const std::string& scenario, const sim::RunResult& result) {
   const std::string found = result.found.empty() ? "" : fmt::format("found: {}\n", result.found);
-  return fmt::format("{}: {}\n{}FAIL scenario={} seed={} violation={} at={}s event={}",
-                     result.violation, result.detail, found + result.witnesses, scenario,
+  const std::string line = result.line == 0 ? "" : fmt::format(" (line {})", result.line);
+  return fmt::format("{}: {}{}\n{}FAIL scenario={} seed={} violation={} at={}s event={}",
+                     result.violation, result.detail, line, found + result.witnesses, scenario,
                      result.seed, result.violation, seconds_text(result.at), result.event);
 }
 

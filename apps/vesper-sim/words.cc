@@ -20,14 +20,19 @@ struct Keys {
 
 void print_action(sim::Action action) {
   const sim::ActionWord& word = sim::word_of(action);
-  fmt::print(
-      "{}: {}\n\n[[step]]\n{}\ndo = \"{}\"\n{}{}", word.name, word.effect,
-      sim::decides_on_messages(action) ? "on_message = { type = \"VoteReply\" }" : "at = \"2s\"",
-      word.name, word.example, word.example.empty() ? "" : "\n");
+  const auto* named = std::get_if<sim::actions::ByClient>(&action);
+  const char* first = named ? "client = \"alice\"" : "at = \"2s\"";
+  if (sim::decides_on_messages(action)) first = "on_message = { type = \"VoteReply\" }";
+  fmt::print("{}: {}{}\n\n[[step]]\n{}\ndo = \"{}\"\n{}{}", word.name,
+             named ? "a named client " : "", word.effect, first, word.name, word.example,
+             word.example.empty() ? "" : "\n");
   Keys keys;
   std::visit([&](auto& each) { each.keys(keys); }, action);
+  if (sim::can_end(action)) keys.others.emplace_back("for");
   if (!keys.needed.empty()) fmt::print("\nrequired keys: {}", fmt::join(keys.needed, ", "));
   if (!keys.others.empty()) fmt::print("\noptional keys: {}", fmt::join(keys.others, ", "));
+  if (named && !named->expects().empty())
+    fmt::print("\nkeys of expect: error, may_fail, {}", named->expects());
   if (!keys.needed.empty() || !keys.others.empty()) fmt::print("\n");
 }
 
@@ -37,18 +42,21 @@ int words_command(const std::string& name) {
   if (name.empty()) {
     for (const sim::Action& action : sim::all_actions()) {
       const sim::ActionWord& word = sim::word_of(action);
-      fmt::print("{:<12}{}\n", word.name, word.effect);
+      const bool is_named = std::holds_alternative<sim::actions::ByClient>(action);
+      fmt::print("{:<17}{}{}\n", word.name, is_named ? "a named client " : "", word.effect);
     }
     fmt::print("\nvesper-sim words ACTION shows an example and all keys.\n");
     return kExitPassed;
   }
-  const std::optional<sim::Action> action = sim::find_action(name);
-  if (!action) {
-    fmt::print(stderr, "{}: no action has this name; vesper-sim words lists them\n", name);
-    return kExitBadInput;
+  bool is_known = false;
+  for (const sim::Action& action : sim::all_actions()) {
+    if (sim::word_of(action).name != name) continue;
+    if (std::exchange(is_known, true)) fmt::print("\n");
+    print_action(action);
   }
-  print_action(*action);
-  return kExitPassed;
+  if (is_known) return kExitPassed;
+  fmt::print(stderr, "{}: no action has this name; vesper-sim words lists them\n", name);
+  return kExitBadInput;
 }
 
 }  // namespace vesper::app

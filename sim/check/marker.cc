@@ -13,7 +13,9 @@ namespace {
 struct FaultMarks {
   Marks& marks;
 
-  void operator()(const Partition&) { marks.hit("partition"); }
+  void operator()(const Partition& fault) {
+    if (!fault.is_end) marks.hit("partition");
+  }
   void operator()(const LinkFault& fault) {
     if (fault.kind == LinkFault::Kind::kCut) marks.hit("one direction cut");
     if (fault.kind == LinkFault::Kind::kClogged) marks.hit("link clogged");
@@ -95,7 +97,7 @@ Marks Marker::marks(const World& world) const {
   marks.hit("client's answer lost", counts.lost_answers);
   marks.hit("death in the middle of a turn", counts.turn_stops);
   marks.hit("death at a disk's operation", counts.disk_stops);
-  marks.hit("transfer done", counts.transfers);
+  marks.hit("transfer done", counts.transfers - counts.missed_transfers);
   marks.hit("put tried again", counts.retries);
   marks.hit("change of members done", counts.changes);
   marks.hit("disk operation took much longer", counts.spikes);

@@ -38,6 +38,7 @@ class StoreModel {
   const RulesModel& rules(Moment at) const { return rules_[at.rules]; }
 
   Moment now() const { return now_; }
+  bool has_lease(kv::LeaseId lease) const { return leases_.contains(lease); }
   std::uint64_t keys() const { return keys_; }
   std::uint64_t memory() const { return memory_; }
 

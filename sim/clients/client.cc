@@ -40,10 +40,22 @@ void Client::pause(Duration time) {
   if (std::exchange(is_paused_, true)) return;
   note("is paused", time);
   cluster_.world.after(time, [this, life = life_] {
-    if (life != life_) return;
-    is_paused_ = false;
-    for (const auto& step : std::exchange(held_, {})) run(step);
+    if (life == life_) wake();
   });
+}
+
+void Client::pause() {
+  if (!std::exchange(is_paused_, true)) note("is paused");
+}
+
+void Client::resume() {
+  if (is_paused_) note("goes on");
+  wake();
+}
+
+void Client::wake() {
+  is_paused_ = false;
+  for (const auto& step : std::exchange(held_, {})) run(step);
 }
 
 void Client::break_connections(Duration silence) {
@@ -129,6 +141,14 @@ void Client::finish(std::uint64_t id, std::optional<service::RpcError> error) {
 void Client::renew_token() {
   must_log_in_ = options_.login == ClientOptions::Login::kToken ||
                  (options_.login == ClientOptions::Login::kOneToken && !token_);
+}
+
+void Client::log_in(const service::Token& token, const std::string& password) {
+  options_.user = token.user;
+  options_.login = ClientOptions::Login::kToken;
+  options_.password = [password] { return password; };
+  token_ = token;
+  must_log_in_ = false;
 }
 
 void Client::log_in_and_begin(std::uint64_t id) {

@@ -71,11 +71,18 @@ class Client {
   void note(std::string_view text, Duration lasts = {}) const {
     tell(0, CallStep::Noted{text, lasts});
   }
+  // It is this token's user from now on, and logs in again when the token is refused.
+  void log_in(const service::Token& token, const std::string& password);
+  // Calls go to this member while the client can connect to it.
+  void prefer(NodeId member) { member_ = member; }
   RandomStream& draws() { return draws_; }
   Cluster& cluster() const { return cluster_; }
 
   // --- Faults. Servers notice after the silence ---
   void pause(Duration time);
+  void pause();
+  void resume();
+  bool is_paused() const { return is_paused_; }
   void break_connections(Duration silence);
   // No callback runs any more. Another program may start.
   void crash(Duration silence);
@@ -98,6 +105,7 @@ class Client {
   void tell(std::uint64_t id, const CallStep::What& what) const;
   Open* find(std::uint64_t id);
   void run(const std::function<void()>& step);
+  void wake();
   void log_in_and_begin(std::uint64_t id);
   void begin(std::uint64_t id);
   bool connect(Open& open);
@@ -109,7 +117,7 @@ class Client {
 
   Cluster& cluster_;
   const std::uint64_t id_;
-  const ClientOptions options_;
+  ClientOptions options_;
   RandomStream draws_;
   std::uint64_t life_ = 0;
   bool is_paused_ = false;

@@ -53,6 +53,7 @@ void WatchStream::on_reply(const service::Reply& reply) {
   } else {
     on_created(reply);
   }
+  if (tap_) tap_(reply);
 }
 
 void WatchStream::on_created(const service::Reply& reply) {

@@ -8,8 +8,10 @@ namespace vesper::sim {
 
 class WatchStream {
  public:
-  // It must last until the client crashes.
-  WatchStream(Client& client, bool needs_leader) : client_(client), needs_leader_(needs_leader) {
+  // It must last until the client crashes. `tap` sees each reply after the stream has handled it.
+  using Tap = std::function<void(const service::Reply&)>;
+  WatchStream(Client& client, bool needs_leader, Tap tap = {})
+      : client_(client), needs_leader_(needs_leader), tap_(std::move(tap)) {
     open();
   }
 
@@ -37,6 +39,7 @@ class WatchStream {
 
   Client& client_;
   const bool needs_leader_;
+  const Tap tap_;
   std::uint64_t call_ = 0;
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, Watcher> watchers_;

@@ -8,6 +8,8 @@
 //   strike   the same for each node that the step names (OnNodes), or for each direction from a to
 //            b (OnLinks)
 //   decide   decides what happens to the message that triggers the step
+// A fault that can end by itself (the key `for`) also has
+//   undo     with the arguments of run or strike
 // list.h has all actions. Other code names a single action only if it treats that one differently.
 #pragma once
 
@@ -52,15 +54,26 @@ struct NoKeys {
 struct OnLinks {
   Selector from;
   Selector to;
+  bool both = false;  // also the opposite direction
 
   void keys(auto& visitor) {
     visitor.needs("from", from);
     visitor.needs("to", to);
+    visitor.may("both", both);
   }
   // nullopt: the ends are valid together.
   std::optional<RuleProblem> check_ends() const;
   bool operator==(const OnLinks&) const = default;
 };
+
+// Its own check, if it has one.
+std::optional<RuleProblem> check_values(const auto& action) {
+  if constexpr (requires { action.check(); }) {
+    return action.check();
+  } else {
+    return std::nullopt;
+  }
+}
 
 // Whether a client may use this key.
 std::optional<RuleProblem> check_key(const std::string& key);

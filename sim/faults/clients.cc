@@ -51,7 +51,7 @@ std::optional<RuleProblem> Put::check() const {
 void Put::strike(Stage& stage, NodeId node) const {
   std::string tail(sparse ? kSparseBytes : 0, '\0');
   for (std::size_t at = 0; at < tail.size(); at += storage::kSectorBytes) tail[at] = ' ';
-  stage.world.put(node, key, value + tail, kTimeout);
+  stage.requests[stage.world.put(node, key, value + tail, kTimeout)] = stage.step;
 }
 
 }  // namespace actions

@@ -9,7 +9,7 @@ namespace vesper::sim::actions {
 inline constexpr Duration kTimeout = Duration::seconds(2);
 
 struct Put : OnNodes {
-  static constexpr ActionWord kWord{"put", "a client writes a key",
+  static constexpr ActionWord kWord{"put", "sends one write to a node, as PUT /request",
                                     "node = \"leader\"\nkey = \"name\"\nvalue = \"\\\"Ada\\\"\""};
   std::string key;
   std::string value;
@@ -27,7 +27,7 @@ struct Put : OnNodes {
 };
 
 struct Get : OnNodes {
-  static constexpr ActionWord kWord{"get", "a client reads a key",
+  static constexpr ActionWord kWord{"get", "sends one read to a node, as GET /request",
                                     "node = \"leader\"\nkey = \"name\""};
   std::string key;
   bool at_follower = false;  // the node may answer even as a follower
@@ -39,7 +39,7 @@ struct Get : OnNodes {
   }
   std::optional<RuleProblem> check() const { return check_key(key); }
   void strike(Stage& stage, NodeId node) const {
-    stage.world.get(node, key, kTimeout, at_follower);
+    stage.requests[stage.world.get(node, key, kTimeout, at_follower)] = stage.step;
   }
   bool operator==(const Get&) const = default;
 };

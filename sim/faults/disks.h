@@ -49,7 +49,21 @@ struct Disk : OnNodes {
     }
     stage.world.set_disk(node, disk);
   }
+  void undo(Stage& stage, NodeId node) const {
+    const WorldConfig& config = stage.world.config();
+    stage.disturbed.slow_disks.erase(node);
+    stage.world.set_disk(node, own_or(config.disks, node, config.disk));
+  }
   bool operator==(const Disk&) const = default;
+};
+
+struct DiskRoom : OnNodes {
+  static constexpr ActionWord kWord{"disk-room", "a disk has free space again", "node = \"n1\""};
+
+  void strike(Stage& stage, NodeId node) const {
+    stage.disturbed.full_disks.erase(node);
+    stage.world.set_disk_room(node, std::nullopt);
+  }
 };
 
 struct DiskFull : OnNodes {
@@ -67,15 +81,17 @@ struct DiskFull : OnNodes {
     stage.disturbed.full_disks.insert(node);
     stage.world.set_disk_room(node, SimDisk::Room{.bytes = room.value(), .is_in_place = in_place});
   }
+  void undo(Stage& stage, NodeId node) const { DiskRoom().strike(stage, node); }
   bool operator==(const DiskFull&) const = default;
 };
 
-struct DiskRoom : OnNodes {
-  static constexpr ActionWord kWord{"disk-room", "a disk has free space again", "node = \"n1\""};
+struct DiskMend : OnNodes {
+  static constexpr ActionWord kWord{"disk-mend", "ends disk-stall and disk-error",
+                                    "node = \"all\""};
 
   void strike(Stage& stage, NodeId node) const {
-    stage.disturbed.full_disks.erase(node);
-    stage.world.set_disk_room(node, std::nullopt);
+    stage.disturbed.stalled_disks.erase(node);
+    stage.world.mend_disk(node);
   }
 };
 
@@ -92,6 +108,7 @@ struct DiskStall : OnNodes {
     stage.disturbed.stalled_disks.insert(node);
     stage.world.stall_disk(node, lane);
   }
+  void undo(Stage& stage, NodeId node) const { DiskMend().strike(stage, node); }
   bool operator==(const DiskStall&) const = default;
 };
 
@@ -109,17 +126,8 @@ struct DiskError : OnNodes {
   void strike(Stage& stage, NodeId node) const {
     stage.world.refuse(node, {.operation = operation, .lasts = lasting});
   }
+  void undo(Stage& stage, NodeId node) const { DiskMend().strike(stage, node); }
   bool operator==(const DiskError&) const = default;
-};
-
-struct DiskMend : OnNodes {
-  static constexpr ActionWord kWord{"disk-mend", "ends disk-stall and disk-error",
-                                    "node = \"all\""};
-
-  void strike(Stage& stage, NodeId node) const {
-    stage.disturbed.stalled_disks.erase(node);
-    stage.world.mend_disk(node);
-  }
 };
 
 struct Damage : OnNodes {
@@ -146,6 +154,7 @@ struct Wipe : OnNodes {
                                     "node = \"n1\""};
 
   void strike(Stage& stage, NodeId node) const { stage.world.wipe(node); }
+  void undo(Stage& stage, NodeId node) const { stage.world.restart(node); }
 };
 
 }  // namespace vesper::sim::actions

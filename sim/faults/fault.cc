@@ -60,6 +60,7 @@ const char* verb(ProcessFault::Kind kind) {
 
 struct Words {
   std::string operator()(const Partition& fault) const {
+    if (fault.is_end) return "end the partition";
     std::string what = "partition";
     for (const std::vector<NodeId>& group : fault.groups) {
       if (&group != &fault.groups.front()) what += " |";

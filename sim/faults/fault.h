@@ -18,6 +18,7 @@ namespace vesper::sim {
 
 struct Partition {
   std::vector<std::vector<NodeId>> groups;
+  bool is_end = false;  // one group has all machines
 };
 // One direction between two nodes.
 struct LinkFault {

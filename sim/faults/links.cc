@@ -62,6 +62,13 @@ bool Partition::run(Stage& stage) const {
   return true;
 }
 
+// Unlike heal, it leaves cuts and clogs.
+void Partition::undo(Stage& stage) const {
+  std::vector<NodeId> machines;
+  for (std::uint32_t i = 0; i < stage.world.config().all_nodes(); ++i) machines.emplace_back(i);
+  stage.world.partition({machines});
+}
+
 // --- Settings ---
 
 std::optional<RuleProblem> LinkChanges::check_any(std::string_view action) const {
@@ -113,6 +120,12 @@ bool Network::run(Stage& stage) const {
   stage.disturbed.network = is_worse_than(stage.world.config().network);
   stage.disturbed.links.clear();
   return true;
+}
+
+void Network::undo(Stage& stage) const {
+  Network().run(stage);
+  for (const auto& [ends, link] : stage.world.config().links)
+    stage.world.set_link(ends.first, ends.second, link);
 }
 
 }  // namespace actions

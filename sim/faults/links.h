@@ -14,6 +14,7 @@ struct Partition {
   void keys(auto& visitor) { visitor.needs("groups", groups); }
   std::optional<RuleProblem> check() const;
   bool run(Stage& stage) const;
+  void undo(Stage& stage) const;
   bool operator==(const Partition&) const = default;
 };
 
@@ -32,6 +33,7 @@ struct Cut : OnLinks {
                                     "from = \"leader\"\nto = \"rest\""};
 
   void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.cut(a, b); }
+  void undo(Stage& stage, NodeId a, NodeId b) const { stage.world.mend(a, b); }
 };
 
 struct Mend : OnLinks {
@@ -45,6 +47,7 @@ struct Clog : OnLinks {
                                     "from = \"leader\"\nto = \"rest\""};
 
   void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.clog(a, b); }
+  void undo(Stage& stage, NodeId a, NodeId b) const { stage.world.unclog(a, b); }
 };
 
 struct Unclog : OnLinks {
@@ -90,6 +93,7 @@ struct Link : OnLinks, LinkChanges {
   }
   std::optional<RuleProblem> check() const;
   void strike(Stage& stage, NodeId a, NodeId b) const;
+  void undo(Stage& stage, NodeId a, NodeId b) const { Link().strike(stage, a, b); }
   bool operator==(const Link&) const = default;
 };
 
@@ -98,6 +102,7 @@ struct Network : LinkChanges {
 
   std::optional<RuleProblem> check() const { return check_any(kWord.name); }
   bool run(Stage& stage) const;
+  void undo(Stage& stage) const;
 };
 
 }  // namespace vesper::sim::actions

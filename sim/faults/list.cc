@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/clients/scripted.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -12,9 +14,42 @@ constexpr bool kDecides = requires(const Each& action, RandomStream draws) {
   action.decide(draws);
 };
 
-template <std::size_t... kPlaces>
-std::vector<Action> make_all(std::index_sequence<kPlaces...> /*places*/) {
-  return {Action(std::in_place_index<kPlaces>)...};
+template <class Each>
+constexpr bool kCanEnd = requires {
+  &Each::undo;
+};
+
+template <class Each>
+constexpr bool kIsByClient = std::is_same_v<Each, actions::ByClient>;
+
+template <class... Each>
+std::vector<std::variant<Each...>> one_of_each(std::type_identity<std::variant<Each...>>) {
+  return {Each()...};
+}
+
+std::vector<Action> make_all() {
+  std::vector<Action> all = one_of_each(std::type_identity<Action>());
+  std::erase_if(all,
+                [](const Action& each) { return std::holds_alternative<actions::ByClient>(each); });
+  for (const verbs::Verb& verb : one_of_each(std::type_identity<verbs::Verb>()))
+    all.emplace_back(actions::ByClient{verb});
+  return all;
+}
+
+// The action has just struck these nodes: none, one, or the ends of a link.
+template <class Each, class... Nodes>
+void plan_ending(const Each& action, Stage& stage, Nodes... nodes) {
+  if constexpr (requires { action.undo(stage, nodes...); }) {
+    std::string fault;
+    if constexpr (kIsByClient<Each>) {
+      fault = action.client + ':' + std::string(action.word().name);
+    } else {
+      fault = (std::string(Each::kWord.name) + ... + name_of(nodes));
+    }
+    if (!stage.until) return void(stage.endings.erase(fault));
+    stage.endings[fault] = {*stage.until,
+                            [&action, &stage, nodes...] { action.undo(stage, nodes...); }};
+  }
 }
 
 // Applies the action to each direction. "rest" means every node except the other end.
@@ -25,7 +60,12 @@ bool strike_links(const auto& action, Stage& stage) {
   if (!from || !to) return false;
   for (const NodeId a : ends.from.kind == Selector::Kind::kRest ? stage.all() : *from) {
     for (const NodeId b : ends.to.kind == Selector::Kind::kRest ? stage.all() : *to) {
-      if (a != b) action.strike(stage, a, b);
+      if (a == b) continue;
+      action.strike(stage, a, b);
+      plan_ending(action, stage, a, b);
+      if (!ends.both) continue;
+      action.strike(stage, b, a);
+      plan_ending(action, stage, b, a);
     }
   }
   return true;
@@ -46,6 +86,8 @@ bool Calm::run(Stage& stage) const {
   world.release_held();
   world.restart_in_turn({}, {});
   stage.disturbed = {};
+  stage.endings.clear();
+  if (stage.clients != nullptr) stage.clients->resume_all();
   for (const NodeId node : stage.all()) {
     world.mend_disk(node);
     world.calm_clock(node);
@@ -70,12 +112,19 @@ std::optional<RuleProblem> Note::check() const {
 // --- The list ---
 
 const ActionWord& word_of(const Action& action) {
-  return std::visit([](const auto& each) -> const ActionWord& { return each.kWord; }, action);
+  return std::visit(
+      []<class Each>(const Each& each) -> const ActionWord& {
+        if constexpr (kIsByClient<Each>) {
+          return each.word();
+        } else {
+          return each.kWord;
+        }
+      },
+      action);
 }
 
 const std::vector<Action>& all_actions() {
-  static const std::vector<Action> kAll =
-      make_all(std::make_index_sequence<std::variant_size_v<Action>>());
+  static const std::vector<Action> kAll = make_all();
   return kAll;
 }
 
@@ -84,6 +133,13 @@ std::optional<Action> find_action(std::string_view name) {
   const auto found = std::find_if(all.begin(), all.end(),
                                   [&](const Action& each) { return word_of(each).name == name; });
   return found == all.end() ? std::nullopt : std::optional(*found);
+}
+
+std::optional<Action> find_client_action(std::string_view name) {
+  for (const Action& each : all_actions()) {
+    if (std::holds_alternative<actions::ByClient>(each) && word_of(each).name == name) return each;
+  }
+  return std::nullopt;
 }
 
 const OnNodes* nodes_of(const Action& action) {
@@ -106,20 +162,18 @@ bool is_fault(const Action& action) {
   return !std::holds_alternative<actions::Put>(action) &&
          !std::holds_alternative<actions::Get>(action) &&
          !std::holds_alternative<actions::Clients>(action) &&
+         !std::holds_alternative<actions::ByClient>(action) &&
          !std::holds_alternative<actions::Calm>(action) &&
          !std::holds_alternative<actions::Note>(action) && !decides_on_messages(action);
 }
 
+bool can_end(const Action& action) {
+  if (const auto* of = std::get_if<actions::ByClient>(&action)) return of->is<verbs::Pause>();
+  return std::visit([]<class Each>(const Each&) { return kCanEnd<Each>; }, action);
+}
+
 std::optional<RuleProblem> check(const Action& action) {
-  return std::visit(
-      [](const auto& each) -> std::optional<RuleProblem> {
-        if constexpr (requires { each.check(); }) {
-          return each.check();
-        } else {
-          return std::nullopt;
-        }
-      },
-      action);
+  return std::visit([](const auto& each) { return check_values(each); }, action);
 }
 
 Fate decide(const Action& action, const RandomStream& draws) {
@@ -142,9 +196,14 @@ bool carry_out(const Action& action, Stage& stage, const std::vector<NodeId>& no
         } else if constexpr (requires { each.run(stage, nodes); }) {
           return each.run(stage, nodes);
         } else if constexpr (requires { each.run(stage); }) {
-          return each.run(stage);
+          if (!each.run(stage)) return false;
+          plan_ending(each, stage);
+          return true;
         } else if constexpr (std::derived_from<Each, OnNodes>) {
-          for (const NodeId node : nodes) each.strike(stage, node);
+          for (const NodeId node : nodes) {
+            each.strike(stage, node);
+            plan_ending(each, stage, node);
+          }
           return true;
         } else {
           static_assert(kDecides<Each>);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "sim/faults/by_client.h"
 #include "sim/faults/clients.h"
 #include "sim/faults/disks.h"
 #include "sim/faults/links.h"
@@ -48,25 +49,29 @@ using Action =
                  actions::DiskRoom, actions::Damage, actions::Alter, actions::DiskStall,
                  actions::DiskError, actions::DiskMend, actions::Clock, actions::Clog,
                  actions::Unclog, actions::Replay, actions::Stray, actions::Slow,
-                 actions::RaiseVersion, actions::Stop, actions::RollingRestart>;
+                 actions::RaiseVersion, actions::Stop, actions::RollingRestart, actions::ByClient>;
 
 const ActionWord& word_of(const Action& action);
-// One of each action, with default values.
+// One of each action and of each verb of a client, with default values.
 const std::vector<Action>& all_actions();
-// nullopt: no action has this name.
+// nullopt: no action has this name. The first prefers that of a node, if a client has one too.
 std::optional<Action> find_action(std::string_view name);
+std::optional<Action> find_client_action(std::string_view name);
 
 // The nodes that the action works on; nullptr: it does not work on nodes.
 const OnNodes* nodes_of(const Action& action);
 bool decides_on_messages(const Action& action);
 // Whether the action is meant to change the cluster. The run reports it if it changes nothing.
 bool is_fault(const Action& action);
+// Whether it takes the key `for`.
+bool can_end(const Action& action);
 // nullopt: the action is valid.
 std::optional<RuleProblem> check(const Action& action);
 
 // What happens to a message. Requires: decides_on_messages.
 Fate decide(const Action& action, const RandomStream& draws);
-// False: not possible yet. `nodes` are those of nodes_of. Requires: !decides_on_messages.
+// False: not possible yet. `nodes` are those of nodes_of. Requires: !decides_on_messages;
+// with `stage.until`, the action outlives the stage.
 bool carry_out(const Action& action, Stage& stage, const std::vector<NodeId>& nodes);
 
 }  // namespace vesper::sim

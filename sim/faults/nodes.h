@@ -18,6 +18,7 @@ struct Crash : OnNodes {
     visitor.may("mid_turn", mid_turn);
   }
   void strike(Stage& stage, NodeId node) const { stage.world.crash(node, on_crash); }
+  void undo(Stage& stage, NodeId node) const { stage.world.restart(node); }
   bool operator==(const Crash&) const = default;
 };
 
@@ -66,6 +67,7 @@ struct Pause : OnNodes {
                                     "node = \"leader\""};
 
   void strike(Stage& stage, NodeId node) const { stage.world.pause(node); }
+  void undo(Stage& stage, NodeId node) const { stage.world.resume(node); }
 };
 
 struct Resume : OnNodes {
@@ -92,6 +94,7 @@ struct Slow : OnNodes {
       stage.disturbed.slow_nodes.erase(node);
     }
   }
+  void undo(Stage& stage, NodeId node) const { Slow().strike(stage, node); }
   bool operator==(const Slow&) const = default;
 };
 
@@ -195,6 +198,10 @@ struct Clock : OnNodes {
     } else {
       stage.disturbed.clocks.insert(node);
     }
+  }
+  void undo(Stage& stage, NodeId node) const {
+    stage.world.calm_clock(node);
+    stage.disturbed.clocks.erase(node);
   }
   bool operator==(const Clock&) const = default;
 };

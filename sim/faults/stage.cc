@@ -12,6 +12,20 @@ void add_once(std::vector<NodeId>& nodes, NodeId node) {
 
 }  // namespace
 
+Instant Stage::next_ending() const {
+  Instant next = Instant::never();
+  for (const auto& [fault, ending] : endings) next = std::min(next, ending.at);
+  return next;
+}
+
+void Stage::end_due_faults() {
+  for (auto each = endings.begin(); each != endings.end();) {
+    const bool is_due = each->second.at <= world.now();
+    if (is_due) each->second.undo();
+    each = is_due ? endings.erase(each) : std::next(each);
+  }
+}
+
 std::vector<NodeId> Stage::all() const {
   std::vector<NodeId> nodes;
   for (std::uint32_t i = 0; i < world.config().all_nodes(); ++i) {

@@ -2,6 +2,7 @@
 // disturbances that still last. The script (sim/scenario/script.h) owns one.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -31,11 +32,28 @@ struct Disturbances {
   }
 };
 
+class ScriptedClients;
+
 struct Stage {
   World& world;
   Disturbances disturbed;
   std::map<std::string, NodeId> names;  // given by steps
   bool is_optional = false;             // of the current step
+  std::size_t step = 0;                 // its place in the scenario
+  std::optional<Instant> until;         // when its fault ends by itself
+  ScriptedClients* clients = nullptr;
+  std::map<OperationId, std::size_t> requests;  // of `put` and `get` without a client: their steps
+
+  struct Ending {
+    Instant at;
+    std::function<void()> undo;
+  };
+  // By action and target, so that a later step takes over from an earlier one.
+  std::map<std::string, Ending> endings;
+
+  // Instant::never() if no fault will end by itself.
+  Instant next_ending() const;
+  void end_due_faults();
 
   // Every node that was ever started.
   std::vector<NodeId> all() const;

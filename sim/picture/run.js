@@ -138,7 +138,8 @@ class Run {
     this.networks.push({...before, m: this.m, [list]: begins ? [...others, name] : others});
   }
   groups([, ...groups]) {
-    this.networks.push({...(groups.length ? this.networks.at(-1) : this.networks[0]), m: this.m, groups});
+    this.networks.push({...(groups.length ? this.networks.at(-1) : this.networks[0]), m: this.m,
+                        groups: groups.length > 1 ? groups : []});
   }
   operation([, client, node, words, kind, key, value, startEvent, time, endEvent, endTime, outcome, said, isInternal, lasts]) {
     const id = this.asked.size, topic = TOPICS[kind], text = this.brief(words), answer = this.brief(said);

@@ -156,4 +156,40 @@ Blame find_blame(const World& world, const FaultLedger& faults) {
           .text = fmt::format("needs {}; {}", fmt::join(texts, " and "), fmt::join(reasons, "; "))};
 }
 
+bool has_working_leader(const World& world, const FaultLedger& faults) {
+  const std::optional<NodeId> leader = world.leader();
+  if (!leader || reason_of(world, faults, *leader)) return false;
+  const auto follows = [&](NodeId node) {
+    return !reason_of(world, faults, node) &&
+           (node == *leader || world.stays_connected(*leader, node));
+  };
+  for (const std::vector<NodeId>& voters : voters_in_force(world)) {
+    const auto count = std::count_if(voters.begin(), voters.end(), follows);
+    if (static_cast<std::size_t>(count) < raft::majority_of(voters.size())) return false;
+  }
+  return true;
+}
+
+std::optional<std::string> why_not_formed(const World& world, const FaultLedger& faults) {
+  std::string missing;
+  bool is_forming = false;
+  for (NodeId node; node.value() < world.config().nodes; node = node.next()) {
+    if (const auto reason = reason_of(world, faults, node)) {
+      missing = fmt::format("{}: {}", name_of(node), reason->text);
+      continue;
+    }
+    if (world.view(node).phase != node::Phase::kForming) return std::nullopt;
+    is_forming = true;
+    for (NodeId other; other < node && missing.empty(); other = other.next()) {
+      if (!world.stays_connected(other, node))
+        missing = fmt::format("{} and {} do not hear each other", name_of(other), name_of(node));
+    }
+  }
+  if (!is_forming || missing.empty()) return std::nullopt;
+  return fmt::format(
+      "the cluster has not formed, because that needs all its nodes ({}). Set preformed = true in "
+      "[cluster], or let the fault come later",
+      missing);
+}
+
 }  // namespace vesper::sim

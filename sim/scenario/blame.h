@@ -73,4 +73,9 @@ struct Blame {
 };
 Blame find_blame(const World& world, const FaultLedger& faults);
 
+// Whether the leader reaches working majorities, even if their nodes do not reach each other.
+bool has_working_leader(const World& world, const FaultLedger& faults);
+// Why the cluster has not formed, if a fault keeps a founder away.
+std::optional<std::string> why_not_formed(const World& world, const FaultLedger& faults);
+
 }  // namespace vesper::sim

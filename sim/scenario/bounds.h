@@ -22,6 +22,8 @@ inline constexpr std::size_t kKeyParts = 16;
 inline constexpr std::size_t kPresetEntries = 100;
 // Clients of all groups together. Each one needs memory, and an event for each of its turns.
 inline constexpr std::uint64_t kClients = 10'000;
+// Their ids lie between those of other clients of the service.
+inline constexpr std::size_t kNamedClients = 64;
 inline constexpr Rate kRate{100'000'000};  // 100000/s: one turn every 10 us of virtual time
 
 template <class T>

@@ -61,6 +61,16 @@ Drift fastest_clock_of(const Scenario& scenario) {
   return fastest;
 }
 
+bool needs_model(const Scenario& scenario) {
+  for (const ClientsSpec& clients : scenario.clients) {
+    if (clients.uses_store()) return true;
+  }
+  for (const Condition* condition : conditions_of(scenario)) {
+    if (!condition->stored_values().empty()) return true;
+  }
+  return scenario.service || has_step<actions::ByClient>(scenario);
+}
+
 }  // namespace
 
 Checks::Checks(const Scenario& scenario)
@@ -89,9 +99,7 @@ Checks::Checks(const Scenario& scenario)
 Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
   // Only if it is needed: the model's memory grows with the length of the run.
-  const auto calls = [](const ClientsSpec& clients) { return clients.uses_store(); };
-  if (scenario_.service || std::any_of(scenario_.clients.begin(), scenario_.clients.end(), calls))
-    all.add(calls_);
+  if (needs_model(scenario_)) all.add(calls_);
   return all;
 }
 

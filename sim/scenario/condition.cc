@@ -16,6 +16,14 @@ namespace {
 
 constexpr std::size_t kOpsMax = 32;
 constexpr int kDepthMax = 16;
+constexpr std::string_view kStoredNames[] = {"key",     "lease",   "value",
+                                             "version", "created", "modified"};
+
+// It exists or not, and is no number.
+bool is_key_or_lease(const ConditionValue& value) {
+  return value.kind == ConditionValue::Kind::kStored &&
+         (value.stored == Stored::kKey || value.stored == Stored::kLease);
+}
 
 std::optional<node::Role> find_role(std::string_view name) {
   for (const node::Role role : {node::Role::kFollower, node::Role::kPreCandidate,
@@ -38,7 +46,10 @@ std::string describe_value(const ConditionValue& value, std::optional<std::uint6
   if (value.kind == Kind::kField) {
     what = fmt::format("{}.{}", format_selector(value.node), value.field->name);
   }
+  if (value.kind == Kind::kStored)
+    what = fmt::format("{}({})", kStoredNames[static_cast<std::size_t>(value.stored)], value.name);
   if (!value.at.empty()) what += " at " + value.at;
+  if (is_key_or_lease(value)) return what + (is ? " exists" : " does not exist");
   if (!is) return what + (value.kind == Kind::kNode ? " does not exist" : " is not known");
   if (is_role(value)) {
     return fmt::format("{} is {}", what, node::role_name(static_cast<node::Role>(*is)));
@@ -150,15 +161,39 @@ class ConditionParser {
       return;
     }
     Op op;
-    op.left = value(false);
-    if (op.left.kind == Value::Kind::kNode && take("exists")) {
+    const Value first = value(false);
+    op.left = {first};
+    if ((first.kind == Value::Kind::kNode || is_key_or_lease(first)) && take("exists")) {
       op.kind = Op::Kind::kExists;
       ops_.push_back(std::move(op));
       return;
     }
-    op.compare = compare(op.left.kind == Value::Kind::kNode);
-    op.right = value(is_role(op.left));
+    complete(op.left);
+    op.compare = compare(first.kind == Value::Kind::kNode);
+    op.right = {value(is_role(first))};
+    complete(op.right);
     ops_.push_back(std::move(op));
+  }
+
+  // Reads the terms after the first.
+  void complete(Condition::Sum& sum) {
+    while (!is_key_or_lease(sum.back()) && take("+")) sum.push_back(value(false));
+    if (is_key_or_lease(sum.back())) fail("\"exists\" after a key or a lease");
+  }
+
+  // The name is all text between the parentheses, without spaces and quotes around it.
+  Value stored(Stored what) {
+    advance();
+    const std::size_t end = std::min(text_.find(')', at_), text_.size());
+    const std::string_view inner = text_.substr(at_, end - at_);
+    const std::size_t first = inner.find_first_not_of(" '\"");
+    at_ = end;
+    advance();
+    if (first == std::string_view::npos) fail("a name");
+    if (!take(")")) fail("\")\"");
+    if (error_) return {};
+    const std::string name(inner.substr(first, inner.find_last_not_of(" '\"") + 1 - first));
+    return {.kind = Value::Kind::kStored, .stored = what, .name = name};
   }
 
   Compare compare(bool after_node) {
@@ -204,6 +239,8 @@ class ConditionParser {
       }
     }
     if (token_[0] >= '0' && token_[0] <= '9') return number();
+    if (const auto what = find_word(kStoredNames, token_); what && next_is('('))
+      return stored(static_cast<Stored>(*what));
     if (const Counter* const counter = find_counter(token_)) {
       result.kind = Value::Kind::kCounter;
       result.counter = counter;
@@ -284,6 +321,8 @@ std::optional<std::uint64_t> evaluate_now(const ConditionValue& value,
       return value.number;
     case Kind::kCounter:
       return context.counter(*value.counter);
+    case Kind::kStored:
+      return context.stored(value.stored, value.name);
     case Kind::kField: {
       const std::optional<NodeId> node = context.find(value.node);
       return node ? context.field(*node, *value.field) : std::nullopt;
@@ -299,6 +338,16 @@ std::optional<std::uint64_t> evaluate_now(const ConditionValue& value,
 std::optional<std::uint64_t> Condition::evaluate(const Value& value,
                                                  const ConditionContext& context) {
   return value.at.empty() ? evaluate_now(value, context) : context.past(value);
+}
+
+std::optional<std::uint64_t> Condition::evaluate(const Sum& sum, const ConditionContext& context) {
+  std::uint64_t total = 0;
+  for (const Value& each : sum) {
+    const std::optional<std::uint64_t> term = evaluate(each, context);
+    if (!term) return std::nullopt;
+    total += *term;
+  }
+  return total;
 }
 
 bool Condition::compare(const Op& op, const ConditionContext& context) {
@@ -348,47 +397,52 @@ bool Condition::holds(const ConditionContext& context) const {
   return (stack & 1) != 0;
 }
 
+std::vector<ConditionValue> Condition::all_values() const {
+  std::vector<Value> all;
+  for (const Op& op : program_) {
+    all.insert(all.end(), op.left.begin(), op.left.end());
+    all.insert(all.end(), op.right.begin(), op.right.end());
+  }
+  return all;
+}
+
 std::string Condition::values(const ConditionContext& context) const {
   std::vector<std::string> said;
-  for (const Op& op : program_) {
-    for (const Value* value : {&op.left, &op.right}) {
-      if (value->kind == Value::Kind::kNumber) continue;
-      std::string text = describe_value(*value, evaluate(*value, context));
-      if (std::find(said.begin(), said.end(), text) == said.end()) said.push_back(std::move(text));
-    }
+  for (const Value& value : all_values()) {
+    if (value.kind == Value::Kind::kNumber) continue;
+    std::string text = describe_value(value, evaluate(value, context));
+    if (std::find(said.begin(), said.end(), text) == said.end()) said.push_back(std::move(text));
   }
   return fmt::format("{}", fmt::join(said, ", "));
 }
 
 std::vector<std::string> Condition::names() const {
   std::vector<std::string> names;
-  for (const Op& op : program_) {
-    for (const Value* value : {&op.left, &op.right}) {
-      if (value->node.kind == Selector::Kind::kName) names.push_back(value->node.name);
-    }
+  for (const Value& value : all_values()) {
+    if (value.node.kind == Selector::Kind::kName) names.push_back(value.node.name);
   }
   return names;
 }
 
 std::optional<std::uint32_t> Condition::highest_node() const {
   std::optional<std::uint32_t> highest;
-  for (const Op& op : program_) {
-    for (const Value* value : {&op.left, &op.right}) {
-      if (value->node.kind != Selector::Kind::kNode) continue;
-      highest = std::max(highest.value_or(0), value->node.number);
-    }
+  for (const Value& value : all_values()) {
+    if (value.node.kind == Selector::Kind::kNode)
+      highest = std::max(highest.value_or(0), value.node.number);
   }
   return highest;
 }
 
 std::vector<ConditionValue> Condition::past_values() const {
-  std::vector<ConditionValue> values;
-  for (const Op& op : program_) {
-    for (const Value* value : {&op.left, &op.right}) {
-      if (!value->at.empty()) values.push_back(*value);
-    }
-  }
-  return values;
+  std::vector<Value> all = all_values();
+  std::erase_if(all, [](const Value& value) { return value.at.empty(); });
+  return all;
+}
+
+std::vector<ConditionValue> Condition::stored_values() const {
+  std::vector<Value> all = all_values();
+  std::erase_if(all, [](const Value& value) { return value.kind != Value::Kind::kStored; });
+  return all;
 }
 
 }  // namespace vesper::sim

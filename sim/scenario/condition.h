@@ -2,10 +2,13 @@
 //
 //   condition  = conjunct { "or" conjunct }
 //   conjunct   = unit { "and" unit }
-//   unit       = "not" unit | "(" condition ")" | node "exists" | value compare value
+//   unit       = "not" unit | "(" condition ")" | thing "exists" | sum compare sum
+//   thing      = node | "key(" key ")" | "lease(" name ")"
+//   sum        = value { "+" value }
 //   compare    = "==" | "!=" | "<=" | ">=" | "<" | ">"
 //   value      = number | role | known [ "at" step ]
-//   known      = counter | node "." field | field "(" node ")" | node
+//   known      = counter | node "." field | field "(" node ")" | node | stored "(" key ")"
+//   stored     = "value" (if it is a whole number) | "version" | "created" | "modified"
 //   field      = the name of a value of a node, such as "commit" (see quantity.cc)
 //   role       = "follower" | "pre-candidate" | "candidate" | "leader" (on the right of a role)
 //   counter    = the name of a counter of the world, such as "operations" (see quantity.cc)
@@ -14,7 +17,7 @@
 //
 // A value can be undefined, such as the term of the leader when there is no leader. Every
 // comparison with it is false, also `!=`. A node that is down has no field except "up". A condition
-// is parsed once into a flat program. Evaluating it allocates no memory.
+// is parsed once into a flat program. Keys and leases are those after the last applied entry.
 #pragma once
 
 #include <cstdint>
@@ -29,9 +32,11 @@
 
 namespace vesper::sim {
 
-// One side of a comparison.
+enum class Stored : std::uint8_t { kKey, kLease, kValue, kVersion, kCreated, kModified };
+
+// One term of a sum.
 struct ConditionValue {
-  enum class Kind : std::uint8_t { kNumber, kCounter, kField, kNode };
+  enum class Kind : std::uint8_t { kNumber, kCounter, kField, kNode, kStored };
   Kind kind = Kind::kNumber;
   std::uint64_t number = 0;
   const Counter* counter = nullptr;
@@ -39,6 +44,8 @@ struct ConditionValue {
   Selector node;
   // Take the value from when this step ran; empty: now.
   std::string at;
+  Stored stored = Stored::kKey;
+  std::string name;  // of its key or lease
   bool operator==(const ConditionValue&) const = default;
 };
 
@@ -54,6 +61,10 @@ class ConditionContext {
   // The value when its step ran. Nothing if the step has not run or the value was undefined.
   // Requires: the value names a step.
   virtual std::optional<std::uint64_t> past(const ConditionValue& value) const = 0;
+  // Nothing if the key or the lease does not exist.
+  virtual std::optional<std::uint64_t> stored(Stored /*what*/, const std::string& /*name*/) const {
+    return std::nullopt;
+  }
 };
 
 // The present value, even if `value` names a step.
@@ -78,11 +89,14 @@ class Condition {
   std::optional<std::uint32_t> highest_node() const;
   // Its values that name a step.
   std::vector<ConditionValue> past_values() const;
+  // Those of keys and leases.
+  std::vector<ConditionValue> stored_values() const;
   bool operator==(const Condition& other) const { return text_ == other.text_; }
 
  private:
   friend class ConditionParser;
   using Value = ConditionValue;
+  using Sum = std::vector<Value>;
   enum class Compare : std::uint8_t {
     kEqual,
     kNotEqual,
@@ -96,10 +110,12 @@ class Condition {
     enum class Kind : std::uint8_t { kCompare, kExists, kNot, kAnd, kOr };
     Kind kind = Kind::kCompare;
     Compare compare = Compare::kEqual;
-    Value left;
-    Value right;
+    Sum left;
+    Sum right;
   };
   static std::optional<std::uint64_t> evaluate(const Value& value, const ConditionContext& context);
+  static std::optional<std::uint64_t> evaluate(const Sum& sum, const ConditionContext& context);
+  std::vector<Value> all_values() const;
   static bool compare(const Op& op, const ConditionContext& context);
 
   std::string text_;

@@ -46,7 +46,7 @@ std::optional<Expectations::Failed> Expectations::check_end(Instant now) {
 
 std::optional<Expectations::Failed> Expectations::failed(const Expectation& expect,
                                                          const char* why) const {
-  return Failed{in_words(expect) + why, expect.that.values(script_)};
+  return Failed{in_words(expect) + why, expect.that.values(script_), expect.line};
 }
 
 Instant Expectations::deadline_of(const Expectation& expect, Instant since) const {

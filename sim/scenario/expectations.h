@@ -21,6 +21,7 @@ class Expectations {
   struct Failed {
     std::string text;
     std::string found;  // Condition::values
+    Line line;
   };
   // The first expectation that has failed, if any. Call it after each event and step.
   std::optional<Failed> check(Instant now);

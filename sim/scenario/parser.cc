@@ -12,6 +12,7 @@
 #include "sim/scenario/rules.h"
 #include "sim/scenario/text.h"
 #include "sim/scenario/text_guard.h"
+#include "sim/scenario/unused_keys.h"
 
 namespace vesper::sim {
 
@@ -43,10 +44,21 @@ class Parser {
     if (const toml::table* table = sub_table(reader, "final")) at_end(*table);
     reader.finish();
     if (problems_.any()) return Error{ErrorCode::kInvalid, problems_.first()};
+    // The random search draws more keys than a run needs.
+    if (scenario_.written_by.empty()) warn_of_unused_keys(root);
     return std::move(scenario_);
   }
 
  private:
+  void warn_of_unused_keys(const toml::table& root) {
+    for (const UnusedKey& each : unused_keys(scenario_)) {
+      const toml::node* const node = root.at_path(each.table)[each.key].node();
+      if (node == nullptr || node->value_exact<bool>() == false) continue;
+      scenario_.warnings.value.push_back(problems_.located(
+          node->source(), fmt::format("warning: \"{}\" has no effect {}", each.key, each.why)));
+    }
+  }
+
   void header(TableReader& reader) {
     std::uint64_t version = 0;
     reader.field("version", version);
@@ -56,6 +68,8 @@ class Parser {
     reader.field("description", scenario_.description);
     reader.field("seed", scenario_.seed);
     reader.field("duration", scenario_.duration);
+    reader.field("seed_dependent", scenario_.seed_dependent);
+    reader.field("written_by", scenario_.written_by);
   }
 
   const toml::table* sub_table(TableReader& reader, std::string_view key) {
@@ -129,6 +143,7 @@ class Parser {
     }
     check_turns(reader, clients.only,
                 [&](std::uint64_t place) { return place < clients.count.low; });
+    rules_.add(clients);
     clients_ += clients.count.high;
     rate_ += clients.rate.high.per_kilosecond;
     if (clients_ > bounds::kClients) {
@@ -239,8 +254,15 @@ class Parser {
 
   void check_condition(TableReader& reader, std::string_view key, const Condition& condition) {
     for (const std::string& name : condition.names()) {
-      check_selector(reader, key,
-                     Selector{.kind = Selector::Kind::kName, .number = 0, .name = name});
+      if (names_.contains(name)) continue;
+      const std::string what =
+          find_field(name) ? fmt::format("is a field of a node: write leader.{0} or n0.{0}", name)
+                           : "is not a node, and no earlier step gives this name";
+      reader.problem_at(key,
+                        fmt::format("\"{}\" {}. The counters are {}", name, what, counter_names()));
+    }
+    for (const ConditionValue& value : condition.stored_values()) {
+      if (value.stored == Stored::kLease) report(reader, rules_.check_lease(key, value.name));
     }
     if (const auto node = condition.highest_node()) check_node(reader, key, *node);
     for (const ConditionValue& value : condition.past_values()) {
@@ -295,15 +317,21 @@ class Parser {
     TableReader reader(table, "[[step]]", problems_);
     Step step;
     reader.field("name", step.name);
+    step.line = {table.source().begin.line};
     trigger(reader, step);
     std::string word;
     if (!reader.has("do")) return reader.problem("expected the key \"do\"");
     reader.field("do", word);
-    std::optional<Action> action = find_action(word);
-    if (!action) return reader.problem_at("do", "expected one of " + action_names());
+    std::optional<Action> action;
+    if (reader.has("client") || reader.has("expect") || reader.has("lease"))
+      action = find_client_action(word);
+    if (!action && !reader.has("client")) action = find_action(word);
+    if (!action)
+      return reader.problem_at("do", "expected one of " + action_names(reader.has("client")));
     ActionKeys keys(*this, reader, word);
     std::visit([&](auto& each) { each.keys(keys); }, *action);
     step.action = std::move(*action);
+    if (can_end(step.action)) reader.field("for", step.lasts);
     reader.field("optional", step.optional);
     reader.finish(fmt::format(" of the action {}", word));
     report(reader, rules_.check(step));
@@ -311,12 +339,13 @@ class Parser {
     scenario_.steps.push_back(std::move(step));
   }
 
-  static std::string action_names() {
+  static std::string action_names(bool of_clients) {
     std::string names;
     for (const Action& each : all_actions()) {
+      if (std::holds_alternative<actions::ByClient>(each) != of_clients) continue;
       names += fmt::format("{}{}", names.empty() ? "" : ", ", word_of(each).name);
     }
-    return names;
+    return of_clients ? names : names + "; or with the key \"client\": " + action_names(true);
   }
 
   void names_by(TableReader& reader, const Step& step) {
@@ -348,6 +377,13 @@ class Parser {
   }
 
   void trigger(TableReader& reader, Step& step) {
+    const auto is_given = [&](std::string_view key) { return reader.has(key); };
+    if (reader.has("client") &&
+        std::none_of(std::begin(kNames<Trigger>), std::end(kNames<Trigger>), is_given)) {
+      step.trigger = scenario_.steps.empty() ? Trigger::kWhen : Trigger::kAfter;
+      if (scenario_.steps.empty()) step.when = Condition::parse("leader exists").value();
+      return;
+    }
     if (!choose_by_key(reader, step.trigger)) return;
     switch (step.trigger) {
       case Trigger::kAt:
@@ -393,7 +429,9 @@ class Parser {
 
   void message(const toml::table& table, MessageMatch& match) {
     TableReader reader(table, "[[step]].on_message", problems_);
-    word(reader, "type", kMessageTypes, match.type);
+    std::vector types(std::begin(kMessageTypes), std::end(kMessageTypes));
+    types.insert(types.end(), std::begin(kCallFrameTypes), std::end(kCallFrameTypes));
+    word(reader, "type", types, match.type);
     reader.field("from", match.from);
     reader.field("to", match.to);
     check_end(reader, "from", match.from);
@@ -405,7 +443,7 @@ class Parser {
 
   void expectation(const toml::table& table) {
     TableReader reader(table, "[[expect]]", problems_);
-    Expectation expect;
+    Expectation expect{.line = {table.source().begin.line}};
     choose_by_key(reader, expect.kind);
     std::string_view key = "that";
     if (expect.kind == Expectation::Kind::kWithin) {
@@ -435,13 +473,8 @@ class Parser {
   void at_end(const toml::table& table) {
     TableReader reader(table, "[final]", problems_);
     FinalSpec& at_end = scenario_.at_end;
-    if (const toml::node* node = reader.take("value")) {
-      const toml::table* values = node->as_table();
-      if (values == nullptr) return reader.problem_at("value", "expected { key = \"text\" }");
-      for (const auto& [key, value] : *values) {
-        reader.read(value, "value", at_end.values[std::string(key.str())]);
-      }
-    }
+    at_end.line = {table.source().begin.line};
+    reader.field("value", at_end.values);
     reader.field("that", at_end.that);
     if (at_end.that) check_condition(reader, "that", *at_end.that);
     reader.field("linearizable", at_end.linearizable);

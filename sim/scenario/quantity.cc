@@ -13,6 +13,16 @@ Value id_value(const std::optional<NodeId>& node) {
   return node ? Value(node->value()) : std::nullopt;
 }
 
+std::int64_t count_leases(const kv::Store& store) {
+  std::vector<kv::Record> leases;
+  kv::Record passed;
+  for (bool has_more = true; has_more;) {
+    kv::Work work(limits::kSliceKeys);
+    has_more = store.list_leases(passed, work, leases);
+  }
+  return std::ssize(leases);
+}
+
 constexpr Field kFields[] = {
     {"term", [](const View& of) -> Value { return of.term.value(); }},
     {"commit", [](const View& of) -> Value { return of.commit.value(); }},
@@ -56,6 +66,9 @@ constexpr Field kFields[] = {
     {"differences", [](const View& of) -> Value { return of.differences; }},
     // 1 while its log is damaged and not yet repaired, else 0.
     {"doubt", [](const View& of) -> Value { return of.doubt.has_value(); }},
+    {"revision", nullptr, [](const kv::Store& of) { return of.keys().revision(); }},
+    {"compacted", nullptr, [](const kv::Store& of) { return of.keys().compacted(); }},
+    {"leases", nullptr, count_leases},
 };
 
 constexpr Counter kCounters[] = {
@@ -93,6 +106,15 @@ const Quantity* find(const Quantity (&all)[N], std::string_view name) {
   return found == all + N ? nullptr : found;
 }
 
+std::string joined_names(const auto& all) {
+  std::string names;
+  for (const auto& each : all) {
+    names += names.empty() ? "" : ", ";
+    names += each.name;
+  }
+  return names;
+}
+
 }  // namespace
 
 const Field* find_field(std::string_view name) {
@@ -114,12 +136,11 @@ ClusterVersion lowest_version(const World& world) {
 }
 
 std::string field_names() {
-  std::string names;
-  for (const Field& each : kFields) {
-    names += names.empty() ? "" : ", ";
-    names += each.name;
-  }
-  return names;
+  return joined_names(kFields);
+}
+
+std::string counter_names() {
+  return joined_names(kCounters);
 }
 
 }  // namespace vesper::sim

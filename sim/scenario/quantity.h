@@ -16,6 +16,8 @@ struct Field {
   std::string_view name;
   // Of a node that runs. Nothing if undefined.
   std::optional<std::uint64_t> (*value)(const node::NodeView& view);
+  // Instead of `value`.
+  std::int64_t (*of_store)(const kv::Store& store) = nullptr;
 };
 
 struct Counter {
@@ -30,5 +32,6 @@ const Counter* find_counter(std::string_view name);
 ClusterVersion lowest_version(const World& world);
 // "term, commit, ..."
 std::string field_names();
+std::string counter_names();
 
 }  // namespace vesper::sim

@@ -13,8 +13,11 @@
 namespace vesper::sim {
 
 void Problems::report(const toml::source_region& where, std::string_view what) {
-  if (any()) return;
-  first_ = fmt::format("{}:{}:{}: {}", file_, where.begin.line, where.begin.column, what);
+  if (!any()) first_ = located(where, what);
+}
+
+std::string Problems::located(const toml::source_region& where, std::string_view what) const {
+  return fmt::format("{}:{}:{}: {}", file_, where.begin.line, where.begin.column, what);
 }
 
 const toml::node* TableReader::take(std::string_view key) {
@@ -265,6 +268,75 @@ void TableReader::read(const toml::node& node, std::string_view key, std::vector
     }
     out.push_back(parsed.value());
   }
+}
+
+void TableReader::read(const toml::node& node, std::string_view key,
+                       std::vector<std::string>& out) {
+  if (!node.is_array()) return wanted(node, key, "a list of strings");
+  for (const toml::node& item : *node.as_array()) read(item, key, out.emplace_back());
+}
+
+void TableReader::read(const toml::node& node, std::string_view key,
+                       std::map<std::string, std::string>& out) {
+  if (!node.is_table()) return wanted(node, key, "{ key = \"text\" }");
+  for (const auto& [name, value] : *node.as_table()) read(value, key, out[std::string(name.str())]);
+}
+
+void TableReader::read(const toml::node& node, std::string_view key, verbs::Name& out) {
+  read(node, key, out.text);
+}
+
+void TableReader::read(const toml::node& node, std::string_view key, verbs::Revision& out) {
+  if (node.is_integer()) return read(node, key, out.number);
+  out = parse_revision(node.value_or(std::string_view()));
+  if (out.step.empty()) wanted(node, key, "a revision: a number, \"STEP\" or \"STEP + 1\"");
+}
+
+template <class Spec>
+void TableReader::read_all(Spec& out) {
+  out.keys(*this);
+  finish();
+  if (const auto found = check_values(out)) problem_at(found->key, found->what);
+}
+
+std::vector<TableReader> TableReader::tables(const toml::node& node, std::string_view key,
+                                             std::string_view example) {
+  std::vector<TableReader> readers;
+  if (node.is_array_of_tables()) {
+    for (const toml::node& item : *node.as_array())
+      readers.emplace_back(*item.as_table(), fmt::format("{}.{}", name_, key), problems_);
+  } else if (!node.is_array() || !node.as_array()->empty()) {
+    wanted(node, key, fmt::format("a list such as [{{ {} }}]", example));
+  }
+  return readers;
+}
+
+void TableReader::read(const toml::node& node, std::string_view key,
+                       std::vector<verbs::Compare>& out) {
+  for (TableReader& inner : tables(node, key, R"(key = "x", value = "1")"))
+    inner.read_all(out.emplace_back());
+}
+
+void TableReader::read(const toml::node& node, std::string_view key, verbs::Branch& out) {
+  for (TableReader& inner : tables(node, key, R"(do = "put", key = "x", value = "1")")) {
+    std::string word;
+    inner.needs("do", word);
+    auto& operation = out.emplace_back();
+    if (word == verbs::Get::kWord.name) {
+      operation = verbs::Get();
+    } else if (word == verbs::Delete::kWord.name) {
+      operation = verbs::Delete();
+    } else if (word != verbs::Put::kWord.name) {
+      inner.problem_at("do", "expected one of put, get, delete");
+    }
+    std::visit([&](auto& each) { inner.read_all(each); }, operation);
+  }
+}
+
+void TableReader::read(const toml::node& node, std::string_view key, AnswerSpec& out) {
+  if (!node.is_table())
+    return wanted(node, key, R"(a table such as { value = "1" } or { error = "compacted" })");
+  TableReader(*node.as_table(), fmt::format("{}.{}", name_, key), problems_).read_all(out);
 }
 
 void TableReader::read_node_id(const toml::node& node, std::string_view key, std::uint32_t& out) {

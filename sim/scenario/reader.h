@@ -21,6 +21,7 @@ class Problems {
  public:
   explicit Problems(std::string_view file) : file_(file) {}
   void report(const toml::source_region& where, std::string_view what);
+  std::string located(const toml::source_region& where, std::string_view what) const;
   bool any() const { return !first_.empty(); }
   const std::string& first() const { return first_; }
 
@@ -53,6 +54,13 @@ class TableReader {
     if (const toml::node* node = take(key)) read(*node, key, member);
   }
 
+  // For the `keys` of an inner table.
+  void needs(std::string_view key, auto& member) {
+    if (!has(key)) problem("expected the key \"" + std::string(key) + '"');
+    field(key, member);
+  }
+  void may(std::string_view key, auto& member) { field(key, member); }
+
   void read(const toml::node& node, std::string_view key, std::string& out);
   void read(const toml::node& node, std::string_view key, bool& out);
   void read(const toml::node& node, std::string_view key, std::uint64_t& out);
@@ -70,6 +78,13 @@ class TableReader {
   void read(const toml::node& node, std::string_view key, Condition& out);
   void read(const toml::node& node, std::string_view key, std::vector<std::uint64_t>& out);
   void read(const toml::node& node, std::string_view key, std::vector<FrameSpan>& out);
+  void read(const toml::node& node, std::string_view key, std::vector<std::string>& out);
+  void read(const toml::node& node, std::string_view key, std::map<std::string, std::string>& out);
+  void read(const toml::node& node, std::string_view key, verbs::Name& out);
+  void read(const toml::node& node, std::string_view key, verbs::Revision& out);
+  void read(const toml::node& node, std::string_view key, std::vector<verbs::Compare>& out);
+  void read(const toml::node& node, std::string_view key, verbs::Branch& out);
+  void read(const toml::node& node, std::string_view key, AnswerSpec& out);
   // A node's own name, "n3".
   void read_node_id(const toml::node& node, std::string_view key, std::uint32_t& out);
 
@@ -97,6 +112,12 @@ class TableReader {
   }
 
  private:
+  // Reads and checks the whole table.
+  template <class Spec>
+  void read_all(Spec& out);
+  // A reader for each table of a list.
+  std::vector<TableReader> tables(const toml::node& node, std::string_view key,
+                                  std::string_view example);
   // Returns the place of the word in the list.
   std::size_t read_word(const toml::node& node, std::string_view key,
                         std::span<const std::string_view> words);

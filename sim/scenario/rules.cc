@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "sim/scenario/bounds.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -33,7 +35,88 @@ std::optional<RuleProblem> check_message(const Step& step) {
   return RuleProblem{{}, fmt::format("{} needs on_message", word_of(step.action).name)};
 }
 
+bool has_key(const verbs::Keys& keys, const std::string& key) {
+  return key >= keys.range_key() && kv::KeyRange{keys.range_key(), keys.range_end()}.reaches(key);
+}
+
+// A key below "kCOUNT" that is in the range, if there is one.
+std::optional<std::string> crowd_key_in(const verbs::Keys& keys, std::uint64_t count) {
+  if (count == 0) return std::nullopt;
+  if (has_key(keys, "k0")) return "k0";
+  if (!keys.key.starts_with('k')) return std::nullopt;
+  const std::uint64_t number = std::strtoull(keys.key.c_str() + 1, nullptr, 10);
+  for (const std::uint64_t each : {number, number + 1}) {
+    if (each < count && has_key(keys, fmt::format("k{}", each))) return fmt::format("k{}", each);
+  }
+  return std::nullopt;
+}
+
+RuleProblem mixed_use(const std::string& key) {
+  return {
+      "key",
+      fmt::format("a named client writes \"{}\", so each get of it needs the key \"client\"", key)};
+}
+
 }  // namespace
+
+void Rules::add(const ClientsSpec& clients) {
+  if (!clients.uses_store()) crowd_keys_ = std::max(crowd_keys_, clients.keys.high);
+}
+
+std::optional<RuleProblem> Rules::check_lease(std::string_view key,
+                                              const std::string& lease) const {
+  if (leases_.contains(lease)) return std::nullopt;
+  return RuleProblem{key, fmt::format("no earlier step grants the lease \"{}\"", lease)};
+}
+
+std::optional<RuleProblem> Rules::check_references(const actions::ByClient& action) const {
+  const References needed = action.references();
+  for (const std::string& lease : needed.leases) {
+    if (auto problem = check_lease("lease", lease)) return problem;
+  }
+  for (const std::string& name : needed.won) {
+    if (candidacies_.contains({action.client, name})) continue;
+    return RuleProblem{
+        {}, fmt::format("{} has no earlier lock or campaign for \"{}\"", action.client, name)};
+  }
+  for (const std::string& name : needed.steps) {
+    if (calls_.contains(name)) continue;
+    return RuleProblem{"revision",
+                       fmt::format("no earlier call of a client has the name \"{}\"", name)};
+  }
+  return std::nullopt;
+}
+
+std::optional<RuleProblem> Rules::check_client(const Step& step, const actions::ByClient& action) {
+  if (auto problem = check_references(action)) return problem;
+  if (action.is<verbs::Local>() && !clients_.contains(action.client))
+    return RuleProblem{"client", fmt::format("{} makes no call in an earlier step", action.client)};
+  clients_.insert(action.client);
+  if (clients_.size() > bounds::kNamedClients)
+    return RuleProblem{"client", fmt::format("expected at most {} names", bounds::kNamedClients)};
+  if (action.is<verbs::Call>()) calls_.insert(step.name);
+  if (const auto* grant = std::get_if<verbs::Grant>(&action.verb)) leases_.insert(grant->lease);
+  if (const auto* lock = std::get_if<verbs::Lock>(&action.verb))
+    candidacies_.emplace(action.client, lock->lock);
+  if (const auto* campaign = std::get_if<verbs::Campaign>(&action.verb))
+    candidacies_.emplace(action.client, campaign->election);
+  for (const verbs::Keys& keys : action.written()) {
+    if (const auto key = crowd_key_in(keys, crowd_keys_))
+      return RuleProblem{"key", fmt::format("expected another key: [[clients]] use \"{}\"", *key)};
+    const auto read = read_plainly_.lower_bound(keys.range_key());
+    if (read != read_plainly_.end() && has_key(keys, *read)) return mixed_use(*read);
+    written_by_name_.push_back(keys);
+  }
+  return std::nullopt;
+}
+
+std::optional<RuleProblem> Rules::check_plain_get(const std::string& key) {
+  if (!read_plainly_.insert(key).second) return std::nullopt;
+  for (const verbs::Keys& keys : written_by_name_) {
+    if (has_key(keys, key)) return mixed_use(key);
+  }
+  return std::nullopt;
+}
 
 std::optional<RuleProblem> Rules::check(const PresetSpec& preset) {
   if (!preset_nodes_.insert(preset.node).second) {
@@ -68,6 +151,9 @@ std::optional<RuleProblem> Rules::check(const Step& step) {
   if (auto problem = check_message(step)) return problem;
   if (auto problem = check_place(step)) return problem;
   if (auto problem = sim::check(step.action)) return problem;
+  if (const auto* action = std::get_if<actions::ByClient>(&step.action))
+    return check_client(step, *action);
+  if (const auto* get = std::get_if<actions::Get>(&step.action)) return check_plain_get(get->key);
   const auto* put = std::get_if<actions::Put>(&step.action);
   if (put == nullptr || puts_.emplace(put->key, put->value).second) return std::nullopt;
   return RuleProblem{"value",

@@ -5,12 +5,14 @@
 #include <utility>
 
 #include "sim/check/marker.h"
+#include "sim/clients/scripted.h"
 #include "sim/scenario/blame.h"
 #include "sim/scenario/checks.h"
 #include "sim/scenario/expectations.h"
 #include "sim/scenario/progress_probe.h"
 #include "sim/scenario/script.h"
 #include "sim/scenario/service_run.h"
+#include "sim/scenario/single_requests.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {
@@ -31,10 +33,11 @@ class Run {
         recovery_(scenario_.cluster.election_timeout_max.value()),
         world_(world_config_of(scenario_), all_observers(options)),
         service_(scenario_, world_, checks_.calls()),
-        script_(scenario_, world_),
+        script_(scenario_, world_, named_, &checks_.calls().model()),
         expectations_(scenario_, script_),
         events_most_(options.events_most) {
     result_.seed = scenario_.seed;
+    requests_.follow(script_.requests());
     if (options.make_driver)
       driver_ = options.make_driver(service_.cluster(), checks_.calls().model());
   }
@@ -65,6 +68,8 @@ class Run {
       result_.idle_steps.push_back(
           fmt::format("{} at {}", describe_step(*step), format_duration(at - Instant())));
     }
+    for (const auto& [step, how] : requests_.failures())
+      result_.failed_requests.push_back(describe_failure(scenario_.steps[step], how));
     result_.hash = world_.hash();
     return result_;
   }
@@ -75,6 +80,8 @@ class Run {
     Observers observers = checks_.observers();
     observers.add(marker_);
     observers.add(faults_);
+    if (has_step<actions::Put>(scenario_) || has_step<actions::Get>(scenario_))
+      observers.add(requests_);
     observers.add_all(options.observers);
     return observers;
   }
@@ -83,8 +90,11 @@ class Run {
   bool is_cut() const { return world_.counts().events >= events_most_; }
   bool ends_early() const { return driver_ && driver_->is_done(); }
 
-  void fail(std::string id, std::string detail) {
+  void fail(std::string id, std::string detail, std::string found = {}, Line line = {}) {
     if (failed()) return;
+    if (id == "progress") detail = why_not_formed(world_, faults_).value_or(detail);
+    result_.found = std::move(found);
+    result_.line = line.value;
     result_.violation = std::move(id);
     result_.detail = std::move(detail);
     result_.at = world_.now();
@@ -98,9 +108,33 @@ class Run {
   }
 
   void fail(Expectations::Failed expectation) {
-    if (failed()) return;
-    fail("expectation", std::move(expectation.text));
-    result_.found = std::move(expectation.found);
+    fail("expectation", std::move(expectation.text), std::move(expectation.found),
+         expectation.line);
+  }
+
+  void check_answers() {
+    if (named_ == nullptr || !named_->wrong_answer() || failed()) return;
+    const WrongAnswer& wrong = *named_->wrong_answer();
+    const Step& step = scenario_.steps[wrong.step];
+    fail("answer", fmt::format("the step {} expects {}", describe_step(step), wrong.expected),
+         wrong.found, step.line);
+    result_.evidence.witnesses = {{CallRef{wrong.call}, "expected " + wrong.expected}};
+  }
+
+  // A step that never ran explains what is missing after it, so it comes first.
+  void judge_steps() {
+    const Step* const step = script_.first_not_run();
+    if (named_ != nullptr && (step == nullptr || script_.is_awaited(*step))) {
+      named_->stop();
+      check_answers();
+    }
+    if (step == nullptr) return;
+    std::string why = script_.why_not_run(*step);
+    if (const auto unformed = why_not_formed(world_, faults_)) why += "; " + *unformed;
+    fail("step",
+         fmt::format("the step {} never {}", describe_step(*step),
+                     script_.is_awaited(*step) ? "ended" : "ran"),
+         why, step->line);
   }
 
   // Runs the next event or step, whichever is first. Returns false if neither comes before the end.
@@ -133,6 +167,7 @@ class Run {
     checks_.observe(world_, script_.is_disturbing());
     if (const Violation* violation = checks_.violation()) fail(*violation);
     if (service_.violation()) fail(*service_.violation());
+    check_answers();
     // Only at the moment when the majority is lost, not as long as it is missing.
     if (std::exchange(had_majority_, checks_.has_majority()) && !had_majority_) {
       const Blame blame = find_blame(world_, faults_);
@@ -154,10 +189,9 @@ class Run {
 
   void judge_end() {
     if (is_broken()) return;  // by a step at the very end
+    judge_steps();
+    if (failed()) return;
     if (auto failed = expectations_.check_end(world_.now())) return fail(std::move(*failed));
-    if (const Step* step = script_.first_not_run()) {
-      return fail("step", fmt::format("the step {} never ran", describe_step(*step)));
-    }
     script_.stop_crashing();
     service_.stop_clients();
     world_.restart_in_turn({}, {});
@@ -169,25 +203,27 @@ class Run {
                               .bound = checks_.progress_bound(),
                               .must_work = checks_.budget().must_work(world_),
                               .faults = &faults_};
-    if (scenario_.at_end.progress) {
+    bool is_excused = !scenario_.at_end.progress;
+    if (!is_excused) {
       checks_.on_clients_end();
       Probed probed = probe_progress(world_, probe);
       if (probed.missing) fail("progress", std::move(*probed.missing));
-      result_.stuck = std::move(probed.stuck);
+      is_excused = !probed.stuck.empty();
+      if (is_excused && !has_working_leader(world_, faults_))
+        result_.stuck = std::move(probed.stuck);
     }
     if (!failed()) judge_values();
     if (failed()) return;
     if (const auto violation = checks_.at_end(world_)) return fail(*violation);
-    if (!scenario_.at_end.progress || !result_.stuck.empty() || script_.is_disturbing()) return;
+    if (is_excused || script_.is_disturbing()) return;
     service_.probe(probe);
     if (service_.violation()) fail(*service_.violation());
   }
 
   void judge_values() {
     if (scenario_.at_end.that && !scenario_.at_end.that->holds(script_)) {
-      fail("final", scenario_.at_end.that->text());
-      result_.found = scenario_.at_end.that->values(script_);
-      return;
+      return fail("final", scenario_.at_end.that->text(), scenario_.at_end.that->values(script_),
+                  scenario_.at_end.line);
     }
     for (const auto& [key, value] : scenario_.at_end.values) {
       for (const raft::Member& member : world_.members().members()) {
@@ -196,15 +232,35 @@ class Run {
         const kv::StateMachine* const machine = world_.node(node).machine();
         const kv::Record* held = machine == nullptr ? nullptr : machine->store().get(key);
         if (held != nullptr && held->value() == value) continue;
-        return fail("final", fmt::format("n{} holds {} for \"{}\", not {}", node.value(),
-                                         held == nullptr ? "nothing" : std::string(held->value()),
-                                         key, value));
+        return fail(
+            "final",
+            fmt::format("n{} holds {} for \"{}\", not {}", node.value(),
+                        held == nullptr ? "nothing" : std::string(held->value()), key, value),
+            failure_of_put(key, value), scenario_.at_end.line);
       }
     }
   }
 
+  // Empty: no such put has failed.
+  std::string failure_of_put(const std::string& key, const std::string& value) const {
+    for (const auto& [step, how] : requests_.failures()) {
+      const auto* put = std::get_if<actions::Put>(&scenario_.steps[step].action);
+      if (put == nullptr || put->key != key || put->value != value) continue;
+      return describe_failure(scenario_.steps[step], how) +
+             ". Without the key \"client\", only the leader takes a put";
+    }
+    return {};
+  }
+
+  static std::string describe_failure(const Step& step, const std::string& how) {
+    return fmt::format("the {}{} failed with {}", describe_step(step),
+                       step.line.value == 0 ? "" : fmt::format(" in line {}", step.line.value),
+                       how);
+  }
+
   static std::string describe_step(const Step& step) {
-    return fmt::format("{}{}", word_of(step.action).name,
+    const auto* named = std::get_if<actions::ByClient>(&step.action);
+    return fmt::format("{}{}{}", word_of(step.action).name, named ? " of " + named->client : "",
                        step.name.empty() ? "" : fmt::format(" ({})", step.name));
   }
 
@@ -212,12 +268,14 @@ class Run {
   Checks checks_;
   Marker marker_;
   FaultLedger faults_;
+  SingleRequests requests_;
   RecoveryWatch recovery_;
   bool had_majority_ = true;
   Instant paced_at_;
   std::uint64_t paced_events_ = 0;
   World world_;
   ServiceRun service_;
+  ScriptedClients* const named_ = service_.named_clients();
   Script script_;
   Expectations expectations_;
   const std::uint64_t events_most_;

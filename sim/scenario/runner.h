@@ -29,7 +29,7 @@ struct RunOptions {
 struct RunResult {
   std::uint64_t seed = 0;
   bool passed = false;
-  // An id from sim/check, "expectation", "step", "final" or "hang". Empty if the run passed.
+  // An id from sim/check, "expectation", "answer", "step", "final" or "hang". Empty: it passed.
   std::string violation;
   std::string detail;
   // For a failed condition: the values that it compared (Condition::values).
@@ -47,6 +47,10 @@ struct RunResult {
   std::uint64_t hash = 0;
   // A line for each operation in `evidence`. Only run_with_witnesses fills it (sim/picture).
   std::string witnesses;
+  // Of the step, expectation or [final] that failed; 0: none.
+  std::uint32_t line = 0;
+  // The `put` and `get` steps without a client that did not succeed.
+  std::vector<std::string> failed_requests;
 };
 
 // The same scenario and seed give the same result on every machine, including the hash.

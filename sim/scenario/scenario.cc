@@ -98,6 +98,14 @@ void draw_disks(std::uint64_t seed, Scenario& scenario) {
 
 }  // namespace
 
+std::vector<const Condition*> conditions_of(const Scenario& scenario) {
+  std::vector<const Condition*> all;
+  for (const Step& step : scenario.steps) all.push_back(&step.when);
+  for (const Expectation& expect : scenario.expectations) all.push_back(&expect.that);
+  if (scenario.at_end.that) all.push_back(&*scenario.at_end.that);
+  return all;
+}
+
 Scenario drawn(Scenario scenario, std::uint64_t seed) {
   scenario.seed = seed;
   draw(seed, "cluster", 0, scenario.cluster);
@@ -126,6 +134,7 @@ Scenario drawn(Scenario scenario, std::uint64_t seed) {
   for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
     Drawer drawer(seed, hash64(as_bytes("step"), i));
     std::visit([&](auto& action) { action.keys(drawer); }, scenario.steps[i].action);
+    drawer.field("for", scenario.steps[i].lasts);
     Drawer(seed, hash64(as_bytes("step.time"), i)).field("time", scenario.steps[i].time);
   }
   return scenario;

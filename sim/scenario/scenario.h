@@ -88,6 +88,14 @@ struct PresetSpec {
   bool operator==(const PresetSpec&) const = default;
 };
 
+// What the parser knows about the text. It is no part of the scenario's value.
+template <class T>
+struct FromText {
+  T value{};
+  bool operator==(const FromText&) const { return true; }
+};
+using Line = FromText<std::uint32_t>;  // 0: not from a file
+
 enum class Trigger : std::uint8_t { kAt, kAfter, kWhen, kOnMessage, kOnDisk };
 
 struct DiskMatch {
@@ -100,7 +108,7 @@ struct DiskMatch {
 };
 
 struct MessageMatch {
-  std::string type;              // a name from raft::message_name; empty: any
+  std::string type;              // of kMessageTypes or kCallFrameTypes; empty: any of the former
   std::optional<Selector> from;  // none: any
   std::optional<Selector> to;
   std::uint64_t nth = 1;    // counted from when the step is armed
@@ -123,6 +131,9 @@ struct Step {
   Action action = actions::Note();
   // The run does not fail if this step never runs.
   bool optional = false;
+  // `for`: the fault ends by itself after this time.
+  std::optional<Range<Duration>> lasts;
+  Line line;
   bool operator==(const Step&) const = default;
 };
 
@@ -146,6 +157,7 @@ struct Expectation {
   std::string after;
   // Applies until this step has run; empty: to the end.
   std::string until;
+  Line line;
   bool operator==(const Expectation&) const = default;
 };
 
@@ -155,6 +167,7 @@ struct FinalSpec {
   bool linearizable = true;
   // Whether a connected majority must answer requests and agree at the end.
   bool progress = true;
+  Line line;
   bool operator==(const FinalSpec&) const = default;
 };
 
@@ -176,6 +189,11 @@ struct Scenario {
   std::vector<Step> steps;
   std::vector<Expectation> expectations;
   FinalSpec at_end;
+  // Its steps or expectations need the timing of its own seed. The rules hold for any seed.
+  bool seed_dependent = false;
+  // The simulator that wrote the file: "VERSION" or "VERSION+SOURCES". Empty: a person did.
+  std::string written_by;
+  FromText<std::vector<std::string>> warnings;
   bool operator==(const Scenario&) const = default;
 };
 
@@ -184,6 +202,13 @@ bool has_step(const Scenario& scenario) {
   return std::any_of(scenario.steps.begin(), scenario.steps.end(),
                      [](const Step& step) { return std::holds_alternative<Wanted>(step.action); });
 }
+
+// Those of its steps, its expectations and its end.
+std::vector<const Condition*> conditions_of(const Scenario& scenario);
+// Whether a link or a step may replay old frames.
+bool replays_frames(const Scenario& scenario);
+// Whether a client of the service may turn authentication on.
+bool has_users(const Scenario& scenario);
 
 // Replaces every range by a number drawn for this seed. Each draw depends on its place in the file,
 // so adding or removing a range does not change the others. Ensures: the result has this seed.

@@ -1,24 +1,67 @@
 #include "sim/scenario/script.h"
 
-#include <algorithm>
+#include <fmt/format.h>
 
+#include <algorithm>
+#include <charconv>
+
+#include "sim/check/store_model.h"
+#include "sim/clients/scripted.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {
 
-Script::Script(const Scenario& scenario, World& world)
+namespace {
+
+// Finds a selector for one node among the keys of an action that matches none.
+struct MissingNode {
+  void needs(std::string_view /*key*/, const auto& member) { look(member); }
+  void may(std::string_view /*key*/, const auto& member) { look(member); }
+  void look(const Selector& selector) {
+    if (selector.is_one() && !stage.find(selector)) name = format_selector(selector);
+  }
+  void look(const std::optional<Selector>& selector) {
+    if (selector) look(*selector);
+  }
+  template <class T>
+  void look(const std::vector<T>& all) {
+    for (const T& each : all) look(each);
+  }
+  void look(const auto& /*no selector*/) {}
+
+  const Stage& stage;
+  std::string name;
+};
+
+bool is_of_type(const node::FrameBody& body, std::string_view type) {
+  if (const auto* message = std::get_if<raft::Message>(&body))
+    return type.empty() || type == raft::message_name(message->body);
+  return (type == "Forward" && std::holds_alternative<node::Forward>(body)) ||
+         (type == "LeaseRequest" && std::holds_alternative<node::LeaseRequest>(body)) ||
+         (type == "LeaseReply" && std::holds_alternative<node::LeaseReply>(body));
+}
+
+std::optional<std::uint64_t> whole_number_in(std::string_view text) {
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
+}  // namespace
+
+Script::Script(const Scenario& scenario, World& world, ScriptedClients* clients,
+               const StoreModel* model)
     : scenario_(scenario),
       world_(world),
-      stage_{.world = world},
+      model_(model),
+      stage_{.world = world, .clients = clients},
       loses_frames_(std::any_of(scenario.links.begin(), scenario.links.end(),
                                 [](const LinkOverride& link) { return !link.lose.empty(); })),
       ran_(scenario.steps.size()) {
-  const auto collect = [&](const Condition& condition) {
-    for (ConditionValue& value : condition.past_values()) pasts_.push_back({std::move(value), {}});
-  };
-  for (const Step& step : scenario.steps) collect(step.when);
-  for (const Expectation& expect : scenario.expectations) collect(expect.that);
-  if (scenario.at_end.that) collect(*scenario.at_end.that);
+  for (const Condition* condition : conditions_of(scenario)) {
+    for (ConditionValue& value : condition->past_values()) pasts_.push_back({std::move(value), {}});
+  }
 }
 
 void Script::start() {
@@ -50,12 +93,17 @@ void Script::arm(std::size_t step) {
 }
 
 void Script::mark_done(std::size_t step) {
+  if (std::holds_alternative<actions::ByClient>(scenario_.steps[step].action) &&
+      !stage_.clients->is_done(step))
+    return awaited_.push_back(step);
   ran_[step] = world_.now();
   const std::size_t next = step + 1;
   if (next < scenario_.steps.size() && scenario_.steps[next].trigger != Trigger::kAt) arm(next);
 }
 
 void Script::run_steps() {
+  stage_.end_due_faults();
+  for (const std::size_t step : std::exchange(awaited_, {})) mark_done(step);
   while (!timed_.empty() && timed_.begin()->first <= world_.now()) {
     const std::size_t step = timed_.begin()->second;
     timed_.erase(timed_.begin());
@@ -132,6 +180,47 @@ const Step* Script::first_not_run() const {
   return nullptr;
 }
 
+bool Script::is_awaited(const Step& step) const {
+  return std::find(awaited_.begin(), awaited_.end(), place_of(step)) != awaited_.end();
+}
+
+std::string Script::why_not_run(const Step& step) const {
+  const std::size_t place = place_of(step);
+  if (is_awaited(step)) return "it has no answer at the end of the run";
+  if (std::find(polled_.begin(), polled_.end(), place) != polled_.end()) return why_waiting(step);
+  for (const auto& [due, each] : timed_) {
+    if (each != place) continue;
+    return fmt::format("it is due at {}, but the duration is {}", format_duration(due - Instant()),
+                       format_duration(scenario_.duration));
+  }
+  for (const Rule& rule : rules_) {
+    if (rule.step != place) continue;
+    const bool is_disk = step.trigger == Trigger::kOnDisk;
+    return fmt::format("it waits for matching {} number {}, and there were {}",
+                       is_disk ? "disk operation" : "message",
+                       is_disk ? step.disk.nth : step.message.nth, rule.seen);
+  }
+  if (place == 0 || ran_[place - 1]) return "a calm has cancelled it";
+  std::size_t first = place - 1;
+  while (first > 0 && !ran_[first - 1] && scenario_.steps[first].trigger != Trigger::kAt) --first;
+  return fmt::format("it follows the optional step in line {}: {}",
+                     scenario_.steps[first].line.value, why_not_run(scenario_.steps[first]));
+}
+
+std::string Script::why_waiting(const Step& step) const {
+  if (step.trigger == Trigger::kWhen && !step.when.holds(*this))
+    return fmt::format("it waits for \"{}\", and at the end {}", step.when.text(),
+                       step.when.values(*this));
+  MissingNode missing{stage_, {}};
+  std::visit([&](auto each) { each.keys(missing); }, step.action);
+  if (!missing.name.empty()) return fmt::format("no node is \"{}\"", missing.name);
+  if (std::holds_alternative<actions::ByClient>(step.action))
+    return stage_.clients->obstacle(place_of(step)).value_or("its client is busy");
+  if (std::holds_alternative<actions::Alter>(step.action))
+    return "its node is down, or does not have the key";
+  return "there is no leader";
+}
+
 // --- Messages ---
 
 void Script::aim_rules() {
@@ -154,15 +243,13 @@ Fate Script::fate_of(std::size_t step, std::uint64_t count) const {
 }
 
 Fate Script::on_frame(const node::Frame& frame) {
-  const auto* message = std::get_if<raft::Message>(&frame.body);
-  if (message == nullptr) return {};
   Fate fate;
   bool ends_turn = false;
   for (Rule& rule : rules_) {
     const Step& step = scenario_.steps[rule.step];
     const MessageMatch& match = step.message;
     if (rule.spent || !rule.can_match || step.trigger != Trigger::kOnMessage) continue;
-    if (!match.type.empty() && match.type != raft::message_name(message->body)) continue;
+    if (!is_of_type(frame.body, match.type)) continue;
     if ((rule.from && *rule.from != frame.from) || (rule.to && *rule.to != frame.to)) continue;
     ++rule.seen;
     if (rule.seen < match.nth) continue;
@@ -197,8 +284,26 @@ DiskStop Script::on_disk_op(NodeId node, storage::DiskLane lane, const storage::
 // --- Values for conditions ---
 
 std::optional<std::uint64_t> Script::field(NodeId node, const Field& field) const {
-  if (world_.is_up(node) && !world_.has_stopped(node)) return field.value(world_.view(node));
-  return field.name == "up" ? std::optional<std::uint64_t>(0) : std::nullopt;
+  if (!world_.is_up(node) || world_.has_stopped(node))
+    return field.name == "up" ? std::optional<std::uint64_t>(0) : std::nullopt;
+  if (field.of_store == nullptr) return field.value(world_.view(node));
+  const kv::StateMachine* const machine = world_.node(node).machine();
+  if (machine == nullptr) return std::nullopt;
+  return static_cast<std::uint64_t>(field.of_store(machine->store()));
+}
+
+std::optional<std::uint64_t> Script::stored(Stored what, const std::string& name) const {
+  if (what == Stored::kLease) {
+    const std::optional<kv::LeaseId> lease = stage_.clients->lease(name);
+    return lease && model_->has_lease(*lease) ? std::optional<std::uint64_t>(1) : std::nullopt;
+  }
+  const std::vector<kv::KeyValue> found = model_->find({name, {}}, model_->now().revision);
+  if (found.empty()) return std::nullopt;
+  const kv::KeyValue& key = found.front();
+  if (what == Stored::kValue) return whole_number_in(key.value);
+  return static_cast<std::uint64_t>(what == Stored::kCreated    ? key.created
+                                    : what == Stored::kModified ? key.revision
+                                                                : key.version);
 }
 
 std::uint64_t Script::counter(const Counter& counter) const {
@@ -243,6 +348,8 @@ bool Script::run(const Step& step) {
     remember(step);
   }
   stage_.is_optional = step.optional;
+  stage_.step = place_of(step);
+  stage_.until = step.lasts ? std::optional(world_.now() + step.lasts->value()) : std::nullopt;
   const std::uint64_t faults = world_.counts().faults;
   if (!carry_out(step.action, stage_, nodes)) return false;
   if (is_fault(step.action) && world_.counts().faults == faults) {

@@ -16,19 +16,28 @@
 
 namespace vesper::sim {
 
+class StoreModel;
+
 class Script : public ConditionContext, public Interceptor, public DiskWatcher {
  public:
-  // Requires: the scenario is drawn; both outlive the script.
-  Script(const Scenario& scenario, World& world);
+  // Requires: the scenario is drawn; all outlive the script. Only steps of named clients need
+  // `clients`, and only conditions on keys and leases need `model`.
+  Script(const Scenario& scenario, World& world, ScriptedClients* clients = nullptr,
+         const StoreModel* model = nullptr);
 
   // Arms the first steps. Call it once, after the world's start.
   void start();
-  // When the next timed step is due; Instant::never() if there is none.
-  Instant next_at() const { return timed_.empty() ? Instant::never() : timed_.begin()->first; }
+  // When the next timed step or the end of a fault is due; Instant::never() if there is none.
+  Instant next_at() const {
+    const Instant step = timed_.empty() ? Instant::never() : timed_.begin()->first;
+    return stage_.endings.empty() ? step : std::min(step, stage_.next_ending());
+  }
   // Runs all steps that are due by time, condition, message or disk operation. Call it after every
   // event and after each advance to next_at().
   void run_due(Instant now) {
-    if (next_at() <= now || !polled_.empty() || !triggered_.empty() || !rules_.empty()) run_steps();
+    if (next_at() <= now || !polled_.empty() || !triggered_.empty() || !rules_.empty() ||
+        !awaited_.empty())
+      run_steps();
   }
 
   // No more steps will run, but the world goes on. Removes the rules that would stop a node in the
@@ -43,6 +52,11 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   std::optional<Instant> ran_at(const std::string& step_name) const;
   // The first step that is not optional and has not run; nullptr if there is none.
   const Step* first_not_run() const;
+  // What such a step waits for, with the present values.
+  std::string why_not_run(const Step& step) const;
+  // Whether it has begun, and waits for its client.
+  bool is_awaited(const Step& step) const;
+  const std::map<OperationId, std::size_t>& requests() const { return stage_.requests; }
   // Steps that ran and should have changed something, but did not.
   struct Idle {
     const Step* step = nullptr;
@@ -56,6 +70,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   std::optional<std::uint64_t> field(NodeId node, const Field& field) const override;
   std::uint64_t counter(const Counter& counter) const override;
   std::optional<std::uint64_t> past(const ConditionValue& value) const override;
+  std::optional<std::uint64_t> stored(Stored what, const std::string& name) const override;
 
   Fate on_frame(const node::Frame& frame) override;
   DiskStop on_disk_op(NodeId node, storage::DiskLane lane, const storage::DiskOp& op) override;
@@ -70,7 +85,12 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
     bool spent = false;
   };
 
+  std::size_t place_of(const Step& step) const {
+    return static_cast<std::size_t>(&step - scenario_.steps.data());
+  }
+  std::string why_waiting(const Step& step) const;
   void arm(std::size_t step);
+  // The step of a client counts as done only when it has its answer.
   void mark_done(std::size_t step);
   void remember(const Step& step);
   // Returns false if the step cannot run yet.
@@ -85,12 +105,14 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
 
   const Scenario& scenario_;
   World& world_;
+  const StoreModel* const model_;
   Stage stage_;
   const bool loses_frames_;                  // a [[link]] loses some by number
   std::vector<std::optional<Instant>> ran_;  // by step
   std::vector<Idle> idle_;
   std::set<std::pair<Instant, std::size_t>> timed_;  // armed by time
   std::vector<std::size_t> polled_;                  // armed `when` steps and due steps that wait
+  std::vector<std::size_t> awaited_;                 // steps of clients that have begun
   struct Triggered {
     std::size_t step = 0;
     NodeId sender;

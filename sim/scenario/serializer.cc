@@ -1,6 +1,7 @@
 #include "sim/scenario/serializer.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <set>
 #include <utility>
@@ -63,6 +64,29 @@ std::string text_of(const FrameSpan& span) {
   return sim::quoted(format_frame_span(span));
 }
 
+std::string text_of(const verbs::Name& name) {
+  return sim::quoted(name.text);
+}
+std::string text_of(const verbs::Revision& revision) {
+  if (revision.step.empty()) return text_of(revision.number);
+  if (parse_revision(revision.step) == revision) return sim::quoted(revision.step);
+  return sim::quoted(fmt::format("{} + {}", revision.step, revision.number));
+}
+std::string text_of(const verbs::Compare& compare);
+std::string text_of(const verbs::Branch::value_type& operation);
+std::string text_of(const AnswerSpec& answer);
+
+// `pairs`: each "KEY = VALUE".
+std::string inline_table(const std::vector<std::string>& pairs) {
+  return pairs.empty() ? "{}" : fmt::format("{{ {} }}", fmt::join(pairs, ", "));
+}
+
+std::string text_of(const std::map<std::string, std::string>& values) {
+  std::vector<std::string> pairs;
+  for (const auto& [key, value] : values) pairs.push_back(text_of(key) + " = " + text_of(value));
+  return inline_table(pairs);
+}
+
 template <class T>
 std::string text_of(const Range<T>& range) {
   if (range.is_drawn()) return text_of(range.low);
@@ -76,8 +100,9 @@ std::string list_of(const std::vector<T>& items) {
   return text + "]";
 }
 
-std::string text_of(const std::vector<FrameSpan>& spans) {
-  return list_of(spans);
+template <class T>
+std::string text_of(const std::vector<T>& items) {
+  return list_of(items);
 }
 std::string text_of(const std::vector<Selector>& nodes) {
   return nodes.size() == 1 ? text_of(nodes[0]) : list_of(nodes);
@@ -138,6 +163,42 @@ std::vector<std::pair<std::string_view, std::string>> texts_of(Spec spec) {
   FieldTexts visitor;
   visit_fields(visitor, spec);
   return std::move(visitor.texts);
+}
+
+// Each "KEY = VALUE", except for optional keys that are as in `blank`.
+template <class Each>
+std::vector<std::string> pairs_of(Each each, Each blank = {}) {
+  FieldTexts said;
+  each.keys(said);
+  FieldTexts usual;
+  blank.keys(usual);
+  std::vector<std::string> pairs;
+  for (std::size_t i = 0; i < said.texts.size(); ++i) {
+    const auto& [key, text] = said.texts[i];
+    if (said.needed.contains(key) || text != usual.texts[i].second)
+      pairs.push_back(std::string(key) + " = " + text);
+  }
+  return pairs;
+}
+
+std::vector<std::string> pairs_of(const actions::ByClient& action) {
+  return pairs_of(action, std::get<actions::ByClient>(*find_client_action(action.word().name)));
+}
+
+std::string text_of(const verbs::Compare& compare) {
+  return inline_table(pairs_of(compare));
+}
+std::string text_of(const verbs::Branch::value_type& operation) {
+  return std::visit(
+      [](const auto& each) {
+        std::vector<std::string> pairs = pairs_of(each);
+        pairs.insert(pairs.begin(), "do = " + sim::quoted(each.kWord.name));
+        return inline_table(pairs);
+      },
+      operation);
+}
+std::string text_of(const AnswerSpec& answer) {
+  return inline_table(pairs_of(answer));
 }
 
 std::string text_of_match(const MessageMatch& match) {
@@ -211,22 +272,10 @@ class Writer {
     if (!step.name.empty()) line("name", sim::quoted(step.name));
     line(name_in_file(step.trigger), text_of_trigger(step));
     line("do", sim::quoted(word_of(step.action).name));
-    std::visit([&](const auto& each) { action(each); }, step.action);
+    const auto pairs = std::visit([](const auto& each) { return pairs_of(each); }, step.action);
+    for (const std::string& pair : pairs) out_ += pair + '\n';
+    if (step.lasts) line("for", text_of(step.lasts));
     if (step.optional) line("optional", "true");
-  }
-
-  // Writes the action's keys, except optional ones with their default value.
-  template <class Each>
-  void action(Each each) {
-    FieldTexts said;
-    each.keys(said);
-    FieldTexts usual;
-    Each nothing;
-    nothing.keys(usual);
-    for (std::size_t i = 0; i < said.texts.size(); ++i) {
-      const auto& [key, text] = said.texts[i];
-      if (said.needed.contains(key) || text != usual.texts[i].second) line(key, text);
-    }
   }
 
   void expectation(const Expectation& expect) {
@@ -277,12 +326,18 @@ void per_node(Writer& writer, std::string_view key, const Spec& all,
 
 }  // namespace
 
+std::string format_answer(const AnswerSpec& answer) {
+  return answer == AnswerSpec() ? "success" : text_of(answer);
+}
+
 std::string serialize_scenario(const Scenario& scenario) {
   Writer writer;
   writer.line("version", "1");
   writer.line("name", sim::quoted(scenario.name));
   if (!scenario.description.empty()) writer.line("description", sim::quoted(scenario.description));
   writer.line("seed", text_of(scenario.seed));
+  if (scenario.seed_dependent) writer.line("seed_dependent", "true");
+  if (!scenario.written_by.empty()) writer.line("written_by", text_of(scenario.written_by));
   writer.line("duration", text_of(scenario.duration));
   writer.changed_table("[cluster]", scenario.cluster, ClusterSpec());
   writer.changed_table("[network]", scenario.network, LinkSpec());

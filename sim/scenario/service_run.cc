@@ -4,6 +4,7 @@
 
 #include "sim/check/service/checker.h"
 #include "sim/clients/probe.h"
+#include "sim/clients/scripted.h"
 #include "sim/clients/workloads.h"
 #include "sim/scenario/budget.h"
 #include "sim/service/server.h"
@@ -23,12 +24,13 @@ struct ServiceRun::Parts {
   Cluster cluster;
   std::list<Server> servers;
   std::optional<Workloads> workloads;
+  std::unique_ptr<ScriptedClients> named;
   std::optional<Probe> probe;
 };
 
 ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& calls) {
-  if (!scenario.service && !has_step<actions::Stop>(scenario) &&
-      !has_step<actions::RollingRestart>(scenario))
+  if (!scenario.service && !has_step<actions::ByClient>(scenario) &&
+      !has_step<actions::Stop>(scenario) && !has_step<actions::RollingRestart>(scenario))
     return;
   parts_ = std::make_unique<Parts>(scenario, world, calls, violations_, marks_);
   for (std::uint32_t id = 0; id < world.config().all_nodes(); ++id) {
@@ -36,12 +38,18 @@ ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& call
     parts_->cluster.servers.push_back(&server);
     world.attach(NodeId(id), server);
   }
+  if (has_step<actions::ByClient>(scenario))
+    parts_->named = ScriptedClients::make(scenario, parts_->cluster);
 }
 
 ServiceRun::~ServiceRun() = default;
 
 Cluster& ServiceRun::cluster() {
   return parts_->cluster;
+}
+
+ScriptedClients* ServiceRun::named_clients() const {
+  return parts_ ? parts_->named.get() : nullptr;
 }
 
 void ServiceRun::start_clients() {

@@ -18,6 +18,8 @@ class ServiceRun {
   ServiceRun(const Scenario& scenario, World& world, CallChecker& calls);
   ~ServiceRun();
 
+  // Those that steps name; nullptr: there are none.
+  ScriptedClients* named_clients() const;
   void start_clients();
   // They vanish in the middle of their work.
   void stop_clients();

@@ -190,12 +190,28 @@ std::optional<std::uint32_t> parse_node(std::string_view text) {
   return parse_number(text.substr(1), 4);
 }
 
-bool is_free_name(std::string_view text) {
+bool is_name(std::string_view text) {
   if (text.empty() || text.size() > 40 || !is_letter(text[0])) return false;
   for (const char c : text) {
     if (!is_letter(c) && !is_digit(c) && c != '-' && c != '_') return false;
   }
-  return !parse_node(text) && !find_group(text) && !is_condition_word(text);
+  return true;
+}
+
+bool is_free_name(std::string_view text) {
+  return is_name(text) && !parse_node(text) && !find_group(text) && !is_condition_word(text);
+}
+
+verbs::Revision parse_revision(std::string_view text) {
+  const std::size_t plus = text.rfind('+');
+  if (plus == std::string_view::npos) return {std::string(text)};
+  std::string_view name = text.substr(0, plus);
+  std::string_view digits = text.substr(plus + 1);
+  while (name.ends_with(' ')) name.remove_suffix(1);
+  while (digits.starts_with(' ')) digits.remove_prefix(1);
+  if (digits.empty() || digits.size() > 9 || !std::all_of(digits.begin(), digits.end(), is_digit))
+    return {std::string(text)};
+  return {std::string(name), std::stoull(std::string(digits))};
 }
 
 Result<Selector> parse_selector(std::string_view text) {

@@ -30,11 +30,16 @@ std::string format_parts(Parts parts);
 
 Result<Selector> parse_selector(std::string_view text);
 std::string format_selector(const Selector& selector);
-// Whether a step may give this name: letters, digits, '-' and '_', first a letter, and not a word
-// of the language.
+bool is_name(std::string_view text);
+inline constexpr std::string_view kNameExpected =
+    "expected a name: a letter, then at most 39 letters, digits, '-' or '_'";
+// Whether a step may give this name to a node: it is not a word of the language.
 bool is_free_name(std::string_view text);
 // "n3" gives 3.
 std::optional<std::uint32_t> parse_node(std::string_view text);
+
+// The name of a step, or "NAME + 1".
+verbs::Revision parse_revision(std::string_view text);
 
 // Numbers of frames, counted from 1: "3", "5..8", "12..".
 Result<FrameSpan> parse_frame_span(std::string_view text);
@@ -62,6 +67,10 @@ inline constexpr std::string_view kNames<Expectation::Kind>[] = {"within", "even
 template <>
 inline constexpr std::string_view kNames<Trigger>[] = {"at", "after", "when", "on_message",
                                                        "on_disk"};
+template <>
+inline constexpr std::string_view kNames<kv::Compare::Relation>[] = {"==", ">", "<", "!="};
+template <>
+inline constexpr std::string_view kNames<kv::Rights>[] = {"none", "read", "write", "readwrite"};
 
 template <class Enum>
 constexpr std::string_view name_in_file(Enum value) {
@@ -74,6 +83,8 @@ inline constexpr std::string_view kMessageTypes[] = {
     "PreVoteRequest", "PreVoteReply",     "VoteRequest",    "VoteReply",  "AppendRequest",
     "AppendReply",    "HeartbeatRequest", "HeartbeatReply", "TimeoutNow", "SnapshotRequest",
     "SnapshotReply",  "ReadIndexRequest", "ReadIndexReply"};
+// What a follower and its leader exchange for calls of clients.
+inline constexpr std::string_view kCallFrameTypes[] = {"Forward", "LeaseRequest", "LeaseReply"};
 inline constexpr std::string_view kDiskOps[] = {"create", "write",          "rename", "remove",
                                                 "sync",   "sync-directory", "read"};
 static_assert(std::size(kDiskOps) == std::variant_size_v<storage::DiskOp>);

@@ -257,8 +257,11 @@ std::string_view describe_loss(FrameStep::Kind kind) {
 std::string describe(const node::NodeEvent& event) {
   std::string what = std::visit(EventName{}, event.body);
   if (std::holds_alternative<node::RoleChanged>(event.body)) {
-    return what + fmt::format(" {} of {} in term {}", node::role_name(event.view.role),
-                              name_of(event.view.leader), event.view.term.value());
+    std::string whose;
+    if (event.view.role == node::Role::kFollower)
+      whose = event.view.leader ? " of " + name_of(event.view.leader) : " without a leader";
+    return what + fmt::format(" {}{} in term {}", node::role_name(event.view.role), whose,
+                              event.view.term.value());
   }
   return what + " " + node::describe(event.body);
 }

@@ -44,7 +44,8 @@ Preset preset_of(const PresetSpec& preset) {
   return result;
 }
 
-// Whether a link or a step may replay old frames.
+}  // namespace
+
 bool replays_frames(const Scenario& scenario) {
   const auto is_set = [](const Range<Parts>& share) { return share.high.per_million > 0; };
   return is_set(scenario.network.replay) ||
@@ -58,7 +59,13 @@ bool replays_frames(const Scenario& scenario) {
          });
 }
 
-}  // namespace
+bool has_users(const Scenario& scenario) {
+  return (scenario.service && scenario.service->users) ||
+         std::any_of(scenario.steps.begin(), scenario.steps.end(), [](const Step& step) {
+           const auto* action = std::get_if<actions::ByClient>(&step.action);
+           return action != nullptr && action->is<verbs::Auth>();
+         });
+}
 
 WorldConfig world_config_of(const Scenario& scenario) {
   WorldConfig config;
@@ -83,7 +90,7 @@ WorldConfig world_config_of(const Scenario& scenario) {
     config.clocks[NodeId(node)] = own_or(scenario.clocks, node, scenario.clock);
   }
   config.clients = scenario.clients;
-  config.has_users = scenario.service && scenario.service->users;
+  config.has_users = has_users(scenario);
   for (const PresetSpec& preset : scenario.presets) {
     config.presets[NodeId(preset.node)] = preset_of(preset);
   }

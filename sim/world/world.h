@@ -47,7 +47,8 @@ class World : private WorldImpl {
   // Messages between different groups are lost. A node that is in no group is isolated. Replaces an
   // earlier partition.
   void partition(const std::vector<std::vector<NodeId>>& groups) {
-    if (links.partition(groups)) tell(Partition{groups});
+    const bool is_end = groups.size() == 1 && groups[0].size() == config().all_nodes();
+    if (links.partition(groups)) tell(Partition{groups, is_end});
   }
   // Loses all messages in one direction, until mend or heal.
   void cut(NodeId from, NodeId to) {

@@ -52,24 +52,27 @@ struct WorldCounts {
   std::uint64_t successes = 0;  // successful answers, also if a get found no value
   std::uint64_t put_successes = 0;
   std::uint64_t get_successes = 0;
-  std::uint64_t calls = 0;           // that the store carried out or refused
-  std::uint64_t keep_alives = 0;     // that found their lease
-  std::uint64_t watched = 0;         // events that watchers got
-  std::uint64_t denied = 0;          // operations and watchers that the access rules refused
-  std::uint64_t found = 0;           // gets that were answered with a value
-  std::uint64_t redirects = 0;       // answers that name another leader
-  std::uint64_t unknown = 0;         // the outcome is unknown; not part of `answered`
-  std::uint64_t overdue = 0;         // timed out at the client while a running node had them
-  std::uint64_t transfers = 0;       // completed transfers of leadership
-  std::uint64_t changes = 0;         // membership changes that an operator completed
-  std::uint64_t retries = 0;         // attempts of a put after the first
-  std::uint64_t repeated = 0;        // entries whose request number was already applied
-  std::uint64_t refused = 0;         // entries that were refused by their session
-  std::uint64_t follower_reads = 0;  // successful gets that any node could answer
-  std::uint64_t doubts = 0;          // starts of a node whose log was shortened by damage
-  std::uint64_t repairs = 0;         // ends of such a doubt: the log is repaired
-  std::uint64_t spikes = 0;          // disk operations with a random extra delay
-  std::uint64_t served = 0;          // calls of the service that ended without an error
+  std::uint64_t calls = 0;             // that the store carried out or refused
+  std::uint64_t keep_alives = 0;       // that found their lease
+  std::uint64_t watched = 0;           // events that watchers got
+  std::uint64_t denied = 0;            // operations and watchers that the access rules refused
+  std::uint64_t found = 0;             // gets that were answered with a value
+  std::uint64_t redirects = 0;         // answers that name another leader
+  std::uint64_t unknown = 0;           // the outcome is unknown; not part of `answered`
+  std::uint64_t overdue = 0;           // timed out at the client while a running node had them
+  std::uint64_t transfers = 0;         // completed transfers of leadership
+  std::uint64_t changes = 0;           // membership changes that an operator completed
+  std::uint64_t retries = 0;           // attempts of a put after the first
+  std::uint64_t repeated = 0;          // entries whose request number was already applied
+  std::uint64_t refused = 0;           // entries that were refused by their session
+  std::uint64_t follower_reads = 0;    // successful gets that any node could answer
+  std::uint64_t doubts = 0;            // starts of a node whose log was shortened by damage
+  std::uint64_t repairs = 0;           // ends of such a doubt: the log is repaired
+  std::uint64_t spikes = 0;            // disk operations with a random extra delay
+  std::uint64_t served = 0;            // calls of the service that ended without an error
+  std::uint64_t store_successes = 0;   // of clients with `calls`, `keepers` or `watchers`
+  std::uint64_t store_refusals = 0;    // likewise, such as for a lease that does not exist
+  std::uint64_t missed_transfers = 0;  // part of `transfers`: another node than the target won
 };
 
 // What happens to a frame that is about to be sent.
@@ -320,6 +323,7 @@ class WorldImpl {
   Rolling rolling;
 
   std::uint64_t operator_requests = 0;
+  std::map<RequestId, NodeId> transfer_targets;  // of those that have no answer yet
   // The voters that the operator wants, and when it gives up.
   struct Wanted {
     std::vector<NodeId> voters;

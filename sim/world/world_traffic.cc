@@ -122,13 +122,20 @@ void WorldImpl::on_request_arrive(const Event& event) {
 
 void WorldImpl::transfer(Member& member, std::optional<NodeId> target) {
   ask_as_operator(member, node::MoveLeader{target});
+  const raft::Raft* const raft = member.node ? member.node->raft() : nullptr;
+  if (const auto chosen = raft ? raft->transfer_target() : std::nullopt)
+    transfer_targets[RequestId(kOfOperator | operator_requests)] = *chosen;
 }
 
 // An answer from a node. Its client may have stopped waiting.
 void WorldImpl::answer(RequestId request, const node::Answer& answer) {
   if ((request.value() & kOfOperator) != 0) {
     stir(number_of(answer));
-    if (std::holds_alternative<node::LeaderMoved>(answer)) ++counts.transfers;
+    const auto target = transfer_targets.extract(request);
+    if (const auto* moved = std::get_if<node::LeaderMoved>(&answer)) {
+      ++counts.transfers;
+      if (target && target.mapped() != moved->leader) ++counts.missed_transfers;
+    }
     return;
   }
   const auto slot = static_cast<std::uint32_t>(request.value());
@@ -225,6 +232,10 @@ void WorldImpl::count_answer(const OpenOperation& operation, const node::Answer&
   }
   const auto* failed = std::get_if<node::Failed>(&answer);
   if (failed != nullptr && failed->why == kv::Failure::kDenied) ++counts.denied;
+  if (operation.kind == OperationKind::kCall) {
+    if (is_done(answer)) ++counts.store_successes;
+    if (failed != nullptr) ++counts.store_refusals;
+  }
   if (operation.other) return;
   if (operation.call) {
     if (is_done(answer) || std::holds_alternative<node::Failed>(answer)) ++counts.calls;

@@ -22,6 +22,10 @@ FILES = {
     "endless.toml": 'version = 1\nname = "a"\nduration = "86400s"\n[[clients]]\nrate = "1000/s"\n',
     "cut.toml": HEAD + '[[step]]\nat = "0s"\ndo = "cut"\nfrom = "n0"\nto = "n1"\n[[step]]\nat = "900ms"\ndo = "heal"\n',
     "empty.toml": "",
+    "older.toml": HEAD + 'written_by = "0.1.0"\n',
+    "keepers.toml": HEAD + "[[clients]]\nkeepers = true\n",
+    "calls.toml": HEAD.replace("1s", "3s") + "[[clients]]\ncalls = true\ncount = 4\n",
+    "late.toml": HEAD + 'seed_dependent = true\n[[step]]\nat = "30s"\ndo = "heal"\n',
     "long.toml": HEAD + "#" + "x" * 1024 * 1024,
     "dots.toml": HEAD + ".".join(["a"] * 200_000) + " = 1\n",
     "overflow.toml": HEAD + '[[clients]]\nkeys = 0\n',
@@ -57,6 +61,14 @@ CASES = [
     (["run", "empty.toml", "good.toml", "--json"], 2, '{"passed": 1, "failed": ["empty"]}\n'),
     (["run", "good.toml", "--trace", "trace"], 0, "PASS scenario=good"),
     (["run", "good.toml", "--trace", "-"], 0, " VoteRequest term 1 "),
+    (["run", "good.toml", "--trace", "-"], 0, " is leader in term "),
+    (["run", "good.toml", "--trace", "-"], 0, " is candidate in term 1"),
+    (["run", "older.toml"], 0, 'older.toml: warning: written by version "0.1.0", and this is "'),
+    (["run", "keepers.toml"], 0, 'keepers.toml:5:11: warning: "keepers" has no effect'),
+    (["run", "late.toml"], 1, "step: the step heal never ran (line 5)\nfound: it is due at 30s, but the duration is 1s\n"),
+    (["run", "late.toml", "--seed", "2"], 1, "says that it depends on its own seed, 1"),
+    (["words", "get"], 0, "keys of expect: error, may_fail, value"),
+    (["--version"], 0, "vesper-sim 0."),
     (["run", "--seed", "1"], 0, "PASS scenario=hunt seed=1 "),
     (["run"], 2, "no scenario: name one, or use --all, or --seed N for the random scenario that hunt draws"),
     (["run", "good.toml", "--trace", "/dev/full"], 2, "/dev/full: cannot be written"),
@@ -147,6 +159,16 @@ class Commands(unittest.TestCase):
         trace = self.output_of("run", "cut.toml", "--trace", "-", status=0)
         self.assertIn("lost: the link is cut", trace)
         self.assertNotIn("lost on the way", trace)
+
+    def test_the_summary_counts_calls(self):
+        good, total = re.search(r"(\d+) of (\d+) operations succeeded", self.output_of("run", "calls.toml", status=0)).groups()
+        self.assertGreater(int(good) * 2, int(total))
+
+    def test_a_written_file_names_its_version_and_loads_without_a_warning(self):
+        self.output_of("hunt", "late.toml", "--seeds", "1..1", "--write-failures", "saved", status=1)
+        saved, = (self.folder / "saved").glob("*.toml")
+        self.assertRegex(saved.read_text(), r'written_by = "[\d.]+\+\w{16}"')
+        self.assertNotIn("warning", subprocess.run([program, "run", saved], capture_output=True, text=True).stderr)
 
     def test_statuses_and_messages(self):
         for arguments, status, text in CASES:

@@ -90,6 +90,7 @@ TEST_CASE("every scenario is the same after it is written and read back, and run
 
     REQUIRE_MESSAGE(again.ok(), (again.ok() ? std::string() : again.error().message));
     CHECK(again.value() == scenario);
+    CHECK(scenario.warnings.value.empty());
     if (read++ % step() == 0) CHECK(run(again.value()).hash == own_run(file).hash);
   }
 }
@@ -100,7 +101,7 @@ TEST_CASE("every scenario has its expectations in its description and as conditi
     const Scenario scenario = load(file);
 
     CHECK(scenario.description.find("Expected: ") != std::string::npos);
-    CHECK(!scenario.expectations.empty());
+    CHECK((!scenario.expectations.empty() || has_step<actions::ByClient>(scenario)));
   }
 }
 
@@ -118,6 +119,12 @@ std::vector<std::pair<Scenario, std::string>> made_wrong(const Scenario& scenari
   for (std::size_t i = 0; i < scenario.expectations.size(); ++i) {
     variants.emplace_back(scenario, "expectation");
     variants.back().first.expectations[i].that = made_wrong(scenario.expectations[i]);
+  }
+  for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
+    const auto* action = std::get_if<actions::ByClient>(&scenario.steps[i].action);
+    if (action == nullptr || action->expect == AnswerSpec()) continue;
+    variants.emplace_back(scenario, "answer");
+    std::get<actions::ByClient>(variants.back().first.steps[i].action).expect = {.error = "other"};
   }
   for (const auto& [key, value] : scenario.at_end.values) {
     variants.emplace_back(scenario, "final");
@@ -146,15 +153,18 @@ TEST_CASE("every scenario fails if one of its expectations is made wrong") {
   std::cout << "scenario expectations made wrong, each noticed: " << failed << "\n";
 }
 
-TEST_CASE("with another seed a scenario runs differently, and also keeps all invariants") {
+TEST_CASE("with another seed a scenario runs differently, and passes unless it says otherwise") {
   for (const std::string& file : files()) {
     CAPTURE(file);
     Scenario scenario = load(file);
     const std::uint64_t own_seed = scenario.seed;
     // Expectations may depend on the timing of the file's own seed. Invariants do not.
-    scenario.expectations.clear();
-    scenario.at_end.that.reset();
-    for (Step& one : scenario.steps) one.optional = true;
+    if (scenario.seed_dependent) {
+      scenario.expectations.clear();
+      scenario.at_end.that.reset();
+      scenario.at_end.values.clear();
+      for (Step& one : scenario.steps) one.optional = true;
+    }
     for (std::uint64_t seed = 101; seed <= 104; seed += step()) {
       CAPTURE(seed);
       if (seed == own_seed) continue;
@@ -162,8 +172,7 @@ TEST_CASE("with another seed a scenario runs differently, and also keeps all inv
 
       const RunResult result = run(scenario);
 
-      CHECK_MESSAGE((result.passed || result.violation == "final"),
-                    result.violation << ": " << result.detail);
+      CHECK_MESSAGE(result.passed, result.violation << ": " << result.detail);
       CHECK(result.hash != own_run(file).hash);
     }
   }

@@ -367,28 +367,36 @@ value = { "a key" = "\"Leslie\"" }
 )";
 
 TEST_CASE("the example of every action is valid and gives that action") {
+  // What the examples of clients refer to.
+  std::string before = kHead;
+  for (const char* name : {"grant", "lock", "campaign"}) {
+    before += fmt::format("[[step]]\nclient = 'a'\ndo = '{}'\n{}\n", name,
+                          word_of(*find_action(name)).example);
+  }
   for (const Action& action : all_actions()) {
     const ActionWord& word = word_of(action);
     CAPTURE(word.name);
-    const std::string trigger = decides_on_messages(action) ? "on_message = {}" : "at = \"2s\"";
+    std::string trigger = decides_on_messages(action) ? "on_message = {}" : "at = \"2s\"";
+    if (std::holds_alternative<actions::ByClient>(action)) trigger = "client = 'a'";
 
     const auto parsed = parse_scenario(
-        fmt::format("{}[[step]]\n{}\ndo = \"{}\"\n{}\n", kHead, trigger, word.name, word.example),
+        fmt::format("{}[[step]]\n{}\ndo = \"{}\"\n{}\n", before, trigger, word.name, word.example),
         "f");
 
     REQUIRE_MESSAGE(parsed.ok(), (parsed.ok() ? std::string() : parsed.error().message));
-    CHECK(parsed.value().steps.at(0).action.index() == action.index());
+    CHECK(&word_of(parsed.value().steps.back().action) == &word);
+    CHECK(parse_scenario(serialize_scenario(parsed.value()), "f").value() == parsed.value());
   }
 }
 
 TEST_CASE("the error about an unknown key names its line and the valid keys") {
   const auto parsed = parse_scenario(
-      std::string(kHead) + "[[step]]\nat = \"1s\"\ndo = \"pause\"\nnode = \"n0\"\nfor = \"3s\"\n",
+      std::string(kHead) + "[[step]]\nat = \"1s\"\ndo = \"pause\"\nnode = \"n0\"\ntime = \"3s\"\n",
       "f");
   REQUIRE(!parsed.ok());
   CHECK(parsed.error().message ==
-        "f:7:1: [[step]]: unknown key \"for\" of the action pause: expected one of name, at, do, "
-        "node, as, optional");
+        "f:7:1: [[step]]: unknown key \"time\" of the action pause: expected one of name, at, do, "
+        "node, as, for, optional");
 }
 
 TEST_CASE("a scenario is the same after it is written and read back") {

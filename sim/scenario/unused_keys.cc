@@ -1,0 +1,110 @@
+#include "sim/scenario/unused_keys.h"
+
+#include <fmt/format.h>
+
+namespace vesper::sim {
+
+namespace {
+
+class UnusedKeyFinder {
+ public:
+  explicit UnusedKeyFinder(const Scenario& scenario) : scenario_(scenario) {}
+
+  std::vector<UnusedKey> run() {
+    table_ = "cluster";
+    if (!scenario_.cluster.lease_reads) add({"lease_drift_ppm"}, "without lease_reads = true");
+    in_links();
+    in_disks();
+    for (std::size_t i = 0; i < scenario_.clients.size(); ++i) {
+      table_ = fmt::format("clients[{}]", i);
+      in_clients(scenario_.clients[i]);
+    }
+    table_ = "service";
+    if (scenario_.service && !scenario_.service->has_clients())
+      add({"think_time", "fault_every"}, "without random clients, such as writers");
+    if (!has_users(scenario_) && !any_group(&ClientsSpec::users))
+      add({"token_seconds"}, "without users");
+    for (std::size_t i = 0; i < scenario_.steps.size(); ++i) {
+      table_ = fmt::format("step[{}]", i);
+      in_step(scenario_.steps[i]);
+    }
+    return std::move(found_);
+  }
+
+ private:
+  void add(std::initializer_list<const char*> keys, const char* why) {
+    for (const char* key : keys) found_.push_back({table_, key, why});
+  }
+  template <class Test>
+  bool any_group(Test test) const {
+    return std::any_of(scenario_.clients.begin(), scenario_.clients.end(),
+                       [&](const ClientsSpec& each) { return std::invoke(test, each); });
+  }
+
+  void in_links() {
+    if (replays_frames(scenario_)) return;
+    table_ = "network";
+    add({"replay_age"}, "without replay");
+    for (std::size_t i = 0; i < scenario_.links.size(); ++i) {
+      table_ = fmt::format("link[{}]", i);
+      add({"replay_age"}, "without replay");
+    }
+  }
+
+  void in_disks() {
+    if (has_step<actions::Disk>(scenario_)) return;
+    bool has_spikes = scenario_.disk.spikes.high > Parts();
+    for (const auto& [node, disk] : scenario_.disks) {
+      table_ = fmt::format("disk.n{}", node);
+      if (disk.spikes.high == Parts()) add({"spike"}, "without spikes");
+      has_spikes = has_spikes || disk.spikes.high > Parts();
+    }
+    table_ = "disk";
+    if (!has_spikes) add({"spike"}, "without spikes");
+  }
+
+  void in_clients(const ClientsSpec& group) {
+    const bool has_calls = any_group(
+        [](const ClientsSpec& each) { return each.calls && !each.keepers && !each.watchers; });
+    if (group.watchers) {
+      add({"calls", "keepers"}, "beside watchers: give each kind its own [[clients]]");
+      add({"put", "value_bytes"}, "for watchers");
+      if (!has_calls)
+        add({"watchers"}, "without another group with calls = true: their keys never change");
+    } else if (group.keepers) {
+      add({"calls"}, "beside keepers: give each kind its own [[clients]]");
+      add({"keys", "put", "value_bytes"}, "for keepers");
+      if (!has_calls)
+        add({"keepers"}, "without another group with calls = true: no lease can exist");
+    }
+    if (!has_calls) add({"users"}, "without a group with calls = true");
+    if (group.uses_store()) {
+      add({"sessions", "twice", "stray", "follower_reads"}, "with calls, keepers or watchers");
+    } else if (group.put.high == Parts()) {
+      add({"value_bytes", "twice"}, "with put = 0");
+    } else if (group.put.low == Parts{1'000'000}) {
+      add({"follower_reads"}, "with put = 1");
+    }
+  }
+
+  void in_step(const Step& step) {
+    if (std::holds_alternative<actions::Clients>(step.action) && scenario_.clients.empty())
+      add({"rate"}, "without [[clients]]");
+    if (step.optional && step.time.low > scenario_.duration)
+      add({"do"}, "because the run ends before this step");
+    if (step.lasts && step.time.low + step.lasts->low > scenario_.duration)
+      add({"for"}, "because the run ends first");
+  }
+
+  const Scenario& scenario_;
+  std::string table_;
+  std::vector<UnusedKey> found_;
+};
+
+}  // namespace
+
+std::vector<UnusedKey> unused_keys(const Scenario& scenario) {
+  return UnusedKeyFinder(scenario).run();
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,20 @@
+// Finds the keys that have no effect in a scenario because of its other keys. The parser warns
+// about those that the file has.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "sim/scenario/scenario.h"
+
+namespace vesper::sim {
+
+struct UnusedKey {
+  std::string table;  // as a path: "cluster", "clients[0]"
+  std::string key;
+  std::string why;  // follows "KEY has no effect"
+};
+
+std::vector<UnusedKey> unused_keys(const Scenario& scenario);
+
+}  // namespace vesper::sim
