@@ -228,6 +228,8 @@ def planted(report):
                               "planted bugs"))
     found = re.search(r"^planted bugs: (.*)$", output or "", re.MULTILINE)
     report.add(f"planted bugs: {found.group(1) if found else 'FAILED'}")
+    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--incidents"], "incidents"))
+    report.add(output.splitlines()[-1] if output else "incidents: FAILED")
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
 
 

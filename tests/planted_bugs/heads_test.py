@@ -9,6 +9,7 @@ sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
+import planted_incidents
 import planted_patches
 import planted_table
 
@@ -63,6 +64,7 @@ def main():
             raise AssertionError(f"{new!r} in place of {old!r} is not refused")
     patches = planted_patches.all_planted(HERE)
     assert len(patches) >= 73
+    assert len({planted.name for _, planted in planted_incidents.gallery(patches)}) >= 12
     assert planted_in(good, "  if (a && b) f();") == "  if (a) f();"
     assert "0 times" in planted_in(good, "if (b)") and "2 times" in planted_in(good, "if (a && b) if (a && b)")
     for planted in patches:

@@ -3,6 +3,7 @@
     what the bug is, in one or more lines
     kind: one of KINDS
     source: OWNER/NAME issue|pull request #N ...: what happened there    ("our own" or no line: not from a report)
+            or URL: what happened there
     seeds: N         the hunt must find it within N seeds,
     or scenario: S   scenario S, written for the broken rule, must fail,
     or verify: S     two runs of scenario S must differ
@@ -23,7 +24,7 @@ import re
 KINDS = ("election", "replication", "commit", "persistence", "snapshot", "membership", "reads", "sessions", "liveness",
          "detection", "determinism", "store", "forwarding", "watches", "leases", "users", "service")
 # A source begins with a report that anyone can look up.
-REFERENCE = re.compile(r"[\w.-]+/[\w.-]+ (?:issue|pull request) #\d+")
+REFERENCE = re.compile(r"[\w.-]+/[\w.-]+ (?:issue|pull request) #\d+|https://[^\s:]+")
 FINDERS = ("seeds", "scenario", "verify")
 KEYS = ("kind", "source", *FINDERS)
 # Matches a misspelled key.
