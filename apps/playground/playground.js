@@ -62,7 +62,8 @@ async function play(next) {
     openRun({...result.run, nodes: result.machines, isFutureOpen: true});
     if (!run.violation) goTo(now);
     $("text").scrollTop = $("text").scrollHeight;
-    report(`vesper-sim run playground.toml repeats this run: hash=${run.hash}` + (run.idle && `\nNo effect: ${run.idle}`));
+    report([`vesper-sim run playground.toml repeats this run: hash=${run.hash}`, run.idle && `No effect: ${run.idle}`,
+            ...result.warnings].filter(Boolean).join("\n"));
   } catch (error) {
     report(String(error), true);
     const line = /^scenario:(\d+):/.exec(error)?.[1];
@@ -77,11 +78,13 @@ function withStep(text, at, step) {
   const keys = Object.entries({at: at + "ms", ...step}).map(([key, value]) => `${key} = ${JSON.stringify(value)}\n`);
   return `${text.trimEnd()}\n\n[[step]]\n${keys.join("")}`;
 }
+// A scene asks for a click on a node or a link (`step`), or its `button` adds steps of clients.
+const withScene = (text, scene) => scene.step ? withStep(text, scene.at, scene.step) : text + (scene.adds ?? "");
 function openScene(story, scene) {
   if (!STORIES[story]) return play({text: FREE_PLAY, now: 2000});
   const {start, scene: scenes} = STORIES[story];
   if (scene === scenes.length) return openScene(story + 1, 0);
-  const text = scenes.slice(0, scene).reduce((sum, each) => each.step ? withStep(sum, each.at, each.step) : sum, start);
+  const text = scenes.slice(0, scene).reduce(withScene, start);
   return play({text, now: scenes[scene].at, story, scene});
 }
 const nextScene = () => openScene(shown.story, shown.scene + 1);
@@ -108,7 +111,7 @@ function refresh() {
     or in the picture, then click a node or a link. Each click becomes a step in the text below, which you can also edit.`;
   $("task").textContent = taskOf(scene);
   $("count").textContent = scene ? `${shown.scene + 1} of ${count}` : "";
-  $("next").textContent = scene?.step ? "Do it for me" : shown.scene + 1 < count ? "Next"
+  $("next").textContent = scene?.step ? "Do it for me" : shown.scene + 1 < count ? scene.button ?? "Next"
       : STORIES[shown.story + 1] ? "Next story" : "Play freely";
   $("next").hidden = !scene;
   $("back").hidden = !shown.scene;

@@ -1,6 +1,7 @@
 // What JavaScript can call in the simulator's WebAssembly build. Each function takes the text of a
 // scenario. Its result is valid until the next call; "error: ..." means that the text is invalid.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <string>
 
@@ -34,9 +35,9 @@ extern "C" const char* vesper_picture(const char* text) {
     Picture picture(events - std::min(events, Picture::kEventsMost));
     const RunResult result =
         run_scenario(scenario, {.seed = scenario.seed, .observers = {&picture}});
-    return fmt::format(R"({{"machines":{},"milliseconds":{},"run":{}}})",
+    return fmt::format(R"({{"machines":{},"milliseconds":{},"warnings":{},"run":{}}})",
                        drawn(scenario, scenario.seed).cluster.machines(),
-                       scenario.duration.nanoseconds() / 1'000'000,
+                       scenario.duration.nanoseconds() / 1'000'000, scenario.warnings.value,
                        picture.json(scenario.name, result));
   });
 }

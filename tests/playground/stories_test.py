@@ -24,6 +24,7 @@ def scenario_of(story):
             text += table("expect", {"after": f"scene {number}", "within": "1us", "that": scene["holds"]})
         if "step" in scene:
             text += table("step", {"at": f"{scene['at']}ms", **scene["step"]})
+        text += scene.get("adds", "")
     return text
 
 
