@@ -200,6 +200,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     VESPER_CHECK(judge != nullptr);
     life.judges.emplace(attempt.id, std::move(judge));
     effects_.on_open(attempt);
+    if (attempt.call->decoded) locks_.on_execute(attempt.call->decoded->operation);
   }
 
   void on_message(const Attempt& attempt, const service::Message& message) override {
@@ -243,10 +244,16 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void linger(const Attempt& attempt) {
     Life& life = life_of(attempt.member);
     const Judge& judge = *judge_of(attempt);
+    const auto is_same_put = [&](const SharedCall& call) {
+      return attempt.call->operation<kv::Put>() && call &&
+             call->encoded == attempt.call->decoded->encoded;
+    };
+    // The requests of equal puts cannot be told apart, so they are judged after the last call.
+    const bool is_last = std::none_of(life.judges.begin(), life.judges.end(), [&](auto& other) {
+      return other.first != attempt.id && is_same_put(other.second->attempt().call->decoded);
+    });
     for (const auto& [id, each] : life.waiting) {
-      if (attempt.call->operation<kv::Put>() && each.call &&
-          each.call->encoded == attempt.call->decoded->encoded)
-        life.orphans.insert(id);
+      if (is_last && is_same_put(each.call)) life.orphans.insert(id);
     }
     if (life.submitted > judge.opened().submitted || attempt.call->as<service::SetPassword>())
       life.lingering.emplace(life.uptime + facts_.time_for(2), judge.memory());

@@ -31,6 +31,7 @@ void EffectChecker::on_open(const Attempt& attempt) {
   if (tag.find('#') == std::string::npos) return;
   Tally& tally = tallies_[tag];
   tally.last = attempt;
+  tally.calls.insert(attempt.call->id);
   ++tally.possible;
 }
 
@@ -81,8 +82,9 @@ void EffectChecker::on_members(const raft::Configuration& committed) {
 
 void EffectChecker::check(const Tally& tally) const {
   // clientv3 repeats a grant after a broken connection, whatever the member says.
-  const int most =
-      tally.last.call->as<service::GrantLease>() ? tally.possible : std::min(tally.possible, 1);
+  const int most = tally.last.call->as<service::GrantLease>()
+                       ? tally.possible
+                       : std::min(tally.possible, static_cast<int>(tally.calls.size()));
   if (tally.effects <= most) return;
   const bool is_twice = tally.effects > 1;
   facts_.report(

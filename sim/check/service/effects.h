@@ -1,5 +1,5 @@
 // Counts the effects of each call over all its attempts. It knows a write by a value, a lease id or
-// an address that only this call uses.
+// an address that contains '#'.
 //   at-most-once  a call takes effect at most once, and no library repeats one that may take effect
 //   no-effect     a call whose attempts all ended "without an effect" has none
 #pragma once
@@ -22,7 +22,8 @@ class EffectChecker {
  private:
   struct Tally {
     Attempt last;
-    int possible = 0;  // attempts that may take effect
+    std::set<std::uint64_t> calls;  // a user's program may repeat a value
+    int possible = 0;               // attempts that may take effect
     int effects = 0;
   };
   void check(const Tally& tally) const;

@@ -20,6 +20,15 @@ Witnesses LockChecker::owner_of(const kv::KeyValue& first) const {
   return {{owner, "is the first in the queue"}};
 }
 
+void LockChecker::on_execute(const kv::Operation& operation) {
+  if (const auto* erase = std::get_if<kv::Delete>(&operation.what))
+    deleted_.emplace(erase->keys.key, erase->keys.end);
+  if (const auto* all = std::get_if<kv::Transaction>(&operation.what)) {
+    for (const kv::Operation& each : all->success) on_execute(each);
+    for (const kv::Operation& each : all->failure) on_execute(each);
+  }
+}
+
 void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& outcome) {
   if (winners_.empty() || is_any_of<kv::Revoke>(operation.what)) return;
   const kv::Revision before = facts_.calls.state_after(facts_.calls.last().previous()).revision;
@@ -28,6 +37,10 @@ void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& ou
     const std::string key(event.record.key());
     const kv::Revision created = event.previous ? event.previous.fields().created : 0;
     if (!winners_.contains(key) || winners_.at(key).created != created) continue;
+    const auto has_key = [&](const auto& range) {
+      return range.first <= key && kv::KeyRange{range.first, range.second}.reaches(key);
+    };
+    if (std::any_of(deleted_.begin(), deleted_.end(), has_key)) continue;
     if (!released_.contains({key, 0}) && !released_.contains({key, created}))
       facts_.report("lock-holder", {},
                     fmt::format("{} takes {} from its holder, who has not let go",
@@ -38,8 +51,11 @@ void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& ou
   }
   const auto* guarded = std::get_if<kv::Transaction>(&operation.what);
   if (!guarded || guarded->compares.size() != 1) return;
-  const auto winner = winners_.find(guarded->compares.front().keys.key);
-  if (winner == winners_.end()) return;
+  const kv::Compare& guard = guarded->compares.front();
+  const auto winner = winners_.find(guard.keys.key);
+  if (winner == winners_.end() || guard.target != kv::Target::kCreated ||
+      guard.relation != kv::Compare::Relation::kEqual || guard.number != winner->second.created)
+    return;
   if (!std::get<kv::Decided>(outcome.parts.front()).succeeded)
     return facts_.marks.hit("guarded write refused");
   const auto holder = first_candidate(facts_, winner->second.name, before);

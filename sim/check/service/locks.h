@@ -25,6 +25,8 @@ class LockChecker {
   }
   // A client has sent an Unlock (`created` is 0) or a Resign.
   void on_release(const std::string& key, kv::Revision created) { released_.emplace(key, created); }
+  // A client has sent it. It may delete the key of a lock like any other.
+  void on_execute(const kv::Operation& operation);
   // The attempt has ended without a win, and may have put its key.
   void on_abandoned(const Attempt& attempt, const Arrival& opened, bool has_waited);
   void on_start(NodeId member) { abandoned_.erase(member); }
@@ -50,6 +52,7 @@ class LockChecker {
   std::map<std::string, Winner, std::less<>> winners_;  // by key
   std::map<std::string, CallRef> campaigns_;            // the last for each key
   std::set<std::pair<std::string, kv::Revision>> released_;
+  std::set<std::pair<std::string, std::string>> deleted_;  // ranges
   std::map<NodeId, std::vector<Abandoned>> abandoned_;
 };
 
