@@ -49,4 +49,5 @@ vesperd = executable('vesperd',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc',
   link_whole: [core_lib, net_lib, vesperd_options], link_with: [source_id, version],
   dependencies: [allocator, net, httplib, openssl, rapidjson, systemd], install: true)
+subdir('property')
 subdir('packaging')

@@ -43,3 +43,7 @@ sim_service_checks = static_library('vesper_sim_service_checks',
 sim_lib = static_library('vesper_sim', sim_sources, picture_page, link_whole: [sim_clients, sim_service_checks],
   include_directories: root, dependencies: [core, isal, tomlplusplus, rapidjson])
 sim = declare_dependency(link_with: sim_lib, include_directories: root, dependencies: [core, tomlplusplus])
+# For the library in apps/property.
+property_header = files('property/vesper/property.h')
+property_sources = files(
+  'property/case.cc', 'property/generators.cc', 'property/node_faults.cc', 'property/process.cc', 'property/values.cc')

@@ -6,4 +6,4 @@ foreach name, program : {'vesperd': vesperd, 'vesperctl': vesperctl, 'vesper-sim
     install: true, install_dir: [get_option('mandir') / 'man1', get_option('datadir') / 'bash-completion/completions'])
 endforeach
 # All that `meson install --no-rebuild` needs: the tests take much longer to build.
-alias_target('installed', manuals)
+alias_target('installed', manuals, property_lib)

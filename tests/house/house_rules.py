@@ -36,14 +36,16 @@ BANNED_HEADERS = {
     "poll.h", "sys/epoll.h", "sys/mman.h", "pthread.h", "unordered_map", "unordered_set", "httplib.h",
 }
 BANNED_WORDS = re.compile(
-    r"\b(std::unordered_\w+|std::thread|std::mutex|std::atomic\w*|std::chrono|rand\(\)|srand|std::rand|time\(nullptr\)"
-    r"|getenv|thread_local|__DATE__|__TIME__)")
+    r"\b(std::unordered_\w+|std::thread|std::mutex|std::atomic\w*|rand\(\)|srand|std::rand|time\(nullptr\)"
+    r"|std::chrono(?!::milliseconds|_literals)|getenv|thread_local|__DATE__|__TIME__)")
 # Floating-point results differ between compilers, so no decision may use them. Fractions in a scenario file are
 # converted to parts in a million when it is read.
 FLOATS_ARE_READ_IN = "sim/scenario/reader.cc"
 FLOATS = re.compile(r"\b(double|float|long double)\b")
 # A failed check prints its message to standard error.
 EXCEPTIONS = {("core/base/check.cc", "cstdio"), ("core/base/check.cc", "stdio.h")}
+# Users write simulated times as 2s or 500ms. That needs the standard durations, but no clock.
+EXCEPTIONS.add(("sim/property/vesper/property.h", "chrono"))
 
 
 def sources(root):
@@ -203,7 +205,8 @@ def documents(root):
         if name.startswith("build"):
             continue
         text = page.read_text()
-        for link in re.findall(r"\]\(([^)]+)\)", text):
+        prose = re.sub(r"```cpp\n.*?```", "", text, flags=re.DOTALL)  # a lambda looks like a link
+        for link in re.findall(r"\]\(([^)]+)\)", prose):
             if "://" in link:
                 continue
             path, _, anchor = link.partition("#")

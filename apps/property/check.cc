@@ -1,0 +1,213 @@
+// check() of sim/property/vesper/property.h: the search, shrinking, replay, and the report.
+// It does not use rc::check, which shrinks to any failure, and replays a case by running all the
+// larger ones before it.
+#include <fmt/core.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <fstream>
+#include <set>
+
+#include "apps/property/replay.h"
+#include "core/base/hash.h"
+#include "sim/picture/pack.h"
+#include "sim/picture/page.h"
+#include "sim/picture/picture.h"
+#include "sim/property/case.h"
+
+namespace vesper::property {
+
+namespace {
+
+constexpr int kShrinkRunsMax = 5000;
+constexpr int kOtherCasesMax = 100;
+constexpr int kOtherFailuresMax = 3;
+constexpr std::size_t kHistoryLinesMax = 60;
+
+// A case that has run.
+struct Trial {
+  Replay replay;
+  rc::Shrinkable<detail::Case> input;
+  CaseReport report = run_case(input.value().property);
+};
+
+std::uint32_t sum_of(const detail::Case& one) {
+  return crc32c(as_bytes(one.input));
+}
+
+std::string seconds_of(Time time) {
+  return fmt::format("{}.{:03}s", time / 1s, (time % 1s).count());
+}
+
+void shrink(Trial& failed) {
+  auto candidates = failed.input.shrinks();
+  std::size_t place = 0;
+  for (int runs = 0; runs < kShrinkRunsMax; ++runs) {
+    const auto candidate = candidates.next();
+    if (!candidate) return;
+    Replay replay = failed.replay;
+    replay.shrinks.push_back(place++);
+    try {
+      Trial trial{replay, *candidate};
+      if (!trial.report.fails_like(failed.report)) continue;
+      failed = std::move(trial);
+    } catch (const rc::GenerationFailure&) {
+      continue;  // a filter of the user's generator has found no value
+    }
+    candidates = failed.input.shrinks();
+    place = 0;
+  }
+}
+
+// Shrinking can end in a local minimum. So this also shrinks a few other cases that fail in the
+// same way, and keeps the one with the shortest history.
+void shrink_best_of_several(Trial& best, const std::function<Trial()>& draw) {
+  shrink(best);
+  for (int drawn = 0, found = 0; drawn < kOtherCasesMax && found < kOtherFailuresMax; ++drawn) {
+    Trial other = draw();
+    if (!other.report.fails_like(best.report)) continue;
+    ++found;
+    shrink(other);
+    if (other.report.history.lines.size() < best.report.history.lines.size())
+      best = std::move(other);
+  }
+}
+
+void print_case(const std::string& name, const Trial& trial) {
+  fmt::print("\n{}\n\n", trial.input.value().input);
+  const History& history = trial.report.history;
+  const std::size_t skipped = std::max(history.lines.size(), kHistoryLinesMax) - kHistoryLinesMax;
+  if (skipped > 0) fmt::print("({} earlier lines)\n", skipped);
+  for (const History::Line& line : std::span(history.lines).subspan(skipped))
+    fmt::print("{:>9}  {:<9} {:.300}\n", seconds_of(line.at), line.who, line.text);
+  const sim::RunResult& result = trial.report.result;
+  const bool has_failed = trial.report.has_failed();
+  if (has_failed)
+    fmt::print("{:>9}  {}: {}\n", seconds_of(to_time(result.at)), result.violation, result.detail);
+  std::set<int> clients;
+  for (const History::Call& call : history.calls) clients.insert(call.client);
+  fmt::print("\n{} property={}{} clients={} operations={} calls={} faults={} hash={:016x}\n",
+             has_failed ? "FAIL" : "PASS", quote(name),
+             has_failed ? " violation=" + result.violation : "", clients.size(), history.operations,
+             history.calls.size(), history.faults, result.hash);
+}
+
+// Runs the case again, and records it.
+void write_picture(const std::string& name, const Trial& failed) {
+  const sim::RunResult& known = failed.report.result;
+  if (known.event == 0) return;  // it has failed before its run
+  sim::Picture picture(known.event - std::min(known.event, sim::Picture::kEventsMost));
+  const CaseReport again = run_case(failed.input.value().property, {&picture});
+  if (!again.fails_like(failed.report) || again.result.hash != known.hash) {
+    return fmt::print(
+        "picture: none, because the case ran differently the second time. Declare all variables "
+        "inside the property, and use no real clock or random numbers\n");
+  }
+  const std::string file = failed.replay.property + ".html";
+  std::ofstream out(file, std::ios::binary);
+  out << sim::page_with(sim::pack(picture.json(name, again.result))) << std::flush;
+  if (!out) return fmt::print("picture: cannot write {}: {}\n", file, std::strerror(errno));
+  fmt::print("picture: {}\n", file);
+}
+
+// Returns whether the case has passed.
+bool report_case(const std::string& name, Trial& trial) {
+  print_case(name, trial);
+  if (!trial.report.has_failed()) return true;
+  write_picture(name, trial);
+  trial.replay.version = this_version();
+  trial.replay.input_sum = sum_of(trial.input.value());
+  fmt::print("replay: {}\n", command_for(trial.replay));
+  return false;
+}
+
+bool replay_case(const std::string& name, const rc::Gen<detail::Case>& cases,
+                 const Replay& replay) {
+  if (replay.version != this_version()) {
+    fmt::print("warning: the case is from {}, but this is {}: it may run differently\n",
+               replay.version, this_version());
+  }
+  rc::Maybe<rc::Shrinkable<detail::Case>> input =
+      rc::shrinkable::walkPath(cases(rc::Random(replay.seed), replay.size), replay.shrinks);
+  if (!input || sum_of(input->value()) != replay.input_sum) {
+    throw std::runtime_error(fmt::format(
+        "the generators no longer make the case in {}; give the printed plan to rc::gen::just",
+        kReplayVariable));
+  }
+  Trial trial{replay, *input};
+  return report_case(name, trial);
+}
+
+bool search(const std::string& name, const rc::Gen<detail::Case>& cases) {
+  const rc::detail::TestParams& params = rc::detail::configuration().testParams;
+  rc::Random seeds(params.seed);
+  std::int64_t drawn = 0;
+  const auto draw = [&] {
+    const auto size =
+        std::min<std::int64_t>(++drawn, params.maxSuccess) * params.maxSize / params.maxSuccess;
+    const Replay replay{
+        .property = file_name_of(name), .seed = seeds.next(), .size = static_cast<int>(size)};
+    return Trial{replay, cases(rc::Random(replay.seed), replay.size)};
+  };
+  History sum;
+  std::int64_t discarded = 0;
+  for (std::int64_t passed = 0; passed < params.maxSuccess;) {
+    Trial trial = draw();
+    if (trial.report.has_failed()) {
+      fmt::print("{} fails in case {}. After shrinking:\n", quote(name), passed + 1);
+      std::fflush(stdout);
+      try {
+        if (!params.disableShrinking) shrink_best_of_several(trial, draw);
+      } catch (const rc::GenerationFailure&) {
+        // The failure that was found matters more.
+      }
+      return report_case(name, trial);
+    }
+    if (trial.report.is_discarded) {
+      if (++discarded / params.maxSuccess < params.maxDiscardRatio) continue;
+      throw std::runtime_error(
+          fmt::format("{} cases were discarded, and only {} passed", discarded, passed));
+    }
+    ++passed;
+    const History& history = trial.report.history;
+    sum.operations += history.operations;
+    sum.completed += history.completed;
+    sum.faults += history.faults;
+    if (!history.last_error.empty()) sum.last_error = history.last_error;
+  }
+  // Such a property holds only because nothing has happened.
+  if (sum.completed == 0 && !sum.last_error.empty())
+    throw std::runtime_error("no operation ran to its end; the last error: " + sum.last_error);
+  fmt::print("PASS property={} cases={} operations={} completed={} faults={}\n", quote(name),
+             params.maxSuccess, sum.operations, sum.completed, sum.faults);
+  return true;
+}
+
+bool search_or_replay(const std::string& name, const rc::Gen<detail::Case>& cases) {
+  const char* const text = std::getenv(kReplayVariable);
+  if (text == nullptr || *text == '\0') return search(name, cases);
+  const std::optional<Replay> replay = parse_replay(text);
+  if (!replay) {
+    throw std::runtime_error(fmt::format(
+        "{} is invalid; copy it from the line \"replay:\" of a failure", kReplayVariable));
+  }
+  if (replay->property == file_name_of(name)) return replay_case(name, cases, *replay);
+  fmt::print("{} is for another property, so {} runs as usual\n", kReplayVariable, quote(name));
+  return search(name, cases);
+}
+
+}  // namespace
+
+bool detail::check_cases(const std::string& name, const rc::Gen<Case>& cases) {
+  bool has_passed = false;
+  try {
+    has_passed = search_or_replay(name, cases);
+  } catch (const std::exception& error) {
+    fmt::print("ERROR property={}: {}\n", quote(name), error.what());
+  }
+  std::fflush(stdout);
+  return has_passed;
+}
+
+}  // namespace vesper::property

@@ -1,0 +1,15 @@
+# The library for property tests (sim/PROPERTIES.md). It is one archive with all of vesper that it needs.
+rapidcheck = cpp.find_library('rapidcheck', has_headers: 'rapidcheck.h')
+property_lib = static_library('vesper_property', property_sources, 'check.cc', 'replay.cc',
+  link_whole: [core_lib, service_lib, sim_lib, source_id],
+  include_directories: root, dependencies: [fmt, rapidjson], install: true)
+install_headers(property_header, subdir: 'vesper')
+import('pkgconfig').generate(name: 'vesper-property',
+  description: 'Property tests against a simulated vesper cluster',
+  libraries: ['-L${libdir}', '-lvesper_property', '-lrapidcheck'], requires: [fmt, isal, xxhash, tomlplusplus])
+# All that `meson install --no-rebuild --tags devel` needs.
+alias_target('property', property_lib)
+
+# As a user sees it: only the public header is on the path.
+property = declare_dependency(link_with: property_lib, dependencies: [rapidcheck, fmt, isal, xxhash, tomlplusplus],
+  compile_args: '-I' + meson.project_source_root() / 'sim/property')

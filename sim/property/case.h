@@ -1,0 +1,28 @@
+// Runs one case of a property, with all of the simulator's own rules. The same case always gives
+// the same report. apps/property draws the cases, shrinks them, and writes the reports.
+#pragma once
+
+#include "sim/property/history.h"
+#include "sim/scenario/runner.h"
+
+namespace vesper::property {
+
+struct CaseReport {
+  // Its violation may also be "always", "eventually", "stuck", "assertion" or "exception".
+  sim::RunResult result;
+  // The condition's name, or the assertion's place. Shrinking keeps it, and the violation.
+  std::string subject;
+  bool is_discarded = false;  // by RC_PRE or RC_DISCARD
+  bool is_accepted = false;   // by RC_SUCCEED
+  History history;
+
+  bool has_failed() const { return !is_discarded && !is_accepted && !result.violation.empty(); }
+  bool fails_like(const CaseReport& other) const {
+    return has_failed() && result.violation == other.result.violation && subject == other.subject;
+  }
+};
+
+CaseReport run_case(const std::function<void(Simulation&)>& property,
+                    const sim::Observers& observers = {});
+
+}  // namespace vesper::property

@@ -1,0 +1,283 @@
+// Draws plans, and says how they shrink. A plan shrinks as a whole, so that one part can go after
+// another part has become simpler.
+#include <algorithm>
+#include <set>
+
+#include "sim/property/values.h"
+
+namespace vesper::property {
+
+namespace {
+
+// Operations and faults begin in a few slots of time. Otherwise two would seldom meet.
+constexpr Time kSlot = 250ms;
+constexpr int kSlots = 20;
+
+int below(rc::Random& random, int bound) {
+  return static_cast<int>(random.next() % static_cast<std::uint64_t>(bound));
+}
+
+template <class T>
+T one_of(rc::Random& random, std::initializer_list<T> all) {
+  return all.begin()[random.next() % all.size()];
+}
+
+// From less than an election timeout to more than a usual lease.
+Time any_length(rc::Random& random) {
+  return one_of<Time>(random, {100ms, 1s, 3s, 4s, 6s, 8s, 15s});
+}
+
+// `simpler` gives the values to try in place of one, the best first.
+template <class T>
+rc::Shrinkable<T> shrinking(T value, std::vector<T> (*simpler)(const T&)) {
+  return rc::shrinkable::shrinkRecur(
+      std::move(value), [simpler](const T& each) { return rc::seq::fromContainer(simpler(each)); });
+}
+
+// Adds a copy of `whole` for each of the values that is less than its field.
+template <class T, class Field>
+void add_lower(std::vector<T>& out, const T& whole, Field T::*field,
+               std::initializer_list<std::type_identity_t<Field>> values) {
+  for (const Field& each : values) {
+    if (each < whole.*field) out.emplace_back(whole).*field = each;
+  }
+}
+
+std::vector<Cluster> simpler_clusters(const Cluster& cluster) {
+  std::vector<Cluster> out;
+  add_lower(out, cluster, &Cluster::nodes, {1, 3});
+  add_lower(out, cluster, &Cluster::loss_percent, {0});
+  add_lower(out, cluster, &Cluster::snapshot_entries, {0});
+  add_lower(out, cluster, &Cluster::latency, {1ms});
+  return out;
+}
+
+std::vector<Fault> simpler_faults(const Fault& fault) {
+  std::vector<Fault> out;
+  if (fault.node == Fault::kAll) out.emplace_back(fault).node = Fault::kLeader;
+  add_lower(out, fault, &Fault::length, {100ms, 1s, 3s, 6s});
+  add_lower(out, fault, &Fault::at, {0ms, fault.at % kSlot});
+  return out;
+}
+
+std::vector<ClientFault> simpler_client_faults(const ClientFault& fault) {
+  std::vector<ClientFault> out;
+  add_lower(out, fault, &ClientFault::kind, {ClientFault::kPauseBefore});
+  add_lower(out, fault, &ClientFault::length, {100ms, 1s, 3s, 6s});
+  return out;
+}
+
+// A plan whose parts still know how they shrink.
+struct Draft {
+  struct Step {
+    int client;
+    Time at;
+    rc::Shrinkable<std::any> what;
+    std::optional<rc::Shrinkable<ClientFault>> fault;
+  };
+  rc::Shrinkable<Cluster> cluster;
+  std::vector<rc::Shrinkable<Fault>> faults;
+  std::vector<Step> operations;
+};
+
+void sort_by_time(auto& all) {
+  std::stable_sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.at < b.at; });
+}
+
+Plan<std::any> plan_of(const Draft& draft) {
+  Plan<std::any> plan{.cluster = draft.cluster.value()};
+  for (const auto& fault : draft.faults) plan.faults.push_back(fault.value());
+  for (const Draft::Step& each : draft.operations) {
+    plan.operations.push_back({each.client, each.at, each.what.value()});
+    if (each.fault) plan.operations.back().fault = each.fault->value();
+  }
+  sort_by_time(plan.faults);
+  sort_by_time(plan.operations);
+  return plan;
+}
+
+// Without all of the list, each half, each quarter, and so on down to each element.
+template <class T>
+void add_removals(std::vector<Draft>& out, const Draft& draft, std::vector<T> Draft::*list) {
+  const std::ptrdiff_t size = std::ssize(draft.*list);
+  for (std::ptrdiff_t count = size; count > 0; count /= 2) {
+    for (std::ptrdiff_t end = size; end >= count; end -= count) {
+      std::vector<T>& left = out.emplace_back(draft).*list;
+      left.erase(left.begin() + (end - count), left.begin() + end);
+    }
+  }
+}
+
+// With a simpler value in the place that `part` finds in a draft.
+void add_shrinks(std::vector<Draft>& out, const Draft& draft, const auto& part) {
+  constexpr int kShrinksMax = 200;  // a user's generator may have no end of them
+  auto shrinks = part(draft).shrinks();
+  for (int count = 0; count < kShrinksMax; ++count) {
+    auto next = shrinks.next();
+    if (!next) return;
+    part(out.emplace_back(draft)) = std::move(*next);
+  }
+}
+
+// An operation or a fault may matter only because it delays another operation. So this removes it,
+// and starts the other one later.
+void add_removals_with_delay(std::vector<Draft>& out, const Draft& draft) {
+  constexpr std::size_t kOperationsMax = 8;
+  if (draft.operations.size() > kOperationsMax) return;
+  std::vector<Draft> smaller;
+  add_removals(smaller, draft, &Draft::operations);
+  add_removals(smaller, draft, &Draft::faults);
+  for (const Draft& each : smaller) {
+    Time last = 0ms;
+    for (const Draft::Step& step : each.operations) last = std::max(last, step.at);
+    for (std::size_t i = 0; i < each.operations.size(); ++i)
+      out.emplace_back(each).operations[i].at = last + kSlot;
+  }
+}
+
+std::vector<Draft> simpler_drafts(const Draft& draft) {
+  std::vector<Draft> out;
+  std::set<int> clients;
+  for (const Draft::Step& each : draft.operations) clients.insert(each.client);
+  const std::size_t count = draft.operations.size();
+
+  add_removals(out, draft, &Draft::faults);
+  for (const int client : clients) {
+    std::erase_if(out.emplace_back(draft).operations,
+                  [client](const Draft::Step& each) { return each.client == client; });
+  }
+  add_removals(out, draft, &Draft::operations);
+  for (std::size_t i = 0; i < count; ++i) {
+    if (draft.operations[i].fault) out.emplace_back(draft).operations[i].fault.reset();
+  }
+  add_shrinks(
+      out, draft, [](auto& in) -> auto& { return in.cluster; });
+  for (std::size_t i = 0; i < draft.faults.size(); ++i)
+    add_shrinks(
+        out, draft, [i](auto& in) -> auto& { return in.faults[i]; });
+  for (std::size_t i = 0; i < count; ++i) {
+    const Draft::Step& step = draft.operations[i];
+    if (step.fault)
+      add_shrinks(
+          out, draft, [i](auto& in) -> auto& { return *in.operations[i].fault; });
+    add_shrinks(
+        out, draft, [i](auto& in) -> auto& { return in.operations[i].what; });
+    for (const Time at : std::set<Time>{0ms, kSlot, step.at / kSlot / 2 * kSlot}) {
+      if (at < step.at) out.emplace_back(draft).operations[i].at = at;
+    }
+  }
+  for (const int client : clients) {
+    for (int lower = 0; lower < client; ++lower) {
+      for (Draft::Step& each : out.emplace_back(draft).operations)
+        each.client = each.client == client ? lower : each.client;
+    }
+  }
+  add_removals_with_delay(out, draft);
+  return out;
+}
+
+}  // namespace
+
+rc::Gen<Cluster> gen::cluster() {
+  return [](rc::Random random, int /*size*/) {
+    return shrinking(Cluster{.nodes = one_of(random, {1, 3, 3, 3, 5, 5}),
+                             .latency = one_of(random, {1ms, 1ms, 5ms, 20ms}),
+                             .loss_percent = one_of(random, {0, 0, 1, 3}),
+                             .snapshot_entries = one_of(random, {0, 10}),
+                             .seed = static_cast<std::uint32_t>(below(random, 1'000'000))},
+                     simpler_clusters);
+  };
+}
+
+rc::Gen<Fault> gen::fault() {
+  return [](rc::Random random, int /*size*/) {
+    const Time slot = kSlot * below(random, one_of(random, {4, kSlots}));
+    const int any = below(random, 5);
+    return shrinking(
+        Fault{.kind = static_cast<Fault::Kind>(below(random, Fault::kClockJump + 1)),
+              .node = one_of(random, {Fault::kLeader, Fault::kLeader, any, any, Fault::kAll}),
+              .at = slot + Time(below(random, 40)),
+              .length = any_length(random)},
+        simpler_faults);
+  };
+}
+
+rc::Gen<ClientFault> gen::client_fault() {
+  return [](rc::Random random, int /*size*/) {
+    return shrinking(ClientFault{.kind = static_cast<ClientFault::Kind>(
+                                     below(random, ClientFault::kLoseAnswer + 1)),
+                                 .call = 1 + below(random, one_of(random, {4, 4, 8, 16})),
+                                 .length = any_length(random)},
+                     simpler_client_faults);
+  };
+}
+
+rc::Gen<Txn> gen::txn(std::vector<std::string> keys) {
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  require_between("the number of keys of gen::txn", std::ssize(keys), 1, 64);
+  // Each key has a number for its condition and one for its write. 0: none; 1: about its absence;
+  // from 2: about a value.
+  using Choices = std::vector<int>;
+  const auto simpler = +[](const Choices& choices) {
+    std::vector<Choices> out;
+    for (std::size_t i = 0; i < choices.size(); ++i) {
+      if (choices[i] != 0) out.emplace_back(choices)[i] = 0;
+    }
+    return out;
+  };
+  const auto to_txn = [keys](const Choices& choices) {
+    Txn made;
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      const int condition = choices[2 * i];
+      const int write = choices[2 * i + 1];
+      if (condition == 1) made.if_absent(keys[i]);
+      if (condition > 1) made.if_value(keys[i], std::to_string(condition - 2));
+      if (write == 1) made.erase(keys[i]);
+      if (write > 1) made.put(keys[i], std::to_string(write - 2));
+    }
+    return made;
+  };
+  return [simpler, to_txn, count = static_cast<int>(keys.size())](rc::Random random, int /*size*/) {
+    Choices choices;
+    for (int i = 0; i < count; ++i) {
+      choices.push_back(below(random, 2 * count) == 0 ? below(random, 6) : 0);
+      choices.push_back(below(random, count) < 2 ? below(random, 6) : 0);
+    }
+    return rc::shrinkable::map(shrinking(std::move(choices), simpler), to_txn);
+  };
+}
+
+rc::Gen<Plan<std::any>> detail::plans(const rc::Gen<std::any>& operations,
+                                      const gen::PlanOptions& options) {
+  return [operations, options](rc::Random source, int size) {
+    require_between("clients_max", options.clients_max, 1, kClientsMax);
+    require_between("operations_max", options.operations_max, 1, 500);
+    require_between("faults_max", options.faults_max, 0, 100);
+    require_between("client_fault_percent", options.client_fault_percent, 0, 100);
+    rc::Random random = source.split();
+    // Even the first cases have half of the full size: tiny plans find nothing.
+    const auto scaled = [size](int most) {
+      return (most * (100 + std::min(size, 100)) + 199) / 200;
+    };
+    const auto rather_high = [&random](int most) {
+      return 1 + std::max({below(random, most), below(random, most)});
+    };
+    Draft draft{.cluster = options.clusters(source.split(), size)};
+    for (int left = below(random, scaled(options.faults_max) + 1); left > 0; --left)
+      draft.faults.push_back(options.faults(source.split(), size));
+    const int clients = rather_high(options.clients_max);
+    const int slots = one_of(random, {1, 4, kSlots, kSlots});
+    for (int left = rather_high(scaled(options.operations_max)); left > 0; --left) {
+      draft.operations.push_back({.client = below(random, clients),
+                                  .at = kSlot * below(random, slots),
+                                  .what = operations(source.split(), size)});
+      if (below(random, 100) < options.client_fault_percent)
+        draft.operations.back().fault = options.client_faults(source.split(), size);
+    }
+    sort_by_time(draft.operations);
+    return rc::shrinkable::map(shrinking(std::move(draft), simpler_drafts), &plan_of);
+  };
+}
+
+}  // namespace vesper::property

@@ -1,0 +1,50 @@
+// Converts between the values of the public header and those of core and sim.
+#pragma once
+
+#include "core/base/time.h"
+#include "core/store/operation.h"
+#include "sim/property/vesper/property.h"
+
+namespace vesper::property {
+
+inline Duration to_duration(Time time) {
+  return Duration::milliseconds(time.count());
+}
+inline Time to_time(Instant at) {
+  return Time((at - Instant()).nanoseconds() / 1'000'000);
+}
+KeyValue to_key_value(const kv::KeyValue& fields);
+
+// A kv::KeyRange with its own bytes.
+struct Keys {
+  std::string key;
+  std::string end;
+
+  static Keys only(std::string_view one) { return {std::string(one), {}}; }
+  static Keys with_prefix(std::string_view prefix);
+  kv::KeyRange view() const { return {key, end}; }
+  bool overlaps(const Keys& other) const {
+    return key <= other.key ? view().reaches(other.key) : other.view().reaches(key);
+  }
+};
+
+struct TxnParts {
+  // The result has views into `txn`.
+  static kv::Transaction to_transaction(const Txn& txn);
+  static std::vector<Keys> keys(const Txn& txn);
+  static std::string describe(const Txn& txn);
+};
+
+// As a string literal.
+std::string quote(std::string_view text);
+std::string describe(const KeyValue& found);
+std::string describe(const std::vector<KeyValue>& found);
+
+// Both throw std::invalid_argument, and name the value.
+void require_between(std::string_view name, std::int64_t value, std::int64_t least,
+                     std::int64_t most);
+void require_time(std::string_view name, Time time);
+
+inline constexpr int kClientsMax = 64;
+
+}  // namespace vesper::property

@@ -1,0 +1,384 @@
+// Property tests of your own protocol against a simulated vesper cluster. The manual is
+// sim/PROPERTIES.md. Build with -std=c++20 and `pkg-config --cflags --libs vesper-property`.
+//
+// Source code that uses this header keeps working with later versions. These may add members and
+// enumerators, so do not derive from its classes. The namespace `detail` is not for users.
+#pragma once
+
+#include <rapidcheck.h>
+
+#include <any>
+#include <chrono>
+#include <coroutine>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <ostream>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace vesper::property {
+
+using namespace std::chrono_literals;
+using Time = std::chrono::milliseconds;  // simulated
+using Revision = std::int64_t;
+
+// --- A plan: all that happens in one case. Times count from when the cluster is ready ---
+
+struct Cluster {
+  int nodes = 3;
+  Time latency = 1ms;        // between nodes, on average
+  int loss_percent = 0;      // of the messages between nodes
+  int snapshot_entries = 0;  // between two snapshots; 0: as in production
+  std::uint32_t seed = 1;    // of all delays, losses and election timeouts
+};
+
+// A fault of a node. It ends after its length.
+struct Fault {
+  enum Kind {
+    kCrash,      // it loses power
+    kStop,       // it shuts down gracefully
+    kPause,      // as with SIGSTOP
+    kIsolate,    // clients reach it, but no other node does
+    kCutLink,    // its messages to the next node are lost
+    kClockJump,  // its clock jumps ahead by the length, so leases may end early
+  };
+  static constexpr int kLeader = -1;
+  static constexpr int kAll = -2;
+
+  Kind kind = kCrash;
+  int node = kLeader;  // from 0, modulo the number of nodes
+  Time at = 0ms;
+  Time length = 1s;
+};
+
+// A fault of a client, at one call of an operation.
+struct ClientFault {
+  enum Kind {
+    // The process stands still for the length, and renews no lease.
+    kPauseBefore,
+    kPauseAfter,  // the answer is there, but your code has not seen it
+    // The operation is abandoned. The client starts again after the length.
+    kCrashBefore,
+    kCrashAfter,
+    // The call throws.
+    kLoseRequest,
+    kDelayRequest,  // but its request still arrives, after the length
+    kLoseAnswer,
+  };
+  Kind kind = kPauseBefore;
+  int call = 1;  // counted from 1
+  Time length = 1s;
+};
+
+// One run of your program. A client carries out its operations one after another.
+template <class What>
+struct Operation {
+  int client = 0;
+  Time at = 0ms;  // it starts no earlier
+  What what;
+  std::optional<ClientFault> fault = {};
+};
+
+template <class What>
+struct Plan {
+  Cluster cluster = {};
+  std::vector<Fault> faults = {};
+  std::vector<Operation<What>> operations = {};
+};
+
+// --- Clients ---
+
+// A coroutine that gives a T. It starts when it is awaited.
+template <class T = void>
+class Task;
+
+enum class Lease : std::int64_t { kNone = 0 };
+
+// For a key that does not exist, the value is empty and the numbers are 0.
+struct KeyValue {
+  std::string key;
+  std::string value;
+  Revision created = 0;
+  Revision modified = 0;
+  Lease lease = Lease::kNone;
+
+  bool exists() const { return created != 0; }
+  // The value as a decimal number, or 0 if the key does not exist. Throws if it is not a number.
+  std::int64_t number() const;
+};
+
+struct Lock {
+  std::string key;
+  Revision revision = 0;  // higher for each later holder: a fencing token
+};
+
+// A transaction: if all conditions hold, all writes happen at once.
+class Txn {
+ public:
+  Txn& if_absent(std::string_view key);
+  Txn& if_value(std::string_view key, std::string_view value);
+  // The key has not been written since this was read, or is absent now as it was then.
+  Txn& if_unchanged(const KeyValue& read);
+  Txn& if_held(const Lock& lock);
+  Txn& put(std::string_view key, std::string_view value, Lease lease = Lease::kNone);
+  Txn& erase(std::string_view key);
+
+ private:
+  friend struct TxnParts;
+  enum class Kind { kIfValue, kIfModified, kIfHeld, kPut, kErase };
+  struct Part {
+    Kind kind;
+    std::string key;
+    std::string value;
+    std::int64_t number;
+  };
+  std::vector<Part> parts_;
+};
+
+// A call that does not succeed throws Rejected or Unknown. If your program does not catch it, the
+// operation ends, and the client goes on with its next one.
+struct CallError : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+// The call has changed nothing, and never will.
+struct Rejected : CallError {
+  using CallError::CallError;
+};
+// The call may have taken effect, or may still do so, even after later calls.
+struct Unknown : CallError {
+  using CallError::CallError;
+};
+
+enum class Read { kLinearizable, kSerializable };
+
+// A process with a connection to the cluster. Each function that returns a Task is a call.
+class Client {
+ public:
+  virtual int id() const = 0;
+  virtual Time now() const = 0;
+  // Of the store, in the last answer.
+  virtual Revision revision() const = 0;
+
+  virtual Task<KeyValue> get(std::string_view key, Read read = Read::kLinearizable) = 0;
+  // Ordered by key.
+  virtual Task<std::vector<KeyValue>> list(std::string_view prefix,
+                                           Read read = Read::kLinearizable) = 0;
+  virtual Task<> put(std::string_view key, std::string_view value, Lease lease = Lease::kNone) = 0;
+  // Whether the key existed.
+  virtual Task<bool> erase(std::string_view key) = 0;
+  // Whether the conditions held.
+  virtual Task<bool> commit(const Txn& txn) = 0;
+  // Waits for the first changes after a revision; none: the time is over. A deletion has only
+  // `key` and `modified`.
+  virtual Task<std::vector<KeyValue>> watch(std::string_view prefix, Revision after,
+                                            Time timeout) = 0;
+
+  // The time is rounded up to seconds, and to at least 2.
+  virtual Task<Lease> grant(Time time_to_live) = 0;
+  // Renews the lease in the background, until this operation ends.
+  virtual void keep_alive(Lease lease) = 0;
+  // Deletes its keys and releases its locks. It succeeds also if the lease has ended.
+  virtual Task<> revoke(Lease lease) = 0;
+  // Waits as long as others hold it.
+  virtual Task<Lock> lock(std::string_view name, Lease lease) = 0;
+  virtual Task<> unlock(const Lock& lock) = 0;
+
+  virtual Task<> sleep(Time time) = 0;
+
+ protected:
+  ~Client() = default;
+};
+
+// --- Properties ---
+
+struct Node {
+  bool is_up = false;      // if not, the rest is 0
+  bool is_leader = false;  // as far as it knows
+  std::uint64_t term = 0;
+  Revision revision = 0;  // of its own copy of the store
+};
+
+// What is true at one moment: the committed keys, and the nodes.
+class State {
+ public:
+  virtual Time now() const = 0;
+  virtual Revision revision() const = 0;
+  virtual KeyValue get(std::string_view key) const = 0;
+  virtual std::vector<KeyValue> list(std::string_view prefix) const = 0;
+  virtual std::vector<Node> nodes() const = 0;
+
+ protected:
+  ~State() = default;
+};
+
+// One case of a property. Say what must hold, then call run() once.
+class Simulation {
+ public:
+  using Condition = std::function<bool(const State&)>;
+
+  // A key that exists when the plan begins.
+  virtual void given(std::string key, std::string value) = 0;
+  // Must hold at every revision, and after every event.
+  virtual void always(std::string name, Condition condition) = 0;
+  // Must hold at some moment after all operations and faults have ended.
+  virtual void eventually(std::string name, Condition condition) = 0;
+  // How long to wait for that, or for the end of any operation, after the faults. Default: 60 s.
+  virtual void set_timeout(Time timeout) = 0;
+
+  // Calls `Task<> program(Client&, What)` for each operation. Returns only if all has held.
+  template <class What, class Program>
+  void run(const Plan<What>& plan, Program program);
+
+ protected:
+  ~Simulation() = default;
+
+ private:
+  virtual void run_programs(const Plan<std::function<Task<>(Client&)>>& plan) = 0;
+};
+
+// Calls `property(Simulation&, const Input&)` for 100 random inputs, usually plans; RC_PARAMS sets
+// their number and seed. Shrinks a failure, prints it with a command that replays it, and writes
+// its picture to the working directory. Returns whether all cases have passed.
+template <class Input, class Property>
+[[nodiscard]] bool check(const std::string& name, const rc::Gen<Input>& inputs, Property property);
+
+// --- Generators ---
+
+namespace gen {
+
+rc::Gen<Cluster> cluster();
+rc::Gen<Fault> fault();
+rc::Gen<ClientFault> client_fault();
+// Conditions and writes on these keys, with the values "0" to "3".
+rc::Gen<Txn> txn(std::vector<std::string> keys);
+
+struct PlanOptions {
+  int clients_max = 4;
+  int operations_max = 24;
+  int faults_max = 4;
+  int client_fault_percent = 50;  // of the operations
+  rc::Gen<Cluster> clusters = cluster();
+  rc::Gen<Fault> faults = fault();
+  rc::Gen<ClientFault> client_faults = client_fault();
+};
+template <class What>
+rc::Gen<Plan<What>> plan(const rc::Gen<What>& operations, const PlanOptions& options = {});
+
+}  // namespace gen
+
+// These print C++, so that you can keep a failed plan as a test.
+std::ostream& operator<<(std::ostream& out, const Txn& txn);
+template <class What>
+std::ostream& operator<<(std::ostream& out, const Plan<What>& plan);
+
+// --- The interface ends here. The rest implements its templates ---
+
+namespace detail {
+
+template <class T>
+struct Returned {
+  std::optional<T> value;
+  void return_value(T result) { value.emplace(std::move(result)); }
+  T take() { return std::move(*value); }
+};
+template <>
+struct Returned<void> {
+  void return_void() {}
+  void take() {}
+};
+
+struct ResumeCaller : std::suspend_always {
+  template <class Promise>
+  std::coroutine_handle<> await_suspend(std::coroutine_handle<Promise> done) noexcept {
+    return done.promise().caller;
+  }
+};
+
+template <class To, class From, class Convert>
+Plan<To> map(const Plan<From>& plan, Convert convert) {
+  Plan<To> mapped{plan.cluster, plan.faults, {}};
+  for (const Operation<From>& each : plan.operations)
+    mapped.operations.push_back({each.client, each.at, convert(each.what), each.fault});
+  return mapped;
+}
+
+struct Case {
+  std::string input;
+  std::function<void(Simulation&)> property;
+};
+bool check_cases(const std::string& name, const rc::Gen<Case>& cases);
+rc::Gen<Plan<std::any>> plans(const rc::Gen<std::any>& operations, const gen::PlanOptions& options);
+std::string describe(const Plan<std::string>& plan);
+
+}  // namespace detail
+
+template <class T>
+class [[nodiscard]] Task {
+ public:
+  struct promise_type : detail::Returned<T> {
+    promise_type() = default;
+    Task get_return_object() { return Task(Handle::from_promise(*this)); }
+    std::suspend_always initial_suspend() { return {}; }
+    detail::ResumeCaller final_suspend() noexcept { return {}; }
+    void unhandled_exception() { error = std::current_exception(); }
+
+    std::coroutine_handle<> caller;
+    std::exception_ptr error;
+  };
+
+  Task(Task&& other) noexcept : handle_(std::exchange(other.handle_, {})) {}
+  ~Task() {
+    if (handle_) handle_.destroy();
+  }
+
+  bool await_ready() const { return handle_.done(); }
+  std::coroutine_handle<> await_suspend(std::coroutine_handle<> caller) {
+    handle_.promise().caller = caller;
+    return handle_;
+  }
+  T await_resume() {
+    if (handle_.promise().error) std::rethrow_exception(handle_.promise().error);
+    return handle_.promise().take();
+  }
+
+ private:
+  using Handle = std::coroutine_handle<promise_type>;
+  explicit Task(Handle handle) : handle_(handle) {}
+  Handle handle_;
+};
+
+template <class What, class Program>
+void Simulation::run(const Plan<What>& plan, Program program) {
+  run_programs(detail::map<std::function<Task<>(Client&)>>(plan, [&program](const What& what) {
+    // A coroutine, so that an argument lives long enough even if it is a converted copy.
+    return [&program, &what](Client& client) -> Task<> { co_await program(client, what); };
+  }));
+}
+
+template <class Input, class Property>
+bool check(const std::string& name, const rc::Gen<Input>& inputs, Property property) {
+  const auto to_case = [&property](const Input& input) {
+    return detail::Case{rc::toString(input),
+                        [&property, input](Simulation& each) { property(each, input); }};
+  };
+  return detail::check_cases(name, rc::gen::map(inputs, to_case));
+}
+
+template <class What>
+rc::Gen<Plan<What>> gen::plan(const rc::Gen<What>& operations, const PlanOptions& options) {
+  const auto erased = rc::gen::map(operations, [](const What& what) { return std::any(what); });
+  return rc::gen::map(detail::plans(erased, options), [](const Plan<std::any>& drawn) {
+    return detail::map<What>(drawn, [](const std::any& what) { return std::any_cast<What>(what); });
+  });
+}
+
+template <class What>
+std::ostream& operator<<(std::ostream& out, const Plan<What>& plan) {
+  return out << detail::describe(detail::map<std::string>(plan, rc::toString<What>));
+}
+
+}  // namespace vesper::property

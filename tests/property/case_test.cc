@@ -1,0 +1,184 @@
+// Single cases: what each fault does to a program, and how each kind of failure is reported.
+#include "sim/property/case.h"
+
+#include <doctest/doctest.h>
+
+namespace vesper::property::case_test {
+namespace {
+
+using Body = std::function<Task<>(Client&)>;
+
+void run_once(Simulation& simulation, const Body& body, std::optional<ClientFault> fault = {}) {
+  const Plan<int> plan{.operations = {{.what = 0, .fault = fault}}};
+  simulation.run(plan, [&](Client& client, int) { return body(client); });
+}
+
+std::string verdict_of(const std::function<void(Simulation&)>& property) {
+  const CaseReport report = run_case(property);
+  return report.has_failed() ? report.result.violation + ": " + report.result.detail : "passes";
+}
+
+Task<> put_one(Client& client) {
+  return client.put("k", "1");
+}
+
+TEST_CASE("a fault of a client decides what the program sees, and whether its write happens") {
+  struct {
+    ClientFault::Kind kind;
+    std::string events;
+  } const rows[] = {
+      {ClientFault::kPauseBefore, "later written returned "},
+      {ClientFault::kPauseAfter, "written later returned "},
+      {ClientFault::kCrashBefore, "later "},
+      {ClientFault::kCrashAfter, "written later "},
+      {ClientFault::kLoseRequest, "unknown later "},
+      {ClientFault::kDelayRequest, "unknown later written "},
+      {ClientFault::kLoseAnswer, "written unknown later "},
+  };
+  for (const auto& row : rows) {
+    std::string events;
+    const auto add = [&](const char* event) {
+      if (events.find(event) == std::string::npos) events += event;
+    };
+    const auto body = [&](Client& client) -> Task<> {
+      try {
+        co_await put_one(client);
+        add("returned ");
+      } catch (const Unknown&) {
+        add("unknown ");
+      }
+    };
+    const auto property = [&](Simulation& simulation) {
+      simulation.always("observe", [&](const State& state) {
+        if (state.get("k").exists()) add("written ");
+        if (state.now() > 4s) add("later ");
+        return true;
+      });
+      simulation.eventually("wait", [](const State& state) { return state.now() > 4s; });
+      run_once(simulation, body, ClientFault{row.kind, 1, 5s});
+    };
+    CHECK(verdict_of(property) == "passes");
+    CHECK(events == row.events);
+  }
+}
+
+TEST_CASE("a fault of the leader brings another term, and ends by itself") {
+  for (const Fault::Kind kind : {Fault::kCrash, Fault::kStop, Fault::kPause, Fault::kIsolate}) {
+    const auto property = [kind](Simulation& simulation) {
+      std::uint64_t first = 0;
+      simulation.always("observe", [&](const State& state) {
+        if (first == 0) first = state.nodes().front().term;
+        return true;
+      });
+      simulation.eventually("all have a later term", [&](const State& state) {
+        return std::ranges::all_of(state.nodes(), [&](auto& node) { return node.term > first; });
+      });
+      simulation.run(Plan<int>{.faults = {{.kind = kind, .at = 1s, .length = 5s}}},
+                     [](Client& client, int) { return put_one(client); });
+    };
+    CHECK(verdict_of(property) == "passes");
+  }
+}
+
+TEST_CASE("a lease is renewed until its operation ends") {
+  const auto property = [](Simulation& simulation) {
+    simulation.eventually("gone", [](const State& state) { return state.list("").empty(); });
+    run_once(simulation, [](Client& client) -> Task<> {
+      const Lease lease = co_await client.grant(2s);
+      client.keep_alive(lease);
+      co_await client.put("k", "1", lease);
+      const std::vector<KeyValue> changes = co_await client.watch("", client.revision(), 10s);
+      RC_ASSERT(changes.empty());
+      const KeyValue found = co_await client.get("k");
+      RC_ASSERT(found.lease == lease);
+    });
+  };
+  const CaseReport report = run_case(property);
+  CHECK(report.result.detail == "");
+  CHECK(report.history.completed == 1);
+}
+
+TEST_CASE("always sees each revision, even if several commit at once") {
+  std::set<Revision> seen;
+  run_case([&](Simulation& simulation) {
+    Plan<int> plan{.cluster = {.latency = 20ms}};
+    for (int client = 0; client < 20; ++client) plan.operations.push_back({client, 1s, 0});
+    simulation.always("observe", [&](const State& state) {
+      seen.insert(state.get("k").modified);
+      return true;
+    });
+    simulation.run(plan, [](Client& client, int) { return put_one(client); });
+  });
+  CHECK(seen.size() == 21);
+}
+
+TEST_CASE("a failed condition names what it has read, and the calls with those keys") {
+  const auto is_zero = [](const State& state) { return state.get("k").value == "0"; };
+  const CaseReport report = run_case([&](Simulation& simulation) {
+    simulation.given("k", "0");
+    simulation.always("zero", is_zero);
+    run_once(simulation, [](Client& client) -> Task<> {
+      co_await client.get("other");
+      co_await put_one(client);
+    });
+  });
+  CHECK(report.result.detail == R"("zero" is false at revision 3, where "k" = "1")");
+  CHECK(report.result.evidence.witnesses.size() == 1);
+
+  const auto only_at_first = [&](Simulation& simulation) {
+    simulation.given("k", "0");
+    simulation.eventually("zero", is_zero);
+    simulation.set_timeout(2s);
+    run_once(simulation, put_one);
+  };
+  CHECK(verdict_of(only_at_first) ==
+        R"(eventually: "zero" is still false after 2000 ms, at revision 3, where "k" = "1")");
+}
+
+TEST_CASE("a program that hangs, throws or makes an invalid call fails its case") {
+  const std::pair<Body, std::string> rows[] = {
+      {[](Client& client) { return client.sleep(1h); }, "stuck: client 0: "},
+      {[](Client& client) { return client.put("", "v"); }, "key is not provided"},
+      {[](Client& client) { return client.sleep(-1s); }, "is -1000, but must be from 0"},
+      {[](Client& client) -> Task<> { co_await client.commit(Txn().put("k", "").put("k", "")); },
+       "duplicate key"},
+      {[](Client& client) -> Task<> { (co_await client.get("text")).number(); },
+       R"(exception: client 0: "text" = "1x" is not a number)"},
+      {[](Client&) -> Task<> { RC_FAIL("wrong"); }, "assertion: client 0: "},
+  };
+  for (const auto& row : rows) {
+    const std::string verdict = verdict_of([&](Simulation& simulation) {
+      simulation.given("text", "1x");
+      run_once(simulation, row.first);
+    });
+    CHECK_MESSAGE(verdict.find(row.second) != std::string::npos, verdict);
+  }
+}
+
+TEST_CASE("a property that would check nothing fails") {
+  CHECK(verdict_of([](Simulation&) {}).starts_with("exception: the property does not call run()"));
+  const auto too_late = [](Simulation& simulation) {
+    run_once(simulation, put_one);
+    simulation.always("never checked", [](const State&) { return false; });
+  };
+  CHECK(verdict_of(too_late).starts_with("exception: always() comes after run()"));
+
+  const auto plans = gen::plan(rc::gen::just(0), {.operations_max = 1, .faults_max = 0});
+  const auto never_succeeds = [](Simulation& simulation, const Plan<int>& plan) {
+    simulation.run(plan, [](Client& client, int) { return client.put("k", "v", Lease{7}); });
+  };
+  CHECK_FALSE(check("every call fails", plans, never_succeeds));
+  const auto discards = [](Simulation&, const Plan<int>&) { RC_DISCARD("no"); };
+  CHECK_FALSE(check("every case is discarded", plans, discards));
+}
+
+TEST_CASE("an invalid plan is refused") {
+  const auto property = [](Simulation& simulation) {
+    simulation.run(Plan<int>{.cluster = {.nodes = 0}},
+                   [](Client& client, int) { return put_one(client); });
+  };
+  CHECK(verdict_of(property) == "exception: Cluster::nodes is 0, but must be from 1 to 9");
+}
+
+}  // namespace
+}  // namespace vesper::property::case_test

@@ -1,0 +1,90 @@
+"""Installs the library for property tests, and builds the README's example against it, outside the checkout. Each
+example must fail with a small case, and pass with its fix."""
+
+import argparse
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+def run(command, status=0, **environment):
+    done = subprocess.run(command, shell=isinstance(command, str), env={**os.environ, **environment}, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+    assert done.returncode == status, f"{command} ended with {done.returncode}:\n{done.stdout}"
+    return done.stdout
+
+
+def line_of(output, start):
+    found = re.search(f"^{start} (.*)$", output, re.MULTILINE)
+    assert found, f"no line begins with {start}:\n{output}"
+    return found[1]
+
+
+def build_lock(arguments):
+    source = (ROOT / "tests/property/examples/lock.cc").read_text()
+    assert f"```cpp\n{source}```" in (ROOT / "README.md").read_text(), "README.md does not show lock.cc as it is"
+    pathlib.Path("lock.cc").write_text(source)
+    installed = pathlib.Path("installed").resolve()
+    run(["meson", "install", "-C", arguments.build, "--no-rebuild", "--tags", "devel", "--destdir", installed])
+    files = {path.name: path for path in installed.rglob("*") if path.is_file()}
+    assert sorted(files) == ["libvesper_property.a", "property.h", "vesper-property.pc"], files
+    assert files["libvesper_property.a"].read_bytes().startswith(b"!<arch>"), "a thin archive needs the build folder"
+    flags = run(["pkg-config", "--cflags", "--libs", "vesper-property"],
+                PKG_CONFIG_PATH=files["vesper-property.pc"].parent, PKG_CONFIG_SYSROOT_DIR=installed)
+    run([*arguments.compiler, "-std=c++20", "-Wall", "-Wextra", "-Werror", "lock.cc", *shlex.split(flags), "-o", "lock"])
+
+
+def check_example(program, fix, violation, seeds=(1,)):
+    for seed in seeds:
+        output = run([program], 1, RC_PARAMS=f"seed={seed}")
+        fields = dict(re.findall(r"(\w+)=(\w+)", line_of(output, "FAIL")))
+        assert fields["violation"] == violation, output
+        assert int(fields["clients"]) <= 3 and int(fields["calls"]) <= 12, output
+    assert "cases=100" in line_of(run([program, fix], RC_PARAMS="seed=1"), "PASS")
+
+
+def check_replay():
+    output = run(["./lock", "it's an argument"], 1, RC_PARAMS="seed=1")
+    picture, command = pathlib.Path(line_of(output, "picture:")), line_of(output, "replay:")
+    page = picture.read_bytes()
+    picture.unlink()
+    again = run(command, 1, RC_PARAMS="seed=2")
+    assert line_of(again, "FAIL") == line_of(output, "FAIL") and line_of(again, "replay:") == command, again
+    assert picture.read_bytes() == page and "warning" not in again
+
+    case = command.split()[0].removeprefix("VESPER_REPLAY=")
+    assert "clients=" in line_of(run(["./lock", "--fenced"], VESPER_REPLAY=case), "PASS")
+    name, version, checksum, rest = case.split(":", 3)
+    for value, message in ((f"{name}:vesper-0.1:{checksum}:{rest}", f"is from vesper-0.1, but this is {version}"),
+                           (f"{name}:{version}:1:{rest}", "the generators no longer make the case"),
+                           (f"{case}:99999", "the generators no longer make the case"),
+                           (f"{case}:x", "VESPER_REPLAY is invalid")):
+        assert message in run(["./lock"], 1, VESPER_REPLAY=value), value
+
+    picture.unlink()
+    picture.mkdir()
+    assert line_of(run(command, 1), "picture:").startswith("cannot write")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    for name in ("--build", "--queue", "--transfers"):
+        parser.add_argument(name, required=True, type=os.path.abspath)
+    parser.add_argument("compiler", nargs="+")
+    arguments = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder:
+        os.chdir(folder)
+        build_lock(arguments)
+        check_example("./lock", "--fenced", "always", seeds=(2, 3))
+        check_example(arguments.queue, "--idempotent", "assertion")
+        check_example(arguments.transfers, "--guarded", "always")
+        check_replay()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,23 @@
+cases = static_library('property_cases', 'case_test.cc', 'cluster_test.cc',
+  dependencies: [property, test_main], override_options: test_code)
+property_test = executable('property_test', link_whole: [property_lib, cases], dependencies: [property, test_main])
+foreach name : ['case', 'cluster']
+  test('property_' + name, property_test, args: '--source-file=*/' + name + '_test.cc',
+    suite: 'sim', timeout: 300, env: property_env)
+endforeach
+
+# The test itself builds 'examples/lock.cc', from the installed files.
+compiler = cpp.cmd_array() + get_option('cpp_link_args')
+if get_option('b_sanitize') != 'none'
+  compiler += '-fsanitize=' + get_option('b_sanitize')
+endif
+if get_option('b_coverage')
+  compiler += '--coverage'
+endif
+test('property_examples', find_program('python3'),
+  args: [files('examples_test.py'), '--build', meson.project_build_root(),
+    '--queue', executable('queue_example', 'examples/queue.cc', dependencies: property, override_options: test_code),
+    '--transfers',
+    executable('transfers_example', 'examples/transfers.cc', dependencies: property, override_options: test_code),
+    '--', compiler],
+  depends: property_lib, suite: 'sim', timeout: 300)
