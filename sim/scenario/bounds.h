@@ -22,6 +22,8 @@ inline constexpr std::size_t kKeyParts = 16;
 inline constexpr std::size_t kPresetEntries = 100;
 // Clients of all groups together. Each one needs memory, and an event for each of its turns.
 inline constexpr std::uint64_t kClients = 10'000;
+// Their ids lie between those of other clients of the service.
+inline constexpr std::size_t kNamedClients = 64;
 inline constexpr Rate kRate{100'000'000};  // 100000/s: one turn every 10 us of virtual time
 
 template <class T>
@@ -35,7 +37,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 35> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 37> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
@@ -73,6 +75,9 @@ inline constexpr std::array<Bound<std::uint64_t>, 35> kNumbers = {{
     {"[service]", "keep_alive_window", 1, kBillion},
     {"[service]", "window_bytes", 1, kBillion},
     {"[service]", "call_slots", 1, 1024},
+    // A client counts up to it.
+    {"[service].only", "draw", 0, 10'000'000},
+    {"[service].only", "calls", 1, kBillion},
     // The clients of each workload.
     {"[service]", "", 0, 16},
     // Far below limits::kTerm, so that the elections of a run cannot reach it.

@@ -38,7 +38,7 @@ bool asks_steadily(const ClientsSpec& clients, Parts share) {
   constexpr std::uint64_t kLeast = 2;  // per second
   const bool is_heard = clients.lose_requests.value().per_million == 0 &&
                         clients.lose_answers.value().per_million == 0;
-  if (!is_heard || clients.uses_store()) return false;
+  if (!is_heard || clients.uses_store() || clients.only) return false;
   return clients.rate.value().per_kilosecond / 1'000 * share.per_million >= kLeast * 1'000'000;
 }
 
@@ -59,6 +59,16 @@ Drift fastest_clock_of(const Scenario& scenario) {
   for (const auto& [node, clock] : scenario.clocks)
     fastest = std::max(fastest, clock.drift_ppm.value());
   return fastest;
+}
+
+bool needs_model(const Scenario& scenario) {
+  for (const ClientsSpec& clients : scenario.clients) {
+    if (clients.uses_store()) return true;
+  }
+  for (const Condition* condition : conditions_of(scenario)) {
+    if (!condition->stored_values().empty()) return true;
+  }
+  return scenario.service || has_step<actions::ByClient>(scenario);
 }
 
 }  // namespace
@@ -90,9 +100,7 @@ Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
   all.add(memory_);
   // Only if it is needed: the model's memory grows with the length of the run.
-  const auto calls = [](const ClientsSpec& clients) { return clients.uses_store(); };
-  if (scenario_.service || std::any_of(scenario_.clients.begin(), scenario_.clients.end(), calls))
-    all.add(calls_);
+  if (needs_model(scenario_)) all.add(calls_);
   return all;
 }
 

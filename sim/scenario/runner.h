@@ -10,6 +10,7 @@
 #include "sim/check/marks.h"
 #include "sim/check/recovery.h"
 #include "sim/check/violation.h"
+#include "sim/scenario/driver.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/world.h"
 
@@ -21,12 +22,14 @@ struct RunOptions {
   Observers observers;
   // The run ends after so many events, without a verdict on its end.
   std::uint64_t events_most = UINT64_MAX;
+  // Optional. Requires: the scenario has a service.
+  MakeDriver make_driver;
 };
 
 struct RunResult {
   std::uint64_t seed = 0;
   bool passed = false;
-  // An id from sim/check, "expectation", "step", "final" or "hang". Empty if the run passed.
+  // An id from sim/check, "expectation", "answer", "step", "final" or "hang". Empty: it passed.
   std::string violation;
   std::string detail;
   // For a failed condition: the values that it compared (Condition::values).
@@ -42,6 +45,12 @@ struct RunResult {
   // Steps that ran and changed nothing, such as damage to a part that the disk does not have.
   std::vector<std::string> idle_steps;
   std::uint64_t hash = 0;
+  // A line for each operation in `evidence`. Only run_with_witnesses fills it (sim/picture).
+  std::string witnesses;
+  // Of the step, expectation or [final] that failed; 0: none.
+  std::uint32_t line = 0;
+  // The `put` and `get` steps without a client that did not succeed.
+  std::vector<std::string> failed_requests;
 };
 
 // The same scenario and seed give the same result on every machine, including the hash.

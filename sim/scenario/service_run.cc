@@ -4,6 +4,7 @@
 
 #include "sim/check/service/checker.h"
 #include "sim/clients/probe.h"
+#include "sim/clients/scripted.h"
 #include "sim/clients/workloads.h"
 #include "sim/scenario/budget.h"
 #include "sim/service/server.h"
@@ -23,12 +24,13 @@ struct ServiceRun::Parts {
   Cluster cluster;
   std::list<Server> servers;
   std::optional<Workloads> workloads;
+  std::unique_ptr<ScriptedClients> named;
   std::optional<Probe> probe;
 };
 
 ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& calls) {
-  if (!scenario.service && !has_step<actions::Stop>(scenario) &&
-      !has_step<actions::RollingRestart>(scenario))
+  if (!scenario.service && !has_step<actions::ByClient>(scenario) &&
+      !has_step<actions::Stop>(scenario) && !has_step<actions::RollingRestart>(scenario))
     return;
   parts_ = std::make_unique<Parts>(scenario, world, calls, violations_, marks_);
   for (std::uint32_t id = 0; id < world.config().all_nodes(); ++id) {
@@ -36,9 +38,19 @@ ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& call
     parts_->cluster.servers.push_back(&server);
     world.attach(NodeId(id), server);
   }
+  if (has_step<actions::ByClient>(scenario))
+    parts_->named = ScriptedClients::make(scenario, parts_->cluster);
 }
 
 ServiceRun::~ServiceRun() = default;
+
+Cluster& ServiceRun::cluster() {
+  return parts_->cluster;
+}
+
+ScriptedClients* ServiceRun::named_clients() const {
+  return parts_ ? parts_->named.get() : nullptr;
+}
 
 void ServiceRun::start_clients() {
   if (!parts_) return;
@@ -61,10 +73,11 @@ void ServiceRun::probe(const ProgressProbe& how) {
            (!leader || leader == id || world.stays_connected(*leader, id)) &&
            !find_blame(world, *how.faults).is_stuck;
   };
-  const auto report = [&](const char* rule, NodeId id, const std::string& what) {
+  const auto report = [&](const char* rule, NodeId id, const std::string& what,
+                          const Witnesses& witnesses = {}) {
     violations_.set_now(world.now());
     violations_.report(rule, fmt::format("after the last fault, at {}, {}", name_of(id), what),
-                       {.nodes = {id}});
+                       {.nodes = {id}, .witnesses = witnesses});
   };
   world.set_network({});  // over slow links, a healthy call may time out
   Probe& client = parts_->probe.emplace(parts_->cluster, how.step);
@@ -73,7 +86,8 @@ void ServiceRun::probe(const ProgressProbe& how) {
     const Server& server = parts_->cluster.server(id);
     const auto failure = client.try_member(id, parts_->spec.has_clients());
     if (failure && must_serve(id))
-      return report("call-succeeds", id, "again and again " + *failure);
+      return report("call-succeeds", id, "again and again " + *failure,
+                    {{CallRef{client.last_call()}, "the last try"}});
     if (client.wait(how.bound, [&] { return server.usage() == service::Service::Usage(); }))
       continue;
     const service::Service::Usage left = server.usage();

@@ -10,18 +10,24 @@
 
 namespace vesper::sim {
 
+struct Cluster;
+
 class ServiceRun {
  public:
   // All must outlive this. Requires: the scenario is drawn, and the world has not started.
   ServiceRun(const Scenario& scenario, World& world, CallChecker& calls);
   ~ServiceRun();
 
+  // Those that steps name; nullptr: there are none.
+  ScriptedClients* named_clients() const;
   void start_clients();
   // They vanish in the middle of their work.
   void stop_clients();
   // For a cluster that works: calls succeed at each member, and leave nothing behind.
   void probe(const ProgressProbe& how);
 
+  // Requires: the scenario has a service.
+  Cluster& cluster();
   const std::optional<Violation>& violation() const { return violations_.first(); }
   const Marks& marks() const { return marks_; }
 

@@ -129,6 +129,7 @@ struct AnswerText {
   std::string operator()(const node::Called& called) const { return kv::describe(*called.outcome); }
   std::string operator()(const node::Failed& failed) const { return kv::describe(failed.why); }
   std::string operator()(const node::LeaseTime& time) const {
+    if (time.granted == 0) return "no such lease";
     return fmt::format("{} of {} s", time.left, time.granted);
   }
   std::string operator()(const node::Polled& news) const {
@@ -210,10 +211,14 @@ struct FrameText {
     return "Forward " + (call ? kv::describe(*call) : "invalid");
   }
   std::string operator()(const node::LeaseRequest& body) const {
-    return fmt::format("LeaseRequest batch {} leases {}", body.batch, body.questions.size());
+    std::vector<std::string> all;
+    for (const node::KeepAlive& each : body.questions) all.push_back(RequestText()(each));
+    return fmt::format("LeaseRequest batch {} [{}]", body.batch, fmt::join(all, ", "));
   }
   std::string operator()(const node::LeaseReply& body) const {
-    return fmt::format("LeaseReply batch {}", body.batch);
+    std::vector<std::string> all;
+    for (const auto& each : body.times) all.push_back(each ? AnswerText()(*each) : "undecided");
+    return fmt::format("LeaseReply batch {} [{}]", body.batch, fmt::join(all, ", "));
   }
   std::string operator()(const node::MemoryLimit& body) const {
     return fmt::format("MemoryLimit {}", body.bytes);
@@ -258,8 +263,11 @@ std::string_view describe_loss(FrameStep::Kind kind) {
 std::string describe(const node::NodeEvent& event) {
   std::string what = std::visit(EventName{}, event.body);
   if (std::holds_alternative<node::RoleChanged>(event.body)) {
-    return what + fmt::format(" {} of {} in term {}", node::role_name(event.view.role),
-                              name_of(event.view.leader), event.view.term.value());
+    std::string whose;
+    if (event.view.role == node::Role::kFollower)
+      whose = event.view.leader ? " of " + name_of(event.view.leader) : " without a leader";
+    return what + fmt::format(" {}{} in term {}", node::role_name(event.view.role), whose,
+                              event.view.term.value());
   }
   return what + " " + node::describe(event.body);
 }

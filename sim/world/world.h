@@ -47,7 +47,8 @@ class World : private WorldImpl {
   // Messages between different groups are lost. A node that is in no group is isolated. Replaces an
   // earlier partition.
   void partition(const std::vector<std::vector<NodeId>>& groups) {
-    if (links.partition(groups)) tell(Partition{groups});
+    const bool is_end = groups.size() == 1 && groups[0].size() == config().all_nodes();
+    if (links.partition(groups)) tell(Partition{groups, is_end});
   }
   // Loses all messages in one direction, until mend or heal.
   void cut(NodeId from, NodeId to) {
@@ -179,6 +180,7 @@ class World : private WorldImpl {
   void count_served() { ++WorldImpl::counts.served; }
   // Adds to the hash of the run.
   using WorldImpl::stir;
+  const Observers& audience() const { return observers; }
   // Calls `text` only if somebody reads it.
   void note(NodeId at, const auto& text) const {
     if (observers.is_heard<&WorldObserver::on_note>())

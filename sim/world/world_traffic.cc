@@ -21,7 +21,7 @@ bool WorldImpl::put_in_inbox(Member& member, Member::Input input) {
 }
 
 void WorldImpl::tick_client_in(std::uint32_t client) {
-  const Duration gap = crowd.next_gap(client);
+  const Duration gap = crowd.next_gap(client, now);
   if (gap == Crowd::kNever) return;
   queue.push({.at = now + gap,
               .what = client,
@@ -33,8 +33,10 @@ void WorldImpl::tick_client_in(std::uint32_t client) {
 void WorldImpl::on_client_tick(const Event& event) {
   if (event.generation != tick_generation) return;
   ++counts.client_steps;
+  const ClientTurn turn = crowd.begin_turn(event.what, now);
   tick_client_in(event.what);
   if (!crowd.is_idle(event.what)) return;
+  observers.tell<&WorldObserver::on_client_turn>(now, crowd.group_of(event.what), turn);
   const std::uint32_t slot = crowd.next_operation(event.what);
   const OpenOperation& operation = crowd.operation(slot);
   const Duration timeout = crowd.timeout_of(operation);
@@ -120,13 +122,20 @@ void WorldImpl::on_request_arrive(const Event& event) {
 
 void WorldImpl::transfer(Member& member, std::optional<NodeId> target) {
   ask_as_operator(member, node::MoveLeader{target});
+  const raft::Raft* const raft = member.node ? member.node->raft() : nullptr;
+  if (const auto chosen = raft ? raft->transfer_target() : std::nullopt)
+    transfer_targets[RequestId(kOfOperator | operator_requests)] = *chosen;
 }
 
 // An answer from a node. Its client may have stopped waiting.
 void WorldImpl::answer(RequestId request, const node::Answer& answer) {
   if ((request.value() & kOfOperator) != 0) {
     stir(number_of(answer));
-    if (std::holds_alternative<node::LeaderMoved>(answer)) ++counts.transfers;
+    const auto target = transfer_targets.extract(request);
+    if (const auto* moved = std::get_if<node::LeaderMoved>(&answer)) {
+      ++counts.transfers;
+      if (target && target.mapped() != moved->leader) ++counts.missed_transfers;
+    }
     return;
   }
   const auto slot = static_cast<std::uint32_t>(request.value());
@@ -223,6 +232,10 @@ void WorldImpl::count_answer(const OpenOperation& operation, const node::Answer&
   }
   const auto* failed = std::get_if<node::Failed>(&answer);
   if (failed != nullptr && failed->why == kv::Failure::kDenied) ++counts.denied;
+  if (operation.kind == OperationKind::kCall) {
+    if (is_done(answer)) ++counts.store_successes;
+    if (failed != nullptr) ++counts.store_refusals;
+  }
   if (operation.other) return;
   if (operation.call) {
     if (is_done(answer) || std::holds_alternative<node::Failed>(answer)) ++counts.calls;

@@ -31,6 +31,7 @@ void EffectChecker::on_open(const Attempt& attempt) {
   if (tag.find('#') == std::string::npos) return;
   Tally& tally = tallies_[tag];
   tally.last = attempt;
+  tally.calls.insert(attempt.call->id);
   ++tally.possible;
 }
 
@@ -47,7 +48,8 @@ void EffectChecker::on_end(const Attempt& attempt, const service::Ending& ending
                       (call.decoded && StoreModel::writes(call.decoded->operation));
   if (writes && !ending.error)
     facts_.report("no-effect", attempt.member,
-                  describe(attempt) + ", succeeds, but is said to have no effect");
+                  describe(attempt) + ", succeeds, but is said to have no effect",
+                  {witness_of(attempt, "is said to have no effect")});
   const auto found = tallies_.find(tag_of(call));
   if (found == tallies_.end()) return;
   --found->second.possible;
@@ -58,7 +60,8 @@ void EffectChecker::on_retry(const Attempt& attempt, const service::Ending& endi
   if (ending.effect == service::Effect::kNone) return;
   facts_.report("at-most-once", attempt.member,
                 fmt::format("{}, ends with {}, on which its library repeats it", describe(attempt),
-                            describe(ending)));
+                            describe(ending)),
+                {witness_of(attempt, "may take effect, and is repeated")});
 }
 
 void EffectChecker::on_write(const kv::Operation& operation) {
@@ -79,14 +82,16 @@ void EffectChecker::on_members(const raft::Configuration& committed) {
 
 void EffectChecker::check(const Tally& tally) const {
   // clientv3 repeats a grant after a broken connection, whatever the member says.
-  const int most =
-      tally.last.call->as<service::GrantLease>() ? tally.possible : std::min(tally.possible, 1);
+  const int most = tally.last.call->as<service::GrantLease>()
+                       ? tally.possible
+                       : std::min(tally.possible, static_cast<int>(tally.calls.size()));
   if (tally.effects <= most) return;
   const bool is_twice = tally.effects > 1;
   facts_.report(
       is_twice ? "at-most-once" : "no-effect", tally.last.member,
       describe(tally.last) + (is_twice ? ", takes effect twice"
-                                       : ", takes effect, but has ended as one that has none"));
+                                       : ", takes effect, but has ended as one that has none"),
+      {witness_of(tally.last, is_twice ? "takes effect twice" : "fails, but takes effect")});
 }
 
 }  // namespace vesper::sim

@@ -19,17 +19,22 @@ class LockChecker {
  public:
   explicit LockChecker(const Facts& facts) : facts_(facts) {}
 
-  void on_won(const std::string& name, const kv::KeyValue& winner) {
-    winners_[std::string(winner.key)] = {name, winner.created};
+  void on_campaign(const std::string& key, CallRef call) { campaigns_[key] = call; }
+  void on_won(const std::string& name, const kv::KeyValue& winner, CallRef call) {
+    winners_[std::string(winner.key)] = {name, winner.created, call};
   }
   // A client has sent an Unlock (`created` is 0) or a Resign.
   void on_release(const std::string& key, kv::Revision created) { released_.emplace(key, created); }
+  // A client has sent it. It may delete the key of a lock like any other.
+  void on_execute(const kv::Operation& operation);
   // The attempt has ended without a win, and may have put its key.
   void on_abandoned(const Attempt& attempt, const Arrival& opened, bool has_waited);
   void on_start(NodeId member) { abandoned_.erase(member); }
   // The model has just carried it out.
   void on_write(const kv::Operation& operation, const kv::Outcome& outcome);
   void check_queues(const MemberFacts& member);
+  // The call that the first key of a queue belongs to.
+  Witnesses owner_of(const kv::KeyValue& first) const;
 
  private:
   struct Abandoned {
@@ -40,11 +45,14 @@ class LockChecker {
   struct Winner {
     std::string name;
     kv::Revision created = 0;
+    CallRef call;
   };
 
   const Facts& facts_;
   std::map<std::string, Winner, std::less<>> winners_;  // by key
+  std::map<std::string, CallRef> campaigns_;            // the last for each key
   std::set<std::pair<std::string, kv::Revision>> released_;
+  std::set<std::pair<std::string, std::string>> deleted_;  // ranges
   std::map<NodeId, std::vector<Abandoned>> abandoned_;
 };
 
