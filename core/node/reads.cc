@@ -63,6 +63,8 @@ bool Reads::serve() {
   }
   if (waiting_.empty() && !granted_.empty()) granted_.clear();
 
+  // A read that waits must not keep compacted history alive.
+  if (is_delaying_ && oldest_revision() < in_.machine.store().keys().compacted()) on_restored();
   const std::uint64_t slice = in_.options.slice_keys;
   const std::optional<std::size_t> place = next_long_read();
   if (place) {

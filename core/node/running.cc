@@ -311,8 +311,10 @@ void Running::apply_committed() {
   machine_.free(oldest_revision(), freeing);
   // The leader keeps the store within the memory of the voters, and this node may be none.
   const std::uint64_t limit = node_.config().store.memory_limit;
-  const std::uint64_t keys = machine_.store().memory();
-  if (keys > store_room(limit)) fatal_ = does_not_fit("the store", {keys, keys}, limit);
+  const kv::Table& table = machine_.store().keys();
+  const std::uint64_t held =
+      machine_.store().memory() + table.history_memory() - table.tombstone_memory();
+  if (held > store_room(limit)) fatal_ = does_not_fit("the store", {held, held}, limit);
 }
 
 // False: not done. The work is used up, it waits for a sweep or for memory, or it is unreadable.

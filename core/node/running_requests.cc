@@ -119,7 +119,9 @@ std::optional<Answer> Running::propose(ByteView command, Instant now) {
   // Once committed, it would stop every member.
   const Result<kv::Command> decoded = kv::decode_command(command);
   if (!decoded.ok()) return Failed{kv::Failure::kMalformed, applied_};
-  if (budget_.is_tight() && needs_memory(decoded.value())) return Overloaded();
+  // A leader compacts only what it has applied, so its followers must not get far ahead of that.
+  const bool lags = room_to_apply() == 0 && raft_.has_more_committed();
+  if ((lags || budget_.is_tight()) && needs_memory(decoded.value())) return Overloaded();
   if (auto refusal = append_raise(now)) return refusal;
   return append(command, now);
 }

@@ -110,7 +110,7 @@ void Service::limit_results() {
     shed_at_ = timers_.now() + kShedInterval;
     const node::MemoryUse use = context_.replica.memory();
     const std::uint64_t room = plan_.store(use.keys) + plan_.compacted();
-    results_.shed(freed(), room - std::min(room, use.store() + use.snapshots));
+    results_.shed(freed(), room - std::min(room, use.store() + use.snapshots), use.reads > 0);
   }
   if (delays_reads_ == results_.is_full()) return;
   delays_reads_ = results_.is_full();

@@ -4,11 +4,14 @@ namespace vesper::service {
 
 // A client that has read nothing for so long is stalled.
 constexpr Duration kStallTime = Duration::seconds(1);
+// Well below the usual timeout of the reads that wait.
+constexpr Duration kDelayTime = Duration::seconds(3);
 
 UnreadResults::Result::Result(UnreadResults& all, const Freed& freed)
     : all_(all), place_(all.results_.insert(all.results_.end(), this)), freed_(freed) {}
 
 void UnreadResults::Result::on_progress(std::uint64_t own, std::uint64_t shared) {
+  if (!all_.is_full()) all_.had_room_at_ = all_.clock_.now();
   all_.own_ += own - std::exchange(own_, own);
   shared_ = shared;
   read_at_ = all_.clock_.now();
@@ -32,7 +35,7 @@ std::uint64_t UnreadResults::pinned(const Freed& now) const {
   return bytes;
 }
 
-void UnreadResults::shed(const Freed& now, std::uint64_t spare) {
+void UnreadResults::shed(const Freed& now, std::uint64_t spare, bool do_reads_wait) {
   const auto drop = [](Result* result) {
     result->leave();
     result->drop();
@@ -43,6 +46,8 @@ void UnreadResults::shed(const Freed& now, std::uint64_t spare) {
     if (time - each->read_at_ >= kStallTime) drop(each);
   }
   while (memory(now) > 2 * bytes_max_ + spare) drop(results_.front());
+  if (!do_reads_wait) had_room_at_ = time;
+  while (is_full() && time - had_room_at_ >= kDelayTime) drop(results_.front());
 }
 
 }  // namespace vesper::service

@@ -53,14 +53,16 @@ class UnreadResults {
   // Long reads have to wait.
   bool is_full() const { return own_ > bytes_max_; }
   std::uint64_t memory(const Freed& now) const { return own_ + pinned(now); }
-  // `spare`: memory that the store does not use. Clients that read may have it.
-  void shed(const Freed& now, std::uint64_t spare);
+  // `spare`: memory that the store does not use. Clients that read may have it, but they must not
+  // delay other reads for long.
+  void shed(const Freed& now, std::uint64_t spare, bool do_reads_wait = false);
 
  private:
   std::uint64_t pinned(const Freed& now) const;
 
   const node::Clock& clock_;
   const std::uint64_t bytes_max_;
+  Instant had_room_at_;         // when it last delayed no read
   std::list<Result*> results_;  // oldest first
   std::uint64_t own_ = 0;
 };

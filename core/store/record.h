@@ -43,11 +43,13 @@ struct Weight {
   std::uint64_t hash = 0;
   std::uint64_t bytes = 0;
   std::uint64_t memory = 0;
+  std::uint64_t tombstones = 0;  // their part of `memory`
 
   void add(const Weight& other) {
     hash += other.hash;
     bytes += other.bytes;
     memory += other.memory;
+    tombstones += other.tombstones;
   }
 };
 

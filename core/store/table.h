@@ -96,6 +96,8 @@ class Table {
   // Record::memory of the current keys, and of the records that a compaction can remove.
   std::uint64_t live_memory() const { return live_memory_; }
   std::uint64_t history_memory() const { return doomed_.memory - dropped_.memory; }
+  // A part of the history that is mostly not allocated: see Change.
+  std::uint64_t tombstone_memory() const { return doomed_.tombstones - dropped_.tombstones; }
   // Of the compacted records that are not freed yet, and of all that were freed.
   std::uint64_t compacted_memory() const { return dropped_.memory - freed_memory_; }
   std::uint64_t freed_memory() const { return freed_memory_; }

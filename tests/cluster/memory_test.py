@@ -61,6 +61,16 @@ def the_smallest_voter_limits_the_store_and_a_delete_makes_room(programs):
         wait_until(lambda: cluster.status(0)["store_limit"] > 8 * MIB, "the limit leaves with its member")
 
 
+def a_learner_without_room_for_the_history_says_so(programs):
+    with Cluster(programs, 1, spare=1) as cluster:
+        client = Client(cluster, cluster.start_all())
+        learner = cluster.start(members.add(cluster, start=False), *SMALL)
+        members.caught_up(cluster, 1)
+        for _ in range(55):
+            client.put(b"key", bytes(1_000_000))
+        check(learner.wait(PATIENCE) == 1 and "--memory-limit" in cluster.log(1).splitlines()[-1], cluster.log(1))
+
+
 def stalled_watchers_keep_only_their_positions(programs):
     with started(programs, 1, *SMALL) as (cluster, node):
         client = Client(cluster, node)
@@ -96,4 +106,5 @@ def a_stalled_list_does_not_keep_compacted_values(programs):
 
 
 main([the_limit_comes_from_the_option_or_from_the_system, the_smallest_voter_limits_the_store_and_a_delete_makes_room,
+      a_learner_without_room_for_the_history_says_so,
       stalled_watchers_keep_only_their_positions, a_stalled_list_does_not_keep_compacted_values], calm=True)

@@ -112,5 +112,16 @@ TEST_CASE_FIXTURE(SetClock, "results count what the store has freed, and stalled
   CHECK(all.memory({}) == 0);
 }
 
+TEST_CASE_FIXTURE(SetClock, "a slow reader delays other long reads only for a while") {
+  UnreadResults all(*this, 9);
+  List slow(all);
+  for (int second = 1; second <= 8; ++second) {
+    time = time + Duration::seconds(1);
+    slow.read();
+    all.shed({}, 0, second > 5);
+    REQUIRE(slow.is_dropped == (second == 8));
+  }
+}
+
 }  // namespace
 }  // namespace vesper::service::memory_test
