@@ -120,7 +120,8 @@ std::optional<Answer> Running::propose(ByteView command, Instant now) {
   const Result<kv::Command> decoded = kv::decode_command(command);
   if (!decoded.ok()) return Failed{kv::Failure::kMalformed, applied_};
   // A leader compacts only what it has applied, so its followers must not get far ahead of that.
-  const bool lags = room_to_apply() == 0 && raft_.has_more_committed();
+  const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
+                    (room_to_apply() == 0 || !raft_.has_more_committed());
   if ((lags || budget_.is_tight()) && needs_memory(decoded.value())) return Overloaded();
   if (auto refusal = append_raise(now)) return refusal;
   return append(command, now);
