@@ -138,11 +138,12 @@ class Backup {
   }
   int report() {
     const storage::SnapshotHeader header = loader_->header();
+    const kv::Table& table = loader_->machine().store().keys();
+    const std::int64_t keys = loader_->is_whole() ? table.size() : table.loaded().keys;
     const kv::StateMachine machine = loader_->take_machine();
     fmt::print("{}: cluster {} up to entry {} of term {}: {} keys, {} sessions, {} bytes\n",
                options_.file, status_.cluster, header.last.index.value(), header.last.term.value(),
-               machine.store().keys().loaded().keys, machine.sessions().size(),
-               header.file_bytes());
+               keys, machine.sessions().size(), header.file_bytes());
     return kSuccess;
   }
 

@@ -132,7 +132,7 @@ Status try_log(storage::Disk& disk, StoredState stored, std::uint64_t memory_lim
   const auto counted = [&store] { return store.memory() + store.keys().history_memory(); };
   // The history counts tombstones, but a delete allocates none, and it is never refused.
   std::uint64_t tombstones = counted() - std::min(counted(), stored.snapshots.recovered_memory());
-  std::uint64_t held = 0;
+  std::uint64_t held = stored.snapshots.recovered_memory();
   const auto fits = [&](const raft::Entry& entry) {
     const std::uint64_t before = counted();
     const std::size_t keys = store.size();

@@ -69,6 +69,8 @@ Term Log::evicted_term(Index index) const {
 
 // An entry with the same index and term is the same entry (paper figure 3, Log Matching).
 void Log::load(std::vector<Entry> run) {
+  // These may be of a log that a snapshot has replaced.
+  std::erase_if(run, [this](const Entry& each) { return each.index() <= base_.index; });
   const auto is_here = [this](const Entry& each) { return contains(each.position()); };
   run.erase(std::find_if_not(run.begin(), run.end(), is_here), run.end());
   if (run.empty()) return;

@@ -16,7 +16,7 @@ namespace vesper::node {
 class SnapshotLoader {
  public:
   // `file_bytes` is the size of the whole snapshot. If it needs more than `memory_max`, it is only
-  // verified and measured.
+  // verified and measured. One of version 1 is always loaded.
   SnapshotLoader(std::uint64_t file_bytes, ClusterId cluster, kv::SessionBounds bounds,
                  std::uint64_t memory_max = UINT64_MAX)
       : decoder_(file_bytes),
@@ -41,7 +41,8 @@ class SnapshotLoader {
   raft::SnapshotId id() const;
   // What the keys and their history need. Requires: is_complete().
   std::uint64_t memory() const {
-    return std::max(machine_.store().keys().loaded().memory, header().store_bytes);
+    const kv::Store& store = machine_.store();
+    return std::max({store.keys().loaded().memory, store.memory(), header().store_bytes});
   }
   // False: records were left out, because memory() is above the limit.
   bool is_whole() const { return machine_.store().keys().loaded().is_whole; }

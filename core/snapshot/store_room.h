@@ -2,6 +2,7 @@
 // before that, so this concerns data that was written under a higher limit.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -9,9 +10,13 @@
 
 namespace vesper::node {
 
+// For the program and its buffers; at most a quarter of the limit.
+inline constexpr std::uint64_t kBesideStoreBytes = std::uint64_t{64} << 20;
+
 // A limit of 0: none.
 constexpr std::uint64_t store_room(std::uint64_t memory_limit) {
-  return memory_limit == 0 ? UINT64_MAX : memory_limit / 4 * 3;
+  if (memory_limit == 0) return UINT64_MAX;
+  return (memory_limit - std::min(kBesideStoreBytes, memory_limit / 4)) / 4 * 3;
 }
 
 // The memory of keys and history, as far as it is known.
@@ -23,7 +28,9 @@ struct StoreNeed {
 inline Error does_not_fit(const std::string& what, StoreNeed need, std::uint64_t memory_limit) {
   constexpr std::uint64_t kMib = 1024 * 1024;
   const auto limit_for = [](std::uint64_t store) {
-    return std::to_string(store / store_room(kMib) + 1) + " MiB";
+    std::uint64_t mib = store / kMib + 1;
+    while (store_room(mib * kMib) < store) ++mib;
+    return std::to_string(mib) + " MiB";
   };
   std::string needed = "at least " + limit_for(need.least);
   if (limit_for(need.most) != limit_for(need.least))

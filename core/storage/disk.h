@@ -3,9 +3,9 @@
 // file atomically (write a temporary file, sync, rename, sync the directory), so the simulator can
 // crash between these steps.
 //
-// `list` and the reads block and are for start-up only. A running node submits batches. Batches of one
-// lane run in order, and each gets one completion (Node::on_disk_done). Large or slow work (a new
-// segment, a snapshot) uses the background lane, so that it does not delay the log's sync.
+// `list` and the reads block and are for start-up only. A running node submits batches. Batches of
+// one lane run in order, and each gets one completion (Node::on_disk_done). Large or slow work (a
+// new segment, a snapshot) uses the background lane, so that it does not delay the log's sync.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // Reads the write-ahead log at start-up, by the rules in the opening comment of wal.h. Wal::recover
-// and Wal::salvage create one and use it once. It holds only a window of one segment, and the newest
-// entries.
+// and Wal::salvage create one and use it once. It holds only a window of one segment, and the
+// newest entries.
 #pragma once
 
 #include <map>

@@ -81,6 +81,19 @@ TEST_CASE("each entry is read back as it was last written, also after a restart"
   }
 }
 
+TEST_CASE("entries that a snapshot has replaced, or that were truncated, are not loaded") {
+  const auto entry = [](std::uint64_t term, std::uint64_t index) {
+    return testing::entry_of(Term(term), Index(index), 1);
+  };
+  raft::Log log({Term(2), Index(15)}, {entry(2, 16), entry(3, 17)});
+  log.evict(Index(17), 0);
+
+  log.load({entry(1, 14), entry(1, 15), entry(2, 16), entry(2, 17)});
+
+  CHECK(log.find(Index(16)) != nullptr);
+  CHECK(log.find(Index(17)) == nullptr);
+}
+
 TEST_CASE("a damaged or failed read returns no entry") {
   Written log(1);
   const raft::Entry& entry = log.history.last().entries.front();
