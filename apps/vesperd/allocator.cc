@@ -2,6 +2,10 @@
 // have this file. `ulimit -d` and `ulimit -v` count addresses, used or not, so it maps few of them.
 #include <jemalloc/jemalloc.h>
 #include <pthread.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+
+#include <algorithm>
 
 // MALLOC_CONF in the environment overrides these.
 const char* malloc_conf =
@@ -27,6 +31,26 @@ constexpr size_t kThreadStackBytes = size_t{1} << 20;
   pthread_attr_setstacksize(&threads, kThreadStackBytes);
   pthread_setattr_default_np(&threads);
   pthread_attr_destroy(&threads);
+}
+
+// jemalloc keeps the addresses of free pages. When values get longer they fit into none of these
+// gaps, which would then use up a ulimit.
+[[gnu::constructor]] void unmap_gaps_under_ulimit() {
+  rlimit data{};
+  rlimit all{};
+  if (getrlimit(RLIMIT_DATA, &data) != 0 || getrlimit(RLIMIT_AS, &all) != 0) return;
+  static const rlim_t limit = std::min(data.rlim_cur, all.rlim_cur);
+  extent_hooks_t* hooks = nullptr;
+  size_t size = sizeof(void*);
+  if (limit == RLIM_INFINITY || mallctl("arena.0.extent_hooks", &hooks, &size, nullptr, 0) != 0)
+    return;
+  static extent_hooks_t unmapping = *hooks;
+  // True: it stays mapped. Each gap splits a mapping, and Linux allows about 65,000 of those.
+  unmapping.dalloc = [](extent_hooks_t*, void* at, size_t bytes, bool, unsigned) {
+    return bytes < limit / 32'768 || munmap(at, bytes) != 0;
+  };
+  hooks = &unmapping;
+  mallctl("arena.0.extent_hooks", nullptr, nullptr, &hooks, size);
 }
 
 }  // namespace
