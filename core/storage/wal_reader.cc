@@ -95,6 +95,7 @@ Status WalReader::scan(const raft::Log& log, Index after, const Visit& visit) co
     if (!run.ok()) return run.error();
     for (const raft::Entry& entry : run.value()) {
       if (entry.index() != next || !log.contains(entry.position())) continue;
+      if (wal_.index().find(next).first != read.extent.first) break;  // it was written again
       if (!visit(entry)) return {};
       next = next.next();
     }

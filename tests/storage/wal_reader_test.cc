@@ -11,8 +11,8 @@ namespace {
 
 // A log of random writes, with truncations.
 struct Written {
-  explicit Written(std::uint64_t seed, std::uint64_t segment_bytes = kSegmentBytesMin)
-      : options{.segment_bytes = segment_bytes, .cache_bytes = 0} {
+  explicit Written(std::uint64_t seed, const WalOptions& given = {kSegmentBytesMin, 0})
+      : options(given) {
     for (std::uint64_t i = 0; i < 60; ++i) {
       life->write(testing::any_ready(history.last(), 100 * seed + i));
       if (i % 3 == 2) life->settle();
@@ -116,7 +116,7 @@ TEST_CASE("an error in the middle of a segment is neither damage nor the end of 
 }
 
 TEST_CASE("a large damaged segment is cut in several batches") {
-  Written log(1, 9 * 1024 * 1024);
+  Written log(1, {.segment_bytes = 9 * 1024 * 1024});
   log.damage(log.history.last().entries.front());
   auto salvaged = Wal::salvage(log.disk, log.identity, log.options, {}, {});
   Wal& wal = salvaged.value().wal;
