@@ -4,7 +4,9 @@
 import base64
 import http.client
 import json
+import pathlib
 import random
+import re
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
@@ -71,6 +73,51 @@ def a_learner_without_room_for_the_history_says_so(programs):
         check(learner.wait(PATIENCE) == 1 and "--memory-limit" in cluster.log(1).splitlines()[-1], cluster.log(1))
 
 
+def make_snapshot(cluster, node):
+    index = cluster.status(node)["applied"]
+    wait_until(lambda: ask(cluster.addresses[node], "POST", "/snapshot", b"").code == "success", "a snapshot begins")
+    wait_until(lambda: cluster.status(node)["snapshot"] >= index, "the snapshot is made")
+
+
+def limit_asked_for(cluster, node):
+    check_equal(cluster.start(node, *SMALL).wait(PATIENCE), 1, "the exit status")
+    return re.findall(r"(\d+) MiB, and its limit is 64 MiB", cluster.log(node))[-1]
+
+
+def data_that_does_not_fit_is_refused_and_stays_unchanged(programs):
+    with Cluster(programs, 1) as cluster:
+        def files():
+            return {path: hash(path.read_bytes()) for path in pathlib.Path(cluster.data_dir(0)).iterdir()}
+        fill(Client(cluster, cluster.start_all()), 52, 1_000_000)
+        for place in ("log", "snapshot"):
+            if place == "snapshot":
+                make_snapshot(cluster, 0)
+            cluster.kill(0)
+            before = files()
+            limit = limit_asked_for(cluster, 0)
+            check_equal(files(), before, f"the files, with the data in the {place}")
+            cluster.start_all("--memory-limit", limit)
+            wait_until(lambda: cluster.status(0)["keys"] == 52, "the limit that it asked for is enough")
+
+
+def a_follower_refuses_a_snapshot_until_it_fits(programs):
+    with Cluster(programs, 1, spare=1) as cluster:
+        client = Client(cluster, cluster.start_all("--trailing-entries", "0"))
+        fill(client, 3, 1_000_000)
+        make_snapshot(cluster, 0)
+        cluster.start(members.add(cluster, start=False))
+        members.caught_up(cluster, 1)
+        cluster.kill(1)
+        own = cluster.files(1, ".snap")
+        values = fill(client, 52, 1_000_000)
+        make_snapshot(cluster, 0)
+        limit = limit_asked_for(cluster, 1)
+        check_equal(cluster.files(1, (".snap", "incoming.tmp")), own, "its snapshots")
+        cluster.start(1, "--memory-limit", limit)
+        members.caught_up(cluster, 1)
+        check(Client(cluster, 1).range(key=b"051").kvs[0].value == values[51], "it has replaced its store")
+
+
 def stalled_watchers_keep_only_their_positions(programs):
     with started(programs, 1, *SMALL) as (cluster, node):
         client = Client(cluster, node)
@@ -106,5 +153,6 @@ def a_stalled_list_does_not_keep_compacted_values(programs):
 
 
 main([the_limit_comes_from_the_option_or_from_the_system, the_smallest_voter_limits_the_store_and_a_delete_makes_room,
-      a_learner_without_room_for_the_history_says_so,
+      a_learner_without_room_for_the_history_says_so, data_that_does_not_fit_is_refused_and_stays_unchanged,
+      a_follower_refuses_a_snapshot_until_it_fits,
       stalled_watchers_keep_only_their_positions, a_stalled_list_does_not_keep_compacted_values], calm=True)
