@@ -37,7 +37,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 37> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 39> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
