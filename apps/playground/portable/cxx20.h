@@ -1,0 +1,46 @@
+// The parts of C++20 that vesper uses, and that the standard library of Debian's emscripten lacks.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <compare>
+#include <string>
+
+#if defined(_LIBCPP_VERSION) && _LIBCPP_VERSION < 15000
+namespace std {
+
+template <class Char>
+strong_ordering operator<=>(const basic_string<Char>& one, const basic_string<Char>& other) {
+  return one.compare(other) <=> 0;
+}
+
+template <class T, size_t N>
+strong_ordering operator<=>(const array<T, N>& one, const array<T, N>& other) {
+  const auto [mine, theirs] = mismatch(one.begin(), one.end(), other.begin());
+  return mine == one.end() ? strong_ordering::equal : *mine <=> *theirs;
+}
+
+}  // namespace std
+
+_LIBCPP_BEGIN_NAMESPACE_STD
+namespace ranges {
+
+auto count(const auto& all, const auto& value) {
+  return std::count(std::begin(all), std::end(all), value);
+}
+
+auto find_if(auto& all, auto test) {
+  return std::find_if(std::begin(all), std::end(all), test);
+}
+
+bool any_of(const auto& all, auto test) {
+  return std::any_of(std::begin(all), std::end(all), test);
+}
+
+bool none_of(const auto& all, auto test) {
+  return std::none_of(std::begin(all), std::end(all), test);
+}
+
+}  // namespace ranges
+_LIBCPP_END_NAMESPACE_STD
+#endif
