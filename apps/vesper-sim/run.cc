@@ -86,7 +86,7 @@ void print_story(const sim::RunResult& result) {
              counts.operations);
   if (counts.store_refusals > 0)
     fmt::print(", {} were rightly refused by the store", counts.store_refusals);
-  if (counts.served > 0) fmt::print(", {} calls of the service succeeded", counts.served);
+  if (counts.served > 0) fmt::print(", successful calls of the service {}", counts.served);
   for (const Mark mark : kTold) {
     if (result.marks[mark] == 0) continue;
     fmt::print(", {} {}", sim::kMarkNames[mark.place()], result.marks[mark]);
@@ -115,11 +115,11 @@ void print_warnings(const std::string& file, const sim::Scenario& scenario) {
 }
 
 // For a run that fails on a line of its own file.
-void print_hint(const sim::Scenario& scenario, std::uint64_t seed) {
-  if (scenario.seed_dependent && seed != scenario.seed) {
+void print_hint(const sim::Scenario& scenario, const sim::RunResult& result) {
+  if (scenario.seed_dependent && result.seed != scenario.seed) {
     fmt::print(stderr, "note: this scenario says that it depends on its own seed, {}\n",
                scenario.seed);
-  } else {
+  } else if (result.violation != "answer") {
     fmt::print(stderr,
                "note: a line of the scenario failed, not a built-in rule. Timing differs "
                "between seeds, and between versions\n");
@@ -207,7 +207,7 @@ int run_here(const sim::Scenario& scenario, const Form& form, Shared& shared, st
   });
   const sim::RunResult result = sim::run_with_witnesses(scenario, options, {&shared.last});
   unwatch_run();
-  if (result.line != 0 && !form.json) print_hint(scenario, seed);
+  if (result.line != 0 && !form.json) print_hint(scenario, result);
   print_result(form, result, wall_seconds() - start);
   if (!result.passed) {
     const std::string failure = fail_line(form.scenario, result);

@@ -41,6 +41,7 @@ class NamedClients final : public ScriptedClients {
     bool lacks_something() const {
       return !is_established || expected.error || (expected.events && expected.events != events);
     }
+    bool may_stay_so() const { return is_established ? !lacks_something() : expected.may_fail; }
   };
   struct Process {
     Process(Cluster& cluster, std::uint64_t id) : client(cluster, id, {}) {}
@@ -111,7 +112,7 @@ class NamedClients final : public ScriptedClients {
   void stop() override {
     for (auto& [name, process] : processes_) {
       for (const auto& [step, open] : process.open) {
-        if (!open.expected.may_fail && open.lacks_something())
+        if (!open.may_stay_so() && !scenario_.steps[step].optional)
           report_missing(step, open, "the end of the run");
       }
       crash(process);
@@ -127,8 +128,9 @@ class NamedClients final : public ScriptedClients {
   // --- Verbs ---
 
   void act_locally(const actions::ByClient& action, Process& process) {
-    if (const auto* of = std::get_if<verbs::LetExpire>(&action.verb))
-      process.keeper->remove(*lease(of->lease.text));
+    if (const auto* of = std::get_if<verbs::LetExpire>(&action.verb)) {
+      for (auto& [name, each] : processes_) each.keeper->remove(*lease(of->lease.text));
+    }
     if (action.is<verbs::Pause>()) process.client.pause();
     if (action.is<verbs::Resume>()) process.client.resume();
     if (action.is<verbs::Disconnect>()) process.client.break_connections({});
@@ -153,7 +155,7 @@ class NamedClients final : public ScriptedClients {
   // Only what a step has asked for in its `expect` can be missing now.
   std::map<std::size_t, Open> give_up(Process& process) {
     for (const auto& [step, open] : process.open) {
-      if (open.expected != AnswerSpec() && !open.expected.may_fail && open.lacks_something())
+      if (open.expected != AnswerSpec() && !open.may_stay_so())
         report_missing(step, open, "the client gave up");
     }
     return std::exchange(process.open, {});
@@ -250,8 +252,10 @@ class NamedClients final : public ScriptedClients {
     if (!over) return;
     const Open& open = over.mapped();
     if (open.expected.events) answer.events = open.events;
-    if (const auto found = difference(open.expected, answer))
-      report(step, open, format_answer(*found));
+    const std::optional<AnswerSpec> found = difference(open.expected, answer);
+    if (!found) return;
+    const bool is_absent = open.expected.value && found->values && found->values->empty();
+    report(step, open, is_absent ? "no such key" : format_answer(*found));
   }
 
   void report_missing(std::size_t step, const Open& open, const char* moment) {

@@ -19,6 +19,11 @@ constexpr int kDepthMax = 16;
 constexpr std::string_view kStoredNames[] = {"key",     "lease",   "value",
                                              "version", "created", "modified"};
 
+// Its sums may be negative, in two's complement.
+bool is_signed_term(const ConditionValue& value) {
+  return value.kind == ConditionValue::Kind::kStored && value.stored == Stored::kValue;
+}
+
 // It exists or not, and is no number.
 bool is_key_or_lease(const ConditionValue& value) {
   return value.kind == ConditionValue::Kind::kStored &&
@@ -51,6 +56,7 @@ std::string describe_value(const ConditionValue& value, std::optional<std::uint6
   if (!value.at.empty()) what += " at " + value.at;
   if (is_key_or_lease(value)) return what + (is ? " exists" : " does not exist");
   if (!is) return what + (value.kind == Kind::kNode ? " does not exist" : " is not known");
+  if (is_signed_term(value)) return fmt::format("{} is {}", what, static_cast<std::int64_t>(*is));
   if (is_role(value)) {
     return fmt::format("{} is {}", what, node::role_name(static_cast<node::Role>(*is)));
   }
@@ -351,9 +357,15 @@ std::optional<std::uint64_t> Condition::evaluate(const Sum& sum, const Condition
 }
 
 bool Condition::compare(const Op& op, const ConditionContext& context) {
-  const std::optional<std::uint64_t> left = evaluate(op.left, context);
-  const std::optional<std::uint64_t> right = evaluate(op.right, context);
+  std::optional<std::uint64_t> left = evaluate(op.left, context);
+  std::optional<std::uint64_t> right = evaluate(op.right, context);
   if (!left || !right) return false;
+  if (std::any_of(op.left.begin(), op.left.end(), is_signed_term) ||
+      std::any_of(op.right.begin(), op.right.end(), is_signed_term)) {
+    constexpr std::uint64_t kSign = std::uint64_t{1} << 63;
+    *left ^= kSign;
+    *right ^= kSign;
+  }
   switch (op.compare) {
     case Compare::kEqual:
       return *left == *right;

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
+#include <cstdlib>
 
 #include "sim/scenario/bounds.h"
 
@@ -51,6 +53,11 @@ std::optional<std::string> crowd_key_in(const verbs::Keys& keys, std::uint64_t c
   return std::nullopt;
 }
 
+bool differ_in_case(const std::string& one, const std::string& other) {
+  const auto is_same = [](char a, char b) { return std::tolower(a) == std::tolower(b); };
+  return one != other && std::equal(one.begin(), one.end(), other.begin(), other.end(), is_same);
+}
+
 RuleProblem mixed_use(const std::string& key) {
   return {
       "key",
@@ -81,13 +88,18 @@ std::optional<RuleProblem> Rules::check_references(const actions::ByClient& acti
   }
   for (const std::string& name : needed.steps) {
     if (calls_.contains(name)) continue;
-    return RuleProblem{"revision",
-                       fmt::format("no earlier call of a client has the name \"{}\"", name)};
+    return RuleProblem{
+        "revision",
+        fmt::format("no earlier call with a revision (not a watch) has the name \"{}\"", name)};
   }
   return std::nullopt;
 }
 
 std::optional<RuleProblem> Rules::check_client(const Step& step, const actions::ByClient& action) {
+  for (const std::string& known : clients_) {
+    if (differ_in_case(known, action.client))
+      return RuleProblem{"client", fmt::format("an earlier step spells it \"{}\"", known)};
+  }
   if (auto problem = check_references(action)) return problem;
   if (action.is<verbs::Local>() && !clients_.contains(action.client))
     return RuleProblem{"client", fmt::format("{} makes no call in an earlier step", action.client)};

@@ -38,6 +38,11 @@ class Run {
         events_most_(options.events_most) {
     result_.seed = scenario_.seed;
     requests_.follow(script_.requests());
+    for (const Condition* condition : conditions_of(scenario_)) {
+      for (const ConditionValue& value : condition->stored_values()) {
+        if (value.stored == Stored::kValue) numeric_keys_.insert(value.name);
+      }
+    }
     if (options.make_driver)
       driver_ = options.make_driver(service_.cluster(), checks_.calls().model());
   }
@@ -121,6 +126,15 @@ class Run {
     result_.evidence.witnesses = {{CallRef{wrong.call}, "expected " + wrong.expected}};
   }
 
+  // Each comparison with such a value would be false, so a `never` could not fail.
+  void check_numeric_keys() {
+    for (const std::string& key : numeric_keys_) {
+      if (script_.stored(Stored::kKey, key) && !script_.stored(Stored::kValue, key))
+        fail("expectation",
+             fmt::format("a condition uses value({}), which is not a whole number", key));
+    }
+  }
+
   // A step that never ran explains what is missing after it, so it comes first.
   void judge_steps() {
     const Step* const step = script_.first_not_run();
@@ -168,6 +182,7 @@ class Run {
     if (const Violation* violation = checks_.violation()) fail(*violation);
     if (service_.violation()) fail(*service_.violation());
     check_answers();
+    check_numeric_keys();
     // Only at the moment when the majority is lost, not as long as it is missing.
     if (std::exchange(had_majority_, checks_.has_majority()) && !had_majority_) {
       const Blame blame = find_blame(world_, faults_);
@@ -280,6 +295,7 @@ class Run {
   Expectations expectations_;
   const std::uint64_t events_most_;
   std::unique_ptr<Driver> driver_;
+  std::set<std::string> numeric_keys_;
   RunResult result_;
 };
 

@@ -41,11 +41,12 @@ bool is_of_type(const node::FrameBody& body, std::string_view type) {
          (type == "LeaseReply" && std::holds_alternative<node::LeaseReply>(body));
 }
 
+// A negative one in two's complement.
 std::optional<std::uint64_t> whole_number_in(std::string_view text) {
-  std::uint64_t number = 0;
+  std::int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
+  return static_cast<std::uint64_t>(number);
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ TEST_CASE("an unexpected answer fails the run, with its line and what came inste
   const Case cases[] = {
       {"{client='a', do='get', key='x', expect={value='2'}}",
        R"(the step get of a expects { value = "2" }; { value = "1" })"},
-      {"{client='a', do='get', key='y', expect={value='2'}}", "; { values = {} }"},
+      {"{client='a', do='get', key='y', expect={value='2'}}", "; no such key"},
       {"{client='a', do='get', key='', prefix=true, expect={values={}}}", R"({ "x" = "1" })"},
       {"{client='a', do='get', key='x', expect={revision='first + 1'}}", "; { revision = 2 }"},
       {"{client='a', do='get', key='x', expect={error='denied'}}", "; success"},
@@ -55,7 +55,7 @@ TEST_CASE("an unexpected answer fails the run, with its line and what came inste
        "expect={alive=false}}",
        "; { alive = true }"},
       {"{client='a', do='watch', key='x', revision=1, expect={events=[]}}", R"(["PUT x 1"])"},
-      {"{client='a', do='watch', key='x', expect={events=['DELETE x']}}",
+      {"{client='a', do='watch', key='x', expect={events=['DELETE x'], may_fail=true}}",
        "; { events = [] } before the end of the run"},
       {"{client='a', do='watch', key='x', expect={events=['DELETE x']}}, {client='a', do='cancel'}",
        "before the client gave up"},
@@ -79,12 +79,23 @@ TEST_CASE("a lease lives while it is kept alive, and conditions see it and its k
      ], expect={succeeded=true}},
     {when='lease(l) exists and leader.leases == 1 and n0.revision == 2', do='note'},
     {when='value(k/1) + version(k/1) == 8 and created(k/1) == modified(k/1)', do='note'},
-    {client='a', do='let-expire', lease='l'},
+    {client='b', do='get', key='k/1'},
+    {client='b', do='let-expire', lease='l'},
     {when='not key(k/1) exists', client='a', do='time-to-live', lease='l', expect={alive=false}},
     {client='a', do='revoke', lease='l', expect={error='lease not found'}},
     {client='a', do='revoke', lease='l', expect={may_fail=true}},
     {client='a', do='compact', revision=3},
     {when='leader.compacted == 3 and leader.leases == 0', do='note'})")) == "PASS");
+}
+
+TEST_CASE("a condition sees a negative value, and refuses one that is not a number") {
+  const std::string rule = "[[expect]]\nnever = 'value(x) < 0'";
+
+  CHECK(run(kPut, rule).passed);
+  check_contains(verdict(run("{client='a', do='put', key='x', value='-5'}", rule)),
+                 "value(x) is -5");
+  check_contains(verdict(run("{client='a', do='put', key='x', value='a'}", rule)),
+                 "not a whole number");
 }
 
 TEST_CASE("a client that waits for a lock again does not pass the fence") {
@@ -96,7 +107,8 @@ TEST_CASE("a client that waits for a lock again does not pass the fence") {
     {client='b', do='await'},
     {client='a', do='lock', lock='m', lease='l', wait=false},
     {after='1s', client='a', do='txn', if=[{holds='m'}], expect={succeeded=false}},
-    {client='a', do='cancel'})")) == "PASS");
+    {client='a', do='cancel'},
+    {client='c', do='lock', lock='m', optional=true})")) == "PASS");
 }
 
 TEST_CASE("a client has the rights of the user that it logs in as") {
@@ -130,6 +142,7 @@ TEST_CASE("a wrong step of a client is refused, with the reason") {
       {"{client='a', do='heal'}", "expected one of put, get, delete"},
       {"{client='a b', do='get', key='x'}", "client: expected a name"},
       {"{client='a', do='delete-user', user=''}", "user: expected a name"},
+      {"{client='A', do='get', key='x'}", R"(an earlier step spells it "a")"},
       {"{client='b', do='pause'}", "b makes no call in an earlier step"},
       {"{client='a', do='put', key='x', value='1', expect={count=1}}", R"(put has no "count")"},
       {"{client='a', do='get', key='x', expect='1'}", "expected a table such as"},
