@@ -119,7 +119,7 @@ std::string small_file_of(const sim::Scenario& scenario) {
 int shrink_and_write(const ShrinkJob& job) {
   const double start = wall_seconds();
   const auto always = [](const sim::RunResult&) { return true; };
-  const std::vector<sim::RunResult> first = run_all({job.scenario}, 1, always);
+  const std::vector<sim::RunResult> first = run_all({job.scenario}, 1, always, run_explained);
   if (first.empty() || first.front().passed) {
     fmt::print(stderr, "{} with seed {} passes: there is nothing to shrink\n", job.name,
                job.scenario.seed);
@@ -138,7 +138,11 @@ int shrink_and_write(const ShrinkJob& job) {
                                 .at = results.back().at,
                                 .deliveries = results.back().counts.deliveries};
   };
-  sim::Shrunk shrunk = sim::shrink_scenario(job.scenario,
+  // A client's failure must not move into the calls at the end of a run, which cannot be shrunk.
+  sim::Scenario large = job.scenario;
+  large.at_end.progress = false;
+  if (wanted.witnesses.empty() || !find({large})) large = job.scenario;
+  sim::Shrunk shrunk = sim::shrink_scenario(large,
                                             {.at = wanted.at,
                                              .may_come_earlier = !is_own_rule(wanted),
                                              .is_standstill = wanted.violation == "progress",

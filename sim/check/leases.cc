@@ -97,14 +97,16 @@ Witnesses LeaseChecker::witnesses_of(NodeId node, const Asked& asked, node::Leas
     } else if (const Life& life = lives_[lease].back(); life.ended) {
       all.push_back({*life.ended, fmt::format("ends lease {}", lease)});
     } else {
-      all.push_back({life.granted,
-                     fmt::format("lease {} still lives, and is one of {} s", lease, life.seconds)});
+      all.push_back(
+          {life.granted, fmt::format("lease {} has a time to live of {} s, and has not ended",
+                                     lease, life.seconds)});
     }
   };
   add_state(asked.what.lease);
   for (const Failed& other : failed_[node]) {
     if (other.at < asked.at || !meant_by(other.asked, time)) continue;
-    all.push_back({other.asked.id, "waited beside it in vain; the wrong answer fits this one"});
+    all.push_back(
+        {other.asked.id, "failed meanwhile at the same node; the wrong answer fits this one"});
     add_state(other.asked.what.lease);
     break;
   }

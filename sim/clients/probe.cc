@@ -11,10 +11,11 @@ std::optional<std::string> Probe::try_member(NodeId member, bool is_full) {
        {&Probe::try_keys, &Probe::try_watches, &Probe::try_leases, &Probe::try_elections,
         &Probe::try_users, &Probe::try_maintenance, &Probe::try_members}) {
     for (int tries = 1;; ++tries) {
-      const bool works = (this->*part)();
+      const bool works = !is_over_ && (this->*part)();
+      if (is_over_) return std::nullopt;
       client_.crash({});
       if (works) break;
-      if (is_over_ || last_.error == service::error_of(kv::Failure::kNoSpace)) return std::nullopt;
+      if (last_.error == service::error_of(kv::Failure::kNoSpace)) return std::nullopt;
       if (tries == kTries) return failure_;
       wait(election_ * tries, [] { return false; });
     }

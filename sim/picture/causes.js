@@ -17,25 +17,28 @@ function namedOperations(run) {
 // These rules name operations too, but what breaks them is usually found among elections and logs.
 const RULES_OF_LOG = ["stale-read", "lost-write", "rejected-write", "exactly-once", "request-hangs", "call-succeeds"];
 const STANDSTILLS = ["progress", "hang", "expectation", "step", "final"];
-const FEW_OPERATIONS = 24;
+const FEW_OPERATIONS = 12;
 
 // The causes of a wrong answer: its witnesses, the messages that carry them, and what happened to the nodes meanwhile. In a
 // small run, all other operations count too. Without witnesses, the last ones do.
 function findClientCauses(run, causes) {
   const named = [...causes.operations.values()], all = [...run.asked.values()].filter(each => each.topic !== "stream");
-  const isSmall = all.length <= FEW_OPERATIONS, shown = [...named, ...isSmall ? all : named.length ? [] : all.slice(-FEW_OPERATIONS / 2)];
+  const isSmall = all.length <= FEW_OPERATIONS, shown = [...named, ...isSmall ? all : named.length ? [] : all.slice(-FEW_OPERATIONS)];
   causes.context = new Set(shown.map(each => each.id));
   causes.first = Math.min(...shown.map(each => each.start));
   for (const operation of named) {
     if (operation.node >= 0) causes.moments.set(operation.node, new Set());
-    if (operation !== named[0] && operation.topic !== "lease") continue;
-    const carriers = /^(renew|time of) /.test(operation.text) ? /^Lease/ : /^(Forward|ReadIndex|Snapshot)/;
-    const frames = run.frames.filter(frame => frame.sent >= operation.start && frame.sent <= run.endOf(operation) &&
+    const isKeepAlive = /^(renew|time of) /.test(operation.text);
+    if (operation !== named[0] && !isKeepAlive) continue;
+    const carriers = isKeepAlive ? /^Lease/ : operation.topic === "watcher" ? /^Snapshot/ : /^(Forward|ReadIndex|Snapshot)/;
+    const end = operation === named[0] ? run.lastMoment : run.endOf(operation);
+    const frames = run.frames.filter(frame => frame.sent >= operation.start && frame.sent <= end &&
         [frame.from, frame.to].includes(operation.node) && carriers.test(run.patterns[frame.pattern]));
     for (const frame of frames.slice(-4)) causes.frames.add(frame);
   }
   const faults = run.faults.slice(Math.max(0, run.place(run.faults, causes.first)));
   causes.faults = new Set(faults.slice(-8));
+  causes.first = Math.min(causes.first, ...[...causes.faults].map(fault => fault.m));
   causes.isOfClients = true;
   return causes;
 }

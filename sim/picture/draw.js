@@ -1,7 +1,7 @@
 // Draws the lanes and the map of the whole run.
 
 const COLOURS = ["#2b7bb9", "#dd7435", "#2f9461", "#8a56b0", "#b8952a", "#c94f7c", "#2a9d9d", "#7d6b5d"];
-const colour = term => term > 0 ? COLOURS[(term - 1) % COLOURS.length] : "#999";
+const colour = term => term > 0 ? COLOURS[(term - 1) % COLOURS.length] : "#666";
 
 function context(canvas) {
   const scale = devicePixelRatio || 1, w = canvas.clientWidth, h = canvas.clientHeight;
@@ -181,11 +181,6 @@ function draw() {
   if (switches.led) drawChanges(c);
   c.restore();
   const bottom = TOP + run.states.length * laneHeight();
-  drawBelowNodes(c, bottom, lanes.clientHeight);
-  if (run.isFutureOpen) {
-    c.fillStyle = "#fcfcfaa0";
-    c.fillRect(Math.max(px(cursor), measured.left), TOP, measured.width, lanes.clientHeight);
-  }
   c.fillStyle = "#222";
   c.font = "bold 12px system-ui, sans-serif";
   for (const node of run.states.keys()) c.fillText("n" + node, 10, laneY(node) + 4);
@@ -196,6 +191,11 @@ function draw() {
   }
   c.fillStyle = "#222";
   for (let y = TOP - 8; y < bottom; y += 5) c.fillRect(px(cursor), y, 1.2, 2.5);
+  drawBelowNodes(c, bottom, lanes.clientHeight);
+  if (run.isFutureOpen) {
+    c.fillStyle = "#fcfcfaa0";
+    c.fillRect(Math.max(px(cursor) + 2, measured.left), TOP, measured.width, lanes.clientHeight);
+  }
   label(c, run.seconds(cursor), px(cursor) - 30, TOP - 8);
   if (hovered) drawFrame(c, hovered, 1);
   drawMap();

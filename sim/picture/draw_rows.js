@@ -16,7 +16,8 @@ function heightBelowNodes() {
 function fitted(c, text, most) {
   let shown = text;
   for (let size; (size = c.measureText(shown).width) > most && shown.length > 1;) {
-    shown = shown.slice(0, Math.max(0, Math.floor(shown.length * most / size) - 2)) + "…";
+    const kept = Math.max(0, Math.floor(shown.length * most / size) - 2), tail = Math.floor(kept / 3);
+    shown = text.slice(0, kept - tail) + "…" + text.slice(text.length - tail);
   }
   return shown;
 }
@@ -79,8 +80,8 @@ function drawWitness(c, operation, top) {
 function placeItems(c, items, linesMost) {
   const lines = [], right = measured.width - 4, isWitness = item => causes.story.includes(item.operation);
   const isCrowded = items.length > 60, placed = [], bare = [];
-  const isLong = item => ["lease", "holds", "waits", "watcher"].includes(item.look);
-  const rank = item => isLong(item) && !isWitness(item) && items.length > 12 ? 2 : isLong(item) ? 0 : isWitness(item) ? 1 : 3;
+  const isLong = item => ["lease", "holds", "watcher"].includes(item.look);
+  const rank = item => isLong(item) ? 0 : isWitness(item) ? 1 : item.look === "mark" ? 2 : 3;
   for (const item of items.sort((a, b) => rank(a) - rank(b) || b.start - a.start)) {
     const from = Math.max(px(item.start), measured.left), to = Math.max(Math.min(px(run.endOf(item)), right), from + 2);
     const place = words => {

@@ -118,7 +118,7 @@ void OperationLog::on_call_step(Instant at, const CallStep& step) {
 void OperationLog::on_stream_reply(Instant at, Logged& stream, const CallStep& step) {
   using namespace service;
   const Reply& reply = *std::get<const Reply*>(step.what);
-  const std::string text = stream.answer = in_brief(reply);
+  const std::string text = in_brief(reply);
   const auto* renewed = std::get_if<LeaseRenewed>(&reply.body);
   const CallRef name = std::visit(
       [&](const auto& body) -> CallRef {
@@ -142,7 +142,7 @@ void OperationLog::on_stream_reply(Instant at, Logged& stream, const CallStep& s
   for (auto each = names_.lower_bound(name); each != names_.upper_bound(last); ++each) {
     Logged& watcher = *each->second;
     if (&watcher == &stream || (watcher.end && name.part == kAllWatchers)) continue;
-    watcher.notes.emplace_back(stamp(at), watcher.answer = text);
+    watcher.notes.emplace_back(stamp(at), text);
     if (is_any_of<WatchEnded>(reply.body)) end(at, watcher, Outcome::kDone, text);
   }
 }

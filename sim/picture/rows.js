@@ -59,11 +59,20 @@ function watcherRows(watchers) {
   }));
 }
 
+// A pause without a known length lasts until the client's next mark.
+function withPauses(items) {
+  const marks = items.filter(item => item.look === "mark");
+  marks.forEach((mark, i) => {
+    if (mark.text === "is paused" && mark.end === mark.start) mark.end = i + 1 < marks.length ? marks[i + 1].start : -1;
+  });
+  return items;
+}
+
 // The clients that only get and put are many, and share a row.
 function clientRows(operations) {
   const isPlain = each => ["get", "put"].includes(each.topic) && /^(c\d+|a client)$/.test(each.who);
   return [...grouped(operations, each => isPlain(each) ? "clients" : each.who)].map(([name, own]) =>
-    ({name, items: own.map(each => itemOf(each, (isPlain(each) ? each.who + " " : "") + withAnswer(each)))}));
+    ({name, items: withPauses(own.map(each => itemOf(each, (isPlain(each) ? each.who + " " : "") + withAnswer(each))))}));
 }
 
 // Rows with a witness come first.
@@ -73,5 +82,6 @@ function rowsOf(run, witnesses) {
   const rows = [...lockRows(run, about("lock")), ...watcherRows(about("watcher")), ...leaseRows(run, about("lease")),
                 ...clientRows(all.filter(each => !isElsewhere(each)))];
   const hasWitness = row => row.items.some(item => witnesses.includes(item.operation));
-  return [revisionRow(run), ...rows.filter(hasWitness), ...rows.filter(row => !hasWitness(row))].filter(row => row.items.length);
+  return [revisionRow(run), ...rows.filter(hasWitness), ...rows.filter(row => !hasWitness(row))]
+      .filter(row => row.items.some(item => item.text !== "exits"));
 }

@@ -68,7 +68,7 @@ class Run {
   }
   brief(text) {
     return text.replace(/\b[0-9a-f]{10,}\b/g, id => this.leaseNames.get(id) ?? id).replace(/batch \d{10,}(\d{3})/, "batch …$1")
-               .replace(/\.{4,}/g, "…");
+               .replace(/\.{4,}/g, "…").replace("etcdserver: ", "").replace(/^(?!log in)(.*) as 'root'$/, "$1");
   }
 
   // Records

@@ -82,7 +82,8 @@ Summary summary_of(const ClientCall& call) {
             Topic::kLock, fmt::format("{}/{:x}", campaign->name, campaign->lease)};
   }
   if (const auto* unlock = call.as<Unlock>()) return {"unlock " + quoted_key(unlock->key)};
-  if (const auto* resign = call.as<Resign>()) return {"resign " + quoted_key(resign->key)};
+  if (const auto* resign = call.as<Resign>())
+    return {fmt::format("resign {} if created at r{}", quoted_key(resign->key), resign->created)};
   if (const auto* asked = call.as<Authenticate>())
     return {"log in" + kv::describe(kv::Caller{asked->login.user})};
   if (const auto* leader = call.as<GetLeader>(); leader && leader->observes)

@@ -3,7 +3,7 @@
 const escaped = text => String(text).replace(/[&<>"]/g, c => `&#${c.charCodeAt(0)};`);
 
 const namesOf = nodes => nodes.map(node => "n" + node).join(" ");
-const whoAndWhere = ({who, node}) => node < 0 ? who : `${who} at n${node}`;
+const whoAndWhere = ({who, node, isInternal}) => node < 0 || isInternal ? who : `${who} at n${node}`;
 const roleOf = state => !state.begun ? "unused" : !state.up ? "down" : state.stopped ? "stopped" : state.paused ? "paused"
     : ROLES[state.role];
 const knownStates = () => [...run.states.keys()].filter(node => run.isKnown(node)).map(node => [node, run.stateAt(node, cursor)]);
@@ -98,6 +98,7 @@ function describeResult() {
                      run.skipped && `The picture leaves out the first ${run.skipped} events.`];
   $("why").innerHTML = (run.violation && `<b class="bad">${escaped(run.violation)}</b>`) +
       sentences.filter(Boolean).map(text => `<p>${escaped(text)}</p>`).join("");
-  $("why").append(...causes.story.map(describeWitness));
+  // A long detail must not push the witnesses out of sight.
+  $("why").children[run.detail.length > 200 && !isHistory ? 0 : $("why").children.length - 1]?.after(...causes.story.map(describeWitness));
   $("viewer").classList.toggle("of-clients", Boolean(causes.isOfClients));
 }

@@ -19,6 +19,9 @@ constexpr int kRounds = 8;
 // scenario stays long, each candidate is also tried with this many other seeds.
 constexpr std::uint64_t kOtherSeeds = 8;
 constexpr std::size_t kLong = 8;  // steps
+constexpr std::size_t kManyTurns = 16;
+// Runs of this length are fast enough for other seeds.
+constexpr Duration kShort = Duration::seconds(5);
 // Candidates that are made at a time. The caller may run them in parallel.
 constexpr std::size_t kBatch = 8;
 
@@ -49,10 +52,7 @@ class Shrinker {
       other_seeds_ = 0;
     }
     // Only now: listed turns fit one seed and one cluster, while rates find the failure anew.
-    if (list_turns) {
-      const Scenario listed = list_turns(shrunk_.scenario);
-      if (listed != shrunk_.scenario && try_all({{listed, "the rates of clients"}})) take_away();
-    }
+    if (list_turns) remove_operations(list_turns);
     // With fewer frames, some steps that only lost frames are not needed any more.
     if (lose_frames()) {
       take_away();
@@ -117,6 +117,36 @@ class Shrinker {
     }
   }
 
+  void remove_operations(const ListTurns& list_turns) {
+    Scenario listed = list_turns(shrunk_.scenario);
+    if (listed == shrunk_.scenario) return;
+    // If the failure depends on timing, it needs most turns before it. Another seed may have fewer.
+    if (failure_.may_come_earlier && count_listed(listed, Grain::kTurn) > kManyTurns) {
+      other_seeds_ = 4 * kOtherSeeds;
+      while (begin_earlier()) cut_time();
+      other_seeds_ = kOtherSeeds;
+      if (shrunk_.scenario.duration <= kShort) take_away();
+      other_seeds_ = 0;
+      listed = list_turns(shrunk_.scenario);
+    }
+    if (try_all({{listed, "the rates of clients"}})) take_away();
+  }
+
+  // Halves the time before the first step. The run keeps its length, for a failure that comes later.
+  bool begin_earlier() {
+    Candidate candidate{shrunk_.scenario, "time before the first step"};
+    std::optional<Duration> first;
+    for (const Step& step : candidate.scenario.steps) {
+      if (step.trigger == Trigger::kAt && (!first || step.time.value() < *first))
+        first = step.time.value();
+    }
+    if (!first || *first < Duration::seconds(1)) return false;
+    for (Step& step : candidate.scenario.steps) {
+      if (step.trigger == Trigger::kAt) step.time = step.time.value() - *first / 2;
+    }
+    return try_all({std::move(candidate)});
+  }
+
   // Begins at the way that worked last: those before it wait for the next round.
   bool simplify(const std::vector<Simplification>& ways) {
     std::vector<Candidate> candidates;
@@ -141,6 +171,11 @@ class Shrinker {
       if (shorter >= duration || shorter < Duration::milliseconds(1)) continue;
       Candidate candidate{shrunk_.scenario, "the time after the violation"};
       candidate.scenario.duration = shorter;
+      const auto cut_turns = [&](std::optional<ClientTurns>& turns) {
+        if (turns) std::erase_if(*turns, [&](const ClientTurn& turn) { return turn.at > shorter; });
+      };
+      for (ClientsSpec& group : candidate.scenario.clients) cut_turns(group.only);
+      if (candidate.scenario.service) cut_turns(candidate.scenario.service->only);
       if (try_all({std::move(candidate)})) return;
     }
   }
@@ -221,6 +256,7 @@ class Shrinker {
     while (size > 0 && !numbers().empty()) {
       const auto fewer = without_stretches(arriving(shrunk_.scenario, direction), size);
       if (!try_arriving(direction, fewer)) size /= 2;
+      if (failure_.at - Instant() < shrunk_.scenario.duration / 2) cut_time();
     }
     return numbers().size() < before;
   }

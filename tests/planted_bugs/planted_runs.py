@@ -116,15 +116,22 @@ def check_picture(planted, seed, invariant):
     what = [f"scenarios/{planted.scenario}.toml"] if planted.scenario else ["--seed", seed]
     page = WORK / "found.html"
     simulate("run", *what, "--html", page)
+    check_page(page, invariant)
+
+
+def check_page(page, invariant):
+    """Leaves a picture of its first screen beside it."""
     if browser.PROGRAM:
         with browser.Browser() as tab:
+            tab.open(page)
+            tab.screenshot(page.with_suffix(".png"))
             browser.check_picture(tab, page, invariant)
 
 
 def shrink(planted, seed, invariant):
     """Shrinks the failing run. vesper-sim runs the result twice. None if it cannot."""
     what = [f"scenarios/{planted.scenario}.toml"] if planted.scenario else ["--seed", seed]
-    done = run([PROGRAM, "shrink", *what, "--jobs", JOBS, "--out", WORK / "small.toml"], cwd=COPY)
+    done = run([PROGRAM, "shrink", *what, "--jobs", JOBS, "--out", WORK / f"{planted.name}.toml"], cwd=COPY)
     steps = dict(STEPS.findall(done.output))
     seconds = re.search(r"tried, in ([\d.]+) s\)", done.output)
     if not done.failed or len(steps) != 2 or not seconds:

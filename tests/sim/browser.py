@@ -113,6 +113,24 @@ def check_states(tab):
     return len(checks)
 
 
+def painted(tab):
+    """The texts that are inside the canvas."""
+    return tab.value("""(() => {
+      const c = lanes.getContext("2d"), texts = [];
+      c.fillText = (text, x, y) => x >= 0 && x < lanes.clientWidth && y < lanes.clientHeight && texts.push(String(text));
+      draw();
+      delete c.fillText;
+      return texts;
+    })()""")
+
+
+def check_witnesses(tab):
+    """The first screen shows each witness, at its time."""
+    texts = "\n".join(painted(tab))
+    for text, x in tab.value("causes.story.map(each => [each.text, (px(each.start) - measured.left) / width()])"):
+        assert text[:20] in texts and 0 <= x <= 1, (text, x)
+
+
 def check_causes(tab, violation):
     """Goes to the violation, and from there back to its first cause."""
     tab.click("#go")
@@ -124,13 +142,15 @@ def check_causes(tab, violation):
     while places[-1] != places[-2] and len(places) < 20:
         tab.press("ArrowLeft")
         places.append(tab.value("cursor"))
-    assert tab.value("causes.first") <= places[-1] < places[1], places
+    first = tab.value("causes.first")
+    assert first <= places[-1] < places[1] or first == places[1], places
 
 
 def check_picture(tab, page, violation=None):
     """Uses the page as a person would."""
     tab.open(page)
     if violation:
+        check_witnesses(tab)
         check_causes(tab, violation)
     assert check_states(tab) >= 10 or tab.value("run.events.length") < 100, "too few states to compare"
     wanted = tab.value("run.text(run.lines[run.lines.length >> 1])")

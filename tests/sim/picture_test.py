@@ -30,6 +30,14 @@ SLOWEST_FRAME = """Math.max(...Array.from({length: 12}, () => {
   lanes.getContext("2d").getImageData(0, 0, 1, 1);
   return performance.now() - begin;
 }))"""
+SERVICE = """
+version = 1
+name = "clients of the service"
+duration = "5s"
+cluster = { nodes = 3 }
+service = { writers = 1, watchers = 3, lease_holders = 1, candidates = 2 }
+final = { progress = false }
+"""
 RULE = """
 [[expect]]
 that = "leader.term >= 100"
@@ -76,6 +84,19 @@ class Pictures(unittest.TestCase):
         broken.write_text(scenario.read_text() + RULE)
         page = self.draw(broken, status=1)
         self.check(page, "expectation")
+
+    def test_has_rows_for_revisions_locks_watchers_leases_and_clients(self):
+        scenario = self.folder / "service.toml"
+        scenario.write_text(SERVICE)
+        self.check(self.draw(scenario))
+        self.tab.press("0")
+        texts = set()
+        for _ in range(self.tab.value("run.rows.length")):
+            texts.update(browser.painted(self.tab))
+            self.tab.press("ArrowDown")
+        for wanted in (r"\d\.\d+ s", "revisions", r"r\d+", "lock s/vote", r"candidate 40\d holds it", "watch '.*",
+                       r"lease L\d", r"granted for \d s.*", "writer 100"):
+            self.assertRegex("\n".join(texts), f"(?m)^{wanted}$")
 
     def test_a_run_of_100000_events_is_a_small_page(self):
         busy = self.folder / "busy.toml"

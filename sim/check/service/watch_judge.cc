@@ -163,10 +163,16 @@ class WatchJudge final : public Judge {
     const std::vector<kv::Event> got = std::exchange(watcher.fragments, {});
     if (!are_same_events(got, due, state.compacted) || reply.revision < watcher.next - 1 ||
         reply.revision > state.revision) {
-      report("watch-stream",
-             fmt::format("gets {}; from revision {} to there, the model has {}", describe(reply),
-                         watcher.next, kv::describe(due)),
-             first_difference(got, due));
+      const std::string role = fmt::format(
+          "is told that it has all events up to revision {}, with {}", reply.revision,
+          got.empty() ? "no new one"
+                      : fmt::format("those of revisions {} to {}", got.front().record.revision(),
+                                    got.back().record.revision()));
+      facts_.report(
+          "watch-stream", member_.id,
+          fmt::format("{}, gets {}; from revision {} to there, the model has {}",
+                      describe(attempt_), describe(reply), watcher.next, kv::describe(due)),
+          Witnesses{{judged_, role}} + first_difference(got, due));
     }
     watcher.heard_at = member_.uptime;
     if (reply.revision >= watcher.next) watcher.current_at = watcher.complete_at = member_.uptime;

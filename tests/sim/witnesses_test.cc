@@ -1,0 +1,106 @@
+// Rules name the operations that witness a violation, and the log of operations knows those names.
+#include <doctest/doctest.h>
+
+#include "sim/check/service/checker.h"
+#include "sim/clients/client.h"
+#include "sim/picture/operation_log.h"
+#include "sim/service/server.h"
+
+namespace vesper::sim::witnesses_test {
+namespace {
+
+using Lines = std::vector<std::string>;
+
+// One correct member. Each test tells the rules of a wrong answer.
+struct Observed {
+  Observed() {
+    calls.set_audience({&log});
+    cluster.servers = {&server};
+    cluster.client_names = {{1, "ann"}, {2, "bob"}};
+    world.attach({}, server);
+    world.start();
+    run();
+  }
+  void run() { world.run_until(world.now() + Duration::seconds(2)); }
+  Attempt call(Client& client, const service::Request& request) {
+    const std::uint64_t id = client.call(request, {});
+    Attempt attempt{cluster.last_id, std::make_shared<ClientCall>(ClientCall{id, request})};
+    run();
+    return attempt;
+  }
+  void take(RequestId id, const node::Request& request) {
+    log.on_submitted(world.now(), {}, id, request, {});
+    calls.on_other_taken(world.now(), world.node({}), id, request);
+  }
+  Lines named_by(const std::optional<Violation>& violation) const {
+    Lines lines;
+    for (const auto& each : log.witnesses(violation.value_or(Violation()).evidence))
+      lines.push_back(each.operation->client + ": " + each.operation->asked.text);
+    return lines;
+  }
+
+  Violations violations;
+  Altered altered{1, violations};
+  CallChecker calls{altered, 0, {}, true};
+  OperationLog log{0};
+  World world{{.nodes = 1, .preformed = true}, {&calls, &log}};
+  const ServiceSpec spec{};
+  Marks marks;
+  std::unique_ptr<ServiceObserver> rules =
+      make_service_checker(world, spec, calls, violations, marks);
+  Cluster cluster{world, spec, *rules, marks};
+  Server server{cluster, {}};
+  Client ann{cluster, 1, {}};
+  Client bob{cluster, 2, {}};
+};
+
+TEST_CASE_FIXTURE(Observed,
+                  "a keep-alive with its neighbour's answer names both, and their grants") {
+  call(ann, service::GrantLease{1, 60});
+  call(bob, service::GrantLease{2, 90});
+  take(RequestId(1), node::KeepAlive{1});
+  take(RequestId(2), node::KeepAlive{2});
+
+  calls.on_request_answered(world.now(), {}, RequestId(1), node::Unknown());
+  calls.on_request_answered(world.now(), {}, RequestId(2), node::LeaseTime{60, 60});
+
+  CHECK(named_by(calls.violation()) ==
+        Lines{"n0's service: renew lease 2", "bob: grant lease 2 for 90 s",
+              "n0's service: renew lease 1", "ann: grant lease 1 for 60 s"});
+}
+
+TEST_CASE_FIXTURE(Observed, "a second holder of a lock names the first") {
+  call(ann, service::GrantLease{1, 60});
+  call(bob, service::GrantLease{2, 60});
+  call(ann, service::Campaign{"door", 1, "", true});
+  const Attempt waiter = call(bob, service::Campaign{"door", 2, "", true});
+
+  rules->on_reply(waiter, {3, service::Locked{"door/2"}});
+
+  CHECK(named_by(violations.first()) ==
+        Lines{"bob: lock 'door' with lease 2", "ann: lock 'door' with lease 1"});
+}
+
+TEST_CASE_FIXTURE(Observed,
+                  "a gap names its watcher among those of a stream, and the missed write") {
+  const std::uint64_t stream = call(ann, service::OpenWatchStream()).call->id;
+  ann.send(stream, service::CreateWatch{.key = "k", .id = 5});
+  ann.send(stream, service::CreateWatch{.key = "other", .id = 6});
+  call(bob, service::Execute({kv::Put{"k", "missed"}}));
+  call(bob, service::Execute({kv::Delete{{"k", {}}}}));
+
+  rules->on_watched({{"k", {}}}, 1, {{kv::Record::tombstone("k", 3), {}}}, stream, 5);
+
+  CHECK(named_by(violations.first()) == Lines{"ann: watch 'k' from now", "bob: put 'k' 'missed'"});
+}
+
+TEST_CASE("the deciding change of the rules is the last that changed the verdict") {
+  const Witnesses found = deciding_rule(
+      {.rules = 9}, [](StoreModel::Moment at) { return at.rules == 2 || at.rules == 5; });
+
+  REQUIRE(found.size() == 1);
+  CHECK(std::get<RulesRef>(found.front().operation).value() == 6);
+}
+
+}  // namespace
+}  // namespace vesper::sim::witnesses_test
