@@ -30,7 +30,6 @@ bool is_own_rule(const sim::RunResult& result) {
          result.violation == "final" || result.violation == "answer";
 }
 bool is_same(const sim::RunResult& a, const sim::RunResult& b) {
-  // Any get has a wrong answer without the put that it expects.
   if (a.violation == "answer" && a.found != b.found) return false;
   return a.violation == b.violation && (!is_own_rule(a) || a.detail == b.detail);
 }
@@ -76,7 +75,8 @@ sim::Scenario list_turns_apart(const sim::Scenario& scenario) {
 }
 
 std::size_t clients_of(const sim::Scenario& scenario) {
-  std::size_t count = sim::count_listed(scenario, sim::Grain::kClient);
+  std::size_t count = sim::count_listed(scenario, sim::Grain::kClient) +
+                      sim::named_clients_of(scenario.steps).size();
   for (const sim::ClientsSpec& clients : scenario.clients) {
     if (!clients.only) count += clients.count.value();
   }
@@ -146,7 +146,8 @@ int shrink_and_write(const ShrinkJob& job) {
                                             {.at = wanted.at,
                                              .may_come_earlier = !is_own_rule(wanted),
                                              .is_standstill = wanted.violation == "progress",
-                                             .is_time_over = std::not_fn(is_time_left)},
+                                             .is_time_over = std::not_fn(is_time_left),
+                                             .is_wrong_answer = wanted.violation == "answer"},
                                             find, list_turns_apart);
   sim::Scenario& small = shrunk.scenario;
   const std::vector<sim::RunResult> twice =

@@ -20,12 +20,13 @@ const STANDSTILLS = ["progress", "hang", "expectation", "step", "final"];
 const FEW_OPERATIONS = 12;
 
 // The causes of a wrong answer: its witnesses, the messages that carry them, and what happened to the nodes meanwhile. In a
-// small run, all other operations count too. Without witnesses, the last ones do.
+// small run, all other operations count too. With fewer than two witnesses, the last ones do.
 function findClientCauses(run, causes) {
-  const named = [...causes.operations.values()], all = [...run.asked.values()].filter(each => each.topic !== "stream");
-  const isSmall = all.length <= FEW_OPERATIONS, shown = [...named, ...isSmall ? all : named.length ? [] : all.slice(-FEW_OPERATIONS)];
+  const named = [...causes.operations.values()];
+  const all = [...run.asked.values()].filter(each => each.topic !== "stream" && !each.text.startsWith("renew "));
+  const shown = [...named, ...all.length <= FEW_OPERATIONS || named.length < 2 ? all.slice(-FEW_OPERATIONS) : []];
   causes.context = new Set(shown.map(each => each.id));
-  causes.first = Math.min(...shown.map(each => each.start));
+  causes.first = Math.min(causes.first, ...shown.map(each => each.start));
   for (const operation of named) {
     if (operation.node >= 0) causes.moments.set(operation.node, new Set());
     const isKeepAlive = /^(renew|time of) /.test(operation.text);

@@ -11,12 +11,13 @@ namespace vesper::sim {
 
 // For keys and values of clients.
 inline std::string shortened(std::string_view text, std::size_t most = 60) {
+  while (most > 0 && most < text.size() && (text[most] & 0xC0) == 0x80) --most;  // inside UTF-8
   return std::string(text.substr(0, most)) + (text.size() > most ? "..." : "");
 }
 
 // What an operation asks, and the lane that it belongs to.
 struct Summary {
-  // In the order of TOPICS in run.js. kMark is no operation, but something that happens to a client.
+  // In the order of TOPICS in run.js. A mark is no operation: it happens to a client.
   enum class Topic : std::uint8_t { kOther, kGet, kPut, kLease, kLock, kWatcher, kStream, kMark };
   std::string text;
   Topic topic = Topic::kOther;

@@ -78,8 +78,9 @@ class Picture final : public WorldObserver {
     kVoters,  // node, the voters as it knows them...
     kLink,    // from, to, LinkFault::Kind
     kGroups,  // an array of nodes for each part of the network; none: all links are healed
-    // The rest come last, from the OperationLog. A stamp is an event and its microseconds; 0, 0: none.
-    kOperation,  // client, node + 1, text, Topic, subject, value, two stamps, Outcome, answer, is internal, microseconds of a mark
+    // The rest come last. A stamp is an event and its microseconds; 0, 0: none.
+    kOperation,  // client, node + 1, text, Topic, subject, value, two stamps, Outcome, answer,
+                 // is internal, microseconds of a mark
     kProgress,   // stamp, text: a note on the last operation
     kWitness,    // place, role: the violation names the last operation
     kChange,     // stamp, revision, text, the place of its witness + 1

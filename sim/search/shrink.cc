@@ -37,6 +37,13 @@ bool is_a_file(const Scenario& scenario) {
   return read.ok() && read.value() == scenario;
 }
 
+std::ptrdiff_t client_steps_except_gets(const Scenario& scenario) {
+  return std::count_if(scenario.steps.begin(), scenario.steps.end(), [](const Step& step) {
+    const auto* by = std::get_if<actions::ByClient>(&step.action);
+    return by != nullptr && !by->is<verbs::Get>();
+  });
+}
+
 class Shrinker {
  public:
   Shrinker(Scenario scenario, const Failure& failure, const FindFailed& find_failed)
@@ -66,7 +73,11 @@ class Shrinker {
   // Adopts the first candidate that fails. Returns false if none does.
   bool try_all(std::vector<Candidate> candidates) {
     if (failure_.is_time_over && failure_.is_time_over()) return false;
-    std::erase_if(candidates, [](const Candidate& each) { return !is_a_file(each.scenario); });
+    std::erase_if(candidates, [this](const Candidate& each) {
+      return (failure_.is_wrong_answer && client_steps_except_gets(each.scenario) <
+                                              client_steps_except_gets(shrunk_.scenario)) ||
+             !is_a_file(each.scenario);
+    });
     if (candidates.empty()) return false;
     std::vector<Scenario> scenarios;
     for (const Candidate& each : candidates) scenarios.push_back(each.scenario);
@@ -132,7 +143,7 @@ class Shrinker {
     if (try_all({{listed, "the rates of clients"}})) take_away();
   }
 
-  // Halves the time before the first step. The run keeps its length, for a failure that comes later.
+  // Halves the time before the first step. The run keeps its length, for a later failure.
   bool begin_earlier() {
     Candidate candidate{shrunk_.scenario, "time before the first step"};
     std::optional<Duration> first;

@@ -1,4 +1,4 @@
-// Makes a failing scenario small: removes steps, operations, clients, nodes, faults and time as long as the
+// Makes a failing scenario small: removes steps, operations, clients, nodes and time while the
 // rest still breaks the same invariant (delta debugging: Zeller and Hildebrandt, 2002). It runs
 // nothing itself. The caller says which of several candidates fails, and can run them in parallel.
 #pragma once
@@ -44,6 +44,9 @@ struct Failure {
   bool is_standstill = false;
   // Optional. Once it is true, no more candidates are tried.
   std::function<bool()> is_time_over;
+  // A step has not got the answer that it expects. It would not get it from correct code either
+  // without the put that it reads, so named clients lose only their gets.
+  bool is_wrong_answer = false;
 };
 // Requires: the scenario is drawn and fails in this way. Ensures: the result is the last candidate
 // that failed, or the scenario itself. It can be written to a file and read back unchanged, and may

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ struct StepSpan {
 // Each `at` step with the steps that follow it.
 std::vector<StepSpan> chains_of(const std::vector<Step>& steps);
 std::vector<StepSpan> single_steps_of(const std::vector<Step>& steps);
+
+std::set<std::string> named_clients_of(const std::vector<Step>& steps);
 
 // An `after` step behind the removed ones keeps its time, if it is known.
 std::vector<Step> without(const std::vector<Step>& steps, StepSpan span);

@@ -131,6 +131,19 @@ void add_service_parts(std::vector<Simplification>& all) {
   }
 }
 
+// Steps such as a lock and its release can only go together.
+void add_named_clients(const Scenario& scenario, std::vector<Simplification>& all) {
+  for (const std::string& name : named_clients_of(scenario.steps)) {
+    const auto remove = [name](Scenario& s) {
+      for (std::size_t i = s.steps.size(); i-- > 0;) {
+        const auto* by = std::get_if<actions::ByClient>(&s.steps[i].action);
+        if (by != nullptr && by->client == name) s.steps = without(s.steps, {i, i + 1});
+      }
+    };
+    all.push_back({"the client " + name, remove});
+  }
+}
+
 template <class T>
 void erase_at(std::vector<T>& from, std::size_t at) {
   from.erase(from.begin() + static_cast<std::ptrdiff_t>(at));
@@ -161,6 +174,7 @@ std::vector<Simplification> less_load(const Scenario& scenario) {
     all.push_back({"a group of clients", [i](Scenario& s) { erase_at(s.clients, i); }});
   }
   if (scenario.service) add_service_parts(all);
+  add_named_clients(scenario, all);
   for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
     for (const Quieter& each : kQuieter) {
       all.push_back({each.what, [i, &each](Scenario& s) { each.apply(s.clients[i]); }});

@@ -17,6 +17,14 @@ std::vector<StepSpan> single_steps_of(const std::vector<Step>& steps) {
   return spans;
 }
 
+std::set<std::string> named_clients_of(const std::vector<Step>& steps) {
+  std::set<std::string> names;
+  for (const Step& step : steps) {
+    if (const auto* by = std::get_if<actions::ByClient>(&step.action)) names.insert(by->client);
+  }
+  return names;
+}
+
 std::vector<Step> without(const std::vector<Step>& steps, StepSpan span) {
   std::vector<Step> left(steps.begin(), steps.begin() + static_cast<std::ptrdiff_t>(span.begin));
   std::vector<Step> after(steps.begin() + static_cast<std::ptrdiff_t>(span.end), steps.end());

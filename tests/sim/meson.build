@@ -7,7 +7,7 @@ names = ['altered', 'blame', 'budget', 'check_damage', 'check_members', 'check_r
          'event_queue', 'explore', 'history', 'history_checker', 'linearizability', 'links', 'observers',
          'progress', 'recovery', 'replay', 'scenario_files', 'scenario_language', 'scenario_links',
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'service', 'shrink', 'sparse_bytes',
-         'store', 'world', 'world_nodes']
+         'store', 'turns', 'witnesses', 'world', 'world_nodes']
 sources = ['../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'

@@ -38,6 +38,12 @@ cluster = { nodes = 3 }
 service = { writers = 1, watchers = 3, lease_holders = 1, candidates = 2 }
 final = { progress = false }
 """
+WRONG_ANSWER = """
+version = 1
+name = "a wrong answer"
+step = [{ client = "ann", do = "put", key = "<img>", value = "1", at = "3s" },
+        { client = "bob", do = "get", key = "<img>", expect = { value = "2" } }]
+"""
 RULE = """
 [[expect]]
 that = "leader.term >= 100"
@@ -97,6 +103,14 @@ class Pictures(unittest.TestCase):
         for wanted in (r"\d\.\d+ s", "revisions", r"r\d+", "lock s/vote", r"candidate 40\d holds it", "watch '.*",
                        r"lease L\d", r"granted for \d s.*", "writer 100"):
             self.assertRegex("\n".join(texts), f"(?m)^{wanted}$")
+
+    def test_opens_on_the_witness_and_shows_its_key_as_text(self):
+        scenario = self.folder / "answer.toml"
+        scenario.write_text(WRONG_ANSWER)
+        self.check(self.draw(scenario, status=1), "answer")
+        self.assertRegex(self.tab.text("#why"), r"bob at n\d: range '<img>'")
+        done = subprocess.run([self.program, "run", scenario], text=True, capture_output=True, check=False)
+        self.assertRegex(done.stdout, r"(?m)^witness: 3\.\d+s bob at n\d: range '<img>' -> ")
 
     def test_a_run_of_100000_events_is_a_small_page(self):
         busy = self.folder / "busy.toml"

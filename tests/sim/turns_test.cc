@@ -84,6 +84,27 @@ TEST_CASE("shrinking leaves only the operations that a failure needs") {
   CHECK(operations_of(small.scenario).size() == 2);
 }
 
+TEST_CASE("a named client goes as a whole, unless an expected answer may need its writes") {
+  std::string steps;
+  for (const char* client : {"ann", "bob", "ann", "bob"})
+    steps += std::string("[[step]]\ndo = 'delete'\nkey = 'k'\nclient = '") + client + "'\n";
+  const Scenario large =
+      with_tables(steps + "[[step]]\ndo = 'get'\nkey = 'k'\nclient = 'eve'").value();
+  const FindFailed in_pairs =
+      [](const std::vector<Scenario>& all) -> std::optional<FailedCandidate> {
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      std::map<std::string, int> counts;
+      for (const Step& step : all[i].steps)
+        ++counts[std::get<actions::ByClient>(step.action).client];
+      if (counts["bob"] == 2 && counts["ann"] != 1) return FailedCandidate{i};
+    }
+    return std::nullopt;
+  };
+
+  CHECK(shrink_scenario(large, {}, in_pairs).scenario.steps.size() == 2);
+  CHECK(shrink_scenario(large, {.is_wrong_answer = true}, in_pairs).scenario.steps.size() == 4);
+}
+
 TEST_CASE("a wrong list of turns is refused with its reason") {
   const std::pair<const char*, const char*> cases[] = {
       {"[[clients]]\nonly = 3", "a list such as"},

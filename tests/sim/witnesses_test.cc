@@ -94,6 +94,10 @@ TEST_CASE_FIXTURE(Observed,
   CHECK(named_by(violations.first()) == Lines{"ann: watch 'k' from now", "bob: put 'k' 'missed'"});
 }
 
+TEST_CASE("a long value is not cut inside a character") {
+  CHECK(shortened("a\xc3\xa4z", 2) == "a...");
+}
+
 TEST_CASE("the deciding change of the rules is the last that changed the verdict") {
   const Witnesses found = deciding_rule(
       {.rules = 9}, [](StoreModel::Moment at) { return at.rules == 2 || at.rules == 5; });
