@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <list>
+#include <typeinfo>
 
 #include "sim/check/store_model.h"
 #include "sim/property/node_faults.h"
@@ -39,6 +40,7 @@ sim::Violation judge_exception(const std::exception_ptr& error, CaseReport& repo
     report.subject = thrown.description.substr(0, thrown.description.find('\n'));
     return {"assertion", thrown.description};
   } catch (const std::exception& thrown) {
+    report.subject = typeid(thrown).name();
     return {"exception", thrown.what()};
   } catch (...) {
     return {"exception", "it is not a std::exception"};

@@ -10,7 +10,7 @@ namespace vesper::property {
 struct CaseReport {
   // Its violation may also be "always", "eventually", "stuck", "assertion" or "exception".
   sim::RunResult result;
-  // The condition's name, or the assertion's place. Shrinking keeps it, and the violation.
+  // The condition's name, the assertion's place or the exception's type. Shrinking keeps it.
   std::string subject;
   bool is_discarded = false;  // by RC_PRE or RC_DISCARD
   bool is_accepted = false;   // by RC_SUCCEED

@@ -141,7 +141,7 @@ Task<T> Process::call(std::string text, Task<T> work) {
   if (shared_.running != this)
     throw std::invalid_argument(text + ": an operation may use only the Client that it was given");
   ++calls_;
-  last_call_ = std::move(text);
+  last_call_.swap(text);
   co_await interrupt(ClientFault::kPauseBefore, ClientFault::kCrashBefore);
   try {
     if constexpr (std::is_void_v<T>) {

@@ -1,8 +1,9 @@
 // Property tests of your own protocol against a simulated vesper cluster. The manual is
 // sim/PROPERTIES.md. Build with -std=c++20 and `pkg-config --cflags --libs vesper-property`.
 //
-// Source code that uses this header keeps working with later versions. These may add members and
-// enumerators, so do not derive from its classes. The namespace `detail` is not for users.
+// Source code that uses this header keeps working with later versions. These may add names, members
+// and enumerators, so do not derive from its types or unpack them with structured bindings. The
+// namespace `detail` and the members of Task are not for users.
 #pragma once
 
 #include <rapidcheck.h>
@@ -55,7 +56,7 @@ struct Fault {
   Time length = 1s;
 };
 
-// A fault of a client, at one call of an operation.
+// A fault of a client, at one call of an operation. Those "after" need a call that succeeds.
 struct ClientFault {
   enum Kind {
     // The process stands still for the length, and renews no lease.
@@ -64,7 +65,7 @@ struct ClientFault {
     // The operation is abandoned. The client starts again after the length.
     kCrashBefore,
     kCrashAfter,
-    // The call throws.
+    // The call throws. These do nothing to sleep() and watch().
     kLoseRequest,
     kDelayRequest,  // but its request still arrives, after the length
     kLoseAnswer,
@@ -92,7 +93,7 @@ struct Plan {
 
 // --- Clients ---
 
-// A coroutine that gives a T. It starts when it is awaited.
+// A coroutine that gives a T. It starts when it is awaited. Await it only once.
 template <class T = void>
 class Task;
 
@@ -116,7 +117,8 @@ struct Lock {
   Revision revision = 0;  // higher for each later holder: a fencing token
 };
 
-// A transaction: if all conditions hold, all writes happen at once.
+// A transaction: if all conditions hold, all writes happen at once. Each function returns *this, so
+// keep `Txn().put(...)` by value, not by reference.
 class Txn {
  public:
   Txn& if_absent(std::string_view key);
@@ -159,6 +161,7 @@ enum class Read { kLinearizable, kSerializable };
 class Client {
  public:
   virtual int id() const = 0;
+  // Since the nodes started, as in reports and pictures. A plan's times count from a later moment.
   virtual Time now() const = 0;
   // Of the store, in the last answer.
   virtual Revision revision() const = 0;
@@ -172,8 +175,8 @@ class Client {
   virtual Task<bool> erase(std::string_view key) = 0;
   // Whether the conditions held.
   virtual Task<bool> commit(const Txn& txn) = 0;
-  // Waits for the first changes after a revision; none: the time is over. A deletion has only
-  // `key` and `modified`.
+  // Waits for the first changes after a revision. A deletion has only `key` and `modified`.
+  // Empty: none has arrived in time, which does not prove that there is none.
   virtual Task<std::vector<KeyValue>> watch(std::string_view prefix, Revision after,
                                             Time timeout) = 0;
 
@@ -205,7 +208,7 @@ struct Node {
 // What is true at one moment: the committed keys, and the nodes.
 class State {
  public:
-  virtual Time now() const = 0;
+  virtual Time now() const = 0;  // as Client::now()
   virtual Revision revision() const = 0;
   virtual KeyValue get(std::string_view key) const = 0;
   virtual std::vector<KeyValue> list(std::string_view prefix) const = 0;
@@ -270,7 +273,7 @@ rc::Gen<Plan<What>> plan(const rc::Gen<What>& operations, const PlanOptions& opt
 
 }  // namespace gen
 
-// These print C++, so that you can keep a failed plan as a test.
+// These print generated values as C++, so that you can keep a failed plan as a test.
 std::ostream& operator<<(std::ostream& out, const Txn& txn);
 template <class What>
 std::ostream& operator<<(std::ostream& out, const Plan<What>& plan);
