@@ -115,8 +115,14 @@ TEST_CASE_FIXTURE(Single, "wrong replies, repeated writes and silence break rule
                     {1, service::Locked{"lock/1"}});
     rule = "lock-holder";
   }
-  SUBCASE("one write twice") {
+  SUBCASE("two calls may write the same value") {
     for (int i = 0; i < 2; ++i) client.call(service::Execute({kv::Put{"k", "#same"}}), {});
+  }
+  SUBCASE("one write twice") {
+    const std::uint64_t first = client.call(service::Execute({kv::Put{"k", "#same"}}), {});
+    run(1000);
+    cluster.last_id = first - 1;  // so the rules see the same call again
+    client.call(service::Execute({kv::Put{"k", "#same"}}), {});
     rule = "at-most-once";
   }
   SUBCASE("an event that never was") {
