@@ -30,7 +30,6 @@ bool is_own_rule(const sim::RunResult& result) {
          result.violation == "final" || result.violation == "answer";
 }
 bool is_same(const sim::RunResult& a, const sim::RunResult& b) {
-  // Any get has a wrong answer without the put that it expects.
   if (a.violation == "answer" && a.found != b.found) return false;
   return a.violation == b.violation && (!is_own_rule(a) || a.detail == b.detail);
 }
@@ -76,7 +75,8 @@ sim::Scenario list_turns_apart(const sim::Scenario& scenario) {
 }
 
 std::size_t clients_of(const sim::Scenario& scenario) {
-  std::size_t count = sim::count_listed(scenario, sim::Grain::kClient);
+  std::size_t count = sim::count_listed(scenario, sim::Grain::kClient) +
+                      sim::named_clients_of(scenario.steps).size();
   for (const sim::ClientsSpec& clients : scenario.clients) {
     if (!clients.only) count += clients.count.value();
   }
@@ -119,7 +119,7 @@ std::string small_file_of(const sim::Scenario& scenario) {
 int shrink_and_write(const ShrinkJob& job) {
   const double start = wall_seconds();
   const auto always = [](const sim::RunResult&) { return true; };
-  const std::vector<sim::RunResult> first = run_all({job.scenario}, 1, always);
+  const std::vector<sim::RunResult> first = run_all({job.scenario}, 1, always, run_explained);
   if (first.empty() || first.front().passed) {
     fmt::print(stderr, "{} with seed {} passes: there is nothing to shrink\n", job.name,
                job.scenario.seed);
@@ -138,11 +138,16 @@ int shrink_and_write(const ShrinkJob& job) {
                                 .at = results.back().at,
                                 .deliveries = results.back().counts.deliveries};
   };
-  sim::Shrunk shrunk = sim::shrink_scenario(job.scenario,
+  // A client's failure must not move into the calls at the end of a run, which cannot be shrunk.
+  sim::Scenario large = job.scenario;
+  large.at_end.progress = false;
+  if (wanted.witnesses.empty() || !find({large})) large = job.scenario;
+  sim::Shrunk shrunk = sim::shrink_scenario(large,
                                             {.at = wanted.at,
                                              .may_come_earlier = !is_own_rule(wanted),
                                              .is_standstill = wanted.violation == "progress",
-                                             .is_time_over = std::not_fn(is_time_left)},
+                                             .is_time_over = std::not_fn(is_time_left),
+                                             .is_wrong_answer = wanted.violation == "answer"},
                                             find, list_turns_apart);
   sim::Scenario& small = shrunk.scenario;
   const std::vector<sim::RunResult> twice =
