@@ -37,15 +37,14 @@ vesperctl = executable('vesperctl',
   'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
   link_whole: [core_lib, net_lib, vesperctl_options], link_with: version,
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
-# A node allocates and frees in bursts, for which mimalloc needs less time than the system's allocator. Sanitizers bring
-# their own.
+# jemalloc returns freed memory to the system without stopping the node. Sanitizers bring their own allocator.
 allocator = []
 if get_option('b_sanitize') == 'none'
-  allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: cpp.find_library('mimalloc'))
+  allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: cpp.find_library('jemalloc'))
 endif
 vesperd = executable('vesperd',
   'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc',
-  'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
+  'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/memory_limit.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc',
   link_whole: [core_lib, net_lib, vesperd_options], link_with: [source_id, version],
   dependencies: [allocator, net, httplib, openssl, rapidjson, systemd], install: true)

@@ -1,7 +1,7 @@
 core_sources = files(
   'base/bytes.cc', 'base/check.cc', 'base/hash.cc', 'base/text.cc',
   'node/consistency.cc', 'node/disk_health.cc', 'node/divergence_note.cc', 'node/events.cc', 'node/forming.cc',
-  'node/membership.cc', 'node/node.cc', 'node/running.cc', 'node/running_requests.cc', 'node/waiters.cc',
+  'node/membership.cc', 'node/memory_budget.cc', 'node/node.cc', 'node/running.cc', 'node/running_requests.cc', 'node/waiters.cc',
   'node/keep_alives.cc', 'node/lease_timers.cc', 'node/reads.cc', 'node/auto_compactor.cc', 'node/watches.cc',
   'node/outbox.cc', 'node/pacing.cc', 'node/running_version.cc', 'node/stored_state.cc', 'node/wire.cc', 'node/writes.cc',
   'offline/restoration.cc', 'offline/survivor.cc',
@@ -12,7 +12,8 @@ core_sources = files(
   'snapshot/intake.cc', 'snapshot/loader.cc', 'snapshot/snapshots.cc', 'snapshot/writer.cc',
   'storage/doubt.cc', 'storage/identity.cc', 'storage/small_file.cc', 'storage/snapshot_format.cc', 'storage/wal.cc',
   'storage/wal_format.cc', 'storage/wal_recovery.cc', 'storage/wal_salvage.cc', 'storage/wal_space.cc',
-  'store/command.cc', 'store/execution.cc', 'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc',
+  'storage/file_window.cc', 'storage/wal_reader.cc',
+  'store/command.cc', 'store/cost.cc', 'store/execution.cc', 'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc',
   'store/operation_words.cc', 'store/origins.cc', 'store/record.cc', 'store/sessions.cc', 'store/state_machine.cc',
   'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc', 'store/version_1.cc',
 )
@@ -22,6 +23,6 @@ core_lib = static_library('vesper_core', core_sources,
 service_lib = static_library('vesper_service',
   'service/answers.cc', 'service/auth.cc', 'service/authenticator.cc', 'service/election.cc', 'service/handler.cc',
   'service/kv.cc', 'service/lease.cc', 'service/maintenance.cc', 'service/members.cc', 'service/passwords.cc',
-  'service/service.cc', 'service/status.cc', 'service/watch.cc',
+  'service/service.cc', 'service/status.cc', 'service/unread_events.cc', 'service/unread_results.cc', 'service/watch.cc',
   include_directories: root, dependencies: [fmt])
 core = declare_dependency(link_with: [service_lib, core_lib], include_directories: root, dependencies: [fmt])

@@ -81,6 +81,7 @@ class Runtime final : public service::Replica,
   const std::string& data_directory() const { return options_.disk.directory; }
   // Null until the cluster is formed.
   const raft::Raft* raft() const override { return node_->raft(); }
+  node::MemoryUse memory() const override { return node_->memory(); }
   node::Versions versions() const { return node_->versions(); }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }

@@ -2,7 +2,7 @@ sim_sources = files(
   'check/altered.cc', 'check/applied.cc', 'check/coverage.cc', 'check/history.cc', 'check/history_checker.cc',
   'check/linearizability.cc', 'check/logs.cc', 'check/marker.cc', 'check/memberships.cc', 'check/progress.cc',
   'check/promotions.cc', 'check/reads.cc', 'check/recovery.cc', 'check/room.cc', 'check/safety.cc', 'check/sessions.cc',
-  'check/calls.cc', 'check/evidence.cc', 'check/rules_model.cc',
+  'check/calls.cc', 'check/evidence.cc', 'check/memory.cc', 'check/rules_model.cc',
   'check/leases.cc', 'check/store_model.cc', 'check/terms.cc', 'check/watches.cc', 'check/witness.cc',
   'faults/clients.cc', 'faults/fault.cc', 'faults/links.cc', 'faults/list.cc', 'faults/messages.cc', 'faults/stage.cc',
   'faults/by_client.cc', 'scenario/unused_keys.cc',

@@ -100,7 +100,7 @@ class Backup {
     if (const Status begun = file.begin(); !begun.ok()) return fails(begun.error().message);
     const std::uint64_t cluster = std::strtoull(status_.cluster.c_str(), nullptr, 16);
     loader_ = std::make_unique<node::SnapshotLoader>(status_.snapshot_bytes, ClusterId(cluster),
-                                                     kv::SessionBounds());
+                                                     kv::SessionBounds(), /*memory_max=*/0);
     made_progress();
     while (!loader_->is_complete()) {
       const std::string path =
@@ -138,10 +138,12 @@ class Backup {
   }
   int report() {
     const storage::SnapshotHeader header = loader_->header();
+    const kv::Table& table = loader_->machine().store().keys();
+    const std::int64_t keys = loader_->is_whole() ? table.size() : table.loaded().keys;
     const kv::StateMachine machine = loader_->take_machine();
     fmt::print("{}: cluster {} up to entry {} of term {}: {} keys, {} sessions, {} bytes\n",
                options_.file, status_.cluster, header.last.index.value(), header.last.term.value(),
-               machine.store().size(), machine.sessions().size(), header.file_bytes());
+               keys, machine.sessions().size(), header.file_bytes());
     return kSuccess;
   }
 

@@ -9,6 +9,7 @@
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/doctor.h"
 #include "apps/vesperctl/status.h"
+#include "core/base/memory_plan.h"
 #include "net/peers/member_list.h"
 
 namespace vesper::ctl {
@@ -116,6 +117,15 @@ Finding explain_silence(const Patient& node, const std::string& cluster_at) {
               replace};
 }
 
+std::string describe_memory(const Patient& node) {
+  const NodeStatus::Memory& memory = node.now.memory;
+  std::string accounts;
+  for (const auto& [name, bytes] : memory.accounts)
+    accounts += fmt::format("{} {} {}", accounts.empty() ? ":" : ",", name, bytes >> 20);
+  return fmt::format("{} uses {} of its {} MiB of memory{}.", node.name(), memory.resident >> 20,
+                     memory.limit >> 20, accounts);
+}
+
 class Examination {
  public:
   Examination(std::string address, std::vector<Patient> patients)
@@ -138,6 +148,7 @@ class Examination {
       check_clock(each);
     }
     check_certificates();
+    check_memory();
     check_whole();
     check_cluster_version();
     const std::string state =
@@ -302,6 +313,39 @@ class Examination {
         "certificates of all nodes and clients.");
   }
 
+  void check_memory() {
+    const auto permille = [](const Patient& node) {
+      return node.now.memory.limit == 0
+                 ? 0
+                 : 1 + 1000 * node.now.memory.resident / node.now.memory.limit;
+    };
+    const std::uint64_t keys =
+        leader_ && leader_->now.machine ? leader_->now.machine->store_size : 0;
+    const std::size_t before = findings_.size();
+    for (const Patient& each : patients_) {
+      if (keys / 10 * 9 > MemoryPlan(each.now.memory.limit).keys()) {
+        add(describe_memory(each) + " Its limit is too low for the keys of the cluster.",
+            fmt::format("Delete keys, or give it at least {} MiB (--memory-limit).",
+                        (MemoryPlan::limit_for(keys) >> 20) + 1));
+      } else if (permille(each) > 950) {
+        add(describe_memory(each) + " That is nearly all.", "Give it more memory, and restart it.");
+      }
+    }
+    const auto fullest = std::ranges::max_element(patients_, {}, permille);
+    if (findings_.size() == before && fullest != patients_.end() && permille(*fullest) > 0)
+      notes_.push_back(describe_memory(*fullest));
+  }
+
+  std::string how_to_raise(std::uint64_t store_limit) const {
+    std::string names;
+    for (const Patient& each : patients_) {
+      if (each.is_voter() && MemoryPlan(each.now.memory.limit).keys() == store_limit)
+        names += (names.empty() ? "" : ", ") + each.name();
+    }
+    if (names.empty()) return "restart the nodes one by one with a higher --max-store-size.";
+    return "give " + names + " more memory (--memory-limit): the smallest voter sets the limit.";
+  }
+
   void check_whole() {
     if (leader_ == nullptr || !leader_->now.machine) return;
     const NodeStatus::Machine& machine = *leader_->now.machine;
@@ -309,7 +353,7 @@ class Examination {
       add(fmt::format("The store is nearly full: {} of {} KiB. At the limit, writes that need more "
                       "room fail.",
                       machine.store_size >> 10, machine.store_limit >> 10),
-          "Delete keys, or restart the nodes one by one with a higher --max-store-size.");
+          "Delete keys, or " + how_to_raise(machine.store_limit));
     }
     if (machine.leaders >= kManyLeaders) {
       add(fmt::format("There were {} leaders in the last minute. Each election delays requests.",

@@ -58,7 +58,7 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
          "Start the node: the leader repairs it, and it does not vote until then. Check the disk, "
          "because it may lose more."});
   }
-  found.subject += fmt::format(", up to entry {}", log.base.index.value() + log.entries.size());
+  found.subject += fmt::format(", up to entry {}", log.last_index().value());
   check_room(path, net::api::free_bytes(path), stored.value().snapshots.newest().bytes,
              found.findings);
 }

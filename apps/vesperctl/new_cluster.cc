@@ -11,6 +11,7 @@
 #include "apps/vesperctl/part_file.h"
 #include "core/offline/restoration.h"
 #include "core/snapshot/loader.h"
+#include "core/snapshot/writer.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
@@ -30,20 +31,25 @@ Result<std::uint64_t> draw() {
   return drawn;
 }
 
-Status make_directory(const std::string& directory, const node::RestoredSnapshot& snapshot,
-                      const storage::Identity& identity, const storage::WalOptions& options) {
+Status make_directory(const std::string& directory, const storage::SnapshotHeader& snapshot,
+                      kv::StateMachine& machine, const storage::Identity& identity,
+                      const storage::WalOptions& options) {
   auto disk = net::PosixDisk::open({.directory = directory});
   if (!disk.ok()) return disk.error();
   const std::string temporary = storage::kSnapshotTemporary;
-  const ByteView file = snapshot.file.view();
+  node::SnapshotWriter writer(snapshot, raft::Configuration::of_founders(identity.founders),
+                              machine);
+  const std::uint64_t size = writer.header().file_bytes();
   std::vector<storage::DiskOp> ops;
-  ops.emplace_back(
-      storage::CreateFile{.name = temporary, .size = file.size(), .is_written = false});
-  for (std::size_t offset = 0; offset < file.size(); offset += kPieceBytes) {
-    const ByteView piece = file.subspan(offset, std::min(file.size() - offset, kPieceBytes));
-    ops.emplace_back(storage::WriteFile{temporary, offset, {piece.begin(), piece.end()}});
+  ops.emplace_back(storage::CreateFile{.name = temporary, .size = size, .is_written = false});
+  std::uint64_t written = 0;
+  while (!writer.has_all()) {
+    std::vector<std::byte> blocks = writer.take_blocks(machine, kPieceBytes);
+    const std::uint64_t offset = std::exchange(written, written + blocks.size());
+    ops.emplace_back(storage::WriteFile{temporary, offset, std::move(blocks)});
     VESPER_TRY(disk.value()->run(std::exchange(ops, {})));
   }
+  VESPER_CHECK(written == size);
   ops.emplace_back(storage::SyncFile{temporary});
   ops.emplace_back(storage::RenameFile{temporary, storage::snapshot_name(snapshot.last.index)});
   ops.emplace_back(storage::SyncDirectory{});
@@ -62,32 +68,29 @@ Status make_all(const NewCluster& options, const std::string& part, VerifiedBack
     if (!incarnation.ok()) return incarnation.error();
     identity.founders.emplace_back(incarnation.value());
   }
-  const auto snapshot = node::restored_snapshot(backup.header, std::move(backup.machine), identity);
+  const auto snapshot = node::restore_state(backup.header, backup.machine, identity);
   for (std::uint32_t id = 0; id < options.nodes; ++id) {
     identity.node = NodeId(id);
     identity.incarnation = identity.founders[id];
-    VESPER_TRY(make_directory(fmt::format("{}/n{}", part, id), snapshot, identity, wal));
+    VESPER_TRY(
+        make_directory(fmt::format("{}/n{}", part, id), snapshot, backup.machine, identity, wal));
   }
   return {};
 }
 
 }  // namespace
 
-Result<VerifiedBackup> verified_backup(SharedBytes bytes, const std::string& name) {
+Result<VerifiedBackup> verified_backup(const storage::FileSource& file, const std::string& name) {
   const auto damaged = [&](const Error& why) { return Error{why.code, name + " " + why.message}; };
-  ByteView rest = bytes.view();
-  if (rest.empty()) return damaged({ErrorCode::kCorruption, "at offset 0: the file is empty"});
+  if (file.size == 0) return damaged({ErrorCode::kCorruption, "at offset 0: the file is empty"});
   // The first block contains the cluster's id. All blocks must have the same.
-  storage::SnapshotDecoder first(rest.size());
-  const auto head = rest.first(std::min<std::size_t>(rest.size(), storage::kSnapshotBlockBytes));
-  if (const Status fed = first.feed(head); !fed.ok()) return damaged(fed.error());
-  node::SnapshotLoader loader(rest.size(), first.header().cluster, kv::SessionBounds());
-  while (!rest.empty()) {
-    const std::size_t size = std::min(rest.size(), kPieceBytes);
-    if (const Status fed = loader.feed(rest.first(size)); !fed.ok()) return damaged(fed.error());
-    rest = rest.subspan(size);
-  }
-  if (const Status whole = loader.finish(); !whole.ok()) return damaged(whole.error());
+  storage::SnapshotDecoder first(file.size);
+  const auto head =
+      file.read(storage::FileRange{0, storage::kSnapshotBlockBytes}.within(file.size));
+  if (!head.ok()) return head.error();
+  if (const Status fed = first.feed(head.value().view()); !fed.ok()) return damaged(fed.error());
+  node::SnapshotLoader loader(file.size, first.header().cluster, kv::SessionBounds());
+  VESPER_TRY(loader.load(file, name));
   return VerifiedBackup{loader.take_machine(), loader.header()};
 }
 

@@ -25,7 +25,7 @@ struct VerifiedBackup {
 
 // Loads and verifies all of it, also if it has format 1. Errors: kCorruption, kMismatch; they begin
 // with the name and contain the place.
-Result<VerifiedBackup> verified_backup(SharedBytes bytes, const std::string& name);
+Result<VerifiedBackup> verified_backup(const storage::FileSource& file, const std::string& name);
 
 // Errors: kInvalid if the path exists.
 Status refuse_existing(const std::string& directory);

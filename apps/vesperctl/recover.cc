@@ -25,23 +25,25 @@ Status restore(const RestoreOptions& options) {
   if (!file.is_open()) {
     return Error{ErrorCode::kIo, "open " + options.file + ": " + std::strerror(errno)};
   }
-  auto bytes = net::read_whole(file, options.file);
+  const auto source = net::source_of(file, options.file);
+  if (!source.ok()) return source.error();
+  const auto bytes = source.value().read({0, storage::kSectorBytes});
   if (!bytes.ok()) return bytes.error();
   constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";  // after a page header of 16 bytes
   if (bytes.value().text().substr(0, 20).ends_with(kBoltMagic)) {
     return Error{ErrorCode::kMismatch,
                  options.file + " is from etcd: restore it there, and use vesperctl import"};
   }
-  auto snapshot = net::etcd::unwrap_snapshot(bytes.value());
+  auto snapshot = net::etcd::unwrap_snapshot(source.value());
   if (!snapshot.ok()) {
     return Error{snapshot.error().code, options.file + " is damaged: " + snapshot.error().message};
   }
-  auto backup = verified_backup(std::move(snapshot.value()), options.file);
+  auto backup = verified_backup(snapshot.value(), options.file);
   if (!backup.ok()) return backup.error();
   return make_cluster(options.cluster, std::move(backup.value()));
 }
 
-// A directory that was read. Its state is not kept: only the best one is.
+// A directory that was read. Its state is not kept, because two may not fit into memory.
 struct Found {
   std::string path;
   NodeId node;
@@ -62,20 +64,25 @@ class Recovery {
     for (const std::string& path : options_.survivors) VESPER_TRY(look_at(path));
     if (!best_) return Error{ErrorCode::kUnavailable, "none of the directories contains an entry"};
     report();
-    const std::string& taken = found_[best_at_].path;
-    auto backup = verified_backup(node::snapshot_of_all(std::move(*best_)), taken);
-    if (!backup.ok()) return backup.error();
-    return make_cluster(options_.cluster, std::move(backup.value()));
+    auto taken = node::read_survivor(*held_[best_at_], if_damaged());
+    if (!taken.ok()) return taken.error();
+    if (taken.value().last != *best_) {
+      return Error{ErrorCode::kIo, found_[best_at_].path + " has changed while it was read"};
+    }
+    const storage::SnapshotHeader end = taken.value().end();
+    return make_cluster(options_.cluster, {std::move(taken.value().machine), end});
   }
 
  private:
+  node::IfDamaged if_damaged() const {
+    return options_.accepts_damaged ? node::IfDamaged::kTakeIntactPrefix : node::IfDamaged::kRefuse;
+  }
+
   // Errors: the directory must not be skipped silently, or must not be used at all.
   Status look_at(const std::string& path) {
     auto directory = net::PosixDisk::open({.directory = path, .writes = false});
     if (!directory.ok()) return directory.error();
-    const auto if_damaged =
-        options_.accepts_damaged ? node::IfDamaged::kTakeIntactPrefix : node::IfDamaged::kRefuse;
-    auto read = node::read_survivor(*directory.value(), if_damaged);
+    auto read = node::read_survivor(*directory.value(), if_damaged());
     if (!read.ok()) return refuse(path, read.error());
     Survivor& survivor = read.value();
     if (!cluster_) cluster_ = {survivor.identity.cluster, path};
@@ -89,8 +96,8 @@ class Recovery {
     // Stays locked, so that no node changes it while the others are read.
     held_.push_back(std::move(directory.value()));
     // A log that ends at 0 is empty.
-    if (survivor.last == LogPosition() || (best_ && survivor.last <= best_->last)) return {};
-    best_ = std::move(survivor);
+    if (survivor.last == LogPosition() || (best_ && survivor.last <= *best_)) return {};
+    best_ = survivor.last;
     best_at_ = found_.size() - 1;
     return {};
   }
@@ -112,7 +119,7 @@ class Recovery {
       const Found& found = found_[i];
       std::string rank = "used for the new cluster";
       if (i != best_at_) {
-        const LogPosition best = best_->last;
+        const LogPosition best = *best_;
         rank = found.last.index < best.index
                    ? fmt::format("{} entries behind", best.index.value() - found.last.index.value())
                    : "not behind";
@@ -133,7 +140,7 @@ class Recovery {
   std::optional<Cluster> cluster_;
   std::vector<std::unique_ptr<net::PosixDisk>> held_;
   std::vector<Found> found_;
-  std::optional<Survivor> best_;
+  std::optional<LogPosition> best_;
   std::size_t best_at_ = 0;
 };
 

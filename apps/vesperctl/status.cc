@@ -53,6 +53,14 @@ NodeStatus::Machine machine_in(const rapidjson::Value& json, std::int64_t asked_
           .leaders = number(minute, "leaders")};
 }
 
+NodeStatus::Memory memory_in(const rapidjson::Value& json) {
+  NodeStatus::Memory memory{number(json, "limit"), number(json, "resident")};
+  for (const char* const name :
+       {"keys", "history", "log", "snapshots", "requests", "replies", "watchers"})
+    memory.accounts.emplace_back(name, number(find(json, "accounts"), name));
+  return memory;
+}
+
 void print_row(const NodeStatus& node) {
   if (!node.is_reachable) {
     fmt::print("{:<5} {:<28} unreachable\n", "-", node.address);
@@ -106,6 +114,7 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
     status.format = number(json, "format");
     status.highest_version = number(json, "highest_version");
   }
+  status.memory = memory_in(find(json, "memory"));
   status.differences = number(json, "differences");
   if (json.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
   const rapidjson::Value& nodes = find(json, "nodes");

@@ -53,6 +53,14 @@ struct NodeStatus {
     std::uint64_t leaders = 0;
   };
   std::optional<Machine> machine;  // older builds do not tell it
+
+  // In bytes; all 0 from older builds.
+  struct Memory {
+    std::uint64_t limit = 0;
+    std::uint64_t resident = 0;
+    std::vector<std::pair<std::string, std::uint64_t>> accounts;
+  };
+  Memory memory;
 };
 
 NodeStatus ask_status(const std::string& address, std::chrono::milliseconds timeout);

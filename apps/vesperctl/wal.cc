@@ -159,47 +159,33 @@ struct SnapshotFile {
   LogPosition last;
 };
 
-SnapshotFile look_at_snapshot(storage::Disk& directory, const std::string& name,
+SnapshotFile look_at_snapshot(storage::Disk& directory, const storage::FileInfo& info,
                               ClusterId cluster) {
-  SnapshotFile file{.name = name, .last = {Term(), *storage::snapshot_of(name)}};
-  const auto bytes = directory.read(name);
-  if (!bytes.ok()) {
-    file.damage = bytes.error();
-    return file;
-  }
-  file.bytes = bytes.value().size();
+  const std::string& name = info.name;
+  SnapshotFile file{
+      .name = name, .bytes = info.size, .last = {Term(), *storage::snapshot_of(name)}};
   node::SnapshotLoader loader(file.bytes, cluster, kv::SessionBounds());
-  const std::size_t first =
-      std::min<std::size_t>(bytes.value().size(), storage::kSnapshotBlockBytes);
-  Status read = Error{ErrorCode::kCorruption, "at offset 0: the file is empty"};
-  ByteView rest = bytes.value().view();
-  for (std::size_t size = first; !rest.empty(); size = 512 * storage::kSnapshotBlockBytes) {
-    size = std::min<std::size_t>(size, rest.size());
-    read = loader.feed(rest.first(size));
-    if (!read.ok()) break;
-    file.header = loader.header();
-    rest = rest.subspan(size);
-  }
-  if (read.ok()) read = loader.finish();
+  Status read = loader.load(storage::source_of(directory, info), name);
+  if (loader.fed() > 0 && loader.header().cluster == cluster) file.header = loader.header();
   if (read.ok() && loader.header().last.index != file.last.index) {
     read = Error{ErrorCode::kCorruption,
-                 "at offset 0: the snapshot ends at another entry than its name says"};
+                 name + " at offset 0: the snapshot ends at another entry than its name says"};
   }
-  if (!read.ok()) file.damage = Error{read.error().code, name + " " + read.error().message};
+  if (!read.ok()) file.damage = read.error();
   if (read.ok()) file.last = loader.header().last;
   return file;
 }
 
 std::vector<SnapshotFile> look_at_snapshots(storage::Disk& directory, ClusterId cluster) {
-  std::vector<std::string> names;
   const auto files = directory.list();
   if (!files.ok()) return {};
-  for (const storage::FileInfo& file : files.value()) {
-    if (storage::snapshot_of(file.name)) names.push_back(file.name);
-  }
-  std::sort(names.begin(), names.end());
   std::vector<SnapshotFile> found;
-  for (const std::string& name : names) found.push_back(look_at_snapshot(directory, name, cluster));
+  for (const storage::FileInfo& file : files.value()) {
+    if (storage::snapshot_of(file.name))
+      found.push_back(look_at_snapshot(directory, file, cluster));
+  }
+  std::sort(found.begin(), found.end(),
+            [](const auto& a, const auto& b) { return a.name < b.name; });
   return found;
 }
 

@@ -1,27 +1,56 @@
-// Settings of the allocator. Builds with a sanitizer do not have this file.
-#include <mimalloc.h>
+// How the process takes memory from the system, and gives it back. Builds with a sanitizer do not
+// have this file. `ulimit -d` and `ulimit -v` count addresses, used or not, so it maps few of them.
+#include <jemalloc/jemalloc.h>
+#include <pthread.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 
-#include <cerrno>
+#include <algorithm>
+
+// MALLOC_CONF in the environment overrides these.
+const char* malloc_conf =
+    // One thread allocates nearly everything.
+    "narenas:1,oversize_threshold:0,"
+    // Free pages return to the system within about two seconds, also in an idle node.
+    "background_thread:true,dirty_decay_ms:2000,"
+    // Small values may use the room of large ones that are gone.
+    "lg_extent_max_active_fit:64";
 
 namespace {
 
-// The history and the log grow with every write, and small pages cost a page fault for each 4 KiB.
-// MIMALLOC_LARGE_OS_PAGES=0 in the environment switches this off.
-[[gnu::constructor]] void ask_for_huge_pages() {
-  mi_option_set_enabled_default(mi_option_large_os_pages, true);
+constexpr size_t kHeapStepBytes = size_t{16} << 20;
+constexpr size_t kThreadStackBytes = size_t{1} << 20;
+
+// If one of these fails, the default stays, which only maps more.
+[[gnu::constructor]] void map_sparingly() {
+  size_t step = kHeapStepBytes;
+  mallctl("arena.0.retain_grow_limit", nullptr, nullptr, &step, sizeof step);
+
+  pthread_attr_t threads;
+  pthread_attr_init(&threads);
+  pthread_attr_setstacksize(&threads, kThreadStackBytes);
+  pthread_setattr_default_np(&threads);
+  pthread_attr_destroy(&threads);
+}
+
+// jemalloc keeps the addresses of free pages. When values get longer they fit into none of these
+// gaps, which would then use up a ulimit.
+[[gnu::constructor]] void unmap_gaps_under_ulimit() {
+  rlimit data{};
+  rlimit all{};
+  if (getrlimit(RLIMIT_DATA, &data) != 0 || getrlimit(RLIMIT_AS, &all) != 0) return;
+  static const rlim_t limit = std::min(data.rlim_cur, all.rlim_cur);
+  extent_hooks_t* hooks = nullptr;
+  size_t size = sizeof(void*);
+  if (limit == RLIM_INFINITY || mallctl("arena.0.extent_hooks", &hooks, &size, nullptr, 0) != 0)
+    return;
+  static extent_hooks_t unmapping = *hooks;
+  // True: it stays mapped. Each gap splits a mapping, and Linux allows about 65,000 of those.
+  unmapping.dalloc = [](extent_hooks_t*, void* at, size_t bytes, bool, unsigned) {
+    return bytes < limit / 32'768 || munmap(at, bytes) != 0;
+  };
+  hooks = &unmapping;
+  mallctl("arena.0.extent_hooks", nullptr, nullptr, &hooks, size);
 }
 
 }  // namespace
-
-// With that option, mimalloc 2.0 first takes the huge pages that the administrator has reserved for
-// other programs, and a container without a share of them gets SIGBUS. It asks for transparent ones
-// only after that fails, and has no option for them alone. So this replaces its mmap.
-void* map_without_reserved_pages(void* at, size_t bytes, int protection, int flags, int file,
-                                 long offset) __asm__("mmap");
-void* map_without_reserved_pages(void* at, size_t bytes, int protection, int flags, int file,
-                                 long offset) {
-  if ((flags & MAP_HUGETLB) == 0) return ::mmap64(at, bytes, protection, flags, file, offset);
-  errno = ENOMEM;
-  return MAP_FAILED;
-}

@@ -140,6 +140,8 @@ void log_start(const vesper::VesperdOptions& options, vesper::net::Logger& logge
   logger.line(LogLevel::kInfo, "vesperd " + std::string(vesper::kVesperVersion) + " at " +
                                    options.addresses.at(options.node.id).line +
                                    ", data directory " + options.data_directory);
+  logger.line(LogLevel::kInfo, "may use " + std::to_string(options.node.store.memory_limit >> 20) +
+                                   " MiB of memory, as " + options.memory_source + " allows");
   if (options.skips_syncs)
     logger.line(LogLevel::kWarning, "runs without fsync (unsafe): a power failure may lose data");
 }

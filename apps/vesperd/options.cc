@@ -7,6 +7,7 @@
 
 #include "apps/command_line.h"
 #include "apps/version.h"
+#include "apps/vesperd/memory_limit.h"
 #include "apps/vesperd/settings.h"
 #include "core/base/text.h"
 #include "net/address/host_lookup.h"
@@ -51,6 +52,22 @@ void add_limit(CLI::App& app, const char* name, std::int64_t usual, int most, Se
   add_number(app, name, usual, CLI::Range(0, most), set, what);
   app.get_option(name)->transform(
       [](const std::string& text) { return ascii_lower_case(text) == "off" ? "0" : text; });
+}
+
+// A number of MiB, or a number with a unit.
+std::optional<std::uint64_t> bytes_in(const std::string& text) {
+  const std::map<std::string, double> units{
+      {"", 0x1p20},   {"b", 1},        {"k", 0x1p10},   {"ki", 0x1p10},  {"kib", 0x1p10},
+      {"kb", 1e3},    {"m", 0x1p20},   {"mi", 0x1p20},  {"mib", 0x1p20}, {"mb", 1e6},
+      {"g", 0x1p30},  {"gi", 0x1p30},  {"gib", 0x1p30}, {"gb", 1e9},     {"t", 0x1p40},
+      {"ti", 0x1p40}, {"tib", 0x1p40}, {"tb", 1e12}};
+  char* end = nullptr;
+  const double number = std::strtod(text.c_str(), &end);
+  const auto unit = units.find(ascii_lower_case(trim_blanks(end)));
+  const double bytes = unit == units.end() ? 0 : number * unit->second;
+  // The upper bound finds a number of bytes without its unit.
+  if (bytes >= 1 && bytes <= 0x1p45) return static_cast<std::uint64_t>(bytes);
+  return std::nullopt;
 }
 
 void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) {
@@ -121,14 +138,26 @@ void add_log_options(CLI::App& app, node::NodeConfig& node) {
 }
 
 void add_store_options(CLI::App& app, node::StoreOptions& store) {
-  add_mib(app, "--max-store-size", limits::kStoreMemory >> 20, 1024 * 1024, store.memory_max,
+  app.add_option_function<std::string>(
+         "--memory-limit", [&](const std::string& text) { store.memory_limit = *bytes_in(text); },
+         "The memory that this node may use, in MiB or with a unit, as in 4GiB. Keys get about "
+         "half "
+         "of it (default, and at most: the limit of the cgroup, of ulimit or of the machine)")
+      ->type_name("SIZE")
+      ->check([](const std::string& text) {
+        return bytes_in(text) ? "" : text + " is not a size; write for example 512 or 4GiB";
+      });
+  constexpr int kMostMib = 1024 * 1024;
+  add_mib(app, "--max-store-size", kMostMib, kMostMib, store.memory_max,
           "Refuse writes that would make the current keys and values larger than this, in MiB. "
-          "Deletes continue. A node may need five times the memory of its keys and their history");
+          "Deletes continue (default, and at most: their share of --memory-limit)");
+  app.get_option("--max-store-size")->default_str("");
   const auto set_size = [&](std::int64_t mib) {
     store.history_memory_max = mib == 0 ? UINT64_MAX : static_cast<std::uint64_t>(mib) << 20;
   };
   add_limit(app, "--history-size", limits::kHistoryMemory >> 20, 1024 * 1024, set_size,
-            "Compact old revisions when they take more memory than this, in MiB; off: no limit");
+            "Compact old revisions when they take more memory than this, in MiB; off: only when "
+            "memory is short");
   add_limit(
       app, "--history-time", 600, 1'000'000'000,
       [&](std::int64_t seconds) { store.history_time = Duration::seconds(seconds); },
@@ -205,7 +234,7 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
       "Close an idle connection after this time, in seconds");
   app.add_option("--max-connections", options.http.connections,
                  "Maximum number of open connections; further clients get 503, but other nodes can "
-                 "still connect")
+                 "still connect. The default is at most 4 for each MiB of --memory-limit")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
   add_number(
@@ -318,6 +347,33 @@ Status complete_hosts(const Settings& settings, VesperdOptions& options) {
   return settings.error("bind", bind + " is not a host; the port is that of this node's address");
 }
 
+// Finds the limit of memory, and fits the limits of all buffers into it.
+Status complete_memory(const Settings& settings, VesperdOptions& options) {
+  constexpr std::uint64_t kLeastMib = 64;
+  constexpr std::uint64_t kLimitPerConnection = std::uint64_t{256} * 1024;
+  node::NodeConfig& node = options.node;
+  ProcessLimit limit = system_memory_limit();
+  const bool is_given = node.store.memory_limit != 0 && node.store.memory_limit <= limit.bytes;
+  if (is_given) limit = {node.store.memory_limit, "--memory-limit"};
+  if (limit.bytes >> 20 < kLeastMib) {
+    const std::string why = "allows " + std::to_string(limit.bytes >> 20) +
+                            " MiB of memory; a node needs at least " + std::to_string(kLeastMib);
+    if (is_given) return settings.error("memory-limit", why);
+    return Error{ErrorCode::kInvalid, limit.source + " " + why};
+  }
+  node.store.memory_limit = limit.bytes;
+  options.memory_source = limit.source;
+  const std::size_t share = MemoryPlan(limit.bytes).buffers();
+  node.raft.uncommitted_bytes_max = std::min(node.raft.uncommitted_bytes_max, share / 2);
+  node.unwritten_bytes_max = std::min(node.unwritten_bytes_max, share / 2);
+  options.http.body_bytes = options.http.reply_bytes = share;
+  options.http.stall_time = std::chrono::seconds(1);
+  if (!settings.has("max-connections"))
+    options.http.connections =
+        std::min(options.http.connections, limit.bytes / kLimitPerConnection);
+  return {};
+}
+
 Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
   Settings settings(app);
   if (!raw.config.empty()) VESPER_TRY(settings.apply_file(raw.config));
@@ -329,6 +385,7 @@ Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
     return settings.error("data-dir", "is empty; name a folder");
   VESPER_TRY(complete_protection(settings, options));
   VESPER_TRY(complete_hosts(settings, options));
+  VESPER_TRY(complete_memory(settings, options));
   const raft::RaftConfig& raft = options.node.raft;
   if (raft.heartbeat_interval >= raft.election_timeout_min ||
       raft.election_timeout_min >= raft.election_timeout_max) {

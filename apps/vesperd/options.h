@@ -21,6 +21,7 @@ struct VesperdOptions {
   std::vector<std::string> join;
   std::chrono::milliseconds join_timeout{0};
   node::NodeConfig node;
+  std::string memory_source;  // of node.store.memory_limit, for people
   std::string data_directory;
   bool skips_syncs = false;
   std::string bind_host;  // empty: the host of this node's address

@@ -9,9 +9,12 @@ namespace vesper {
 
 class Budget {
  public:
-  explicit Budget(std::size_t bound) : free_(bound) {}
+  explicit Budget(std::size_t bound) : bound_(bound), free_(bound) {}
   Budget(const Budget&) = delete;
   Budget& operator=(const Budget&) = delete;
+
+  std::size_t bound() const { return bound_; }
+  std::size_t used() const { return bound_ - free_; }
 
   // What one client uses of one budget. Starts with nothing.
   struct Account {
@@ -52,6 +55,7 @@ class Budget {
       return true;
     }
 
+    std::size_t amount() const { return amount_; }
     void give_back() { resize(0); }
     // From now on it counts for another client, even beyond that client's share.
     void move_to(Account& account) {
@@ -67,6 +71,7 @@ class Budget {
   };
 
  private:
+  const std::size_t bound_;
   std::size_t free_;
 };
 

@@ -21,13 +21,20 @@ inline constexpr std::size_t kEntryPayloadBytes = kOperationBytes + 512;
 // its compares and operations together. More: it fails with too many operations.
 inline constexpr std::size_t kTransactionOperations = 128;
 inline constexpr std::size_t kTransactionParts = 1024;
+// Keys that its compares and ranges visit, beyond one pass over the store (core/store/cost.h).
+// More: it fails before it begins.
+inline constexpr std::uint64_t kTransactionScan = 1'000'000;
+// Bytes that the puts of one operation copy to keep their values, beyond half the limit of the
+// history. More: it fails.
+inline constexpr std::uint64_t kCopiedBytes = std::uint64_t{4} << 20;
 // A lease's time to live. Longer: the grant fails.
 inline constexpr std::int64_t kLeaseSeconds = 9'000'000'000;
 // The name of a user or a role, and what verifies a password. Longer: it fails as too large.
 inline constexpr std::size_t kNameBytes = 256;
 // All users, roles and permissions, as in a snapshot. Full: changes that add to them fail.
 inline constexpr std::size_t kRulesBytes = 1024 * 1024;
-// The memory of the current keys. Full: writes that need more fail.
+// The memory of the current keys; vesperd takes it from its MemoryPlan instead. Full: writes that
+// need more fail.
 inline constexpr std::uint64_t kStoreMemory = std::uint64_t{4} << 30;
 // The memory of their older versions. Full: the leader compacts the oldest.
 inline constexpr std::uint64_t kHistoryMemory = 256 * 1024 * 1024;
@@ -102,6 +109,13 @@ inline constexpr std::uint64_t kReserveBytes = 1024 * 1024;
 inline constexpr std::size_t kScrubPairs = 64;
 // Committed entries handed out in one Ready. Full: the rest comes with the next.
 inline constexpr std::size_t kCommittedEntries = 4096;
+// The memory of those that are handed out and not applied. Full: the rest waits in the log.
+inline constexpr std::size_t kUnappliedBytes = 2 * 1024 * 1024;
+// The memory of the log's newest entries. Full: the oldest are only on disk.
+inline constexpr std::uint64_t kLogCacheBytes = 16 * 1024 * 1024;
+// A snapshot in progress keeps the values that later entries replace. So it must write this many
+// bytes for each that is applied, after twice the log's cache. Otherwise applying waits.
+inline constexpr std::uint64_t kSnapshotLead = 6;
 
 // Client sessions in the replicated state; all nodes must have the same limit. Full: a new session
 // expires another one (core/store/expiry_order.h).

@@ -36,7 +36,7 @@ void AutoCompactor::note_revision(Instant now) {
 void AutoCompactor::compact(Instant now) {
   const kv::Table& keys = in_.store.keys();
   if (in_.applied < leading_->compaction) return;
-  const std::uint64_t most = in_.options.history_memory_max;
+  const std::uint64_t most = in_.budget.history_max();
   kv::Revision to = now < suspended_until_ ? 0 : old_revision_;
   // More than necessary, so that the next write does not need another compaction.
   if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(most / 4 * 3));

@@ -5,6 +5,7 @@
 #include <deque>
 #include <optional>
 
+#include "core/node/memory_budget.h"
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
 #include "core/raft/raft.h"
@@ -20,6 +21,7 @@ class AutoCompactor {
     const kv::Store& store;
     const Index& applied;
     Proposer& log;
+    const MemoryBudget& budget;
   };
   explicit AutoCompactor(const Inputs& inputs) : in_(inputs) {}
 

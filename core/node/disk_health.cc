@@ -20,6 +20,7 @@ void DiskHealth::run_turn(Instant now) {
   if (is_disk_full() || try_at_ || has_refused_) keep_room(now);
   // A leader needs no deadline for this: its heartbeats cause enough turns.
   if (in_.raft.is_leader()) hand_over_if_disk_hangs(now);
+  if (in_.raft.is_leader() && waits_since_) hand_over_if_background_hangs(now);
 }
 
 Instant DiskHealth::next_deadline() const {
@@ -128,6 +129,13 @@ void DiskHealth::hand_over_if_disk_hangs(Instant now) {
   }
   if (!in_.raft.transfer(now, std::nullopt).ok()) return;
   in_.reporter.emit(HandsOver{*in_.raft.transfer_target(), "this node's disk hangs"});
+}
+
+void DiskHealth::hand_over_if_background_hangs(Instant now) {
+  const Duration patience = in_.raft.config().election_timeout_max * kPatience;
+  if (now - *waits_since_ < patience || now < hand_over_at_) return;
+  hand_over_at_ = now + patience;
+  hand_over_in_turn(now, "this node's disk hangs");
 }
 
 }  // namespace vesper::node

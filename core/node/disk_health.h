@@ -45,6 +45,9 @@ class DiskHealth {
   // The log submitted a batch (moved), or has none in flight (at rest).
   void on_log_moved(Instant now) { log_moved_at_ = now; }
   void on_log_at_rest(Instant now);
+  // Entries cannot be applied or sent before the disk's background lane has done something.
+  void on_background_wait(Instant now) { waits_since_ = waits_since_.value_or(now); }
+  void end_background_wait() { waits_since_.reset(); }
 
   void run_turn(Instant now);
   Instant next_deadline() const;
@@ -55,14 +58,16 @@ class DiskHealth {
   void keep_room(Instant now);
   void hand_over_for_room(Instant now);
   void hand_over_if_disk_hangs(Instant now);
+  void hand_over_if_background_hangs(Instant now);
   void hand_over_in_turn(Instant now, const char* why);
 
   const Inputs in_;
-  bool has_refused_ = false;       // a client write, since the log's room became limited
-  std::optional<Instant> try_at_;  // next retry; not set if the disk is not full
-  Instant log_moved_at_;           // when it last submitted a batch or had nothing to write
-  Instant hand_over_at_;           // not earlier than this
-  std::size_t hand_over_to_ = 0;   // position in the configuration
+  bool has_refused_ = false;            // a client write, since the log's room became limited
+  std::optional<Instant> try_at_;       // next retry; not set if the disk is not full
+  Instant log_moved_at_;                // when it last submitted a batch or had nothing to write
+  std::optional<Instant> waits_since_;  // for the background lane
+  Instant hand_over_at_;                // not earlier than this
+  std::size_t hand_over_to_ = 0;        // position in the configuration
 };
 
 }  // namespace vesper::node

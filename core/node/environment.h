@@ -68,7 +68,7 @@ struct NodeView {
   std::optional<NodeId> leader;
   Index commit;
   Index applied;
-  Index base;      // the log in memory begins after it
+  Index base;      // the log begins after it
   Index last;      // last entry in the log
   Index snapshot;  // last entry in the newest durable snapshot
   Index durable;   // last entry known to be on this node's disk
@@ -99,6 +99,8 @@ struct NodeView {
   std::uint64_t checks = 0;
   std::uint64_t differences = 0;
   std::optional<DoubtView> doubt;
+  // The last entry that changes the access rules, in the log as it was at start-up; 0: none.
+  Index found_rule_change;
   bool operator==(const NodeView&) const = default;
 };
 

@@ -8,6 +8,8 @@ namespace {
 
 // Ignored inputs are reported at most this often, because anybody can send anything.
 constexpr Duration kIgnoredReportInterval = Duration::seconds(1);
+// The log's cache takes at most one part in so many of the memory limit.
+constexpr std::uint64_t kLogCacheShare = 64;
 
 // After a membership change, the ip list only gives addresses. Before one, a list of another size
 // shows that the operator expects members that the cluster does not have.
@@ -63,10 +65,15 @@ Status Node::check_identity() const {
 }
 
 Status Node::start_running() {
-  auto stored = read_stored_state(
-      environment_.disk, identity_,
-      {.wal = config_.wal, .snapshots = config_.snapshots, .sessions = config_.sessions},
-      IfDamaged::kGoOnWithOthers);
+  const std::uint64_t limit = config_.store.memory_limit;
+  storage::WalOptions wal = config_.wal;
+  if (limit != 0) wal.cache_bytes = std::min(wal.cache_bytes, limit / kLogCacheShare);
+  auto stored = read_stored_state(environment_.disk, identity_,
+                                  {.wal = wal,
+                                   .snapshots = config_.snapshots,
+                                   .sessions = config_.sessions,
+                                   .memory_limit = limit},
+                                  IfDamaged::kGoOnWithOthers);
   if (!stored.ok()) return stored.error();
   std::vector<std::string> notes = std::move(stored.value().log.notes);
   const bool is_doubt_new = stored.value().log.is_doubt_new;
@@ -200,6 +207,12 @@ const NodeView& Node::view() const {
 Versions Node::versions() const {
   if (running() == nullptr) return {.format = std::get<Forming>(phase_).version()};
   return {.cluster = machine()->version(), .format = running()->format()};
+}
+
+MemoryUse Node::memory() const {
+  if (running() != nullptr) return running()->memory();
+  const std::uint64_t limit = config_.store.memory_limit;
+  return {limit, limit, std::min(config_.store.memory_max, MemoryPlan(limit).keys())};
 }
 
 void Node::emit(EventBody body) {

@@ -71,7 +71,7 @@ class Node final : public FrameSink, public Reporter {
 
   // Reads the data directory. Blocking; call it once, before anything else. After an error the node
   // must not run. Errors: kCorruption (damage), kMismatch (the directory of another node or
-  // cluster), kDiverged (divergence_note.h), kIo.
+  // cluster), kDiverged (divergence_note.h), kLimit (the data does not fit into memory), kIo.
   Status open();
 
   // One frame from a peer, as received: any bytes are allowed. Entries share the buffer.
@@ -91,12 +91,16 @@ class Node final : public FrameSink, public Reporter {
   bool stopped() const { return stop_reason_.has_value(); }
   // Why the node stopped; for a disk error, with file and offset. Requires: stopped().
   const Error& stop_reason() const { return *stop_reason_; }
+  // For checkers, right after open: the log with all its entries in memory. Blocking.
+  // Requires: raft(). Errors: as WalReader::scan.
+  Result<raft::Log> read_whole_log() const { return running()->read_whole_log(); }
   // For tests and checkers, between turns. Null until the cluster is formed.
   const raft::Raft* raft() const { return running() == nullptr ? nullptr : &running()->raft(); }
   const kv::StateMachine* machine() const {
     return running() == nullptr ? nullptr : &running()->machine();
   }
   Versions versions() const;
+  MemoryUse memory() const;
 
   // --- For Forming and Running ---
 

@@ -1,5 +1,6 @@
 #include "core/node/reads.h"
 
+#include "core/base/memory_plan.h"
 #include "core/node/writes.h"
 
 namespace vesper::node {
@@ -62,30 +63,43 @@ bool Reads::serve() {
   }
   if (waiting_.empty() && !granted_.empty()) granted_.clear();
 
+  // A read that waits must not keep compacted history alive.
+  if (is_delaying_ && oldest_revision() < in_.machine.store().keys().compacted()) on_restored();
   const std::uint64_t slice = in_.options.slice_keys;
-  if (!long_.empty()) {
-    const std::size_t place = next_long_read();
-    LongRead& read = long_[place];
+  const std::optional<std::size_t> place = next_long_read();
+  if (place) {
+    LongRead& read = long_[*place];
     read.is_new = false;
     if (kv::Work work(slice); in_.machine.read(read.execution, work)) {
       in_.answers.add(read.request, read.answer(read.execution, read.applied));
-      long_.erase(long_.begin() + static_cast<std::ptrdiff_t>(place));
+      long_.erase(long_.begin() + static_cast<std::ptrdiff_t>(*place));
     }
   }
+  const bool has_worked = place || !ready_.empty();
   for (kv::Work work(slice); !ready_.empty() && work.is_left(); ready_.pop_front()) {
     begin(std::move(ready_.front()), work);
   }
-  return !ready_.empty() || !long_.empty();
+  return !ready_.empty() || (has_worked && !long_.empty());
+}
+
+std::uint64_t Reads::memory() const {
+  std::uint64_t sum = 0;
+  for (const LongRead& read : long_) sum += read.execution.memory();
+  return sum;
 }
 
 // Only the oldest take turns: each holds memory for all that it has found. But every read gets one
 // slice early, so that a page of a few hundred keys does not wait behind them.
-std::size_t Reads::next_long_read() {
+// When their memory is used up, they end one after the other.
+std::optional<std::size_t> Reads::next_long_read() {
+  if (long_.empty()) return std::nullopt;
+  const bool is_full = memory() > MemoryPlan(in_.options.memory_limit).buffers() / 2;
   const auto first_new =
       std::find_if(long_.begin(), long_.end(), [](auto& each) { return each.is_new; });
-  if (++turns_ % 2 == 0 && first_new != long_.end())
+  if ((++turns_ % 2 == 0 || is_delaying_) && first_new != long_.end() && !is_full)
     return static_cast<std::size_t>(first_new - long_.begin());
-  return turns_ / 2 % std::min(long_.size(), limits::kLongReads);
+  if (is_delaying_) return std::nullopt;
+  return is_full ? 0 : turns_ / 2 % std::min(long_.size(), limits::kLongReads);
 }
 
 void Reads::begin(Read read, kv::Work& work) {
@@ -94,6 +108,7 @@ void Reads::begin(Read read, kv::Work& work) {
   work.spend_decoding(read.operation.size());
   execution_.begin(std::move(operation), in_.machine.store());
   execution_.check_rights(read.caller.view(), in_.machine.store());
+  execution_.limit_cost(in_.machine.store());
   const std::uint64_t share = in_.options.slice_keys / 8 + 1;
   kv::Work own(share);
   if (in_.machine.read(execution_, own)) {

@@ -36,6 +36,7 @@ class Reads {
   void add_without_retry(RequestId request, const kv::Operation& operation, kv::Caller caller,
                          Duration timeout, AnswerOf answer);
   void cancel(RequestId request) { cancelled_.insert(request); }
+  void delay_long_reads(bool is_on) { is_delaying_ = is_on; }
   // Call it before Raft's work is collected.
   void ask(Instant now);
   void on_granted(raft::GrantedRead read) { granted_.push_back(read); }
@@ -51,6 +52,7 @@ class Reads {
   void expire(Instant now);
   Instant next_deadline() const;
   std::size_t size() const { return waiting_.size() + ready_.size() + long_.size(); }
+  std::uint64_t memory() const;
 
  private:
   struct Read {
@@ -67,7 +69,7 @@ class Reads {
     Index applied;  // when it began
     bool is_new = true;
   };
-  std::size_t next_long_read();
+  std::optional<std::size_t> next_long_read();
   void begin(Read read, kv::Work& work);
 
   const Inputs in_;
@@ -76,6 +78,7 @@ class Reads {
   std::deque<LongRead> long_;  // oldest first
   std::set<RequestId> cancelled_;
   std::size_t turns_ = 0;
+  bool is_delaying_ = false;
   std::deque<raft::GrantedRead> granted_;
   RequestId last_batch_;
   Instant ask_at_ = Instant::never();

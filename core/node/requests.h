@@ -110,11 +110,15 @@ struct ReadSnapshot {
 };
 // Raises the cluster version to the newest, if every member reads it.
 struct RaiseVersion {};
+// Unread replies have used up their memory, or have room again. Answered with Cancelled.
+struct DelayLongReads {
+  bool is_on = false;
+};
 
 using Request =
     std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
                  MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
-                 Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion>;
+                 Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion, DelayLongReads>;
 
 // --- Results ---
 

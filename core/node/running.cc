@@ -23,6 +23,11 @@ std::optional<raft::Doubt> raft_doubt(const std::optional<storage::Doubt>& doubt
   return raft::Doubt{doubt->hard_state.term, doubt->may_lack_votes};
 }
 
+bool extends_log(const raft::Message& message) {
+  return std::holds_alternative<raft::AppendRequest>(message.body) ||
+         std::holds_alternative<raft::SnapshotRequest>(message.body);
+}
+
 }  // namespace
 
 Role role_of(const raft::Raft& raft) {
@@ -38,15 +43,17 @@ Running::Running(Node& node, const NodeConfig& config, const Clock& clock, Store
     : node_(node),
       answers_(node.answers()),
       snapshots_(std::move(stored.snapshots)),
-      intake_(node.environment().disk, config.sessions),
+      intake_(node.environment().disk, config.sessions, config.store.memory_limit),
       machine_(std::move(stored.machine)),
       applied_(snapshots_.newest().last.index),
       wal_(std::move(stored.log.wal)),
+      reader_(node.environment().disk, wal_),
+      found_rule_change_(stored.last_rule_change),
       is_end_unmarked_(stored.log.unmarked_after.has_value()),
       doubt_(std::move(stored.log.doubt)),
       raft_(raft_config(config, node.environment().random, std::move(stored.members)),
-            stored.log.hard_state, raft::Log(stored.log.base, std::move(stored.log.entries)),
-            node.now(), snapshots_.newest(), raft_doubt(doubt_), stored.log.unmarked_after),
+            stored.log.hard_state, stored.log.whole(), node.now(), snapshots_.newest(),
+            raft_doubt(doubt_), stored.log.unmarked_after),
       members_({.addresses = config.addresses,
                 .is_joining = config.is_joining(),
                 .request_timeout = config.request_timeout,
@@ -62,11 +69,13 @@ Running::Running(Node& node, const NodeConfig& config, const Clock& clock, Store
       disk_health_({raft_, wal_, snapshots_, intake_, node}),
       state_check_({config.check_interval, config.scrub_pairs, config.unwritten_bytes_max, raft_,
                     wal_, machine_, applied_, node, node}),
-      writes_({config.store, clock, raft_, machine_, applied_, *this, node, node, answers_},
-              node.environment().random),
+      budget_({config.store, raft_, machine_, node}),
+      writes_(
+          {config.store, clock, raft_, machine_, applied_, *this, node, node, answers_, budget_},
+          node.environment().random),
       reads_({config.store, config.raft.heartbeat_interval, clock, machine_, applied_, read_index_,
               answers_}),
-      compactor_({config.store, raft_, machine_.store(), applied_, *this}),
+      compactor_({config.store, raft_, machine_.store(), applied_, *this, budget_}),
       keep_alives_({config.store, clock, raft_, *this, answers_}, node.environment().random),
       lease_timers_(
           {config.store, clock, raft_, machine_.store(), applied_, read_index_, *this, *this}),
@@ -123,19 +132,29 @@ void Running::on_frame(Frame& frame) {
     if (version_poll_) version_poll_->on_reply(frame.from, *reply);
     return;
   }
+  if (const auto* limit = std::get_if<MemoryLimit>(&frame.body))
+    return budget_.on_limit(frame.from, *limit);
   auto& message = std::get<raft::Message>(frame.body);
+  if (intake_.is_reloading() && extends_log(message)) return;  // see reload
   if (!wal_.is_limited() || disk_health_.takes(message)) raft_.step(node_.now(), message);
   if (raft_.contradiction()) stop_contradicted();
   if (raft_.doubt()) follow_doubt();  // recorded before the next message is answered
 }
 
 void Running::on_disk_done(storage::DiskDone done) {
+  if (done.batch.lane == storage::DiskLane::kBackground) disk_health_.end_background_wait();
   if (done.batch.ticket >= kSnapshotTickets) {
     const Status status = done.batch.ticket >= kIntakeTickets
                               ? intake_.on_disk_done(done, node_.now(), raft_)
                               : snapshots_.on_disk_done(std::move(done), node_.now(), raft_);
     if (!status.ok()) node_.stop(status.error());
     return;
+  }
+  if (done.batch.ticket >= storage::kReaderTickets) {
+    auto entries = reader_.on_disk_done(done);
+    // The next start finds the damage too, and has it repaired.
+    if (!entries.ok()) return node_.stop(entries.error());
+    return raft_.entries_read(std::move(entries.value()));
   }
   const auto durable = wal_.on_disk_done(std::move(done));
   if (!durable.ok()) return node_.stop(durable.error());
@@ -153,6 +172,7 @@ void Running::run_turn(Instant now) {
   if (!disk_health_.is_disk_full()) members_.promote_learners(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
+  budget_.run_turn(now);
   compactor_.run_turn(now);
   keep_alives_.send(now);
   lease_timers_.run_turn(now);
@@ -163,7 +183,7 @@ void Running::run_turn(Instant now) {
   send_held(now);
   // One Ready a turn: after a restart there may be many committed entries to apply, and a leader
   // must send heartbeats in between. (next_deadline says that more is due.)
-  if (raft_.collect(ready_)) {
+  if (raft_.collect(ready_, room_to_apply())) {
     carry_out(now);
   } else if (!unapplied_.empty()) {
     node_.view();  // for the observer
@@ -172,16 +192,18 @@ void Running::run_turn(Instant now) {
   // Not earlier: carry_out writes to the log that an installed snapshot replaced it.
   if (keeps_snapshots) wal_.compact(raft_.log().base().index);
   if (intake_.has_whole()) restore();
+  if (const auto unloaded = intake_.unloaded()) reload(*unloaded);
   members_.follow();
   if (doubt_ || raft_.doubt()) follow_doubt();
   flush_log(now);
+  evict_entries(now);
   if (snapshots_.has_parts()) serve_snapshots();
   answer_raise();
   work_on_store(now);
   members_.speak(now);
   pacing_.end_turn(raft_, now);
   report_role();
-  if (unreadable_) return node_.stop(*unreadable_);
+  if (fatal_) return node_.stop(*fatal_);
   members_.stop_if_removed();
 }
 
@@ -199,7 +221,9 @@ void Running::carry_out(Instant now) {
   for (const raft::Message& message : ready_.send_now) send(view, message, now);
   for (raft::Message& message : ready_.send_after_durable) held_.hold(std::move(message));
   send_held(now);
-  for (raft::Entry& entry : ready_.committed) unapplied_.push_back(std::move(entry));
+  for (raft::Entry& entry : ready_.committed) {
+    unapplied_memory_ += unapplied_.emplace_back(std::move(entry)).memory();
+  }
   apply_committed();
   for (const raft::ChunkWanted& wanted : ready_.chunks_wanted) snapshots_.read(wanted);
   for (const raft::ChunkReceived& chunk : ready_.chunks_received) take_chunk(chunk);
@@ -250,22 +274,50 @@ void Running::flush_log(Instant now) {
   node_.environment().observer.on_log_submitted(node_.view(), flight->ticket, flight->last);
 }
 
+void Running::evict_entries(Instant now) {
+  for (const LogPosition needed : raft_.evict(wal_.options().cache_bytes)) reader_.request(needed);
+  if (reader_.is_reading() || waits_for_snapshot()) return disk_health_.on_background_wait(now);
+  disk_health_.end_background_wait();
+}
+
+// The cache is counted in full, so entries that are also in unapplied_ count twice.
+std::uint64_t Running::log_memory() const {
+  return raft_.log().memory() + unapplied_memory_ + wal_.pending_bytes() + reader_.memory();
+}
+
+Result<raft::Log> Running::read_whole_log() const {
+  raft::Log whole(raft_.log().base(), {});
+  const auto keep = [&whole](const raft::Entry& entry) {
+    whole.append(entry);
+    return true;
+  };
+  VESPER_TRY(reader_.scan(raft_.log(), whole.base().index, keep));
+  return whole;
+}
+
 void Running::apply_committed() {
   const std::uint64_t slice = node_.config().store.slice_keys;
   kv::Work work(slice);
   std::size_t entries = 0;
   for (; entries < limits::kCommittedEntries && !unapplied_.empty(); ++entries) {
-    if (!work.is_left() || !apply(unapplied_.front(), work)) break;
+    if (!work.is_left() || waits_for_snapshot() || !apply(unapplied_.front(), work)) break;
     const ByteView done = unapplied_.front().payload();
     kv::is_call(done) ? work.spend_decoding(done.size()) : work.spend_bytes(done.size());
+    unapplied_memory_ -= unapplied_.front().memory();
     unapplied_.pop_front();
   }
   // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
   kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
   machine_.free(oldest_revision(), freeing);
+  // The leader keeps the store within the memory of the voters, and this node may be none.
+  const std::uint64_t limit = node_.config().store.memory_limit;
+  const kv::Table& table = machine_.store().keys();
+  const std::uint64_t held =
+      machine_.store().memory() + table.history_memory() - table.tombstone_memory();
+  if (held > store_room(limit)) fatal_ = does_not_fit("the store", {held, held}, limit);
 }
 
-// False: the entry is not done. The work is used up, it waits for a sweep, or it is unreadable.
+// False: not done. The work is used up, it waits for a sweep or for memory, or it is unreadable.
 bool Running::apply(const raft::Entry& entry, kv::Work& work) {
   VESPER_CHECK(entry.index() == applied_.next());
   const auto& [origin, lease, compacts] = machine_.last_call();
@@ -273,11 +325,12 @@ bool Running::apply(const raft::Entry& entry, kv::Work& work) {
       (snapshots_.is_postponed() || !machine_.may_begin(entry.payload()))) {
     return false;
   }
+  if (!machine_.is_busy() && budget_.must_pause()) return false;
   kv::Verdict verdict = kv::Verdict::kNone;
   if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
     const auto begun = machine_.begin(entry.index(), entry.shared_payload());
     if (!begun.ok()) {
-      unreadable_ = unreadable_entry(entry, begun.error());
+      fatal_ = unreadable_entry(entry, begun.error());
       return false;
     }
     verdict = begun.value();
@@ -315,6 +368,10 @@ void Running::on_applied(const raft::Entry& entry, kv::Verdict verdict) {
 void Running::work_on_store(Instant now) {
   const StoreOptions& options = node_.config().store;
   expire_calls(now);
+  if (intake_.is_reloading()) {
+    next_slice_ = Instant::never();
+    return watches_.expire(now);
+  }
   // If so, one more turn follows its end, for a snapshot that has waited.
   const bool sweeps = machine_.store().keys().is_sweeping();
   const bool hurries = sweeps && (!unapplied_.empty() || watches_.has_streams());
@@ -323,10 +380,14 @@ void Running::work_on_store(Instant now) {
   const bool has_watches = watches_.serve(now, raft_.leader());
   watches_.expire(now);
   const bool has_leases = lease_timers_.serve(now);
-  kv::Work work(options.slice_keys / 16 + 1);
+  const bool is_tight = budget_.is_tight();
+  if (is_tight) watches_.end_grace();
+  kv::Work work(is_tight ? 2 * options.slice_keys : options.slice_keys / 16 + 1);
   const bool has_garbage = machine_.free(oldest_revision(), work);
   next_slice_ = has_garbage || sweeps ? now + kFreeingPause : Instant::never();
-  if (has_reads || has_watches || has_leases || hurries || !unapplied_.empty())
+  const bool may_apply =
+      !unapplied_.empty() && !waits_for_snapshot() && (machine_.is_busy() || !budget_.must_pause());
+  if (has_reads || has_watches || has_leases || hurries || may_apply || (is_tight && has_garbage))
     next_slice_ = now + options.slice_pause;
 }
 
@@ -345,7 +406,8 @@ void Running::report_role() {
 }
 
 Instant Running::next_deadline() const {
-  if (raft_.has_more_committed() || snapshots_.has_more(raft_) || intake_.has_more()) {
+  const bool cuts_log = !intake_.is_reloading() && snapshots_.has_more(raft_);
+  if ((raft_.has_more_committed() && room_to_apply() > 0) || cuts_log || intake_.has_more()) {
     return node_.now();
   }
   return std::min({raft_.next_deadline(), waiters_.next_deadline(), disk_health_.next_deadline(),
@@ -374,6 +436,7 @@ void Running::look(NodeView& view) const {
   } else if (view.doubt) {
     view.doubt.reset();
   }
+  view.found_rule_change = found_rule_change_;
   view.torn_tails = counts_.torn_tails;
   view.restored = counts_.restored;
   read_index_.look(view);
@@ -381,6 +444,14 @@ void Running::look(NodeView& view) const {
   view.log_full = wal_.is_full();
   view.log_room = wal_.room();
   look_at_machine(view);
+}
+
+MemoryUse Running::memory() const {
+  MemoryUse use = budget_.use();
+  use.log = log_memory();
+  use.snapshots = snapshot_memory();
+  use.reads = reads_.memory();
+  return use;
 }
 
 // The fields that change when an entry is applied.
@@ -396,7 +467,7 @@ void Running::look_at_machine(NodeView& view) const {
 
 void Running::keep_snapshots(Instant now) {
   const Index before = snapshots_.newest().last.index;
-  snapshots_.turn(now, raft_, machine_);
+  if (!intake_.is_reloading()) snapshots_.turn(now, raft_, machine_, wal_.index());
   intake_.give_up(applied_);
   intake_.turn();
   if (reported_snapshot_ == before) return;
@@ -405,17 +476,41 @@ void Running::keep_snapshots(Instant now) {
 }
 
 void Running::take_chunk(const raft::ChunkReceived& chunk) {
-  const Status taken = intake_.take(chunk, node_.identity().cluster);
+  using Load = SnapshotIntake::Load;
+  const kv::Store& store = machine_.store();
+  const bool stays_small =
+      raft_.log().evicted() <= applied_ &&
+      store.memory() + store.keys().history_memory() <= wal_.options().cache_bytes;
+  const Status taken =
+      intake_.take(chunk, node_.identity().cluster, stays_small ? Load::kAtOnce : Load::kFromFile);
   if (taken.ok()) return;
+  if (taken.error().code == ErrorCode::kLimit) {
+    fatal_ = taken.error();
+    return;
+  }
   raft_.chunk_refused(chunk.snapshot);
   node_.ignore("a piece of the snapshot up to entry " +
                std::to_string(chunk.snapshot.last.index.value()) + ": " + taken.error().message);
 }
 
+// Gives up the store, so Raft must accept the snapshot later. It will: the log lacks a committed
+// entry and takes no entries meanwhile, so this node can neither commit that far nor be elected.
+void Running::reload(const raft::SnapshotId& id) {
+  if (raft_.log().contains(id.last) || id.last.index <= raft_.commit() || raft_.is_leader()) {
+    raft_.chunk_refused(id);
+    snapshots_.discard(id);
+    return intake_.skip_unloaded();
+  }
+  reads_.on_restored();
+  intake_.reload(machine_.take_records());
+}
+
 // Called right after carry_out, as Raft::restore requires.
 void Running::restore() {
+  const bool has_store = !intake_.is_reloading();
   SnapshotIntake::Whole whole = intake_.take_whole();
   if (!raft_.restore(node_.now(), whole.id, whole.configuration)) {
+    VESPER_CHECK(has_store);
     snapshots_.discard(whole.id);
     intake_.retire(std::move(whole.machine));
     return;
@@ -423,6 +518,7 @@ void Running::restore() {
   intake_.retire(std::exchange(machine_, std::move(whole.machine)));
   applied_ = whole.id.last.index;
   unapplied_.clear();
+  unapplied_memory_ = 0;
   writes_.on_restored();
   reads_.on_restored();
   ++counts_.restored;

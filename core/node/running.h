@@ -20,6 +20,7 @@
 #include "core/node/keep_alives.h"
 #include "core/node/lease_timers.h"
 #include "core/node/membership.h"
+#include "core/node/memory_budget.h"
 #include "core/node/pacing.h"
 #include "core/node/reads.h"
 #include "core/node/stored_state.h"
@@ -128,9 +129,15 @@ class Running final : private Proposer, private FrameSink {
   Instant next_deadline() const;
 
   void look(NodeView& view) const;
+  MemoryUse memory() const;
   const raft::Raft& raft() const { return raft_; }
   const kv::StateMachine& machine() const { return machine_; }
   ClusterVersion format() const { return format_; }
+  Result<raft::Log> read_whole_log() const;
+  // Entries in memory, and on their way to and from the disk.
+  std::uint64_t log_memory() const;
+  // Pieces of snapshots, and a store that is being loaded or freed.
+  std::uint64_t snapshot_memory() const { return snapshots_.memory() + intake_.memory(); }
 
  private:
   std::optional<Answer> propose(ByteView command, Instant now) override;
@@ -145,6 +152,7 @@ class Running final : private Proposer, private FrameSink {
   void take(RequestId id, const Put& put);
   void take(RequestId id, const Call& call);
   void take(RequestId id, const Cancel& cancel);
+  void take(RequestId id, const DelayLongReads& request);
   void take(RequestId id, const Register& request);
   void take(RequestId id, const MoveLeader& request);
   void take(RequestId id, const MakeSnapshot& request);
@@ -176,6 +184,15 @@ class Running final : private Proposer, private FrameSink {
   void send(const NodeView& view, const raft::Message& message, Instant now);
   void send_held(Instant now);
   void flush_log(Instant now);
+  void evict_entries(Instant now);
+  // How much more Raft may hand out as committed.
+  std::size_t room_to_apply() const {
+    return limits::kUnappliedBytes - std::min(limits::kUnappliedBytes, unapplied_memory_);
+  }
+  // The next entry waits for the disk, whose completion causes a turn.
+  bool waits_for_snapshot() const {
+    return intake_.is_reloading() || snapshots_.is_behind(2 * wal_.options().cache_bytes);
+  }
   void apply_committed();
   bool apply(const raft::Entry& entry, kv::Work& work);
   void on_applied(const raft::Entry& entry, kv::Verdict verdict);
@@ -188,6 +205,7 @@ class Running final : private Proposer, private FrameSink {
   void report_role();
   void take_chunk(const raft::ChunkReceived& chunk);
   void keep_snapshots(Instant now);
+  void reload(const raft::SnapshotId& id);
   void restore();
   void follow_doubt();
   void begin_doubt();
@@ -212,9 +230,12 @@ class Running final : private Proposer, private FrameSink {
   SnapshotIntake intake_;
   kv::StateMachine machine_;
   Index applied_;
-  std::deque<raft::Entry> unapplied_;      // committed; the first may be in progress
+  std::deque<raft::Entry> unapplied_;  // committed; the first may be in progress
+  std::size_t unapplied_memory_ = 0;
   Instant next_slice_ = Instant::never();  // of work on the store
   storage::Wal wal_;
+  storage::WalReader reader_;
+  Index found_rule_change_;
   bool is_end_unmarked_;                 // RecoveredLog::unmarked_after
   std::optional<storage::Doubt> doubt_;  // set until the lost entries are restored
   raft::Raft raft_;
@@ -227,6 +248,7 @@ class Running final : private Proposer, private FrameSink {
   Membership members_;
   DiskHealth disk_health_;
   StateCheck state_check_;
+  MemoryBudget budget_;
   Writes writes_;
   Reads reads_;
   AutoCompactor compactor_;
@@ -238,7 +260,7 @@ class Running final : private Proposer, private FrameSink {
   std::optional<VersionPoll> version_poll_;
   std::map<NodeId, std::uint64_t> version_requests_;  // polls to answer in the next turn
   Term raise_term_;                    // the last in which this node appended a raise
-  std::optional<Error> unreadable_;    // the next entry cannot be applied: this turn is the last
+  std::optional<Error> fatal_;         // this turn is the last
   std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer
   Reported reported_;
   Index reported_snapshot_;

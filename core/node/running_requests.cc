@@ -14,6 +14,18 @@ Answer answer_to_get(kv::Execution& execution, Index applied) {
   return Got{found.front().shared_value(), found.front().form() == kv::Form::kJson};
 }
 
+bool may_add_records(const kv::Operation& operation) {
+  const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
+  if (transaction == nullptr) return std::holds_alternative<kv::Put>(operation.what);
+  return std::ranges::any_of(transaction->success, may_add_records) ||
+         std::ranges::any_of(transaction->failure, may_add_records);
+}
+
+bool needs_memory(const kv::Command& command) {
+  const auto* call = std::get_if<kv::DecodedCall>(&command);
+  return call ? may_add_records(call->operation) : std::holds_alternative<kv::PutCommand>(command);
+}
+
 }  // namespace
 
 void Running::on_request(RequestId id, const Request& request) {
@@ -59,6 +71,11 @@ void Running::take(RequestId id, const Cancel& cancel) {
   answers_.add(id, Cancelled());
 }
 
+void Running::take(RequestId id, const DelayLongReads& request) {
+  reads_.delay_long_reads(request.is_on);
+  answers_.add(id, Cancelled());
+}
+
 // --- /request: its clients find the leader and retry by themselves ---
 
 void Running::take(RequestId id, const Get& get) {
@@ -77,7 +94,7 @@ void Running::take(RequestId id, const Put& put) {
   // The command does not carry the quota, so the leader checks it. It does not wait for a sweep:
   // how much can overtake one is bounded.
   const auto growth = [&] { return store.growth(put.key, put.value.size()); };
-  if (store.check_quota(node_.config().store.memory_max, 1, growth) == kv::Quota::kExceeded) {
+  if (store.check_quota(budget_.keys_max(), 1, growth) == kv::Quota::kExceeded) {
     return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
   }
   scratch_.clear();
@@ -100,7 +117,12 @@ void Running::take(RequestId id, const Register& request) {
 
 std::optional<Answer> Running::propose(ByteView command, Instant now) {
   // Once committed, it would stop every member.
-  if (!kv::decode_command(command).ok()) return Failed{kv::Failure::kMalformed, applied_};
+  const Result<kv::Command> decoded = kv::decode_command(command);
+  if (!decoded.ok()) return Failed{kv::Failure::kMalformed, applied_};
+  // A leader compacts only what it has applied, so its followers must not get far ahead of that.
+  const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
+                    (room_to_apply() == 0 || !raft_.has_more_committed());
+  if ((lags || budget_.is_tight()) && needs_memory(decoded.value())) return Overloaded();
   if (auto refusal = append_raise(now)) return refusal;
   return append(command, now);
 }
@@ -110,7 +132,7 @@ std::optional<Answer> Running::append(ByteView command, Instant now) {
   const Duration wait = backlog_.wait(raft_.term(), raft_.commit(), now);
   // The others may commit without this node's disk, so Raft's own limit is not enough here.
   const bool is_behind = wal_.pending_bytes() > node_.config().unwritten_bytes_max ||
-                         unapplied_.size() > limits::kWaitingRequests;
+                         raft_.commit() > applied_.plus(limits::kWaitingRequests);
   if (is_behind || wait > node_.config().request_timeout * 3 / 4) return Overloaded();
   if (!wal_.has_room(storage::Wal::Use::kClientWrite, command.size())) {
     return disk_health_.refuse_write();

@@ -18,6 +18,8 @@ struct StoreOptions {
   std::uint64_t slice_keys = limits::kSliceKeys;
   // The time until the next turn, if work is left and no input comes.
   Duration slice_pause;
+  // Of the whole process, in bytes (core/base/memory_plan.h); 0: none.
+  std::uint64_t memory_limit = 0;
 };
 
 }  // namespace vesper::node

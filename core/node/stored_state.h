@@ -3,7 +3,7 @@
 #pragma once
 
 #include "core/snapshot/snapshots.h"
-#include "core/storage/wal.h"
+#include "core/storage/wal_reader.h"
 
 namespace vesper::node {
 
@@ -12,6 +12,8 @@ struct StoredState {
   kv::StateMachine machine;     // from the newest snapshot
   raft::Configuration members;  // from the newest snapshot; without one, the founders
   storage::RecoveredLog log;
+  Index last_rule_change;        // in the log after the snapshot; 0: none
+  std::uint64_t log_growth = 0;  // about the most that this log adds to the store's memory
 };
 
 // What to do if the disk has lost data, now, or in an earlier run and not repaired yet.
@@ -27,13 +29,17 @@ struct StorageOptions {
   storage::WalOptions wal;
   SnapshotOptions snapshots;
   kv::SessionBounds sessions;
+  std::uint64_t memory_limit = 0;  // 0: none
 };
 
 // Blocking. Ensures: if the result has a doubt, nothing was changed on the disk yet.
 // Errors: kCorruption (damage that `if_damaged` refuses, or that leaves nothing to start from;
-// names file and offset), kMismatch, kIo.
+// names file and offset), kLimit (the state does not fit into memory), kMismatch, kIo.
 Result<StoredState> read_stored_state(storage::Disk& disk, const storage::Identity& identity,
                                       const StorageOptions& options, IfDamaged if_damaged);
+
+// Applies an entry at once, and frees what it has compacted. Errors: unreadable_entry.
+Status apply_at_once(const raft::Entry& entry, kv::StateMachine& machine);
 
 // Names an entry whose command this program cannot apply, and says what to do.
 Error unreadable_entry(const raft::Entry& entry, const Error& why);

@@ -201,10 +201,15 @@ void Watches::serve(std::deque<RequestId>& streams, kv::Work work) {
     if (stream.poll) serve(stream, work);
     stream.is_ready = stream.poll && !stream.behind.empty();
     if (!stream.is_ready) continue;
-    if (!stream.reader || stream.reader->passed() < in_.options.slice_keys) {
+    const std::uint64_t passed = stream.reader ? stream.reader->passed() : 0;
+    // Only the first of each queue holds events. The others keep their positions.
+    if (passed == 0) {
       ready_.push_back(stream.id);
+    } else if (&streams == &long_ || passed < in_.options.slice_keys) {
+      streams.push_front(stream.id);
     } else {
-      long_.insert(&streams == &long_ ? long_.begin() : long_.end(), stream.id);
+      if (!long_.empty() && passed <= 2 * in_.options.slice_keys) stream.reader.reset();
+      long_.push_back(stream.id);
     }
   }
 }
@@ -223,6 +228,7 @@ void Watches::serve(Stream& stream, kv::Work& work) {
   const kv::Revision progress = progress_of(stream);
   if (!deliveries.empty() || (stream.wants_progress && progress != 0)) {
     if (progress != 0) stream.wants_progress = false;
+    stream.reader.reset();  // the next poll may never come
     return answer_poll(stream, std::make_shared<const News>(News{std::move(deliveries), progress}));
   }
   if (!stream.behind.empty() || !stream.wants_progress) return;

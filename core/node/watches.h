@@ -37,6 +37,8 @@ class Watches {
   bool serve(Instant now, std::optional<NodeId> leader);
   // The store must keep the changes after this revision, even if they are compacted.
   kv::Revision oldest_revision() const { return streams_.empty() ? INT64_MAX : kept_.oldest; }
+  // Memory is short: watchers that a compaction has passed get no more time.
+  void end_grace() { kept_.oldest = kept_.newer = table().listed(); }
   bool has_streams() const { return !streams_.empty(); }
   void expire(Instant now);
   void reject_polls() {

@@ -28,6 +28,7 @@ enum class Kind : std::uint8_t {
   kLeaseReply = 7,
   kVersionRequest = 8,
   kVersionReply = 9,
+  kMemoryLimit = 10,
   kFingerprint = 16
 };
 
@@ -123,6 +124,13 @@ Status decode_body(ByteReader in, VersionReply& reply) {
   return {};
 }
 
+Status decode_body(ByteReader in, MemoryLimit& limit) {
+  limit.bytes = in.u64();
+  if (!in.ok() || in.remaining() > 0) return invalid("a MemoryLimit of the wrong length");
+  if (limit.bytes == 0) return invalid("a MemoryLimit of 0");
+  return {};
+}
+
 Status decode_body(ByteReader in, Refusal& refusal) {
   refusal.reason = static_cast<Refusal::Reason>(in.u8());
   refusal.refused = Incarnation(in.u64());
@@ -193,6 +201,8 @@ Status decode_other(std::uint8_t kind, const SharedBytes& bytes, Frame& frame) {
       return decode_body(in, body.emplace<VersionRequest>());
     case Kind::kVersionReply:
       return decode_body(in, body.emplace<VersionReply>());
+    case Kind::kMemoryLimit:
+      return decode_body(in, body.emplace<MemoryLimit>());
     case Kind::kRefusal:
       return decode_body(in, body.emplace<Refusal>());
     case Kind::kForward:
@@ -254,6 +264,9 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
     start = begin(Kind::kVersionReply);
     writer.u64(answer->poll);
     writer.u32(answer->highest.value());
+  } else if (const auto* limit = std::get_if<MemoryLimit>(&frame.body)) {
+    start = begin(Kind::kMemoryLimit);
+    writer.u64(limit->bytes);
   } else {
     const auto& [founders, founding_version] = std::get<Form>(frame.body);
     VESPER_CHECK(founders.size() <= limits::kNodes);

@@ -1,7 +1,8 @@
 // The frames that nodes send to each other, over their connections or the simulator's network.
 //   0  u32 magic "VSP2" or "VSP3": the digit is the format of the sender's data directory
 //   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
-//          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 16 Fingerprint; 3 zeros
+//          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 10 MemoryLimit, 16 Fingerprint;
+//          3 zeros
 //   8  u32 body length                    16  u64 cluster id (0: not formed)
 //  12  u32 CRC-32C of all other bytes     24  u64 sender's incarnation
 //  32  u32 from, 36 u32 to                40  body
@@ -72,8 +73,13 @@ struct VersionReply {
   ClusterVersion highest;
 };
 
+// "My process may use so much memory", from version 3 on (core/node/memory_budget.h).
+struct MemoryLimit {
+  std::uint64_t bytes = 0;  // not 0
+};
+
 using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward,
-                               LeaseRequest, LeaseReply, VersionRequest, VersionReply>;
+                               LeaseRequest, LeaseReply, VersionRequest, VersionReply, MemoryLimit>;
 struct Frame {
   ClusterId cluster;
   Incarnation incarnation;

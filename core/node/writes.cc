@@ -95,15 +95,14 @@ bool Writes::send_next() {
   }
   if (write.number == 0) write.applied = in_.applied;
   const std::uint64_t number = write.number == 0 ? ++last_number_ : write.number;
-  command_.clear();
-  kv::encode_call({.origin = kv::Origin{self_, life_, number, write.applied, write.request},
-                   .memory_max = in_.options.memory_max,
-                   .operation = write.operation.view(),
-                   .caller = in_.machine.store().users().for_log(write.caller.view())},
-                  command_);
+  const kv::CallCommand call{
+      .origin = kv::Origin{self_, life_, number, write.applied, write.request},
+      .memory_max = in_.budget.keys_max(),
+      .operation = write.operation.view(),
+      .caller = in_.machine.store().users().for_log(write.caller.view())};
   if (leader_.second != self_) {
-    in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(command_)});
-  } else if (const std::optional<Answer> refusal = in_.log.propose(command_, send_at_)) {
+    in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(encode(call))});
+  } else if (const auto refusal = in_.log.propose(encode(in_.budget.with_limits(call)), send_at_)) {
     if (write.number != 0 || !std::holds_alternative<DiskFull>(*refusal)) return false;
     in_.answers.add(take(sent_).request, *refusal);
     return true;
@@ -112,6 +111,13 @@ bool Writes::send_next() {
   ++sent_;
   sent_bytes_ += write.operation.size();
   return true;
+}
+
+// Valid until the next call.
+ByteView Writes::encode(const kv::CallCommand& call) {
+  command_.clear();
+  kv::encode_call(call, command_);
+  return command_;
 }
 
 // A command that cannot be taken is dropped: its node sends it again.
@@ -126,7 +132,7 @@ void Writes::on_forward(NodeId from, ByteView command) {
   Proposed& last = proposed_[from];
   // It would have no effect. A slow cluster must not fill its log with repetitions.
   if (last.term == raft.term() && last.life == origin.life && origin.number <= last.number) return;
-  if (in_.log.propose(command, in_.clock.now())) return;
+  if (in_.log.propose(encode(in_.budget.with_limits(*call)), in_.clock.now())) return;
   last = {raft.term(), origin.life, origin.number};
   raft.tell_commit(from, raft.log().last_index());
 }

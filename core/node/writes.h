@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 
+#include "core/node/memory_budget.h"
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
 #include "core/raft/raft.h"
@@ -29,6 +30,7 @@ class Writes {
     FrameSink& peers;
     Reporter& reporter;
     Answers& answers;
+    const MemoryBudget& budget;
   };
   Writes(const Inputs& inputs, const Random& random);
 
@@ -89,6 +91,7 @@ class Writes {
   void end_proposal(Answer answer);
   bool may_send() const;
   bool send_next();
+  ByteView encode(const kv::CallCommand& call);
   Write take(std::size_t place);
   void give_up(std::size_t place);
   void number_anew(std::uint64_t up_to);

@@ -4,14 +4,20 @@
 
 namespace vesper::node {
 
-RestoredSnapshot restored_snapshot(const storage::SnapshotHeader& backup, kv::StateMachine machine,
-                                   const storage::Identity& identity) {
+storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
+                                      kv::StateMachine& machine,
+                                      const storage::Identity& identity) {
   machine.raise(identity.founding_version);
   machine.skip(kRestorationGap);
   const LogPosition last{backup.last.term, backup.last.index.plus(kRestorationGap)};
-  return {last,
-          whole_snapshot({.cluster = identity.cluster, .last = last, .log_bytes = backup.log_bytes},
-                         raft::Configuration::of_founders(identity.founders), machine)};
+  return {.cluster = identity.cluster, .last = last, .log_bytes = backup.log_bytes};
+}
+
+RestoredSnapshot restored_snapshot(const storage::SnapshotHeader& backup, kv::StateMachine machine,
+                                   const storage::Identity& identity) {
+  const storage::SnapshotHeader end = restore_state(backup, machine, identity);
+  return {end.last,
+          whole_snapshot(end, raft::Configuration::of_founders(identity.founders), machine)};
 }
 
 // The term is the snapshot's. No node votes in it again: elections continue in higher terms.

@@ -25,13 +25,18 @@ namespace vesper::node {
 // Twelve days of entries, at a million a second.
 inline constexpr std::uint64_t kRestorationGap = std::uint64_t{1} << 40;
 
+// Turns a backup's state into that of the cluster of `identity`, and returns the `end` for a
+// SnapshotWriter. The revision rises
+// by the gap too, and all before it is compacted: the old cluster may have used later revisions,
+// and a client that knows one of them must get an error, not other data.
+storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
+                                      kv::StateMachine& machine, const storage::Identity& identity);
+
 struct RestoredSnapshot {
   LogPosition last;
   SharedBytes file;
 };
-// The snapshot for the cluster of `identity`, from a backup's header and state. The revision rises
-// by the gap too, and all before it is compacted: the old cluster may have used later revisions,
-// and a client that knows one of them must get an error, not other data.
+// The same with the whole snapshot in memory.
 RestoredSnapshot restored_snapshot(const storage::SnapshotHeader& backup, kv::StateMachine machine,
                                    const storage::Identity& identity);
 

@@ -4,6 +4,20 @@
 
 namespace vesper::node {
 
+namespace {
+
+Status take_entry(const raft::Entry& entry, Survivor& survivor) {
+  VESPER_TRY(apply_at_once(entry, survivor.machine));
+  if (entry.kind() == raft::EntryKind::kConfiguration) {
+    survivor.configuration = raft::Configuration::decode(entry.payload()).value();
+  }
+  survivor.last = entry.position();
+  survivor.log_bytes += entry.record().size();
+  return {};
+}
+
+}  // namespace
+
 Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged) {
   VESPER_TRY(refuse_divergence_note(disk));
   auto identity = storage::read_identity(disk);
@@ -21,40 +35,24 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged) {
   survivor.configuration = std::move(stored.value().members);
   survivor.log_bytes = stored.value().snapshots.log_bytes();
   storage::RecoveredLog& log = stored.value().log;
-  survivor.last = log.entries.empty() ? log.base : log.entries.back().position();
   if (log.doubt) survivor.damage = storage::describe(*log.doubt);
-  // The log keeps entries up to the snapshot's end only for slow followers.
-  const Index applied = stored.value().snapshots.newest().last.index;
-  std::erase_if(log.entries, [&](const raft::Entry& entry) { return entry.index() <= applied; });
-  LogPosition last = stored.value().snapshots.newest().last;
-  for (raft::Entry& entry : log.entries) {
-    const auto command = kv::decode_command(entry.payload());
-    if (entry.kind() == raft::EntryKind::kCommand && !command.ok()) {
-      const Error unreadable = unreadable_entry(entry, command.error());
-      if (if_damaged == IfDamaged::kRefuse) return unreadable;
-      survivor.damage = unreadable.message;
-      survivor.last = last;
-      break;
-    }
-    last = survivor.entries.emplace_back(std::move(entry)).position();
+  survivor.last = stored.value().snapshots.newest().last;
+  Status applied;
+  const auto take = [&](const raft::Entry& entry) {
+    applied = take_entry(entry, survivor);
+    return applied.ok();
+  };
+  VESPER_TRY(storage::WalReader(disk, log.wal).scan(log.whole(), survivor.last.index, take));
+  if (!applied.ok()) {
+    if (if_damaged == IfDamaged::kRefuse) return applied.error();
+    survivor.damage = applied.error().message;
   }
   return survivor;
 }
 
 SharedBytes snapshot_of_all(Survivor survivor) {
-  for (const raft::Entry& entry : survivor.entries) {
-    if (entry.kind() == raft::EntryKind::kConfiguration) {
-      survivor.configuration = raft::Configuration::decode(entry.payload()).value();
-    } else if (entry.kind() == raft::EntryKind::kCommand) {
-      VESPER_CHECK(survivor.machine.apply(entry.index(), entry.shared_payload()).ok());
-    }
-    survivor.log_bytes += entry.record().size();
-  }
   survivor.machine.raise(kVersion2);  // the lowest that can be written
-  return whole_snapshot({.cluster = survivor.identity.cluster,
-                         .last = survivor.last,
-                         .log_bytes = survivor.log_bytes},
-                        survivor.configuration, survivor.machine);
+  return whole_snapshot(survivor.end(), survivor.configuration, survivor.machine);
 }
 
 }  // namespace vesper::node

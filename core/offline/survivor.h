@@ -18,7 +18,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "core/node/stored_state.h"
 
@@ -28,11 +27,14 @@ struct Survivor {
   storage::Identity identity;
   LogPosition last;                   // where its log ends
   std::optional<std::string> damage;  // what is missing after that, and why
-  // The newest snapshot, and the entries after it.
+  // After all entries up to `last`, committed or not.
   kv::StateMachine machine;
   raft::Configuration configuration;
   std::uint64_t log_bytes = 0;
-  std::vector<raft::Entry> entries;
+
+  storage::SnapshotHeader end() const {
+    return {.cluster = identity.cluster, .last = last, .log_bytes = log_bytes};
+  }
 };
 
 // Blocking.
@@ -40,7 +42,7 @@ struct Survivor {
 // directory belongs to no cluster), kMismatch, kIo.
 Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged);
 
-// The snapshot file of a node that has applied all these entries, committed or not.
+// Its state as a snapshot file.
 SharedBytes snapshot_of_all(Survivor survivor);
 
 }  // namespace vesper::node

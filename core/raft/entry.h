@@ -42,6 +42,8 @@ class Entry {
     return record_.slice(kHeaderBytes, record_.size() - kHeaderBytes);
   }
   const SharedBytes& record() const { return record_; }
+  // With this object and its allocation. The same on every platform.
+  std::size_t memory() const { return record_.size() + 64; }
   // The CRC-32C of the header. It identifies the whole entry, because the header contains the
   // payload's CRC-32C.
   std::uint32_t checksum() const { return load_little<std::uint32_t>(record_.view().data() + 28); }

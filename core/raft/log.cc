@@ -4,7 +4,7 @@
 
 namespace vesper::raft {
 
-Log::Log(LogPosition base, std::vector<Entry> entries) : base_(base) {
+Log::Log(LogPosition base, std::vector<Entry> entries) : base_(base), evicted_(base.index) {
   for (Entry& entry : entries) append(std::move(entry));
 }
 
@@ -14,34 +14,88 @@ void Log::append(Entry entry) {
   if (term_starts_.empty() || term_starts_.back().term < entry.term()) {
     term_starts_.push_back({entry.term(), entry.index()});
   }
+  if (entry.kind() == EntryKind::kConfiguration) configurations_.push_back(entry);
+  memory_ += entry.memory();
   entries_.push_back(std::move(entry));
 }
 
 void Log::truncate_from(Index from) {
   VESPER_CHECK(from > base_.index && from <= last_index());
-  while (last_index() >= from) entries_.pop_back();
+  for (; !entries_.empty() && last_index() >= from; entries_.pop_back()) {
+    memory_ -= entries_.back().memory();
+  }
+  evicted_ = std::min(evicted_, from.previous());
+  loaded_.clear();
+  std::erase_if(configurations_, [from](const Entry& each) { return each.index() >= from; });
   while (!term_starts_.empty() && term_starts_.back().first >= from) term_starts_.pop_back();
 }
 
 void Log::compact(Index to) {
   VESPER_CHECK(to >= base_.index && to <= last_index());
   const LogPosition base = position_at(to);
-  entries_.erase(entries_.begin(),
-                 entries_.begin() + static_cast<std::ptrdiff_t>(to.value() - base_.index.value()));
+  evict(to, 0);
+  std::erase_if(configurations_, [to](const Entry& each) { return each.index() <= to; });
   base_ = base;
   // The first remaining entry is now the start of its term.
   const auto after = std::find_if(term_starts_.begin(), term_starts_.end(),
                                   [&](const TermStart& start) { return start.first > to; });
   const bool begins_within =
-      entries_.empty() || (after != term_starts_.end() && after->first == first_index());
+      to == last_index() || (after != term_starts_.end() && after->first == first_index());
   term_starts_.erase(term_starts_.begin(), begins_within ? after : std::prev(after));
   if (!begins_within) term_starts_.front().first = first_index();
 }
 
 void Log::reset(LogPosition base) {
-  entries_.clear();
-  term_starts_.clear();
+  *this = Log(base, {});
+}
+
+void Log::set_base(LogPosition base) {
+  compact(base.index);
   base_ = base;
+}
+
+void Log::evict(Index to, std::uint64_t memory_max) {
+  for (; evicted_ < to && memory_ > memory_max; entries_.pop_front()) {
+    memory_ -= entries_.front().memory();
+    evicted_ = evicted_.next();
+  }
+}
+
+Term Log::evicted_term(Index index) const {
+  if (index == base_.index) return base_.term;
+  const auto has_begun = [index](const TermStart& start) { return start.first <= index; };
+  return std::prev(std::partition_point(term_starts_.begin(), term_starts_.end(), has_begun))->term;
+}
+
+// An entry with the same index and term is the same entry (paper figure 3, Log Matching).
+void Log::load(std::vector<Entry> run) {
+  // These may be of a log that a snapshot has replaced.
+  std::erase_if(run, [this](const Entry& each) { return each.index() <= base_.index; });
+  const auto is_here = [this](const Entry& each) { return contains(each.position()); };
+  run.erase(std::find_if_not(run.begin(), run.end(), is_here), run.end());
+  if (run.empty()) return;
+  Run& added = loaded_.emplace_back(Run{std::move(run)});
+  for (const Entry& entry : added.entries) added.memory += entry.memory();
+}
+
+const Entry* Log::loaded(Index index) const {
+  VESPER_CHECK(index > base_.index);
+  for (const Run& run : loaded_) {
+    if (run.has(index)) return &run.entries[index.value() - run.entries.front().index().value()];
+  }
+  return nullptr;
+}
+
+void Log::unload_except(const std::vector<Index>& needed) {
+  std::erase_if(loaded_, [&](const Run& run) {
+    return std::none_of(needed.begin(), needed.end(), [&](Index each) { return run.has(each); });
+  });
+}
+
+std::uint64_t Log::memory() const {
+  std::uint64_t sum = memory_;
+  for (const Run& run : loaded_) sum += run.memory;
+  return sum;
 }
 
 LogPosition Log::find_hint(LogPosition at_most) const {

@@ -53,8 +53,8 @@ Raft::Raft(RaftConfig config, HardState hard_state, Log log, Instant now,
   VESPER_CHECK(term() >= log_.last().term);
   VESPER_CHECK(snapshot.last.index >= log_.base().index && log_.contains(snapshot.last));
   VESPER_CHECK(config_.lease_drift_ppm >= 0 && config_.lease_drift_ppm < 1'000'000);
-  for (Index index = snapshot.last.index.next(); index <= log_.last_index(); index = index.next()) {
-    note_configuration(log_.at(index));
+  for (const Entry& entry : log_.configurations()) {
+    if (entry.index() > snapshot.last.index) note_configuration(entry);
   }
   if (safe) durability_.await_first_write(std::max(*safe, snapshot.last.index));
   if (term() > Term(0)) promise_votes(config_.election_timeout_max);
@@ -207,7 +207,32 @@ void Raft::persisted(Instant now, WriteId write) {
   }
 }
 
-bool Raft::collect(Ready& ready) {
+std::vector<LogPosition> Raft::evict(std::uint64_t cache_bytes) {
+  const auto* leader = std::get_if<Leader>(&role_);
+  log_.evict(std::min(durable(), handed_out_), cache_bytes);
+  // Entries that wait to be applied leave only if they are many. A leader counts its uncommitted
+  // ones when it commits them, so these stay.
+  log_.evict(leader != nullptr ? std::min(durable(), commit_) : durable(),
+             cache_bytes + config_.uncommitted_bytes_max);
+
+  std::vector<Index> needed;
+  std::vector<LogPosition> missing;
+  const auto need = [&](Index next, bool is_due) {
+    if (next <= log_.base().index || next > log_.evicted()) return;
+    needed.push_back(next);
+    if (is_due && log_.find(next) == nullptr) missing.push_back(log_.position_at(next));
+  };
+  need(handed_out_.next(), handed_out_ < commit_);
+  if (leader != nullptr) {
+    for (const Progress& each : leader->progress) {
+      if (each.member() != config_.id && each.counts()) need(each.next(), each.can_send());
+    }
+  }
+  if (log_.has_loaded()) log_.unload_except(needed);
+  return missing;
+}
+
+bool Raft::collect(Ready& ready, std::size_t committed_bytes) {
   ready.clear();
   if (doubt_) end_doubt_if_repaired();
   if (is_leader()) continue_membership();
@@ -223,9 +248,11 @@ bool Raft::collect(Ready& ready) {
   }
   durability_.collect(log_, ready);
   collect_messages(ready);
-  while (handed_out_ < commit_ && ready.committed.size() < limits::kCommittedEntries) {
+  std::size_t bytes = 0;
+  while (has_more_committed() && bytes < committed_bytes &&
+         ready.committed.size() < limits::kCommittedEntries) {
     handed_out_ = handed_out_.next();
-    ready.committed.push_back(log_.at(handed_out_));
+    bytes += ready.committed.emplace_back(*log_.find(handed_out_)).memory();
   }
   snapshots_.collect(ready, !barrier_is_up());
   read_results_.collect(ready);

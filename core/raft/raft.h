@@ -192,12 +192,23 @@ class Raft {
   // before the next collect. False: this node already has newer committed state.
   bool restore(Instant now, const SnapshotId& snapshot, const Configuration& configuration);
 
+  // --- Entries that are only on disk. ---
+
+  // Lets durable entries leave memory, except about `cache_bytes` of the newest. Returns the
+  // evicted entries that are needed now, to apply or to send. The caller reads each of them, with
+  // any neighbours, and passes them to entries_read. Call it after collect.
+  std::vector<LogPosition> evict(std::uint64_t cache_bytes);
+  void entries_read(std::vector<Entry> run) { log_.load(std::move(run)); }
+
   // --- Output. ---
 
   // Clears `ready` and moves all pending work into it. False: there is nothing to do.
-  bool collect(Ready& ready);
+  // Ready::committed ends with the entry whose memory reaches `committed_bytes`.
+  bool collect(Ready& ready, std::size_t committed_bytes = SIZE_MAX);
   // Whether committed entries remain that did not fit into the last Ready.
-  bool has_more_committed() const { return handed_out_ < commit_; }
+  bool has_more_committed() const {
+    return handed_out_ < commit_ && log_.find(handed_out_.next()) != nullptr;
+  }
 
   // --- Queries. ---
 

@@ -48,6 +48,7 @@ void Raft::replicate() {
     // Begun here too: a member whose disk hangs sends no reply and would seem up to date.
     if (!progress.catch_up.target && progress.match() < log_.last_index()) begin_round(progress);
     while (progress.can_send() && progress.next() <= log_.last_index()) {
+      if (log_.find(progress.next()) == nullptr) break;  // until it is read from the disk
       send_append(progress, log_.last_index());
     }
     if (progress.told < progress.awaited) send_commit(progress);
@@ -83,7 +84,9 @@ void Raft::send_append(Progress& progress, Index last) {
       std::min<std::size_t>(last.value() - previous.value(), config_.append_entries_max));
   for (Index index = progress.next();
        index <= last && request.entries.size() < config_.append_entries_max; index = index.next()) {
-    const Entry& entry = log_.at(index);
+    const Entry* const found = log_.find(index);
+    if (found == nullptr) break;
+    const Entry& entry = *found;
     const std::size_t more = entry.record().size();
     if (bytes + more > config_.append_bytes_max && !request.entries.empty()) break;
     bytes += more;

@@ -87,7 +87,14 @@ Result<std::vector<storage::FileInfo>> Recorder::list() {
 }
 
 Result<SharedBytes> Recorder::read(const std::string& name) {
-  auto bytes = to_.disk.read(name);
+  return was_read(to_.disk.read(name));
+}
+
+Result<SharedBytes> Recorder::read_range(const std::string& name, storage::FileRange range) {
+  return was_read(to_.disk.read_range(name, range));
+}
+
+Result<SharedBytes> Recorder::was_read(Result<SharedBytes> bytes) {
   ByteView rest = bytes.ok() ? bytes.value().view() : ByteView();
   put_status(bytes.ok() ? Status() : bytes.error(), out_);
   out_.varint(rest.size());

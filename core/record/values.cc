@@ -43,7 +43,7 @@ class Writer {
     field(caller.user);
     field(caller.password);
   }
-  void last_field(std::int64_t value) { field(value); }
+  void last_field(auto value) { field(value); }
 
  private:
   void number(std::uint64_t value) { out_.varint(value); }
@@ -99,7 +99,7 @@ class Reader {
     is_good_ = is_good_ && caller.user.size() <= limits::kNameBytes;
   }
   // Recordings of an earlier release end before it: then it is 0.
-  void last_field(std::int64_t& value) {
+  void last_field(auto& value) {
     value = 0;
     if (in_.remaining() > 0) field(value);
   }
@@ -135,15 +135,18 @@ void config_fields(Fields& to, Config& config) {
          listen_intervals] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
-  auto& [segment_bytes] = wal;
+  auto& [segment_bytes, cache_bytes] = wal;
   auto& [entries, bytes, trailing_entries, trailing_bytes, chunk_bytes] = snapshots;
   auto& [sessions_max, numbers_max] = sessions;
   fields(to, segment_bytes, entries, bytes, trailing_entries, trailing_bytes, chunk_bytes);
-  auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause] = store;
+  auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause,
+         memory_limit] = store;
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);
   to.last_field(listen_intervals);
+  to.last_field(memory_limit);
+  to.last_field(cache_bytes);
 }
 
 template <class Value, class Of>
@@ -417,7 +420,9 @@ Seen seen_of(const NodeView& view, Instant deadline) {
   const auto& [id, phase, role, term, vote, leader, commit, applied, base, last, snapshot, durable,
                is_end_unmarked, configuration, is_joint, is_voter, members, cluster, incarnation,
                state_hash, keys, sessions, torn_tails, restored, lease_reads, follower_reads,
-               disk_full, log_full, snapshot_bytes, log_room, checks, differences, doubt] = view;
+               disk_full, log_full, snapshot_bytes, log_room, checks, differences, doubt,
+               found_rule_change] = view;
+  static_cast<void>(found_rule_change);  // it follows from the files that were read
   return numbers_of(id, phase, role, term, vote, leader, commit, applied, base, last, snapshot,
                     durable, is_end_unmarked, configuration, is_joint, is_voter, members, cluster,
                     incarnation, state_hash, keys, sessions, torn_tails, restored, lease_reads,

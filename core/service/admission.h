@@ -42,6 +42,7 @@ class Admission {
     Budget::Share bytes;
   };
 
+  std::size_t bytes() const { return bytes_.used(); }
   // Those with a ticket.
   std::size_t clients() const { return clients_.size(); }
 

@@ -17,6 +17,8 @@ Code code_of(kv::Failure failure) {
     case kv::Failure::kNoUser:
     case kv::Failure::kNoRole:
     case kv::Failure::kInvalidChange:
+    case kv::Failure::kScansTooMuch:
+    case kv::Failure::kCopiesTooMuch:
       return Code::kInvalidArgument;
     case kv::Failure::kLeaseTooLong:
     case kv::Failure::kCompacted:
@@ -40,6 +42,7 @@ Code code_of(kv::Failure failure) {
       return Code::kPermissionDenied;
     case kv::Failure::kNoSpace:
     case kv::Failure::kTooManyRules:
+    case kv::Failure::kCompactionLags:
       return Code::kResourceExhausted;
   }
   VESPER_UNREACHABLE();

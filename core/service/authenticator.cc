@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/base/hash.h"
-#include "core/store/command.h"
 
 namespace vesper::service {
 
@@ -13,13 +12,8 @@ constexpr std::size_t kRemembered = std::size_t{16} * 1024;
 constexpr int kMissesASecond = 16;
 
 void Authenticator::start() {
-  if (replica_.raft() == nullptr) return;
-  const raft::Log& log = replica_.raft()->log();
-  const Index applied = replica_.view().applied;
-  for (Index at = log.last_index(); at > applied && !unapplied_rules_; at = at.previous()) {
-    const auto call = kv::decode_call(log.at(at).payload());
-    if (call && kv::changes_rules(call->operation)) unapplied_rules_ = at;
-  }
+  const node::NodeView& view = replica_.view();
+  if (view.found_rule_change > view.applied) unapplied_rules_ = view.found_rule_change;
 }
 
 const kv::Users& Authenticator::users() const {

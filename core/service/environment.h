@@ -3,6 +3,7 @@
 #pragma once
 
 #include "core/node/environment.h"
+#include "core/node/memory_use.h"
 #include "core/raft/raft.h"
 #include "core/service/passwords.h"
 #include "core/store/store.h"
@@ -21,6 +22,8 @@ struct Config {
   std::size_t keep_alive_window = 256;
   // A stop needs a few round trips and syncs, to transfer the leadership and to finish calls.
   Duration drain_time = Duration::milliseconds(500);
+  // More events than this for one watcher come with their UnreadEvents.
+  std::uint64_t short_event_bytes = 2048;
 };
 
 // The node behind the service.
@@ -30,6 +33,7 @@ class Replica {
   // Returns a new id. Service::on_answer gets the answer in one of the node's next turns.
   virtual RequestId submit(const node::Request& request) = 0;
   virtual const node::NodeView& view() const = 0;
+  virtual node::MemoryUse memory() const = 0;
   // Both are null until the cluster is formed.
   virtual const kv::Store* store() const = 0;
   virtual const raft::Raft* raft() const = 0;

@@ -32,6 +32,7 @@ struct Context {
   Timers& timers;
   Admission& admission;
   Authenticator& authenticator;
+  const std::shared_ptr<EventCache> event_cache;  // replies may outlive the service
 };
 
 struct Opening {
@@ -55,6 +56,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   void cancel();
   void on_drain();
   void on_stop();
+  std::size_t memory() const { return ticket_.bytes.amount(); }
 
  protected:
   using Step = std::function<void()>;

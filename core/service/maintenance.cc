@@ -45,7 +45,7 @@ class AlarmsHandler final : public HandlerOf<ManageAlarms> {
 
   // The store never reaches its limit: it refuses the write that would pass it.
   bool is_full() const {
-    const std::uint64_t most = context_.store_options.memory_max;
+    const std::uint64_t most = context_.replica.memory().keys_max;
     const std::uint64_t full = most - std::min<std::uint64_t>(limits::kOperationBytes, most / 8);
     return view().disk_full || (store()->memory() > full && !store()->keys().is_sweeping());
   }

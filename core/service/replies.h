@@ -5,6 +5,7 @@
 
 #include "core/service/requests.h"
 #include "core/service/status.h"
+#include "core/service/unread_events.h"
 #include "core/store/users.h"
 
 namespace vesper::service {
@@ -33,6 +34,9 @@ struct WatchEvents {
   std::span<const kv::Event> events;
   std::uint64_t memory = 0;
   bool is_fragment = false;  // the next message continues this one
+  // Null if they are short. A transport keeps this instead of the events. Messages that share it
+  // take their events from it in order.
+  std::shared_ptr<UnreadEvents> unread;
 };
 struct WatchProgress {
   node::WatchId id = kAllWatchers;

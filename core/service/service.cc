@@ -6,11 +6,14 @@ namespace vesper::service {
 
 // A node counts as starting for at most the time to form a cluster, and so many election timeouts.
 constexpr int kStartElections = 3;
+constexpr Duration kShedInterval = Duration::milliseconds(10);
 
 Service::Service(const Config& config, const node::NodeConfig& node_config,
                  const Environment& environment)
     : start_time_(node_config.hello_interval * (node_config.listen_intervals + 1) +
                   node_config.raft.election_timeout_max * kStartElections),
+      plan_(node_config.store.memory_limit),
+      results_(environment.clock, plan_.buffers() / 4 * 3),
       timers_(environment.clock),
       admission_(node_config.waiting_requests_max, config.stream_bytes),
       node_(environment.replica),
@@ -24,7 +27,8 @@ Service::Service(const Config& config, const node::NodeConfig& node_config,
                environment.crypto,
                timers_,
                admission_,
-               authenticator_} {}
+               authenticator_,
+               std::make_shared<EventCache>(EventCache{plan_.buffers() / 4})} {}
 
 // --- Calls ---
 
@@ -90,10 +94,31 @@ void Service::run() {
     phase_ = Phase::kServing;
   node_.run();
   timers_.run();
+  limit_results();
+}
+
+UnreadResults::Freed Service::freed() const {
+  const kv::Store* const store = context_.replica.store();
+  if (store == nullptr) return {};
+  const bool is_empty = store->memory() == 0 && store->keys().changes().empty();
+  return {context_.replica.view().restored, is_empty, store->keys().freed_memory()};
+}
+
+// The node's heartbeats cause enough runs.
+void Service::limit_results() {
+  if (!results_.empty() && timers_.now() >= shed_at_) {
+    shed_at_ = timers_.now() + kShedInterval;
+    const node::MemoryUse use = context_.replica.memory();
+    const std::uint64_t room = plan_.store(use.keys) + plan_.compacted();
+    results_.shed(freed(), room - std::min(room, use.store() + use.snapshots), use.reads > 0);
+  }
+  if (delays_reads_ == results_.is_full()) return;
+  delays_reads_ = results_.is_full();
+  node_.ask(node::DelayLongReads{delays_reads_});
 }
 
 Instant Service::next_deadline() const {
-  if (node_.has_due()) return timers_.now();
+  if (node_.has_due() || delays_reads_ != results_.is_full()) return timers_.now();
   return std::min(timers_.next_deadline(), is_draining() ? phase_ends_ : Instant::never());
 }
 

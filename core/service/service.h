@@ -5,6 +5,7 @@
 
 #include "core/node/node.h"
 #include "core/service/handler.h"
+#include "core/service/unread_results.h"
 
 namespace vesper::service {
 
@@ -29,6 +30,9 @@ class Service {
   void cancel(CallId id);
   // Who is admitted without waiting; the name is empty while the rules are not enabled.
   std::optional<std::string> user_of(const Credentials& credentials);
+  // For an UnreadResults::Result.
+  UnreadResults& results() { return results_; }
+  UnreadResults::Freed freed() const;
 
   // --- From the node's owner ---
   // Call it once, after Node::open and before all else.
@@ -57,12 +61,21 @@ class Service {
   Usage usage() const {
     return {calls_.size(), node_.size(), timers_.size(), admission_.clients()};
   }
+  // In bytes: of all streams with their watchers and cached events, of one call, of unread results.
+  std::uint64_t stream_memory() const { return admission_.bytes() + context_.event_cache->bytes; }
+  std::uint64_t memory_of(CallId id) const { return find(id) ? find(id)->memory() : 0; }
+  std::uint64_t result_memory() const { return results_.memory(freed()); }
 
  private:
   std::shared_ptr<Handler> find(CallId id) const;
   bool has_caught_up() const;
+  void limit_results();
 
   const Duration start_time_;
+  const MemoryPlan plan_;
+  UnreadResults results_;
+  Instant shed_at_;
+  bool delays_reads_ = false;  // as the node was told
   Phase phase_ = Phase::kStarting;
   Instant phase_ends_ = Instant::never();  // at the latest
   Index recovered_;                        // the end of the log at the start

@@ -46,6 +46,18 @@ std::string cancel_reason(kv::Failure why) {
   return fmt::format("rpc error: code = {} desc = {}", code, error_of(why).message);
 }
 
+std::shared_ptr<const kv::Interest> shared_copy(const kv::Interest& interest) {
+  struct Owner {
+    std::string key;
+    std::string end;
+    kv::Interest interest;
+  };
+  const auto owner = std::make_shared<Owner>(
+      Owner{std::string(interest.keys.key), std::string(interest.keys.end), interest});
+  owner->interest.keys = {owner->key, owner->end};
+  return {owner, &owner->interest};
+}
+
 class WatchHandler final : public StreamHandler {
   using StreamHandler::StreamHandler;
 
@@ -53,6 +65,7 @@ class WatchHandler final : public StreamHandler {
     std::size_t memory = 0;
     bool takes_fragments = false;
     kv::Revision told = 0;  // its client would continue after this revision
+    std::shared_ptr<const kv::Interest> interest;
   };
 
   void follow_leader() override { poll(); }
@@ -90,9 +103,10 @@ class WatchHandler final : public StreamHandler {
     }
     if (watchers_.contains(watch.id))
       return refuse("mvcc: duplicate watch ID provided on the WatchStream");
-    const Watcher watcher{.memory = kWatcherBytes + keys.key.size() + keys.end.size(),
+    const Watcher watcher{.memory = kWatcherBytes + 2 * (keys.key.size() + keys.end.size()),
                           .takes_fragments = wanted.takes_fragments,
-                          .told = watch.from > 0 ? watch.from - 1 : revision()};
+                          .told = watch.from > 0 ? watch.from - 1 : revision(),
+                          .interest = shared_copy(watch.interest)};
     if (!hold(memory_ + watcher.memory)) return refuse("etcdserver: too many watchers");
     memory_ += watcher.memory;
     least_told_ = std::min(least_told_, watcher.told);
@@ -144,15 +158,20 @@ class WatchHandler final : public StreamHandler {
     if (is_quiet_.contains(delivery.id)) is_quiet_[delivery.id] = false;
     Watcher& watcher = watchers_.at(delivery.id);
     watcher.told = delivery.until;
+    std::shared_ptr<UnreadEvents> unread;
     for (std::span rest(delivery.events); !rest.empty();) {
       const MessageSize size =
           next_message(rest, context_.config.watch_message_bytes, watcher.takes_fragments);
       const auto part = rest.first(size.events);
       rest = rest.subspan(part.size());
+      if (!unread && (!rest.empty() || size.bytes > context_.config.short_event_bytes)) {
+        unread = std::make_shared<UnreadEvents>(store()->keys(), watcher.interest, delivery.events,
+                                                context_.event_cache);
+      }
       const bool is_fragment = watcher.takes_fragments && !rest.empty();  // clients join them
       const kv::Revision reached =
           rest.empty() || is_fragment ? delivery.until : part.back().record.revision();
-      send(reached, WatchEvents{delivery.id, news, part, size.bytes, is_fragment});
+      send(reached, WatchEvents{delivery.id, news, part, size.bytes, is_fragment, unread});
     }
   }
 
@@ -190,7 +209,7 @@ class WatchHandler final : public StreamHandler {
       sampled_at_ = now;
       at_risk_ = std::max(at_risk_, std::exchange(sample_, keys.revision()));
     }
-    const std::uint64_t safe = context_.store_options.history_memory_max / 2;
+    const std::uint64_t safe = context_.replica.memory().history_max / 2;
     if (keys.history_memory() > safe) at_risk_ = std::max(at_risk_, keys.compaction_for(safe));
     if (least_told_ < at_risk_) tell(node::WantProgress{stream()});
     plan_history_check();

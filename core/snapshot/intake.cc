@@ -2,17 +2,21 @@
 
 namespace vesper::node {
 
-Status SnapshotIntake::take(const raft::ChunkReceived& chunk, ClusterId cluster) {
+Status SnapshotIntake::take(const raft::ChunkReceived& chunk, ClusterId cluster, Load how) {
   if (chunk.offset == 0) {
     drop();
-    incoming_.emplace(Incoming{.id = chunk.snapshot,
-                               .loader = SnapshotLoader(chunk.snapshot.bytes, cluster, sessions_)});
+    const std::uint64_t room =
+        how == Load::kAtOnce && complete_.empty() ? store_room(memory_limit_) : 0;
+    incoming_.emplace(
+        Incoming{.id = chunk.snapshot,
+                 .loader = SnapshotLoader(chunk.snapshot.bytes, cluster, sessions_, room)});
   }
   if (!incoming_ || incoming_->id != chunk.snapshot || incoming_->loader.fed() != chunk.offset) {
     return Error{ErrorCode::kMismatch, "the piece before it is missing"};
   }
   if (Status loaded = load(chunk); !loaded.ok()) {
     drop();
+    if (loaded.error().code == ErrorCode::kLimit) remove_temporary();
     return loaded;
   }
   write(chunk);
@@ -34,7 +38,9 @@ Status SnapshotIntake::load(const raft::ChunkReceived& chunk) {
   if (loader.id() != chunk.snapshot) {
     return Error{ErrorCode::kCorruption, "the pieces do not belong to one snapshot"};
   }
-  return loader.finish();
+  VESPER_TRY(loader.finish());
+  if (loader.memory() <= store_room(memory_limit_)) return {};
+  return does_not_fit("the leader's snapshot", {loader.memory(), loader.memory()}, memory_limit_);
 }
 
 void SnapshotIntake::write(const raft::ChunkReceived& chunk) {
@@ -74,6 +80,9 @@ Status SnapshotIntake::on_disk_done(const storage::DiskDone& done, Instant now, 
     on_refused(done.batch.ticket, raft);
     return {};
   }
+  if (read_ticket_ == done.batch.ticket) {
+    return on_read(std::get<storage::ReadFile>(done.batch.ops.front()));
+  }
   was_refused_ = false;
   // There may be no match: the batch may belong to a snapshot that another one has replaced.
   for (Complete& each : complete_) {
@@ -112,17 +121,77 @@ SnapshotIntake::Whole SnapshotIntake::take_whole() {
   Whole whole{incoming.id, incoming.loader.header().log_bytes, incoming.loader.take_configuration(),
               incoming.loader.take_machine()};
   complete_.pop_front();
+  is_reloading_ = false;
   return whole;
 }
 
-void SnapshotIntake::turn() {
-  if (std::exchange(has_leftover_, false)) {
-    disk_->submit({storage::DiskLane::kBackground,
-                   ++last_ticket_,
-                   {storage::RemoveFile{storage::kIncomingTemporary}}});
+std::optional<raft::SnapshotId> SnapshotIntake::unloaded() const {
+  if (!has_durable() || has_whole() || is_reloading_) return std::nullopt;
+  return complete_.front().incoming.id;
+}
+
+void SnapshotIntake::skip_unloaded() {
+  VESPER_CHECK(unloaded().has_value());
+  retire(complete_.front().incoming.loader.take_machine());
+  complete_.pop_front();
+}
+
+void SnapshotIntake::reload(kv::StateMachine old) {
+  VESPER_CHECK(unloaded().has_value());
+  Incoming& first = complete_.front().incoming;
+  retire(std::move(old));
+  retire(first.loader.take_machine());
+  first.loader = SnapshotLoader(first.id.bytes, first.loader.header().cluster, sessions_);
+  is_reloading_ = true;
+}
+
+void SnapshotIntake::read_next() {
+  const Incoming& first = complete_.front().incoming;
+  if (first.loader.is_complete()) return;
+  const auto range =
+      storage::FileRange{first.loader.fed(), limits::kSnapshotChunkBytes}.within(first.id.bytes);
+  storage::DiskBatch batch{storage::DiskLane::kBackground, ++last_ticket_, {}};
+  batch.ops.emplace_back(storage::ReadFile{storage::snapshot_name(first.id.last.index),
+                                           range.offset, std::vector<std::byte>(range.size)});
+  read_ticket_ = batch.ticket;
+  disk_->submit(std::move(batch));
+}
+
+Status SnapshotIntake::on_read(const storage::ReadFile& read) {
+  read_ticket_.reset();
+  Incoming& first = complete_.front().incoming;
+  Status status = first.loader.feed(read.bytes);
+  if (status.ok() && first.loader.is_complete()) {
+    status = first.loader.id() == first.id
+                 ? first.loader.finish()
+                 : Error{ErrorCode::kCorruption, "at offset 0: this is not what was received"};
   }
-  if (retired_.empty()) return;
-  if (!retired_.back().discard(kv::Work(limits::kDiscardedPairsATurn))) retired_.pop_back();
+  if (status.ok()) return {};
+  return Error{status.error().code, read.name + " " + status.error().message};
+}
+
+std::uint64_t SnapshotIntake::memory() const {
+  const auto of = [](const kv::StateMachine& machine) {
+    return machine.store().memory() + machine.store().keys().history_memory();
+  };
+  std::uint64_t sum = incoming_ ? of(incoming_->loader.machine()) : 0;
+  for (const Complete& each : complete_) sum += of(each.incoming.loader.machine());
+  for (const kv::StateMachine& each : retired_) sum += of(each);
+  return sum;
+}
+
+void SnapshotIntake::remove_temporary() {
+  disk_->submit({storage::DiskLane::kBackground,
+                 ++last_ticket_,
+                 {storage::RemoveFile{storage::kIncomingTemporary}}});
+}
+
+void SnapshotIntake::turn() {
+  if (std::exchange(has_leftover_, false)) remove_temporary();
+  if (!retired_.empty() && !retired_.back().discard(kv::Work(limits::kDiscardedPairsATurn))) {
+    retired_.pop_back();
+  }
+  if (is_reloading_ && retired_.empty() && !read_ticket_) read_next();
 }
 
 }  // namespace vesper::node

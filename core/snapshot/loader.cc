@@ -10,6 +10,22 @@ Error corrupt(std::uint64_t offset, const std::string& what) {
 
 }  // namespace
 
+Status SnapshotLoader::load(const storage::FileSource& file, const std::string& name) {
+  Status status = file.size == 0 ? corrupt(0, "the file is empty") : Status();
+  while (status.ok() && !is_complete()) {
+    // Single blocks at first, so that the members are known even if later blocks are damaged.
+    const std::size_t size =
+        configuration_ ? limits::kSnapshotChunkBytes : storage::kSnapshotBlockBytes;
+    const auto bytes = file.read(storage::FileRange{fed(), size}.within(file.size));
+    if (!bytes.ok()) return bytes.error();
+    status =
+        bytes.value().empty() ? corrupt(fed(), "the file ends here") : feed(bytes.value().view());
+  }
+  if (status.ok()) status = finish();
+  if (status.ok()) return {};
+  return Error{status.error().code, name + " " + status.error().message};
+}
+
 Status SnapshotLoader::feed(ByteView blocks) {
   const std::uint64_t before = decoder_.fed();
   VESPER_TRY(decoder_.feed(blocks));
@@ -17,6 +33,7 @@ Status SnapshotLoader::feed(ByteView blocks) {
     return Error{ErrorCode::kMismatch, "at offset 0: the snapshot belongs to another cluster"};
   }
   machine_.raise(header().version);
+  machine_.limit_load(header().store_bytes > memory_max_ ? 0 : memory_max_);
   if (!configuration_) VESPER_TRY(load_configuration());
   if (!configuration_) return {};
   if (!has_sessions_) VESPER_TRY(load_sessions());

@@ -15,10 +15,19 @@ namespace vesper::node {
 
 class SnapshotLoader {
  public:
-  // `file_bytes` is the size of the whole snapshot.
-  SnapshotLoader(std::uint64_t file_bytes, ClusterId cluster, kv::SessionBounds bounds)
-      : decoder_(file_bytes), cluster_(cluster), bounds_(bounds), machine_(bounds, kVersion1) {}
+  // `file_bytes` is the size of the whole snapshot. If it needs more than `memory_max`, it is only
+  // verified and measured. One of version 1 is always loaded.
+  SnapshotLoader(std::uint64_t file_bytes, ClusterId cluster, kv::SessionBounds bounds,
+                 std::uint64_t memory_max = UINT64_MAX)
+      : decoder_(file_bytes),
+        cluster_(cluster),
+        bounds_(bounds),
+        memory_max_(memory_max),
+        machine_(bounds, kVersion1) {}
 
+  // Feeds a whole file, and finishes. Blocking. Errors: those of the file; those of `feed` and
+  // `finish`, after `name`.
+  Status load(const storage::FileSource& file, const std::string& name);
   // Takes the next blocks: whole ones, except for the last. Errors: kCorruption, kMismatch (with
   // the offset). After an error the loader cannot be used any more.
   Status feed(ByteView blocks);
@@ -30,6 +39,14 @@ class SnapshotLoader {
   Status finish() const;
   // The id of the snapshot that was fed. Requires: is_complete().
   raft::SnapshotId id() const;
+  // What the keys and their history need. Requires: is_complete().
+  std::uint64_t memory() const {
+    const kv::Store& store = machine_.store();
+    return std::max({store.keys().loaded().memory, store.memory(), header().store_bytes});
+  }
+  // False: records were left out, because memory() is above the limit.
+  bool is_whole() const { return machine_.store().keys().loaded().is_whole; }
+  const kv::StateMachine& machine() const { return machine_; }
   kv::StateMachine take_machine() { return std::move(machine_); }
   bool has_configuration() const { return configuration_.has_value(); }
   // The members at the snapshot's end. Requires: has_configuration().
@@ -42,6 +59,7 @@ class SnapshotLoader {
   storage::SnapshotDecoder decoder_;
   ClusterId cluster_;
   kv::SessionBounds bounds_;
+  std::uint64_t memory_max_;
   kv::StateMachine machine_;
   std::optional<raft::Configuration> configuration_;
   bool has_sessions_ = false;

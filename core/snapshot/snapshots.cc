@@ -10,23 +10,12 @@ bool is_crossed(std::uint64_t before, std::uint64_t now, std::uint64_t step) {
   return before / step != now / step;
 }
 
-// Loads a whole file.
-Status load(ByteView file, SnapshotLoader& loader) {
-  if (file.empty()) return Error{ErrorCode::kCorruption, "at offset 0: the file is empty"};
-  while (!file.empty()) {
-    const std::size_t size = std::min<std::size_t>(file.size(), limits::kSnapshotChunkBytes);
-    VESPER_TRY(loader.feed(file.first(size)));
-    file = file.subspan(size);
-  }
-  return loader.finish();
-}
-
 }  // namespace
 
 // --- Start ---
 
 Status Snapshots::recover(ClusterId cluster, kv::StateMachine& machine,
-                          raft::Configuration& configuration) {
+                          raft::Configuration& configuration, std::uint64_t memory_max) {
   cluster_ = cluster;
   auto files = disk_->list();
   if (!files.ok()) return files.error();
@@ -41,35 +30,27 @@ Status Snapshots::recover(ClusterId cluster, kv::StateMachine& machine,
   // Only the newest is needed: older ones are removed after it is durable.
   const std::string& name = found_.back();
   leftovers_.insert(leftovers_.end(), found_.begin(), found_.end() - 1);
-  auto bytes = disk_->read(name);
-  if (!bytes.ok()) return bytes.error();
-  SnapshotLoader loader(bytes.value().size(), cluster, sessions_);
-  Status loaded = load(bytes.value().view(), loader);
-  if (!loaded.ok()) {
-    look_at_damaged(bytes.value().view());
-    return Error{loaded.error().code, name + " " + loaded.error().message};
+  const auto is_it = [&](const storage::FileInfo& file) { return file.name == name; };
+  const storage::FileInfo& file = *std::find_if(files.value().begin(), files.value().end(), is_it);
+  SnapshotLoader loader(file.size, cluster, sessions_, memory_max);
+  if (Status loaded = loader.load(storage::source_of(*disk_, file), name); !loaded.ok()) {
+    if (loader.has_configuration()) {
+      members_of_damaged_ = Members{loader.header().last.index, loader.take_configuration()};
+    }
+    return loaded;
   }
   const raft::SnapshotId id = loader.id();
   if (storage::snapshot_name(id.last.index) != name) {
     return Error{ErrorCode::kCorruption, name + " at offset 0: the snapshot of another position"};
   }
+  files_.push_back({id, loader.header().log_bytes, {}});
+  recovered_memory_ = loader.memory();
+  if (!loader.is_whole()) return Error{ErrorCode::kLimit, name + " does not fit into memory"};
   machine = loader.take_machine();
   configuration = loader.take_configuration();
-  files_.push_back({id, loader.header().log_bytes, {}});
   log_bytes_ = loader.header().log_bytes;
   applied_ = id.last;
   return {};
-}
-
-void Snapshots::look_at_damaged(ByteView file) {
-  SnapshotLoader loader(file.size(), cluster_, sessions_);
-  while (!file.empty() && !loader.has_configuration()) {
-    const std::size_t size = std::min<std::size_t>(file.size(), storage::kSnapshotBlockBytes);
-    if (!loader.feed(file.first(size)).ok()) return;
-    file = file.subspan(size);
-  }
-  if (!loader.has_configuration()) return;
-  members_of_damaged_ = Members{loader.header().last.index, loader.take_configuration()};
 }
 
 // --- Making one ---
@@ -258,7 +239,8 @@ bool Snapshots::read_part(RequestId request, Index last, std::uint64_t offset, I
 
 // --- Turns ---
 
-void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine) {
+void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
+                     const storage::WalIndex& log) {
   if (!leftovers_.empty() && !making_) {
     std::vector<storage::DiskOp> ops;
     for (std::string& name : std::exchange(leftovers_, {})) {
@@ -276,25 +258,25 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine) {
   go_on(raft, machine);
   if (files_.empty()) return;
   // Raft may not know the newest snapshot yet; its entries are durable, as compact requires.
-  if (!trail_) trail_ = trail_of(newest(), raft);
-  const Index step = raft.log().base().index.plus(limits::kCompactedEntriesATurn);
+  if (!trail_) trail_ = trail_of(newest().last.index, log);
+  const Index step = raft.log().evicted().plus(limits::kCompactedEntriesATurn);
   raft.compact(newest(), std::min(cut(raft), step));
   remove_unused(now, raft);
 }
 
 // Of the entries in this snapshot, those after the returned index stay in the log.
-Index Snapshots::trail_of(const raft::SnapshotId& id, const raft::Raft& raft) const {
-  const raft::Log& log = raft.log();
-  Index from = id.last.index;
-  std::uint64_t entries = 0;
-  std::uint64_t bytes = 0;
-  while (from > log.base().index && entries < options_.trailing_entries) {
-    bytes += log.at(from).record().size();
-    if (bytes > options_.trailing_bytes) break;
-    ++entries;
-    from = from.previous();
-  }
-  return from;
+Index Snapshots::trail_of(Index last, const storage::WalIndex& log) const {
+  const Index by_count(last.value() - std::min(last.value(), options_.trailing_entries));
+  return std::max(by_count, log.reach_back(last, options_.trailing_bytes));
+}
+
+std::uint64_t Snapshots::memory() const {
+  const auto piece = [](std::uint64_t file) {
+    return std::min<std::uint64_t>(file, limits::kSnapshotChunkBytes);
+  };
+  std::uint64_t sum = making_ ? piece(making_->header().file_bytes()) : 0;
+  for (const auto& [ticket, read] : reads_) sum += piece(read.snapshot.bytes);
+  return sum;
 }
 
 Index Snapshots::cut(const raft::Raft& raft) const {

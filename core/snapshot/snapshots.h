@@ -22,6 +22,7 @@
 
 #include "core/raft/raft.h"
 #include "core/snapshot/writer.h"
+#include "core/storage/wal_index.h"
 
 namespace vesper::node {
 
@@ -59,8 +60,11 @@ class Snapshots {
 
   // Loads the newest snapshot and its configuration. Blocking; call it once, at start-up.
   // Ensures: newest() is the loaded snapshot. Without one it is {0, 0}, and nothing is loaded.
-  // Errors: kCorruption, kMismatch (with file and offset), kIo.
-  Status recover(ClusterId cluster, kv::StateMachine& machine, raft::Configuration& configuration);
+  // Errors: kCorruption, kMismatch (with file and offset), kIo; kLimit if it needs more than
+  // `memory_max`: then only newest() and recovered_memory() are set.
+  Status recover(ClusterId cluster, kv::StateMachine& machine, raft::Configuration& configuration,
+                 std::uint64_t memory_max = UINT64_MAX);
+  std::uint64_t recovered_memory() const { return recovered_memory_; }
 
   const raft::SnapshotId& newest() const { return files_.empty() ? kNoSnapshot : files_.back().id; }
   // The end and the members of a damaged snapshot that recover found, if its beginning is intact.
@@ -105,7 +109,16 @@ class Snapshots {
 
   // Does a turn's share of the work: writes the next piece of a snapshot, drops entries that the
   // newest one includes, removes files that are no longer needed.
-  void turn(Instant now, raft::Raft& raft, kv::StateMachine& machine);
+  void turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
+            const storage::WalIndex& log = {});
+  // Whether applying must wait for the snapshot in progress (limits::kSnapshotLead).
+  bool is_behind(std::uint64_t slack) const {
+    return making_ && !making_->writer.has_all() &&
+           log_bytes_ - making_->header().log_bytes >
+               slack + making_->written / limits::kSnapshotLead;
+  }
+  // Of the pieces on their way to and from the disk.
+  std::uint64_t memory() const;
   // Whether a turn has nothing to do here.
   bool is_idle() const {
     return files_.empty() && !making_ && leftovers_.empty() && !ends_capture_ && !tries_again_ &&
@@ -146,7 +159,6 @@ class Snapshots {
     std::vector<RequestId> requests;
   };
 
-  void look_at_damaged(ByteView file);
   bool is_due(std::uint64_t entries, std::uint64_t bytes) const;
   void begin(LogPosition last, const raft::Configuration& configuration, kv::StateMachine& machine);
   void go_on(const raft::Raft& raft, kv::StateMachine& machine);
@@ -155,15 +167,16 @@ class Snapshots {
   void give_up_making();
   void begin_read(Read read, std::uint64_t offset, std::uint64_t most);
   void remove_unused(Instant now, const raft::Raft& raft);
-  Index trail_of(const raft::SnapshotId& id, const raft::Raft& raft) const;
+  Index trail_of(Index last, const storage::WalIndex& log) const;
   std::uint64_t submit(std::vector<storage::DiskOp> ops);
 
   storage::Disk* disk_;
   SnapshotOptions options_;
   kv::SessionBounds sessions_;
   ClusterId cluster_;
-  std::vector<std::string> found_;              // by recover
-  std::optional<Members> members_of_damaged_;   // by recover
+  std::vector<std::string> found_;             // by recover
+  std::optional<Members> members_of_damaged_;  // by recover
+  std::uint64_t recovered_memory_ = 0;
   std::optional<std::uint64_t> making_ticket_;  // of the batch in flight
   std::map<std::uint64_t, Read> reads_;         // by ticket
   std::uint64_t last_ticket_ = kSnapshotTickets;

@@ -3,12 +3,14 @@
 // file atomically (write a temporary file, sync, rename, sync the directory), so the simulator can
 // crash between these steps.
 //
-// `list` and `read` block and are for start-up only. A running node submits batches. Batches of one
-// lane run in order, and each gets one completion (Node::on_disk_done). Large or slow work (a new
-// segment, a snapshot) uses the background lane, so that it does not delay the log's sync.
+// `list` and the reads block and are for start-up only. A running node submits batches. Batches of
+// one lane run in order, and each gets one completion (Node::on_disk_done). Large or slow work (a
+// new segment, a snapshot) uses the background lane, so that it does not delay the log's sync.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -82,6 +84,24 @@ struct FileInfo {
   std::uint64_t size = 0;
 };
 
+struct FileRange {
+  std::uint64_t offset = 0;
+  std::size_t size = 0;
+
+  std::uint64_t end() const { return offset + size; }
+  // Its part in a file of this size.
+  FileRange within(std::uint64_t file_bytes) const {
+    const std::uint64_t begin = std::min(offset, file_bytes);
+    return {begin, static_cast<std::size_t>(std::min(end(), file_bytes) - begin)};
+  }
+};
+
+// A file of any size that is read in ranges. Blocking.
+struct FileSource {
+  std::uint64_t size = 0;
+  std::function<Result<SharedBytes>(FileRange)> read;
+};
+
 inline constexpr std::uint64_t kSectorBytes = 512;
 inline constexpr std::byte kUnreadable{0xbd};
 
@@ -89,7 +109,7 @@ class Disk {
  public:
   virtual ~Disk() = default;
 
-  // Both block and are for start-up only. Ensures: what they return is durable, even if an earlier
+  // These block and are for start-up only. Ensures: what they return is durable, even if an earlier
   // process did not sync it, because the node will acknowledge it.
   // The names are in no particular order.
   virtual Result<std::vector<FileInfo>> list() = 0;
@@ -97,9 +117,21 @@ class Disk {
   // fails: a read error is damage at that place. (Zeros would look like a sector that was never
   // written.)
   virtual Result<SharedBytes> read(const std::string& name) = 0;
+  // The same for a range; it is shorter if the file ends before. Requires: the first range that is
+  // read of a file begins at 0, and every range begins at a sector.
+  virtual Result<SharedBytes> read_range(const std::string& name, FileRange range) {
+    const auto whole = read(name);
+    if (!whole.ok()) return whole.error();
+    const FileRange part = range.within(whole.value().size());
+    return whole.value().slice(static_cast<std::size_t>(part.offset), part.size);
+  }
 
   // Does not block, and does not call back before it returns.
   virtual void submit(DiskBatch batch) = 0;
 };
+
+inline FileSource source_of(Disk& disk, const FileInfo& file) {
+  return {file.size, [&disk, file](FileRange range) { return disk.read_range(file.name, range); }};
+}
 
 }  // namespace vesper::storage

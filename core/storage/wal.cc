@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kGroupBodyBytes = 1024 * 1024;
 // Buffers kept for reuse: the batch in flight, the group that is being filled, and one more.
 constexpr std::size_t kSpareBuffers = 3;
+// The zeros in one batch that cuts a damaged log.
+constexpr std::uint64_t kCutBytes = 4 * 1024 * 1024;
 constexpr std::size_t kTruncationBytes = 8;
 constexpr std::size_t kLogEndBytes = 8;
 constexpr std::size_t kKindBytes = 1;
@@ -112,6 +114,7 @@ void Wal::append(const raft::Ready& ready) {
     ByteWriter out(group.bytes);
     append_entry(entry, out);
     group.format = raise_.wanted;
+    group.extent.note(entry.index(), entry.record().size());
     group.last_entry = std::max(group.last_entry, entry.index());
     group.state.end = appended_.end = entry.index();
   }
@@ -209,6 +212,7 @@ void Wal::compact(Index to) {
   while (spans_.size() > 1 && spans_[0].last_entry <= last && spans_[1].has_group) {
     ops.emplace_back(RemoveFile{format::segment_name(spans_.front().segment)});
     ops.emplace_back(SyncDirectory{});
+    index_.remove_segment(spans_.front().segment);
     spans_.pop_front();
   }
   if (!ops.empty()) submit_beside(std::move(ops));
@@ -262,12 +266,27 @@ void Wal::submit_repair() {
   submit_alone(std::move(ops), last);
 }
 
+void Wal::submit_cut() {
+  std::vector<DiskOp> ops;
+  for (std::uint64_t room = kCutBytes; room > 0 && !doubt_.cut.empty();) {
+    if (auto* const zeros = std::get_if<Zeros>(&doubt_.cut.front())) {
+      const auto size = static_cast<std::size_t>(std::min(room, zeros->end - zeros->begin));
+      ops.emplace_back(WriteFile{zeros->name, zeros->begin, std::vector<std::byte>(size)});
+      room -= size;
+      zeros->begin += size;
+      if (zeros->begin < zeros->end) break;
+    } else {
+      ops.push_back(std::move(std::get<DiskOp>(doubt_.cut.front())));
+    }
+    doubt_.cut.pop_front();
+  }
+  doubt_.is_cutting = true;
+  submit_alone(std::move(ops));
+}
+
 void Wal::flush() {
   promised_ = 0;
-  if (!doubt_.cut.empty()) {
-    doubt_.is_cutting = true;
-    return submit_alone(std::exchange(doubt_.cut, {}));
-  }
+  if (!doubt_.cut.empty() && !doubt_.is_cutting) submit_cut();
   // The cut removes segments, so none may be created now.
   if (doubt_.is_cutting) return;
   if (is_full() && !leftovers_.empty()) submit_beside(removal_of_leftovers());
@@ -315,6 +334,9 @@ void Wal::submit_group(DiskBatch batch) {
   spans_.back().last_entry = std::max(spans_.back().last_entry, group.last_entry);
   const std::uint64_t framed = group.bytes.size();
   VESPER_CHECK(fits_here(framed));
+  submitted_extent_ = group.extent;
+  submitted_extent_.segment = at_.segment;
+  submitted_extent_.range = {at_.offset, group.bytes.size()};
   const std::string name = format::segment_name(at_.segment);
   batch.ops.push_back(WriteFile{name, at_.offset, std::move(group.bytes)});
   batch.ops.push_back(SyncFile{name});
@@ -354,11 +376,12 @@ Result<WriteId> Wal::on_disk_done(DiskDone done) {
   }
   for (DiskOp& op : done.batch.ops) {
     auto* write = std::get_if<WriteFile>(&op);
-    if (write != nullptr && spare_buffers_.size() < kSpareBuffers)
+    if (write != nullptr && flight_bytes_ > 0 && spare_buffers_.size() < kSpareBuffers)
       spare_buffers_.push_back(std::move(write->bytes));
   }
   if (std::exchange(flight_bytes_, 0) > 0) {
     spans_.back().has_group = true;
+    index_.add(submitted_extent_, options_.read_bytes());
     if (dropping_sequence_ != 0 && dropping_sequence_ < at_.sequence) {
       dropping_sequence_ = 0;
       compact(std::exchange(compact_to_, Index()));

@@ -87,8 +87,11 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/limits.h"
+#include "core/raft/log.h"
 #include "core/storage/doubt.h"
 #include "core/storage/identity.h"
+#include "core/storage/wal_index.h"
 
 namespace vesper::storage {
 
@@ -99,6 +102,15 @@ inline constexpr std::uint64_t kSegmentBytesMin = 16 * 1024;
 struct WalOptions {
   // A multiple of kSectorBytes, at least kSegmentBytesMin.
   std::uint64_t segment_bytes = 64 * 1024 * 1024;
+  // The memory for the newest entries. Older ones are read from the disk when they are needed.
+  std::uint64_t cache_bytes = limits::kLogCacheBytes;
+
+  // How much is read at a time, unless a group is larger.
+  std::size_t read_bytes() const {
+    const std::uint64_t sectors =
+        std::clamp<std::uint64_t>(cache_bytes / 16 / kSectorBytes, 8, 2048);
+    return static_cast<std::size_t>(sectors * kSectorBytes);
+  }
 };
 
 struct LogRecord {
@@ -163,7 +175,7 @@ class Wal {
   };
   static Result<RecoveredLog> salvage(Disk& disk, const Identity& identity,
                                       const WalOptions& options, LogPosition snapshot,
-                                      const Suspicion& suspicion);
+                                      const Suspicion& suspicion, LogVisitor* visitor = nullptr);
 
   Wal(Wal&&) = default;
   Wal& operator=(Wal&&) = delete;
@@ -202,6 +214,9 @@ class Wal {
   bool is_cutting() const { return doubt_.is_cutting || !doubt_.cut.empty() || doubt_.ticket != 0; }
   // Bytes appended and not yet durable.
   std::size_t pending_bytes() const;
+  const WalOptions& options() const { return options_; }
+  const WalIndex& index() const { return index_; }
+  Incarnation incarnation() const { return identity_.incarnation; }
 
   // --- Space (wal_space.cc) ---
   // How much of the reserve an entry may use.
@@ -243,6 +258,7 @@ class Wal {
     State state;            // after it
     Index last_entry;       // the highest index in it
     ClusterVersion format;  // that the directory must have before this group is written
+    WalIndex::Extent extent = {};
   };
   // An existing segment.
   struct Span {
@@ -280,10 +296,17 @@ class Wal {
     bool waits = true;  // until try_again
   };
 
+  // A write of zeros. They take memory only when it is submitted, in parts if they are many.
+  struct Zeros {
+    std::string name;
+    std::uint64_t begin = 0;
+    std::uint64_t end = 0;
+  };
+  using CutSteps = std::deque<std::variant<DiskOp, Zeros>>;
   // What is still to be written about lost entries.
   struct DoubtWork {
-    std::vector<DiskOp> cut;   // salvage: writes the doubt, then cuts the log; submitted first
-    bool is_cutting = false;   // `cut` is in flight
+    CutSteps cut;              // salvage: writes the doubt, then cuts the log; submitted first
+    bool is_cutting = false;   // a part of `cut` is in flight
     std::uint64_t ticket = 0;  // of the batch that writes a doubt; 0: none is in flight
     bool ends = false;         // its file is to be removed
   };
@@ -310,6 +333,7 @@ class Wal {
   void submit_beginning();
   void submit_beside(std::vector<DiskOp> ops);
   void submit_alone(std::vector<DiskOp> ops, WriteId last = WriteId());
+  void submit_cut();
   void submit_raise();
   void submit_repair();
   void submit_group(DiskBatch batch);
@@ -327,6 +351,8 @@ class Wal {
   WalOptions options_;
   std::vector<std::string> leftovers_;  // unused files, to be removed; oldest segment first
   std::deque<Span> spans_;              // oldest first, the current segment last
+  WalIndex index_;
+  WalIndex::Extent submitted_extent_;  // of the last group that was submitted
   std::optional<Refused> refused_;
   std::optional<Repair> repair_;
   bool repair_waits_ = false;  // until try_again
@@ -353,7 +379,7 @@ class Wal {
 struct RecoveredLog {
   raft::HardState hard_state;
   LogPosition base;                  // the log begins after it
-  std::vector<raft::Entry> entries;  // without a gap
+  std::vector<raft::Entry> entries;  // the newest, within WalOptions::cache_bytes
   Wal wal;
   std::uint64_t torn_tails = 0;  // cut by recovery
   std::optional<Doubt> doubt;    // salvage only
@@ -365,6 +391,14 @@ struct RecoveredLog {
   // the log reports WriteId(1) as durable; the first Ready has a higher one.
   std::optional<Index> unmarked_after;
   std::vector<std::string> notes;  // what recovery repairs, a line each
+  raft::Log evicted = {};          // the part between `base` and `entries`
+
+  Index last_index() const { return evicted.last_index().plus(entries.size()); }
+  raft::Log whole() const {
+    raft::Log log = evicted;
+    for (const raft::Entry& entry : entries) log.append(entry);
+    return log;
+  }
 };
 
 }  // namespace vesper::storage

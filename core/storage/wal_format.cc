@@ -311,6 +311,27 @@ std::optional<Mark> decode_mark(ByteView at, Incarnation incarnation) {
   return mark;
 }
 
+std::optional<Group> decode_group(ByteView at, Incarnation incarnation) {
+  const auto head = at.size() < kHeadBytes ? std::nullopt : decode_head(at, incarnation);
+  if (!head || framed_bytes(head->body_bytes) > at.size()) return std::nullopt;
+  const ByteView framed = at.first(framed_bytes(head->body_bytes));
+  Group group{.head = *head, .body = framed.subspan(kHeadBytes, head->body_bytes), .restored = {}};
+  if (is_body_of(*head, group.body, incarnation)) return group;
+
+  // It may verify with the single bits that its mark names. To keep such a group is right both
+  // after a torn write and after a flipped bit.
+  const std::uint64_t group_bytes = round_to_sectors(kHeadBytes + head->body_bytes);
+  const auto mark = decode_mark(framed.subspan(group_bytes), incarnation);
+  if (!mark || mark->layout < kVersion3) return std::nullopt;
+  if (mark->place != head->place || mark->group_bytes != group_bytes) return std::nullopt;
+  std::vector<std::byte> bytes(framed.begin(), framed.end());
+  restore_bits(*mark, bytes);
+  group.restored = SharedBytes::copy_of(bytes);
+  group.body = group.restored.view().subspan(kHeadBytes, head->body_bytes);
+  if (!is_body_of(*head, group.body, incarnation)) return std::nullopt;
+  return group;
+}
+
 // --- Closings ---
 
 std::vector<std::byte> encode_closing(const Place& place, Incarnation incarnation) {

@@ -113,6 +113,14 @@ bool may_hold_one_bit(const Mark& mark, std::size_t sector, std::uint32_t body_b
 // layout 3, and `group` has at least mark.group_bytes.
 void restore_bits(const Mark& mark, std::span<std::byte> group);
 
+struct Group {
+  GroupHead head;
+  ByteView body;
+  SharedBytes restored;  // group and mark, if bits were restored; `body` then views these
+};
+// The group that begins here, if it verifies and `at` reaches to the end of its mark.
+std::optional<Group> decode_group(ByteView at, Incarnation incarnation);
+
 // The last sector of a segment after which the log continues in the next one. `place.sequence` is
 // that of the next group.
 std::vector<std::byte> encode_closing(const Place& place, Incarnation incarnation);

@@ -20,12 +20,25 @@ Result<RecoveredLog> Wal::recover(Disk& disk, const Identity& identity, const Wa
   VESPER_CHECK(identity.formed());
   VESPER_CHECK(options.segment_bytes >= kSegmentBytesMin);
   VESPER_CHECK(options.segment_bytes % kSectorBytes == 0);
-  return WalRecovery(disk, identity, options, snapshot, visitor).run();
+  WalRecovery recovery(disk, identity, options, snapshot, visitor);
+  return recovery.finish(recovery.run());
 }
 
-Result<RecoveredLog> WalRecovery::run() {
+Status WalRecovery::run() {
   VESPER_TRY(read_log());
-  VESPER_TRY(join_snapshot());
+  return join_snapshot();
+}
+
+Result<RecoveredLog> WalRecovery::finish(const Status& status) {
+  VESPER_TRY(read_failure_);
+  VESPER_TRY(status);
+  log_.set_base(recovered_.base);
+  const Index first = log_.evicted().next();
+  for (Index index = first; index <= last_index(); index = index.next()) {
+    recovered_.entries.push_back(log_.at(index));
+  }
+  if (!recovered_.entries.empty()) log_.truncate_from(first);
+  recovered_.evicted = std::move(log_);
   return std::move(recovered_);
 }
 
@@ -36,7 +49,7 @@ Status WalRecovery::read_log() {
     if (number != expected) return hole({expected, 0}, 0, "the segment is missing");
     ++expected;
     if (is_to_be_cut(number, 0)) return hole({number, 0}, 0, "an earlier life found the log cut");
-    const auto segment = read_segment(number, size);
+    const auto segment = read_segment(number);
     if (ended_) {
       VESPER_TRY(pass_by(number, segment));
     } else {
@@ -55,12 +68,6 @@ Status WalRecovery::read_log() {
 
 // --- Segments ---
 
-std::uint64_t WalRecovery::Segment::used_end(std::uint64_t begin) const {
-  std::uint64_t end = bytes.size();
-  while (end > begin && is_zero(from(end - kSectorBytes).first(kSectorBytes))) end -= kSectorBytes;
-  return end;
-}
-
 Status WalRecovery::find_segments() {
   auto files = disk_.list();
   if (!files.ok()) return files.error();
@@ -77,15 +84,20 @@ Status WalRecovery::find_segments() {
   return {};
 }
 
-Result<WalRecovery::Segment> WalRecovery::read_segment(std::uint64_t number,
-                                                       std::uint64_t listed_bytes) {
-  auto bytes = disk_.read(format::segment_name(number));
+Result<WalRecovery::Segment> WalRecovery::open_segment(std::uint64_t number) {
+  auto bytes = FileWindow::open(disk_, {format::segment_name(number), sizes_.at(number)},
+                                options_.read_bytes(), read_failure_);
+  if (!bytes.ok()) return bytes.error();
+  return Segment{number, std::move(bytes.value())};
+}
+
+Result<WalRecovery::Segment> WalRecovery::read_segment(std::uint64_t number) {
+  auto opened = open_segment(number);
   // A segment that cannot be opened now may be intact, so the log must not be cut there.
-  if (!bytes.ok() && bytes.error().code != ErrorCode::kCorruption) return bytes.error();
-  if (!bytes.ok()) return hole({number, 0}, 0, bytes.error().message);
-  Segment segment{number, std::move(bytes.value())};
-  if (segment.bytes.size() < kSegmentBytesMin || segment.bytes.size() != listed_bytes ||
-      segment.bytes.size() % kSectorBytes != 0) {
+  if (!opened.ok() && opened.error().code != ErrorCode::kCorruption) return opened.error();
+  if (!opened.ok()) return hole({number, 0}, 0, opened.error().message);
+  Segment segment = std::move(opened.value());
+  if (segment.bytes.size() < kSegmentBytesMin || segment.bytes.size() % kSectorBytes != 0) {
     return hole({number, 0}, segment.bytes.size(),
                 "the file ends here: a segment never has this size");
   }
@@ -94,9 +106,9 @@ Result<WalRecovery::Segment> WalRecovery::read_segment(std::uint64_t number,
 }
 
 Status WalRecovery::check_header(const Segment& segment) {
-  auto header = format::decode_header(segment.from(0).first(kSectorBytes));
+  auto header = format::decode_header(segment.bytes.sector(0).view());
   if (!header.ok() && header.error().code == ErrorCode::kInvalid) {
-    header = format::decode_header(segment.from(kSectorBytes).first(kSectorBytes));
+    header = format::decode_header(segment.bytes.sector(kSectorBytes).view());
     if (header.ok()) note(segment, 0, "the header does not verify, its copy does");
   }
   const std::string name = format::segment_name(segment.number);
@@ -138,9 +150,11 @@ Status WalRecovery::read_groups(const Segment& segment) {
     if (sequence_ == 0) sequence_ = group->head.place.sequence;
     recovered_.wal.spans_.back().has_group = true;
     before_group_ = last_index();
+    extent_ = {.segment = segment.number, .range = {offset_, group->framed.size()}};
     std::vector<std::byte> buffer;
     VESPER_TRY(apply_body(segment, format::unmask(group->head, group->body, buffer), offset_));
     VESPER_TRY(check_mark(segment, *group));
+    recovered_.wal.index_.add(extent_, options_.read_bytes());
     offset_ = group->end;
     ++sequence_;
   }
@@ -155,13 +169,15 @@ Status WalRecovery::read_groups(const Segment& segment) {
                         .segment_bytes = segment.bytes.size(),
                         .offset = offset_,
                         .sequence = sequence_};
-  const bool is_rest_zero = is_zero(segment.from(offset_).first(segment.groups_end() - offset_));
+  tail_end_ = segment.bytes.used_end(offset_, segment.groups_end());
+  const bool is_rest_zero = tail_end_ == offset_;
   if (!is_rest_zero) VESPER_TRY(read_bad_group(segment));
   return read_closing(segment);
 }
 
 Status WalRecovery::read_closing(const Segment& segment) {
-  const ByteView sector = segment.from(segment.groups_end());
+  const SharedBytes last = segment.bytes.sector(segment.groups_end());
+  const ByteView sector = last.view();
   // If the disk was full, the closing may be incomplete. Then the next segment is unused.
   const format::Place next{.segment = segment.number, .sequence = sequence_};
   if (is_zero(sector) || format::is_begun_closing(sector, next, identity_.incarnation)) {
@@ -186,42 +202,22 @@ std::optional<WalRecovery::GroupAt> WalRecovery::group_at(const Segment& segment
                                                           std::uint64_t offset) const {
   const std::uint64_t room = segment.groups_end() - offset;
   if (room < format::framed_bytes(0)) return std::nullopt;
-  const auto head = format::decode_head(segment.from(offset), identity_.incarnation);
+  const auto head = format::decode_head(segment.bytes.sector(offset).view(), identity_.incarnation);
   if (!head || head->place.segment != segment.number) return std::nullopt;
   if (sequence_ != 0 && head->place.sequence != sequence_) return std::nullopt;
   if (format::framed_bytes(head->body_bytes) > room) return std::nullopt;
-  const ByteView body = segment.from(offset + format::kHeadBytes).first(head->body_bytes);
-  GroupAt group{.head = *head,
-                .body = body,
-                .offset = offset,
-                .mark_offset = offset + format::round_to_sectors(format::kHeadBytes + body.size()),
-                .end = offset + format::framed_bytes(body.size()),
-                .restored = {}};
-  if (format::is_body_of(*head, body, identity_.incarnation)) return group;
-  if (restore(segment, group)) return group;
-  return std::nullopt;
-}
-
-// Whether the group verifies with the single bits that its mark names. To keep such a group is
-// right both after a torn write and after a flipped bit.
-bool WalRecovery::restore(const Segment& segment, GroupAt& group) const {
-  const ByteView framed = segment.from(group.offset).first(group.end - group.offset);
-  const std::uint64_t group_bytes = group.mark_offset - group.offset;
-  const auto mark = format::decode_mark(framed.subspan(group_bytes), identity_.incarnation);
-  if (!mark || mark->layout < kVersion3) return false;
-  if (mark->place != group.head.place || mark->group_bytes != group_bytes) return false;
-  std::vector<std::byte> bytes(framed.begin(), framed.end());
-  format::restore_bits(*mark, bytes);
-  group.restored = SharedBytes::copy_of(bytes);
-  group.body = group.restored.view().subspan(format::kHeadBytes, group.head.body_bytes);
-  return format::is_body_of(group.head, group.body, identity_.incarnation);
+  const SharedBytes framed = segment.bytes.at(offset, format::framed_bytes(head->body_bytes));
+  auto group = format::decode_group(framed.view(), identity_.incarnation);
+  if (!group) return std::nullopt;
+  const std::uint64_t group_bytes = format::round_to_sectors(format::kHeadBytes + head->body_bytes);
+  return GroupAt{std::move(*group), framed, offset, offset + group_bytes, offset + framed.size()};
 }
 
 // A group that verifies is valid, even if its mark does not verify.
 Status WalRecovery::check_mark(const Segment& segment, const GroupAt& group) {
   unmarked_.reset();
-  const auto mark = format::decode_mark(
-      segment.from(group.mark_offset).first(group.end - group.mark_offset), identity_.incarnation);
+  const auto mark = format::decode_mark(group.framed.view().last(group.end - group.mark_offset),
+                                        identity_.incarnation);
   if (!mark) {
     note(segment, group.mark_offset, "the mark of a group does not verify, the group does");
     unmarked_ = group;
@@ -246,8 +242,9 @@ Status WalRecovery::check_mark(const Segment& segment, const GroupAt& group) {
 // The group at offset_ does not verify, and the rest is not zeros: a torn tail or damage?
 Status WalRecovery::read_bad_group(const Segment& segment) {
   std::optional<std::pair<std::uint64_t, format::Mark>> own_mark;
-  for (std::uint64_t at = offset_; at < segment.groups_end(); at += kSectorBytes) {
-    const ByteView rest = segment.from(at).first(segment.groups_end() - at);
+  for (std::uint64_t at = offset_; at < tail_end_; at += kSectorBytes) {
+    const SharedBytes frame = segment.frame_at(at, segment.groups_end());
+    const ByteView rest = frame.view();
     const auto head = format::decode_head(rest, identity_.incarnation);
     auto mark = head ? std::nullopt : format::decode_mark(rest, identity_.incarnation);
     if (!head && !mark) continue;
@@ -274,7 +271,8 @@ Status WalRecovery::judge_by_mark(const Segment& segment, std::uint64_t at,
   std::vector<std::size_t> wrong;
   for (std::size_t i = 0; i < mark.sector_sums.size(); ++i) {
     const std::uint64_t offset = offset_ + i * kSectorBytes;
-    const ByteView sector = segment.from(offset).first(kSectorBytes);
+    const SharedBytes found = segment.bytes.sector(offset);
+    const ByteView sector = found.view();
     if (format::sector_sum(sector, mark.layout) == mark.sector_sums[i]) continue;
     wrong.push_back(i);
     if (!is_zero(sector)) return changed_sector(segment, offset);
@@ -284,7 +282,8 @@ Status WalRecovery::judge_by_mark(const Segment& segment, std::uint64_t at,
                 fmt::format("group {} does not verify, though its sectors do", sequence_));
   }
   // One flipped bit can turn one sector into zeros. Several such sectors were never written.
-  const auto head = format::decode_head(segment.from(offset_), identity_.incarnation);
+  const auto head =
+      format::decode_head(segment.bytes.sector(offset_).view(), identity_.incarnation);
   if (wrong.size() == 1 && head &&
       format::may_hold_one_bit(mark, wrong.front(), head->body_bytes)) {
     return changed_sector(segment, offset_ + wrong.front() * kSectorBytes);
@@ -308,7 +307,7 @@ void WalRecovery::plan_repair(const Segment& segment) {
     bytes.assign(restored.begin(), restored.end());
   } else if (unmarked_) {
     begin = unmarked_->mark_offset;
-    const ByteView group = segment.from(unmarked_->offset).first(begin - unmarked_->offset);
+    const ByteView group = unmarked_->framed.view().first(begin - unmarked_->offset);
     bytes.assign(group.begin(), group.end());
     format::append_mark({.place = {segment.number, sequence_ - 1},
                          .group_offset = unmarked_->offset,
@@ -317,7 +316,8 @@ void WalRecovery::plan_repair(const Segment& segment) {
                         identity_.incarnation, bytes);
     bytes.erase(bytes.begin(), bytes.begin() + static_cast<std::ptrdiff_t>(group.size()));
   }
-  const std::uint64_t end = segment.used_end(offset_);
+  const bool is_closing_begun = !is_zero(segment.bytes.sector(segment.groups_end()).view());
+  const std::uint64_t end = is_closing_begun ? segment.bytes.size() : tail_end_;
   if (end > offset_) {
     note(segment, offset_,
          fmt::format("a torn tail of {} bytes that was never acknowledged is cut", end - offset_));
@@ -331,41 +331,6 @@ void WalRecovery::plan_repair(const Segment& segment) {
 }
 
 // --- Records ---
-
-// Decodes the first record of a group's body and removes it there. Errors: kInvalid.
-Result<LogRecord::Content> WalRecovery::take_record(ByteView& body) {
-  ByteReader in(body);
-  LogRecord::Content record;
-  switch (static_cast<format::RecordKind>(in.u8())) {
-    case format::RecordKind::kHardState:
-      record = format::read_hard_state(in);
-      break;
-    case format::RecordKind::kTruncation:
-      record = LogRecord::Truncation{Index(in.u64())};
-      break;
-    case format::RecordKind::kRestart:
-      record = LogRecord::Restart{format::read_position(in)};
-      break;
-    case format::RecordKind::kLogEnd:
-      record = LogRecord::LogEnd{Index(in.u64())};
-      break;
-    case format::RecordKind::kEntry: {
-      const ByteView rest = body.subspan(in.offset());
-      std::size_t size = raft::Entry::kHeaderBytes;
-      if (size <= rest.size()) size += load_little<std::uint32_t>(rest.data());
-      // A copy. Otherwise the whole segment would stay in memory with the entry.
-      auto entry = raft::Entry::decode(SharedBytes::copy_of(in.bytes(size)));
-      if (!entry.ok()) return entry.error();
-      record = std::move(entry.value());
-      break;
-    }
-    default:
-      return Error{ErrorCode::kInvalid, "an unknown kind of record"};
-  }
-  if (!in.ok()) return Error{ErrorCode::kInvalid, "a record is cut short"};
-  body = body.subspan(in.offset());
-  return record;
-}
 
 Status WalRecovery::apply_body(const Segment& segment, ByteView body, std::uint64_t offset) {
   const std::uint64_t end = offset + format::kHeadBytes + body.size();
@@ -396,15 +361,13 @@ Status WalRecovery::apply(const raft::HardState& hard_state) {
 Status WalRecovery::apply(const LogRecord::Truncation& truncation) {
   const Index from = truncation.from;
   before_group_ = std::min(before_group_, from.previous());
-  auto& entries = recovered_.entries;
   // The truncated entries may have been in removed segments.
   const Index begin = begin_.value_or(from.previous());
-  const Index last = begin.plus(entries.size());
+  const Index last = last_index();
   const bool may_reach_below =
       recovered_.wal.spans_.front().segment != format::kFirstSegment && !was_restarted_;
   if (!begin_ || (from <= begin && may_reach_below)) {
-    entries.clear();
-    begin_ = from.previous();
+    begin_after(from.previous());
     return {};
   }
   if (from <= begin || from > last) {
@@ -412,7 +375,7 @@ Status WalRecovery::apply(const LogRecord::Truncation& truncation) {
                  fmt::format("a truncation from entry {}, but the log has entries {} to {}",
                              from.value(), begin.next().value(), last.value())};
   }
-  entries.resize(from.value() - begin.value() - 1);
+  log_.truncate_from(from);
   return {};
 }
 
@@ -422,15 +385,14 @@ Status WalRecovery::apply(const LogRecord::Restart& restart) {
     return Error{ErrorCode::kInvalid, "a restart after an invalid position"};
   }
   before_group_ = after.index;
-  recovered_.entries.clear();
   recovered_.base = after;
-  begin_ = after.index;
+  begin_after(after.index);
   was_restarted_ = true;
   return {};
 }
 
 Status WalRecovery::apply(const LogRecord::LogEnd& end) {
-  if (!begin_) begin_ = end.last;
+  if (!begin_) begin_after(end.last);
   if (end.last == last_index()) return {};
   return Error{ErrorCode::kInvalid,
                fmt::format("the segment begins after entry {}, and the log before it ends with {}",
@@ -440,7 +402,6 @@ Status WalRecovery::apply(const LogRecord::LogEnd& end) {
 // Makes the log continue from the snapshot. The snapshot was durable before any entry that it
 // covers was dropped.
 Status WalRecovery::join_snapshot() {
-  auto& entries = recovered_.entries;
   const Index begin = begin_.value_or(Index(0));
   const Index last = last_index();
   if (!begin_ && snapshot_.index == Index(0)) {
@@ -454,15 +415,12 @@ Status WalRecovery::join_snapshot() {
   }
   if (snapshot_.index == Index(0)) return {};
 
-  const auto at = [&](Index index) {
-    return entries.begin() + static_cast<std::ptrdiff_t>(index.value() - begin.value() - 1);
-  };
   const auto follows = [&] {
-    return snapshot_.index == begin || at(snapshot_.index)->term() == snapshot_.term;
+    return snapshot_.index == begin || log_.term_at(snapshot_.index) == snapshot_.term;
   };
   if (!begin_ || snapshot_.index > last || !follows()) {
     // The node crashed before the log recorded that the snapshot replaced it.
-    entries.clear();
+    begin_after(snapshot_.index);
     recovered_.base = snapshot_;
     recovered_.wal.restart_after(snapshot_);
     return {};
@@ -471,16 +429,15 @@ Status WalRecovery::join_snapshot() {
     recovered_.base = snapshot_;
   } else if (begin != Index(0) && recovered_.base.index != begin) {
     // The term before the first entry is unknown, so the first entry becomes the base.
-    recovered_.base = entries.front().position();
-    entries.erase(entries.begin());
+    recovered_.base = log_.position_at(begin.next());
   }
   return {};
 }
 
 Status WalRecovery::apply(const raft::Entry& entry) {
-  if (!begin_) begin_ = entry.index().previous();
-  const Index expected = begin_->plus(recovered_.entries.size() + 1);
-  const Term last_term = recovered_.entries.empty() ? Term() : recovered_.entries.back().term();
+  if (!begin_) begin_after(entry.index().previous());
+  const Index expected = last_index().next();
+  const Term last_term = log_.last().term;
   if (entry.index() != expected || entry.term() < last_term) {
     return Error{ErrorCode::kInvalid,
                  fmt::format("entry {} of term {}, expected entry {} of term {} or later",
@@ -495,8 +452,15 @@ Status WalRecovery::apply(const raft::Entry& entry) {
   Index& last_entry = recovered_.wal.spans_.back().last_entry;
   last_entry = std::max(last_entry, entry.index());
   if (entry.kind() == raft::EntryKind::kConfiguration) recovered_.members = entry;
-  recovered_.entries.push_back(entry);
+  extent_.note(entry.index(), entry.record().size());
+  log_.append(entry);
+  log_.evict(entry.index(), options_.cache_bytes);
   return {};
+}
+
+void WalRecovery::begin_after(Index begin) {
+  begin_ = begin;
+  log_.reset({Term(), begin});
 }
 
 void WalRecovery::note(const Segment& segment, std::uint64_t offset, const std::string& what) {

@@ -1,5 +1,6 @@
 // Reads the write-ahead log at start-up, by the rules in the opening comment of wal.h. Wal::recover
-// and Wal::salvage create one and use it once.
+// and Wal::salvage create one and use it once. It holds only a window of one segment, and the
+// newest entries.
 #pragma once
 
 #include <map>
@@ -7,8 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "core/storage/wal.h"
+#include "core/storage/file_window.h"
 #include "core/storage/wal_format.h"
+#include "core/storage/wal_reader.h"
 
 namespace vesper::storage {
 
@@ -23,25 +25,27 @@ class WalRecovery {
         visitor_(visitor),
         recovered_{{}, {}, {}, Wal(disk, identity, options), 0, {}, {}, {}, {}} {}
 
-  Result<RecoveredLog> run();
-  Result<RecoveredLog> salvage(const Wal::Suspicion& suspicion);
+  Status run();
+  Status salvage(const Wal::Suspicion& suspicion);
+  // Takes the result of either.
+  Result<RecoveredLog> finish(const Status& status);
 
  private:
   struct Segment {
     std::uint64_t number = 0;
-    SharedBytes bytes;
+    FileWindow bytes;
     std::uint64_t groups_end() const { return format::groups_end(bytes.size()); }
-    ByteView from(std::uint64_t offset) const { return bytes.view().subspan(offset); }
-    // The start of the zeros at its end, in whole sectors; at least `begin`.
-    std::uint64_t used_end(std::uint64_t begin) const;
+    // Enough bytes for a head or a mark that begins here and ends by `end`. This is the mark of a
+    // group of 8 MiB, and no group is that large.
+    SharedBytes frame_at(std::uint64_t offset, std::uint64_t end) const {
+      return bytes.at(offset, std::min<std::uint64_t>(end - offset, 64 * 1024));
+    }
   };
-  struct GroupAt {
-    format::GroupHead head;
-    ByteView body;
+  struct GroupAt : format::Group {
+    SharedBytes framed;  // with its mark, as on disk
     std::uint64_t offset = 0;
     std::uint64_t mark_offset = 0;
     std::uint64_t end = 0;  // where the next group may begin
-    SharedBytes restored;   // group and mark, if bits were restored; `body` then views these
   };
 
   // What can still be read of a group after a hole.
@@ -56,37 +60,37 @@ class WalRecovery {
 
   Status read_log();
   Status find_segments();
-  Result<Segment> read_segment(std::uint64_t number, std::uint64_t listed_bytes);
+  Result<Segment> open_segment(std::uint64_t number);
+  Result<Segment> read_segment(std::uint64_t number);
   Status check_header(const Segment& segment);
   Status read_groups(const Segment& segment);
   Status read_closing(const Segment& segment);
   std::optional<GroupAt> group_at(const Segment& segment, std::uint64_t offset) const;
-  bool restore(const Segment& segment, GroupAt& group) const;
   Status check_mark(const Segment& segment, const GroupAt& group);
   Status read_bad_group(const Segment& segment);
   Status judge_by_mark(const Segment& segment, std::uint64_t at, const format::Mark& mark);
   Error changed_sector(const Segment& segment, std::uint64_t offset);
   void plan_repair(const Segment& segment);
   Status apply_body(const Segment& segment, ByteView body, std::uint64_t offset);
-  static Result<LogRecord::Content> take_record(ByteView& body);
   Status apply(const raft::HardState& hard_state);
   Status apply(const LogRecord::Truncation& truncation);
   Status apply(const LogRecord::Restart& restart);
   Status apply(const LogRecord::LogEnd& end);
   Status apply(const raft::Entry& entry);
   Status join_snapshot();
-  Index last_index() const { return begin_.value_or(Index(0)).plus(recovered_.entries.size()); }
+  void begin_after(Index begin);
+  Index last_index() const { return log_.last_index(); }
   void note(const Segment& segment, std::uint64_t offset, const std::string& what);
   Error hole(LogCut at, std::uint64_t offset, const std::string& what);
   bool is_to_be_cut(std::uint64_t segment, std::uint64_t offset) const;
   Status pass_by(std::uint64_t number, const Result<Segment>& segment);
-  bool holds_frames(ByteView bytes) const;
+  bool holds_frames(const Segment& segment) const;
 
   // wal_salvage.cc
   bool joins_snapshot() const;
   Result<Doubt> doubt_about(const Wal::Suspicion& suspicion, const Status& read);
   std::optional<raft::HardState> hard_state_beyond(const Survey& survey) const;
-  Result<Survey> survey(bool& reaches_end) const;
+  Result<Survey> survey(bool& reaches_end);
   bool has_its_size(const Segment& segment, bool is_used) const;
   std::optional<std::uint64_t> next_group_of(const Segment& segment) const;
   bool look_into(const Segment& segment, std::uint64_t from, Survey& survey) const;
@@ -94,7 +98,7 @@ class WalRecovery {
   LogCut last_whole_place() const;
   void end_log_at(const LogCut& cut);
   void plan_cut(const Doubt& doubt, const std::vector<std::string>& snapshot_files);
-  void empty_log_end(std::uint64_t number, std::vector<DiskOp>& ops) const;
+  void empty_log_end(std::uint64_t number, Wal::CutSteps& ops);
   void resume_with(const raft::HardState& hard_state);
 
   Disk& disk_;
@@ -114,6 +118,10 @@ class WalRecovery {
   std::optional<GroupAt> unmarked_;  // the last group read, if it or its mark needs a repair
   std::optional<LogCut> hole_;       // where disk damage interrupts the log
   std::optional<LogCut> known_cut_;  // of an earlier run; may be partly done
+  std::uint64_t tail_end_ = 0;       // of what is not zeros between offset_ and the closing
+  WalIndex::Extent extent_;          // of the group that is being read
+  raft::Log log_;                    // after begin_; its base has no term
+  Status read_failure_;              // of a FileWindow: nothing that was found counts
   RecoveredLog recovered_;
 };
 

@@ -24,12 +24,14 @@ raft::HardState later(const raft::HardState& a, const raft::HardState& b) {
 }  // namespace
 
 Result<RecoveredLog> Wal::salvage(Disk& disk, const Identity& identity, const WalOptions& options,
-                                  LogPosition snapshot, const Suspicion& suspicion) {
+                                  LogPosition snapshot, const Suspicion& suspicion,
+                                  LogVisitor* visitor) {
   VESPER_CHECK(identity.formed());
-  return WalRecovery(disk, identity, options, snapshot, nullptr).salvage(suspicion);
+  WalRecovery recovery(disk, identity, options, snapshot, visitor);
+  return recovery.finish(recovery.salvage(suspicion));
 }
 
-Result<RecoveredLog> WalRecovery::salvage(const Wal::Suspicion& suspicion) {
+Status WalRecovery::salvage(const Wal::Suspicion& suspicion) {
   if (suspicion.known) known_cut_ = suspicion.known->cut;
   const Status read = read_log();
   if (!read.ok() && !hole_) return read.error();
@@ -44,7 +46,7 @@ Result<RecoveredLog> WalRecovery::salvage(const Wal::Suspicion& suspicion) {
   }
   resume_with(doubt.hard_state);
   VESPER_TRY(join_snapshot());
-  doubt.first = recovered_.base.index.plus(recovered_.entries.size() + 1);
+  doubt.first = last_index().next();
   if (suspicion.known) {
     doubt.first = std::min(doubt.first, suspicion.known->first);
     doubt.last = std::max(doubt.last, suspicion.known->last);
@@ -54,7 +56,7 @@ Result<RecoveredLog> WalRecovery::salvage(const Wal::Suspicion& suspicion) {
   plan_cut(doubt, suspicion.snapshot_files);
   doubt.cut.reset();
   recovered_.doubt = std::move(doubt);
-  return std::move(recovered_);
+  return {};
 }
 
 // --- What is known ---
@@ -146,7 +148,7 @@ std::optional<raft::HardState> WalRecovery::hard_state_beyond(const Survey& surv
 // log never continues after an empty segment. So groups after one are from a segment that was cut
 // long ago, and the disk has brought it back.
 // Errors: the disk's, if a segment cannot be opened now: it may contain the missing information.
-Result<WalRecovery::Survey> WalRecovery::survey(bool& reaches_end) const {
+Result<WalRecovery::Survey> WalRecovery::survey(bool& reaches_end) {
   Survey seen;
   reaches_end = ended_;
   bool was_empty = false;
@@ -157,13 +159,13 @@ Result<WalRecovery::Survey> WalRecovery::survey(bool& reaches_end) const {
     // The missing segment may have been the last, unless the end was found before it.
     if (number != expected) reaches_end = reaches_end && ended_ && seen.empty();
     expected = number + 1;
-    const auto bytes = disk_.read(format::segment_name(number));
-    if (!bytes.ok() && bytes.error().code != ErrorCode::kCorruption) return bytes.error();
-    if (!bytes.ok()) {
+    const auto opened = open_segment(number);
+    if (!opened.ok() && opened.error().code != ErrorCode::kCorruption) return opened.error();
+    if (!opened.ok()) {
       reaches_end = false;
       continue;
     }
-    const Segment segment{number, bytes.value()};
+    const Segment& segment = opened.value();
     const bool is_hole = number == hole_->segment && hole_->offset > 0;
     const bool is_used = look_into(segment, is_hole ? hole_->offset : 0, seen);
     const bool is_whole = has_its_size(segment, is_used);
@@ -193,8 +195,8 @@ bool WalRecovery::has_its_size(const Segment& segment, bool is_used) const {
   if (segment.bytes.size() < kSegmentBytesMin || segment.bytes.size() % kSectorBytes != 0) {
     return false;
   }
-  auto header = format::decode_header(segment.from(0).first(kSectorBytes));
-  if (!header.ok()) header = format::decode_header(segment.from(kSectorBytes).first(kSectorBytes));
+  auto header = format::decode_header(segment.bytes.sector(0).view());
+  if (!header.ok()) header = format::decode_header(segment.bytes.sector(kSectorBytes).view());
   if (header.ok()) return header.value().segment_bytes == segment.bytes.size();
   return is_used && header.error().code == ErrorCode::kInvalid &&
          options_.segment_bytes == segment.bytes.size();
@@ -202,8 +204,8 @@ bool WalRecovery::has_its_size(const Segment& segment, bool is_used) const {
 
 // The sequence of the first group in the next segment, according to the closing.
 std::optional<std::uint64_t> WalRecovery::next_group_of(const Segment& segment) const {
-  const auto closing =
-      format::decode_closing(segment.from(segment.groups_end()), identity_.incarnation);
+  const auto closing = format::decode_closing(segment.bytes.sector(segment.groups_end()).view(),
+                                              identity_.incarnation);
   if (!closing || closing->segment != segment.number) return std::nullopt;
   return closing->sequence;
 }
@@ -222,14 +224,17 @@ bool WalRecovery::look_into(const Segment& segment, std::uint64_t from, Survey& 
   const std::uint64_t end = segment.bytes.size() / kSectorBytes * kSectorBytes;
   std::uint64_t at = from;
   while (at < end) {
-    const ByteView rest = segment.from(at).first(end - at);
+    const std::uint64_t begin = at;
+    const SharedBytes frame = segment.frame_at(begin, end);
+    const ByteView rest = frame.view();
     at += kSectorBytes;
     const auto head = format::decode_head(rest, identity_.incarnation);
     if (head) {
       has_own |= head->place.segment == segment.number;
       Seen& seen = survey[head->place.sequence];
-      if (rest.size() < format::kHeadBytes + head->body_bytes) continue;
-      const ByteView body = rest.subspan(format::kHeadBytes, head->body_bytes);
+      if (end - begin < format::kHeadBytes + head->body_bytes) continue;
+      const SharedBytes group = segment.bytes.at(begin, format::kHeadBytes + head->body_bytes);
+      const ByteView body = group.view().subspan(format::kHeadBytes);
       if (!format::is_body_of(*head, body, identity_.incarnation)) continue;
       seen.is_whole = true;
       std::vector<std::byte> buffer;
@@ -275,7 +280,8 @@ LogCut WalRecovery::last_whole_place() const {
   // be old entries that the snapshot replaced: the cut part may contain the record that dropped
   // them.
   const bool begins_at_snapshot = begin_ == snapshot_.index && snapshot_.index > Index(0);
-  if (begins_at_snapshot && !recovered_.entries.empty() && recovered_.base != snapshot_) return {};
+  if (begins_at_snapshot && last_index() > snapshot_.index && recovered_.base != snapshot_)
+    return {};
   return {.segment = spans.back().segment, .offset = offset_};
 }
 
@@ -298,10 +304,10 @@ void WalRecovery::end_log_at(const LogCut& cut) {
              .offset = format::kGroupsBegin,
              .sequence = 1};
   wal.spans_ = {{.segment = format::kFirstSegment}};
-  recovered_.entries.clear();
+  wal.index_ = {};
   recovered_.base = {};
   recovered_.hard_state = {};
-  begin_ = Index(0);
+  begin_after(Index(0));
 }
 
 // The cut may remove the records of term and vote, so the first new group contains them.
@@ -319,7 +325,11 @@ void WalRecovery::resume_with(const raft::HardState& hard_state) {
 void WalRecovery::plan_cut(const Doubt& doubt, const std::vector<std::string>& snapshot_files) {
   if (!doubt.cut && snapshot_files.empty()) return;
   Wal& wal = recovered_.wal;
-  std::vector<DiskOp> ops = write_doubt(doubt, identity_.incarnation);
+  Wal::CutSteps ops;
+  const auto add = [&ops](std::vector<DiskOp> more) {
+    for (DiskOp& op : more) ops.emplace_back(std::move(op));
+  };
+  add(write_doubt(doubt, identity_.incarnation));
   for (const std::string& name : snapshot_files) ops.emplace_back(RemoveFile{name});
   if (!snapshot_files.empty()) ops.emplace_back(SyncDirectory{});
   if (!doubt.cut) {
@@ -333,33 +343,31 @@ void WalRecovery::plan_cut(const Doubt& doubt, const std::vector<std::string>& s
     ops.emplace_back(SyncDirectory{});
   }
   if (doubt.cut->segment == 0) {
-    format::add_create_segment(identity_, format::kFirstSegment, options_.segment_bytes, ops);
+    add(Wal::format(identity_, options_));
   } else {
     const Wal::Position& end = wal.at_;
     const std::string name = format::segment_name(end.segment);
-    ops.emplace_back(
-        WriteFile{name, end.offset, std::vector<std::byte>(end.segment_bytes - end.offset)});
+    ops.emplace_back(Wal::Zeros{name, end.offset, end.segment_bytes});
     ops.emplace_back(SyncFile{name});
   }
   Doubt done = doubt;
   done.cut.reset();
-  for (DiskOp& op : write_doubt(done, identity_.incarnation)) ops.push_back(std::move(op));
+  add(write_doubt(done, identity_.incarnation));
   wal.doubt_.cut = std::move(ops);
 }
 
 // Overwrites the last segment of a log before it is removed, because it contains term and vote. If
 // the disk brought it back later and lost the newer segments, an old term would look like the
 // latest. A closed segment is safe: its closing shows that the log continued.
-void WalRecovery::empty_log_end(std::uint64_t number, std::vector<DiskOp>& ops) const {
+void WalRecovery::empty_log_end(std::uint64_t number, Wal::CutSteps& ops) {
   const std::string name = format::segment_name(number);
-  const auto bytes = disk_.read(name);
-  if (!bytes.ok()) return;
-  const Segment segment{number, bytes.value()};
+  const auto opened = open_segment(number);
+  if (!opened.ok()) return;
+  const Segment& segment = opened.value();
   if (!has_its_size(segment, true) || next_group_of(segment)) return;
-  const std::uint64_t end = segment.used_end(format::kGroupsBegin);
+  const std::uint64_t end = segment.bytes.used_end(format::kGroupsBegin, segment.bytes.size());
   if (end == format::kGroupsBegin) return;
-  ops.emplace_back(
-      WriteFile{name, format::kGroupsBegin, std::vector<std::byte>(end - format::kGroupsBegin)});
+  ops.emplace_back(Wal::Zeros{name, format::kGroupsBegin, end});
   ops.emplace_back(SyncFile{name});
 }
 
@@ -371,12 +379,14 @@ void WalRecovery::empty_log_end(std::uint64_t number, std::vector<DiskOp>& ops) 
 Status WalRecovery::pass_by(std::uint64_t number, const Result<Segment>& segment) {
   if (!segment.ok() && !hole_) return segment.error();
   if (!segment.ok()) {
-    const auto bytes = disk_.read(format::segment_name(number));
-    if (bytes.ok() && holds_frames(bytes.value().view())) return segment.error();
+    const auto opened = open_segment(number);
+    if (opened.ok() && holds_frames(opened.value())) return segment.error();
   }
   hole_.reset();
   Wal& wal = recovered_.wal;
-  if (segment.ok() && is_zero(segment.value().from(format::kGroupsBegin))) {
+  const auto first_used =
+      segment.ok() ? segment.value().bytes.first_used(format::kGroupsBegin) : std::nullopt;
+  if (segment.ok() && !first_used) {
     if (number == wal.at_.segment + 1) {
       wal.next_ = {.bytes = segment.value().bytes.size(), .is_there = true, .is_asked = false};
     } else if (!wal.next_.is_there) {
@@ -384,11 +394,8 @@ Status WalRecovery::pass_by(std::uint64_t number, const Result<Segment>& segment
     }
     return {};
   }
-  if (segment.ok() && holds_frames(segment.value().bytes.view())) {
-    const ByteView bytes = segment.value().bytes.view();
-    const auto first = std::find_if(bytes.begin() + format::kGroupsBegin, bytes.end(),
-                                    [](std::byte b) { return b != std::byte{0}; });
-    return hole({number, 0}, static_cast<std::uint64_t>(first - bytes.begin()),
+  if (segment.ok() && holds_frames(segment.value())) {
+    return hole({number, 0}, *first_used,
                 fmt::format("bytes that follow no log: the segment before does not say that group "
                             "{} is here",
                             sequence_));
@@ -399,9 +406,10 @@ Status WalRecovery::pass_by(std::uint64_t number, const Result<Segment>& segment
   return {};
 }
 
-bool WalRecovery::holds_frames(ByteView bytes) const {
-  for (std::uint64_t at = 0; at + kSectorBytes <= bytes.size(); at += kSectorBytes) {
-    const ByteView rest = bytes.subspan(at);
+bool WalRecovery::holds_frames(const Segment& segment) const {
+  for (std::uint64_t at = 0; at + kSectorBytes <= segment.bytes.size(); at += kSectorBytes) {
+    const SharedBytes frame = segment.frame_at(at, segment.bytes.size());
+    const ByteView rest = frame.view();
     if (format::decode_head(rest, identity_.incarnation)) return true;
     if (format::decode_mark(rest, identity_.incarnation)) return true;
   }

@@ -41,7 +41,10 @@ class ChangeReader {
   Revision next() const { return next_; }
   // How many changes of that revision it has passed.
   std::size_t passed() const { return passed_; }
-  std::vector<Event> take_events() { return std::move(events_); }
+  std::vector<Event> take_events() {
+    memory_ = 0;
+    return std::exchange(events_, {});
+  }
 
  private:
   bool walk(const Table& table, const Interest& interest, std::size_t& at, Work& work);

@@ -17,6 +17,7 @@ constexpr std::uint8_t kPutTextOnce = 7;
 constexpr std::uint8_t kCall = 8;
 constexpr std::uint8_t kPutBy = 9;
 constexpr std::uint8_t kRaise = 10;
+constexpr std::uint8_t kCallWithHistory = 11;
 constexpr std::size_t kPutHeaderBytes = 5;
 constexpr std::size_t kOnceBytes = 16;
 static_assert(kPutHeaderBytes + kOnceBytes + limits::kKeyBytes + limits::kValueBytes <=
@@ -138,7 +139,9 @@ Result<PutCommand> decode_put(ByteView payload) {
 
 void encode_call(const CallCommand& call, std::vector<std::byte>& out) {
   ByteWriter writer(out);
-  writer.u8(kCall);
+  const bool has_history = call.history_max != limits::kHistoryMemory;
+  writer.u8(has_history ? kCallWithHistory : kCall);
+  if (has_history) writer.varint(call.history_max);
   writer.varint(call.origin ? call.origin->number : 0);
   if (call.origin) {
     writer.varint(call.origin->node.value());
@@ -152,13 +155,15 @@ void encode_call(const CallCommand& call, std::vector<std::byte>& out) {
 }
 
 bool is_call(ByteView payload) {
-  return !payload.empty() && payload[0] == std::byte{kCall};
+  return !payload.empty() &&
+         (payload[0] == std::byte{kCall} || payload[0] == std::byte{kCallWithHistory});
 }
 
 std::optional<CallCommand> decode_call(ByteView payload) {
   if (!is_call(payload)) return std::nullopt;
   ByteReader in(payload.subspan(1));
   CallCommand call;
+  if (payload[0] == std::byte{kCallWithHistory}) call.history_max = in.varint();
   if (const std::uint64_t number = in.varint(); number != 0) {
     const std::uint64_t node = in.varint();
     if (node >= limits::kNodeIds) return std::nullopt;

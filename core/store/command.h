@@ -11,6 +11,7 @@
 //                               to the end (operation.h)
 //   u8 9  a put by a user:      the caller as above, then a command 1, 2, 6 or 7
 //   u8 10 raises the cluster version: u32 the version, 3 or more
+//   u8 11 a call, from version 3 on: varint history_max, then as 8 without its first byte
 // Logs hold these bytes: a number keeps its meaning for ever (core/FORMATS.md).
 #pragma once
 
@@ -19,6 +20,7 @@
 #include <vector>
 
 #include "core/base/bytes.h"
+#include "core/base/limits.h"
 #include "core/base/result.h"
 #include "core/base/version.h"
 #include "core/store/operation.h"
@@ -53,7 +55,8 @@ struct CallCommand {
   std::optional<Origin> origin;  // none: the leader's own (core/node/auto_compactor.h)
   std::uint64_t memory_max = 0;  // it is in the log, so that all nodes decide the same
   ByteView operation;
-  Caller caller;  // counts only with an origin
+  Caller caller;                                       // counts only with an origin
+  std::uint64_t history_max = limits::kHistoryMemory;  // for Execution::limit_cost
 };
 void encode_call(const CallCommand& call, std::vector<std::byte>& out);
 bool is_call(ByteView payload);

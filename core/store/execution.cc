@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/limits.h"
+#include "core/store/cost.h"
 #include "core/store/rights.h"
 
 namespace vesper::kv {
@@ -50,10 +51,6 @@ bool is_within(Revision revision, Range::Bounds bounds) {
   return revision >= bounds.least && (bounds.most == 0 || revision <= bounds.most);
 }
 
-bool needs_sorting(const Range& range) {
-  return range.sort_by != Target::kKey || range.descending;
-}
-
 // The order of an answer. Each comparison is work.
 struct ComesFirst {
   const Range& range;
@@ -90,11 +87,8 @@ void heap_pop(std::span<Record> heap, ComesFirst comes_first) {
   heap_push(heap.first(at + 1), comes_first);
 }
 
-// Requires: the range has an end. If that is before its start, the result may be negative.
-std::int64_t live_in(const KeyTree& tree, const KeyRange& keys) {
-  return (keys.end == kNoEnd ? tree.live() : tree.live_before(keys.end)) -
-         tree.live_before(keys.key);
-}
+// Some work is not in scan_cost: sorting, and passing the deleted keys of an earlier revision.
+constexpr std::uint64_t kUnforeseenWorkFactor = 16;
 
 }  // namespace
 
@@ -102,6 +96,8 @@ void Execution::begin(Operation operation, const Store& store, std::uint64_t mem
   began_at_ = store.keys().revision();
   compacted_ = store.keys().compacted();
   memory_max_ = memory_max;
+  history_max_.reset();
+  scan_left_ = Work::unlimited();
   unplanned_.clear();
   unplanned_.push_back(std::move(operation));
   is_planned_ = false;
@@ -117,14 +113,25 @@ void Execution::check_rights(Caller caller, const Store& store) {
   failure_ = refusal_of(unplanned_.front(), caller, store);
 }
 
+void Execution::limit_cost(const Store& store, std::uint64_t history_max) {
+  history_max_ = history_max;
+  const auto* transaction = std::get_if<Transaction>(&unplanned_.front().what);
+  if (failure_ || transaction == nullptr) return;
+  const std::uint64_t allowance = scan_allowance(store.keys());
+  if (scan_cost(*transaction, store.keys()) > allowance) failure_ = Failure::kScansTooMuch;
+  scan_left_ = Work(kUnforeseenWorkFactor * allowance);
+}
+
 bool Execution::run(Store& store, Work& work) {
   is_planned_ = is_planned_ || plan(store, work);
   if (!is_planned_) return false;
   if (failure_) return true;
   for (; step_ < steps_.size(); ++step_, work.spend()) {
     if (!work.is_left()) return false;
+    const std::uint64_t before = work.left();
     auto part =
         std::visit([&](const auto& each) { return take(each, store, work); }, steps_[step_]);
+    scan_left_.spend(before - work.left());
     if (!part) return false;
     if (has_outcome_) outcome_.parts.push_back(std::move(*part));
     scan_ = {};
@@ -133,13 +140,17 @@ bool Execution::run(Store& store, Work& work) {
   return true;
 }
 
-// Visits the places of a range until `visit` returns false. False: the work is used up.
+// Visits the places of a range that may have a key at this revision, until `visit` returns false.
+// False: the work is used up.
 template <class Visit>
-bool Execution::scan(const Table& keys, const KeyRange& range, Work& work, Visit visit) {
+bool Execution::scan(const Table& keys, const KeyRange& range, Revision at, Work& work,
+                     Visit visit) {
   if (scan_.is_over) return true;
   if (!work.is_left()) return false;
-  auto place = keys.resume(scan_.passed, range.key);
-  for (; place.get() != nullptr && range.reaches(place.get()->key()); place.advance()) {
+  const bool skips_deleted = at == keys.newest() && !range.end.empty();
+  for (auto place = keys.resume(scan_.passed, range.key);; place.advance()) {
+    if (skips_deleted) place = keys.skip_deleted(place);
+    if (place.get() == nullptr || !range.reaches(place.get()->key())) break;
     if (!visit(place) || range.end.empty()) break;
     work.spend();
     work.spend_bytes(place.get()->key().size());
@@ -173,6 +184,7 @@ bool Execution::plan(const Store& store, Work& work) {
     unplanned_.pop_back();
     std::move(branch.rbegin(), branch.rend(), std::back_inserter(unplanned_));
   }
+  if (!failure_ && history_max_) failure_ = check_copies(store, *history_max_);
   if (failure_) return true;
   const Quota quota =
       store.check_quota(memory_max_, steps_.size(), [&] { return growth_in(store); });
@@ -196,7 +208,7 @@ std::optional<bool> Execution::decide(const Transaction& transaction, const Tabl
   for (; compare_ < transaction.compares.size(); ++compare_, work.spend()) {
     const Compare& compare = transaction.compares[compare_];
     bool is_true = true;
-    const bool is_over = scan(keys, compare.keys, work, [&](KeyTree::Place place) {
+    const bool is_over = scan(keys, compare.keys, began_at_, work, [&](KeyTree::Place place) {
       const Record* const record = keys.get(*place.get(), began_at_);
       if (record == nullptr) return true;
       ++scan_.count;
@@ -215,9 +227,10 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
   if (const auto* put = std::get_if<Put>(&step)) {
     const bool needs_key = put->keeps_value || put->keeps_lease;
     if (needs_key && store.get(put->key) == nullptr) return Failure::kKeyNotFound;
-    // A few bytes in the log can copy a long value, faster than the leader's compactions follow.
+    // The rule of cluster version 2 in place of check_copies.
     const std::uint64_t history_max = std::max(memory_max_, 4 * limits::kHistoryMemory);
-    if (put->keeps_value && store.keys().history_memory() > history_max) return Failure::kNoSpace;
+    if (put->keeps_value && !history_max_ && store.keys().history_memory() > history_max)
+      return Failure::kNoSpace;
     if (put->lease != 0 && !store.lease(put->lease)) return Failure::kLeaseNotFound;
   } else if (const auto* range = std::get_if<Range>(&step)) {
     if (range->revision > began_at_) return Failure::kFutureRevision;
@@ -237,6 +250,22 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
   } else if (const auto* change = std::get_if<ChangeRules>(&step)) {
     return store.users().check(*change);
   }
+  return std::nullopt;
+}
+
+// A few bytes in the log can copy long values, faster than the leader's compactions follow.
+std::optional<Failure> Execution::check_copies(const Store& store,
+                                               std::uint64_t history_max) const {
+  std::uint64_t copied = 0;
+  for (const Step& step : steps_) {
+    const auto* put = std::get_if<Put>(&step);
+    if (put != nullptr && put->keeps_value) copied += store.get(put->key)->value().size();
+  }
+  if (copied <= Work::kBytesOfKey) return std::nullopt;  // no more than any request costs
+  const std::uint64_t most = history_max / 2 + limits::kCopiedBytes;
+  if (copied > most) return Failure::kCopiesTooMuch;
+  const std::uint64_t excess = std::max(store.keys().history_memory(), history_max) - history_max;
+  if (excess + copied > most) return Failure::kCompactionLags;
   return std::nullopt;
 }
 
@@ -262,7 +291,7 @@ void Execution::collect(const Range& range, const Record& record, Work& work) {
   std::vector<Record>& records = scan_.records;
   const bool is_surplus = ++scan_.matches > range.limit && range.limit > 0;
   records.push_back(record);
-  if (needs_sorting(range)) {
+  if (range.needs_sorting()) {
     heap_push(records, {range, work});
     if (is_surplus) heap_pop(records, {range, work});
   }
@@ -271,25 +300,25 @@ void Execution::collect(const Range& range, const Record& record, Work& work) {
 }
 
 std::optional<Part> Execution::take(const Range& range, Store& store, Work& work) {
+  // Only the node that answers does this work, so it cannot undo a write for it.
+  if (!scan_left_.is_left() && !scan_.passed && !scan_.is_over) drop_outcome();
   if (!has_outcome_) return Done();
   const Table& keys = store.keys();
   const Revision at = range.revision > 0 ? range.revision : outcome_.revision;
   const auto has_more = [&] { return range.limit > 0 && scan_.matches > range.limit; };
-  const bool is_over = scan(keys, range.keys, work, [&](KeyTree::Place place) {
+  const bool is_over = scan(keys, range.keys, at, work, [&](KeyTree::Place place) {
     // The tree counts only its newest revision. That may be another one after this turn.
-    if (!scan_.total && at == keys.newest() && !range.keys.end.empty() &&
-        !keys.is_swept(range.keys)) {
-      scan_.total = live_in(keys.tree(), range.keys);
-    }
+    if (!scan_.total && at == keys.newest() && !range.keys.end.empty())
+      scan_.total = keys.count(range.keys);
     if (const Record* const record = keys.get(*place.get(), at)) {
       ++scan_.count;
       collect(range, *record, work);
     }
-    const bool has_all = range.count_only || (has_more() && !needs_sorting(range));
+    const bool has_all = range.count_only || (has_more() && !range.needs_sorting());
     return !has_all || !scan_.total;
   });
   if (!is_over) return std::nullopt;
-  for (auto& all = scan_.records; needs_sorting(range) && scan_.sorted < all.size();
+  for (auto& all = scan_.records; range.needs_sorting() && scan_.sorted < all.size();
        ++scan_.sorted) {
     if (!work.is_left()) return std::nullopt;
     heap_pop(std::span(all).first(all.size() - scan_.sorted), {range, work});
@@ -317,14 +346,15 @@ std::optional<Part> Execution::take(const Put& put, Store& store, Work& work) {
 std::optional<Part> Execution::take(const Delete& erase, Store& store, Work& work) {
   const bool needs_only_count = !erase.wants_previous || !has_outcome_;
   if (needs_only_count && !erase.keys.end.empty() && step_ + 1 == steps_.size()) {
-    const std::int64_t count = live_in(store.keys().tree(), erase.keys);
+    const std::int64_t count = store.keys().count(erase.keys);
     if (std::cmp_greater(count, work.left())) {
       store.begin_sweep(erase.keys, count);
       outcome_.revision = store.keys().newest();
       return Deleted{outcome_.revision, scan_.count + count};
     }
   }
-  const bool is_over = scan(store.keys(), erase.keys, work, [&](KeyTree::Place place) {
+  const Table& keys = store.keys();
+  const bool is_over = scan(keys, erase.keys, keys.newest(), work, [&](KeyTree::Place place) {
     const Record& record = place.get()->newest();
     if (!place.get()->is_live()) return true;
     ++scan_.count;

@@ -18,15 +18,20 @@ class Execution {
   void begin(Operation operation, const Store& store, std::uint64_t memory_max = 0);
   // Call it right after begin, unless the operation is the node's own.
   void check_rights(Caller caller, const Store& store);
+  // Bounds what it scans and copies. `history_max` is where the leader compacts. Call it before
+  // run, except for a write before cluster version 3.
+  void limit_cost(const Store& store, std::uint64_t history_max = 0);
   // True: it is done.
   bool run(Store& store, Work& work);
   // Nobody waits for the outcome: from now on, only the changes are made.
   void drop_outcome() { has_outcome_ = false; }
+  // Of its lists of records, which grow by doubling.
+  std::uint64_t memory() const { return 2 * kReferenceBytes * collected_; }
   Revision oldest_revision() const { return compacted_; }
 
   // --- When it is done ---
   std::optional<Failure> failure() const { return failure_; }
-  // False also if it would have had too many records.
+  // False also if it would have had too many records, or its ranges took too long.
   bool has_outcome() const { return has_outcome_; }
   Outcome take_outcome() { return std::move(outcome_); }
 
@@ -48,9 +53,10 @@ class Execution {
   std::optional<bool> decide(const Transaction& transaction, const Table& keys, Work& work);
   static bool must_wait(const Step& step, const Table& keys);
   std::optional<Failure> check(const Step& step, const Store& store) const;
+  std::optional<Failure> check_copies(const Store& store, std::uint64_t history_max) const;
   std::uint64_t growth_in(const Store& store) const;
   template <class Visit>
-  bool scan(const Table& keys, const KeyRange& range, Work& work, Visit visit);
+  bool scan(const Table& keys, const KeyRange& range, Revision at, Work& work, Visit visit);
   void collect(const Range& range, const Record& record, Work& work);
 
   // Nullopt: not done yet.
@@ -68,8 +74,10 @@ class Execution {
   Revision began_at_ = 0;
   Revision compacted_ = 0;  // at that time
   std::uint64_t memory_max_ = 0;
-  std::vector<Operation> unplanned_;  // the next one is last
-  std::size_t compare_ = 0;           // the next one of that operation
+  std::optional<std::uint64_t> history_max_;
+  Work scan_left_ = Work::unlimited();  // used up: no further range begins
+  std::vector<Operation> unplanned_;    // the next one is last
+  std::size_t compare_ = 0;             // the next one of that operation
   bool is_planned_ = false;
   std::vector<Step> steps_;
   std::size_t step_ = 0;

@@ -99,6 +99,28 @@ std::int64_t KeyTree::live_before(std::string_view key) const {
   return sum;
 }
 
+KeyTree::Place KeyTree::next_live(Place place) const {
+  for (; place.slot_ < place.leaf_->keys.size(); ++place.slot_) {
+    if (place.get()->is_live()) return place;
+  }
+  const auto has_live = [](const Child& child) { return child.node->live > 0; };
+  for (const Node* node = place.leaf_; node->parent != nullptr; node = node->parent) {
+    const auto last = node->parent->children.end();
+    auto next = std::find_if(in_parent(*node) + 1, last, has_live);
+    if (next == last) continue;
+    while (!next->node->children.empty())
+      next = std::ranges::find_if(next->node->children, has_live);
+    return next_live({next->node.get(), 0});
+  }
+  return end();
+}
+
+KeyTree::Place KeyTree::end() const {
+  Node* node = root_.get();
+  while (!node->children.empty()) node = node->children.back().node.get();
+  return {node, node->keys.size()};
+}
+
 std::vector<KeyTree::Child>::iterator KeyTree::in_parent(const Node& node) {
   return std::find_if(node.parent->children.begin(), node.parent->children.end(),
                       [&](const Child& child) { return child.node.get() == &node; });

@@ -91,6 +91,9 @@ class KeyTree {
 
   std::int64_t live() const { return root_->live; }
   std::int64_t live_before(std::string_view key) const;
+  // The first live key at or after this place, or end(). Takes logarithmic time.
+  Place next_live(Place place) const;
+  Place end() const;
 
  private:
   struct Child {

@@ -48,6 +48,8 @@ struct Range {
   bool count_only = false;
   Bounds modified;
   Bounds created;
+
+  bool needs_sorting() const { return sort_by != Target::kKey || descending; }
 };
 struct Put {
   std::string_view key;
@@ -190,6 +192,10 @@ enum class Failure : std::uint8_t {
   kNoRootRole,
   kInvalidChange,
   kTooManyRules,
+  // Of its cost:
+  kScansTooMuch,
+  kCopiesTooMuch,
+  kCompactionLags,
 };
 
 // --- Results. `revision` is that of the store after this part of the operation ---

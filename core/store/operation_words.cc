@@ -205,6 +205,12 @@ const char* describe(Failure failure) {
       return "root user does not have root role";
     case Failure::kInvalidChange:
       return "invalid auth management";
+    case Failure::kScansTooMuch:
+      return "txn request visits too many keys; narrow its ranges, or split it";
+    case Failure::kCopiesTooMuch:
+      return "txn request keeps too many bytes with ignore_value; split it";
+    case Failure::kCompactionLags:
+      return "too many requests";
     case Failure::kTooManyRules:
       return "too many users, roles and permissions";
   }

@@ -48,7 +48,7 @@ Record Record::tombstone(std::string_view key, Revision revision) {
 // Its three numbers are 0, and take a byte each.
 Weight Record::weight_of_tombstone(std::string_view key, Revision revision) {
   return {mix64(hash64(as_bytes(key)), static_cast<std::uint64_t>(revision)),
-          kHeadBytes + key.size() + 3, kRecordOverhead + key.size()};
+          kHeadBytes + key.size() + 3, kRecordOverhead + key.size(), kRecordOverhead + key.size()};
 }
 
 Weight Record::weight() const {

@@ -35,17 +35,21 @@ struct KeyValue {
 
 // What a record counts against the limits of memory, in addition to its key and its value.
 inline constexpr std::uint64_t kRecordOverhead = 96;
+// And each further reference to it. Not sizeof: runs must be the same on every machine.
+inline constexpr std::uint64_t kReferenceBytes = 8;
 
 // What records add to a table's hash, to its snapshot and to its memory.
 struct Weight {
   std::uint64_t hash = 0;
   std::uint64_t bytes = 0;
   std::uint64_t memory = 0;
+  std::uint64_t tombstones = 0;  // their part of `memory`
 
   void add(const Weight& other) {
     hash += other.hash;
     bytes += other.bytes;
     memory += other.memory;
+    tombstones += other.tombstones;
   }
 };
 

@@ -93,6 +93,7 @@ Result<Verdict> StateMachine::begin_command(const Entry& entry, DecodedCall& dec
   payload_ = payload;
   execution_.begin(std::move(operation), store_, call.memory_max);
   if (call.origin) execution_.check_rights(call.caller, store_);
+  if (version_ >= kVersion3) execution_.limit_cost(store_, call.history_max);
   return Verdict::kApplied;
 }
 

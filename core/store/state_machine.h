@@ -53,6 +53,14 @@ class StateMachine {
   // See Table.
   bool free(Revision kept, Work& work) { return store_.free(kept, work); }
   bool discard(Work work) { return store_.discard(work); }
+  void limit_load(std::uint64_t memory_max) { store_.limit_load(memory_max); }
+  // The result is only for `discard`. Nothing may be applied to this one or read from it any more,
+  // except its users, its revision and its hash.
+  StateMachine take_records() {
+    StateMachine taken;
+    taken.store_ = store_.take_records();
+    return taken;
+  }
   void skip(Revision revisions) { store_.skip(revisions); }
   // Checks the next part of the state in memory. False: it is damaged.
   bool scrub(std::uint64_t keys);

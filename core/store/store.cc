@@ -138,6 +138,14 @@ bool Store::discard(Work& work) {
   return keys_.discard(work) || leases_.discard(work);
 }
 
+Store Store::take_records() {
+  Store taken;
+  taken.keys_ = keys_.take_records();
+  taken.leases_ = leases_.take_records();
+  taken.attached_.swap(attached_);
+  return taken;
+}
+
 void Store::begin_capture() {
   keys_.begin_capture();
   leases_.begin_capture();

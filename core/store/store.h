@@ -91,6 +91,8 @@ class Store {
   void end_capture();
   Status load(ByteView& bytes);
   bool is_loaded() const { return leases_.is_loaded(); }
+  void limit_load(std::uint64_t memory_max) { keys_.limit_load(memory_max); }
+  Store take_records();
 
  private:
   using Attached = std::set<std::pair<LeaseId, std::string_view>>;

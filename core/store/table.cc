@@ -13,6 +13,24 @@ const Record* Table::get(std::string_view key, Revision at) const {
   return versions == nullptr ? nullptr : get(*versions, at);
 }
 
+std::int64_t Table::count(KeyRange keys) const {
+  const auto ranks = [this](KeyRange range) {
+    const std::int64_t first = tree_.live_before(range.key);
+    const std::int64_t last = range.end == kNoEnd ? tree_.live() : tree_.live_before(range.end);
+    return std::pair(first, std::max(first, last));
+  };
+  const auto [from, to] = ranks(keys);
+  if (!sweep_) return to - from;
+  const auto [swept_from, swept_to] = ranks({sweep_->key, sweep_->end});
+  return to - from - (std::clamp(swept_to, from, to) - std::clamp(swept_from, from, to));
+}
+
+KeyTree::Place Table::skip_deleted(KeyTree::Place place) const {
+  place = tree_.next_live(place);
+  if (place.get() == nullptr || !is_swept(place.get()->key())) return place;
+  return sweep_->end == kNoEnd ? tree_.end() : tree_.next_live(tree_.find(sweep_->end));
+}
+
 KeyTree::Place Table::resume(const Record& passed, std::string_view start) const {
   KeyTree::Place place = tree_.find(passed ? passed.key() : start);
   if (passed && place.get(passed.key()) != nullptr) place.advance();
@@ -122,6 +140,7 @@ void Table::overwrite(KeyValue fields) {
     live_memory_ -= known->newest().memory();
     doomed_.add(known->newest().weight());
     dropped_ = doomed_;
+    freed_memory_ = dropped_.memory;
     Record record(fields);
     added_.add(record.weight());
     live_memory_ += record.memory();
@@ -160,8 +179,13 @@ bool Table::free(Revision kept, Work& work) {
   const Revision floor = std::min(kept, capture_ ? capture_->compacted : compacted_);
   oldest_ = std::max(oldest_, floor);
   for (; work.is_left(); work.spend()) {
-    const bool has_doom = !dooms_.empty() && dooms_.front().revision <= compacted_;
-    if (has_doom) dooms_.pop_front();
+    const Revision done =
+        cleared_ < changes_.size() ? std::min(floor, changes_[cleared_].revision() - 1) : floor;
+    const bool has_doom = !dooms_.empty() && dooms_.front().revision <= done;
+    if (has_doom) {
+      freed_memory_ = std::min(dooms_.front().sum.memory, dropped_.memory);
+      dooms_.pop_front();
+    }
     if (!changes_.empty() && changes_.front().revision() < floor) {
       drop_replaced(changes_.front(), floor, work);
       changes_.pop_front();
@@ -308,6 +332,28 @@ Result<Record> Table::next_to_load(ByteView& bytes) {
   *to_load_ -= size;
   bytes = bytes.subspan(size);
   return record;
+}
+
+// Counts a record of a snapshot. False: it is beyond the limit.
+bool Table::admit(const Record& record) {
+  const bool has_its_past = record.revision() > compacted_;
+  if (record.is_tombstone()) {
+    if (has_its_past) --loaded_.keys;
+  } else {
+    if (!has_its_past || record.fields().version == 1) ++loaded_.keys;
+    loaded_.memory += record.memory();
+  }
+  loaded_.is_whole = loaded_.memory <= load_memory_max_;
+  if (!loaded_.is_whole) added_.hash += record.weight().hash;
+  return loaded_.is_whole;
+}
+
+Table Table::take_records() {
+  Table rest;
+  rest.newest_ = rest.revision_ = revision_;
+  rest.oldest_ = rest.freed_ = rest.compacted_ = compacted_;
+  rest.added_.hash = added_.hash - dropped_.hash;
+  return std::exchange(*this, std::move(rest));
 }
 
 Status Table::load_record(KeyTree::Place place, Record record) {

@@ -31,6 +31,9 @@ class Table {
     return sweep_ && at >= sweep_->revision && is_swept(key.key()) ? nullptr : key.at(at);
   }
   std::int64_t size() const { return tree_.live() - (sweep_ ? sweep_->keys_left : 0); }
+  // Both are about the keys at newest(), and take logarithmic time. Requires: the range has an end.
+  std::int64_t count(KeyRange keys) const;
+  KeyTree::Place skip_deleted(KeyTree::Place place) const;
   // The place after this record's key, or without a record the place of `start`.
   KeyTree::Place resume(const Record& passed, std::string_view start = {}) const;
   // Oldest first. From oldest() on, all revisions can be read: that is compacted(), or less while
@@ -63,12 +66,9 @@ class Table {
   // Deletes the range's `count` keys, as the last change of a revision. Requires: !is_sweeping().
   void begin_sweep(KeyRange keys, std::int64_t count);
   bool is_sweeping() const { return sweep_.has_value(); }
-  // Whether a sweep's range has this key, or one of these. Such a key must not be changed.
+  // Whether a sweep's range has this key. Such a key must not be changed.
   bool is_swept(std::string_view key) const {
     return sweep_ && key >= sweep_->key && KeyRange{sweep_->key, sweep_->end}.reaches(key);
-  }
-  bool is_swept(KeyRange keys) const {
-    return is_swept(keys.key) || (sweep_ && sweep_->key > keys.key && keys.reaches(sweep_->key));
   }
   // Both require: is_sweeping().
   std::string_view sweep_end() const { return sweep_->end; }
@@ -96,6 +96,11 @@ class Table {
   // Record::memory of the current keys, and of the records that a compaction can remove.
   std::uint64_t live_memory() const { return live_memory_; }
   std::uint64_t history_memory() const { return doomed_.memory - dropped_.memory; }
+  // A part of the history that is mostly not allocated: see Change.
+  std::uint64_t tombstone_memory() const { return doomed_.tombstones - dropped_.tombstones; }
+  // Of the compacted records that are not freed yet, and of all that were freed.
+  std::uint64_t compacted_memory() const { return dropped_.memory - freed_memory_; }
+  std::uint64_t freed_memory() const { return freed_memory_; }
   // The first revision whose compaction leaves at most so much history; at most revision().
   Revision compaction_for(std::uint64_t memory) const;
   // Frees what is compacted, except what reads at `kept` or later need. True: there is more.
@@ -123,12 +128,24 @@ class Table {
       Result<Record> next = next_to_load(bytes);
       if (!next.ok()) return next.error();
       if (!next.value()) return {};
+      if (!admit(next.value())) continue;
       const KeyTree::Place place = tree_.find(next.value().key());
       before_add(place, next.value());
       VESPER_TRY(load_record(place, std::move(next.value())));
     }
   }
   bool is_loaded() const { return to_load_ == 0U; }
+  // Beyond this memory, `load` only counts and hashes the records. Such a table verifies a
+  // snapshot, and is of no other use.
+  void limit_load(std::uint64_t memory) { load_memory_max_ = memory; }
+  struct Loaded {
+    std::uint64_t memory = 0;  // without tombstones
+    std::int64_t keys = 0;
+    bool is_whole = true;
+  };
+  const Loaded& loaded() const { return loaded_; }
+  // Moves all records into the result. This table keeps only its revisions and its hash.
+  Table take_records();
 
  private:
   static constexpr std::size_t kHeadBytes = 24;
@@ -173,6 +190,7 @@ class Table {
   void doom(const Weight& weight, Revision at);
   void drop_replaced(const Change& change, Revision floor, Work& work);
   Result<Record> next_to_load(ByteView& bytes);
+  bool admit(const Record& record);
   Status load_record(KeyTree::Place place, Record record);
   bool scrub_older(Work work);
 
@@ -187,12 +205,15 @@ class Table {
   std::size_t cleared_ = 0;         // for so many at the front, what they replaced is freed
   std::deque<Doom> dooms_;          // by revision
   Weight added_;
-  Weight doomed_;   // the part of added_ that was replaced, or is a tombstone
-  Weight dropped_;  // the part of doomed_ that is compacted
+  Weight doomed_;                   // the part of added_ that was replaced, or is a tombstone
+  Weight dropped_;                  // the part of doomed_ that is compacted
+  std::uint64_t freed_memory_ = 0;  // a part of dropped_
   std::uint64_t live_memory_ = 0;
   std::optional<Sweep> sweep_;
   std::optional<Capture> capture_;
   std::optional<std::uint64_t> to_load_;  // bytes of records
+  std::uint64_t load_memory_max_ = UINT64_MAX;
+  Loaded loaded_;
   Scrub scrub_;
 };
 

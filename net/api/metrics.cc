@@ -1,9 +1,6 @@
 #include "net/api/metrics.h"
 
 #include <fmt/core.h>
-#include <unistd.h>
-
-#include <fstream>
 
 #include "core/base/version.h"
 #include "net/api/status.h"
@@ -84,16 +81,20 @@ void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
   to.sample("", fmt::format(R"(version="{}")", kVesperVersion), 1);
   to.begin("process_cpu_seconds_total", "counter", "User and system time.");
   to.sample("", "", static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
-  std::uint64_t pages = 0;
-  std::ifstream("/proc/self/statm") >> pages >> pages;  // the second number
-  to.number("process_resident_memory_bytes", pages * static_cast<std::uint64_t>(::getpagesize()),
-            "The memory in use.");
   to.number("vesper_disk_free_bytes", free_bytes(runtime.data_directory()),
             "Free space for the data directory.");
   if (runtime.own().tls == nullptr) return;
   const NodeTls::Ends ends = runtime.own().tls->ends();
   to.number("vesper_certificate_expiry_timestamp_seconds", std::min(ends.own, ends.authority),
             "When this node's certificate or its authority expires.");
+}
+
+void add_memory_metrics(const MemoryReport& memory, MetricsText& to) {
+  to.number("process_resident_memory_bytes", memory.resident, "The memory in use.");
+  to.number("vesper_memory_limit_bytes", memory.node.limit, "The memory that this node may use.");
+  to.begin("vesper_memory_bytes", "gauge", "What counts against that limit.");
+  for (const auto& [name, bytes] : memory.accounts)
+    to.sample("", fmt::format(R"(account="{}")", name), bytes);
 }
 
 void add_store_metrics(const kv::Store& store, std::uint64_t limit, MetricsText& to) {
@@ -134,11 +135,12 @@ void add_call_metrics(const etcd::Calls::Totals& calls, MetricsText& to) {
 }  // namespace
 
 HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls,
-                        std::size_t connections) {
+                        std::size_t connections, const MemoryReport& memory) {
   MetricsText to;
   add_node_metrics(runtime, to);
   add_machine_metrics(runtime, to);
-  if (runtime.store()) add_store_metrics(*runtime.store(), runtime.config().store.memory_max, to);
+  if (runtime.store()) add_store_metrics(*runtime.store(), memory.node.keys_max, to);
+  add_memory_metrics(memory, to);
   to.number("vesper_connections", connections, "Open connections from clients and other nodes.");
   add_call_metrics(calls, to);
   return {.body = std::move(to.text), .content_type = "text/plain; version=0.0.4; charset=utf-8"};

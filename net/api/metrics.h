@@ -2,6 +2,7 @@
 #pragma once
 
 #include "net/api/etcd/calls.h"
+#include "net/api/memory.h"
 
 namespace vesper::net {
 class Runtime;
@@ -10,6 +11,6 @@ class Runtime;
 namespace vesper::net::api {
 
 HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls,
-                        std::size_t connections);
+                        std::size_t connections, const MemoryReport& memory);
 
 }  // namespace vesper::net::api

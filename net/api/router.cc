@@ -94,7 +94,8 @@ Router::Router(Runtime& runtime, RouterOptions options)
       started_(std::chrono::steady_clock::now()),
       hasher_(runtime.loop(), [this](const auto& key) { service_.on_hashed(key); }),
       relay_(runtime, [this](RequestId id, const auto& answer) { service_.on_answer(id, answer); }),
-      service_({.token_seconds = static_cast<std::uint64_t>(options.token_time.count())},
+      service_({.token_seconds = static_cast<std::uint64_t>(options.token_time.count()),
+                .stream_bytes = MemoryPlan(runtime.config().store.memory_limit).buffers()},
                runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}),
       etcd_(service_, runtime, runtime.vitals()) {
   names_.add(runtime.own_address().host);
@@ -186,8 +187,9 @@ std::optional<HttpReply> Router::on_route(HttpTicket ticket, HttpRequest request
 HttpReply Router::on_status(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   const std::chrono::duration<double> uptime = std::chrono::steady_clock::now() - started_;
-  return api::status_reply(
-      {runtime_, uptime.count(), server_->connections(), request.target.ends_with("?recent")});
+  return api::status_reply({runtime_, uptime.count(), server_->connections(),
+                            request.target.ends_with("?recent"),
+                            api::report_memory(runtime_.memory(), service_, server_->budgets())});
 }
 
 // It must work without a leader, so it does not wait for a login. Only users see the log.
@@ -206,7 +208,8 @@ std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest
 
 HttpReply Router::on_metrics(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
-  return api::metrics_reply(runtime_, etcd_.totals(), server_->connections());
+  return api::metrics_reply(runtime_, etcd_.totals(), server_->connections(),
+                            api::report_memory(runtime_.memory(), service_, server_->budgets()));
 }
 
 HttpReply Router::on_peer(const HttpRequest& request) {

@@ -53,12 +53,23 @@ void append_machine(const Runtime& runtime, std::string& body) {
   const Vitals::Period minute = vitals.period(std::min<std::size_t>(60, vitals.seconds()));
   fmt::format_to(out, R"(,"time_ms":{},"disk_free":{},"store_limit":{})",
                  duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count(),
-                 free_bytes(runtime.data_directory()), runtime.config().store.memory_max);
+                 free_bytes(runtime.data_directory()), runtime.memory().keys_max);
   fmt::format_to(out, R"(,"last_minute":{{"syncs":{},"sync_median_ms":{:.2f},"leaders":{}}})",
                  minute.syncs.all(), minute.syncs.quantile_ms(0.5), minute.leaders);
   if (runtime.own().tls == nullptr) return;
   const NodeTls::Ends ends = runtime.own().tls->ends();
   fmt::format_to(out, R"(,"certificate_ends":{},"authority_ends":{})", ends.own, ends.authority);
+}
+
+void append_memory(const MemoryReport& memory, std::string& body) {
+  auto out = std::back_inserter(body);
+  fmt::format_to(
+      out,
+      R"(,"history_limit":{},"memory":{{"limit":{},"cluster_limit":{},"resident":{},"accounts":{{)",
+      memory.node.history_max, memory.node.limit, memory.node.cluster_limit, memory.resident);
+  for (const auto& [name, bytes] : memory.accounts)
+    fmt::format_to(out, R"({}"{}":{})", body.ends_with('{') ? "" : ",", name, bytes);
+  body += "}}";
 }
 
 // For each second, oldest first: the requests, and their median and p99 in ms.
@@ -117,6 +128,7 @@ HttpReply status_reply(const StatusFacts& facts) {
                  versions.format.value(), kNewestVersion.value());
   append_doubt(view.doubt, reply.body);
   append_machine(facts.runtime, reply.body);
+  append_memory(facts.memory, reply.body);
   if (facts.with_recent) append_recent(facts.runtime.vitals(), reply.body);
   fmt::format_to(out, R"(,"state_hash":"{:016x}","cluster":"{:016x}","incarnation":"{:016x}")",
                  view.state_hash, view.cluster.value(), view.incarnation.value());

@@ -1,6 +1,7 @@
 // GET /status: the state of a node. With ?recent, also its requests second by second.
 #pragma once
 
+#include "net/api/memory.h"
 #include "net/http/message.h"
 
 namespace vesper::net {
@@ -14,6 +15,7 @@ struct StatusFacts {
   double uptime_seconds = 0;
   std::size_t connections = 0;
   bool with_recent = false;
+  MemoryReport memory;
 };
 HttpReply status_reply(const StatusFacts& facts);
 

@@ -27,7 +27,6 @@ constexpr std::size_t kZerosBytes = 32 * 1024;
 constexpr std::size_t kWriteBackBytes = 1024 * 1024;
 // What is durable leaves the system's cache in such parts.
 constexpr std::uint64_t kUncacheBytes = 1024 * 1024;
-constexpr std::size_t kReadPieceBytes = 64 * 1024;
 
 Error io_error(const std::string& operation, const std::string& name, int error = errno) {
   return {ErrorCode::kIo, operation + " " + name + ": " + std::strerror(error)};
@@ -97,15 +96,13 @@ Status read_what_is_left(int file, const std::string& name, std::span<std::byte>
   return error == EIO ? Status() : io_error("read", name, error);
 }
 
-// Does not write zeros over zeros, so that the unused end of a log file takes no memory.
-Status read_over(int file, const std::string& name, std::span<std::byte> zeros) {
-  std::vector<std::byte> room(std::min(kReadPieceBytes, zeros.size()));
-  for (std::size_t at = 0; at < zeros.size(); at += room.size()) {
-    const auto piece = std::span(room).first(std::min(room.size(), zeros.size() - at));
-    VESPER_TRY(read_what_is_left(file, name, piece, at));
-    if (!is_zero(piece)) std::memcpy(zeros.data() + at, piece.data(), piece.size());
-  }
-  return {};
+Result<SharedBytes> read_marked(int file, const std::string& name, storage::FileRange range) {
+  Status status;
+  SharedBytes bytes = SharedBytes::make(range.size, [&](std::span<std::byte> to) {
+    status = read_what_is_left(file, name, to, range.offset);
+  });
+  if (!status.ok()) return status.error();
+  return bytes;
 }
 
 // After a failed sync, the system caches data that is not on the disk, and the next sync succeeds.
@@ -371,21 +368,32 @@ Result<std::vector<storage::FileInfo>> PosixDisk::list() {
 }
 
 Result<SharedBytes> PosixDisk::read(const std::string& name) {
+  return read_range(name, {0, SIZE_MAX});
+}
+
+Result<SharedBytes> PosixDisk::read_range(const std::string& name, storage::FileRange range) {
   const int how = options_.writes ? O_RDWR : O_RDONLY;
   const FileDescriptor file(::openat(directory_.get(), name.c_str(), how | O_CLOEXEC));
   if (!file.is_open()) return open_error(name);
-  if (options_.writes && options_.syncs) VESPER_TRY(keep_what_is_durable(file.get(), name));
-  return read_whole(file, name);
+  if (options_.writes && options_.syncs && range.offset == 0) {
+    VESPER_TRY(keep_what_is_durable(file.get(), name));
+  }
+  const auto source = source_of(file, name);
+  return source.ok() ? source.value().read(range) : source.error();
 }
 
 Result<SharedBytes> read_whole(const FileDescriptor& file, const std::string& name) {
+  const auto source = source_of(file, name);
+  return source.ok() ? source.value().read({0, SIZE_MAX}) : source.error();
+}
+
+Result<storage::FileSource> source_of(const FileDescriptor& file, const std::string& name) {
   struct stat info {};
   if (::fstat(file.get(), &info) != 0) return io_error("read", name);
-  Status status;
-  auto fill = [&](std::span<std::byte> to) { status = read_over(file.get(), name, to); };
-  SharedBytes bytes = SharedBytes::make_of_zeros(static_cast<std::size_t>(info.st_size), fill);
-  if (!status.ok()) return status.error();
-  return bytes;
+  const auto size = static_cast<std::uint64_t>(info.st_size);
+  return storage::FileSource{size, [&file, name, size](storage::FileRange range) {
+                               return read_marked(file.get(), name, range.within(size));
+                             }};
 }
 
 }  // namespace vesper::net

@@ -47,6 +47,7 @@ class PosixDisk : public storage::Disk {
   Result<std::vector<storage::FileInfo>> list() override;
   // Errors: kCorruption (the disk cannot read the file any more), kIo (the file may be intact).
   Result<SharedBytes> read(const std::string& name) override;
+  Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override;
   void submit(storage::DiskBatch batch) override;
   const Histogram& syncs(storage::DiskLane lane) const {
     return lanes_[static_cast<std::size_t>(lane)].syncs;
@@ -74,5 +75,7 @@ class PosixDisk : public storage::Disk {
 
 // Reads an open file and marks unreadable sectors (storage::Disk::read). `name` is for the error.
 Result<SharedBytes> read_whole(const FileDescriptor& file, const std::string& name);
+// The same in ranges. Requires: `file` outlives the result.
+Result<storage::FileSource> source_of(const FileDescriptor& file, const std::string& name);
 
 }  // namespace vesper::net

@@ -81,6 +81,8 @@ class GrpcCall {
   LoopTime stalls_at_;          // unless the client has sent the request, or read on
   std::string bytes_;           // the request; later the next part of the reply
   std::size_t sent_ = 0;        // of bytes_
+  LoopTime read_at_;            // when its output began to wait, or the client last read on
+  std::size_t taken_ = 0;       // bytes of rest_ since then
   std::shared_ptr<LongReply> rest_;
   std::shared_ptr<ServerStream> stream_;  // in kStreaming
   std::string input_;                     // the start of its next request; in kQueued, all input

@@ -19,6 +19,7 @@ class GrpcConnection {
   // Passes on the input that it has.
   void feed();
   void go_away() { session_.go_away(); }
+  void shed(LoopTime stalled_since) { session_.shed(stalled_since); }
   void produce_last() { session_.produce(Round::kBulkBytes, transport_.output()); }
   bool is_idle() const { return !session_.is_busy() && !transport_.channel().has_input(); }
   bool is_unfinished() const { return session_.has_calls() || transport_.has_output(); }

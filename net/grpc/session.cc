@@ -167,18 +167,17 @@ struct GrpcSession::Callbacks {
   static ssize_t on_read(nghttp2_session*, std::int32_t stream, std::uint8_t* to, std::size_t most,
                          std::uint32_t* flags, nghttp2_data_source*, void* session) {
     GrpcCall& call = *self(session).find(stream);
-    const std::optional<std::string_view> part = self(session).next_part(call, most);
+    const std::optional<std::size_t> part = self(session).take_part(call, {to, most});
     if (!part) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
-    std::memcpy(to, part->data(), part->size());
     const ServerStream* const source = call.stream_.get();
     const bool has_more =
         source ? source->has_output() || !source->is_finished() : bool(call.rest_);
-    if (has_more && part->empty()) return NGHTTP2_ERR_DEFERRED;
+    if (has_more && *part == 0) return NGHTTP2_ERR_DEFERRED;
     if (call.sent_ == call.bytes_.size() && !has_more) {
       *flags = NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
       self(session).send_status(call, source ? source->error() : std::nullopt);
     }
-    return static_cast<ssize_t>(part->size());
+    return static_cast<ssize_t>(*part);
   }
 };
 
@@ -277,16 +276,36 @@ void GrpcSession::expire() {
       expires_at_ = std::min(expires_at_, ends);
       continue;
     }
-    // After CANCEL, clients would not continue their watchers.
-    const bool cancels = !call->stream_ && RetryGuard::allows_reset(NGHTTP2_CANCEL, call->effect());
-    cancel(*call);
-    if (call->has_response_) {
-      nghttp2_submit_rst_stream(session_, 0, stream,
-                                cancels ? NGHTTP2_CANCEL : NGHTTP2_INTERNAL_ERROR);
-    } else {
-      send_error(*call, deadline_exceeded());
-    }
+    abort(*call);
   }
+}
+
+void GrpcSession::shed(LoopTime stalled_since) {
+  for (const auto& [stream, call] : calls_) {
+    if (!context_.budgets.has_many_replies()) return;
+    const bool has_output =
+        call->stream_ ? call->stalls_at_ != kNever : call->state_ == State::kSending;
+    const bool is_blocked = nghttp2_session_get_stream_remote_window_size(session_, stream) <= 0 ||
+                            sent_at_ <= stalled_since;
+    // Only its reply has the result of a write.
+    if (!has_output || !is_blocked || call->read_at_ > stalled_since ||
+        call->effect() == Effect::kPossible)
+      continue;
+    abort(*call);
+    context_.on_output();
+  }
+}
+
+void GrpcSession::abort(GrpcCall& call) {
+  // After CANCEL, clients would not continue their watchers.
+  const bool cancels = !call.stream_ && RetryGuard::allows_reset(NGHTTP2_CANCEL, call.effect());
+  cancel(call);
+  if (!call.has_response_) return send_error(call, deadline_exceeded());
+  call.rest_.reset();
+  empty(call.bytes_, 0);
+  call.unsent_.give_back();
+  nghttp2_submit_rst_stream(session_, 0, call.id_,
+                            cancels ? NGHTTP2_CANCEL : NGHTTP2_INTERNAL_ERROR);
 }
 
 GrpcCall* GrpcSession::find(std::int32_t stream) const {
@@ -308,6 +327,7 @@ void GrpcSession::enter(GrpcCall& call, State state) {
   if (state == State::kQueued) call.stalls_at_ = context_.loop.now() + context_.limits.idle_time;
   if (state == State::kReceiving) call.stalls_at_ = context_.loop.now() + context_.limits.body_time;
   if (state == State::kSending) {
+    call.read_at_ = context_.loop.now();
     // A client that pauses can repeat a read, but only this reply has the result of its write.
     const bool is_kept = call.effect() == Effect::kPossible && !call.rest_;
     call.stalls_at_ =
@@ -458,8 +478,8 @@ void GrpcSession::send_status(GrpcCall& call, const std::optional<GrpcError>& er
 
 // Counts the reply's memory. False: there is no room, and the call is over.
 bool GrpcSession::hold_reply(GrpcCall& call) {
-  // Room for its parts is reserved at the start, so that it does not fail half way.
-  const std::size_t part = std::max(call.bytes_.size(), call.rest_ ? 4 * kPartBytes : 0);
+  // Room for what a frame leaves over is reserved at the start, so that it does not fail half way.
+  const std::size_t part = std::max(call.bytes_.size(), call.rest_ ? 2 * kCallBytes : 0);
   if (call.unsent_.resize(part + (call.rest_ ? call.rest_->memory() : 0))) return true;
   // Not "too many requests": a write has taken effect.
   if (call.state_ != State::kSending) send_error(call, timed_out());
@@ -471,6 +491,7 @@ void GrpcSession::measure_next() {
   measuring_.pop_front();
   if (call != nullptr && call->stream_) nghttp2_session_resume_data(session_, call->id_);
   if (call == nullptr || call->state_ != State::kMeasuring) return;
+  if (call->rest_->is_lost()) return send_error(*call, timed_out());
   const bool is_measured = call->rest_->measure();
   if (!hold_reply(*call)) return;
   if (!is_measured) return measuring_.push_back(call->id_);
@@ -498,21 +519,38 @@ void GrpcSession::send_headers(GrpcCall& call) {
   context_.on_output();
 }
 
-// Nullopt: the stream must be reset.
-std::optional<std::string_view> GrpcSession::next_part(GrpcCall& call, std::size_t most) {
-  if (call.stream_) return next_of_stream(call, most);
-  if (call.state_ != State::kSending) return std::nullopt;
-  if (call.rest_ && call.bytes_.size() - call.sent_ < most) {
+// A call makes only what its window takes, so one that stalls keeps no buffer. Nullopt: the stream
+// must be reset.
+std::optional<std::size_t> GrpcSession::take_part(GrpcCall& call, std::span<std::uint8_t> to) {
+  if (!(call.stream_ ? prepare_of_stream(call, to.size()) : prepare_part(call, to.size())))
+    return std::nullopt;
+  const std::size_t size = std::min(to.size(), call.bytes_.size() - call.sent_);
+  std::memcpy(to.data(), call.bytes_.data() + call.sent_, size);
+  call.sent_ += size;
+  sent_at_ = context_.loop.now();
+  if (call.sent_ >= call.bytes_.size() / 2) {
+    call.bytes_.erase(0, std::exchange(call.sent_, 0));
+    if (call.bytes_.capacity() > kCallBytes) call.bytes_.shrink_to_fit();
+  }
+  if (!call.stream_) return hold_reply(call) ? std::optional(size) : std::nullopt;
+  call.stalls_at_ = kNever;
+  if (!call.bytes_.empty() || call.stream_->has_output()) await_reader(call);
+  return call.unsent_.resize(call.bytes_.size()) ? std::optional(size) : std::nullopt;
+}
+
+bool GrpcSession::prepare_part(GrpcCall& call, std::size_t most) {
+  if (call.state_ != State::kSending || (call.rest_ && call.rest_->is_lost())) return false;
+  const std::size_t ready = call.bytes_.size() - call.sent_;
+  if (!call.rest_ || ready >= most) return true;
+  if ((call.taken_ += most) >= kPartBytes) {
+    call.taken_ = 0;
     enter(call, State::kSending);  // the client reads on
     progress_at_ = context_.loop.now();
-    call.bytes_.erase(0, std::exchange(call.sent_, 0));
-    call.rest_->write(kPartBytes, call.bytes_);
-    if (call.rest_->left() == 0) call.rest_.reset();
-    if (!hold_reply(call)) return std::nullopt;
   }
-  const std::string_view part = std::string_view(call.bytes_).substr(call.sent_, most);
-  call.sent_ += part.size();
-  return part;
+  call.bytes_.reserve(call.sent_ + most + kCallBytes);
+  call.rest_->write(most - ready, call.bytes_);
+  if (call.rest_->left() == 0) call.rest_.reset();
+  return true;
 }
 
 // --- Slots ---
@@ -597,9 +635,10 @@ void GrpcSession::on_stream_output(GrpcCall& call) {
   context_.on_output();
 }
 
-// A client may pause for minutes, but not for ever: the messages keep compacted records in memory.
+// A client may pause for minutes, but not for ever.
 void GrpcSession::await_reader(GrpcCall& call) {
   const HttpLimits& limits = context_.limits;
+  call.read_at_ = context_.loop.now();
   const bool is_dispensable = call.stream_->is_finished() && call.effect() == Effect::kNone;
   call.stalls_at_ = context_.loop.now() + (is_dispensable ? limits.write_time : limits.idle_time);
   expires_at_ = std::min(expires_at_, call.stalls_at_);
@@ -621,20 +660,12 @@ void GrpcSession::feed_stream(GrpcCall& call, std::string_view bytes) {
   if (!call.body_.resize(kCallBytes + call.input_.capacity())) stream.finish(too_many_requests());
 }
 
-// Nullopt: the stream must be reset.
-std::optional<std::string_view> GrpcSession::next_of_stream(GrpcCall& call, std::size_t most) {
-  if (call.sent_ == call.bytes_.size()) {
-    empty(call.bytes_, call.stream_->has_output() ? 4 * kPartBytes : kCallBytes);
-    call.sent_ = 0;
-    call.stream_->write(kPartBytes, call.bytes_);
-    if (!call.unsent_.resize(call.bytes_.size())) return std::nullopt;
-    if (call.bytes_.empty() && call.stream_->has_output()) measuring_.push_back(call.id_);
-  }
-  const std::string_view part = std::string_view(call.bytes_).substr(call.sent_, most);
-  call.sent_ += part.size();
-  call.stalls_at_ = kNever;
-  if (call.sent_ < call.bytes_.size() || call.stream_->has_output()) await_reader(call);
-  return part;
+bool GrpcSession::prepare_of_stream(GrpcCall& call, std::size_t most) {
+  const std::size_t ready = call.bytes_.size() - call.sent_;
+  if (ready >= most) return true;
+  call.stream_->write(most - ready, call.bytes_);
+  if (call.bytes_.empty() && call.stream_->has_output()) measuring_.push_back(call.id_);
+  return !call.stream_->is_broken();
 }
 
 }  // namespace vesper::net

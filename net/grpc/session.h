@@ -51,6 +51,8 @@ class GrpcSession {
   // Ends the calls whose time is over. No time ends before next_deadline().
   void expire();
   LoopTime next_deadline() const { return expires_at_; }
+  // Ends calls whose clients have not read since then, until the budget for replies has room.
+  void shed(LoopTime stalled_since);
 
  private:
   friend class GrpcCall;
@@ -71,6 +73,7 @@ class GrpcSession {
   void on_input_end(GrpcCall& call);
   void on_request_end(GrpcCall& call);
   void cancel(GrpcCall& call);
+  void abort(GrpcCall& call);
   void count_abandoned();
   void send_goaway(std::uint32_t code);
 
@@ -82,7 +85,8 @@ class GrpcSession {
   void send_headers(GrpcCall& call);
   bool hold_reply(GrpcCall& call);
   void measure_next();
-  std::optional<std::string_view> next_part(GrpcCall& call, std::size_t most);
+  bool prepare_part(GrpcCall& call, std::size_t most);
+  std::optional<std::size_t> take_part(GrpcCall& call, std::span<std::uint8_t> to);
 
   void run_or_queue(GrpcCall& call);
   void run(GrpcCall& call);
@@ -96,7 +100,7 @@ class GrpcSession {
   void on_stream_output(GrpcCall& call);
   void await_reader(GrpcCall& call);
   void feed_stream(GrpcCall& call, std::string_view bytes);
-  std::optional<std::string_view> next_of_stream(GrpcCall& call, std::size_t most);
+  bool prepare_of_stream(GrpcCall& call, std::size_t most);
 
   const Context context_;
   RetryGuard guard_;
@@ -109,6 +113,7 @@ class GrpcSession {
   std::size_t at_node_ = 0;        // calls in State::kWaiting
   std::size_t waiting_ = 0;        // the same, and streams
   LoopTime progress_at_;           // when the client last took a part of a long reply
+  LoopTime sent_at_;               // or of any reply
   LoopTime expires_at_ = kNever;
   LoopTime abandoned_until_;  // when the leaky bucket of abandoned calls is empty
 };

@@ -27,6 +27,8 @@ struct HttpBudgets {
   Budget client_bodies;
   Budget peer_bodies;
   Budget replies;
+
+  bool has_many_replies() const { return replies.used() > replies.bound() / 2; }
 };
 
 class HttpClients {

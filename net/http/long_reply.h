@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 namespace vesper::net {
@@ -14,10 +15,14 @@ class LongReply {
   virtual bool measure() = 0;
   // The bytes that are not written yet. Requires: the length is known.
   virtual std::size_t left() const = 0;
-  // Appends about so many of them.
+  // Appends about so many of them. If it has to search for them, that may be none.
   virtual void write(std::size_t bytes, std::string& out) = 0;
   // The memory that only this reply holds.
   virtual std::size_t memory() const = 0;
+  // That of the records which it shares with the store. Nullopt: not known.
+  virtual std::optional<std::size_t> shared_memory() const { return std::nullopt; }
+  // Its content was dropped for lack of memory. It can be neither measured nor written.
+  virtual bool is_lost() const { return false; }
 };
 
 }  // namespace vesper::net

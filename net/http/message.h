@@ -151,6 +151,8 @@ struct HttpLimits {
   std::chrono::milliseconds write_time{10'000};
   // Between two requests. Later: closed.
   std::chrono::milliseconds idle_time{300'000};
+  // While half of reply_bytes is in use, a client that has read nothing for so long loses its call.
+  std::optional<std::chrono::milliseconds> stall_time;
 };
 
 }  // namespace vesper::net

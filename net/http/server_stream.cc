@@ -5,6 +5,16 @@
 namespace vesper::net {
 
 constexpr std::size_t kStreamPieceBytes = 16 * 1024;
+constexpr std::size_t kShortQueueBytes = 512;
+
+namespace {
+
+// With this code, clients continue in a new stream.
+GrpcError not_read() {
+  return {GrpcCode::kUnavailable, "etcdserver: too many replies are not read"};
+}
+
+}  // namespace
 
 void append_grpc_prefix(std::size_t size, std::string& out) {
   out += '\0';
@@ -16,6 +26,7 @@ void ServerStream::begin(Framing framing, HttpBudgets& budgets,
                          std::function<void()> on_output, std::function<void()> on_long_lived) {
   framing_ = framing;
   client_ = std::move(client);
+  budget_ = &budgets.replies;
   unsent_.emplace(budgets.replies, client_->replies);
   on_output_ = std::move(on_output);
   on_long_lived_ = std::move(on_long_lived);
@@ -37,10 +48,11 @@ void ServerStream::end_message(std::string& out) const {
 
 // Nullptr: the stream is finished.
 ServerStream::Piece* ServerStream::make_room(std::size_t memory) {
-  if (!is_finished_ && !unsent_->resize(unsent_bytes_ + memory)) {
-    // With this code, clients continue in a new stream.
-    finish(GrpcError{GrpcCode::kUnavailable, "etcdserver: too many replies are not read"});
-  }
+  // Streams that are behind leave a part of the budget to all other replies.
+  const bool takes_too_much =
+      unsent_->amount() > kShortQueueBytes && budget_->used() > budget_->bound() / 4 * 3;
+  if (!is_finished_ && (takes_too_much || !unsent_->resize(unsent_->amount() + memory)))
+    finish(not_read());
   if (is_finished_) return nullptr;
   if (queue_.empty()) on_output_();
   if (queue_.empty() || queue_.back().rest || queue_.back().memory >= kStreamPieceBytes)
@@ -60,8 +72,18 @@ void ServerStream::send(std::string_view message) {
   if (Piece* const piece = make_room(message.size())) append_message(message, piece->text);
 }
 
-void ServerStream::send(std::unique_ptr<LongReply> message) {
-  if (Piece* const piece = make_room(message->memory())) piece->rest = std::move(message);
+void ServerStream::send(std::unique_ptr<LongReply> message, std::size_t content) {
+  Piece* const piece = make_room(message->memory());
+  if (piece == nullptr) return;
+  piece->rest = std::move(message);
+  unsent_bytes_ += piece->content = content;
+}
+
+void ServerStream::abandon(GrpcError error) {
+  is_broken_ = queue_.front().has_begun;
+  queue_.clear();
+  unsent_->give_back();
+  finish(std::move(error));
 }
 
 void ServerStream::finish(std::optional<GrpcError> error) {
@@ -79,18 +101,19 @@ void ServerStream::write(std::size_t bytes, std::string& out) {
     Piece& piece = queue_.front();
     out += std::exchange(piece.text, {});
     if (piece.rest) {
+      if (piece.rest->is_lost()) return abandon(not_read());
       if (!piece.rest->measure()) return;
       if (piece.rest->left() > INT32_MAX) {
-        queue_.clear();
-        return finish(GrpcError{GrpcCode::kResourceExhausted,
-                                "grpc: trying to send message larger than max"});
+        return abandon(GrpcError{GrpcCode::kResourceExhausted,
+                                 "grpc: trying to send message larger than max"});
       }
       if (!std::exchange(piece.has_begun, true)) begin_message(piece.rest->left(), out);
-      piece.rest->write(bytes, out);
+      piece.rest->write(end - std::min(end - 1, out.size()), out);
       if (piece.rest->left() > 0) return;
       end_message(out);
     }
-    unsent_->resize(unsent_bytes_ -= piece.memory);
+    unsent_->resize(unsent_->amount() - piece.memory);
+    unsent_bytes_ -= piece.memory + piece.content;
     queue_.pop_front();
     if (queue_.empty() && !is_finished_) on_written();
   }

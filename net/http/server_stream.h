@@ -39,6 +39,8 @@ class ServerStream {
   void write(std::size_t bytes, std::string& out);
   // No more messages follow. Only the first call counts.
   void finish(std::optional<GrpcError> error = {});
+  // The rest of a message that has begun is lost. The connection has to abort the call.
+  bool is_broken() const { return is_broken_; }
   bool is_finished() const { return is_finished_; }
   const std::optional<GrpcError>& error() const { return error_; }
   Effect effect() const { return effect_; }
@@ -55,8 +57,9 @@ class ServerStream {
   void set_effect(Effect effect) { effect_ = effect; }
   // These do nothing after finish. If the client's share of replies is used up, the stream fails.
   void send(std::string_view message);
-  void send(std::unique_ptr<LongReply> message);
-  // The memory of the messages that are not written yet.
+  // `content`: about how much it will write, beyond its own memory.
+  void send(std::unique_ptr<LongReply> message, std::size_t content = 0);
+  // About the size of the messages that are not written yet.
   std::size_t unsent() const { return unsent_bytes_; }
   // All messages are written.
   virtual void on_written() {}
@@ -69,14 +72,17 @@ class ServerStream {
     std::unique_ptr<LongReply> rest;
     bool has_begun = false;  // `rest`
     std::size_t memory = 0;
+    std::size_t content = 0;
   };
   Piece* make_room(std::size_t memory);
+  void abandon(GrpcError error);
   void begin_message(std::size_t size, std::string& out) const;
   void end_message(std::string& out) const;
   void append_message(std::string_view message, std::string& out) const;
 
   Framing framing_ = Framing::kNone;
   std::shared_ptr<HttpClients::Client> client_;
+  const Budget* budget_ = nullptr;
   std::optional<Budget::Share> unsent_;
   std::size_t unsent_bytes_ = 0;
   std::function<void()> on_output_;
@@ -85,6 +91,7 @@ class ServerStream {
   Effect effect_ = Effect::kNone;
   bool has_sent_ = false;
   bool is_finished_ = false;
+  bool is_broken_ = false;
   std::optional<GrpcError> error_;
 };
 

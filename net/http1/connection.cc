@@ -264,6 +264,7 @@ void Http1Connection::respond(const HttpReply& reply) {
 
 void Http1Connection::flush_long_reply() {
   LongReply& body = *long_reply_;
+  if (body.is_lost()) return transport_.close();
   if (!transport_.has_output()) {
     transport_.mark_active();
     transport_.set_timeout(server_.limits.write_time);
@@ -299,6 +300,7 @@ void Http1Connection::flush_stream() {
       append_stream_head(form_, transport_.output());
     }
     stream.write(server_.round.piece_bytes(), transport_.output());
+    if (stream.is_broken()) return transport_.close();
     if (stream.is_finished() && !stream.has_output()) {
       if (!form_.is_http10) transport_.output() += "0\r\n\r\n";
       return end_pieces();

@@ -79,6 +79,13 @@ void Connection::go_away() {
   if (grpc()) grpc()->go_away();
 }
 
+void Connection::shed(LoopTime stalled_since) {
+  if (grpc()) grpc()->shed(stalled_since);
+  const bool is_stalled =
+      transport_.is_blocked() && transport_.has_output() && transport_.active_at() <= stalled_since;
+  if (is_stalled && server_.budgets.has_many_replies()) close();
+}
+
 void Connection::send_last() {
   if (grpc()) grpc()->produce_last();
   transport_.send_piece();

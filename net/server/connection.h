@@ -23,6 +23,8 @@ class Connection : private Reactor::Source {
   void on_timer(LoopTime time);
   void flush();
   void close();
+  // Frees the replies that its client has not read since then.
+  void shed(LoopTime stalled_since);
   // Before the server stops: sends what it can without waiting.
   void send_last();
 

@@ -208,6 +208,7 @@ void HttpServer::end_round() {
     accept_again_ = kNever;
     context_.loop.change(listener_.get(), EPOLLIN, *this);
   }
+  shed_replies();
   // One request of each connection in turn.
   for (int i = 0; i < kPipelinedARound && !http1_.pipelined.empty(); ++i) {
     if (auto* const http1 = find_http1(take_first(http1_.pipelined))) http1->read_pipelined();
@@ -229,6 +230,14 @@ void HttpServer::read_postponed() {
   do {
     if (Connection* const next = find(take_first(context_.postponed))) next->read_postponed();
   } while (!context_.postponed.empty() && context_.loop.read_clock() < until);
+}
+
+void HttpServer::shed_replies() {
+  const auto stall_time = context_.limits.stall_time;
+  const LoopTime now = context_.loop.now();
+  if (!stall_time || !context_.budgets.has_many_replies() || now < shed_at_) return;
+  shed_at_ = now + *stall_time / 4;
+  for (auto& [id, connection] : connections_) connection.shed(now - *stall_time);
 }
 
 void HttpServer::give_turns() {

@@ -38,6 +38,7 @@ class HttpServer : private Reactor::User, private Reactor::Source {
 
   // --- The loop's thread ---
   std::size_t connections() const { return connections_.size() - context_.closed.size(); }
+  const HttpBudgets& budgets() const { return context_.budgets; }
   HttpClients& clients() { return context_.clients; }
   // Serves a connection. Requires: the budget for such seats admits the client.
   void add(Channel channel, Transport::Client client, Seat seat);
@@ -67,6 +68,7 @@ class HttpServer : private Reactor::User, private Reactor::Source {
   Http1Connection* find_http1(ConnectionId id);
   void read_postponed();
   void give_turns();
+  void shed_replies();
 
   ServerContext context_;
   Http1Queues http1_;
@@ -74,6 +76,7 @@ class HttpServer : private Reactor::User, private Reactor::Source {
   std::uint16_t port_ = 0;
   FileDescriptor listener_;
   LoopTime accept_again_ = kNever;
+  LoopTime shed_at_;  // not before
   std::uint64_t accepted_ = 0;
   ConnectionId examined_next_{};
   std::vector<ConnectionId> unproven_;  // in reserved seats; some have proved themselves since

@@ -112,7 +112,8 @@ void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& ca
   }
   taken.entry = last();
   const auto refusal = model_.refusal(operation, taken.call->caller, model_.now());
-  taken.expected = refusal ? *refusal : model_.write(operation, memory_max_);
+  const std::uint64_t memory_max = std::min(memory_max_, call.memory_max);  // see memory.h
+  taken.expected = refusal ? *refusal : model_.write(operation, memory_max);
   if (listener_ != nullptr) listener_->on_write(operation, taken.expected, true);
   if (taken.is_rejected) report("rejected-write", node, taken, "applies it after it was rejected");
   if (!std::holds_alternative<kv::Outcome>(taken.expected)) return;

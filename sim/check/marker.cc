@@ -97,6 +97,8 @@ Marks Marker::marks(const World& world) const {
   marks.hit("client's answer lost", counts.lost_answers);
   marks.hit("death in the middle of a turn", counts.turn_stops);
   marks.hit("death at a disk's operation", counts.disk_stops);
+  marks.hit("entries read from the disk", counts.log_reads);
+  marks.hit("store reloaded from a snapshot", counts.reloads);
   marks.hit("transfer done", counts.transfers - counts.missed_transfers);
   marks.hit("put tried again", counts.retries);
   marks.hit("change of members done", counts.changes);

@@ -135,6 +135,8 @@ inline constexpr const char* kMarkNames[] = {
     "change relayed to the leader",
     "history compacted by age",
     "calls probed at a member",
+    "entries read from the disk",
+    "store reloaded from a snapshot",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 

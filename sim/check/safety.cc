@@ -50,7 +50,13 @@ void SafetyChecker::on_opened(Instant at, const node::Node& node) {
   }
   disk = {.had_doubt = view.doubt.has_value()};
   terms_.on_recovered(view, life);
-  const raft::Log* const log = node.raft() == nullptr ? nullptr : &node.raft()->log();
+  const auto whole = node.raft() == nullptr ? raft::Log() : node.read_whole_log();
+  if (!whole.ok()) {
+    return violations_.report("durable-log",
+                              name_of(view.id) + " starts, but " + whole.error().message,
+                              {.nodes = {view.id}});
+  }
+  const raft::Log* const log = node.raft() == nullptr ? nullptr : &whole.value();
   logs_.on_recovered(view, log);
   if (log != nullptr) logs_.on_members_recovered(view, node.raft()->configurations());
   applied_.on_recovered(view, life, log);

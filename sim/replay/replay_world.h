@@ -45,6 +45,10 @@ class ReplayWorld final : public node::Network,
   void meet(const raft::Configuration& members) override;
   Result<std::vector<storage::FileInfo>> list() override;
   Result<SharedBytes> read(const std::string& name) override;
+  // A range is recorded like a file.
+  Result<SharedBytes> read_range(const std::string& name, storage::FileRange /*range*/) override {
+    return read(name);
+  }
   void submit(storage::DiskBatch batch) override;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_event(const node::NodeEvent& event) override;

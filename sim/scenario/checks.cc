@@ -98,6 +98,7 @@ Checks::Checks(const Scenario& scenario)
 
 Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
+  all.add(memory_);
   // Only if it is needed: the model's memory grows with the length of the run.
   if (needs_model(scenario_)) all.add(calls_);
   return all;

@@ -8,6 +8,7 @@
 
 #include "sim/check/calls.h"
 #include "sim/check/history_checker.h"
+#include "sim/check/memory.h"
 #include "sim/check/progress.h"
 #include "sim/check/promotions.h"
 #include "sim/check/reads.h"
@@ -34,8 +35,8 @@ class Checks final : public WorldObserver {
   void on_clients_end() { is_asked_to_put_ = is_asked_to_get_ = false; }
   // The first invariant broken so far; nullptr if none is.
   const Violation* violation() const {
-    const std::array<const Checker*, 7> checkers = {&safety_,   &reads_,  &promotions_, &room_,
-                                                    &progress_, &budget_, &calls_};
+    const std::array<const Checker*, 8> checkers = {&safety_,   &reads_,  &promotions_, &room_,
+                                                    &progress_, &budget_, &calls_,      &memory_};
     for (const Checker* const each : checkers) {
       if (each->violation()) return &*each->violation();
     }
@@ -69,6 +70,7 @@ class Checks final : public WorldObserver {
   ReadChecker reads_;
   PromotionChecker promotions_;
   RoomChecker room_;
+  MemoryChecker memory_{scenario_.cluster.store.memory_limit.value()};
   HistoryChecker history_;
   ProgressChecker progress_;
   FaultBudget budget_;

@@ -24,6 +24,7 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
   visitor.field("snapshot_entries", cluster.snapshot_entries);
   visitor.field("snapshot_bytes", cluster.snapshot_bytes);
   visitor.field("trailing_entries", cluster.trailing_entries);
+  visitor.field("log_cache_bytes", cluster.log_cache_bytes);
   visitor.field("snapshot_chunk_bytes", cluster.snapshot_chunk_bytes);
   visitor.field("turn_delay_max", cluster.turn_delay_max);
   visitor.field("lease_reads", cluster.lease_reads);
@@ -35,6 +36,8 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
   visitor.field("history_time", cluster.store.history_time);
   visitor.field("slice_keys", cluster.store.slice_keys);
   visitor.field("slice_pause", cluster.store.slice_pause);
+  visitor.field("memory_limit", cluster.store.memory_limit);
+  visitor.field("memory_step", cluster.store.memory_step);
   visitor.field("preformed", cluster.preformed);
   visitor.field("version", cluster.version);
 }

@@ -25,6 +25,9 @@ struct StoreSpec {
   Range<Duration> history_time = node::StoreOptions().history_time;
   Range<std::uint64_t> slice_keys = limits::kSliceKeys;
   Range<Duration> slice_pause = Duration::milliseconds(1);
+  // That of n0; 0: no node has one. Each further node has `memory_step` more.
+  Range<std::uint64_t> memory_limit = 0;
+  Range<std::uint64_t> memory_step = 0;
   bool operator==(const StoreSpec&) const = default;
 };
 
@@ -48,6 +51,7 @@ struct ClusterSpec {
   Range<std::uint64_t> snapshot_entries = 500'000;
   Range<std::uint64_t> snapshot_bytes = 64 * 1024 * 1024;
   Range<std::uint64_t> trailing_entries = 20'000;
+  Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
   // The part of a snapshot that one message carries; a multiple of 512.
   Range<std::uint64_t> snapshot_chunk_bytes = 256 * 1024;
   // A node's turn comes up to this long after its first input, so that inputs can collect.

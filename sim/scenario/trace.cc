@@ -107,6 +107,9 @@ struct RequestText {
     return fmt::format("unwatch {}", end.id);
   }
   std::string operator()(const node::Poll&) const { return "poll"; }
+  std::string operator()(const node::DelayLongReads& delay) const {
+    return delay.is_on ? "delay long reads" : "resume long reads";
+  }
   std::string operator()(const node::WantProgress&) const { return "want progress"; }
 };
 
@@ -216,6 +219,9 @@ struct FrameText {
     std::vector<std::string> all;
     for (const auto& each : body.times) all.push_back(each ? AnswerText()(*each) : "undecided");
     return fmt::format("LeaseReply batch {} [{}]", body.batch, fmt::join(all, ", "));
+  }
+  std::string operator()(const node::MemoryLimit& body) const {
+    return fmt::format("MemoryLimit {}", body.bytes);
   }
   std::string operator()(const node::Fingerprint& body) const {
     return fmt::format("Fingerprint index {} state {:016x}", body.index.value(), body.state_hash);

@@ -18,6 +18,7 @@ node::NodeConfig node_config_of(const ClusterSpec& cluster) {
   config.raft.lease_reads = cluster.lease_reads;
   config.raft.lease_drift_ppm = static_cast<std::int64_t>(cluster.lease_drift_ppm.value());
   config.wal.segment_bytes = cluster.segment_bytes.value();
+  config.wal.cache_bytes = cluster.log_cache_bytes.value();
   config.snapshots.entries = cluster.snapshot_entries.value();
   config.snapshots.bytes = cluster.snapshot_bytes.value();
   config.snapshots.trailing_entries = cluster.trailing_entries.value();
@@ -30,7 +31,8 @@ node::NodeConfig node_config_of(const ClusterSpec& cluster) {
                   .history_time = cluster.store.history_time.value(),
                   .call_timeout = config.request_timeout,
                   .slice_keys = cluster.store.slice_keys.value(),
-                  .slice_pause = cluster.store.slice_pause.value()};
+                  .slice_pause = cluster.store.slice_pause.value(),
+                  .memory_limit = cluster.store.memory_limit.value()};
   config.sessions = {.sessions = cluster.sessions_max.value(),
                      .numbers = cluster.session_numbers_max.value()};
   return config;
@@ -73,6 +75,7 @@ WorldConfig world_config_of(const Scenario& scenario) {
   config.nodes = static_cast<std::uint32_t>(scenario.cluster.nodes.value());
   config.spares = static_cast<std::uint32_t>(scenario.cluster.spares.value());
   config.node = node_config_of(scenario.cluster);
+  config.memory_step = scenario.cluster.store.memory_step.value();
   config.turn_delay_max = scenario.cluster.turn_delay_max.value();
   config.preformed = scenario.cluster.preformed;
   config.version = ClusterVersion(static_cast<std::uint32_t>(scenario.cluster.version.value()));

@@ -47,6 +47,7 @@ enum Concern : std::uint64_t {
   kSparseTears = 30,
   kWipedFounders = 31,
   kService = 32,
+  kMemory = 40,
 };
 
 template <std::size_t N>
@@ -79,6 +80,9 @@ ClusterSpec draw_cluster(RandomStream draws) {
       one_of(draws, std::array<std::uint64_t, 3>{16 * 1024, 64 * 1024, 256 * 1024});
   if (draws.chance_ppm(400'000)) cluster.turn_delay_max = us(draws.between(10, 4000));
   cluster.preformed = draws.chance_ppm(700'000);
+  if (draws.chance_ppm(500'000)) {
+    cluster.log_cache_bytes = one_of(draws, std::array<std::uint64_t, 3>{0, 1024, 8192});
+  }
   return cluster;
 }
 
@@ -228,6 +232,18 @@ void draw_calls(RandomStream draws, Scenario& scenario) {
       {.count = 2, .keys = keys, .rate = Rate{draws.between(1'000, 10'000)}, .watchers = true});
 }
 
+// Small and unequal limits, which bound the history. The keys fit, so that progress can be checked.
+void draw_memory(RandomStream draws, Scenario& scenario) {
+  const ClientsSpec& first = scenario.clients.front();
+  const std::uint64_t keys = first.keys.value() * (first.value_bytes.value() + 128) +
+                             scenario.clients[1].keys.value() * 128 + 8192;
+  if (!draws.chance_ppm(300'000) || keys > 32'768 || fetches_slowly(scenario.cluster)) return;
+  StoreSpec& store = scenario.cluster.store;
+  store.memory_limit = 8 * keys;
+  store.memory_step = draws.below(4 * keys);
+  store.history_bytes_max = limits::kHistoryMemory;
+}
+
 }  // namespace
 
 Scenario hunt_scenario(std::uint64_t seed) {
@@ -268,6 +284,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_hunt_sparse_tears(stream(seed, kSparseTears), window, scenario);
   draw_hunt_wiped_founders(stream(seed, kWipedFounders), calm_at, scenario);
   draw_hunt_service(stream(seed, kService), window, scenario);
+  draw_memory(stream(seed, kMemory), scenario);
 
   Step calm;
   calm.time = calm_at;

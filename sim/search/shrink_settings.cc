@@ -63,6 +63,8 @@ const std::vector<Simplification> kUsualSettings = {
        s.cluster.trailing_entries = kUsualCluster.trailing_entries;
        s.cluster.snapshot_chunk_bytes = kUsualCluster.snapshot_chunk_bytes;
      }},
+    {"a small log cache",
+     [](Scenario& s) { s.cluster.log_cache_bytes = kUsualCluster.log_cache_bytes; }},
     {"small segments", [](Scenario& s) { s.cluster.segment_bytes = kUsualCluster.segment_bytes; }},
     {"the cluster's times",
      [](Scenario& s) {

@@ -182,6 +182,7 @@ void Connection::pass_on(service::Service& running, Stream& stream) {
   for (const service::Message& message : std::exchange(stream.early, {})) {
     note(stream, " sends ", message);
     tell(stream, &message);
+    cluster_.observer.on_account(stream.attempt, running.memory_of(*stream.call));
     cluster_.observer.on_message(stream.attempt, message);
     running.on_message(*stream.call, message);
   }

@@ -29,6 +29,8 @@ class ServiceObserver {
   virtual void on_long_lived(const Attempt& attempt) = 0;
   // So many bytes now wait for the client's window.
   virtual void on_unsent(const Attempt& attempt, std::size_t bytes) = 0;
+  // So many bytes of the budget for streams count for it. Told before each message.
+  virtual void on_account(const Attempt& attempt, std::uint64_t bytes) = 0;
   virtual void on_reply(const Attempt& attempt, const service::Reply& reply) = 0;
   virtual void on_end(const Attempt& attempt, const service::Ending& ending) = 0;
   virtual void on_cancel(const Attempt& attempt) = 0;

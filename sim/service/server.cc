@@ -34,8 +34,10 @@ void Server::on_start() {
                                .stream_bytes = size(spec.stream_bytes),
                                .watch_message_bytes = spec.message_bytes.value(),
                                .unsent_bytes = size(spec.window_bytes),
-                               .keep_alive_window = size(spec.keep_alive_window)};
+                               .keep_alive_window = size(spec.keep_alive_window),
+                               .short_event_bytes = 0};
   node::NodeConfig of_node = world_.config().node;
+  of_node.store = world_.node(id_).config().store;
   of_node.waiting_requests_max = size(spec.requests_max);
   service_.emplace(config, of_node,
                    service::Environment{world_.clock(id_), *this, crypto_, *this, *this, *this});

@@ -39,6 +39,7 @@ class Server final : public Frontend,
  private:
   RequestId submit(const node::Request& request) override;
   const node::NodeView& view() const override { return world_.view(id_); }
+  node::MemoryUse memory() const override { return world_.node(id_).memory(); }
   const kv::Store* store() const override;
   const raft::Raft* raft() const override { return world_.node(id_).raft(); }
   std::string address_of(const raft::Member& member) const override {

@@ -247,6 +247,8 @@ struct WorldConfig {
   // At the start. An older one than the newest implies `preformed`.
   ClusterVersion version = kNewestVersion;
   std::map<NodeId, Preset> presets;
+  // If nodes have a limit of memory, each has so much more than the one before it.
+  std::uint64_t memory_step = 0;
 };
 
 }  // namespace vesper::sim

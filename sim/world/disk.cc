@@ -66,18 +66,24 @@ Result<std::vector<storage::FileInfo>> SimDisk::list() {
 }
 
 Result<SharedBytes> SimDisk::read(const std::string& name) {
+  return read_range(name, {0, SIZE_MAX});
+}
+
+Result<SharedBytes> SimDisk::read_range(const std::string& name, storage::FileRange range) {
   // Only lasting errors apply to the reads at start-up: a single error would hit an arbitrary file.
   if (refusals_[static_cast<std::size_t>(DiskOperation::kRead)].all) {
     return *refusal_of(DiskOperation::kRead, name);
   }
-  return look_at(name);
+  return look_at(name, range);
 }
 
-Result<SharedBytes> SimDisk::look_at(const std::string& name) const {
+Result<SharedBytes> SimDisk::look_at(const std::string& name, storage::FileRange range) const {
   const auto found = names_.find(name);
   if (found == names_.end()) return no_such_file("read", name);
   const SparseBytes& bytes = files_.at(found->second).bytes;
-  return SharedBytes::make(bytes.size(), [&](std::span<std::byte> to) { bytes.read(0, to); });
+  range = range.within(bytes.size());
+  return SharedBytes::make(range.size,
+                           [&](std::span<std::byte> to) { bytes.read(range.offset, to); });
 }
 
 void SimDisk::submit(storage::DiskBatch batch) {
@@ -186,6 +192,14 @@ Status SimDisk::read_part(storage::ReadFile& op) {
   const File& file = files_.at(found->second);
   VESPER_CHECK(op.offset <= file.bytes.size() && op.bytes.size() <= file.bytes.size() - op.offset);
   file.bytes.read(op.offset, op.bytes);
+  // The newest wrong write is not a fault yet (lose_next_write), so a read gets it from a cache.
+  if (late_ && late_->file == found->second) {
+    const std::uint64_t end =
+        std::min(op.offset + op.bytes.size(), late_->offset + late_->bytes.size());
+    for (std::uint64_t at = std::max(op.offset, late_->offset); at < end; ++at) {
+      op.bytes[at - op.offset] = late_->bytes[at - late_->offset];
+    }
+  }
   return {};
 }
 

@@ -45,6 +45,7 @@ class SimDisk final : public storage::Disk {
   // --- For the node ---
   Result<std::vector<storage::FileInfo>> list() override;
   Result<SharedBytes> read(const std::string& name) override;
+  Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override;
   void submit(storage::DiskBatch batch) override;
 
   // --- For the world ---
@@ -62,7 +63,8 @@ class SimDisk final : public storage::Disk {
   // data as `loss` says. Empties the lanes. Returns the tickets of completed log batches.
   std::vector<std::uint64_t> crash(CrashLoss loss);
   // Reads a file for a tool or a fault, not for the node: injected errors do not apply.
-  Result<SharedBytes> look_at(const std::string& name) const;
+  Result<SharedBytes> look_at(const std::string& name,
+                              storage::FileRange range = {0, SIZE_MAX}) const;
   void set_config(const DiskSpec& config) { config_ = config; }
   const DiskSpec& config() const { return config_; }
   // Random stream for the place of damage. Crashes have their own.

@@ -128,6 +128,8 @@ void WorldImpl::start_node(Member& member) {
 
   node::NodeConfig node_config = config.node;
   node_config.id = member.id;
+  if (config.node.store.memory_limit != 0)
+    node_config.store.memory_limit += config.memory_step * member.id.value();
   if (member.id.value() < config.nodes) {
     node_config.cluster_size = config.nodes;
     // A run begins when the founders have listened for an older cluster, and heard none.
@@ -335,6 +337,11 @@ void WorldImpl::on_disk_done(const Event& event) {
   storage::DiskDone done = member.disk.finish(static_cast<storage::DiskLane>(event.what));
   note_misdeeds(member);
   const std::uint64_t ticket = done.batch.ticket;
+  for (const storage::DiskOp& op : done.batch.ops) {
+    const auto* const read = std::get_if<storage::ReadFile>(&op);
+    if (read != nullptr && ticket < node::kSnapshotTickets) ++counts.log_reads;
+    if (read != nullptr && ticket >= node::kIntakeTickets && read->offset == 0) ++counts.reloads;
+  }
   if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog) {
     if (member.damage == Member::Damage::kFound) member.damage = Member::Damage::kNone;
     observers.tell<&WorldObserver::on_log_durable>(now, member.id, ticket);

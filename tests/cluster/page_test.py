@@ -78,6 +78,7 @@ def the_page_follows_a_cluster_through_its_states(programs):
         cluster.start(other, *CALM)
         page.shows("#verdict", f"n{other} is in doubt")
         page.shows("#members", "in doubt")
+        page.shows("#memory", "MiB of")
         page.look("in-doubt")
         cluster.start(leader, *CALM)
         page.shows("#verdict", "Healthy.")

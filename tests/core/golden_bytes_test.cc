@@ -106,6 +106,10 @@ TEST_CASE("every command has its bytes") {
        "08 03 01 0200000000000000 04 05 06 0175 07 0409"},
       {put({}, Form::kJson, {"u", 7}), "09 0175 07 01 01000000 6b 31"},
       {bytes_of([](Bytes& out) { encode_raise(kVersion3, out); }), "0a 03000000"},
+      {bytes_of([](Bytes& out) {
+         encode_call({{}, 6, as_bytes("\4\11"), {}, 7}, out);
+       }),
+       "0b 07 00 06 00 00 0409"},
   };
   std::set<std::size_t> commands;
   for (const auto& row : rows) {
@@ -152,6 +156,7 @@ TEST_CASE("every frame has its bytes") {
        "07 0300000000000000 00 01 0500000000000000 0400000000000000"},
       {VersionRequest{7}, "08 0700000000000000"},
       {VersionReply{7, kVersion3}, "09 0700000000000000 03000000"},
+      {MemoryLimit{512}, "0a 0002000000000000"},
       {Fingerprint{Index(3), 4}, "10 0300000000000000 0400000000000000"},
   };
   std::set<std::size_t> kinds{FrameBody(raft::Message()).index()};

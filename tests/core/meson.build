@@ -5,9 +5,9 @@ test_main = declare_dependency(
   include_directories: root, dependencies: [rapidcheck])
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
-names = ['base', 'change_reader', 'codec', 'consistency', 'formation', 'full_sessions', 'kv', 'operation', 'random',
+names = ['base', 'change_reader', 'codec', 'consistency', 'cost', 'formation', 'full_sessions', 'kv', 'memory', 'operation', 'random',
          'recording', 'service', 'sessions', 'users', 'golden_bytes', 'node_parts', 'pacing', 'words']
-sources = []
+sources = ['../../apps/vesperd/memory_limit.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach

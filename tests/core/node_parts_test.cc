@@ -42,6 +42,7 @@ struct Ports : Clock, Proposer, FrameSink, Reporter {
                   raft::Log({}, {}),
                   Instant()};
   kv::StateMachine machine;
+  MemoryBudget budget{{options, raft, machine, *this}};
   Index applied;
   Answers answers;
   std::map<NodeId, std::string> forwarded;
@@ -76,7 +77,8 @@ TEST_CASE_FIXTURE(Ports, "a poll waits until a watched key changes") {
 }
 
 TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, until its timeout") {
-  Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers}, Random(1));
+  Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
+                Random(1));
   writes.add(RequestId(1), encoded({kv::Put{"k", "v"}}), {});
 
   writes.send(now());
@@ -86,6 +88,32 @@ TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, unt
 
   CHECK(forwarded.at(NodeId(1)) == forwarded.at(NodeId(2)));
   take_answer<Unknown>(RequestId(1));
+}
+
+TEST_CASE_FIXTURE(Ports, "only the limits of voters go into a call") {
+  budget.on_limit(NodeId(2), {8000});
+  budget.on_limit(NodeId(7), {80});
+  CHECK(budget.with_limits({.memory_max = 5000}).memory_max == 1000);
+  CHECK(budget.with_limits({.memory_max = 500}).memory_max == 500);
+}
+
+TEST_CASE_FIXTURE(Ports, "while long reads are delayed, short ones go on") {
+  for (char key = 'a'; key <= 'z'; ++key) {
+    std::vector<std::byte> put;
+    kv::encode_put(as_bytes(std::string(1, key)), as_bytes("1"), put);
+    REQUIRE(machine.begin(applied = applied.next(), SharedBytes::copy_of(put)).ok());
+  }
+  options.slice_keys = 8;
+  ReadIndex read_index(raft);
+  Reads reads({options, kTimeout, *this, machine, applied, read_index, answers});
+  reads.delay_long_reads(true);
+  reads.add(RequestId(1), encoded({kv::Range{{"a", "z"}}}), kv::Access::kLocalRead, {});
+  reads.add(RequestId(2), encoded({kv::Range{{"a", "f"}}}), kv::Access::kLocalRead, {});
+  while (reads.serve()) continue;
+  take_answer<Called>(RequestId(2));
+  reads.delay_long_reads(false);
+  while (reads.serve()) continue;
+  take_answer<Called>(RequestId(1));
 }
 
 TEST_CASE_FIXTURE(Ports, "a read without retry is rejected, while a call goes on") {

@@ -116,9 +116,10 @@ NodeConfig any_config() {
                             &config.unwritten_bytes_max}) {
     *size = *rc::gen::arbitrary<std::size_t>();
   }
-  for (std::uint64_t* size : {&config.wal.segment_bytes, &config.snapshots.entries,
-                              &config.snapshots.bytes, &config.snapshots.trailing_entries,
-                              &config.snapshots.trailing_bytes, &config.snapshots.chunk_bytes}) {
+  for (std::uint64_t* size :
+       {&config.wal.segment_bytes, &config.wal.cache_bytes, &config.snapshots.entries,
+        &config.snapshots.bytes, &config.snapshots.trailing_entries,
+        &config.snapshots.trailing_bytes, &config.snapshots.chunk_bytes}) {
     *size = *rc::gen::arbitrary<std::uint64_t>();
   }
   config.sessions = {*rc::gen::inRange<std::size_t>(1, 100), *rc::gen::inRange<std::size_t>(1, 9)};
@@ -147,6 +148,7 @@ void check_equal(const NodeConfig& a, const NodeConfig& b) {
   RC_ASSERT(a.raft.uncommitted_bytes_max == b.raft.uncommitted_bytes_max);
   RC_ASSERT(a.raft.waiting_reads_max == b.raft.waiting_reads_max);
   RC_ASSERT(a.wal.segment_bytes == b.wal.segment_bytes);
+  RC_ASSERT(a.wal.cache_bytes == b.wal.cache_bytes);
   RC_ASSERT(a.snapshots.entries == b.snapshots.entries);
   RC_ASSERT(a.snapshots.bytes == b.snapshots.bytes);
   RC_ASSERT(a.snapshots.trailing_entries == b.snapshots.trailing_entries);

@@ -36,6 +36,7 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   }
   void begin(const std::string&, const std::string&) override {}
   const node::NodeView& view() const override { return state; }
+  node::MemoryUse memory() const override { return {}; }
   const kv::Store* store() const override { return nullptr; }
   const raft::Raft* raft() const override { return nullptr; }
   std::string address_of(const raft::Member& member) const override { return member.address; }

@@ -20,7 +20,9 @@ Status make_at(const std::string& directory) {
   survivor.identity.cluster = ClusterId(1);
   survivor.last = {Term(1), Index(1)};
   survivor.configuration = raft::Configuration::of_founders({Incarnation(1)});
-  auto backup = ctl::verified_backup(node::snapshot_of_all(std::move(survivor)), "backup");
+  const SharedBytes file = node::snapshot_of_all(std::move(survivor));
+  const auto read = [&](storage::FileRange range) { return file.slice(range.offset, range.size); };
+  auto backup = ctl::verified_backup({file.size(), read}, "backup");
   REQUIRE(backup.ok());
   return ctl::make_cluster({.directory = directory, .nodes = 1, .segment_mib = 1},
                            std::move(backup.value()));

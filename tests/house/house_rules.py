@@ -18,7 +18,7 @@ ARROWS = {
     "core/raft": ("core/base/", "core/raft/"),
     "core/store": ("core/base/", "core/store/"),
     "core/storage": ("core/base/", "core/storage/", "core/raft/entry.h", "core/raft/codec.h", "core/raft/message.h",
-                     "core/raft/ready.h"),
+                     "core/raft/ready.h", "core/raft/log.h"),
     **{f"core/{layer}": tuple(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index(layer) + 1])
        for layer in ("snapshot", "node", "offline", "record", "service")},
     "sim": ("core/", "sim/"),

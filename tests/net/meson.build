@@ -9,8 +9,6 @@ net_test = executable('net_test',
 foreach suite : ['greedy_client', 'http_server', 'http_bounds', 'http_replies', 'long_bodies', 'rest', 'rest_members', 'address_book', 'client_numbers', 'ip_list', 'event_loop', 'http_reader', 'logger', 'own_names', 'peer_link', 'posix_disk', 'record_file', 'cluster']
   test('net_' + suite, net_test, args: ['--test-suite=' + suite], suite: 'net', timeout: 120)
 endforeach
-test('net_posix_disk_memory', net_test, args: ['--test-suite=posix_disk_memory'], suite: 'net', timeout: 120,
-  env: {'MALLOC_PERTURB_': '0'})
 
 transport_test = executable('transport_test',
   'transport/model_clients.cc', 'transport/model_handler.cc', 'transport/transport_test.cc',

@@ -36,24 +36,6 @@ std::vector<std::byte> bytes_of(std::string_view text) {
   return {view.begin(), view.end()};
 }
 
-// The thread sanitizer needs additional memory for each byte of the program, used or not.
-#ifdef __SANITIZE_THREAD__
-constexpr bool kMemoryIsOurs = false;
-#elif defined(__has_feature)
-constexpr bool kMemoryIsOurs = !__has_feature(thread_sanitizer);
-#else
-constexpr bool kMemoryIsOurs = true;
-#endif
-
-std::uint64_t resident_bytes() {
-  std::ifstream pages("/proc/self/statm");
-  std::uint64_t whole = 0;
-  std::uint64_t resident = 0;
-  pages >> whole >> resident;
-  REQUIRE(pages.good());
-  return resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-}
-
 // Runs one batch and waits for it.
 class TestDisk {
  public:
@@ -253,30 +235,15 @@ TEST_CASE("each lane completes its batches in order, and each batch once") {
   }
 }
 
-TEST_SUITE_END();
-
-// A separate suite: it runs without MALLOC_PERTURB_, which writes to all allocated memory.
-TEST_SUITE_BEGIN("posix_disk_memory");
-
-TEST_CASE("a large file is read as it was written, and its empty parts use no memory") {
-  constexpr std::uint64_t kBytes = 32 * 1024 * 1024 + 5;
+TEST_CASE("a range of a file is read, also beyond 4 GiB, and ends with the file") {
+  constexpr std::uint64_t kOffset = std::uint64_t{5} << 30;
   TemporaryDirectory directory;
   TestDisk test(directory.path());
-  std::string expected(kBytes, '\0');
-  REQUIRE(test.run({CreateFile{"a", kBytes}}).status.ok());
-  // At the borders of the pieces in which the file is read, and at its beginning and end.
-  for (const std::size_t at : {0UL, 65'533UL, 131'072UL, 10'000'000UL, kBytes - 3}) {
-    REQUIRE(test.run({WriteFile{"a", at, bytes_of("xyz")}}).status.ok());
-    expected.replace(at, 3, "xyz");
-  }
+  std::ofstream(directory.path() + "/a").seekp(kOffset) << "xyz";
 
-  const std::uint64_t before = resident_bytes();
-  const auto bytes = test.disk->read("a");
-  const std::uint64_t taken = resident_bytes() - before;
-
-  REQUIRE(bytes.ok());
-  if (kMemoryIsOurs) CHECK(taken < kBytes / 4);
-  CHECK(bytes.value().text() == expected);
+  CHECK(test.disk->read_range("a", {0, 2}).value().text() == std::string(2, '\0'));
+  CHECK(test.disk->read_range("a", {kOffset, 512}).value().text() == "xyz");
+  CHECK(test.disk->read_range("a", {kOffset + 512, 512}).value().empty());
 }
 
 TEST_SUITE_END();

@@ -7,7 +7,7 @@ storage_testing = declare_dependency(
 
 names = ['data_directory', 'fixture', 'identity', 'restoration', 'snapshot_format', 'snapshots', 'versions', 'wal',
          'wal_cut', 'wal_flip', 'wal_forged', 'wal_layout', 'wal_random', 'wal_removed', 'wal_repair', 'wal_salvage',
-         'wal_space', 'wal_visitor', 'upgrade']
+         'wal_reader', 'wal_space', 'wal_visitor', 'upgrade']
 sources = []
 foreach name : names
   sources += name + '_test.cc'
@@ -22,7 +22,7 @@ endforeach
 # The same crashes and damage in a directory of format 3.
 format_3_env = property_env
 format_3_env.set('VESPER_LOG_FORMAT_3', '1')
-foreach name : ['wal_cut', 'wal_flip', 'wal_random', 'wal_repair', 'wal_salvage', 'wal_space']
+foreach name : ['wal_cut', 'wal_flip', 'wal_random', 'wal_reader', 'wal_repair', 'wal_salvage', 'wal_space']
   test('storage_' + name + '_format_3', storage_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'storage', timeout: 600, env: format_3_env)
 endforeach

@@ -1,5 +1,6 @@
 #include "net/api/etcd/calls.h"
 
+#include "net/api/etcd/counted_reply.h"
 #include "net/api/etcd/errors.h"
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/auth/authorization.h"
@@ -57,7 +58,9 @@ std::unique_ptr<LongReply> Calls::encode(const service::Reply& reply, Encoding e
                                          bool is_in_stream) {
   const node::NodeView& view = replica_.view();
   const Responder responder{view.cluster.value(), member_id(view.id), view.term.value()};
-  return etcd::encode(reply, {encoding, is_in_stream, responder}, text_);
+  auto rest = etcd::encode(reply, {encoding, is_in_stream, responder}, text_);
+  if (!rest || std::holds_alternative<service::WatchEvents>(reply.body)) return rest;
+  return std::make_unique<CountedReply>(std::move(rest), service_, replica_.memory().store());
 }
 
 class Calls::GrpcResponder final : public service::Responder {
@@ -166,7 +169,8 @@ class Calls::Stream final : public ServerStream {
   }
   void send_encoded(const service::Reply& reply) {
     auto rest = calls_.encode(reply, encoding_, !method_.has_one_reply());
-    rest ? send(std::move(rest)) : send(calls_.text_);
+    const auto* events = std::get_if<service::WatchEvents>(&reply.body);
+    rest ? send(std::move(rest), events ? events->memory : 0) : send(calls_.text_);
   }
 
   Calls& calls_;

@@ -4,6 +4,7 @@
 
 #include "core/store/store.h"
 #include "net/api/etcd/auth_messages.h"
+#include "net/api/etcd/event_list.h"
 #include "net/api/etcd/response.h"
 #include "net/auth/authorization.h"
 
@@ -22,7 +23,6 @@ struct List {
   const Field* field = nullptr;
   std::size_t size = 0;
   std::function<void(std::size_t, const FieldOutput&)> element;  // owns what it writes
-  std::uint64_t memory = 0;  // of the records, which the store usually holds too
 };
 
 // Writes each element twice: once to measure it.
@@ -55,7 +55,7 @@ class LongList final : public LongReply {
     out += text;
   }
   std::size_t memory() const override {
-    return start_.size() + list_.size * sizeof(kv::Event) + list_.memory / 32;
+    return start_.size() + list_.size * 2 * sizeof(kv::Record);
   }
 
  private:
@@ -99,14 +99,9 @@ struct BodyWriter {
     to.number(kWatchResponse["watch_id"], body.id);
     to.number(kWatchResponse["fragment"], body.is_fragment);
     const auto element = [body](std::size_t i, const FieldOutput& out) {
-      const kv::Event& event = body.events[i];
-      out.message(kWatchResponse["events"], [&] {
-        out.number(kEvent["type"], event.record.is_tombstone());
-        out.record(kEvent["kv"], event.record);
-        if (event.previous) out.record(kEvent["prev_kv"], event.previous);
-      });
+      write_event(body.events[i], out);
     };
-    rest = {&kWatchResponse["events"], body.events.size(), element, body.memory};
+    rest = {&kWatchResponse["events"], body.events.size(), element};
   }
 
   void operator()(const service::LeaseRenewed& body) {
@@ -232,11 +227,12 @@ std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat
   std::visit(writer, reply.body);
   List& list = writer.rest;
   if (list.size > 0) to.begin_list(*list.field);
-  std::size_t written = 0;
-  const std::size_t most = list.memory > kListBytesAtOnce ? 0 : list.size;
-  while (written < most && text.size() < kListBytesAtOnce) list.element(written++, to);
   std::string end;
   if (to.is_json) end.append(list.size > 0 ? "]" : "").append(format.is_in_stream ? "}}\n" : "}");
+  const auto* events = std::get_if<service::WatchEvents>(&reply.body);
+  if (events && events->unread) return std::make_unique<EventList>(to.is_json, text, *events, end);
+  std::size_t written = 0;
+  while (written < list.size && text.size() < kListBytesAtOnce) list.element(written++, to);
   if (written < list.size)
     return std::make_unique<LongList>(to.is_json, text, std::move(list), written, end);
   text += end;

@@ -176,11 +176,9 @@ bool Response::measure() {
   return true;
 }
 
-// The store usually holds the records too. But a slow reader keeps them after a compaction, so a
-// part of their memory counts.
 std::size_t Response::memory() const {
-  constexpr std::uint64_t kParts = 32;
-  return records_ * sizeof(kv::Record) + shared_ / kParts + frame_.size() + before_.capacity();
+  // Lists that grow by doubling have unused room.
+  return records_ * sizeof(kv::Record) * 3 / 2 + frame_.size() + before_.capacity();
 }
 
 void Response::write(std::size_t bytes, std::string& out) {
@@ -194,12 +192,13 @@ void Response::write(std::size_t bytes, std::string& out) {
       value_ = split_record();
       out += before_;
     }
-    const std::string_view part = value_.substr(0, (bytes / 3 + 1) * 3);
+    const std::size_t room = bytes - std::min(bytes, out.size() - begin);
+    const std::string_view part = value_.substr(0, (room / 3 + 1) * 3);
     FieldOutput{encoding_ == Encoding::kJson, out}.bytes(part);
     value_.remove_prefix(part.size());
     if (!value_.empty()) continue;
     out += after_;
-    gaps_[gap_].records[record_] = kv::Record();
+    shared_ -= std::exchange(gaps_[gap_].records[record_], {}).memory();
     next_record();
   }
   VESPER_CHECK(out.size() - begin <= *left_);

@@ -20,6 +20,9 @@ class Response final : public LongReply {
   std::size_t left() const override { return *left_; }
   void write(std::size_t bytes, std::string& out) override;
   std::size_t memory() const override;
+  std::optional<std::size_t> shared_memory() const override {
+    return left_ ? std::optional(shared_) : std::nullopt;
+  }
 
  private:
   class FrameWriter;
@@ -39,7 +42,7 @@ class Response final : public LongReply {
   std::shared_ptr<kv::Outcome> outcome_;
   std::vector<Gap> gaps_;
   std::size_t records_ = 0;
-  std::uint64_t shared_ = 0;  // the memory of the records that were measured
+  std::uint64_t shared_ = 0;  // the memory of the records that are measured and not written
   std::string frame_;
   std::optional<std::size_t> left_;
   // The current record, first to be measured and then to be written, and the text around its value.

@@ -3,7 +3,7 @@
 #include <openssl/evp.h>
 #include <openssl/sha.h>
 
-#include "core/storage/disk.h"
+#include "core/base/limits.h"
 
 namespace vesper::net::etcd {
 
@@ -41,18 +41,30 @@ std::vector<service::SnapshotPart> SnapshotWrapper::wrap(const service::Snapshot
   return parts;
 }
 
-Result<SharedBytes> unwrap_snapshot(const SharedBytes& file) {
+Result<storage::FileSource> unwrap_snapshot(const storage::FileSource& file) {
   Sha256 sum;
-  if (file.size() % storage::kSectorBytes != sum.size()) return file;
-  const ByteView hashed = file.view().first(file.size() - sum.size());
-  if (!as_text(hashed).ends_with(kSavedMagic)) return file;
-  VESPER_CHECK(
-      EVP_Digest(hashed.data(), hashed.size(), sum.data(), nullptr, EVP_sha256(), nullptr) == 1);
-  const std::uint64_t length = ByteReader(hashed.last(kSavedEndBytes)).u64();
-  if (length > hashed.size() || !file.text().ends_with(as_text(std::as_bytes(std::span(sum))))) {
+  if (file.size < storage::kSectorBytes || file.size % storage::kSectorBytes != sum.size())
+    return file;
+  const std::uint64_t hashed = file.size - sum.size();
+  const auto end = file.read({hashed - storage::kSectorBytes, storage::kSectorBytes + sum.size()});
+  if (!end.ok()) return end.error();
+  const ByteView last_sector = end.value().view().first(storage::kSectorBytes);
+  if (!as_text(last_sector).ends_with(kSavedMagic)) return file;
+
+  const std::shared_ptr<EVP_MD_CTX> hash(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  VESPER_CHECK(hash && EVP_DigestInit(hash.get(), EVP_sha256()) == 1);
+  for (std::uint64_t at = 0; at < hashed; at += limits::kSnapshotChunkBytes) {
+    const auto part = file.read(storage::FileRange{at, limits::kSnapshotChunkBytes}.within(hashed));
+    if (!part.ok()) return part.error();
+    VESPER_CHECK(EVP_DigestUpdate(hash.get(), part.value().view().data(), part.value().size()) ==
+                 1);
+  }
+  VESPER_CHECK(EVP_DigestFinal(hash.get(), sum.data(), nullptr) == 1);
+  const std::uint64_t length = ByteReader(last_sector.last(kSavedEndBytes)).u64();
+  if (length > hashed || !end.value().text().ends_with(as_text(std::as_bytes(std::span(sum))))) {
     return Error{ErrorCode::kCorruption, "it does not have the SHA-256 that is written at its end"};
   }
-  return file.slice(0, length);
+  return storage::FileSource{length, file.read};
 }
 
 }  // namespace vesper::net::etcd

@@ -7,6 +7,7 @@
 #include "core/base/bytes.h"
 #include "core/base/result.h"
 #include "core/service/replies.h"
+#include "core/storage/disk.h"
 
 struct evp_md_ctx_st;
 
@@ -21,7 +22,7 @@ class SnapshotWrapper {
   std::shared_ptr<evp_md_ctx_st> hash_;
 };
 
-// Returns the snapshot in such a file, and any other file as it is. Errors: kCorruption.
-Result<SharedBytes> unwrap_snapshot(const SharedBytes& file);
+// Returns the snapshot in such a file, and any other file as it is. Errors: kCorruption, kIo.
+Result<storage::FileSource> unwrap_snapshot(const storage::FileSource& file);
 
 }  // namespace vesper::net::etcd

@@ -206,6 +206,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void on_message(const Attempt& attempt, const service::Message& message) override {
     if (Judge* const judge = judge_of(attempt)) judge->on_message(message);
   }
+  void on_account(const Attempt& attempt, std::uint64_t bytes) override {
+    if (Judge* const judge = judge_of(attempt)) judge->on_account(bytes);
+  }
   void on_half_close(const Attempt& attempt) override {
     if (Judge* const judge = judge_of(attempt)) judge->on_half_close();
   }

@@ -21,10 +21,13 @@ void CompactionChecker::after_turn(NodeId member) {
   const kv::Table& keys = node.machine()->store().keys();
   const raft::Log& log = node.raft()->log();
   seen.reached.try_emplace(seen.reached.end(), keys.revision(), facts_.now(member));
-  const bool is_too_large = keys.history_memory() > facts_.config.store.history_memory_max;
+  const bool is_too_large =
+      keys.history_memory() >
+      std::min(
+          facts_.config.store.history_memory_max,
+          MemoryPlan(facts_.config.store.memory_limit).history(node.machine()->store().memory()));
   if (node.raft()->is_leader() && !is_too_large && !seen.was_too_large) {
-    for (Index at = log.last_index(); at > std::max(seen.last, log.base().index);
-         at = at.previous()) {
+    for (Index at = log.last_index(); at > std::max(seen.last, log.evicted()); at = at.previous()) {
       const raft::Entry& entry = log.at(at);
       if (entry.term() == node.raft()->term() && entry.kind() == raft::EntryKind::kCommand)
         judge(member, seen, entry.payload());

@@ -27,6 +27,7 @@ class Judge {
   virtual ~Judge() = default;
 
   virtual void on_message(const service::Message& /*message*/) {}
+  virtual void on_account(std::uint64_t /*bytes*/) const {}
   void on_half_close() { is_half_closed_ = true; }
   void on_long_lived() { long_lived_at_ = member_.uptime; }
   bool is_long_lived() const { return long_lived_at_.has_value(); }

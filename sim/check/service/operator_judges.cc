@@ -184,7 +184,8 @@ class MaintenanceJudge final : public Judge {
     if (view.doubt && alarms_->alarm != Alarm::kNoSpace) due.push_back(Alarm::kCorrupt);
     if (alarms_->action != service::ManageAlarms::Action::kGet) due.clear();
     const auto* said = body_of<service::AlarmList>(reply);
-    const bool may_be_full = facts_.config.store.memory_max < limits::kStoreMemory;
+    const bool may_be_full = facts_.config.store.memory_max < limits::kStoreMemory ||
+                             facts_.config.store.memory_limit != 0;
     expect(said && (said->alarms == due || may_be_full), reply,
            "which are not the member's alarms");
   }

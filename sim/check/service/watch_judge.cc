@@ -5,6 +5,8 @@
 //   watch-stalls  a client that reads gets its replies, events and notices in time
 //   watch-quiet   a watcher hears a newer revision before its last one is as old as the history
 //   flow-control  no more is read for a client that does not read
+//   watch-account a stream counts for the watchers that it has, and for no others
+//   watch-position  read again from their position, unread events are the same
 #include "sim/check/service/judge.h"
 
 namespace vesper::sim {
@@ -34,6 +36,36 @@ class WatchJudge final : public Judge {
   // Its unanswered messages may all be queued.
   std::uint64_t memory() const override {
     return Judge::memory() + 1024 * (watchers_.size() + unconfirmed_.size() + cancelled_.size());
+  }
+
+  void on_account(std::uint64_t bytes) const override {
+    const auto cost = [](const Watcher& each) {
+      return 512 + 2 * (std::max<std::size_t>(each.wanted.key.size(), 1) + each.wanted.end.size());
+    };
+    std::uint64_t sure = 4096;
+    std::uint64_t unsure = 0;
+    for (const auto& [id, each] : watchers_)
+      (cancelled_.contains(id) ? unsure : sure) += cost(each);
+    for (const Watcher& each : unconfirmed_) unsure += cost(each);
+    if (sure <= bytes && bytes <= sure + unsure) return;
+    report("watch-account",
+           fmt::format("counts {} bytes, but needs {} to {}", bytes, sure, sure + unsure));
+  }
+
+  // As a transport does. The simulated one does not use the position.
+  void read_again(const service::WatchEvents& news, const service::Reply& reply) const {
+    if (!news.unread || news.unread->is_lost()) return;
+    std::vector<kv::Event> again;
+    service::UnreadEvents::Position& next = news.unread->next();
+    while (again.size() < news.events.size() && next.reader.next() <= reply.revision) {
+      news.unread->read(next, [&](const kv::Event& event) {
+        if (again.size() == news.events.size()) return false;
+        again.push_back(event);
+        return true;
+      });
+    }
+    expect(are_same_events(again, {news.events.begin(), news.events.end()}, 0), reply,
+           "but its position has other events", "watch-position");
   }
 
   void on_message(const service::Message& message) override {
@@ -136,6 +168,7 @@ class WatchJudge final : public Judge {
 
   void on_events(Watcher& watcher, const service::WatchEvents& news, const service::Reply& reply) {
     if (news.events.empty()) return require(false, reply, "which is empty");
+    read_again(news, reply);
     const bool takes_fragments = watcher.wanted.takes_fragments;
     const bool can_split = takes_fragments ? news.events.size() > 1
                                            : news.events.front().record.revision() !=

@@ -1,0 +1,42 @@
+// How a node divides its limit of memory (apps/MEMORY.md). What no share takes is for the program,
+// its connections, and the gaps that the allocator leaves.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace vesper {
+
+class MemoryPlan {
+ public:
+  // In bytes; 0: no limit.
+  explicit constexpr MemoryPlan(std::uint64_t limit)
+      : fixed_(std::min(kFixed, limit / 4 * 3)), rest_(limit == 0 ? kVast : limit - fixed_) {}
+  // A limit that has room for these keys.
+  static constexpr std::uint64_t limit_for(std::uint64_t live) { return kFixed + 2 * live; }
+
+  constexpr std::uint64_t keys() const { return rest_ / 2; }
+  // Beside so many bytes of keys. It also has half of the room that they do not use.
+  constexpr std::uint64_t history(std::uint64_t live) const {
+    return rest_ / 12 + (keys() - std::min(keys(), live)) / 2;
+  }
+  // History that is compacted, but not freed yet.
+  constexpr std::uint64_t compacted() const { return rest_ / 16; }
+  // These three together. Keys beyond their share, after the limit was lowered, take nothing from
+  // the other two.
+  constexpr std::uint64_t store(std::uint64_t live) const {
+    return std::max(keys(), live) + history(keys()) + compacted();
+  }
+  // For each of: the log, requests, the buffers of replies, their records, and streams.
+  constexpr std::uint64_t buffers() const { return std::min(kBuffers, fixed_ / 16 + rest_ / 32); }
+
+ private:
+  static constexpr std::uint64_t kFixed = std::uint64_t{96} << 20;
+  static constexpr std::uint64_t kBuffers = std::uint64_t{256} << 20;
+  static constexpr std::uint64_t kVast = std::uint64_t{1} << 60;
+
+  std::uint64_t fixed_;
+  std::uint64_t rest_;
+};
+
+}  // namespace vesper

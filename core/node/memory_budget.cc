@@ -1,0 +1,70 @@
+#include "core/node/memory_budget.h"
+
+namespace vesper::node {
+
+// A frame may be lost, and its receiver may restart.
+constexpr Duration kLimitInterval = Duration::seconds(1);
+
+void MemoryBudget::run_turn(Instant now) {
+  const raft::Raft& raft = in_.raft;
+  if (in_.options.memory_limit == 0 || in_.machine.version() < kVersion3 || !raft.leader()) return;
+  const std::pair current(raft.term(), raft.configurations().latest_index());
+  if (std::exchange(told_in_, current) == current && now < tell_at_) return;
+  tell_at_ = now + kLimitInterval;
+  for (const raft::Member& each : raft.configuration().members()) {
+    const bool has_joined = each.incarnation != Incarnation();
+    if (each.id != raft.id() && has_joined)
+      in_.peers.send_frame(each.id, MemoryLimit{in_.options.memory_limit});
+  }
+}
+
+std::uint64_t MemoryBudget::cluster_limit() const {
+  std::uint64_t least = in_.options.memory_limit;
+  for (const auto& [id, limit] : limits_) {
+    if ((least == 0 || limit < least) && in_.raft.configuration().is_voter(id)) least = limit;
+  }
+  return least;
+}
+
+std::uint64_t MemoryBudget::keys_max() const {
+  return std::min(in_.options.memory_max, MemoryPlan(cluster_limit()).keys());
+}
+
+std::uint64_t MemoryBudget::history_max() const {
+  return std::min(in_.options.history_memory_max,
+                  MemoryPlan(cluster_limit()).history(in_.machine.store().memory()));
+}
+
+// The call has the limit of the member that took it, which may have other options than the leader.
+kv::CallCommand MemoryBudget::with_limits(kv::CallCommand call) const {
+  call.memory_max = std::min(call.memory_max, MemoryPlan(cluster_limit()).keys());
+  if (in_.machine.version() >= kVersion3) call.history_max = history_max();
+  return call;
+}
+
+std::uint64_t MemoryBudget::excess() const {
+  const std::uint64_t live = in_.machine.store().memory();
+  const std::uint64_t all = live + table().history_memory() + table().compacted_memory();
+  return all - std::min(all, own_.store(live));
+}
+
+bool MemoryBudget::is_tight() const {
+  return excess() > 0 &&
+         (table().compacted_memory() > 0 || table().compacted() < table().revision());
+}
+
+bool MemoryBudget::must_pause() const {
+  return excess() > own_.buffers() && table().compacted_memory() > 0;
+}
+
+MemoryUse MemoryBudget::use() const {
+  return {.limit = in_.options.memory_limit,
+          .cluster_limit = cluster_limit(),
+          .keys_max = keys_max(),
+          .history_max = history_max(),
+          .keys = in_.machine.store().memory(),
+          .history = table().history_memory(),
+          .compacted = table().compacted_memory()};
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,58 @@
+// Keeps the store within the memory of every voter. Members tell each other their limits. A leader
+// compacts by the smallest, and writes what follows from it into each call. A node's own memory
+// decides only when it takes or applies a write, never the result. Running owns this class.
+#pragma once
+
+#include <map>
+
+#include "core/base/memory_plan.h"
+#include "core/node/memory_use.h"
+#include "core/node/ports.h"
+#include "core/node/store_options.h"
+#include "core/raft/raft.h"
+#include "core/store/state_machine.h"
+
+namespace vesper::node {
+
+class MemoryBudget {
+ public:
+  struct Inputs {
+    const StoreOptions& options;
+    const raft::Raft& raft;
+    const kv::StateMachine& machine;
+    FrameSink& peers;
+  };
+  explicit MemoryBudget(const Inputs& inputs) : in_(inputs) {}
+
+  void on_limit(NodeId from, MemoryLimit limit) { limits_[from] = limit.bytes; }
+  // Heartbeats cause enough turns.
+  void run_turn(Instant now);
+
+  std::uint64_t keys_max() const;
+  std::uint64_t history_max() const;
+  // The call as a leader appends it.
+  kv::CallCommand with_limits(kv::CallCommand call) const;
+
+  // Old versions have used up the store's share, and some of them will be freed. Until then a
+  // leader takes only the writes that make room.
+  bool is_tight() const;
+  // They have also used up the margin for writes in flight. Applying waits, for example for the end
+  // of the snapshot that keeps them.
+  bool must_pause() const;
+
+  // The limits, and the accounts of the store.
+  MemoryUse use() const;
+
+ private:
+  const kv::Table& table() const { return in_.machine.store().keys(); }
+  std::uint64_t cluster_limit() const;
+  std::uint64_t excess() const;
+
+  const Inputs in_;
+  const MemoryPlan own_{in_.options.memory_limit};
+  std::map<NodeId, std::uint64_t> limits_;  // a member that is down keeps its last one
+  Instant tell_at_;
+  std::pair<Term, Index> told_in_;  // and with this configuration
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,25 @@
+// Where a node's memory is, and its limits. All are bytes.
+#pragma once
+
+#include <cstdint>
+
+namespace vesper::node {
+
+struct MemoryUse {
+  std::uint64_t limit = 0;          // 0: none
+  std::uint64_t cluster_limit = 0;  // the smallest among this node and the voters
+  // By that limit and this node's options.
+  std::uint64_t keys_max = 0;
+  std::uint64_t history_max = 0;
+
+  std::uint64_t keys = 0;
+  std::uint64_t history = 0;
+  std::uint64_t compacted = 0;  // not freed yet: a snapshot, a read or a watcher may need it
+  std::uint64_t log = 0;
+  std::uint64_t snapshots = 0;
+  std::uint64_t reads = 0;  // what those in progress have found
+
+  std::uint64_t store() const { return keys + history + compacted; }
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,55 @@
+#include "core/service/unread_events.h"
+
+namespace vesper::service {
+
+// Few, because what the transport does not take is read again.
+constexpr std::uint64_t kRereadChanges = 32;
+
+UnreadEvents::UnreadEvents(const kv::Table& table, std::shared_ptr<const kv::Interest> interest,
+                           std::span<const kv::Event> events, std::shared_ptr<EventCache> cache)
+    : table_(table),
+      interest_(std::move(interest)),
+      cache_(std::move(cache)),
+      first_(events.front().record.revision()),
+      next_{kv::ChangeReader(first_)} {
+  for (const kv::Event& event : events) {
+    bytes_ += event.memory();
+    has_previous_ |= event.previous && event.record.revision() == first_;
+  }
+  if (bytes_ > cache_->bytes_max) return;
+  while (cache_->bytes + bytes_ > cache_->bytes_max) cache_->users.front()->leave_cache();
+  cached_.assign(events.begin(), events.end());
+  cache_->bytes += bytes_;
+  in_cache_ = cache_->users.insert(cache_->users.end(), this);
+}
+
+void UnreadEvents::leave_cache() {
+  if (std::exchange(cached_, {}).empty()) return;
+  cache_->bytes -= bytes_;
+  cache_->users.erase(in_cache_);
+}
+
+bool UnreadEvents::is_lost() const {
+  if (!cached_.empty()) return false;
+  // The oldest revision has its changes, but no longer what they replaced. A message that has begun
+  // cannot change its length.
+  const kv::Revision from = next_.reader.next();
+  const bool needs_previous = from == first_ ? has_previous_ : interest_->wants_previous;
+  const bool is_discarded = table_.changes().empty();  // for a leader's snapshot
+  return is_discarded || from < table_.oldest() + (needs_previous ? 1 : 0);
+}
+
+void UnreadEvents::read(Position& from, const std::function<bool(const kv::Event&)>& take) const {
+  const auto offer = [&](const std::vector<kv::Event>& events) {
+    while (from.skipped < events.size() && take(events[from.skipped])) ++from.skipped;
+  };
+  if (!cached_.empty()) return offer(cached_);
+  kv::ChangeReader reader = from.reader;
+  kv::Work work(kRereadChanges);
+  reader.run(table_, *interest_, work);
+  const std::vector<kv::Event> events = reader.take_events();
+  offer(events);
+  if (from.skipped >= events.size()) from = {std::move(reader), from.skipped - events.size()};
+}
+
+}  // namespace vesper::service

@@ -1,0 +1,45 @@
+// Whether the keys and their history can fit into a node's memory at all. Writes are refused long
+// before that, so this concerns data that was written under a higher limit.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "core/base/result.h"
+
+namespace vesper::node {
+
+// For the program and its buffers; at most a quarter of the limit.
+inline constexpr std::uint64_t kBesideStoreBytes = std::uint64_t{64} << 20;
+
+// A limit of 0: none.
+constexpr std::uint64_t store_room(std::uint64_t memory_limit) {
+  if (memory_limit == 0) return UINT64_MAX;
+  return (memory_limit - std::min(kBesideStoreBytes, memory_limit / 4)) / 4 * 3;
+}
+
+// The memory of keys and history, as far as it is known.
+struct StoreNeed {
+  std::uint64_t least = 0;
+  std::uint64_t most = 0;
+};
+
+inline Error does_not_fit(const std::string& what, StoreNeed need, std::uint64_t memory_limit) {
+  constexpr std::uint64_t kMib = 1024 * 1024;
+  const auto limit_for = [](std::uint64_t store) {
+    std::uint64_t mib = store / kMib + 1;
+    while (store_room(mib * kMib) < store) ++mib;
+    return std::to_string(mib) + " MiB";
+  };
+  std::string needed = "at least " + limit_for(need.least);
+  if (limit_for(need.most) != limit_for(need.least))
+    needed += " and at most " + limit_for(need.most);
+  return {
+      ErrorCode::kLimit,
+      what + " does not fit into memory: the node needs " + needed + ", and its limit is " +
+          std::to_string(memory_limit / kMib) +
+          " MiB. Its data is intact. Give it more memory, and raise --memory-limit if that is set"};
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,69 @@
+// Where the log's entries are on disk. It has one extent for many groups, so that its size does not
+// depend on the number of entries. Wal owns it, and adds a group when that is durable.
+#pragma once
+
+#include <deque>
+
+#include "core/base/types.h"
+#include "core/storage/disk.h"
+
+namespace vesper::storage {
+
+class WalIndex {
+ public:
+  // Consecutive groups of one segment. They contain the last write of each entry from `first` up to
+  // the next extent, and perhaps entries that were truncated.
+  struct Extent {
+    std::uint64_t segment = 0;
+    FileRange range;
+    Index first;                    // the lowest in it; 0: it has no entry
+    std::uint64_t entry_bytes = 0;  // of their records
+
+    void note(Index entry, std::size_t bytes) {
+      first = first == Index(0) ? entry : std::min(first, entry);
+      entry_bytes += bytes;
+    }
+  };
+
+  // Adds the log's next group. It joins the last extent if both fit into `extent_bytes`.
+  void add(const Extent& group, std::size_t extent_bytes) {
+    if (group.first == Index(0)) return;
+    while (!extents_.empty() && extents_.back().first >= group.first) extents_.pop_back();
+    if (extents_.empty() || extents_.back().segment != group.segment ||
+        group.range.end() - extents_.back().range.offset > extent_bytes) {
+      return extents_.push_back(group);
+    }
+    Extent& last = extents_.back();
+    last.range.size = static_cast<std::size_t>(group.range.end() - last.range.offset);
+    last.entry_bytes += group.entry_bytes;
+  }
+  void remove_segment(std::uint64_t oldest) {
+    while (!extents_.empty() && extents_.front().segment <= oldest) extents_.pop_front();
+  }
+
+  // Requires: the entry is in the log, and durable.
+  const Extent& find(Index entry) const {
+    const auto next = after(entry);
+    VESPER_CHECK(next != extents_.begin());
+    return *std::prev(next);
+  }
+  // The entries after the result, up to `last`, take at most `bytes`. Exact to one extent.
+  Index reach_back(Index last, std::uint64_t bytes) const {
+    for (auto each = after(last); each != extents_.begin();) {
+      if ((--each)->entry_bytes > bytes) return last;
+      bytes -= each->entry_bytes;
+      last = each->first.previous();
+    }
+    return Index(0);
+  }
+
+ private:
+  std::deque<Extent>::const_iterator after(Index entry) const {
+    return std::partition_point(extents_.begin(), extents_.end(),
+                                [entry](const Extent& each) { return each.first <= entry; });
+  }
+
+  std::deque<Extent> extents_;  // by `first`, and in the order of the log
+};
+
+}  // namespace vesper::storage

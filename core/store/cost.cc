@@ -1,0 +1,51 @@
+#include "core/store/cost.h"
+
+#include "core/base/limits.h"
+
+namespace vesper::kv {
+
+namespace {
+
+// The limit on the size of a request bounds the cost of single keys.
+std::uint64_t keys_in(const KeyRange& range, const Table& keys) {
+  return range.end.empty() ? 0 : static_cast<std::uint64_t>(keys.count(range));
+}
+
+std::uint64_t scan_cost(const Compare& compare, const Table& keys) {
+  const std::size_t compared = compare.keys.end.size() + compare.value.size();
+  return keys_in(compare.keys, keys) * (1 + compared / Work::kBytesOfKey);
+}
+
+std::uint64_t scan_cost(const Range& range, const Table& keys) {
+  const std::uint64_t all = keys_in(range.keys, keys);
+  if (range.revision > 0 && range.revision != keys.revision()) return all;
+  if (range.count_only) return 0;
+  const auto filters = [](Range::Bounds bounds) { return bounds.least != 0 || bounds.most != 0; };
+  const bool stops_at_limit = range.limit > 0 && !range.needs_sorting() &&
+                              !filters(range.modified) && !filters(range.created);
+  return stops_at_limit ? std::min(all, static_cast<std::uint64_t>(range.limit)) : all;
+}
+
+std::uint64_t branch_cost(const std::vector<Operation>& branch, const Table& keys) {
+  std::uint64_t cost = 0;
+  for (const Operation& each : branch) {
+    if (const auto* range = std::get_if<Range>(&each.what)) cost += scan_cost(*range, keys);
+    if (const auto* nested = std::get_if<Transaction>(&each.what)) cost += scan_cost(*nested, keys);
+  }
+  return cost;
+}
+
+}  // namespace
+
+std::uint64_t scan_allowance(const Table& keys) {
+  return static_cast<std::uint64_t>(keys.size()) + limits::kTransactionScan;
+}
+
+std::uint64_t scan_cost(const Transaction& transaction, const Table& keys) {
+  std::uint64_t cost =
+      std::max(branch_cost(transaction.success, keys), branch_cost(transaction.failure, keys));
+  for (const Compare& compare : transaction.compares) cost += scan_cost(compare, keys);
+  return cost;
+}
+
+}  // namespace vesper::kv

@@ -1,0 +1,17 @@
+// What a transaction may cost, found before it begins and without walking a range. It depends only
+// on the replicated state, so all members reach the same verdict.
+#pragma once
+
+#include "core/store/table.h"
+
+namespace vesper::kv {
+
+// The Work that the compares and ranges of one transaction may take: one pass over all keys, and
+// limits::kTransactionScan more.
+std::uint64_t scan_allowance(const Table& keys);
+
+// The Work of its compares and ranges over the current keys, in the dearer of its branches. Deletes
+// are free: no key is deleted twice.
+std::uint64_t scan_cost(const Transaction& transaction, const Table& keys);
+
+}  // namespace vesper::kv

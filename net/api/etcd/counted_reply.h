@@ -1,0 +1,47 @@
+// A long reply that counts among the service's unread results, and may be dropped by it.
+#pragma once
+
+#include "core/service/service.h"
+#include "net/http/long_reply.h"
+
+namespace vesper::net::etcd {
+
+class CountedReply final : public LongReply, private service::UnreadResults::Result {
+ public:
+  // `store_bytes`: the memory of all records in the store.
+  CountedReply(std::unique_ptr<LongReply> reply, service::Service& service, std::size_t store_bytes)
+      : Result(service.results(), service.freed()),
+        reply_(std::move(reply)),
+        store_bytes_(store_bytes) {
+    count();
+  }
+
+  bool measure() override {
+    const bool is_done = reply_->measure();
+    count();
+    return is_done;
+  }
+  std::size_t left() const override { return reply_->left(); }
+  void write(std::size_t bytes, std::string& out) override {
+    reply_->write(bytes, out);
+    if ((uncounted_ += bytes) >= kStepBytes) count();
+  }
+  std::size_t memory() const override { return sizeof *this; }
+  bool is_lost() const override { return reply_ == nullptr; }
+
+ private:
+  // Less is no progress.
+  static constexpr std::size_t kStepBytes = std::size_t{8} * 1024;
+
+  void count() {
+    uncounted_ = 0;
+    on_progress(reply_->memory(), reply_->shared_memory().value_or(store_bytes_));
+  }
+  void drop() override { reply_.reset(); }
+
+  std::unique_ptr<LongReply> reply_;
+  const std::size_t store_bytes_;
+  std::size_t uncounted_ = 0;
+};
+
+}  // namespace vesper::net::etcd

@@ -1,0 +1,148 @@
+#include "net/api/etcd/event_list.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+// The work of one call: events that are measured, and reads of UnreadEvents.
+constexpr std::size_t kEventsAtOnce = 512;
+constexpr int kReadsAtOnce = 32;
+
+// The text of one event, with gaps for its values. So neither its length nor a part of it needs a
+// copy of them.
+class EventText {
+ public:
+  explicit EventText(bool is_json) : to_{is_json, text_} {}
+
+  void set(const kv::Event& event, bool is_first) {
+    text_.clear();
+    gaps_ = {};
+    to_.json(is_first ? "{" : ",{");
+    to_.number(kEvent["type"], event.record.is_tombstone());
+    add(kEvent["kv"], event.record, gaps_[0]);
+    gaps_[1].offset = text_.size();
+    if (event.previous) add(kEvent["prev_kv"], event.previous, gaps_[1]);
+    const std::size_t inserted = close(kWatchResponse["events"], 0, size());
+    for (Gap& gap : gaps_) gap.offset += inserted;
+  }
+
+  std::size_t size() const {
+    return text_.size() + size_of(gaps_[0].value) + size_of(gaps_[1].value);
+  }
+
+  // Appends from `offset` on, until `out` has about `end` bytes. Returns the next offset.
+  std::size_t write(std::size_t offset, std::size_t end, std::string& out) const {
+    const std::size_t before = out.size();
+    std::size_t skipped = offset;
+    const auto append = [&](std::string_view part, bool is_base64) {
+      const std::size_t length = is_base64 ? base64_size(part.size()) : part.size();
+      const std::size_t from = std::min(skipped, length);
+      skipped -= from;
+      if (from == length || out.size() >= end) return;
+      const std::size_t room = std::min(end - out.size(), length);
+      if (is_base64) return append_base64(part.substr(from / 4 * 3, (room + 3) / 4 * 3), out);
+      out += part.substr(from, room);
+    };
+    const std::string_view text = text_;
+    std::size_t at = 0;
+    for (const Gap& gap : gaps_) {
+      append(text.substr(at, gap.offset - at), false);
+      append(gap.value, to_.is_json);
+      at = gap.offset;
+    }
+    append(text.substr(at), false);
+    return offset + out.size() - before;
+  }
+
+ private:
+  struct Gap {
+    std::size_t offset = 0;
+    std::string_view value;
+  };
+
+  std::size_t size_of(std::string_view value) const {
+    return to_.is_json ? base64_size(value.size()) : value.size();
+  }
+
+  void add(const Field& field, const kv::Record& record, Gap& gap) {
+    const kv::KeyValue all = record.fields();
+    const std::size_t start = text_.size();
+    if (to_.is_json) to_.name(field);
+    to_.json("{");
+    to_.before_value(all);
+    if (!all.value.empty()) to_.begin_bytes(kKeyValue["value"], all.value.size());
+    gap = {text_.size(), all.value};
+    if (!all.value.empty()) to_.end_bytes();
+    to_.number(kKeyValue["lease"], all.lease);
+    gap.offset += close(field, start, text_.size() - start + all.value.size());
+  }
+
+  // Ends a nested message. Returns how many bytes it has inserted at its start.
+  std::size_t close(const Field& field, std::size_t start, std::size_t length) {
+    std::string prefix;
+    to_.is_json ? to_.json("}") : FieldOutput{false, prefix}.begin_bytes(field, length);
+    text_.insert(start, prefix);
+    return prefix.size();
+  }
+
+  std::string text_;
+  const FieldOutput to_;
+  std::array<Gap, 2> gaps_;
+};
+
+}  // namespace
+
+void write_event(const kv::Event& event, const FieldOutput& to) {
+  EventText text(to.is_json);
+  text.set(event, to.out.ends_with('['));
+  text.write(0, SIZE_MAX, to.out);
+}
+
+EventList::EventList(bool is_json, std::string start, const service::WatchEvents& message,
+                     std::string end)
+    : is_json_(is_json),
+      start_(std::move(start)),
+      end_(std::move(end)),
+      events_(message.unread),
+      count_(message.events.size()),
+      left_(start_.size() + end_.size()) {}
+
+bool EventList::measure() {
+  if (!ahead_) ahead_ = events_->next();
+  EventText text(is_json_);
+  kv::Work work(kEventsAtOnce);
+  for (int i = 0; i < kReadsAtOnce && measured_ < count_ && work.is_left(); ++i) {
+    events_->read(*ahead_, [&](const kv::Event& event) {
+      if (measured_ == count_ || !work.is_left()) return false;
+      text.set(event, measured_++ == 0);
+      left_ += text.size();
+      work.spend();
+      work.spend_bytes(event.record.key().size());
+      return true;
+    });
+  }
+  return measured_ == count_;
+}
+
+void EventList::write(std::size_t bytes, std::string& out) {
+  const std::size_t before = out.size();
+  const auto wants_more = [&] { return written_ < count_ && out.size() < before + bytes; };
+  out += std::exchange(start_, {});
+  EventText text(is_json_);
+  for (int i = 0; i < kReadsAtOnce && wants_more(); ++i) {
+    events_->read(events_->next(), [&](const kv::Event& event) {
+      if (!wants_more()) return false;
+      text.set(event, written_ == 0);
+      offset_ = text.write(offset_, before + bytes, out);
+      if (offset_ < text.size()) return false;
+      offset_ = 0;
+      ++written_;
+      return true;
+    });
+  }
+  if (written_ == count_) out += end_;
+  VESPER_CHECK(out.size() - before <= left_);
+  left_ -= out.size() - before;
+}
+
+}  // namespace vesper::net::etcd

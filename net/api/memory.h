@@ -1,0 +1,27 @@
+// Where the memory of the process is, for /status and /metrics. All figures are bytes.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "core/node/memory_use.h"
+
+namespace vesper::service {
+class Service;
+}
+
+namespace vesper::net {
+struct HttpBudgets;
+}
+
+namespace vesper::net::api {
+
+struct MemoryReport {
+  node::MemoryUse node;
+  std::uint64_t resident = 0;  // as the system counts it
+  std::vector<std::pair<std::string_view, std::uint64_t>> accounts;
+};
+MemoryReport report_memory(const node::MemoryUse& node, const service::Service& service,
+                           const HttpBudgets& budgets);
+
+}  // namespace vesper::net::api

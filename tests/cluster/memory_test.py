@@ -1,0 +1,158 @@
+#!/usr/bin/python3
+"""Nodes with little memory. tests/compare/memory runs them under a real cap, and for longer."""
+
+import base64
+import http.client
+import json
+import pathlib
+import random
+import re
+
+from etcd3.etcdrpc import rpc_pb2 as pb
+
+import members
+from etcd_client import ALL, Client, error_of, started
+from harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
+from stalled import Stalled
+
+MIB = 1 << 20
+SMALL = ("--memory-limit", "64")  # keys get 8 MiB
+WATCH_ALL = pb.WatchRequest(create_request={**ALL, "prev_kv": True}).SerializeToString()
+
+
+def fill(client, count, size):
+    values = [random.randbytes(size + number) for number in range(count)]
+    for number, value in enumerate(values):
+        client.put(b"%03d" % number, value)
+    return values
+
+
+def accounts(cluster, node):
+    return cluster.status(node)["memory"]["accounts"]
+
+
+def the_limit_comes_from_the_option_or_from_the_system(programs):
+    with Cluster(programs, 1) as cluster:
+        for text, limit in (("100", 100 * MIB), ("0.25 GiB", 256 * MIB), ("200MB", 200_000_000), ("128Mi", 128 * MIB)):
+            check_equal(cluster.status(cluster.start_all("--memory-limit", text))["memory"]["limit"], limit, text)
+            cluster.kill(0)
+        check(cluster.status(cluster.start_all("--memory-limit", "30TiB"))["memory"]["limit"] < 30 << 40, "the machine's")
+        for text, words in (("much", "not a size"), ("0", "not a size"), ("536870912", "not a size"), ("8", "at least 64")):
+            result = run([programs.vesperd, 0, cluster.ip_list, "--memory-limit", text], cwd=cluster.dir)
+            check(result.returncode == 2 and words in result.stderr, f"{text}: {result.stderr}")
+
+
+def the_smallest_voter_limits_the_store_and_a_delete_makes_room(programs):
+    with Cluster(programs, 3) as cluster:
+        for node in range(3):
+            cluster.start(node, *(SMALL if node == 2 else ()))
+        cluster.wait_settled()
+        wait_until(lambda: all(cluster.status(node)["store_limit"] == 8 * MIB for node in range(3)), "one limit")
+        client = Client(cluster, 0)
+        fill(client, 8, 1_000_000)
+        check("database space exceeded" in error_of(client.put, b"more", bytes(1_000_000)), "growth is refused")
+        values = fill(client, 8, 1_000_000)
+        check([each.value for each in Client(cluster, 2).range(**ALL).kvs] == values, "overwrites and lists go on")
+        wait_until(lambda: accounts(cluster, 0)["history"] < 2 * MIB, "the history is compacted")
+        said = run([programs.vesperctl, "doctor", client.address]).stdout
+        check("give n2 more memory" in said and "keys 7, history" in said, said)
+        check('vesper_memory_bytes{account="keys"} 8000820\n' in ask(client.address, "GET", "/metrics").body, "metrics")
+        client.kv.DeleteRange(pb.DeleteRangeRequest(key=b"000"))
+        client.put(b"more", bytes(1_000_000))
+        members.remove(cluster, 2)
+        wait_until(lambda: cluster.status(0)["store_limit"] > 8 * MIB, "the limit leaves with its member")
+
+
+def a_learner_without_room_for_the_history_says_so(programs):
+    with Cluster(programs, 1, spare=1) as cluster:
+        client = Client(cluster, cluster.start_all())
+        learner = cluster.start(members.add(cluster, start=False), *SMALL)
+        members.caught_up(cluster, 1)
+        for _ in range(55):
+            client.put(b"key", bytes(1_000_000))
+        check(learner.wait(PATIENCE) == 1 and "--memory-limit" in cluster.log(1).splitlines()[-1], cluster.log(1))
+
+
+def make_snapshot(cluster, node):
+    index = cluster.status(node)["applied"]
+    wait_until(lambda: ask(cluster.addresses[node], "POST", "/snapshot", b"").code == "success", "a snapshot begins")
+    wait_until(lambda: cluster.status(node)["snapshot"] >= index, "the snapshot is made")
+
+
+def limit_asked_for(cluster, node):
+    check_equal(cluster.start(node, *SMALL).wait(PATIENCE), 1, "the exit status")
+    return re.findall(r"(\d+) MiB, and its limit is 64 MiB", cluster.log(node))[-1]
+
+
+def data_that_does_not_fit_is_refused_and_stays_unchanged(programs):
+    with Cluster(programs, 1) as cluster:
+        def files():
+            return {path: hash(path.read_bytes()) for path in pathlib.Path(cluster.data_dir(0)).iterdir()}
+        fill(Client(cluster, cluster.start_all()), 52, 1_000_000)
+        for place in ("log", "snapshot"):
+            if place == "snapshot":
+                make_snapshot(cluster, 0)
+            cluster.kill(0)
+            before = files()
+            limit = limit_asked_for(cluster, 0)
+            check_equal(files(), before, f"the files, with the data in the {place}")
+            cluster.start_all("--memory-limit", limit)
+            wait_until(lambda: cluster.status(0)["keys"] == 52, "the limit that it asked for is enough")
+
+
+def a_follower_refuses_a_snapshot_until_it_fits(programs):
+    with Cluster(programs, 1, spare=1) as cluster:
+        client = Client(cluster, cluster.start_all("--trailing-entries", "0"))
+        fill(client, 3, 1_000_000)
+        make_snapshot(cluster, 0)
+        cluster.start(members.add(cluster, start=False))
+        members.caught_up(cluster, 1)
+        cluster.kill(1)
+        own = cluster.files(1, ".snap")
+        values = fill(client, 52, 1_000_000)
+        make_snapshot(cluster, 0)
+        limit = limit_asked_for(cluster, 1)
+        check_equal(cluster.files(1, (".snap", "incoming.tmp")), own, "its snapshots")
+        cluster.start(1, "--memory-limit", limit)
+        members.caught_up(cluster, 1)
+        check(Client(cluster, 1).range(key=b"051").kvs[0].value == values[51], "it has replaced its store")
+
+
+def stalled_watchers_keep_only_their_positions(programs):
+    with started(programs, 1, *SMALL) as (cluster, node):
+        client = Client(cluster, node)
+        values = fill(client, 100, 20_000)
+        stalled = Stalled(client.address, "Watch/Watch", WATCH_ALL, 100)
+        connection = http.client.HTTPConnection(client.address.removeprefix("http://"), timeout=PATIENCE)
+        connection.request("POST", "/v3/watch", '{"create_request": {"key": "AA==", "range_end": "AA==", "prev_kv": true}}')
+        lines = connection.getresponse()
+        client.kv.DeleteRange(pb.DeleteRangeRequest(**ALL))
+        while min(map(len, stalled.data.values())) < 1000:
+            stalled.receive()
+        held = accounts(cluster, node)
+        check(held["watchers"] + held["replies"] < MIB, f"200 MB of events wait: {held}")
+        events = [json.loads(lines.readline()) for _ in range(2)][1]["result"]["events"]
+        check([base64.b64decode(each["prev_kv"]["value"]) for each in events] == values, "all events, in JSON")
+        events = [pb.WatchResponse.FromString(stalled.read(1)) for _ in range(2)][1].events
+        check([each.prev_kv.value for each in events] == values, "a client that reads on gets all events")
+        client.kv.Compact(pb.CompactionRequest(revision=client.put(b"last")))
+        wait_until(lambda: accounts(cluster, node)["history"] == 0, "the values are freed")
+        check(stalled.read(3) and stalled.read(3) is None, "a message whose events are gone ends its stream")
+
+
+def a_stalled_list_does_not_keep_compacted_values(programs):
+    with started(programs, 1, *SMALL) as (cluster, node):
+        client = Client(cluster, node)
+        fill(client, 8, 1_000_000)
+        stalled = Stalled(client.address, "KV/Range", pb.RangeRequest(**ALL).SerializeToString(), 100)
+        check_equal(len(client.range(**ALL).kvs), 8, "a list beside stalled ones")
+        fill(client, 8, 1_000_000)
+        wait_until(lambda: accounts(cluster, node)["history"] < 2 * MIB, "the old values are compacted")
+        wait_until(lambda: accounts(cluster, node)["replies"] < MIB, "the lists are dropped")
+        check_equal(stalled.read(1), None, "the rest of a dropped list")
+
+
+main([the_limit_comes_from_the_option_or_from_the_system, the_smallest_voter_limits_the_store_and_a_delete_makes_room,
+      a_learner_without_room_for_the_history_says_so, data_that_does_not_fit_is_refused_and_stays_unchanged,
+      a_follower_refuses_a_snapshot_until_it_fits,
+      stalled_watchers_keep_only_their_positions, a_stalled_list_does_not_keep_compacted_values], calm=True)
