@@ -141,8 +141,7 @@ void add_store_options(CLI::App& app, node::StoreOptions& store) {
   app.add_option_function<std::string>(
          "--memory-limit", [&](const std::string& text) { store.memory_limit = *bytes_in(text); },
          "The memory that this node may use, in MiB or with a unit, as in 4GiB. Keys get about "
-         "half "
-         "of it (default, and at most: the limit of the cgroup, of ulimit or of the machine)")
+         "half of it (default, and at most: the limit of the cgroup, of ulimit or of the machine)")
       ->type_name("SIZE")
       ->check([](const std::string& text) {
         return bytes_in(text) ? "" : text + " is not a size; write for example 512 or 4GiB";

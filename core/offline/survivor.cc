@@ -16,9 +16,18 @@ Status take_entry(const raft::Entry& entry, Survivor& survivor) {
   return {};
 }
 
+Status keep_entry(const raft::Entry& entry, Survivor& survivor) {
+  if (entry.kind() == raft::EntryKind::kCommand) {
+    const auto command = kv::decode_command(entry.payload());
+    if (!command.ok()) return unreadable_entry(entry, command.error());
+  }
+  survivor.last = survivor.entries.emplace_back(entry).position();
+  return {};
+}
+
 }  // namespace
 
-Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged) {
+Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged, LaterEntries later) {
   VESPER_TRY(refuse_divergence_note(disk));
   auto identity = storage::read_identity(disk);
   if (!identity.ok()) return identity.error();
@@ -39,7 +48,8 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged) {
   survivor.last = stored.value().snapshots.newest().last;
   Status applied;
   const auto take = [&](const raft::Entry& entry) {
-    applied = take_entry(entry, survivor);
+    applied =
+        later == LaterEntries::kKeep ? keep_entry(entry, survivor) : take_entry(entry, survivor);
     return applied.ok();
   };
   VESPER_TRY(storage::WalReader(disk, log.wal).scan(log.whole(), survivor.last.index, take));
@@ -51,6 +61,8 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged) {
 }
 
 SharedBytes snapshot_of_all(Survivor survivor) {
+  for (const raft::Entry& entry : std::exchange(survivor.entries, {}))
+    VESPER_CHECK(take_entry(entry, survivor).ok());
   survivor.machine.raise(kVersion2);  // the lowest that can be written
   return whole_snapshot(survivor.end(), survivor.configuration, survivor.machine);
 }

@@ -130,6 +130,12 @@ class Disk {
   virtual void submit(DiskBatch batch) = 0;
 };
 
+inline FileSource source_of(const SharedBytes& file) {
+  return {file.size(), [file](FileRange range) -> Result<SharedBytes> {
+            const FileRange part = range.within(file.size());
+            return file.slice(part.offset, part.size);
+          }};
+}
 inline FileSource source_of(Disk& disk, const FileInfo& file) {
   return {file.size, [&disk, file](FileRange range) { return disk.read_range(file.name, range); }};
 }

@@ -24,5 +24,10 @@ class SnapshotWrapper {
 
 // Returns the snapshot in such a file, and any other file as it is. Errors: kCorruption, kIo.
 Result<storage::FileSource> unwrap_snapshot(const storage::FileSource& file);
+inline Result<SharedBytes> unwrap_snapshot(const SharedBytes& file) {
+  const auto snapshot = unwrap_snapshot(storage::source_of(file));
+  if (!snapshot.ok()) return snapshot.error();
+  return file.slice(0, snapshot.value().size);
+}
 
 }  // namespace vesper::net::etcd
