@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "core/node/node.h"
 #include "net/address/ip_list.h"
 #include "net/logger.h"
 
@@ -31,6 +32,17 @@ struct Join {
 // Retries until an answer contains this node, or until the timeout. If the data directory has a
 // list with this node, asks each member only once. Errors: kRemoved; kUnavailable.
 Result<Join> ask_members(const JoinOptions& options, net::Logger& logger);
+
+struct PlaceOptions {
+  node::MemberIdentity identity;
+  std::chrono::milliseconds timeout{60'000};
+  std::string data_directory;
+};
+
+// For a node without a given id. Finds the id in the data directory, in the initial cluster, or by
+// asking at the peer URLs of the others. Sets all in `node` that says who it is, and the logger's
+// id. Requires: ctl::Api has the TLS files for peers. Errors: kMismatch, kUnavailable, kCorruption.
+Result<Join> find_place(const PlaceOptions& options, node::NodeConfig& node, net::Logger& logger);
 
 // Requires: the directory exists, and this process has locked it. Errors: kIo.
 Status keep_members(const std::string& data_directory, const std::string& record);

@@ -11,6 +11,9 @@ namespace vesper::limits {
 inline constexpr std::size_t kKeyBytes = 4 * 1024;
 // Its value, in bytes of its JSON text. Longer: the request is refused (413).
 inline constexpr std::size_t kValueBytes = 1024 * 1024;
+// A request in etcd's encoding, and the most that an operator may allow. Longer: it is refused.
+inline constexpr std::size_t kRequestBytes = 1536 * 1024;
+inline constexpr std::size_t kRequestBytesMax = 10 * 1024 * 1024;
 // An encoded operation (core/store/operation.h): enough for every request of up to 1.5 MiB in
 // etcd's encoding. Longer: it fails as too large.
 inline constexpr std::size_t kOperationBytes = (1536 + 32) * 1024;
@@ -21,6 +24,8 @@ inline constexpr std::size_t kEntryPayloadBytes = kOperationBytes + 512;
 // its compares and operations together. More: it fails with too many operations.
 inline constexpr std::size_t kTransactionOperations = 128;
 inline constexpr std::size_t kTransactionParts = 1024;
+// The most that an operator may allow instead of kTransactionOperations.
+inline constexpr std::size_t kTransactionOperationsMax = 32 * 1024;
 // Keys that its compares and ranges visit, beyond one pass over the store (core/store/cost.h).
 // More: it fails before it begins.
 inline constexpr std::uint64_t kTransactionScan = 1'000'000;
@@ -135,7 +140,10 @@ inline constexpr std::size_t kNodes = 64;
 inline constexpr std::uint32_t kNodeIds = 1'000'000;
 // A member's address, in bytes.
 inline constexpr std::size_t kAddressBytes = 512;
+// The peer URLs of one member, and its client URLs.
+inline constexpr std::size_t kMemberUrls = 8;
 // An encoded configuration. A larger claimed size is invalid.
-inline constexpr std::size_t kConfigurationBytes = 8 + kNodes * (15 + kAddressBytes);
+inline constexpr std::size_t kConfigurationBytes =
+    8 + kNodes * (17 + kNameBytes + 2 * kMemberUrls * (2 + kAddressBytes));
 
 }  // namespace vesper::limits

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/node/forming.h"
+#include "core/node/initial_cluster.h"
 #include "core/node/outbox.h"
 #include "core/node/running.h"
 #include "core/node/store_options.h"
@@ -52,6 +53,9 @@ struct NodeConfig {
   // For this many Hello intervals an empty founder only listens for an existing cluster
   // (forming.h). They cover the pause between two calls, and the time to connect again.
   std::int64_t listen_intervals = 7;
+  // Of a node that is started by name: what it publishes, and its fellow founders, if it is one.
+  raft::Profile profile;
+  InitialCluster initial_cluster;
 
   bool is_joining() const { return cluster_size == 0; }
 };

@@ -15,6 +15,7 @@ Error invalid(const char* what) {
 }
 
 constexpr std::uint8_t kBecomesVoter = 128;
+constexpr std::uint8_t kHasProfile = 64;
 
 using IsVoter = bool (*)(Standing);
 
@@ -26,11 +27,29 @@ std::vector<NodeId> those(const Configuration& configuration, IsVoter is_voter) 
   return ids;
 }
 
+bool decode_urls_and_profile(ByteReader& in, Member& member) {
+  if (!decode_urls(in, member.more_addresses) || !decode_profile(in, member.profile)) return false;
+  if (member.more_addresses.empty()) return member.profile.is_named();
+  return !member.address.empty() && check_urls(member.peer_urls()).ok();
+}
+
 }  // namespace
 
 const char* standing_name(Standing standing) {
   constexpr const char* kNames[] = {"voter", "learner", "incoming", "outgoing"};
   return kNames[static_cast<std::size_t>(standing)];
+}
+
+Urls Member::peer_urls() const {
+  Urls urls = more_addresses;
+  if (!address.empty()) urls.insert(urls.begin(), address);
+  return urls;
+}
+
+void Member::set_peer_urls(const Urls& urls) {
+  VESPER_CHECK(!urls.empty());
+  address = urls.front();
+  more_addresses.assign(urls.begin() + 1, urls.end());
 }
 
 Configuration Configuration::of_founders(const std::vector<Incarnation>& incarnations) {
@@ -175,6 +194,13 @@ void Configuration::fill_addresses(const std::vector<std::string>& addresses) {
   }
 }
 
+void Configuration::name_founder(NodeId id, const std::string& name, const Urls& peer_urls) {
+  Member* const member = find(id);
+  if (member == nullptr || !member->address.empty()) return;
+  member->set_peer_urls(peer_urls);
+  if (!member->profile.is_named()) member->profile.name = name;
+}
+
 void Configuration::take_addresses(const Configuration& later) {
   for (Member& member : members_) {
     if (const Member* same = later.find(member.id)) member.address = same->address;
@@ -198,11 +224,16 @@ void Configuration::encode(std::vector<std::byte>& out) const {
   writer.u32(static_cast<std::uint32_t>(members_.size()));
   for (const Member& member : members_) {
     writer.u32(member.id.value());
-    const auto standing = static_cast<std::uint8_t>(member.standing);
+    const bool has_profile = member.profile.is_named() || !member.more_addresses.empty();
+    auto standing = static_cast<std::uint8_t>(member.standing);
+    if (has_profile) standing |= kHasProfile;
     writer.u8(member.becomes_voter ? standing | kBecomesVoter : standing);
     writer.u64(member.incarnation.value());
     writer.u16(static_cast<std::uint16_t>(member.address.size()));
     writer.bytes(as_bytes(member.address));
+    if (!has_profile) continue;
+    encode_urls(member.more_addresses, writer);
+    encode_profile(member.profile, writer);
   }
 }
 
@@ -217,6 +248,8 @@ Result<Configuration> Configuration::decode(ByteView bytes) {
     Member member;
     member.id = NodeId(in.u32());
     std::uint8_t standing = in.u8();
+    const bool has_profile = (standing & kHasProfile) != 0;
+    if (has_profile) standing -= kHasProfile;
     member.becomes_voter = standing == kBecomesVoter + static_cast<int>(Standing::kLearner);
     if (member.becomes_voter) standing -= kBecomesVoter;
     member.incarnation = Incarnation(in.u64());
@@ -233,6 +266,7 @@ Result<Configuration> Configuration::decode(ByteView bytes) {
     }
     member.standing = static_cast<Standing>(standing);
     member.address = as_text(address);
+    if (has_profile && !decode_urls_and_profile(in, member)) return invalid("an invalid profile");
     configuration.members_.push_back(std::move(member));
   }
   if (in.remaining() != 0) return invalid("bytes left over");

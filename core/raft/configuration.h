@@ -19,6 +19,7 @@
 #include "core/base/bytes.h"
 #include "core/base/result.h"
 #include "core/base/types.h"
+#include "core/raft/profile.h"
 
 namespace vesper::raft {
 
@@ -46,6 +47,13 @@ struct Member {
   std::string address;
   // Of a learner: the leader promotes it by itself, as soon as it has caught up.
   bool becomes_voter = false;
+  // From cluster version 3 on. Peers try these if they do not reach it at `address`.
+  Urls more_addresses;
+  Profile profile;
+
+  Urls peer_urls() const;
+  // Requires: at least one.
+  void set_peer_urls(const Urls& urls);
   bool operator==(const Member&) const = default;
 };
 
@@ -89,6 +97,8 @@ class Configuration {
   Configuration settled() const;
   // Sets the address of members that have none yet. `addresses` is indexed by node id.
   void fill_addresses(const std::vector<std::string>& addresses);
+  // Does nothing unless the founder is a member, and has no address yet.
+  void name_founder(NodeId id, const std::string& name, const Urls& peer_urls);
   // Members that are in `later` too get the address that they have there.
   void take_addresses(const Configuration& later);
 
@@ -98,6 +108,7 @@ class Configuration {
 
   // Appends, little-endian: u32 next id, u32 member count, then for each member by rising id: u32
   // id, u8 standing (plus 128 if becomes_voter), u64 incarnation, u16 address length, address.
+  // If 64 is added to the standing, more addresses and the profile follow (profile.h).
   void encode(std::vector<std::byte>& out) const;
   // `bytes` must be exactly one encoding. Errors: kInvalid.
   static Result<Configuration> decode(ByteView bytes);
