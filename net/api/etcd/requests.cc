@@ -167,6 +167,11 @@ constexpr Method kMethods[] = {
     {"/etcdserverpb.KV/Compact", "kv/compaction", &kCompactionRequest,
      read_by<&RequestReader::compact>},
     {"/vesper.KV/Skip", "vesper/skip", &kCompactionRequest, read_by<&RequestReader::skip>},
+    {.grpc_path = "/vesper.KV/Import",
+     .json_path = "vesper/import",
+     .request = &kTxnRequest,
+     .read = read_by<&RequestReader::transaction>,
+     .extra_bytes = 256},
 };
 
 const Method* find_method(std::string_view Method::*by, std::string_view path) {
@@ -196,7 +201,7 @@ const Method* find_json_method(std::string_view path) {
 }
 
 Parsed read_request(const Method& method, std::string_view protobuf) {
-  if (protobuf.size() > kLongestRequest && method.shape != Shape::kBidiStream)
+  if (protobuf.size() > kLongestRequest + method.extra_bytes && method.shape != Shape::kBidiStream)
     return service::error_of(kv::Failure::kTooLarge);
   try {
     return method.read(protobuf);

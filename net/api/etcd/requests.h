@@ -26,6 +26,7 @@ struct Method {
   Parsed (*read)(std::string_view protobuf);  // throws as FieldReader does
   Shape shape = Shape::kUnary;
   Parsed (*open)(std::string_view) = nullptr;  // the request that opens a kBidiStream
+  std::size_t extra_bytes = 0;                 // by which a request may exceed the limit
 
   bool has_one_reply() const { return shape == Shape::kUnary || shape == Shape::kLongUnary; }
 };
