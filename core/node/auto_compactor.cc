@@ -4,6 +4,8 @@ namespace vesper::node {
 
 // Compactions that are further apart are not regular.
 constexpr Duration kCompactionIntervalMax = Duration::seconds(25 * 3600);
+// A watcher that reconnects needs time, however few revisions are to be kept.
+constexpr Duration kRevisionCountInterval = Duration::seconds(300);
 
 // On every node, like note_revision. The client may miss one of its turns.
 void AutoCompactor::on_client_compaction(Instant now) {
@@ -18,7 +20,8 @@ void AutoCompactor::run_turn(Instant now) {
   note_revision(now);
   const raft::Raft& raft = in_.raft;
   if (!raft.is_leader()) return leading_.reset();
-  if (!leading_ || leading_->term != raft.term()) leading_ = Leading{.term = raft.term()};
+  if (!leading_ || leading_->term != raft.term())
+    leading_ = Leading{.term = raft.term(), .counted_at = now};
   compact(now);
 }
 
@@ -38,6 +41,11 @@ void AutoCompactor::compact(Instant now) {
   if (in_.applied < leading_->compaction) return;
   const std::uint64_t most = in_.budget.history_max();
   kv::Revision to = now < suspended_until_ ? 0 : old_revision_;
+  const auto kept = static_cast<kv::Revision>(in_.options.history_revisions);
+  if (kept != 0 && now - leading_->counted_at >= kRevisionCountInterval) {
+    leading_->counted_at = now;
+    if (keys.revision() > kept) to = std::max(to, keys.revision() - kept);
+  }
   // More than necessary, so that the next write does not need another compaction.
   if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(most / 4 * 3));
   to = std::min(to, keys.listed());  // or it would wait for a sweep, and all writes behind it

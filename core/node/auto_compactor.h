@@ -35,7 +35,8 @@ class AutoCompactor {
   // What a node knows only while it leads.
   struct Leading {
     Term term;
-    Index compaction;  // the entry of the last one that it proposed
+    Index compaction;    // the entry of the last one that it proposed
+    Instant counted_at;  // for StoreOptions::history_revisions
   };
 
   void note_revision(Instant now);

@@ -24,6 +24,10 @@ struct StoreOptions {
   // limits::kTransactionOperationsMax. More than the default counts from cluster version 3 on.
   std::uint64_t request_bytes_max = limits::kRequestBytes;
   std::uint64_t transaction_operations_max = limits::kTransactionOperations;
+  // It also compacts, now and then, all but this many revisions; 0: it does not.
+  std::uint64_t history_revisions = 0;
+  // Between two notices to a quiet watcher that wants them. Zero: about call_timeout.
+  Duration progress_interval;
 };
 
 }  // namespace vesper::node

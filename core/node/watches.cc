@@ -91,7 +91,10 @@ void Watches::take(RequestId id, const Poll& poll) {
     return in_.answers.add(id, Rejected());
   }
   stream->poll = id;
-  stream->deadline = in_.clock.now() + in_.options.call_timeout;
+  Duration wait = in_.options.call_timeout;
+  if (in_.options.progress_interval != Duration())
+    wait = std::min(wait, in_.options.progress_interval);
+  stream->deadline = in_.clock.now() + wait;
   stream->in_polls = polls_.insert(polls_.end(), stream);
   make_ready(*stream);
 }

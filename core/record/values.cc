@@ -139,14 +139,18 @@ void config_fields(Fields& to, Config& config) {
   auto& [entries, bytes, trailing_entries, trailing_bytes, chunk_bytes] = snapshots;
   auto& [sessions_max, numbers_max] = sessions;
   fields(to, segment_bytes, entries, bytes, trailing_entries, trailing_bytes, chunk_bytes);
-  auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause,
-         memory_limit] = store;
+  auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause, memory_limit,
+         request_bytes, operations, history_revisions, progress_interval] = store;
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);
   to.last_field(listen_intervals);
   to.last_field(memory_limit);
   to.last_field(cache_bytes);
+  to.last_field(request_bytes);
+  to.last_field(operations);
+  to.last_field(history_revisions);
+  to.last_field(progress_interval);
 }
 
 template <class Value, class Of>

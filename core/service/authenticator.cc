@@ -56,7 +56,7 @@ const Authenticator::KnownToken* Authenticator::use(const Token& token) {
   }
   KnownToken& known = place->second;
   if (known.expires <= now) return nullptr;
-  known.expires = std::max(known.expires, new_expiry());
+  if (renews_tokens_) known.expires = std::max(known.expires, new_expiry());
   return &known;
 }
 

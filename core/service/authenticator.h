@@ -21,10 +21,11 @@ class Authenticator {
   template <class Value>
   using Then = std::function<void(const Or<Value>&)>;
 
-  Authenticator(const Environment& environment, std::uint64_t token_seconds)
+  Authenticator(const Environment& environment, const Config& config)
       : replica_(environment.replica),
         clock_(environment.wall_clock),
-        token_seconds_(token_seconds),
+        token_seconds_(config.token_seconds),
+        renews_tokens_(config.renews_tokens),
         scheme_(environment.crypto),
         hashes_(environment.hasher) {}
 
@@ -72,6 +73,7 @@ class Authenticator {
   const Replica& replica_;
   const WallClock& clock_;
   const std::uint64_t token_seconds_;
+  const bool renews_tokens_;
   PasswordScheme scheme_;
   HashQueue hashes_;
   // That were proved. By a hash first, so that the time of a search does not give a proof away.

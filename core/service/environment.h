@@ -12,6 +12,7 @@ namespace vesper::service {
 
 struct Config {
   std::uint64_t token_seconds = std::uint64_t{24} * 3600;
+  bool renews_tokens = true;  // at each use; otherwise that time counts from the login
   // What streams hold together: 4 KiB each, their watchers and their keep-alives.
   std::size_t stream_bytes = std::size_t{256} * 1024 * 1024;
   // Well below the 4 MiB that most clients accept.

@@ -180,10 +180,15 @@ class WatchHandler final : public StreamHandler {
     (id == kAllWatchers ? least_told_ : watchers_.at(id).told) = progress;
   }
 
+  Duration notice_time() const {
+    const Duration given = context_.store_options.progress_interval;
+    return given == Duration() ? kNoticeTime : given;
+  }
+
   void on_progress(kv::Revision progress) {
     if (std::exchange(owes_progress_, false)) notify(kAllWatchers, progress);
     if (least_told_ < at_risk_) notify_at_risk(progress);
-    if (is_quiet_.empty() || context_.timers.now() - noticed_at_ < kNoticeTime) return;
+    if (is_quiet_.empty() || context_.timers.now() - noticed_at_ < notice_time()) return;
     noticed_at_ = context_.timers.now();
     for (auto& [id, is_quiet] : is_quiet_) {
       if (std::exchange(is_quiet, true)) notify(id, progress);
@@ -209,6 +214,9 @@ class WatchHandler final : public StreamHandler {
       sampled_at_ = now;
       at_risk_ = std::max(at_risk_, std::exchange(sample_, keys.revision()));
     }
+    const auto kept = static_cast<kv::Revision>(context_.store_options.history_revisions);
+    if (kept != 0 && keys.revision() > kept / 2)
+      at_risk_ = std::max(at_risk_, keys.revision() - kept / 2);
     const std::uint64_t safe = context_.replica.memory().history_max / 2;
     if (keys.history_memory() > safe) at_risk_ = std::max(at_risk_, keys.compaction_for(safe));
     if (least_told_ < at_risk_) tell(node::WantProgress{stream()});
