@@ -2,16 +2,24 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace vesper::net {
 
+// When `etcdctl snapshot save` gets etcd's form of a snapshot (apps/SNAPSHOTS.md).
+enum class SnapshotForm : std::uint8_t {
+  kAutomatic,  // at cluster version 3, if etcd can check all passwords
+  kEtcd,       // unless etcd would lock root out. New passwords get a bcrypt hash too
+};
+
 struct RouterOptions {
   std::vector<std::string> names;  // by which clients know this node too (net/api/own_names.h)
   std::chrono::seconds token_time = std::chrono::hours(24);
   std::optional<std::size_t> body_bytes_max;  // of a client's HTTP request; none: each route's own
+  SnapshotForm snapshot_form = SnapshotForm::kAutomatic;
 };
 
 }  // namespace vesper::net
