@@ -3,7 +3,7 @@ core_sources = files(
   'node/consistency.cc', 'node/disk_health.cc', 'node/divergence_note.cc', 'node/events.cc', 'node/forming.cc', 'node/initial_cluster.cc',
   'node/membership.cc', 'node/memory_budget.cc', 'node/node.cc', 'node/running.cc', 'node/running_requests.cc', 'node/waiters.cc',
   'node/keep_alives.cc', 'node/lease_timers.cc', 'node/reads.cc', 'node/auto_compactor.cc', 'node/watches.cc',
-  'node/outbox.cc', 'node/pacing.cc', 'node/running_version.cc', 'node/stored_state.cc', 'node/wire.cc', 'node/writes.cc',
+  'node/outbox.cc', 'node/pacing.cc', 'node/place.cc', 'node/publisher.cc', 'node/running_version.cc', 'node/stored_state.cc', 'node/wire.cc', 'node/writes.cc',
   'offline/restoration.cc', 'offline/survivor.cc',
   'raft/codec.cc', 'raft/configuration.cc', 'raft/doubt.cc', 'raft/durability.cc', 'raft/election.cc', 'raft/entry.cc',
   'raft/follower_reads.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc', 'raft/profile.cc', 'raft/progress.cc', 'raft/raft.cc',

@@ -126,8 +126,11 @@ std::string time_text() {
 
 }  // namespace
 
-Logger::Logger(NodeId node, LogLevel level, LogFormat format)
-    : node_(node), level_(level), format_(format), queue_(std::make_shared<Queue>()) {
+Logger::Logger(std::optional<NodeId> node, LogLevel level, LogFormat format)
+    : node_(node ? std::int64_t{node->value()} : -1),
+      level_(level),
+      format_(format),
+      queue_(std::make_shared<Queue>()) {
   if (level_ != LogLevel::kOff) writer_ = std::thread([queue = queue_] { write_lines(*queue); });
 }
 
@@ -167,18 +170,19 @@ void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
                   std::string_view kind) {
   if (level < level_) return;
   const std::string time = time_text();
+  const std::int64_t id = node_;
   const auto json_of = [&](LogLevel as, std::string_view event, std::string_view message) {
     return fmt::format(R"({{"time":"{}","level":"{}","node":{},"term":{},"index":{},)"
                        R"("event":"{}","message":"{}"}})",
-                       time, level_name(as), node_.value(), term.value(), index.value(), event,
-                       escaped_for_log(message));
+                       time, level_name(as), id < 0 ? "null" : std::to_string(id), term.value(),
+                       index.value(), event, escaped_for_log(message));
   };
   const bool is_json = format_ == LogFormat::kJson;
   const std::string json = json_of(level, kind, text);
   const std::string line =
       is_json ? json
               : fmt::format("{} {} n{} term {} index {}: {}", time, level_name(level),
-                            node_.value(), term.value(), index.value(), text);
+                            id < 0 ? "?" : std::to_string(id), term.value(), index.value(), text);
   const std::lock_guard lock(queue_->mutex);
   queue_->recent.push_back(json);
   if (queue_->recent.size() > kRecentLines) queue_->recent.pop_front();

@@ -4,6 +4,7 @@
 // counted.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <memory>
@@ -22,12 +23,14 @@ enum class LogFormat : std::uint8_t { kText, kJson };
 class Logger {
  public:
   // `level`: the lowest that is written.
-  explicit Logger(NodeId node, LogLevel level = LogLevel::kInfo,
+  explicit Logger(std::optional<NodeId> node, LogLevel level = LogLevel::kInfo,
                   LogFormat format = LogFormat::kText);
   ~Logger();  // calls write_out()
   Logger(const Logger&) = delete;
   Logger& operator=(const Logger&) = delete;
 
+  // For a node that has found its id. Until then lines have "n?", or null in JSON.
+  void set_node(NodeId node) { node_ = node.value(); }
   // For use when no term is known, e.g. before the log is read. Prints term and index 0.
   void line(LogLevel level, std::string_view text) { line(level, Term(), Index(), text); }
   // `kind`: a name for programs, which does not change with the words.
@@ -52,7 +55,7 @@ class Logger {
   };
   static void write_lines(Queue& queue);
 
-  NodeId node_;
+  std::atomic<std::int64_t> node_;  // -1: not known
   LogLevel level_;
   LogFormat format_;
   std::shared_ptr<Queue> queue_;

@@ -37,7 +37,7 @@ Runtime::Runtime(Options options, EventLoop& loop, Logger& logger)
     : options_(std::move(options)),
       loop_(loop),
       logger_(logger),
-      book_(options_.addresses, options_.tls != nullptr, options_.node.id),
+      book_(options_.addresses, options_.tls != nullptr, options_.node.id, options_.node.profile),
       ended_(::eventfd(0, EFD_CLOEXEC)),
       peers_({options_.node.id, book_.line_of(options_.node.id), options_.secret, options_.tls,
               HandshakeTimeouts::for_election_timeout(options_.node.raft.election_timeout_min)},
@@ -211,8 +211,9 @@ void Runtime::meet(const raft::Configuration& configuration) {
   const std::string before = book_.line_of(options_.node.id);
   book_.meet(configuration);
   peers_.meet(configuration);
+  peers_.set_own_address(book_.caller_line());
   if (const std::string own = book_.line_of(options_.node.id);
-      own != before && own != own_address().line) {
+      own != before && own != book_.caller_line()) {
     logger_.line(LogLevel::kWarning, "the cluster knows this node as " + own + ", but it runs at " +
                                          own_address().line + ": if it was moved, start it there");
   }

@@ -45,8 +45,8 @@ struct Patient {
 void look(std::vector<Patient>& patients, const net::MemberList& list, const NodeStatus& first) {
   std::vector<std::future<NodeStatus>> asked;
   for (const Patient& each : patients) {
-    const std::string& at =
-        each.member.id.value() == first.id ? first.address : each.member.address;
+    const std::string at =
+        each.member.id.value() == first.id ? first.address : each.member.client_address();
     asked.push_back(std::async(std::launch::async, ask_status, at, kLookTimeout));
   }
   for (std::size_t i = 0; i < patients.size(); ++i) {
@@ -79,8 +79,10 @@ std::optional<net::MemberList> members_of(const NodeStatus& node) {
   }
   if (node.phase != "forming") return std::nullopt;
   net::MemberList founders;
+  // A node that is started by name knows only its own client URL yet.
+  const auto first = static_cast<std::uint32_t>(node.nodes.size() == 1 ? node.id : 0);
   for (std::uint32_t id = 0; id < node.nodes.size(); ++id)
-    founders.members.push_back({NodeId(id), node.nodes[id], "voter"});
+    founders.members.push_back({NodeId(first + id), node.nodes[id], "voter"});
   return founders;
 }
 
@@ -107,11 +109,13 @@ Finding explain_silence(const Patient& node, const std::string& cluster_at) {
   }
   if (!node.member.has_joined()) {
     return {fmt::format("n{} was added at {}, but has never started.", id, now.address),
-            fmt::format("Start it: vesperd {0} --join {1}. Or remove it: "
-                        "vesperctl member remove {1} {0}",
-                        id, cluster_at)};
+            fmt::format(
+                "Start it: vesperd {0} --join {1}, or by name with this peer URL. Or remove it: "
+                "vesperctl member remove {1} {0}",
+                id, cluster_at)};
   }
-  return {fmt::format("n{} does not answer at {}.", id, now.address),
+  return {fmt::format("n{} does not answer at {}.", id,
+                      now.address.empty() ? node.member.address : now.address),
           "Start it on its machine (systemctl start vesperd). If it runs, check the network. If "
           "it ends again, run vesperctl doctor on its data directory. If the machine is lost: " +
               replace};
@@ -140,7 +144,8 @@ class Examination {
     check_majority();
     for (const Patient& each : patients_) {
       if (!each.now.is_reachable) {
-        findings_.push_back(explain_silence(each, leader_ ? leader_->member.address : address_));
+        findings_.push_back(
+            explain_silence(each, leader_ ? leader_->member.client_address() : address_));
         continue;
       }
       check_membership(each);

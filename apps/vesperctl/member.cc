@@ -37,16 +37,24 @@ std::string number_or_dash(const std::optional<std::uint64_t>& number) {
   return number ? std::to_string(*number) : "-";
 }
 
+raft::Urls peer_urls_of(const MemberLine& member) {
+  raft::Urls urls = member.more_addresses;
+  urls.insert(urls.begin(), member.address);
+  return urls;
+}
+
 void print_table(const MemberList& list) {
-  fmt::print("{:<8} {:<28} {:<9} {:<16} {:>9} {:>9}\n", "node", "address", "standing",
-             "incarnation", "match", "lag");
+  fmt::print("{:<8} {:<28} {:<9} {:<16} {:>9} {:>9}{}\n", "node", "address", "standing",
+             "incarnation", "match", "lag", list.has_names() ? "  name and client URLs" : "");
   for (const MemberLine& member : list.members) {
     const std::string incarnation = !member.incarnation.empty() ? member.incarnation
                                     : member.has_joined()       ? "-"
                                                                 : "not joined yet";
-    fmt::print("{:<8} {:<28} {:<9} {:<16} {:>9} {:>9}\n", name(member.id), member.address,
-               member.standing, incarnation, number_or_dash(member.match),
-               number_or_dash(list.lag(member)));
+    const auto& [given, urls] = member.profile;
+    fmt::print("{:<8} {:<28} {:<9} {:<16} {:>9} {:>9}{}\n", name(member.id),
+               raft::joined(peer_urls_of(member)), member.standing, incarnation,
+               number_or_dash(member.match), number_or_dash(list.lag(member)),
+               given.empty() ? "" : "  " + given + " " + raft::joined(urls));
   }
   fmt::print("cluster {}, members of entry {}{}{}\n", list.cluster, list.index,
              list.is_joint ? ", joint" : "", list.is_committed ? "" : ", not committed yet");
@@ -75,7 +83,20 @@ bool are_voters(const MemberList& list, const std::vector<std::uint32_t>& ids) {
   return std::all_of(ids.begin(), ids.end(), [&](std::uint32_t id) { return is_voter(list, id); });
 }
 
+void print_flags(const MemberList& list, const MemberLine& added) {
+  raft::Urls pairs;
+  for (const MemberLine& member : list.members) {
+    const std::string known = member.profile.is_named() ? member.profile.name : name(member.id);
+    pairs.push_back((member.id == added.id ? "NAME" : known) + "=" + member.address);
+  }
+  say(
+      fmt::format("start it like the others, with: --name NAME --initial-advertise-peer-urls {} "
+                  "--initial-cluster {} --initial-cluster-state existing",
+                  added.address, raft::joined(pairs)));
+}
+
 void print_command(const MemberList& list, const MemberLine& added) {
+  if (list.has_names()) return print_flags(list, added);
   std::vector<std::string> named;
   for (const MemberLine& member : list.members) {
     if (named.size() < kNamedMembers && member.has_joined() && member.id != added.id) {
@@ -207,7 +228,7 @@ int run_member_replace(const MemberOptions& options) {
   }
   // If both use the same address, the old node must leave first, to tell them apart.
   const MemberLine* leaving = list.value().find(old);
-  if (leaving != nullptr && leaving->address == options.new_address) {
+  if (leaving != nullptr && leaving == list.value().find_at(options.new_address)) {
     const Status removed = remove(cluster, {old.value()});
     if (!removed.ok()) return fail_with(removed.error());
     say(name(old) + " is removed");

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <optional>
@@ -9,6 +11,8 @@
 
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/part_file.h"
+#include "core/node/place.h"
+#include "net/disk/posix_disk.h"
 #include "net/peers/address_book.h"
 #include "net/peers/member_list.h"
 
@@ -63,9 +67,12 @@ std::optional<net::MemberList> ask(ctl::Api& api, const std::string& address, st
 std::optional<net::MemberList> ask_for_leader(ctl::Api& api, const std::string& address,
                                               std::string& why) {
   auto list = ask(api, address, why);
-  if (!list || list->is_of_leader() || list->leader_address.empty()) return list;
+  const net::MemberLine* const leader = list && list->leader ? list->find(*list->leader) : nullptr;
+  if (!list || list->is_of_leader()) return list;
+  const std::string& at = leader != nullptr ? leader->address : list->leader_address;
+  if (at.empty()) return list;
   std::string unused;
-  auto of_leader = ask(api, list->leader_address, unused);
+  auto of_leader = ask(api, at, unused);
   return of_leader ? of_leader : list;
 }
 
@@ -97,7 +104,112 @@ Error refusal(const net::MemberList& list, const JoinOptions& options) {
               options.ask.front() + " http://<this host>:<port>"};
 }
 
+// --- Without an id ---
+
+using Stored = std::optional<storage::Identity>;
+
+Result<Stored> identity_in(const std::string& directory) {
+  std::error_code ignored;  // the node reports it when it opens the directory
+  if (!std::filesystem::is_directory(directory, ignored)) return Stored();
+  auto disk = net::PosixDisk::open({.directory = directory, .writes = false});
+  if (!disk.ok()) return disk.error();
+  return storage::read_identity(*disk.value());
+}
+
+std::optional<node::PeerAnswer> answer_in(const std::optional<net::MemberList>& list) {
+  if (!list) return std::nullopt;
+  node::PeerAnswer answer{.is_committed = list->is_committed, .is_of_leader = list->is_of_leader()};
+  for (const net::MemberLine& line : list->members) {
+    answer.members.push_back(
+        {.id = line.id,
+         .standing = line.standing == "learner" ? raft::Standing::kLearner : raft::Standing::kVoter,
+         .incarnation = Incarnation(std::strtoull(line.incarnation.c_str(), nullptr, 16)),
+         .address = line.address,
+         .more_addresses = line.more_addresses});
+  }
+  return answer;
+}
+
+// Replaces `list` by the leader's, or else by any.
+void ask_peers(const raft::Urls& peers, std::optional<net::MemberList>& list, std::string& why) {
+  ctl::Api api(kAnswerTimeout);
+  for (const std::string& peer : peers) {
+    auto answer = ask_for_leader(api, peer, why);
+    if (!answer) continue;
+    list = std::move(answer);
+    if (list->is_of_leader()) return;
+  }
+}
+
+// `list` gets the answer that has decided, if any.
+Result<node::Place> wait_for_place(const PlaceOptions& options, const Stored& stored,
+                                   std::optional<net::MemberList>& list, net::Logger& logger) {
+  const Clock::time_point end = Clock::now() + options.timeout;
+  for (std::string said;; std::this_thread::sleep_for(kPause)) {
+    std::string why;
+    ask_peers(node::peers_to_ask(options.identity), list, why);
+    auto place = node::choose_place(options.identity, stored, answer_in(list));
+    if (place.ok() || place.error().code != ErrorCode::kUnavailable) return place;
+    if (list) why = place.error().message;
+    if (why != said) logger.line(LogLevel::kWarning, "has not found its id yet: " + why);
+    said = why;
+    if (Clock::now() + kPause < end) continue;
+    return Error{ErrorCode::kUnavailable, fmt::format("could not join the cluster within {} ms: {}",
+                                                      options.timeout.count(), why)};
+  }
+}
+
+// They count until the log has others.
+Result<net::Addresses> first_addresses(const raft::Urls& own_urls, const node::NodeConfig& config,
+                                       const std::optional<net::MemberList>& list) {
+  const auto own = net::parse_address(*std::min_element(own_urls.begin(), own_urls.end()));
+  if (!own.ok()) return own.error();
+  net::Addresses addresses{{config.id, own.value()}};
+  const net::AddressBook scheme({}, own.value().is_tls());
+  const auto add = [&](NodeId id, const std::string& line) {
+    if (auto address = net::parse_address(scheme.spelt(line)); address.ok())
+      addresses.emplace(id, std::move(address.value()));
+  };
+  for (std::uint32_t id = 0; id < config.addresses.size(); ++id)
+    add(NodeId(id), config.addresses[id]);
+  if (!list) return addresses;
+  for (const net::MemberLine& member : list->members) add(member.id, member.address);
+  return addresses;
+}
+
 }  // namespace
+
+Result<Join> find_place(const PlaceOptions& options, node::NodeConfig& node, net::Logger& logger) {
+  const node::MemberIdentity& own = options.identity;
+  VESPER_CHECK(!own.peer_urls.empty());
+  VESPER_TRY(raft::check_profile(own.profile));
+  const Result<Stored> found = identity_in(options.data_directory);
+  if (!found.ok()) return found.error();
+  const Stored& stored = found.value();
+  const bool is_member = stored && stored->formed();
+  auto list = is_member ? kept_members(options.data_directory, logger) : std::nullopt;
+  const auto place = is_member ? node::choose_place(own, stored, std::nullopt)
+                               : wait_for_place(options, stored, list, logger);
+  if (!place.ok()) return place.error();
+  node::take_place(own, place.value(), node);
+  logger.set_node(node.id);
+  logger.line(LogLevel::kInfo,
+              fmt::format("{} is {}, according to {}", own.profile.name, name(node.id),
+                          is_member ? "its data directory"
+                          : list    ? "the running cluster"
+                                    : "the initial cluster"));
+  if (is_member && stored->format < kVersion3) {
+    logger.line(LogLevel::kWarning,
+                "the other members learn this node's name and client URLs only after vesperctl "
+                "raise-version");
+  }
+  auto addresses = first_addresses(own.peer_urls, node, list);
+  if (!addresses.ok()) return addresses.error();
+  return Join{.addresses = std::move(addresses.value()),
+              .others = node.join_by,
+              .record = list && !is_member ? net::to_json(*list) : std::string(),
+              .is_kept = is_member};
+}
 
 Result<Join> ask_members(const JoinOptions& options, net::Logger& logger) {
   const auto kept = kept_members(options.data_directory, logger);
@@ -136,6 +248,7 @@ Result<Join> ask_members(const JoinOptions& options, net::Logger& logger) {
 }
 
 Status keep_members(const std::string& data_directory, const std::string& record) {
+  if (record.empty()) return {};
   ctl::PartFile file(data_directory + "/" + kFile);
   VESPER_TRY(file.begin());
   VESPER_TRY(file.append(net::to_file(record)));

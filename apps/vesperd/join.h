@@ -25,7 +25,7 @@ struct JoinOptions {
 struct Join {
   net::Addresses addresses;    // of all members, including this node
   std::vector<NodeId> others;  // all members except this node
-  std::string record;          // for keep_members
+  std::string record;          // for keep_members; empty: nothing new
   bool is_kept = false;        // the data directory already has a list with this node
 };
 

@@ -17,15 +17,19 @@ inline constexpr std::size_t kRequestBytesMax = 10 * 1024 * 1024;
 // An encoded operation (core/store/operation.h): enough for every request of up to 1.5 MiB in
 // etcd's encoding. Longer: it fails as too large.
 inline constexpr std::size_t kOperationBytes = (1536 + 32) * 1024;
+// The same for a request of kRequestBytesMax, from cluster version 3 on.
+inline constexpr std::size_t kOperationBytesMax = kRequestBytesMax + 1024 * 1024;
 // One entry's payload: the longest operation, plus its framing. A longer record from a peer or a
 // disk is refused before any memory is allocated for it.
-inline constexpr std::size_t kEntryPayloadBytes = kOperationBytes + 512;
+inline constexpr std::size_t kEntryPayloadBytes = kOperationBytesMax + 512;
 // The compares of a transaction, and each of its branches, counted through the nesting. And all
 // its compares and operations together. More: it fails with too many operations.
 inline constexpr std::size_t kTransactionOperations = 128;
 inline constexpr std::size_t kTransactionParts = 1024;
 // The most that an operator may allow instead of kTransactionOperations.
 inline constexpr std::size_t kTransactionOperationsMax = 32 * 1024;
+// Transactions within each other, whatever the operator allows. More: too many operations.
+inline constexpr std::size_t kTransactionDepth = kTransactionOperations + 1;
 // Keys that its compares and ranges visit, beyond one pass over the store (core/store/cost.h).
 // More: it fails before it begins.
 inline constexpr std::uint64_t kTransactionScan = 1'000'000;

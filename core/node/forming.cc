@@ -146,8 +146,11 @@ void Forming::say_hello(Instant now) {
   const NodeConfig& config = node_->config();
   const auto say_to = [&](NodeId to) {
     const bool agrees = to.value() < config.cluster_size && intervals_to_listen_ == 0;
+    if (config.is_joining() && config.profile.is_named())
+      node_->send_frame(to, Publish{config.profile});
     node_->send_frame(to, Hello{.cluster_size = static_cast<std::uint32_t>(config.cluster_size),
-                                .heard = agrees ? formation_->heard_of(to) : Incarnation()});
+                                .heard = agrees ? formation_->heard_of(to) : Incarnation(),
+                                .initial_cluster = config.initial_cluster.digest()});
   };
   for (std::uint32_t i = 0; i < config.cluster_size; ++i) {
     if (NodeId(i) != config.id) say_to(NodeId(i));
@@ -192,6 +195,10 @@ void Forming::on_called(const Frame& frame) {
 
 void Forming::on_hello(const Frame& frame, const Hello& hello) {
   if (!formation_ || hello.cluster_size == 0 || frame.from.value() >= hello.cluster_size) return;
+  if (hello.initial_cluster != node_->config().initial_cluster.digest()) {
+    return node_->ignore(name_of(frame.from) +
+                         " has another initial cluster or token: give all founders the same");
+  }
   version_ = std::min(version_, frame.version);
   formation_->on_hello(
       node_->now(), {.node = frame.from, .incarnation = frame.incarnation, .heard = hello.heard});
@@ -215,6 +222,9 @@ void Forming::on_form(const Frame& frame, const Form& form_message) {
   const bool is_founder = config.id.value() < form_message.founders.size();
   const Incarnation founder =
       is_founder ? form_message.founders[config.id.value()] : identity.incarnation;
+  // Members that were restored one by one do not know each other's directories.
+  if (founder == Incarnation() && config.profile.is_named())
+    return node_->stop(other_directory(config.id, name_of(frame.from) + " says that "));
   if (founder != Incarnation() && founder != identity.incarnation) {
     return node_->stop(
         {ErrorCode::kMismatch,

@@ -30,7 +30,7 @@ void Membership::take(RequestId id, const ListMembers& /*request*/) {
   const raft::Raft& raft = in_.raft;
   auto seen = std::make_shared<MembersView>();
   seen->cluster = in_.identity.cluster;
-  seen->configuration = raft.configuration();
+  seen->configuration = publisher_.completed(raft.configuration());
   seen->index = raft.configurations().latest_index();
   seen->is_committed = seen->index <= raft.commit();
   seen->last = raft.log().last_index();
@@ -41,7 +41,19 @@ void Membership::take(RequestId id, const ListMembers& /*request*/) {
   in_.answers.add(id, MembersListed(std::move(seen)));
 }
 
+// False: the request is answered.
+bool Membership::prepare_change(RequestId id, std::string_view address) {
+  // The first configuration must have all URLs of the founders, and in_.addresses has one each.
+  if (in_.raft.configuration().members().front().address.empty())
+    publisher_.append(in_.clock.now());
+  if (publisher_.is_allowed() || raft::split_urls(address).size() <= 1) return true;
+  in_.answers.add(id, Impossible{.why = "a member has only one URL at cluster version 2: run "
+                                        "vesperctl raise-version first"});
+  return false;
+}
+
 void Membership::take(RequestId id, const AddMember& request) {
+  if (!prepare_change(id, request.address)) return;
   raft::Raft& raft = in_.raft;
   const NodeId next = raft.configuration().next_id();
   await_change(
@@ -50,12 +62,14 @@ void Membership::take(RequestId id, const AddMember& request) {
 }
 
 void Membership::take(RequestId id, const MoveMember& request) {
+  if (!prepare_change(id, request.address)) return;
   raft::Raft& raft = in_.raft;
   await_change(id, raft.move_member(in_.clock.now(), request.id, request.address, in_.addresses),
                {});
 }
 
 void Membership::take(RequestId id, const ChangeMembers& request) {
+  if (!prepare_change(id, {})) return;
   await_change(id, in_.raft.change_members(in_.clock.now(), request.change, in_.addresses), {});
 }
 
@@ -88,10 +102,11 @@ void Membership::follow_change() {
 }
 
 // If Raft refuses, a later turn tries again.
-void Membership::promote_learners(Instant now) {
+void Membership::make_own_changes(Instant now) {
   raft::Raft& raft = in_.raft;
   if (!raft.is_leader()) return;
   if (in_.waiters.has(Pending::kChange)) return;  // its answer would wait for this
+  publisher_.append(now);
   for (const raft::Member& member : raft.configuration().members()) {
     if (!member.becomes_voter || member.incarnation == Incarnation()) continue;
     if (raft.change_members(now, {.promote = {member.id}}, {}).ok()) return;
@@ -137,7 +152,7 @@ void Membership::meet_members() {
   met_ = known;
   raft::Configuration members = committed_members();
   members.take_addresses(raft.configuration());
-  in_.network.meet(members);
+  in_.network.meet(publisher_.completed(std::move(members)));
 }
 
 void Membership::on_restored(Index last) {
@@ -193,6 +208,11 @@ bool Membership::is_foreign(const Frame& frame) {
     in_.reporter.ignore("a message of another incarnation of " + name_of(frame.from));
     is_foreign = true;
   }
+  // It was restored a second time, and would never get the log that tells it so.
+  if (is_foreign && member != nullptr && is_founder(frame.from) &&
+      in_.identity.founders[frame.from.value()] == Incarnation()) {
+    refuse(frame, Refusal::Reason::kOtherDirectory);
+  }
   if (!is_foreign && !other_clusters_.empty()) other_clusters_.erase(frame.from);
   if (next_call_ != Instant::never() && !is_foreign && is_founder(frame.from)) {
     next_call_ = in_.clock.now() + in_.hello_interval * kCallIntervals;
@@ -218,11 +238,20 @@ void Membership::on_hello(const Frame& frame) {
   if (member->incarnation != Incarnation()) {
     return refuse(frame, Refusal::Reason::kOtherDirectory);
   }
+  if (publisher_.is_waiting(frame.from)) return;  // it joins with its profile
   // If this fails now, the node's next Hello tries again.
   raft::Raft& raft = in_.raft;
   if (raft.is_leader() && frame.incarnation != Incarnation()) {
     static_cast<void>(raft.set_incarnation(in_.clock.now(), frame.from, frame.incarnation).ok());
   }
+}
+
+void Membership::on_publish(const Frame& frame, const Publish& publish) {
+  const raft::Member* const member = committed_members().find(frame.from);
+  if (member == nullptr || frame.incarnation == Incarnation()) return;
+  const bool joins = frame.cluster == ClusterId() && !member->has_joined();
+  if (joins || (frame.cluster == in_.identity.cluster && !is_foreign(frame)))
+    publisher_.on_publish(frame.from, frame.incarnation, publish.profile);
 }
 
 // The sender and this node belong to different clusters. One such node must not stop a healthy
@@ -259,6 +288,7 @@ void Membership::speak(Instant now) {
     for (const auto& [to, refusal] : std::exchange(refusals_, {}))
       in_.peers.send_frame(to, refusal);
   }
+  publisher_.tell_leader(now);
   if (!in_force_.is_voter) say_hello_as_learner(now);
   if (now >= next_call_) call_founders(now);
 }

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "core/node/ports.h"
+#include "core/node/publisher.h"
 #include "core/node/waiters.h"
 #include "core/raft/raft.h"
 #include "core/storage/identity.h"
@@ -40,7 +41,8 @@ class Membership {
     Waiters& waiters;
     Answers& answers;
   };
-  explicit Membership(const Inputs& inputs) : in_(inputs) {}
+  Membership(const Inputs& inputs, const Publisher::Inputs& publisher)
+      : in_(inputs), publisher_(publisher) {}
 
   // --- Operator requests ---
 
@@ -54,6 +56,7 @@ class Membership {
 
   // From a node that is up and empty, or from a member that hears no leader or no founder.
   void on_hello(const Frame& frame);
+  void on_publish(const Frame& frame, const Publish& publish);
   void on_other_cluster(const Frame& frame);
   // Whether to ignore the frame: its sender was removed, or the id belongs to another directory.
   bool is_foreign(const Frame& frame);
@@ -62,8 +65,8 @@ class Membership {
 
   // --- Parts of a turn ---
 
-  // Call it before Raft's work is collected.
-  void promote_learners(Instant now);
+  // Publishes profiles and promotes learners. Call it before Raft's work is collected.
+  void make_own_changes(Instant now);
   // Handles changes of Raft's configuration.
   void follow();
   void speak(Instant now);
@@ -75,6 +78,7 @@ class Membership {
   void look(NodeView& view) const;
 
  private:
+  bool prepare_change(RequestId id, std::string_view address);
   void await_change(RequestId id, const Result<LogPosition>& begun, std::optional<NodeId> added);
   void follow_change();
   void follow_configuration();
@@ -99,6 +103,7 @@ class Membership {
   };
 
   const Inputs in_;
+  Publisher publisher_;
   Change change_;
   InForce in_force_;
   // When the network was last told: the latest configuration's index, and if it was committed.

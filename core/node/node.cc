@@ -27,6 +27,22 @@ Status check_list_size(const NodeConfig& config, const storage::Identity& identi
                    "change, start it once with its old list, or with --join"};
 }
 
+// Until the log has the founders' addresses, a founder without an ip list needs the initial cluster.
+Status check_founders_known(const NodeConfig& config, const raft::Configuration& members) {
+  const auto is_unknown = [&](const raft::Member& each) {
+    return each.id != config.id && each.address.empty();
+  };
+  if (!config.profile.is_named() || !config.is_joining() ||
+      std::ranges::none_of(members.members(), is_unknown)) {
+    return {};
+  }
+  return Error{
+      ErrorCode::kMismatch,
+      "the data directory belongs to " + name_of(config.id) +
+          " and has no addresses of the other members. Start it with its id and the ip "
+          "list, or with an initial cluster whose sorted peer URLs are in the order of the ids"};
+}
+
 }  // namespace
 
 const char* role_name(Role role) {
@@ -46,6 +62,10 @@ Status Node::open() {
   VESPER_TRY(refuse_divergence_note(environment_.disk));
   auto stored = storage::read_identity(environment_.disk);
   if (!stored.ok()) return stored.error();
+  // An earlier start has tried another id, and was not taken. So it has promised nothing.
+  if (auto& tried = stored.value();
+      tried && !tried->formed() && tried->node != config_.id && config_.profile.is_named())
+    tried.reset();
   const bool has_identity = stored.value().has_value();
   if (has_identity) {
     identity_ = std::move(*stored.value());
@@ -53,6 +73,8 @@ Status Node::open() {
   }
   if (!identity_.formed()) return std::get<Forming>(phase_).begin(has_identity);
   VESPER_TRY(start_running());
+  if (config_.id.value() < identity_.founders.size())
+    VESPER_TRY(check_founders_known(config_, raft()->configuration()));
   return check_list_size(config_, identity_, raft()->configuration());
 }
 
@@ -128,6 +150,12 @@ void Node::on_refusal(const Frame& frame, const Refusal& refusal) {
   const std::string says = name_of(frame.from) + " says that ";
   if (refusal.reason == Refusal::Reason::kOtherDirectory) {
     return stop(other_directory(config_.id, says));
+  }
+  // Not kRemoved, after which a supervisor gives up: the next start looks for its id again.
+  if (config_.profile.is_named() && !identity_.formed()) {
+    return stop({ErrorCode::kUnavailable, says + name_of(config_.id) +
+                                              " was removed from the cluster. Add a member with "
+                                              "this node's peer URL, and start it again"});
   }
   stop({ErrorCode::kRemoved,
         says + name_of(config_.id) + " was removed from the cluster; ids are not used again"});

@@ -104,7 +104,7 @@ std::optional<std::size_t> Reads::next_long_read() {
 
 void Reads::begin(Read read, kv::Work& work) {
   kv::Operation operation;
-  VESPER_CHECK(!kv::decode_operation(read.operation.view(), operation));
+  VESPER_CHECK(!kv::decode_operation(read.operation.view(), operation, RequestLimits::widest()));
   work.spend_decoding(read.operation.size());
   execution_.begin(std::move(operation), in_.machine.store());
   execution_.check_rights(read.caller.view(), in_.machine.store());

@@ -65,7 +65,8 @@ Running::Running(Node& node, const NodeConfig& config, const Clock& clock, Store
                 .peers = node,
                 .reporter = node,
                 .waiters = waiters_,
-                .answers = answers_}),
+                .answers = answers_},
+               {config.profile, config.initial_cluster, node.identity(), machine_, raft_, node}),
       disk_health_({raft_, wal_, snapshots_, intake_, node}),
       state_check_({config.check_interval, config.scrub_pairs, config.unwritten_bytes_max, raft_,
                     wal_, machine_, applied_, node, node}),
@@ -106,6 +107,8 @@ void Running::begin(std::vector<std::string> notes, bool is_doubt_new) {
 
 void Running::on_frame(Frame& frame) {
   if (std::holds_alternative<Hello>(frame.body)) return members_.on_hello(frame);
+  if (const auto* publish = std::get_if<Publish>(&frame.body))
+    return members_.on_publish(frame, *publish);
   const bool is_ours = frame.cluster == node_.identity().cluster;
   if (std::holds_alternative<Form>(frame.body)) {
     if (!is_ours) members_.on_other_cluster(frame);
@@ -169,7 +172,7 @@ void Running::on_disk_done(storage::DiskDone done) {
 void Running::run_turn(Instant now) {
   raft_.tick(now);
   follow_version(now);
-  if (!disk_health_.is_disk_full()) members_.promote_learners(now);
+  if (!disk_health_.is_disk_full()) members_.make_own_changes(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
   budget_.run_turn(now);

@@ -54,7 +54,10 @@ bool Running::has_place(RequestId id) {
 void Running::take(RequestId id, const Call& call) {
   const ByteView bytes = as_bytes(call.operation);
   kv::Operation operation;
-  std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation);
+  // Members of version 2 read no more than the defaults.
+  const RequestLimits most = node_.config().store.request_limits().within(
+      machine_.version() >= kVersion3 ? RequestLimits::widest() : RequestLimits());
+  std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation, most);
   if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
   if (failure) return answers_.add(id, Failed{*failure, applied_});
   if (!has_place(id)) return;

@@ -1,7 +1,7 @@
 // The limits and times of a node's store. Nodes of one cluster may have different ones.
 #pragma once
 
-#include "core/base/limits.h"
+#include "core/base/request_limits.h"
 #include "core/base/time.h"
 
 namespace vesper::node {
@@ -24,6 +24,11 @@ struct StoreOptions {
   // limits::kTransactionOperationsMax. More than the default counts from cluster version 3 on.
   std::uint64_t request_bytes_max = limits::kRequestBytes;
   std::uint64_t transaction_operations_max = limits::kTransactionOperations;
+
+  RequestLimits request_limits() const {
+    return {static_cast<std::size_t>(request_bytes_max),
+            static_cast<std::size_t>(transaction_operations_max)};
+  }
   // It also compacts, now and then, all but this many revisions; 0: it does not.
   std::uint64_t history_revisions = 0;
   // Between two notices to a quiet watcher that wants them. Zero: about call_timeout.

@@ -19,7 +19,8 @@ std::uint64_t puts_in(const kv::Operation& operation) {
 std::uint64_t growth_by(const raft::Entry& entry) {
   const auto call = kv::decode_call(entry.payload());
   kv::Operation operation;
-  const bool is_decoded = call && !kv::decode_operation(call->operation, operation);
+  const bool is_decoded =
+      call && !kv::decode_operation(call->operation, operation, RequestLimits::widest());
   const std::uint64_t records = std::max<std::uint64_t>(is_decoded ? puts_in(operation) : 0, 1);
   return entry.payload().size() + records * kv::kRecordOverhead;
 }

@@ -29,6 +29,7 @@ enum class Kind : std::uint8_t {
   kVersionRequest = 8,
   kVersionReply = 9,
   kMemoryLimit = 10,
+  kPublish = 11,
   kFingerprint = 16
 };
 
@@ -94,7 +95,10 @@ void end_frame(std::size_t start, std::vector<std::byte>& out) {
 Status decode_body(ByteReader in, Hello& hello) {
   hello.cluster_size = in.u32();
   hello.heard = Incarnation(in.u64());
-  if (!in.ok() || in.remaining() > 0) return invalid("a Hello of the wrong length");
+  const bool is_named = in.remaining() > 0;
+  if (is_named) hello.initial_cluster = in.u64();
+  if (!in.ok() || in.remaining() > 0 || (is_named && hello.initial_cluster == 0))
+    return invalid("a Hello of the wrong length");
   if (hello.cluster_size > limits::kNodes) return invalid("a Hello with an invalid cluster size");
   return {};
 }
@@ -128,6 +132,12 @@ Status decode_body(ByteReader in, MemoryLimit& limit) {
   limit.bytes = in.u64();
   if (!in.ok() || in.remaining() > 0) return invalid("a MemoryLimit of the wrong length");
   if (limit.bytes == 0) return invalid("a MemoryLimit of 0");
+  return {};
+}
+
+Status decode_body(ByteReader in, Publish& publish) {
+  if (!raft::decode_profile(in, publish.profile) || in.remaining() > 0)
+    return invalid("a Publish with an invalid profile");
   return {};
 }
 
@@ -203,6 +213,8 @@ Status decode_other(std::uint8_t kind, const SharedBytes& bytes, Frame& frame) {
       return decode_body(in, body.emplace<VersionReply>());
     case Kind::kMemoryLimit:
       return decode_body(in, body.emplace<MemoryLimit>());
+    case Kind::kPublish:
+      return decode_body(in, body.emplace<Publish>());
     case Kind::kRefusal:
       return decode_body(in, body.emplace<Refusal>());
     case Kind::kForward:
@@ -230,6 +242,7 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
     start = begin(Kind::kHello);
     writer.u32(hello->cluster_size);
     writer.u64(hello->heard.value());
+    if (hello->initial_cluster != 0) writer.u64(hello->initial_cluster);
   } else if (const auto* refusal = std::get_if<Refusal>(&frame.body)) {
     start = begin(Kind::kRefusal);
     writer.u8(static_cast<std::uint8_t>(refusal->reason));
@@ -267,6 +280,9 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
   } else if (const auto* limit = std::get_if<MemoryLimit>(&frame.body)) {
     start = begin(Kind::kMemoryLimit);
     writer.u64(limit->bytes);
+  } else if (const auto* publish = std::get_if<Publish>(&frame.body)) {
+    start = begin(Kind::kPublish);
+    raft::encode_profile(publish->profile, writer);
   } else {
     const auto& [founders, founding_version] = std::get<Form>(frame.body);
     VESPER_CHECK(founders.size() <= limits::kNodes);

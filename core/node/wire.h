@@ -1,8 +1,8 @@
 // The frames that nodes send to each other, over their connections or the simulator's network.
 //   0  u32 magic "VSP2" or "VSP3": the digit is the format of the sender's data directory
 //   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
-//          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 10 MemoryLimit, 16 Fingerprint;
-//          3 zeros
+//          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 10 MemoryLimit, 11 Publish,
+//          16 Fingerprint; 3 zeros
 //   8  u32 body length                    16  u64 cluster id (0: not formed)
 //  12  u32 CRC-32C of all other bytes     24  u64 sender's incarnation
 //  32  u32 from, 36 u32 to                40  body
@@ -25,6 +25,7 @@ struct Hello {
   // Number of nodes in the sender's ip list; all must agree. 0: it joins a cluster.
   std::uint32_t cluster_size = 0;
   Incarnation heard;  // the receiver's incarnation, as last heard by the sender; 0: none
+  std::uint64_t initial_cluster = 0;  // InitialCluster::digest; all must agree. 0 is not sent
 };
 // "The cluster is formed, by these founders." A member's answer to a Hello.
 struct Form {
@@ -78,8 +79,15 @@ struct MemoryLimit {
   std::uint64_t bytes = 0;  // not 0
 };
 
-using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward,
-                               LeaseRequest, LeaseReply, VersionRequest, VersionReply, MemoryLimit>;
+// "This is my profile", to the leader (core/node/publisher.h). A node that joins sends it before
+// each Hello, without a cluster id.
+struct Publish {
+  raft::Profile profile;
+};
+
+using FrameBody =
+    std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward, LeaseRequest,
+                 LeaseReply, VersionRequest, VersionReply, MemoryLimit, Publish>;
 struct Frame {
   ClusterId cluster;
   Incarnation incarnation;

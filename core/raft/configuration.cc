@@ -46,10 +46,14 @@ Urls Member::peer_urls() const {
   return urls;
 }
 
+bool Member::has_peer_url(const std::string& url) const {
+  const Urls urls = peer_urls();
+  return std::find(urls.begin(), urls.end(), url) != urls.end();
+}
+
 void Member::set_peer_urls(const Urls& urls) {
-  VESPER_CHECK(!urls.empty());
-  address = urls.front();
-  more_addresses.assign(urls.begin() + 1, urls.end());
+  address = urls.empty() ? std::string() : urls.front();
+  more_addresses.assign(urls.begin() + (urls.empty() ? 0 : 1), urls.end());
 }
 
 Configuration Configuration::of_founders(const std::vector<Incarnation>& incarnations) {
@@ -88,15 +92,16 @@ void Configuration::settle_flags() {
 // --- Changes ---
 
 Status Configuration::check_address(NodeId id, std::string_view address) const {
-  if (address.size() > limits::kAddressBytes) {
-    return Error{ErrorCode::kLimit, "the address is too long"};
-  }
-  for (const Member& member : members_) {
-    if (!address.empty() && member.address == address && member.id != id) {
-      return impossible(name_of(member.id) + " already has the address " + std::string(address));
+  const Urls wanted = split_urls(address);
+  for (const std::string& url : wanted) {
+    if (url.size() > limits::kAddressBytes)
+      return Error{ErrorCode::kLimit, "the address is too long"};
+    for (const Member& member : members_) {
+      if (member.id != id && member.has_peer_url(url))
+        return impossible(name_of(member.id) + " already has the address " + url);
     }
   }
-  return {};
+  return check_urls(wanted);
 }
 
 Result<Configuration> Configuration::with_address(NodeId id, std::string_view address) const {
@@ -104,7 +109,7 @@ Result<Configuration> Configuration::with_address(NodeId id, std::string_view ad
   if (find(id) == nullptr) return impossible(name_of(id) + " is not a member of this cluster");
   VESPER_TRY(check_address(id, address));
   Configuration next = *this;
-  next.find(id)->address = address;
+  next.find(id)->set_peer_urls(split_urls(address));
   return next;
 }
 
@@ -119,8 +124,8 @@ Result<Configuration> Configuration::with_learner(std::string_view address,
   }
   VESPER_TRY(check_address(next_id_, address));
   Configuration next = *this;
-  next.members_.push_back(
-      {next_id_, Standing::kLearner, Incarnation(), std::string(address), becomes_voter});
+  next.members_.push_back({next_id_, Standing::kLearner, Incarnation(), {}, becomes_voter});
+  next.members_.back().set_peer_urls(split_urls(address));
   next.next_id_ = next_id_.next();
   return next;
 }
@@ -201,9 +206,19 @@ void Configuration::name_founder(NodeId id, const std::string& name, const Urls&
   if (!member->profile.is_named()) member->profile.name = name;
 }
 
+void Configuration::publish(NodeId id, Incarnation incarnation, const Profile& profile) {
+  Member* const member = find(id);
+  if (member == nullptr) return;
+  if (member->incarnation == Incarnation()) member->incarnation = incarnation;
+  if (member->incarnation == incarnation) member->profile = profile;
+}
+
 void Configuration::take_addresses(const Configuration& later) {
   for (Member& member : members_) {
-    if (const Member* same = later.find(member.id)) member.address = same->address;
+    const Member* const same = later.find(member.id);
+    if (same == nullptr) continue;
+    member.set_peer_urls(same->peer_urls());
+    member.profile = same->profile;
   }
 }
 

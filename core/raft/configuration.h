@@ -51,8 +51,9 @@ struct Member {
   Urls more_addresses;
   Profile profile;
 
+  bool has_joined() const { return standing != Standing::kLearner || incarnation != Incarnation(); }
   Urls peer_urls() const;
-  // Requires: at least one.
+  bool has_peer_url(const std::string& url) const;
   void set_peer_urls(const Urls& urls);
   bool operator==(const Member&) const = default;
 };
@@ -81,7 +82,8 @@ class Configuration {
   NodeId next_id() const { return next_id_; }
 
   // These return the configuration after one change. Requires: this one is not joint. Errors:
-  // kInvalid, kLimit; the message says why the change is impossible.
+  // kInvalid, kLimit; the message says why the change is impossible. `address` may be several,
+  // with commas between them.
   // Adds a learner with the next id.
   Result<Configuration> with_learner(std::string_view address, bool becomes_voter = false) const;
   Result<Configuration> with_address(NodeId id, std::string_view address) const;
@@ -99,7 +101,9 @@ class Configuration {
   void fill_addresses(const std::vector<std::string>& addresses);
   // Does nothing unless the founder is a member, and has no address yet.
   void name_founder(NodeId id, const std::string& name, const Urls& peer_urls);
-  // Members that are in `later` too get the address that they have there.
+  // Does nothing unless the id belongs to this data directory, or to none. From now on it does.
+  void publish(NodeId id, Incarnation incarnation, const Profile& profile);
+  // Members that are in `later` too get the addresses and the profile that they have there.
   void take_addresses(const Configuration& later);
 
   // Whether `next` may directly follow this one in a log: every majority of one must overlap every

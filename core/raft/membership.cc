@@ -57,6 +57,12 @@ Result<LogPosition> Raft::move_member(Instant now, NodeId id, std::string_view a
   known.fill_addresses(addresses);
   auto next = known.with_address(id, address);
   if (!next.ok()) return next.error();
+  // It does not move if it only gains addresses.
+  const Urls before = std::as_const(known).find(id)->peer_urls();
+  const Member& after = *std::as_const(next.value()).find(id);
+  const auto stays = [&](const std::string& url) { return after.has_peer_url(url); };
+  if (!before.empty() && !after.more_addresses.empty() && std::ranges::all_of(before, stays))
+    return append_configuration(std::move(next.value()));
   VESPER_TRY(may_move(id));
   progress_of(std::get<Leader>(role_), id)->moves_until = now_ + config_.election_timeout_min;
   return append_configuration(std::move(next.value()));
@@ -80,6 +86,13 @@ Result<LogPosition> Raft::change_members(Instant now, const Configuration::Chang
   VESPER_TRY(can_commit_by(next.value()));
   next.value().fill_addresses(addresses);
   return append_configuration(std::move(next.value()));
+}
+
+void Raft::describe_members(Instant now, Configuration next) {
+  now_ = std::max(now_, now);
+  VESPER_CHECK(may_change_members().ok());
+  VESPER_CHECK(!next.is_joint() && next.members().size() == configuration().members().size());
+  append_configuration(std::move(next));
 }
 
 Status Raft::may_change_members() const {

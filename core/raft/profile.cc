@@ -28,6 +28,12 @@ std::string joined(const Urls& urls) {
   return text;
 }
 
+Urls split_urls(std::string_view text) {
+  Urls urls(text.empty() ? 0 : 1);
+  for (const char c : text) c == ',' ? void(urls.emplace_back()) : urls.back().push_back(c);
+  return urls;
+}
+
 Status check_urls(const Urls& urls) {
   if (urls.size() > limits::kMemberUrls)
     return Error{ErrorCode::kLimit, fmt::format("more than {} URLs", limits::kMemberUrls)};

@@ -23,6 +23,8 @@ struct Profile {
 
 // With commas between them.
 std::string joined(const Urls& urls);
+// The reverse. An empty text has none.
+Urls split_urls(std::string_view text);
 // The core checks only their number and size. Errors: kInvalid, kLimit.
 Status check_urls(const Urls& urls);
 Status check_profile(const Profile& profile);

@@ -168,6 +168,10 @@ class Raft {
   Result<LogPosition> set_incarnation(Instant now, NodeId learner, Incarnation incarnation);
   Result<LogPosition> change_members(Instant now, const Configuration::Change& change,
                                      const std::vector<std::string>& addresses);
+  // Errors: kUnavailable.
+  Status may_change_members() const;
+  // Requires: may_change_members(); `next` has the same members with the same standings.
+  void describe_members(Instant now, Configuration next);
   // Every write up to `write` is on disk, whatever the current term. Advances the durable index,
   // except over entries truncated since; counts this node's own vote and match index; lowers the
   // hard-state barrier.
@@ -356,7 +360,6 @@ class Raft {
   std::optional<NodeId> most_caught_up() const;
 
   // membership.cc
-  Status may_change_members() const;
   void follow_catch_up(Progress& progress);
   void begin_round(Progress& progress);
   Status may_promote(const std::vector<NodeId>& learners) const;

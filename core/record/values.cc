@@ -43,7 +43,15 @@ class Writer {
     field(caller.user);
     field(caller.password);
   }
-  void last_field(auto value) { field(value); }
+  void field(const InitialMember& member) {
+    field(member.name);
+    field(member.peer_urls);
+  }
+  void field(const InitialCluster& cluster) {
+    field(cluster.members());
+    field(cluster.token());
+  }
+  void last_field(const auto& value) { field(value); }
 
  private:
   void number(std::uint64_t value) { out_.varint(value); }
@@ -98,9 +106,23 @@ class Reader {
     field(caller.password);
     is_good_ = is_good_ && caller.user.size() <= limits::kNameBytes;
   }
+  void field(InitialMember& member) {
+    field(member.name);
+    field(member.peer_urls);
+  }
+  void field(InitialCluster& cluster) {
+    std::vector<InitialMember> members;
+    std::string token;
+    field(members);
+    field(token);
+    if (members.empty()) return;
+    auto made = InitialCluster::make(members, token);
+    is_good_ = is_good_ && made.ok();
+    if (made.ok()) cluster = std::move(made.value());
+  }
   // Recordings of an earlier release end before it: then it is 0.
   void last_field(auto& value) {
-    value = 0;
+    value = {};
     if (in_.remaining() > 0) field(value);
   }
 
@@ -132,7 +154,7 @@ template <class Fields, class Config>
 void config_fields(Fields& to, Config& config) {
   auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
          waiting, unwritten, sessions, check_interval, scrub_pairs, hello_interval, form,
-         listen_intervals] = config;
+         listen_intervals, profile, initial_cluster] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
   auto& [segment_bytes, cache_bytes] = wal;
@@ -151,6 +173,9 @@ void config_fields(Fields& to, Config& config) {
   to.last_field(operations);
   to.last_field(history_revisions);
   to.last_field(progress_interval);
+  to.last_field(profile.name);
+  to.last_field(profile.client_urls);
+  to.last_field(initial_cluster);
 }
 
 template <class Value, class Of>
@@ -231,7 +256,7 @@ bool may_be_asked(const Request& request) {
 // Checks only what would crash a node; the node checks the rest itself.
 bool may_be_started(const NodeConfig& config) {
   const raft::RaftConfig& raft = config.raft;
-  return config.cluster_size <= limits::kNodes &&
+  return config.cluster_size <= limits::kNodes && raft::check_profile(config.profile).ok() &&
          (config.cluster_size == 0 || config.id.value() < config.cluster_size) &&
          Duration() < raft.heartbeat_interval &&
          raft.heartbeat_interval < raft.election_timeout_min &&
@@ -348,6 +373,10 @@ Result<NodeConfig> decode_config(ByteView bytes) {
   NodeConfig config;
   Reader take(bytes);
   config_fields(take, config);
+  if (config.store.request_bytes_max == 0) {  // in an earlier release, the limits were fixed
+    config.store.request_bytes_max = limits::kRequestBytes;
+    config.store.transaction_operations_max = limits::kTransactionOperations;
+  }
   if (take.is_done() && may_be_started(config)) return config;
   return Error{ErrorCode::kInvalid, "the node's configuration is invalid"};
 }

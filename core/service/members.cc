@@ -57,15 +57,16 @@ class ChangeMembersHandler final : public MembersHandler {
   // Each makes its change in members_ too, for the reply: a node that is removed never sees it.
   void begin(AddMember& add) {
     if (!take_address(add.address, std::nullopt)) return;
-    members_.push_back({{}, raft::Standing::kLearner, {}, add.address});
+    members_.push_back({{}, raft::Standing::kLearner, {}, {}});
+    members_.back().set_peer_urls(raft::split_urls(add.address));
     change(node::AddMember{add.address, !add.is_learner});
   }
 
   void begin(UpdateMember& update) {
     raft::Member* const member = find(update.id);
     if (member == nullptr || !take_address(update.address, update.id)) return;
-    if (std::exchange(member->address, update.address) == update.address)
-      return reply(0, MemberList{members_});
+    if (raft::joined(member->peer_urls()) == update.address) return reply(0, MemberList{members_});
+    member->set_peer_urls(raft::split_urls(update.address));
     change(node::MoveMember{update.id, update.address});
   }
 
@@ -100,7 +101,9 @@ class ChangeMembersHandler final : public MembersHandler {
     valid ? void(address = *valid)
           : refuse("given member URLs are invalid", Code::kInvalidArgument);
     for (const raft::Member& each : members_) {
-      if (each.address == address && each.id != owner) refuse("Peer URLs already exists");
+      const auto has = [&](const std::string& url) { return each.has_peer_url(url); };
+      if (!is_over() && each.id != owner && std::ranges::any_of(raft::split_urls(address), has))
+        refuse("Peer URLs already exists");
     }
     return !is_over();
   }

@@ -94,6 +94,7 @@ struct GetRules {
 struct ListMembers {
   bool is_linearizable = false;
 };
+// Here and below, several peer URLs have commas between them.
 struct AddMember {
   std::string address;
   bool is_learner = false;

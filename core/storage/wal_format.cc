@@ -31,8 +31,10 @@ constexpr std::uint32_t kSoughtMagics[] = {kGroupMagic, kMarkMagic, kGroupMagic3
 constexpr std::size_t kSecondSector = kSectorBytes - kHeadBytes;
 // In a head of layout 3, segment number and sequence have 48 bits.
 constexpr std::uint64_t kPlaceMax = (std::uint64_t{1} << 48) - 1;
-// Each sector rules out one mask for each magic, so one of 16 bits is always left.
-static_assert(2 * limits::kEntryPayloadBytes / kSectorBytes * std::size(kSoughtMagics) < 0xffff);
+// A sector rules out one mask for each magic that has its upper 16 bits, and at most two magics have
+// the same. A long entry has a group of its own. So a mask of 16 bits is always left.
+static_assert(kGroupMagic >> 16 != kGroupMagic3 >> 16 && kMarkMagic >> 16 != kMarkMagic3 >> 16);
+static_assert(2 * (limits::kEntryPayloadBytes / kSectorBytes + 2) < 0xffff);
 
 // The sums of layout 3. None is 0 and none is a magic, so a sector of a mark never looks unwritten,
 // or like the start of something else.

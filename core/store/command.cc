@@ -181,7 +181,8 @@ Result<Command> decode_command(ByteView payload) {
   if (is_call(payload)) {
     const std::optional<CallCommand> call = decode_call(payload);
     Operation operation;
-    if (!call || decode_operation(call->operation, operation)) return invalid("an invalid call");
+    if (!call || decode_operation(call->operation, operation, RequestLimits::widest()))
+      return invalid("an invalid call");
     return Command(DecodedCall{*call, std::move(operation)});
   }
   if (const auto owner = registers(payload)) return Command(RegisterCommand{*owner});
@@ -197,7 +198,8 @@ Result<Command> decode_command(ByteView payload) {
 
 std::string describe(const CallCommand& call) {
   Operation operation;
-  const std::optional<Failure> failure = decode_operation(call.operation, operation);
+  const std::optional<Failure> failure =
+      decode_operation(call.operation, operation, RequestLimits::widest());
   const std::string what = failure ? describe(*failure) : describe(operation);
   if (!call.origin) return what;
   return what + describe(call.caller) + " (write " + std::to_string(call.origin->number) + " of " +

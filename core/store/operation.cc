@@ -1,6 +1,7 @@
 #include "core/store/operation.h"
 
 #include <algorithm>
+#include <span>
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
@@ -14,7 +15,8 @@ using Flaw = std::optional<Failure>;
 // `room`: how long a list in a transaction may be. A transaction leaves to the nested ones what its
 // longest list does not use, as in etcd.
 struct FindFlaw {
-  std::size_t room = limits::kTransactionOperations;
+  std::size_t room = 0;
+  bool is_nested = false;
 
   Flaw operator()(const KeyRange& keys) const {
     return keys.key.empty() ? Failure::kNoKey : Flaw();
@@ -34,7 +36,7 @@ struct FindFlaw {
     }
     for (const auto* branch : {&all.success, &all.failure}) {
       for (const Operation& each : *branch) {
-        if (const Flaw flaw = std::visit(FindFlaw{room - longest}, each.what)) return flaw;
+        if (const Flaw flaw = std::visit(FindFlaw{room - longest, true}, each.what)) return flaw;
       }
     }
     return {};
@@ -75,14 +77,13 @@ struct FindFlaw {
     const auto is_longer = [most](std::string_view text) { return text.size() > most; };
     return std::any_of(texts.begin(), texts.end(), is_longer) ? Failure::kTooLarge : Flaw();
   }
-  Flaw if_nested() const {
-    return room < limits::kTransactionOperations ? Failure::kMalformed : Flaw();
-  }
+  Flaw if_nested() const { return is_nested ? Failure::kMalformed : Flaw(); }
 };
 
 struct Touched {
   KeyRange keys;
   bool is_put = false;
+  const Operation* within = nullptr;  // of the branch that is being checked
 
   // etcd overlooks a put in a deleted range without an end, and its clients may rely on that.
   bool covers(const Touched& put) const {
@@ -90,6 +91,26 @@ struct Touched {
            keys.reaches(put.keys.key);
   }
 };
+
+// Whether a write covers a put within another operation.
+bool has_overlap(std::span<const Touched> writes) {
+  std::vector<Touched> puts;
+  std::copy_if(writes.begin(), writes.end(), std::back_inserter(puts),
+               [](const Touched& each) { return each.is_put; });
+  const auto by_key = [](const Touched& a, const Touched& b) { return a.keys.key < b.keys.key; };
+  std::sort(puts.begin(), puts.end(), by_key);
+  // For each put, the next one that is within another operation.
+  std::vector<std::size_t> next_other(puts.size(), puts.size());
+  for (std::size_t i = puts.size(); i-- > 1;)
+    next_other[i - 1] = puts[i].within != puts[i - 1].within ? i : next_other[i];
+  for (const Touched& write : writes) {
+    auto first = static_cast<std::size_t>(
+        std::lower_bound(puts.begin(), puts.end(), write, by_key) - puts.begin());
+    if (first < puts.size() && puts[first].within == write.within) first = next_other[first];
+    if (first < puts.size() && write.covers(puts[first])) return true;
+  }
+  return false;
+}
 
 // Appends what the operation may write. False: two writes of one key may both be carried out.
 bool collect_writes(const Operation& operation, std::vector<Touched>& all) {
@@ -102,12 +123,10 @@ bool collect_writes(const Operation& operation, std::vector<Touched>& all) {
     for (const Operation& each : *branch) {
       const std::size_t own = all.size();
       if (!collect_writes(each, all)) return false;
-      for (std::size_t a = first; a < own; ++a) {
-        for (std::size_t b = own; b < all.size(); ++b) {
-          if (all[a].covers(all[b]) || all[b].covers(all[a])) return false;
-        }
-      }
+      for (std::size_t i = own; i < all.size(); ++i) all[i].within = &each;
     }
+    const bool has_two_writers = first < all.size() && all[first].within != all.back().within;
+    if (has_two_writers && has_overlap({all.data() + first, all.size() - first})) return false;
   }
   return true;
 }
@@ -147,8 +166,8 @@ std::uint64_t hash_of(const Outcome& outcome) {
   return parts.hash;
 }
 
-std::optional<Failure> validate(const Operation& operation) {
-  return std::visit(FindFlaw(), operation.what);
+std::optional<Failure> validate(const Operation& operation, RequestLimits most) {
+  return std::visit(FindFlaw{most.operations}, operation.what);
 }
 
 bool has_duplicate_key(const Operation& operation) {

@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/request_limits.h"
 #include "core/store/record.h"
 
 namespace vesper::kv {
@@ -238,8 +239,8 @@ struct Outcome {
 std::uint64_t hash_of(const Outcome& outcome);
 
 // Finds the failures that do not depend on the state, except kDuplicateKey.
-std::optional<Failure> validate(const Operation& operation);
-// Takes quadratic time, so only the node that takes a request checks it.
+std::optional<Failure> validate(const Operation& operation, RequestLimits most = {});
+// Sorts the keys, so only the node that takes a request checks it.
 bool has_duplicate_key(const Operation& operation);
 
 // What a node must do for an operation, in rising order.
@@ -249,7 +250,8 @@ Access access_of(const Operation& operation);
 // Appends the tag of its type, then its fields as varints and as bytes after their length.
 void encode_operation(const Operation& operation, std::vector<std::byte>& out);
 // Takes any bytes. Ensures: without a failure, `operation` is valid and has views into them.
-std::optional<Failure> decode_operation(ByteView bytes, Operation& operation);
+std::optional<Failure> decode_operation(ByteView bytes, Operation& operation,
+                                        RequestLimits most = {});
 // Whether it is a ChangeRules. Does not read the rest.
 bool changes_rules(ByteView bytes);
 

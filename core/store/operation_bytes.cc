@@ -124,7 +124,8 @@ struct OperationWriter {
 
 struct OperationReader {
   ByteReader in;
-  std::uint64_t room = limits::kTransactionParts;  // also limits the depth of the recursion
+  std::uint64_t room = 0;  // for the parts of transactions
+  std::size_t depth = 0;
   std::optional<Failure> failure;
 
   void field(std::int64_t& number) { number = static_cast<std::int64_t>(in.varint()); }
@@ -138,11 +139,13 @@ struct OperationReader {
   template <class Element>
   void field(std::vector<Element>& list) {
     const std::uint64_t count = in.varint();
-    if (count > room) fail(Failure::kTooManyOperations);
+    if (count > room || depth == limits::kTransactionDepth) fail(Failure::kTooManyOperations);
     if (failure) return;
     room -= count;
     list.resize(static_cast<std::size_t>(count));
+    ++depth;
     for (Element& each : list) field(each);
+    --depth;
   }
 
   template <class... Types>
@@ -170,12 +173,12 @@ bool changes_rules(ByteView bytes) {
   return ByteReader(bytes).varint() == kTag<ChangeRules>;
 }
 
-std::optional<Failure> decode_operation(ByteView bytes, Operation& operation) {
-  if (bytes.size() > limits::kOperationBytes) return Failure::kTooLarge;
-  OperationReader reader{ByteReader(bytes)};
+std::optional<Failure> decode_operation(ByteView bytes, Operation& operation, RequestLimits most) {
+  if (bytes.size() > most.operation_bytes()) return Failure::kTooLarge;
+  OperationReader reader{ByteReader(bytes), most.parts()};
   reader.field(operation);
   if (!reader.in.ok() || reader.in.remaining() > 0) reader.fail(Failure::kMalformed);
-  return reader.failure ? reader.failure : validate(operation);
+  return reader.failure ? reader.failure : validate(operation, most);
 }
 
 }  // namespace vesper::kv

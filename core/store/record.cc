@@ -64,7 +64,7 @@ Result<Record> Record::decode(ByteView bytes) {
   fields.form = static_cast<Form>(in.u8());
   const std::uint8_t count = in.u8();
   if (!in.ok()) return Record();
-  if (key == 0 || key > limits::kOperationBytes || value > limits::kOperationBytes) {
+  if (key == 0 || key > limits::kOperationBytesMax || value > limits::kOperationBytesMax) {
     return Error{ErrorCode::kInvalid, "a key or value with an invalid length"};
   }
   fields.key = as_text(in.bytes(key));

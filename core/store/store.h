@@ -35,7 +35,7 @@ class Store {
   // Whether a write of at most `records` fits into `memory_max`; 0: no limit. `growth_of` looks up
   // its keys, so it is called only near the limit.
   Quota check_quota(std::uint64_t memory_max, std::size_t records, const auto& growth_of) const {
-    const std::uint64_t most = limits::kOperationBytes + records * kRecordOverhead;
+    const std::uint64_t most = limits::kOperationBytesMax + records * kRecordOverhead;
     if (memory_max == 0 || memory() + most <= memory_max) return Quota::kWithin;
     const std::uint64_t more = growth_of();
     if (more == 0 || memory() + more <= memory_max) return Quota::kWithin;

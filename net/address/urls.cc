@@ -31,6 +31,14 @@ Result<raft::Urls> parse_urls(std::string_view text) {
   return urls;
 }
 
+std::string url_for_clients(const raft::Urls& urls) {
+  for (const std::string& url : urls) {
+    const auto has = [&url](const char* host) { return url.find(host) != std::string::npos; };
+    if (!has("//localhost:") && !has("//127.") && !has("//[::1]")) return url;
+  }
+  return urls.empty() ? std::string() : urls.front();
+}
+
 Result<node::InitialCluster> parse_initial_cluster(std::string_view text, std::string_view token) {
   std::vector<node::InitialMember> members;
   for (const std::string_view element : between_commas(text)) {

@@ -20,11 +20,13 @@ Status read_address(JsonReader& reader, const std::string& name, std::string& ad
   if (!reader.ok()) return {};
   if (!is_string) return invalid(fmt::format("\"{}\" is not a string at byte {}", name, at));
   if (!reader.string(address)) return {};
-  const auto parsed = parse_address(address);
-  if (!parsed.ok()) return invalid(fmt::format("{} at byte {}", parsed.error().message, at));
-  if (address.size() > limits::kAddressBytes) {
-    return invalid(
-        fmt::format("the address at byte {} has more than {} bytes", at, limits::kAddressBytes));
+  for (const std::string& url : address.empty() ? raft::Urls(1) : raft::split_urls(address)) {
+    const auto parsed = parse_address(url);
+    if (!parsed.ok()) return invalid(fmt::format("{} at byte {}", parsed.error().message, at));
+    if (url.size() > limits::kAddressBytes) {
+      return invalid(
+          fmt::format("the address at byte {} has more than {} bytes", at, limits::kAddressBytes));
+    }
   }
   return {};
 }
@@ -161,7 +163,7 @@ HttpReply ListMembers::reply(const node::Answer& answer, const AddressBook& addr
                   .is_joint = seen.configuration.is_joint(),
                   .next_id = seen.configuration.next_id().value(),
                   .leader = seen.leader,
-                  .leader_address = addresses.line_of(seen.leader),
+                  .leader_address = addresses.client_line_of(seen.leader),
                   .last = seen.last.value(),
                   .members = {}};
   for (const raft::Member& member : seen.configuration.members()) {
@@ -169,7 +171,9 @@ HttpReply ListMembers::reply(const node::Answer& answer, const AddressBook& addr
                     .address = addresses.line_of(member),
                     .standing = raft::standing_name(member.standing),
                     .incarnation = {},
-                    .match = {}};
+                    .match = {},
+                    .more_addresses = member.more_addresses,
+                    .profile = member.profile};
     if (member.incarnation != Incarnation()) {
       line.incarnation = fmt::format("{:016x}", member.incarnation.value());
     }

@@ -34,7 +34,7 @@ HttpReply MoveLeader::reply(const node::Answer& answer, const AddressBook& addre
   if (moved == nullptr) return not_done_reply(answer, addresses);
   HttpReply reply{.body = fmt::format(R"({{"code":"success","leader":{},"leader_address":)",
                                       moved->leader.value())};
-  append_address(addresses.line_of(moved->leader), reply.body);
+  append_address(addresses.client_line_of(moved->leader), reply.body);
   reply.body += '}';
   return reply;
 }

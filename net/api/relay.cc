@@ -1,5 +1,6 @@
 #include "net/api/relay.h"
 
+#include "net/address/urls.h"
 #include "net/api/members.h"
 #include "net/auth/authorization.h"
 #include "net/http/client.h"
@@ -57,11 +58,15 @@ std::string Relay::address_of(const raft::Member& member) const {
 
 std::optional<std::string> Relay::normalize(std::string_view address) const {
   const AddressBook& book = runtime_.addresses();
+  auto urls = parse_urls(address);
+  if (!urls.ok()) return std::nullopt;
   // Scripts for etcd often have TLS only for clients.
-  const std::string line = runtime_.own().tls ? book.spelt(address) : std::string(address);
-  const bool is_valid = line.size() <= limits::kAddressBytes && parse_address(line).ok() &&
-                        book.check_scheme(line).ok();
-  return is_valid ? std::optional(line) : std::nullopt;
+  if (runtime_.own().tls) {
+    for (std::string& url : urls.value()) url = book.spelt(url);
+  }
+  std::sort(urls.value().begin(), urls.value().end());
+  const std::string line = raft::joined(urls.value());
+  return book.check_scheme(line).ok() ? std::optional(line) : std::nullopt;
 }
 
 void Relay::post(RequestId id, const node::Answer& answer) {

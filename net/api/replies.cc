@@ -22,7 +22,7 @@ struct NotDoneReply {
   HttpReply operator()(const node::Unknown&) const { return unknown_reply(); }
   HttpReply operator()(const node::Overloaded&) const { return overloaded_reply("overloaded"); }
   HttpReply operator()(const node::Elsewhere& answer) const {
-    return elsewhere_reply(addresses.line_of(answer.leader));
+    return elsewhere_reply(addresses.client_line_of(answer.leader));
   }
   // Reads still work, and the next leader may have space for the write.
   HttpReply operator()(const node::DiskFull&) const {

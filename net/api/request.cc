@@ -176,7 +176,7 @@ Result<GetKey> GetKey::parse(const HttpRequest& request) {
 
 HttpReply GetKey::reply(const node::Answer& answer, const AddressBook& addresses) const {
   if (const auto* elsewhere = std::get_if<node::Elsewhere>(&answer)) {
-    return redirect_reply(key, {}, addresses.line_of(elsewhere->leader));
+    return redirect_reply(key, {}, addresses.client_line_of(elsewhere->leader));
   }
   const auto* got = std::get_if<node::Got>(&answer);
   if (got == nullptr) return not_done_reply(answer, addresses);
@@ -235,7 +235,7 @@ node::Request PutKey::asked() const {
 HttpReply PutKey::reply(const node::Answer& answer, const AddressBook& addresses) const {
   if (std::holds_alternative<node::PutDone>(answer)) return {.body = R"({"code":"success"})"};
   if (const auto* elsewhere = std::get_if<node::Elsewhere>(&answer)) {
-    return redirect_reply(said.key, said.value, addresses.line_of(elsewhere->leader));
+    return redirect_reply(said.key, said.value, addresses.client_line_of(elsewhere->leader));
   }
   const auto* refused = std::get_if<node::PutRefused>(&answer);
   if (refused == nullptr) return not_done_reply(answer, addresses);

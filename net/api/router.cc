@@ -97,7 +97,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
       service_({.token_seconds = static_cast<std::uint64_t>(options.token_time.count()),
                 .stream_bytes = MemoryPlan(runtime.config().store.memory_limit).buffers()},
                runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}),
-      etcd_(service_, runtime, runtime.vitals()) {
+      etcd_(service_, runtime, runtime.vitals(), runtime.config().store.request_limits()) {
   names_.add(runtime.own_address().host);
 }
 
@@ -122,7 +122,8 @@ bool Router::is_from_peer(std::string_view path) const {
 std::size_t Router::body_bytes_max(std::string_view target) const {
   if (is_from_peer(path_of(target))) return 0;
   const bool is_etcds = etcd::find_json_method(path_of(target)) != nullptr;
-  return body_bytes_max_.value_or(is_etcds ? etcd::kJsonBytes : kBodyBytes);
+  return body_bytes_max_.value_or(
+      is_etcds ? etcd::json_bytes(runtime_.config().store.request_limits()) : kBodyBytes);
 }
 
 // A follower redirects a long put without reading it: reading and repeating its value would cost
@@ -133,7 +134,7 @@ std::optional<HttpReply> Router::reply_without_body(std::string_view method,
     return std::nullopt;
   const node::NodeView view = runtime_.view();
   if (view.role == node::Role::kLeader) return std::nullopt;
-  return api::elsewhere_reply(view.leader ? runtime_.addresses().line_of(view.leader)
+  return api::elsewhere_reply(view.leader ? runtime_.addresses().client_line_of(view.leader)
                                           : std::string());
 }
 

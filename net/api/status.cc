@@ -99,12 +99,12 @@ HttpReply status_reply(const StatusFacts& facts) {
   HttpReply reply;
   auto out = std::back_inserter(reply.body);
   fmt::format_to(out, R"({{"id":{},"address":)", view.id.value());
-  append_address(book.line_of(view.id), reply.body);
+  append_address(book.client_line_of(view.id), reply.body);
   fmt::format_to(out, R"(,"phase":"{}","role":"{}","term":{},"vote":{},"leader":{})",
                  phase_name(view.phase), node::role_name(view.role), view.term.value(),
                  node_text(view.vote), node_text(view.leader));
   reply.body += R"(,"leader_address":)";
-  append_address(book.line_of(view.leader), reply.body);
+  append_address(book.client_line_of(view.leader), reply.body);
   fmt::format_to(out, R"(,"commit":{},"applied":{},"last":{},"durable":{})", view.commit.value(),
                  view.applied.value(), view.last.value(), view.durable.value());
   fmt::format_to(out, R"(,"base":{},"snapshot":{},"restored":{},"keys":{},"sessions":{})",
@@ -134,7 +134,7 @@ HttpReply status_reply(const StatusFacts& facts) {
                  view.state_hash, view.cluster.value(), view.incarnation.value());
   fmt::format_to(out, R"(,"version":"{}","pid":{},"uptime":{:.3f},"connections":{},"nodes":[)",
                  kVesperVersion, ::getpid(), facts.uptime_seconds, facts.connections);
-  for (const std::string& node : book.lines()) {
+  for (const std::string& node : book.client_lines()) {
     if (!reply.body.ends_with('[')) reply.body += ',';
     append_json_string(node, reply.body);
   }

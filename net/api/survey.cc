@@ -19,6 +19,8 @@ struct Surveyed {
   NodeId id;
   std::string address;
   const char* standing;
+  std::string name;
+  std::string client_address;
 };
 
 std::string status_at(const std::string& address, const TlsContext& tls) {
@@ -60,7 +62,8 @@ std::string survey_of(const std::vector<Surveyed>& members, const TlsContext& tl
     json += fmt::format(R"({}{{"id":{},"standing":"{}","status":{},"address":)", i == 0 ? "" : ",",
                         members[i].id.value(), members[i].standing,
                         is_answered(status, now + 3 * kSurveyPatience) ? status.get() : "null");
-    append_address(members[i].address, json);
+    append_address(members[i].client_address, json);
+    if (!members[i].name.empty()) append_json_string(members[i].name, json += R"(,"name":)");
     json += '}';
   }
   return json + ']';
@@ -79,11 +82,13 @@ void Survey::begin() {
   std::vector<Surveyed> members;
   if (const raft::Raft* const raft = runtime_.raft()) {
     for (const raft::Member& each : raft->configuration().members())
-      members.push_back({each.id, book.line_of(each), raft::standing_name(each.standing)});
+      members.push_back(
+          {each.id, book.line_of(each), raft::standing_name(each.standing), each.profile.name});
   } else {
     for (std::uint32_t id = 0; id < runtime_.config().cluster_size; ++id)
       members.push_back({NodeId(id), book.line_of(NodeId(id)), "voter"});
   }
+  for (Surveyed& each : members) each.client_address = book.client_line_of(each.id);
   NodeTls* const tls = runtime_.own().tls;
   const auto run = [this, members, context = tls ? tls->context() : nullptr] {
     runtime_.loop().post([this, result = survey_of(members, context, questions_)] { end(result); });

@@ -9,8 +9,6 @@ namespace vesper::net {
 
 namespace {
 
-// A request, and a reply: etcd's limits.
-constexpr std::size_t kRequestBytes = 2 * 1024 * 1024;
 constexpr std::size_t kReplyBytes = INT32_MAX;
 // On one connection. More than the budget for streams admits, so that these never take all.
 constexpr std::uint32_t kStreams = 64 * 1024;
@@ -352,14 +350,14 @@ std::size_t GrpcSession::announced_length(std::string_view message) {
   return length;
 }
 
-std::optional<GrpcError> GrpcSession::refusal_of(std::string_view message) {
+std::optional<GrpcError> GrpcSession::refusal_of(std::string_view message) const {
   if (message[0] != 0)
     return {{GrpcCode::kUnimplemented, "grpc: compressed requests are not supported"}};
   const std::size_t length = announced_length(message);
-  if (length <= kRequestBytes) return std::nullopt;
-  return {
-      {GrpcCode::kResourceExhausted,
-       fmt::format("grpc: received message larger than max ({} vs. {})", length, kRequestBytes)}};
+  const std::size_t most = context_.limits.message_bytes;
+  if (length <= most) return std::nullopt;
+  return {{GrpcCode::kResourceExhausted,
+           fmt::format("grpc: received message larger than max ({} vs. {})", length, most)}};
 }
 
 bool GrpcSession::on_open(std::int32_t stream) {

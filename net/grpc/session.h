@@ -64,7 +64,7 @@ class GrpcSession {
 
   // Both require that the message's prefix is there.
   static std::size_t announced_length(std::string_view message);
-  static std::optional<GrpcError> refusal_of(std::string_view message);
+  std::optional<GrpcError> refusal_of(std::string_view message) const;
   GrpcCall* find(std::int32_t stream) const;
   bool on_open(std::int32_t stream);
   void on_header(GrpcCall& call, std::string_view name, std::string_view value);

@@ -135,6 +135,8 @@ struct HttpLimits {
   // Reply bytes not sent yet; a long value counts once, however many clients read it. Beyond the
   // limit, 503 replaces a reply with a long value, and a client that reads too slowly is closed.
   std::size_t reply_bytes = std::size_t{256} * 1024 * 1024;
+  // One gRPC message (RequestLimits::message_bytes). Longer: its call fails.
+  std::size_t message_bytes = std::size_t{2} * 1024 * 1024;
   // Request line and headers. Longer: 431 and closed.
   std::size_t head_bytes = 32 * 1024;
   // From a request's first byte to the end of its head. Later: 408 and closed. A handshake of TLS

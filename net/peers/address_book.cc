@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/base/limits.h"
+#include "net/address/urls.h"
 
 namespace vesper::net {
 
@@ -13,16 +14,14 @@ constexpr std::size_t kStrangers = limits::kNodes;
 }  // namespace
 
 void AddressBook::meet(const raft::Configuration& configuration) {
-  std::vector<NodeId> members;
   Addresses configured;
   for (const raft::Member& member : configuration.members()) {
-    members.push_back(member.id);
     if (list_.contains(member.id)) first_configured_.emplace(member.id, spelt(member.address));
     // A failure means that the member has no address: POST /members accepts only valid ones.
     auto address = parse_address(spelt(member.address));
     if (address.ok()) configured.emplace(member.id, std::move(address.value()));
   }
-  members_ = std::move(members);
+  members_ = configuration;
   configured_ = std::move(configured);
 }
 
@@ -45,7 +44,8 @@ Status AddressBook::note_sender(NodeId id, std::string_view line) {
 }
 
 Status AddressBook::check_scheme(std::string_view line) const {
-  if (spelt(line) == line) return {};
+  const auto fits = [this](const std::string& url) { return spelt(url) == url; };
+  if (std::ranges::all_of(raft::split_urls(line), fits)) return {};
   return Error{ErrorCode::kInvalid,
                std::string("the addresses of this cluster begin with ") + spelt("://")};
 }
@@ -63,6 +63,7 @@ std::string AddressBook::line_of(const raft::Member& member) const {
 }
 
 bool AddressBook::is_replaced_by_list(NodeId id, const std::string& configured) const {
+  if (profile_.is_named()) return false;
   const auto first = first_configured_.find(id);
   if (first == first_configured_.end() || first->second != configured) return false;
   if (list_.at(id).line == configured) return false;
@@ -75,6 +76,18 @@ bool AddressBook::is_replaced_by_list(NodeId id, const std::string& configured) 
 const NodeAddress* AddressBook::alternative(NodeId id) const {
   if (!list_.contains(id) || !configured_.contains(id)) return nullptr;
   return look_up(id) == &list_.at(id) ? &configured_.at(id) : &list_.at(id);
+}
+
+std::vector<NodeAddress> AddressBook::alternatives(NodeId id) const {
+  std::vector<NodeAddress> all;
+  if (const NodeAddress* other = alternative(id)) all.push_back(*other);
+  const raft::Member* const member = members_.find(id);
+  if (member == nullptr) return all;
+  for (const std::string& url : member->more_addresses) {
+    if (auto address = parse_address(spelt(url)); address.ok())
+      all.push_back(std::move(address.value()));
+  }
+  return all;
 }
 
 const NodeAddress* AddressBook::look_up(NodeId id) const {
@@ -102,13 +115,41 @@ std::string AddressBook::line_of(const std::optional<NodeId>& id) const {
 
 std::vector<std::string> AddressBook::lines() const {
   std::vector<std::string> lines;
-  if (members_.empty()) {
+  if (members_.members().empty()) {
     for (const auto& [id, address] : list_) lines.push_back(address.line);
   }
-  for (const NodeId member : members_) {
-    if (const NodeAddress* found = look_up(member)) lines.push_back(found->line);
+  for (const raft::Member& member : members_.members()) {
+    if (const NodeAddress* found = look_up(member.id)) lines.push_back(found->line);
   }
   return lines;
+}
+
+// Operators drop the flags that begin with `initial` later on, and their default is localhost.
+std::string AddressBook::caller_line() const {
+  const NodeAddress& listed = list_.at(*own_);
+  return profile_.is_named() && listed.host == "localhost" ? line_of(*own_) : listed.line;
+}
+
+std::string AddressBook::client_line_of(const std::optional<NodeId>& id) const {
+  if (!id) return {};
+  if (id == own_ && profile_.is_named()) return url_for_clients(profile_.client_urls);
+  const raft::Member* const member = members_.find(*id);
+  if (member != nullptr && member->profile.is_named())
+    return url_for_clients(member->profile.client_urls);
+  // Among named nodes, a peer URL serves clients only if the log says so.
+  const bool is_in_log =
+      member != nullptr && member->has_joined() && own_ && members_.find(*own_) != nullptr;
+  return is_in_log || !profile_.is_named() ? line_of(*id) : std::string();
+}
+
+std::vector<std::string> AddressBook::client_lines() const {
+  std::vector<std::string> all;
+  if (members_.members().empty()) {
+    for (const auto& [id, address] : list_) all.push_back(client_line_of(id));
+  }
+  for (const raft::Member& member : members_.members()) all.push_back(client_line_of(member.id));
+  std::erase(all, "");
+  return all;
 }
 
 }  // namespace vesper::net

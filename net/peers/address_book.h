@@ -6,6 +6,7 @@
 // Nodes may get new addresses while all are stopped, and then only the ip list has them. So the
 // list replaces the address that a member had when this node started, if that member says that it
 // runs there. A node that has moved in this way believes the list until a member says otherwise.
+// A node that is started by name has no such list: there the configuration always comes first.
 #pragma once
 
 #include <deque>
@@ -22,8 +23,9 @@ namespace vesper::net {
 class AddressBook {
  public:
   // `is_tls`: of this node, and so of all.
-  explicit AddressBook(Addresses list, bool is_tls = false, std::optional<NodeId> own = {})
-      : list_(std::move(list)), is_tls_(is_tls), own_(own) {}
+  explicit AddressBook(Addresses list, bool is_tls = false, std::optional<NodeId> own = {},
+                       raft::Profile profile = {})
+      : list_(std::move(list)), is_tls_(is_tls), own_(own), profile_(std::move(profile)) {}
   AddressBook(const AddressBook&) = delete;
   AddressBook& operator=(const AddressBook&) = delete;
 
@@ -42,11 +44,20 @@ class AddressBook {
   std::optional<NodeAddress> find(NodeId id) const;
   // Of the list and the configuration, the address that find() does not give. Null: there is none.
   const NodeAddress* alternative(NodeId id) const;
+  // That one, and the member's further peer URLs.
+  std::vector<NodeAddress> alternatives(NodeId id) const;
   // The address as its source spells it; empty if unknown.
   std::string line_of(NodeId id) const;
   std::string line_of(const std::optional<NodeId>& id) const;
   // The members' addresses, or those of the list until a configuration is known. Sorted by id.
   std::vector<std::string> lines() const;
+  // What this node tells the peers that it calls. Requires: `own` is in the list.
+  std::string caller_line() const;
+
+  // Where clients reach the node; empty if unknown.
+  std::string client_line_of(const std::optional<NodeId>& id) const;
+  // As lines(), without the unknown ones.
+  std::vector<std::string> client_lines() const;
 
  private:
   const NodeAddress* look_up(NodeId id) const;
@@ -55,11 +66,12 @@ class AddressBook {
   const Addresses list_;
   const bool is_tls_;
   const std::optional<NodeId> own_;
+  const raft::Profile profile_;
   // Only for nodes of the list: the address in the first configuration that had the node, and
   // whether the node last said that it runs at the list's address.
   std::map<NodeId, std::string> first_configured_;
   std::map<NodeId, bool> runs_as_listed_;
-  std::vector<NodeId> members_;
+  raft::Configuration members_;
   Addresses configured_;  // addresses in the configuration
   Addresses strangers_;
   std::deque<NodeId> strangers_order_;  // oldest first

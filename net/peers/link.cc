@@ -43,8 +43,6 @@ std::string_view header_in(std::string_view reply, const std::string& name) {
 
 }  // namespace
 
-static_assert(limits::kFrameBytes <= kPeerWaitingBytes);
-
 PeerLink::PeerLink(const OwnIdentity& own, NodeId to, NodeAddress address, EventLoop& loop,
                    Logger& logger)
     : own_(own),
@@ -56,7 +54,9 @@ PeerLink::PeerLink(const OwnIdentity& own, NodeId to, NodeAddress address, Event
 
 void PeerLink::send(ByteView frame) {
   if (state_ == State::kOpen) deadline_ = loop_.now();
-  const std::size_t most = kPeerWaitingBytes - FrameSeal::kBytes;
+  if (waiting_.empty()) long_frame_ = 0;
+  if (frame.size() > kLongFrameBytes) long_frame_ = std::max(long_frame_, frame.size());
+  const std::size_t most = kPeerWaitingBytes + long_frame_ - FrameSeal::kBytes;
   if (waiting_.size() + frame.size() > most) empty(waiting_, kKeptFrameBytes);
   if (waiting_.empty() || waiting_.size() - last_piece_ >= kPieceBytes) {
     last_piece_ = waiting_.size();
@@ -95,7 +95,17 @@ void PeerLink::end_round() {
 }
 
 void PeerLink::begin() {
-  ++tried_;
+  std::vector<NodeAddress> all{address_};
+  const auto add = [&all](const NodeAddress& other) {
+    if (std::find(all.begin(), all.end(), other) == all.end()) all.push_back(other);
+  };
+  add(announced_);
+  std::for_each(alternatives_.begin(), alternatives_.end(), add);
+  if (next_ >= all.size()) {
+    next_ = 0;
+    ++rounds_;
+  }
+  dialled_ = all[next_++];
   lookup_.begin(dialled().host, dialled().port);
   state_ = State::kLookingUp;
   deadline_ = loop_.now() + kLookPause;
@@ -105,7 +115,7 @@ void PeerLink::begin() {
 void PeerLink::connect() {
   if (lookup_.found().empty())
     return fail("has a name that does not resolve: " + lookup_.problem());
-  const HostAddress& to = lookup_.found()[(tried_ - 1) / 2 % lookup_.found().size()];
+  const HostAddress& to = lookup_.found()[rounds_ % lookup_.found().size()];
   FileDescriptor socket(
       ::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!socket.is_open()) return fail();

@@ -26,8 +26,10 @@
 
 namespace vesper::net {
 
-// The size of a link's buffer. Every frame fits.
+// The size of a link's buffer. The longest frame above kLongFrameBytes does not count, so every
+// frame fits, and leaves room for the heartbeats after it.
 inline constexpr std::size_t kPeerWaitingBytes = 8 * 1024 * 1024;
+inline constexpr std::size_t kLongFrameBytes = kPeerWaitingBytes / 2;
 
 class PeerLink : public EventLoop::Source {
  public:
@@ -40,9 +42,13 @@ class PeerLink : public EventLoop::Source {
   // Copies the frame. It is sent after earlier frames, at the end of the round.
   void send(ByteView frame);
   const NodeAddress& address() const { return address_; }
-  // The ip list, or the peer after it has proved itself, says that it is here. It may have moved,
+  // The peer, after it has proved itself, says that it is here. It may have moved,
   // so the link tries both addresses in turn until one works.
   void also_try(const NodeAddress& announced) { announced_ = announced; }
+  // It tries these in turn too.
+  void set_alternatives(std::vector<NodeAddress> addresses) {
+    alternatives_ = std::move(addresses);
+  }
   void end_round();
   LoopTime next_deadline() const { return deadline_; }
   // Sends what it can without blocking, then closes the connection.
@@ -61,7 +67,7 @@ class PeerLink : public EventLoop::Source {
 
   void on_ready(std::uint32_t events) override;
   void begin();
-  const NodeAddress& dialled() const { return tried_ % 2 == 1 ? address_ : announced_; }
+  const NodeAddress& dialled() const { return dialled_; }
   void connect();
   void greet();
   bool send_greeting();
@@ -77,7 +83,10 @@ class PeerLink : public EventLoop::Source {
   const NodeId to_;
   const NodeAddress address_;
   NodeAddress announced_ = address_;
-  std::size_t tried_ = 0;  // attempts so far; they use both, and each host's addresses, in turn
+  std::vector<NodeAddress> alternatives_;
+  NodeAddress dialled_ = address_;
+  std::size_t next_ = 0;    // of all these addresses, for the next attempt
+  std::size_t rounds_ = 0;  // through them; each takes a host's next IP address
   EventLoop& loop_;
   Logger& logger_;
   LoopTime log_again_at_;
@@ -93,6 +102,7 @@ class PeerLink : public EventLoop::Source {
   std::optional<FrameSeal> seal_;   // in State::kOpen
   std::vector<std::byte> waiting_;  // whole pieces, not sealed yet
   std::size_t last_piece_ = 0;      // its place in waiting_
+  std::size_t long_frame_ = 0;      // bytes of waiting_ that do not count
   std::vector<std::byte> sending_;  // whole pieces, of which `sent_` bytes are sent
   std::size_t sent_ = 0;
 };

@@ -17,6 +17,7 @@ void PeerLinks::meet(const raft::Configuration& configuration) {
     }
     if (configuration.find(id) != nullptr) {
       peer.left = 0;
+      peer.link->set_alternatives(book_.alternatives(id));
     } else if (peer.left == 0) {
       peer.left = ++left_;
     }
@@ -51,7 +52,7 @@ PeerLinks::Peer* PeerLinks::peer_of(NodeId id) {
   const bool is_member = std::binary_search(members_.begin(), members_.end(), id);
   Peer peer{std::make_unique<PeerLink>(own_, id, *address, loop_, logger_),
             is_member ? 0 : ++left_};
-  if (const NodeAddress* other = book_.alternative(id)) peer.link->also_try(*other);
+  peer.link->set_alternatives(book_.alternatives(id));
   make_room();
   return &peers_.emplace(id, std::move(peer)).first->second;
 }

@@ -37,6 +37,7 @@ class PeerLinks : public EventLoop::User {
   // Drops the frame if the node's address is unknown.
   void send(NodeId to, ByteView frame);
 
+  void set_own_address(std::string line) { own_.address = std::move(line); }
   const OwnIdentity& own() const { return own_; }
   std::size_t size() const { return peers_.size(); }
 
@@ -55,7 +56,7 @@ class PeerLinks : public EventLoop::User {
   void make_room();
   Peers::iterator drop(Peers::iterator peer);
 
-  const OwnIdentity own_;
+  OwnIdentity own_;
   const AddressBook& book_;
   EventLoop& loop_;
   Logger& logger_;

@@ -10,6 +10,7 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
+#include "net/address/urls.h"
 #include "net/json/json.h"
 
 namespace vesper::net {
@@ -36,11 +37,23 @@ void append_text_or_null(std::string_view text, std::string& out) {
   }
 }
 
+void append_urls(const char* name, const raft::Urls& urls, std::string& out) {
+  fmt::format_to(std::back_inserter(out), R"(,"{}":[)", name);
+  for (const std::string& url : urls)
+    append_json_string(url, &url == &urls.front() ? out : out += ',');
+  out += ']';
+}
+
 void append_member(const MemberList& list, const MemberLine& member, std::string& out) {
   fmt::format_to(std::back_inserter(out), R"({{"id":{},"address":)", member.id.value());
   append_text_or_null(member.address, out);
   fmt::format_to(std::back_inserter(out), R"(,"standing":"{}","incarnation":)", member.standing);
   append_text_or_null(member.incarnation, out);
+  if (!member.more_addresses.empty()) append_urls("more_addresses", member.more_addresses, out);
+  if (member.profile.is_named()) {
+    append_json_string(member.profile.name, out += R"(,"name":)");
+    append_urls("client_urls", member.profile.client_urls, out);
+  }
   if (member.match) {
     fmt::format_to(std::back_inserter(out), R"(,"match":{},"lag":{})", *member.match,
                    *list.lag(member));
@@ -57,6 +70,16 @@ bool take(const Json& from, const char* name, std::string& text) {
   if (at == from.MemberEnd() || at->value.IsNull()) return true;
   if (!at->value.IsString()) return false;
   text.assign(at->value.GetString(), at->value.GetStringLength());
+  return true;
+}
+bool take(const Json& from, const char* name, raft::Urls& urls) {
+  const auto at = from.FindMember(name);
+  if (at == from.MemberEnd()) return true;
+  if (!at->value.IsArray()) return false;
+  for (const Json& url : at->value.GetArray()) {
+    if (!url.IsString()) return false;
+    urls.emplace_back(url.GetString(), url.GetStringLength());
+  }
   return true;
 }
 bool take(const Json& from, const char* name, bool& yes) {
@@ -92,7 +115,9 @@ std::optional<MemberLine> member_of(const Json& json) {
   std::optional<NodeId> id;
   if (!json.IsObject() || !take(json, "id", id) || !take(json, "address", member.address) ||
       !take(json, "standing", member.standing) || !take(json, "incarnation", member.incarnation) ||
-      !take(json, "match", member.match) || !id || member.standing.empty()) {
+      !take(json, "match", member.match) || !take(json, "more_addresses", member.more_addresses) ||
+      !take(json, "name", member.profile.name) ||
+      !take(json, "client_urls", member.profile.client_urls) || !id || member.standing.empty()) {
     return std::nullopt;
   }
   member.id = *id;
@@ -100,6 +125,15 @@ std::optional<MemberLine> member_of(const Json& json) {
 }
 
 }  // namespace
+
+std::string MemberLine::client_address() const {
+  return profile.is_named() ? url_for_clients(profile.client_urls) : address;
+}
+
+bool MemberList::has_names() const {
+  return std::ranges::any_of(members,
+                             [](const MemberLine& each) { return each.profile.is_named(); });
+}
 
 const MemberLine* MemberList::find(NodeId id) const {
   const auto found = std::find_if(members.begin(), members.end(),
@@ -110,7 +144,8 @@ const MemberLine* MemberList::find(NodeId id) const {
 const MemberLine* MemberList::find_at(std::string_view address) const {
   const auto found =
       std::find_if(members.begin(), members.end(), [address](const MemberLine& member) {
-        return !address.empty() && member.address == address;
+        return !address.empty() && (member.address == address ||
+                                    std::ranges::count(member.more_addresses, address) > 0);
       });
   return found == members.end() ? nullptr : &*found;
 }

@@ -10,18 +10,23 @@
 
 #include "core/base/result.h"
 #include "core/base/types.h"
+#include "core/raft/profile.h"
 
 namespace vesper::net {
 
 struct MemberLine {
   NodeId id;
-  std::string address;   // empty: the answering node does not know it
+  std::string address;   // for peers; empty: the answering node does not know it
   std::string standing;  // voter, learner, incoming or outgoing
   // The id of its data directory, in hexadecimal. Empty: unknown; a learner has not joined yet.
   std::string incarnation;
   // Only if the leader answers: up to this entry, the member's log is known to match the leader's.
   std::optional<std::uint64_t> match;
+  raft::Urls more_addresses;
+  raft::Profile profile;
 
+  // Empty: not known.
+  std::string client_address() const;
   bool has_joined() const { return standing != "learner" || !incarnation.empty(); }
 };
 
@@ -32,12 +37,14 @@ struct MemberList {
   bool is_joint = false;
   std::uint64_t next_id = 0;  // for the next new member; ids are never reused
   std::optional<NodeId> leader;
-  std::string leader_address;  // empty: not known
+  std::string leader_address;  // for clients; empty: not known
   std::uint64_t last = 0;      // last entry of the answering node
   std::vector<MemberLine> members;
 
   const MemberLine* find(NodeId id) const;
   const MemberLine* find_at(std::string_view address) const;
+  // Whether any member is started by name.
+  bool has_names() const;
   // Whether the leader itself sent this list.
   bool is_of_leader() const;
   // How many entries the member is behind; nullopt if the list is not from the leader.

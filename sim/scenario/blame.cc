@@ -84,7 +84,8 @@ void FaultLedger::on_stopped(Instant at, NodeId node, const Error& reason) {
                             (reason.code == ErrorCode::kCorruption && of.damaged) ||
                             (reason.code == ErrorCode::kNoSpace && of.was_full) ||
                             (reason.code == ErrorCode::kDiverged && is_any_altered_) ||
-                            (reason.code == ErrorCode::kMismatch && of.wiped);
+                            (reason.code == ErrorCode::kMismatch && of.wiped) ||
+                            reason.code == ErrorCode::kUnavailable;  // removed before it joined
   of.stop = Stop{at, reason.message, is_explained};
 }
 

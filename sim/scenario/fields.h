@@ -39,6 +39,7 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
   visitor.field("memory_limit", cluster.store.memory_limit);
   visitor.field("memory_step", cluster.store.memory_step);
   visitor.field("preformed", cluster.preformed);
+  visitor.field("named", cluster.named);
   visitor.field("version", cluster.version);
 }
 

@@ -19,12 +19,24 @@ std::uint64_t applied_by_all(const World& world) {
   return sum;
 }
 
+// From version 3 on the leader must have the profile that the node was started with; before, none.
+std::optional<std::string> wrong_profile(const World& world, NodeId leader, NodeId node) {
+  const raft::Member* const known = world.node(leader).raft()->configuration().find(node);
+  if (known == nullptr || world.view(leader).disk_full) return std::nullopt;
+  const bool has_profiles = world.node(leader).machine()->version() >= kVersion3;
+  if (known->profile == (has_profiles ? world.node(node).config().profile : raft::Profile()))
+    return std::nullopt;
+  return fmt::format("the leader has the wrong profile of {}: \"{}\" at \"{}\"", name_of(node),
+                     known->profile.name, raft::joined(known->profile.client_urls));
+}
+
 // Which working, reachable node disagrees with the leader, and how; nothing if all agree.
 std::optional<std::string> disagreement(const World& world, const FaultLedger& faults,
                                         NodeId leader) {
   const node::NodeView& first = world.view(leader);
   if (first.applied != first.last)
     return fmt::format("n{} has not applied its whole log", leader.value());
+  if (auto wrong = wrong_profile(world, leader, leader)) return wrong;
   for (const raft::Member& member : world.members().members()) {
     const NodeId node = member.id;
     if (node == leader || !takes_part(world, node) || !world.stays_connected(leader, node))
@@ -36,6 +48,7 @@ std::optional<std::string> disagreement(const World& world, const FaultLedger& f
       return fmt::format("n{} has applied {} and the leader n{} {}", node.value(),
                          view.applied.value(), leader.value(), first.applied.value());
     }
+    if (auto wrong = wrong_profile(world, leader, node)) return wrong;
     // A node that has reported a different state did all that it can: without a majority, nobody
     // knows which state is right.
     if (view.state_hash != first.state_hash && view.differences == 0) {

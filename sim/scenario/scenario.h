@@ -71,6 +71,8 @@ struct ClusterSpec {
   // Nodes and spares.
   std::size_t machines() const { return nodes.value() + spares.value(); }
   bool operator==(const ClusterSpec&) const = default;
+  // Nodes are started by name, and find their ids (sim/world/named.h).
+  bool named = false;
 };
 
 // [[link]]: settings of one direction. The others have the drawn values of [network].

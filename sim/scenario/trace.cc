@@ -220,6 +220,9 @@ struct FrameText {
     for (const auto& each : body.times) all.push_back(each ? AnswerText()(*each) : "undecided");
     return fmt::format("LeaseReply batch {} [{}]", body.batch, fmt::join(all, ", "));
   }
+  std::string operator()(const node::Publish& body) const {
+    return fmt::format("Publish {} {}", body.profile.name, raft::joined(body.profile.client_urls));
+  }
   std::string operator()(const node::MemoryLimit& body) const {
     return fmt::format("MemoryLimit {}", body.bytes);
   }

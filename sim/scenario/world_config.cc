@@ -78,6 +78,7 @@ WorldConfig world_config_of(const Scenario& scenario) {
   config.memory_step = scenario.cluster.store.memory_step.value();
   config.turn_delay_max = scenario.cluster.turn_delay_max.value();
   config.preformed = scenario.cluster.preformed;
+  config.named = scenario.cluster.named;
   config.version = ClusterVersion(static_cast<std::uint32_t>(scenario.cluster.version.value()));
   config.network = scenario.network;
   for (const LinkOverride& link : scenario.links) {

@@ -73,6 +73,7 @@ const std::vector<Simplification> kUsualSettings = {
        s.cluster.heartbeat_interval = kUsualCluster.heartbeat_interval;
        s.cluster.request_timeout = kUsualCluster.request_timeout;
      }},
+    {"the names of the members", [](Scenario& s) { s.cluster.named = false; }},
     {"the forming of the cluster", [](Scenario& s) { s.cluster.preformed = true; }},
 };
 

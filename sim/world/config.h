@@ -249,6 +249,8 @@ struct WorldConfig {
   std::map<NodeId, Preset> presets;
   // If nodes have a limit of memory, each has so much more than the one before it.
   std::uint64_t memory_step = 0;
+  // Nodes are started by name, and find their ids (sim/world/named.h).
+  bool named = false;
 };
 
 }  // namespace vesper::sim

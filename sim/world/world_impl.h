@@ -172,7 +172,8 @@ class Member final : public node::Network,
   bool is_paused = false;
   bool has_stopped = false;
   bool is_wiped = false;
-  Damage damage = Damage::kNone;  // the latest damage to its disk
+  std::optional<storage::Identity> identity;  // of its last life in a cluster
+  Damage damage = Damage::kNone;              // the latest damage to its disk
   bool is_turn_due = false;
   // It is about to crash in the middle of a turn: nothing that it sends leaves any more.
   bool is_silenced = false;
@@ -269,6 +270,8 @@ class WorldImpl {
   void want_members(std::vector<NodeId> voters, bool leader_promotes = false);
   void on_operator(const Event& event);
   void start_spares();
+  std::string address_for_next(const raft::Configuration& latest) const;
+  void find_place(const Member& starting, node::NodeConfig& node_config) const;
   bool go_on_with_members();
   void ask_as_operator(Member& asked, const node::Request& request);
   void note_members(const Member& seen);

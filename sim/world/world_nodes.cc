@@ -139,6 +139,7 @@ void WorldImpl::start_node(Member& member) {
       if (each.id != member.id) node_config.join_by.push_back(each.id);
     }
   }
+  if (config.named) find_place(member, node_config);
   // Each life has its own seed: a node that restarts must not repeat its earlier random values.
   const Random random(
       Random(config.seed).draw({Purpose::kScenario, member.id.value(), 1}, member.life));
@@ -177,6 +178,7 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
   }
   note_misdeeds(member);
   leader_now.reset();
+  if (member.node && member.node->identity().formed()) member.identity = member.node->identity();
   member.node.reset();
   member.is_silenced = false;
   ++member.life;  // events for the old life are ignored

@@ -116,7 +116,7 @@ class Calls::Stream final : public ServerStream {
   void on_request(std::string_view protobuf) override {
     const bool is_first = !std::exchange(has_request_, true);
     if (!is_first && method_.shape != Shape::kBidiStream) finish(not_one_message());
-    if (!is_finished()) pass_on(read_request(method_, protobuf));
+    if (!is_finished()) pass_on(read_request(method_, protobuf, calls_.limits_));
   }
   void on_requests_end() override {
     if (!has_request_ && method_.shape != Shape::kBidiStream) finish(not_one_message());
@@ -197,7 +197,7 @@ std::shared_ptr<ServerStream> Calls::open_stream(const GrpcCall& call) {
 
 void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
   if (call->method() == kHealthCheck) return call->reply(kServing);
-  Parsed parsed = read_request(*find_grpc_method(call->method()), call->request());
+  Parsed parsed = read_request(*find_grpc_method(call->method()), call->request(), limits_);
   if (const auto* error = std::get_if<RpcError>(&parsed)) return call->fail(*error);
   const service::CallId id =
       service_.open(std::get<service::Request>(std::move(parsed)), options_of(*call),
@@ -226,9 +226,9 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
     feed_json(method, request.body, *stream);
     return std::nullopt;
   }
-  const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body);
+  const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body, limits_);
   if (!protobuf.ok()) return json_error({Code::kInvalidArgument, protobuf.error().message});
-  Parsed parsed = read_request(method, protobuf.value());
+  Parsed parsed = read_request(method, protobuf.value(), limits_);
   if (const auto* error = std::get_if<RpcError>(&parsed)) return json_error(*error);
   service_.open(std::get<service::Request>(std::move(parsed)), std::move(options),
                 std::make_unique<JsonResponder>(*this, method, server, ticket));

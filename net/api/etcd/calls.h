@@ -13,12 +13,15 @@
 namespace vesper::net::etcd {
 
 // Enough for the longest request, with its bytes in base64.
-inline constexpr std::size_t kJsonBytes = 3 * 1024 * 1024;
+constexpr std::size_t json_bytes(RequestLimits most) {
+  return 2 * std::max(most.bytes, limits::kRequestBytes);
+}
 
 class Calls {
  public:
-  Calls(service::Service& service, const service::Replica& replica, Vitals& vitals)
-      : service_(service), replica_(replica), vitals_(vitals) {}
+  Calls(service::Service& service, const service::Replica& replica, Vitals& vitals,
+        RequestLimits most = {})
+      : service_(service), replica_(replica), vitals_(vitals), limits_(most) {}
 
   // As in HttpHandler.
   static bool has_method(std::string_view grpc_path);
@@ -49,6 +52,7 @@ class Calls {
   service::Service& service_;
   const service::Replica& replica_;
   Vitals& vitals_;
+  const RequestLimits limits_;
   Totals totals_;
   std::string text_;
 };

@@ -16,11 +16,13 @@ NodeId node_in(std::string_view protobuf, const Field& field) {
 
 Parsed with_address(auto change, std::string_view protobuf, const Field& urls) {
   std::string_view url;
+  std::size_t count = 0;
   for (FieldReader in(protobuf); in.next();) {
     if (!in.read(urls, url)) continue;
-    if (!change.address.empty())
-      return RpcError{Code::kInvalidArgument, "etcdserver: a member has only one URL"};
-    change.address = url.substr(0, limits::kAddressBytes + 1);
+    if (url.empty() || url.find(',') != std::string_view::npos || ++count > limits::kMemberUrls)
+      return RpcError{Code::kInvalidArgument, "etcdserver: given member URLs are invalid"};
+    if (count > 1) change.address += ',';
+    change.address += url.substr(0, limits::kAddressBytes + 1);
   }
   return change;
 }

@@ -187,11 +187,13 @@ struct BodyWriter {
 
   void member(const raft::Member& one) {
     const bool is_learner = one.standing == raft::Standing::kLearner;
-    const bool has_started = !is_learner || one.incarnation != Incarnation();
+    const raft::Profile shown = one.profile.is_named() || !one.has_joined()
+                                    ? one.profile
+                                    : raft::Profile{name_of(one.id), {one.address}};
     to.number(kMember["ID"], member_id(one.id));
-    if (has_started) to.text(kMember["name"], name_of(one.id));
-    texts(kMember["peerURLs"], {one.address});
-    if (has_started) texts(kMember["clientURLs"], {one.address});
+    if (shown.is_named()) to.text(kMember["name"], shown.name);
+    texts(kMember["peerURLs"], one.peer_urls());
+    texts(kMember["clientURLs"], shown.client_urls);
     to.number(kMember["isLearner"], is_learner);
   }
   void texts(const Field& list, const std::vector<std::string>& all) {

@@ -7,8 +7,20 @@ namespace vesper::net::etcd {
 
 namespace {
 
-// etcd's default.
-constexpr std::size_t kLongestRequest = 1536 * 1024;
+// Takes the parts of a transaction from `room`, before any memory is allocated for them.
+bool has_room_for(std::string_view transaction, std::size_t& room, std::size_t depth = 0) {
+  if (depth == limits::kTransactionDepth) return false;
+  std::string_view part, inner;
+  for (FieldReader in(transaction); in.next();) {
+    if (room-- == 0) return false;
+    if (!in.read(kTxnRequest["success"], part) && !in.read(kTxnRequest["failure"], part)) continue;
+    for (FieldReader operation(part); operation.next();) {
+      if (operation.read(kRequestOp["request_txn"], inner) && !has_room_for(inner, room, depth + 1))
+        return false;
+    }
+  }
+  return true;
+}
 
 bool is_value_of(const Field& field, std::int64_t number) {
   return number >= 0 && number < std::ssize(field.values);
@@ -29,8 +41,6 @@ class RequestReader {
  private:
   kv::Compare compare(std::string_view bytes);
   kv::Operation nested(std::string_view bytes);
-
-  std::size_t parts_ = 0;  // also limits the depth of the recursion
 };
 
 kv::Operation RequestReader::range(std::string_view bytes) {
@@ -129,8 +139,6 @@ kv::Operation RequestReader::transaction(std::string_view bytes) {
   kv::Transaction all;
   std::string_view inner;
   for (FieldReader in(bytes); !error && in.next();) {
-    if (++parts_ > limits::kTransactionParts)
-      error = service::error_of(kv::Failure::kTooManyOperations);
     if (in.read(kTxnRequest["compare"], inner)) all.compares.push_back(compare(inner));
     if (in.read(kTxnRequest["success"], inner)) all.success.push_back(nested(inner));
     if (in.read(kTxnRequest["failure"], inner)) all.failure.push_back(nested(inner));
@@ -200,10 +208,13 @@ const Method* find_json_method(std::string_view path) {
   return nullptr;
 }
 
-Parsed read_request(const Method& method, std::string_view protobuf) {
-  if (protobuf.size() > kLongestRequest + method.extra_bytes && method.shape != Shape::kBidiStream)
+Parsed read_request(const Method& method, std::string_view protobuf, RequestLimits most) {
+  if (protobuf.size() > most.bytes + method.extra_bytes && method.shape != Shape::kBidiStream)
     return service::error_of(kv::Failure::kTooLarge);
   try {
+    if (std::size_t room = most.parts();
+        method.request == &kTxnRequest && !has_room_for(protobuf, room))
+      return service::error_of(kv::Failure::kTooManyOperations);
     return method.read(protobuf);
   } catch (const protozero::exception& error) {
     return RpcError{Code::kInternal,

@@ -36,9 +36,10 @@ const Method* find_grpc_method(std::string_view path);
 const Method* find_json_method(std::string_view path);
 
 // Takes any bytes. The node checks whether an operation is valid.
-Parsed read_request(const Method& method, std::string_view protobuf);
+Parsed read_request(const Method& method, std::string_view protobuf, RequestLimits most = {});
 // Errors: kInvalid, with the field or the place.
-Result<std::string> protobuf_of_json(const Message& message, std::string_view json);
+Result<std::string> protobuf_of_json(const Message& message, std::string_view json,
+                                     RequestLimits most = {});
 
 // For a message without fields.
 template <class Request>

@@ -33,7 +33,7 @@ Error is_not(const Field& field, const char* what) {
 // After an error in the JSON itself, all loops end; the caller asks the reader.
 class Transcoder {
  public:
-  explicit Transcoder(JsonReader& in) : in_(in) {}
+  Transcoder(JsonReader& in, std::size_t parts) : in_(in), parts_(parts) {}
 
   Status message(const Message& message, std::size_t depth, std::string& out) {
     if (depth > kMessageDepth)
@@ -64,7 +64,7 @@ class Transcoder {
     protozero::pbf_writer writer(out);
     std::string text;
     if (field.message != nullptr) {
-      if (++messages_ > 2 * limits::kTransactionParts) {
+      if (++messages_ > 2 * parts_) {
         return Error{ErrorCode::kInvalid,
                      service::error_of(kv::Failure::kTooManyOperations).message};
       }
@@ -109,15 +109,17 @@ class Transcoder {
   }
 
   JsonReader& in_;
+  const std::size_t parts_;
   std::size_t messages_ = 0;
 };
 
 }  // namespace
 
-Result<std::string> protobuf_of_json(const Message& message, std::string_view json) {
+Result<std::string> protobuf_of_json(const Message& message, std::string_view json,
+                                     RequestLimits most) {
   JsonReader in(json.find_first_not_of(" \t\r\n") == std::string_view::npos ? "{}" : json);
   std::string protobuf;
-  const Status read = Transcoder(in).message(message, 0, protobuf);
+  const Status read = Transcoder(in, most.parts()).message(message, 0, protobuf);
   if (read.ok()) in.end();
   if (!in.ok()) return Error{ErrorCode::kInvalid, "invalid JSON: " + in.error()};
   if (!read.ok()) return read.error();

@@ -1,0 +1,36 @@
+// How large a request may be. Only the member that takes a request checks its own limits. All apply
+// whatever is in the log, up to widest(), so members with different limits reach the same state.
+#pragma once
+
+#include <algorithm>
+
+#include "core/base/limits.h"
+
+namespace vesper {
+
+struct RequestLimits {
+  std::size_t bytes = limits::kRequestBytes;  // in etcd's encoding
+  std::size_t operations = limits::kTransactionOperations;
+
+  static constexpr RequestLimits widest() {
+    return {limits::kRequestBytesMax, limits::kTransactionOperationsMax};
+  }
+  constexpr RequestLimits within(RequestLimits other) const {
+    return {std::min(bytes, other.bytes), std::min(operations, other.operations)};
+  }
+
+  // All compares and operations of a transaction: at least its three full lists.
+  constexpr std::size_t parts() const {
+    return std::max(limits::kTransactionParts, 3 * operations);
+  }
+  // As an encoded operation, in which each part may be a little longer.
+  constexpr std::size_t operation_bytes() const {
+    return std::min(bytes + 32 * parts(), limits::kOperationBytesMax);
+  }
+  // What gRPC reads, so that a request that is a little too long gets etcd's error.
+  constexpr std::size_t message_bytes() const { return bytes + std::size_t{512} * 1024; }
+};
+
+static_assert(RequestLimits().operation_bytes() == limits::kOperationBytes);
+
+}  // namespace vesper

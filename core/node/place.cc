@@ -1,0 +1,110 @@
+#include "core/node/place.h"
+
+#include <fmt/format.h>
+
+#include "core/base/text.h"
+#include "core/node/node.h"
+
+namespace vesper::node {
+
+namespace {
+
+bool share_a_url(const raft::Urls& some, const raft::Urls& others) {
+  const auto is_same = [](const std::string& a, const std::string& b) {
+    return ascii_lower_case(a) == ascii_lower_case(b);
+  };
+  return std::find_first_of(some.begin(), some.end(), others.begin(), others.end(), is_same) !=
+         some.end();
+}
+
+Result<NodeId> initial_id(const MemberIdentity& own) {
+  return own.initial_cluster.id_of({own.profile.name, own.peer_urls});
+}
+
+bool has_initial_id(const MemberIdentity& own, NodeId id) {
+  const Result<NodeId> initial = initial_id(own);
+  return initial.ok() && initial.value() == id;
+}
+
+Place place_as(const raft::Member& member, const MemberIdentity& own, const PeerAnswer& answer) {
+  // Only a founder votes before its directory knows of the cluster.
+  if (member.standing != raft::Standing::kLearner && has_initial_id(own, member.id))
+    return {member.id, true};
+  Place place{member.id};
+  for (const raft::Member& each : answer.members) {
+    if (each.id != member.id) place.join_by.push_back(each.id);
+  }
+  return place;
+}
+
+Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
+                          const std::optional<storage::Identity>& stored) {
+  const raft::Member* at_own_url = nullptr;
+  for (const raft::Member& each : answer.members) {
+    // This node stopped after the cluster had taken it, and before it learned of that.
+    if (stored && each.incarnation == stored->incarnation) return place_as(each, own, answer);
+    if (share_a_url(each.peer_urls(), own.peer_urls)) at_own_url = &each;
+  }
+  // An addition that is not committed may be undone, and its id given to another node.
+  if (!answer.is_committed)
+    return Error{ErrorCode::kUnavailable, "a change of the members is in progress"};
+  if (at_own_url != nullptr && !at_own_url->has_joined()) return place_as(*at_own_url, own, answer);
+  const ErrorCode code = answer.is_of_leader ? ErrorCode::kMismatch : ErrorCode::kUnavailable;
+  const std::string urls = raft::joined(own.peer_urls);
+  const std::string add =
+      fmt::format("etcdctl member add {} --peer-urls={}", own.profile.name, urls);
+  if (at_own_url == nullptr) {
+    return Error{code, fmt::format("the cluster exists, and has no member at {}. Run `{}`, and "
+                                   "start this node again",
+                                   urls, add)};
+  }
+  return Error{
+      code, fmt::format("the member at {} has another data directory, and an empty one cannot "
+                        "replace it. If that is lost, run `etcdctl member remove {:x}` and `{}`, "
+                        "and start this node again",
+                        urls, at_own_url->id.next().value(), add)};
+}
+
+}  // namespace
+
+raft::Urls peers_to_ask(const MemberIdentity& own) {
+  raft::Urls urls;
+  for (const InitialMember& each : own.initial_cluster.members()) {
+    if (!share_a_url(each.peer_urls, own.peer_urls))
+      urls.insert(urls.end(), each.peer_urls.begin(), each.peer_urls.end());
+  }
+  return urls;
+}
+
+Result<Place> choose_place(const MemberIdentity& own,
+                           const std::optional<storage::Identity>& stored,
+                           const std::optional<PeerAnswer>& answer) {
+  if (stored && stored->formed()) {
+    const bool has_founders = own.initial_cluster.members().size() == stored->founders.size();
+    return Place{stored->node, has_founders && has_initial_id(own, stored->node)};
+  }
+  if (answer) return place_among(*answer, own, stored);
+  if (own.state == ClusterState::kExisting) {
+    if (!peers_to_ask(own).empty()) return Error{ErrorCode::kUnavailable, "no member answers"};
+    return Error{
+        ErrorCode::kMismatch,
+        "the data directory is empty, and the initial cluster names no other member of the "
+        "existing cluster. Give the one that `etcdctl member add` prints"};
+  }
+  const Result<NodeId> id = initial_id(own);
+  if (!id.ok()) return id.error();
+  return Place{id.value(), true};
+}
+
+void take_place(const MemberIdentity& own, const Place& place, NodeConfig& config) {
+  config.id = place.id;
+  config.profile = own.profile;
+  config.join_by = place.join_by;
+  config.initial_cluster = place.is_in_initial_cluster ? own.initial_cluster : InitialCluster();
+  config.addresses.clear();
+  for (const InitialMember& each : config.initial_cluster.members())
+    config.addresses.push_back(each.peer_urls.front());
+  config.cluster_size = config.addresses.size();
+}
+
+}  // namespace vesper::node

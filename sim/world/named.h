@@ -1,0 +1,19 @@
+// The commands of nodes that are started by name, as in a StatefulSet: a machine that replaces a
+// founder at its peer URLs is started with that founder's command.
+#pragma once
+
+#include "core/node/place.h"
+
+namespace vesper::sim {
+
+raft::Urls founder_urls(NodeId founder);
+
+struct NamedStart {
+  NodeId machine;
+  std::uint32_t founders = 0;
+  std::uint32_t life = 0;  // the client URL changes with some restarts
+  raft::Urls peer_urls;
+};
+node::MemberIdentity identity_of(const NamedStart& start);
+
+}  // namespace vesper::sim
