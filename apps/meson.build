@@ -35,6 +35,7 @@ vesperctl = executable('vesperctl',
   'vesperctl/keys.cc', 'vesperctl/raise_version.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
   'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc',
   'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
+  'vesperctl/import_users.cc',
   link_whole: [core_lib, net_lib, vesperctl_options], link_with: version,
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 # jemalloc returns freed memory to the system without stopping the node. Sanitizers bring their own allocator.

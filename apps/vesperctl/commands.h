@@ -137,6 +137,7 @@ struct ImportOptions {
   std::string source_user;  // NAME or NAME:PASSWORD
   std::vector<std::string> target;
   std::optional<std::chrono::milliseconds> until_quiet;
+  bool skips_users = false;
   std::chrono::milliseconds timeout{30'000};
 };
 int run_import(const ImportOptions& options);

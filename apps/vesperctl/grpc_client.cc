@@ -19,6 +19,7 @@ constexpr std::size_t kMessagePrefix = 5;
 constexpr std::size_t kCallsAtOnce = 512;
 constexpr std::int32_t kReceiveWindow = 16 * 1024 * 1024;
 constexpr int kWaitMs = 20;
+constexpr std::string_view kAuthenticate = "/etcdserverpb.Auth/Authenticate";
 
 nghttp2_nv request_header(const char* name, const char* value) {
   const auto bytes = [](const char* of) {
@@ -36,6 +37,21 @@ bool may_pass(const net::GrpcError& error) {
   return error.code == kUnavailable || error.code == kDeadlineExceeded ||
          error.code == kCancelled || error.message == net::too_many_requests().message ||
          error.message == net::timed_out().message;
+}
+
+// The token has expired or is older than a change of the rules, or users were enabled meanwhile.
+bool needs_new_token(const net::GrpcError& error) {
+  return error.code == net::GrpcCode::kUnauthenticated ||
+         error.message.ends_with("revision of auth store is old") ||
+         error.message.ends_with("revision in header is old") ||
+         error.message.ends_with("user name is empty");
+}
+
+ErrorCode error_code_of(const net::GrpcError& error) {
+  if (may_pass(error)) return ErrorCode::kUnavailable;
+  const bool is_too_large = error.message.ends_with("request is too large") ||
+                            error.message.starts_with("grpc: received message larger");
+  return is_too_large ? ErrorCode::kLimit : ErrorCode::kInvalid;
 }
 
 }  // namespace
@@ -78,9 +94,10 @@ struct GrpcClient::Callbacks {
   }
   static ssize_t on_read(nghttp2_session*, std::int32_t stream, std::uint8_t* to, std::size_t most,
                          std::uint32_t* flags, nghttp2_data_source*, void* client) {
-    std::string& unsent = calls(client).at(stream)->unsent;
-    const std::size_t size = unsent.copy(reinterpret_cast<char*>(to), most);
-    if (unsent.erase(0, size).empty()) *flags = NGHTTP2_DATA_FLAG_EOF;
+    Call& call = *calls(client).at(stream);
+    const std::size_t size = call.unsent.copy(reinterpret_cast<char*>(to), most);
+    if (call.unsent.erase(0, size).empty()) *flags = NGHTTP2_DATA_FLAG_EOF;
+    if (call.keeps_sending) *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
     return static_cast<ssize_t>(size);
   }
 };
@@ -166,8 +183,9 @@ void GrpcClient::wait() {
 
 // --- Calls ---
 
-std::shared_ptr<GrpcClient::Call> GrpcClient::open(const char* method, std::string_view request) {
-  const auto call = std::make_shared<Call>();
+std::shared_ptr<GrpcClient::Call> GrpcClient::open(const char* method, std::string_view request,
+                                                   Call fresh) {
+  const auto call = std::make_shared<Call>(std::move(fresh));
   net::append_grpc_prefix(request.size(), call->unsent);
   call->unsent += request;
   const std::string& member = members_.front();
@@ -201,7 +219,7 @@ Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
   for (auto gives_up = Clock::now() + times_.patience; replies.size() < requests.size();) {
     while (replies.size() + sent.size() < requests.size() && sent.size() < kCallsAtOnce &&
            (session_ || sent.empty())) {
-      sent.push_back(open(method, requests[replies.size() + sent.size()]));
+      sent.push_back(open(method, requests[replies.size() + sent.size()], {}));
     }
     Call& first = *sent.front();
     // The messages of a stream may keep the connection busy.
@@ -217,7 +235,13 @@ Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
     }
     // A try that had only the rest of the time says less than the one before it.
     if (!is_late || !error)
-      error = Error{ErrorCode::kUnavailable, members_.front() + ": " + first.status.message};
+      error = Error{error_code_of(first.status), members_.front() + ": " + first.status.message};
+    if (needs_new_token(first.status) && !login_request_.empty() && method != kAuthenticate &&
+        Clock::now() < gives_up) {
+      sent.clear();
+      VESPER_TRY(renew_token());
+      continue;
+    }
     const bool may_repeat = may_pass(first.status);
     disconnect({});
     wait();
@@ -236,11 +260,18 @@ Result<std::string> GrpcClient::ask(const char* method, const std::string& reque
 }
 
 Status GrpcClient::log_in(std::string_view login) {
-  std::string request;
-  const net::etcd::FieldOutput to{false, request};
+  login_request_.clear();
+  const net::etcd::FieldOutput to{false, login_request_};
   to.text(net::etcd::kLoginRequest["name"], login.substr(0, login.find(':')));
   to.text(net::etcd::kLoginRequest["password"], login.substr(login.find(':') + 1));
-  const Result<std::string> reply = ask("/etcdserverpb.Auth/Authenticate", request);
+  return renew_token();
+}
+
+Status GrpcClient::renew_token() {
+  if (login_request_.empty()) return {};
+  authorization_.clear();  // etcd also refuses a login that comes with an invalid token
+  constexpr auto kUsersAreDisabled = net::GrpcCode::kFailedPrecondition;
+  const Result<std::string> reply = ask(kAuthenticate.data(), login_request_, kUsersAreDisabled);
   if (!reply.ok()) return reply.error();
   std::string_view token;
   for (net::etcd::FieldReader in(reply.value()); in.next();) in.read(net::etcd::kTokenField, token);

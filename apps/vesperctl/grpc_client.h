@@ -31,11 +31,15 @@ class GrpcClient {
 
   // Sends this header with each call.
   void use(std::string authorization) { authorization_ = std::move(authorization); }
-  // Gets a token for NAME:PASSWORD, and uses it. Errors: as below.
+  // Gets a token for NAME:PASSWORD, and a new one whenever a member refuses it. A cluster without
+  // users needs none. Errors: as below.
   Status log_in(std::string_view login);
+  // For a stream, which is not repeated. Does nothing before log_in.
+  Status renew_token();
 
   // Returns the replies. It repeats requests, so they must allow that. A call that fails with
-  // `harmless` has an empty reply. Errors: kUnavailable, naming the member and its words.
+  // `harmless` has an empty reply. Errors, naming the member and its words: kUnavailable (no member
+  // has served it in time), kLimit (it is too large), kInvalid (any other refusal).
   Result<std::vector<std::string>> ask_all(const char* method,
                                            std::span<const std::string> requests,
                                            net::GrpcCode harmless = net::GrpcCode::kOk);
@@ -46,13 +50,19 @@ class GrpcClient {
     std::string unsent;
     std::string received;
     std::size_t taken = 0;
+    bool keeps_sending = false;
     bool is_over = false;
     net::GrpcError status{net::GrpcCode::kUnavailable, "the call was reset"};
 
     std::optional<std::string> take_message();
   };
-  // Its messages arrive while ask or wait runs.
-  std::shared_ptr<Call> open(const char* method, std::string_view request);
+  // Its messages arrive while ask or wait runs. The sending side stays open: the proxy of etcd 3.4
+  // ends a watch that is half closed.
+  std::shared_ptr<Call> open_stream(const char* method, std::string_view request) {
+    return open(method, request, {.keeps_sending = true});
+  }
+  // Ends all calls. The next one connects again.
+  void disconnect(const std::string& why);
   // Returns when something was sent or received, or after a few milliseconds.
   void wait();
   // Called at each wait. It must not use this client.
@@ -60,13 +70,14 @@ class GrpcClient {
 
  private:
   struct Callbacks;
+  std::shared_ptr<Call> open(const char* method, std::string_view request, Call fresh);
   bool connect();
-  void disconnect(const std::string& why);
   void produce();
 
   std::vector<std::string> members_;  // the first is in use
   const net::TlsContext tls_;
   const Times times_;
+  std::string login_request_;  // empty: it does not log in
   std::string authorization_;
   net::Channel channel_;
   nghttp2_session* session_ = nullptr;

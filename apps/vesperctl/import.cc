@@ -13,19 +13,16 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/credentials.h"
 #include "apps/vesperctl/import_leases.h"
+#include "apps/vesperctl/import_users.h"
+#include "apps/vesperctl/progress.h"
 #include "apps/vesperctl/request.h"
 #include "core/base/limits.h"
 #include "net/api/etcd/requests.h"
-#include "net/auth/cryptography.h"
+#include "net/peers/handshake.h"
 
 namespace vesper::ctl::importing {
 
 namespace {
-
-kv::LeaseId random_lease_id() {
-  const std::string bytes = net::auth::OpenSslCryptography().random_bytes(sizeof(kv::LeaseId));
-  return static_cast<kv::LeaseId>(ByteReader(as_bytes(bytes)).u64() % INT64_MAX + 1);
-}
 
 using namespace std::chrono_literals;
 
@@ -39,6 +36,7 @@ constexpr auto kTargetSilence = 1500ms;
 constexpr std::size_t kStepBytes = 1024 * 1024;
 constexpr std::size_t kBatchBytes = 4 * 1024 * 1024;
 constexpr std::size_t kBatchSteps = 2048;
+constexpr int kReadAttempts = 20;
 
 volatile std::sig_atomic_t is_asked_to_finish = 0;
 
@@ -47,6 +45,7 @@ struct Change {
   std::string key;
   std::optional<std::string> value;  // none: it is deleted
   kv::LeaseId lease = 0;
+  bool only_creates = false;  // a later change has the value
 
   static Change of(std::string_view record) {
     return {number_at(record, kKeyValue["mod_revision"]),
@@ -62,6 +61,14 @@ struct Change {
     inner.with(kPutRequest["value"], *value).with(kPutRequest["lease"], lease);
     return Protobuf().with(kRequestOp["request_put"], inner.text).text;
   }
+};
+
+// The changes of one transaction.
+struct Step {
+  kv::Revision revision = 0;  // in the source
+  std::string first_key;
+  Protobuf operations;
+  std::set<kv::LeaseId> leases;
 };
 
 Protobuf keys_from(std::string_view key) {
@@ -126,45 +133,76 @@ class Import {
     if (const std::int64_t keys = number_at(target.value(), kRangeResponse["count"])) {
       return cannot(fmt::format("{} must be empty, but it has {} keys", options_.target[0], keys));
     }
-    received_ = revision_of(source.value());
-    base_ = std::max(received_, revision_of(target.value())) + kRevisionGap;
+    base_ = std::max(revision_of(source.value()), revision_of(target.value())) + kRevisionGap;
     return {};
   }
 
   Status read_keys() {
+    for (int attempt = 0; attempt < kReadAttempts; ++attempt) {
+      const auto now = count_keys(source_);
+      if (!now.ok()) return now.error();
+      first_ = received_ = revision_of(now.value());
+      // At once: later compactions do not harm a watch that is up to date.
+      VESPER_TRY(open_watch());
+      const Result<bool> is_complete =
+          read_pages(static_cast<std::uint64_t>(number_at(now.value(), kRangeResponse["count"])));
+      if (!is_complete.ok()) return is_complete.error();
+      if (is_complete.value()) return {};
+      say(fmt::format("the old cluster has compacted revision {}: reading again", first_));
+      waiting_.clear();
+      source_.disconnect({});
+    }
+    return cannot(
+        "the old cluster compacts before all keys are read: let it keep more history, or restore a "
+        "snapshot instead");
+  }
+
+  // False: the revision was compacted meanwhile.
+  Result<bool> read_pages(std::uint64_t keys) {
     std::string next(kv::kNoEnd);
+    Progress reading("reading", keys, Progress::Unit::kKeys);
     for (std::int64_t limit = 16; !next.empty();) {
-      const auto page = source_.ask(kRange, keys_from(next)
-                                                .with(kRangeRequest["revision"], received_)
-                                                .with(kRangeRequest["limit"], limit)
-                                                .text);
+      Protobuf request = keys_from(next);
+      request.with(kRangeRequest["revision"], first_).with(kRangeRequest["limit"], limit);
+      const auto page = source_.ask(kRange, request.text, net::GrpcCode::kOutOfRange);
       if (!page.ok()) return page.error();
+      if (page.value().empty()) return false;
       next.clear();
       const bool has_more = number_at(page.value(), kRangeResponse["more"]) != 0;
       for (const std::string_view record : list_at(page.value(), kRangeResponse["kvs"])) {
-        Change& change = waiting_.emplace_back(Change::of(record));
-        // The order of creation decides who has a lock, or leads an election.
-        if (change.lease != 0) change.revision = number_at(record, kKeyValue["create_revision"]);
+        Change change = Change::of(record);
+        // The order of creation counts too: it decides who has a lock, or leads an election.
+        const kv::Revision created = number_at(record, kKeyValue["create_revision"]);
+        if (created != change.revision)
+          waiting_.push_back(
+              {.revision = created, .key = change.key, .value = "", .only_creates = true});
         if (has_more) next = change.key + '\0';
+        waiting_.push_back(std::move(change));
+        reading.add(1);
       }
       limit = std::clamp<std::int64_t>(page.value().size() < kBatchBytes ? limit * 2 : limit / 2, 1,
                                        16'384);
     }
     std::stable_sort(waiting_.begin(), waiting_.end(),
                      [](const Change& a, const Change& b) { return a.revision < b.revision; });
-    say(fmt::format("copying the {} keys of revision {}", waiting_.size(), received_));
+    say(fmt::format("copying the {} keys of revision {}", keys, first_));
+    copying_.emplace("copying", keys, Progress::Unit::kKeys);
+    return true;
+  }
+
+  Status open_watch() {
+    VESPER_TRY(source_.renew_token());
+    // From a revision that it has: etcd leaves out the deletions of a compacted revision.
+    const std::string create =
+        keys_from(kv::kNoEnd).with(kWatchCreate["start_revision"], received_).text;
+    watch_ = source_.open_stream("/etcdserverpb.Watch/Watch",
+                                 Protobuf().with(kWatchRequest["create_request"], create).text);
     return {};
   }
 
   // A message has all events of its revisions.
   Status receive() {
-    if (watch_ == nullptr) {
-      // From a revision that it has: etcd leaves out the deletions of a compacted revision.
-      const std::string create =
-          keys_from(kv::kNoEnd).with(kWatchCreate["start_revision"], received_).text;
-      watch_ = source_.open("/etcdserverpb.Watch/Watch",
-                            Protobuf().with(kWatchRequest["create_request"], create).text);
-    }
+    if (watch_ == nullptr) VESPER_TRY(open_watch());
     if (waiting_.empty()) source_.wait();
     while (const auto message = watch_->take_message()) {
       if (number_at(*message, kWatchResponse["canceled"]) != 0) {
@@ -189,7 +227,7 @@ class Import {
 
   // --- The target ---
 
-  std::string mark(std::int64_t steps) const { return fmt::format("{:x} {}", run_, steps); }
+  std::string mark(std::int64_t steps) const { return fmt::format("{} {}", run_, steps); }
 
   // The next transaction, so far without changes. Before the first, the mark must not exist.
   Protobuf next_step() {
@@ -211,38 +249,73 @@ class Import {
         target_.ask("/vesper.KV/Skip", Protobuf().with(kCompactionRequest["revision"], base_).text,
                     net::GrpcCode::kOutOfRange);
     if (!skipped.ok()) return cannot(skipped.error().message + "; is it a member of vesper?");
-    return write(std::vector{next_step().text});
+    return write(std::vector<Step>(1));
   }
 
-  // One transaction for each revision, or several if it is too large.
+  // One transaction for each revision, or several if it is too large. Requires: a change waits.
+  Result<Step> take_step() {
+    Step step{.revision = waiting_.front().revision, .first_key = waiting_.front().key};
+    std::set<std::string> keys;
+    for (; !waiting_.empty() && waiting_.front().revision == step.revision; waiting_.pop_front()) {
+      const Change& change = waiting_.front();
+      if (change.key == kMark)
+        return cannot(fmt::format("the old cluster has the key {}: delete it there", kMark));
+      const std::string operation = change.operation();
+      if (!keys.empty() && step.operations.text.size() + operation.size() > kStepBytes) break;
+      if (!keys.insert(change.key).second || keys.size() == limits::kTransactionOperations) break;
+      step.operations.with(kTxnRequest["success"], operation);
+      if (change.lease != 0) step.leases.insert(change.lease);
+      if (step.revision <= first_ && !change.only_creates) copying_->add(1);
+    }
+    return step;
+  }
+
   Status write_batch() {
-    std::vector<std::string> steps;
+    std::vector<Step> batch;
     std::set<kv::LeaseId> needed;
     for (std::size_t bytes = 0;
-         !waiting_.empty() && steps.size() < kBatchSteps && bytes < kBatchBytes;) {
-      Protobuf step = next_step();
-      std::set<std::string> keys;
-      const kv::Revision revision = waiting_.front().revision;
-      for (; !waiting_.empty() && waiting_.front().revision == revision; waiting_.pop_front()) {
-        const Change& change = waiting_.front();
-        if (change.key == kMark)
-          return cannot(fmt::format("the old cluster has the key {}: delete it there", kMark));
-        const std::string operation = change.operation();
-        if (!keys.empty() && step.text.size() + operation.size() > kStepBytes) break;
-        if (!keys.insert(change.key).second || keys.size() == limits::kTransactionOperations) break;
-        step.with(kTxnRequest["success"], operation);
-        if (change.lease != 0) needed.insert(change.lease);
-      }
-      bytes += steps.emplace_back(std::move(step.text)).size();
+         !waiting_.empty() && batch.size() < kBatchSteps && bytes < kBatchBytes;) {
+      Result<Step> taken = take_step();
+      if (!taken.ok()) return taken.error();
+      const Step& step = batch.emplace_back(std::move(taken.value()));
+      needed.insert(step.leases.begin(), step.leases.end());
+      bytes += step.operations.text.size();
     }
     VESPER_TRY(leases_.need(needed));
-    return write(steps);
+    auto unwritten = batch.begin();
+    for (auto step = batch.begin(); step != batch.end(); ++step) {
+      for (const kv::LeaseId lease : step->leases) {
+        if (!leases_.is_outdated(lease)) continue;
+        VESPER_TRY(write(std::span(std::exchange(unwritten, step), step)));
+        VESPER_TRY(leases_.replace(lease));
+      }
+    }
+    return write(std::span(unwritten, batch.end()));
+  }
+
+  Status write(std::span<const Step> steps) {
+    std::vector<std::string> requests;
+    for (const Step& step : steps) {
+      requests.push_back(next_step().text + step.operations.text);
+      if (step.revision <= first_) first_steps_ = steps_;
+    }
+    Status sent = send(kTxn, requests);
+    const auto is_too_large = [&] { return !sent.ok() && sent.error().code == ErrorCode::kLimit; };
+    // This method has room for the mark, but earlier releases lack it.
+    if (is_too_large()) sent = send("/vesper.KV/Import", requests);
+    if (!is_too_large()) return sent;
+    const auto size_of = [](const Step& step) { return step.operations.text.size(); };
+    const Step& largest = *std::ranges::max_element(steps, {}, size_of);
+    return cannot(
+        fmt::format("the write of the key {} has {} bytes, more than the new cluster takes in one "
+                    "request (--max-request-bytes)",
+                    quoted_key(largest.first_key), size_of(largest)));
   }
 
   // Requires: they are the last ones that were numbered.
-  Status write(std::span<const std::string> steps) {
+  Status send(const char* method, std::span<const std::string> steps) {
     while (!steps.empty()) {
-      if (const auto sent = target_.ask_all(kTxn, steps); !sent.ok()) return sent.error();
+      if (const auto sent = target_.ask_all(method, steps); !sent.ok()) return sent.error();
       const auto read = read_mark(target_);
       if (!read.ok()) return read.error();
       const std::string_view record = bytes_at(read.value(), kRangeResponse["kvs"]);
@@ -286,7 +359,33 @@ class Import {
     return {};
   }
 
+  // The keys are worth a switch even without the users.
+  void add_users() {
+    const auto copied = copy_users(source_, target_, [this] { return leases_.renew(); });
+    if (!copied.ok()) {
+      fail(fmt::format("warning: users and roles are not all copied ({}): add them with etcdctl",
+                       copied.error().message));
+      return;
+    }
+    const CopiedUsers& all = copied.value();
+    for (const std::string& each : all.left_out) fail("warning: left out " + each);
+    if (all.users + all.roles == 0) return;
+    say(fmt::format(
+        "copied {} users and {} roles, but no passwords: set them with etcdctl user passwd",
+        all.users, all.roles));
+    if (!all.are_enabled)
+      say("the new cluster lets every client do everything until you run etcdctl auth enable");
+  }
+
   Status finish() {
+    if (!options_.skips_users) add_users();
+    VESPER_TRY(leases_.replace_all());
+    // The source never had the states before that.
+    const auto compacted =
+        target_.ask("/etcdserverpb.KV/Compact",
+                    Protobuf().with(kCompactionRequest["revision"], base_ + first_steps_).text,
+                    net::GrpcCode::kOutOfRange);
+    if (!compacted.ok()) return compacted.error();
     const auto unmarked = target_.ask("/etcdserverpb.KV/DeleteRange",
                                       Protobuf().with(kDeleteRequest["key"], kMark).text);
     if (!unmarked.ok()) return unmarked.error();
@@ -316,11 +415,14 @@ class Import {
   LeaseCopies leases_{source_, target_};
   std::shared_ptr<GrpcClient::Call> watch_;
   std::deque<Change> waiting_;
-  kv::Revision received_ = 0;                   // all changes up to it are written, or wait
-  kv::Revision newest_ = 0;                     // of the source, at the last look
-  kv::Revision base_ = 0;                       // of the target, before the first step
-  const std::int64_t run_ = random_lease_id();  // random: tells two imports apart
+  std::optional<Progress> copying_;  // of the keys that were read
+  kv::Revision received_ = 0;        // all changes up to it are written, or wait
+  kv::Revision newest_ = 0;          // of the source, at the last look
+  kv::Revision base_ = 0;            // of the target, before the first step
+  const std::string run_ = net::new_nonce().substr(0, 16);  // tells two imports apart
   std::int64_t steps_ = 0;
+  kv::Revision first_ = 0;        // of the source, whose keys were read
+  std::int64_t first_steps_ = 0;  // after which the target has that revision
   GrpcClient::Clock::time_point looks_at_, reports_at_, changed_at_;
   bool has_caught_up_ = false;
   bool is_ready_ = false;

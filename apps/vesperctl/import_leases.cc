@@ -20,21 +20,26 @@ std::vector<std::string> lease_requests(const std::vector<kv::LeaseId>& ids) {
 }  // namespace
 
 Status LeaseCopies::need(const std::set<kv::LeaseId>& ids) {
-  std::vector<kv::LeaseId> missing;
+  std::vector<kv::LeaseId> some;
   for (const kv::LeaseId id : ids) {
     ended_.erase(id);  // the id may be in use again
-    if (!leases_.contains(id)) missing.push_back(id);
-    if (missing.size() == kLeasesAtOnce) VESPER_TRY(grant(std::exchange(missing, {})));
+    some.push_back(id);
+    if (some.size() == kLeasesAtOnce) VESPER_TRY(need_some(std::exchange(some, {})));
   }
-  return grant(missing);
+  return need_some(some);
 }
 
-Status LeaseCopies::grant(const std::vector<kv::LeaseId>& ids) {
+Status LeaseCopies::need_some(const std::vector<kv::LeaseId>& ids) {
   const auto times = source_.ask_all("/etcdserverpb.Lease/LeaseTimeToLive", lease_requests(ids));
   if (!times.ok()) return times.error();
+  std::vector<kv::LeaseId> missing;
   std::vector<std::string> grants;
   for (std::size_t i = 0; i < ids.size(); ++i) {
     const std::int64_t seconds = number_at(times.value()[i], kLeaseResponse["grantedTTL"]);
+    const auto [copy, is_new] = leases_.try_emplace(ids[i], Copy{.seconds = seconds});
+    if (seconds > 0 && seconds != copy->second.seconds) outdated_.insert(ids[i]);
+    if (!is_new) continue;
+    missing.push_back(ids[i]);
     grants.push_back(Protobuf()
                          .with(kGrantRequest["TTL"], seconds > 0 ? seconds : kEndedLeaseSeconds)
                          .with(kGrantRequest["ID"], ids[i])
@@ -43,7 +48,25 @@ Status LeaseCopies::grant(const std::vector<kv::LeaseId>& ids) {
   // If it exists, an earlier attempt has made it.
   const auto granted =
       target_.ask_all("/etcdserverpb.Lease/LeaseGrant", grants, net::GrpcCode::kFailedPrecondition);
-  return granted.ok() ? renew(ids) : granted.error();
+  return granted.ok() ? renew(missing) : granted.error();
+}
+
+Status LeaseCopies::replace(kv::LeaseId id) {
+  const auto copy =
+      target_.ask("/etcdserverpb.Lease/LeaseTimeToLive",
+                  Protobuf().with(kLeaseRequest["ID"], id).with(kLeaseRequest["keys"], 1).text);
+  if (!copy.ok()) return copy.error();
+  if (!list_at(copy.value(), kLeaseResponse["keys"]).empty()) return renew();
+  VESPER_TRY(revoke({id}));
+  return need_some({id});
+}
+
+Status LeaseCopies::replace_all() {
+  std::set<kv::LeaseId> ids;
+  for (const auto& [id, copy] : leases_) ids.insert(id);
+  VESPER_TRY(need(ids));
+  for (const kv::LeaseId id : std::exchange(outdated_, {})) VESPER_TRY(replace(id));
+  return {};
 }
 
 Status LeaseCopies::follow() {
@@ -54,7 +77,7 @@ Status LeaseCopies::follow() {
     live.insert(number_at(each, kLeaseRequest["ID"]));
   }
   std::vector<kv::LeaseId> unlisted;
-  for (const auto& [id, due] : leases_) {
+  for (const auto& [id, copy] : leases_) {
     if (!live.contains(id) && !ended_.contains(id)) unlisted.push_back(id);
   }
   // etcd's list may be old, but its leader answers this question.
@@ -65,6 +88,8 @@ Status LeaseCopies::follow() {
     const std::string& time = times.value()[i];
     if (number_at(time, kLeaseResponse["grantedTTL"]) <= 0) ended_[unlisted[i]] = revision_of(time);
   }
+  std::erase_if(live,
+                [this](kv::LeaseId id) { return leases_.contains(id) && !ended_.contains(id); });
   return need(live);
 }
 
@@ -73,8 +98,13 @@ Status LeaseCopies::revoke_ended(kv::Revision copied) {
   for (const auto& [id, revision] : ended_) {
     if (revision <= copied) ids.push_back(id);
   }
+  return revoke(ids);
+}
+
+Status LeaseCopies::revoke(const std::vector<kv::LeaseId>& ids) {
   for (const kv::LeaseId id : ids) {
-    due_.erase({leases_.extract(id).mapped(), id});
+    due_.erase({leases_.extract(id).mapped().due, id});
+    outdated_.erase(id);
     ended_.erase(id);
   }
   const auto revoked = target_.ask_all("/etcdserverpb.Lease/LeaseRevoke", lease_requests(ids),
@@ -112,7 +142,7 @@ Status LeaseCopies::renew(const std::vector<kv::LeaseId>& ids) {
               "lease {:x} could not be renewed in time, so the new cluster has deleted its keys",
               ids[i])};
     }
-    Time& due = leases_[ids[i]];
+    Time& due = leases_.at(ids[i]).due;
     due_.erase({due, ids[i]});
     due_.emplace(due = asked + time / 4, ids[i]);
   }

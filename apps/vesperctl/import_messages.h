@@ -2,6 +2,8 @@
 // protobuf.
 #pragma once
 
+#include <fmt/format.h>
+
 #include "core/store/operation.h"
 #include "net/api/etcd/fields.h"
 
@@ -42,6 +44,12 @@ inline std::vector<std::string_view> list_at(std::string_view message, const Fie
 }
 inline kv::Revision revision_of(std::string_view reply) {
   return number_at(bytes_at(reply, kHeaderField), kHeader["revision"]);
+}
+
+// For a message to the user.
+inline std::string quoted_key(std::string_view key) {
+  constexpr std::size_t kShownBytes = 200;
+  return fmt::format("{:?}{}", key.substr(0, kShownBytes), key.size() > kShownBytes ? "..." : "");
 }
 
 }  // namespace vesper::ctl::importing

@@ -7,6 +7,7 @@ import pathlib
 import random
 import re
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -18,7 +19,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb  # noqa: E402
 
 import nodes  # noqa: E402
 from etcd_client import ALL, Client, error_of, started  # noqa: E402
-from harness import PATIENCE, check, check_equal, main, run, wait_until  # noqa: E402
+from harness import ETCDCTL, PATIENCE, check, check_equal, free_ports, main, run, wait_until  # noqa: E402
 
 TRY_SECONDS = 2  # then a writer gives up a write that a dead leader has lost
 
@@ -84,9 +85,9 @@ def every_change_arrives_once_and_in_order_although_members_of_both_clusters_fai
         check_equal(error_of(new.range, b"k", revision=copied), "OUT_OF_RANGE mvcc: required revision has been compacted",
                     "a revision of the old cluster")
         check_equal([new.lease.LeaseTimeToLive(pb.LeaseTimeToLiveRequest(ID=i)).grantedTTL for i in (1, 2)], [600, 0], "leases")
-        at_first = sorted(old.range(**ALL, revision=copied).kvs, key=lambda each: each.mod_revision)
-        check(changes_since(new, cluster.status(1)["compacted"]) == [*map(change_of, at_first), *changes_since(old, copied + 1)],
-              "the changes differ")
+        first = cluster.status(1)["compacted"]
+        check(contents(new, revision=first) == contents(old, revision=copied), "the first revisions differ")
+        check(changes_since(new, first + 1) == changes_since(old, copied + 1), "the changes differ")
 
 
 def a_target_with_keys_and_a_source_that_is_down_are_refused(programs):
@@ -103,5 +104,187 @@ def a_target_with_keys_and_a_source_that_is_down_are_refused(programs):
             check(done[0] == status and words in done[1], f"{addresses}: {done}")
 
 
+class SingleEtcd(nodes.Etcd):
+    def __init__(self, options):
+        super().__init__()
+        self.options, self.peers, self.voters = options, self.peers[:1], {0}
+
+    def command(self, node):
+        return [*super().command(node), "--bcrypt-cost=4", *self.options]
+
+
+class Move:
+    """One member of etcd, one of vesper, and an import between them."""
+
+    def __init__(self, etcd, cluster):
+        self.cluster, self.old, self.new = cluster, Client(etcd, 0), Client(cluster, 0)
+
+    def begin(self, *options, source=None):
+        command = [self.cluster.programs.vesperctl, "import", source or self.old.address, self.new.address, *options]
+        self.process = self.cluster.spawn(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.said = ""
+        for line in self.process.stdout:
+            self.said += line
+            if line.startswith("caught up"):
+                break
+
+    def finish(self, status=0):
+        self.process.send_signal(signal.SIGINT)
+        self.said += self.process.communicate(timeout=PATIENCE)[0]
+        check_equal(self.process.returncode, status, self.said)
+        return self.said
+
+    @contextlib.contextmanager
+    def paused(self):
+        self.process.send_signal(signal.SIGSTOP)
+        yield
+        self.process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def moving(programs, *etcd_options):
+    with SingleEtcd(etcd_options) as etcd, started(programs, 1) as (cluster, _):
+        etcd.start(0)
+        etcd.wait_leader()
+        yield Move(etcd, cluster)
+
+
+def etcdctl(client, *commands, status=0):
+    for command in commands:
+        done = run([*ETCDCTL, "--endpoints", client.address, *command.split()])
+        check_equal(min(done.returncode, 1), status, f"{command}: {done.stderr}")
+    return done.stdout
+
+
+ENABLE_USERS = ("user add root:secret", "user grant-role root root", "auth enable")
+
+
+def keys_keep_the_order_of_their_creation_and_of_their_last_change(programs):
+    with moving(programs) as move:
+        move.old.lease.LeaseGrant(pb.LeaseGrantRequest(ID=7, TTL=600))
+        for key in b"abacdc":
+            move.old.put(bytes([key]), lease=7 * (key in b"cd"))
+        move.begin()
+        move.finish()
+        for target in ("CREATE", "MOD"):
+            order = {"sort_order": "ASCEND", "sort_target": target}
+            check_equal(contents(move.new, **order), contents(move.old, **order), target)
+
+
+def a_value_at_the_limit_is_copied_and_a_longer_one_is_named(programs):
+    with moving(programs) as move:
+        move.old.put(b"k", bytes(1536 * 1024 - 40))
+        move.begin()
+        move.finish()
+        check(contents(move.new) == contents(move.old), "the values differ")
+    for size in (1_600_000, 3_000_000):
+        with moving(programs, "--max-request-bytes=4000000") as move:
+            move.old.put(b"short")
+            move.old.put(b"too\nlong", bytes(size))
+            move.begin()
+            check(r'the key "too\nlong"' in move.finish(status=1), move.said)
+
+
+def a_lease_id_that_is_granted_again_gets_its_new_time(programs):
+    with moving(programs) as move:
+        for lease in (7, 8):
+            move.old.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=600))
+        move.old.put(b"early", lease=7)
+        move.begin()
+        with move.paused():
+            move.old.put(b"late", lease=7)
+            for lease in (7, 8):
+                move.old.lease.LeaseRevoke(pb.LeaseRevokeRequest(ID=lease))
+                move.old.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=3600))
+            move.old.put(b"new", lease=7)
+        check("warning" not in move.finish(), move.said)
+        check_equal(contents(move.new), [(b"new", b"v", 7)], "the keys")
+        for lease in (7, 8):
+            check_equal(move.new.lease.LeaseTimeToLive(pb.LeaseTimeToLiveRequest(ID=lease)).grantedTTL, 3600, "the time")
+
+
+def relay(listener, address, before_request):
+    """Passes connections on, and calls `before_request` with each piece that a client sends."""
+    def pump(source, sink, before):
+        with contextlib.suppress(OSError):
+            while piece := source.recv(65536):
+                before(piece)
+                sink.sendall(piece)
+    with contextlib.suppress(OSError):
+        while True:
+            near, far = listener.accept()[0], socket.create_connection(address.removeprefix("http://").split(":"))
+            for ends in ((near, far, before_request), (far, near, len)):
+                threading.Thread(target=pump, args=ends, daemon=True).start()
+
+
+def a_compaction_between_two_pages_makes_it_read_again(programs):
+    with moving(programs) as move, socket.create_server(("127.0.0.1", 0)) as listener:
+        def compact_before_the_second_page(request):
+            if b"paged" in request and not move.old.range(b"later").kvs:
+                move.old.kv.Compact(pb.CompactionRequest(revision=move.old.put(b"later")))
+        move.old.kv.Txn(pb.TxnRequest(success=[{"request_put": {"key": b"paged %d" % i}} for i in range(100)]))
+        threading.Thread(target=relay, args=(listener, move.old.address, compact_before_the_second_page), daemon=True).start()
+        move.begin(source=f"127.0.0.1:{listener.getsockname()[1]}")
+        check("reading again" in move.finish(), move.said)
+        check_equal(contents(move.new), contents(move.old), "the keys")
+
+
+def changes_arrive_through_the_proxy_of_etcd(programs):
+    with moving(programs) as move:
+        proxy = f"127.0.0.1:{free_ports(1)[0]}"
+        move.cluster.spawn(["etcd", "grpc-proxy", "start", "--endpoints", move.old.address, "--listen-addr", proxy,
+                            "--advertise-client-url", proxy], stderr=subprocess.DEVNULL)
+        move.begin(source=proxy)
+        move.old.put(b"k")
+        move.finish()
+        check_equal(contents(move.new), [(b"k", b"v", 0)], "the keys")
+
+
+def it_logs_in_when_users_are_enabled_and_again_when_its_token_ends(programs):
+    with moving(programs) as move:
+        move.begin("--etcd-user", "root:secret", "--no-users")
+        for commands in (ENABLE_USERS, ("--user root:secret auth disable", "auth enable")):
+            with move.paused():
+                etcdctl(move.old, *commands)
+            # Only a look at etcd finds a lease without keys, and that needs a valid token.
+            lease = etcdctl(move.old, "--user root:secret lease grant 600").split()[1]
+            wait_until(lambda: move.process.poll() or lease in etcdctl(move.new, "lease list"), "the lease is copied")
+        move.finish()
+        check_equal(etcdctl(move.new, "user list"), "", "users despite --no-users")
+
+
+def users_get_their_roles_and_rights_but_no_passwords(programs):
+    with moving(programs) as move:
+        etcdctl(move.old, "role add app", "role grant-permission app --prefix read a/", "role grant-permission app write b",
+                "role grant-permission app read " + "x" * 5000,
+                "user add alice:old", "user add bob:old", "user grant-role alice app", *ENABLE_USERS)
+        etcdctl(move.new, "user add alice:new")
+        move.begin("--etcd-user", "root:secret")
+        move.finish()
+        for words in ("copied 3 users", "no passwords", "auth enable", 'left out the permission of the role "app" for "xxx'):
+            check(words in move.said, move.said)
+        etcdctl(move.new, "user get bob", "auth enable", "--user alice:new get a/1", "--user alice:new put b 1")
+        etcdctl(move.new, "--user alice:new put a/1 1", "--user alice:new get b", "--user root:secret get b", status=1)
+
+
+def a_user_who_may_only_read_keys_copies_them_and_is_warned(programs):
+    with moving(programs) as move:
+        move.old.put(b"k")
+        etcdctl(move.old, "role add all", "user add reader:secret", "user grant-role reader all")
+        run([*ETCDCTL, "--endpoints", move.old.address, "role", "grant-permission", "all", "--prefix", "read", ""], check=True)
+        etcdctl(move.old, *ENABLE_USERS)
+        move.begin("--etcd-user", "reader:secret")
+        check("warning: users and roles are not all copied" in move.finish(), move.said)
+        check_equal(contents(move.new), [(b"k", b"v", 0)], "the keys")
+
+
 main([every_change_arrives_once_and_in_order_although_members_of_both_clusters_fail,
-      a_target_with_keys_and_a_source_that_is_down_are_refused])
+      a_target_with_keys_and_a_source_that_is_down_are_refused,
+      keys_keep_the_order_of_their_creation_and_of_their_last_change,
+      a_value_at_the_limit_is_copied_and_a_longer_one_is_named,
+      a_lease_id_that_is_granted_again_gets_its_new_time,
+      a_compaction_between_two_pages_makes_it_read_again,
+      changes_arrive_through_the_proxy_of_etcd,
+      it_logs_in_when_users_are_enabled_and_again_when_its_token_ends,
+      users_get_their_roles_and_rights_but_no_passwords,
+      a_user_who_may_only_read_keys_copies_them_and_is_warned])
