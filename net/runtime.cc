@@ -121,6 +121,17 @@ std::optional<Error> Runtime::wait_for_end() {
 
 // --- The loop's thread ---
 
+std::optional<NodeTls::Ends> Runtime::certificate_ends() const {
+  std::optional<NodeTls::Ends> first;
+  for (NodeTls* const tls : {options_.tls, options_.client_tls}) {
+    if (tls == nullptr) continue;
+    const NodeTls::Ends ends = tls->ends();
+    const NodeTls::Ends other = first.value_or(ends);
+    first = {std::min(ends.own, other.own), std::min(ends.authority, other.authority)};
+  }
+  return first;
+}
+
 void Runtime::attach(service::Service& service, std::function<bool()> is_sending) {
   service_ = &service;
   is_sending_ = std::move(is_sending);

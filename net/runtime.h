@@ -46,9 +46,10 @@ class Runtime final : public service::Replica,
  public:
   struct Options {
     node::NodeConfig node;
-    Addresses addresses;     // known at the start; this node must be included
-    Secret secret;           // of the cluster
-    NodeTls* tls = nullptr;  // none: plain text. It must outlive the runtime
+    Addresses addresses;            // known at the start; this node must be included
+    Secret secret;                  // of the cluster
+    NodeTls* tls = nullptr;         // none: plain text. It must outlive the runtime
+    NodeTls* client_tls = nullptr;  // if clients have their own; the same
     PosixDisk::Options disk;
     RecordFile::Options record;  // no path: nothing is recorded
     std::string sources;         // a hash of the program's sources, for the recording
@@ -85,6 +86,9 @@ class Runtime final : public service::Replica,
   node::Versions versions() const { return node_->versions(); }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }
+  const Addresses& first_addresses() const { return options_.addresses; }
+  // The earliest, of peers and clients. Nullopt: it has no TLS.
+  std::optional<NodeTls::Ends> certificate_ends() const;
   const OwnIdentity& own() const { return peers_.own(); }
   const node::NodeView& view() const override { return node_->view(); }
   // Null until the cluster is formed.

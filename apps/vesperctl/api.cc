@@ -91,8 +91,8 @@ struct Api::Connection {
   net::HttpClient client;
 };
 
-Status Api::use_tls(const net::TlsFiles& files) {
-  auto made = net::make_context(files);
+Status Api::use_tls(const net::TlsFiles& files, const net::TlsRules& rules) {
+  auto made = net::make_context(files, rules);
   if (!made.ok()) return made.error();
   tls_of_process = std::move(made.value());
   return {};

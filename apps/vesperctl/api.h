@@ -44,7 +44,7 @@ class Api {
 
   // Who this process is, for all addresses with https://. Call before any thread starts. Errors:
   // kInvalid. A connection that fails because of TLS says why on standard error, once.
-  static Status use_tls(const net::TlsFiles& files);
+  static Status use_tls(const net::TlsFiles& files, const net::TlsRules& rules = {});
   static const net::TlsContext& tls();
   // The same for a password, as NAME:PASSWORD. It goes to every address.
   static void use_password(std::string_view login);

@@ -83,9 +83,9 @@ void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
   to.sample("", "", static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
   to.number("vesper_disk_free_bytes", free_bytes(runtime.data_directory()),
             "Free space for the data directory.");
-  if (runtime.own().tls == nullptr) return;
-  const NodeTls::Ends ends = runtime.own().tls->ends();
-  to.number("vesper_certificate_expiry_timestamp_seconds", std::min(ends.own, ends.authority),
+  const auto ends = runtime.certificate_ends();
+  if (!ends) return;
+  to.number("vesper_certificate_expiry_timestamp_seconds", std::min(ends->own, ends->authority),
             "When this node's certificate or its authority expires.");
 }
 

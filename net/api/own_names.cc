@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "net/address/host_lookup.h"
 #include "net/loop/file_descriptor.h"
 
 namespace vesper::net {
@@ -45,6 +46,11 @@ bool is_local_address(const std::string& text) {
   return ::inet_pton(AF_INET6, text.c_str(), &six.sin6_addr) == 1 && can_bind(six, AF_INET6);
 }
 
+bool is_internal_name(const std::string& name) {
+  return name.find('.') == std::string::npos || name.ends_with(".svc") ||
+         name.ends_with(".cluster.local") || is_numeric_host(name);
+}
+
 // Whether the page that sent the request is from the site that the request is for.
 bool is_same_site(std::string_view origin, std::string_view host) {
   const std::size_t scheme = origin.find("://");
@@ -66,10 +72,15 @@ std::optional<HttpReply> OwnNames::refusal(const HttpHead& head) {
   if (!head.host.empty() && head.host != last_) {
     if (!is_own(head.host)) {
       return error_reply(421, "this node is not \"" + std::string(head.host) +
-                                  "\"; if clients know it by this name, start it with --host-name");
+                                  "\"; if clients know it by this name, start it with --host-name "
+                                  "(among etcd's flags: --host-whitelist)");
     }
     last_ = head.host;
   }
+  return refusal_of_origin(head);
+}
+
+std::optional<HttpReply> OwnNames::refusal_of_origin(const HttpHead& head) {
   if (!head.origin || is_same_site(*head.origin, head.host)) return std::nullopt;
   return error_reply(
       403, "a page of another site, " + std::string(*head.origin) + ", sent this request");
@@ -77,7 +88,9 @@ std::optional<HttpReply> OwnNames::refusal(const HttpHead& head) {
 
 bool OwnNames::is_own(std::string_view host) {
   const std::string name = in_lower_case(name_of_host(host));
-  return std::find(names_.begin(), names_.end(), name) != names_.end() || is_local_address(name);
+  const auto fits = [&](const std::string& own) { return own == name || own == "*"; };
+  return std::ranges::any_of(names_, fits) || (takes_internal_ && is_internal_name(name)) ||
+         is_local_address(name);
 }
 
 }  // namespace vesper::net

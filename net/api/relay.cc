@@ -2,6 +2,7 @@
 
 #include "net/address/urls.h"
 #include "net/api/members.h"
+#include "net/api/peer_access.h"
 #include "net/auth/authorization.h"
 #include "net/http/client.h"
 #include "net/json/json.h"
@@ -39,11 +40,11 @@ ChangeMembers change_in(const node::Request& request) {
 }
 
 node::Answer post_members(const NodeAddress& leader, TlsContext tls, const std::string& body,
-                          const std::string& authorization) {
+                          const std::string& authorization, const std::string& proof) {
   HttpClient client(leader, tls.get());
   client->set_connection_timeout(std::chrono::milliseconds(500));
   client->set_read_timeout(std::chrono::seconds(3));
-  httplib::Headers headers;
+  httplib::Headers headers{{kProofHeader, proof}};
   if (!authorization.empty()) headers.emplace("Authorization", authorization);
   const httplib::Result reply = client->Post("/members", headers, body, "application/json");
   if (reply) return answer_in(*reply);
@@ -78,9 +79,11 @@ RequestId Relay::relay(NodeId leader, const node::Request& change,
   const RequestId id = runtime_.new_request();
   const auto address = runtime_.addresses().find(leader);
   NodeTls* const tls = runtime_.own().tls;
-  const auto send = [=, this, context = tls ? tls->context() : nullptr,
-                     body = change_in(change).body()] {
-    post(id, post_members(*address, context, body, auth::format_authorization(authorization)));
+  const std::string body = change_in(change).body();
+  const std::string proof = proof_for_change(runtime_, body);
+  const auto send = [=, this, context = tls ? tls->context() : nullptr] {
+    post(id,
+         post_members(*address, context, body, auth::format_authorization(authorization), proof));
   };
   try {
     if (address &&

@@ -25,6 +25,30 @@ HttpReply version_reply(const HttpRequest& request) {
               fmt::format(R"({{"etcdserver":"{}","etcdcluster":"3.5.0"}})", etcd::kEtcdVersion)};
 }
 
+bool is_probe(std::string_view path) {
+  const std::string_view first = path.substr(0, path.find('/', 1));
+  return path == "/health" || first == "/livez" || first == "/readyz";
+}
+
+// Nullptr: a listener for this audience serves the path.
+const char* why_not_served(std::string_view path, Audience audience) {
+  switch (audience) {
+    case Audience::kAll:
+      return nullptr;
+    case Audience::kClients:
+    case Audience::kHttpClients:
+      return path == "/peer" ? "this port is only for clients: use a peer URL" : nullptr;
+    case Audience::kPeers:
+      if (path == "/peer" || path == "/members" || path == "/status" || path == "/version")
+        return nullptr;
+      return "this port is only for members: use a client URL";
+    case Audience::kMonitors:
+      if (is_probe(path) || path == "/metrics" || path == "/version") return nullptr;
+      return "this port is only for metrics and probes";
+  }
+  VESPER_UNREACHABLE();
+}
+
 HttpReply page_reply(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   return {.body = kClusterPage,
@@ -89,15 +113,18 @@ class HealthResponder final : public service::Responder {
 Router::Router(Runtime& runtime, RouterOptions options)
     : runtime_(runtime),
       names_(std::move(options.names)),
+      has_http_api_(options.has_http_api),
       body_bytes_max_(options.body_bytes_max),
       clients_(runtime.own().secret),
       started_(std::chrono::steady_clock::now()),
       hasher_(runtime.loop(), [this](const auto& key) { service_.on_hashed(key); }),
       relay_(runtime, [this](RequestId id, const auto& answer) { service_.on_answer(id, answer); }),
       service_({.token_seconds = static_cast<std::uint64_t>(options.token_time.count()),
+                .renews_tokens = options.renews_tokens,
                 .stream_bytes = MemoryPlan(runtime.config().store.memory_limit).buffers()},
                runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}),
       etcd_(service_, runtime, runtime.vitals(), runtime.config().store.request_limits()) {
+  if (options.takes_internal_names) names_.add_internal_names();
   names_.add(runtime.own_address().host);
 }
 
@@ -138,10 +165,18 @@ std::optional<HttpReply> Router::reply_without_body(std::string_view method,
                                           : std::string());
 }
 
-std::optional<HttpReply> Router::refusal(const HttpHead& head) {
+std::optional<HttpReply> Router::refusal(const HttpHead& head, Arrival arrival) {
+  const std::string_view path = path_of(head.target);
+  const bool is_of_client = has_clients(arrival.audience);
+  if (const char* const why = why_not_served(path, arrival.audience)) return error_reply(404, why);
+  if (is_of_client && !has_http_api_ && why_not_served(path, Audience::kMonitors))
+    return error_reply(404, "the HTTP API of this node is switched off: use gRPC");
   // Other nodes may know this one by a name of their own. They send no Origin.
-  if (is_from_peer(path_of(head.target)) && !head.origin) return std::nullopt;
-  return names_.refusal(head);
+  const bool is_of_peer =
+      (is_from_peer(path) || arrival.audience == Audience::kPeers) && !head.origin;
+  const bool takes_any_host =
+      arrival.is_tls || is_of_peer || is_probe(path) || arrival.audience == Audience::kMonitors;
+  return takes_any_host ? OwnNames::refusal_of_origin(head) : names_.refusal(head);
 }
 
 std::string Router::user_of(const Credentials& credentials) {
@@ -149,6 +184,9 @@ std::string Router::user_of(const Credentials& credentials) {
 }
 
 std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) {
+  if (request.audience == Audience::kPeers) {
+    if (auto refused = peer_access_.admit(request)) return refused;
+  }
   const std::string_view path = path_of(request.target);
   if (path == "/status") return on_status(request);
   if (path == "/") return page_reply(request);

@@ -5,6 +5,7 @@
 
 #include "net/api/etcd/calls.h"
 #include "net/api/own_names.h"
+#include "net/api/peer_access.h"
 #include "net/api/relay.h"
 #include "net/api/router_options.h"
 #include "net/api/routes.h"
@@ -27,7 +28,7 @@ class Router : public HttpHandler, private service::WallClock {
   std::size_t body_bytes_max(std::string_view target) const override;
   std::optional<HttpReply> reply_without_body(std::string_view method, std::string_view target,
                                               std::size_t bytes) override;
-  std::optional<HttpReply> refusal(const HttpHead& head) override;
+  std::optional<HttpReply> refusal(const HttpHead& head, Arrival arrival) override;
   std::string user_of(const Credentials& credentials) override;
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
   bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
@@ -47,6 +48,8 @@ class Router : public HttpHandler, private service::WallClock {
 
   Runtime& runtime_;
   OwnNames names_;
+  const bool has_http_api_;
+  api::PeerAccess peer_access_{runtime_};
   const std::optional<std::size_t> body_bytes_max_;
   const api::ClientNumbers clients_;
   HttpServer* server_ = nullptr;

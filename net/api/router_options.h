@@ -18,6 +18,9 @@ enum class SnapshotForm : std::uint8_t {
 struct RouterOptions {
   std::vector<std::string> names;  // by which clients know this node too (net/api/own_names.h)
   std::chrono::seconds token_time = std::chrono::hours(24);
+  bool renews_tokens = true;
+  bool has_http_api = true;           // otherwise clients have only gRPC, probes and metrics
+  bool takes_internal_names = false;  // as OwnNames::add_internal_names
   std::optional<std::size_t> body_bytes_max;  // of a client's HTTP request; none: each route's own
   SnapshotForm snapshot_form = SnapshotForm::kAutomatic;
 };

@@ -56,9 +56,9 @@ void append_machine(const Runtime& runtime, std::string& body) {
                  free_bytes(runtime.data_directory()), runtime.memory().keys_max);
   fmt::format_to(out, R"(,"last_minute":{{"syncs":{},"sync_median_ms":{:.2f},"leaders":{}}})",
                  minute.syncs.all(), minute.syncs.quantile_ms(0.5), minute.leaders);
-  if (runtime.own().tls == nullptr) return;
-  const NodeTls::Ends ends = runtime.own().tls->ends();
-  fmt::format_to(out, R"(,"certificate_ends":{},"authority_ends":{})", ends.own, ends.authority);
+  const auto ends = runtime.certificate_ends();
+  if (!ends) return;
+  fmt::format_to(out, R"(,"certificate_ends":{},"authority_ends":{})", ends->own, ends->authority);
 }
 
 void append_memory(const MemoryReport& memory, std::string& body) {

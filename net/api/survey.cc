@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "net/api/peer_access.h"
 #include "net/api/replies.h"
 #include "net/http/client.h"
 #include "net/json/json.h"
@@ -23,13 +24,14 @@ struct Surveyed {
   std::string client_address;
 };
 
-std::string status_at(const std::string& address, const TlsContext& tls) {
+std::string status_at(const std::string& address, const TlsContext& tls, const std::string& proof) {
   const auto to = parse_address(address);
   if (!to.ok()) return "null";
   HttpClient client(to.value(), tls.get());
   client->set_connection_timeout(kSurveyPatience);
   client->set_read_timeout(kSurveyPatience);
   client->set_write_timeout(kSurveyPatience);
+  client->set_default_headers({{kProofHeader, proof}});
   std::string body;
   const auto ends = std::chrono::steady_clock::now() + 2 * kSurveyPatience;
   const httplib::Result reply = client->Get("/status?recent", [&](const char* data,
@@ -43,7 +45,7 @@ std::string status_at(const std::string& address, const TlsContext& tls) {
 }
 
 std::string survey_of(const std::vector<Surveyed>& members, const TlsContext& tls,
-                      Survey::Questions& open) {
+                      const std::string& proof, Survey::Questions& open) {
   // A resolver has no timeout of ours, so a question may outlast its survey.
   const auto is_answered = [](const auto& question, LoopTime by) {
     return question.wait_until(by) != std::future_status::timeout;
@@ -54,7 +56,7 @@ std::string survey_of(const std::vector<Surveyed>& members, const TlsContext& tl
     if (open.contains(each.address)) continue;
     // Without a free thread, one after the other.
     open[each.address] =
-        std::async(std::launch::async | std::launch::deferred, status_at, each.address, tls);
+        std::async(std::launch::async | std::launch::deferred, status_at, each.address, tls, proof);
   }
   std::string json = "[";
   for (std::size_t i = 0; i < members.size(); ++i) {
@@ -90,8 +92,10 @@ void Survey::begin() {
   }
   for (Surveyed& each : members) each.client_address = book.client_line_of(each.id);
   NodeTls* const tls = runtime_.own().tls;
-  const auto run = [this, members, context = tls ? tls->context() : nullptr] {
-    runtime_.loop().post([this, result = survey_of(members, context, questions_)] { end(result); });
+  const auto run = [this, members, context = tls ? tls->context() : nullptr,
+                    proof = proof_for_status(runtime_)] {
+    runtime_.loop().post(
+        [this, result = survey_of(members, context, proof, questions_)] { end(result); });
   };
   try {
     running_ = std::async(std::launch::async, run);

@@ -11,6 +11,7 @@ GrpcConnection::GrpcConnection(ServerContext& server, Transport& transport, std:
       session_({server.loop, server.limits, server.budgets, server.handler, transport.client(),
                 [this] { transport_.schedule_flush(); },
                 [this](std::string_view token) { return transport_.identify(token); }}) {
+  if (transport.arrival().is_tls) session_.serve_http(server, transport);
   if (server.is_draining) go_away();
 }
 

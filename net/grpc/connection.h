@@ -18,6 +18,7 @@ class GrpcConnection {
 
   // Passes on the input that it has.
   void feed();
+  HttpStreams* http() const { return session_.http(); }
   void go_away() { session_.go_away(); }
   void shed(LoopTime stalled_since) { session_.shed(stalled_since); }
   void produce_last() { session_.produce(Round::kBulkBytes, transport_.output()); }

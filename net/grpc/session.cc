@@ -124,10 +124,21 @@ struct GrpcSession::Callbacks {
                      const std::uint8_t* data, std::size_t size, void* session) {
     if (GrpcCall* const call = receiving(session, stream))
       self(session).on_data(*call, text_at(data, size));
+    else if (HttpStreams* const http = self(session).http())
+      http->on_data(stream, text_at(data, size));
     return 0;
   }
   static int on_frame(nghttp2_session*, const nghttp2_frame* frame, void* session) {
     GrpcCall* const call = receiving(session, frame->hd.stream_id);
+    HttpStreams* const http = self(session).http();
+    if (http != nullptr && (call == nullptr || !call->is_grpc_)) {
+      if (call != nullptr) {
+        self(session).calls_.erase(frame->hd.stream_id);
+        http->open(frame->hd.stream_id);
+      }
+      if (ends(frame)) http->on_input_end(frame->hd.stream_id);
+      return 0;
+    }
     if (call == nullptr) return 0;
     if (opens(frame)) self(session).on_headers_end(*call);
     if (ends(frame)) self(session).on_input_end(*call);
@@ -159,6 +170,8 @@ struct GrpcSession::Callbacks {
       if (!call.mapped()->is_answered_) self(session).count_abandoned();
       self(session).cancel(*call.mapped());
       self(session).context_.handler.on_call_end(*call.mapped());
+    } else if (self(session).http_ && self(session).http_->on_close(stream)) {
+      self(session).count_abandoned();
     }
     return 0;
   }
@@ -208,6 +221,7 @@ GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
 }
 
 GrpcSession::~GrpcSession() {
+  http_.reset();
   for (const auto& [stream, call] : calls_) {
     cancel(*call);
     context_.handler.on_call_end(*call);
@@ -222,6 +236,7 @@ bool GrpcSession::receive(std::string_view bytes) {
 
 bool GrpcSession::produce(std::size_t bytes, std::string& out) {
   run_queued();
+  if (http_) http_->run();
   if (!measuring_.empty()) measure_next();
   while (out.size() < bytes) {
     const std::uint8_t* frame = nullptr;
@@ -233,7 +248,8 @@ bool GrpcSession::produce(std::size_t bytes, std::string& out) {
 }
 
 bool GrpcSession::has_more() const {
-  return !measuring_.empty() || can_run_queued() || nghttp2_session_want_write(session_) != 0;
+  return !measuring_.empty() || can_run_queued() || (http_ && http_->has_work()) ||
+         nghttp2_session_want_write(session_) != 0;
 }
 
 bool GrpcSession::is_over() const {
@@ -258,6 +274,7 @@ void GrpcSession::go_away() {
 }
 
 void GrpcSession::expire() {
+  if (http_) http_->expire();
   expires_at_ = kNever;
   for (const auto& [stream, call] : calls_) {
     if (call->state_ == State::kOver) continue;
@@ -364,11 +381,13 @@ bool GrpcSession::on_open(std::int32_t stream) {
   auto call = std::make_shared<GrpcCall>(*this, stream);
   if (!call->body_.grow_to(kCallBytes) || !guard_.admit(stream)) return false;
   enter(*call, State::kReceiving);
+  if (http_) http_->begin_headers();
   calls_.emplace(stream, std::move(call));
   return true;
 }
 
 void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_view value) {
+  if (http_ && !call.is_grpc_) http_->on_header(name, value);
   if (name == ":path") {
     call.method_ = value.substr(0, kMethodBytes);
   } else if (name == ":method") {
@@ -390,8 +409,8 @@ void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_v
   }
 }
 
-// The host is not checked: etcd's clients name one endpoint to all, and browsers get HTTP/1.1,
-// also with TLS.
+// The host is not checked: etcd's clients name one endpoint to all, and browsers use HTTP/2 only
+// with TLS.
 void GrpcSession::on_headers_end(GrpcCall& call) {
   call.credentials_ = context_.identify(call.credentials_.authorization);
   if (call.client_ != context_.client) {

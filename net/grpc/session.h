@@ -9,6 +9,7 @@
 #include <unordered_map>
 
 #include "net/grpc/call.h"
+#include "net/grpc/http_streams.h"
 #include "net/grpc/retry_guard.h"
 
 struct nghttp2_session;
@@ -33,6 +34,12 @@ class GrpcSession {
   GrpcSession(const GrpcSession&) = delete;
   GrpcSession& operator=(const GrpcSession&) = delete;
 
+  // From now on it also serves requests that are not gRPC. Both must outlive the session.
+  void serve_http(ServerContext& server, Transport& transport) {
+    http_ = std::make_unique<HttpStreams>(server, transport, *session_);
+  }
+  HttpStreams* http() const { return http_.get(); }
+
   // False: close the connection at once.
   bool receive(std::string_view bytes);
   // Appends frames until `out` has about `bytes` bytes. False: close the connection at once.
@@ -42,15 +49,17 @@ class GrpcSession {
   bool wants_input() const;
   // Close the connection when all is sent.
   bool is_over() const;
-  bool has_calls() const { return !calls_.empty(); }
+  bool has_calls() const { return !calls_.empty() || has_http_requests(); }
   // Whether a call waits for the server.
-  bool is_busy() const { return waiting_ > 0 || !measuring_.empty(); }
+  bool is_busy() const { return waiting_ > 0 || !measuring_.empty() || has_http_requests(); }
 
   // Tells the client to begin no more calls here. Those in progress continue.
   void go_away();
   // Ends the calls whose time is over. No time ends before next_deadline().
   void expire();
-  LoopTime next_deadline() const { return expires_at_; }
+  LoopTime next_deadline() const {
+    return http_ ? std::min(expires_at_, http_->next_deadline()) : expires_at_;
+  }
   // Ends calls whose clients have not read since then, until the budget for replies has room.
   void shed(LoopTime stalled_since);
 
@@ -66,6 +75,7 @@ class GrpcSession {
   static std::size_t announced_length(std::string_view message);
   std::optional<GrpcError> refusal_of(std::string_view message) const;
   GrpcCall* find(std::int32_t stream) const;
+  bool has_http_requests() const { return http_ && !http_->is_empty(); }
   bool on_open(std::int32_t stream);
   void on_header(GrpcCall& call, std::string_view name, std::string_view value);
   void on_headers_end(GrpcCall& call);
@@ -105,6 +115,7 @@ class GrpcSession {
   const Context context_;
   RetryGuard guard_;
   nghttp2_session* session_ = nullptr;
+  std::unique_ptr<HttpStreams> http_;
   std::unordered_map<std::int32_t, std::shared_ptr<GrpcCall>> calls_;  // by stream
   std::deque<std::int32_t> measuring_;
   std::set<std::int32_t> queued_;  // calls in that state

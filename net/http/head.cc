@@ -81,6 +81,8 @@ class Framing {
     } else if (equals_ignoring_case(name, "expect")) {
       if (!equals_ignoring_case(value, "100-continue")) return invalid("an unknown Expect header");
       expects_continue_ = true;
+    } else if (equals_ignoring_case(name, "vesper-proof")) {
+      proof_ = value;
     } else if (equals_ignoring_case(name, "idempotency-key")) {
       if (idempotency_key_) return invalid("two Idempotency-Key headers");
       idempotency_key_ = value;
@@ -110,6 +112,7 @@ class Framing {
     head.expects_continue = expects_continue_ && !head.is_http10;
     head.host = host_.value_or(std::string_view());
     head.needs_leader = needs_leader_;
+    head.proof = proof_;
     head.origin = origin_;
     head.authorization = token_.empty() ? authorization_ : token_;
     head.timeout = timeout_;
@@ -138,6 +141,7 @@ class Framing {
   std::optional<std::string_view> idempotency_key_;
   std::optional<std::chrono::nanoseconds> timeout_;
   std::string_view token_;
+  std::string_view proof_;
   bool is_chunked_ = false;
   bool needs_leader_ = false;
   bool close_ = false;

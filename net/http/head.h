@@ -28,6 +28,7 @@ struct HttpHead {
   std::optional<std::string_view> origin;  // the site whose page sent it; only browsers say it
   std::optional<std::string_view> idempotency_key;
   std::string_view authorization;
+  std::string_view proof;     // Vesper-Proof, of another member
   std::string_view upgrade;   // empty: none, or there is no `Connection: upgrade`
   bool needs_leader = false;  // as GrpcCall::needs_leader
   std::optional<std::chrono::nanoseconds> timeout;  // Grpc-Timeout

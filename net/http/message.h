@@ -14,6 +14,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
+#include "net/http/audience.h"
 #include "net/http/head.h"
 #include "net/http/long_reply.h"
 
@@ -38,6 +39,8 @@ struct HttpRequest {
   bool needs_leader = false;        // as GrpcCall::needs_leader
   const TlsSession* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns
   std::optional<std::chrono::nanoseconds> timeout;  // as in HttpHead
+  std::string proof;                                // as in HttpHead
+  Audience audience = Audience::kAll;
 };
 
 // Counts the connections of a server, from 1.
@@ -94,7 +97,9 @@ class HttpHandler {
   virtual std::size_t body_bytes_max(std::string_view target) const = 0;
   // Called for each request when its body is complete. If it returns a reply, the server sends it
   // and does not handle the request.
-  virtual std::optional<HttpReply> refusal(const HttpHead& /*head*/) { return std::nullopt; }
+  virtual std::optional<HttpReply> refusal(const HttpHead& /*head*/, Arrival /*arrival*/) {
+    return std::nullopt;
+  }
   // The user that these prove without waiting; empty: none. It gets a client's share of the limits.
   virtual std::string user_of(const Credentials& /*credentials*/) { return {}; }
   // Called before a long body is read. If it returns a reply, the server sends it without reading

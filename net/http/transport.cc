@@ -12,6 +12,7 @@ Transport::Transport(ServerContext& server, Reactor::Source& source, Accepted ac
       source_(source),
       id_(accepted.id),
       has_reserved_seat_(accepted.seat == Seat::kReserved),
+      audience_(accepted.audience),
       channel_(std::move(accepted.channel)),
       client_(std::move(accepted.client)),
       seat_(has_reserved_seat_ ? server.budgets.peer_connections : server.budgets.connections,
@@ -19,6 +20,19 @@ Transport::Transport(ServerContext& server, Reactor::Source& source, Accepted ac
       unsent_(server.budgets.replies, client_->replies) {
   VESPER_CHECK(seat_.grow_to(1));
   if (!server.loop.watch(channel_.socket(), watched_, source).ok()) close();
+}
+
+HttpRequest Transport::request_of(const HttpHead& head) const {
+  return {.method = std::string(head.method),
+          .target = std::string(head.target),
+          .idempotency_key = std::optional<std::string>(head.idempotency_key),
+          .upgrade = std::string(head.upgrade),
+          .credentials = credentials(head.authorization),
+          .needs_leader = head.needs_leader,
+          .tls = channel_.tls(),
+          .timeout = head.timeout,
+          .proof = std::string(head.proof),
+          .audience = audience_};
 }
 
 Credentials Transport::credentials(std::string_view authorization) const {

@@ -27,6 +27,7 @@ class Transport {
     Channel channel;
     Client client;
     Seat seat;
+    Audience audience = Audience::kAll;
   };
   Transport(ServerContext& server, Reactor::Source& source, Accepted accepted);
 
@@ -34,6 +35,9 @@ class Transport {
   Channel& channel() { return channel_; }
   const Client& client() const { return client_; }
   bool has_reserved_seat() const { return has_reserved_seat_; }
+  Arrival arrival() const { return {audience_, channel_.tls() != nullptr}; }
+  // Without its body.
+  HttpRequest request_of(const HttpHead& head) const;
   Credentials credentials(std::string_view authorization) const;
   // The same, and from now on the connection counts for the user that they prove, if any.
   // Requires: an ordinary seat.
@@ -88,6 +92,7 @@ class Transport {
   Reactor::Source& source_;
   const ConnectionId id_;
   const bool has_reserved_seat_;
+  const Audience audience_;
   Channel channel_;
   Client client_;
   Budget::Share seat_;

@@ -110,9 +110,10 @@ void Http1Connection::read_request() {
   const bool is_full = transport_.output().size() >= kSocketReadBytes || transport_.has_value();
   if (is_full || transport_.is_blocked()) return;
   const bool is_new = state_ == State::kHead && requests_ == 0;
-  if (is_new && reader_.waiting().starts_with(kHttp2Start))
-    return transport_.switch_to(transport_.has_reserved_seat() ? Successor::kClosed
-                                                               : Successor::kGrpc);
+  if (is_new && reader_.waiting().starts_with(kHttp2Start)) {
+    const bool serves = !transport_.has_reserved_seat() && has_grpc(transport_.arrival().audience);
+    return transport_.switch_to(serves ? Successor::kGrpc : Successor::kClosed);
+  }
   if (is_new && reader_.waiting().starts_with(kTlsStart))
     return refuse(error_reply(400, "this node has no certificate: use http://"));
   if (state_ == State::kBody || read_head()) read_body();
@@ -134,7 +135,8 @@ bool Http1Connection::read_head() {
   }
   form_ = {
       .close = !head.keep_alive, .is_http10 = head.is_http10, .is_head = head.method == "HEAD"};
-  if (!is_peer) transport_.identify(head.authorization);
+  if (!is_peer && has_clients(transport_.arrival().audience))
+    transport_.identify(head.authorization);
   body_.emplace(is_peer ? server_.budgets.peer_bodies : server_.budgets.client_bodies,
                 is_peer ? transport_.client()->peer_bodies : transport_.client()->bodies);
   reader_.begin_body(server_.handler.body_bytes_max(head.target));
@@ -149,7 +151,7 @@ bool Http1Connection::admit_body() {
   const HttpHead& head = reader_.head();
   const std::size_t bytes = reader_.body_bytes();
   if (bytes < LongBodies::kLongBytes || bytes > handler.body_bytes_max(head.target)) return true;
-  auto reply = handler.refusal(head);
+  auto reply = handler.refusal(head, transport_.arrival());
   if (!reply) reply = handler.reply_without_body(head.method, head.target, bytes);
   if (reply) {
     refuse(*reply);
@@ -196,22 +198,15 @@ void Http1Connection::read_body() {
 
 void Http1Connection::handle() {
   const HttpHead& head = reader_.head();
-  HttpRequest request{.method = std::string(head.method),
-                      .target = std::string(head.target),
-                      .body = reader_.take_body(),
-                      .idempotency_key = std::optional<std::string>(head.idempotency_key),
-                      .upgrade = std::string(head.upgrade),
-                      .credentials = transport_.credentials(head.authorization),
-                      .needs_leader = head.needs_leader,
-                      .tls = transport_.channel().tls(),
-                      .timeout = head.timeout};
+  HttpRequest request = transport_.request_of(head);
+  request.body = reader_.take_body();
   state_ = State::kWaiting;
   transport_.set_deadline(kNever);
   if (!take_place(request.body.size())) return respond(overloaded_reply(kTooManyBodies));
   if (place_) place_->asked(server_.loop.now());
   const HttpTicket ticket{transport_.id(), ++requests_};
   // Exceptions are not caught: the node could not continue after one, so it must end the process.
-  auto reply = server_.handler.refusal(head);
+  auto reply = server_.handler.refusal(head, transport_.arrival());
   if (!reply) reply = server_.handler.handle(ticket, std::move(request));
   if (reply) respond(*reply);
 }

@@ -45,6 +45,15 @@ std::string proof_with(const std::string& key, const PeerCall& call, std::string
   return hex_of(derive(key, "answerer", call, nonce));
 }
 
+std::string proof_with(const std::string& key, std::string_view claim) {
+  return hex_of(hmac(key, fmt::format("vesper request\n{}", claim)));
+}
+
+bool is_same_proof(std::string_view given, const std::string& right) {
+  return given.size() == right.size() &&
+         ::CRYPTO_memcmp(given.data(), right.data(), right.size()) == 0;
+}
+
 // Takes `name` and the text after it, up to the next '&', from the front of the query.
 std::optional<std::string_view> take(std::string_view& query, std::string_view name) {
   if (!query.starts_with(name)) return std::nullopt;
@@ -129,9 +138,17 @@ std::string Secret::proof(const PeerCall& call, std::string_view nonce) const {
 
 bool Secret::is_proof(std::string_view proof, const PeerCall& call, std::string_view nonce) const {
   return std::any_of(keys_.begin(), keys_.end(), [&](const std::string& key) {
-    const std::string right = proof_with(key, call, nonce);
-    return proof.size() == right.size() &&
-           ::CRYPTO_memcmp(proof.data(), right.data(), right.size()) == 0;
+    return is_same_proof(proof, proof_with(key, call, nonce));
+  });
+}
+
+std::string Secret::proof(std::string_view claim) const {
+  return proof_with(keys_.front(), claim);
+}
+
+bool Secret::is_proof(std::string_view proof, std::string_view claim) const {
+  return std::any_of(keys_.begin(), keys_.end(), [&](const std::string& key) {
+    return is_same_proof(proof, proof_with(key, claim));
   });
 }
 

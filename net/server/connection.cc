@@ -71,6 +71,7 @@ void Connection::flush() {
 }
 
 void Connection::answer(HttpTicket ticket, const HttpReply& reply) {
+  if (http2()) return http2()->answer(ticket, reply);
   if (!http1() || !http1()->waits_for(ticket)) return;
   transport_.channel().is_open() ? http1()->respond(reply) : release();
 }

@@ -30,6 +30,7 @@ class Connection : private Reactor::Source {
 
   // Nullptr: it speaks another protocol.
   Http1Connection* http1() { return std::get_if<Http1Connection>(&protocol_); }
+  HttpStreams* http2() { return grpc() ? grpc()->http() : nullptr; }
   const HttpClients::Client& client() const { return *transport_.client(); }
   bool is_closed() const { return std::holds_alternative<Closed>(protocol_); }
   // Whether another node has proved itself on it.

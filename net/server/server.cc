@@ -55,39 +55,46 @@ Status HttpServer::bind(const std::string& host, std::uint16_t port) {
   return {};
 }
 
-void HttpServer::use(FileDescriptor bound) {
-  listener_ = std::move(bound);
-  port_ = port_of(listener_);
+HttpServer::Listener::Listener(HttpServer& owner, FileDescriptor bound, Audience serves)
+    : server(owner), socket(std::move(bound)), port(port_of(socket)), audience(serves) {}
+
+void HttpServer::use(FileDescriptor bound, Audience audience) {
+  listeners_.emplace_back(*this, std::move(bound), audience);
 }
 
 Status HttpServer::serve() {
-  VESPER_CHECK(listener_.is_open());
-  // Connections inherit it. Without it, the watch of a vanished client would last for ever.
-  const int on = 1;
-  ::setsockopt(listener_.get(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-  ::setsockopt(listener_.get(), IPPROTO_TCP, TCP_KEEPIDLE, &kProbeSeconds, sizeof kProbeSeconds);
-  ::setsockopt(listener_.get(), IPPROTO_TCP, TCP_KEEPINTVL, &kProbeSeconds, sizeof kProbeSeconds);
-  if (::listen(listener_.get(), kBacklog) != 0 ||
-      ::fcntl(listener_.get(), F_SETFL, O_NONBLOCK) != 0) {
-    return Error{ErrorCode::kIo,
-                 "cannot listen on port " + std::to_string(port_) + ": " + std::strerror(errno)};
-  }
-  return context_.loop.watch(listener_.get(), EPOLLIN, *this);
+  VESPER_CHECK(!listeners_.empty());
+  for (Listener& listener : listeners_) VESPER_TRY(listen(listener));
+  return {};
 }
 
-void HttpServer::on_ready(std::uint32_t /*events*/) {
+Status HttpServer::listen(Listener& listener) {
+  const int socket = listener.socket.get();
+  // Connections inherit it. Without it, the watch of a vanished client would last for ever.
+  const int on = 1;
+  ::setsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPIDLE, &kProbeSeconds, sizeof kProbeSeconds);
+  ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &kProbeSeconds, sizeof kProbeSeconds);
+  if (::listen(socket, kBacklog) != 0 || ::fcntl(socket, F_SETFL, O_NONBLOCK) != 0) {
+    return Error{ErrorCode::kIo, "cannot listen on port " + std::to_string(listener.port) + ": " +
+                                     std::strerror(errno)};
+  }
+  return context_.loop.watch(socket, EPOLLIN, listener);
+}
+
+void HttpServer::accept(Listener& listener) {
   for (int i = 0; i < kAcceptsARound; ++i) {
     sockaddr_storage from{};
     socklen_t size = sizeof from;
-    FileDescriptor socket(::accept4(listener_.get(), reinterpret_cast<sockaddr*>(&from), &size,
-                                    SOCK_CLOEXEC | SOCK_NONBLOCK));
+    FileDescriptor socket(::accept4(listener.socket.get(), reinterpret_cast<sockaddr*>(&from),
+                                    &size, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (socket.is_open()) {
-      take_in(std::move(socket), from);
+      take_in(listener, std::move(socket), from);
       continue;
     }
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
       // Stop watching the listener: it would be ready again at once, and accept would fail again.
-      context_.loop.change(listener_.get(), 0, *this);
+      context_.loop.change(listener.socket.get(), 0, listener);
       accept_again_ = context_.loop.now() + kAcceptPause;
     }
     if (errno == EINTR || errno == ECONNABORTED) continue;
@@ -95,23 +102,30 @@ void HttpServer::on_ready(std::uint32_t /*events*/) {
   }
 }
 
-void HttpServer::take_in(FileDescriptor socket, const sockaddr_storage& from) {
+void HttpServer::take_in(const Listener& listener, FileDescriptor socket,
+                         const sockaddr_storage& from) {
   Transport::Client client = context_.clients.find(from);
   const Seat seat = make_room(*client) ? Seat::kOrdinary : Seat::kReserved;
-  if (seat == Seat::kReserved && !make_peer_room(*client)) return refuse_connection(socket.get());
+  if (seat == Seat::kReserved && !(has_peers(listener.audience) && make_peer_room(*client))) {
+    if (listener.tls == nullptr) refuse_connection(socket.get());
+    return;
+  }
   const int on = 1;
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kUnsentBytes, sizeof kUnsentBytes);
   // The system gives up these bytes too, also after the connection was closed.
   const auto timeout = static_cast<unsigned>(context_.limits.write_time.count());
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout, sizeof timeout);
-  add(Channel(std::move(socket), tls_ ? tls_->answer() : nullptr), std::move(client), seat);
+  std::unique_ptr<TlsSession> tls = listener.tls ? listener.tls->answer() : nullptr;
+  if (tls && !has_grpc(listener.audience)) tls->refuse_http2();
+  add(Channel(std::move(socket), std::move(tls)), std::move(client), seat, listener.audience);
 }
 
-void HttpServer::add(Channel channel, Transport::Client client, Seat seat) {
+void HttpServer::add(Channel channel, Transport::Client client, Seat seat, Audience audience) {
   const ConnectionId id{++accepted_};
-  connections_.try_emplace(id, context_, http1_,
-                           Transport::Accepted{id, std::move(channel), std::move(client), seat});
+  connections_.try_emplace(
+      id, context_, http1_,
+      Transport::Accepted{id, std::move(channel), std::move(client), seat, audience});
   if (seat == Seat::kReserved) unproven_.push_back(id);
 }
 
@@ -145,8 +159,7 @@ bool HttpServer::make_peer_room(const HttpClients::Client& client) {
 }
 
 // For connections beyond the limit. They are not worth a handshake.
-void HttpServer::refuse_connection(int socket) const {
-  if (tls_ != nullptr) return;
+void HttpServer::refuse_connection(int socket) {
   std::string text;
   append_reply(overloaded_reply("too many connections"), {.close = true}, text);
   ::send(socket, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -158,6 +171,8 @@ void HttpServer::refuse_connection(int socket) const {
 // --- For the handler ---
 
 bool HttpServer::may_wait(HttpTicket ticket) {
+  Connection* const connection = find(ticket.connection);
+  if (connection != nullptr && connection->http2()) return connection->http2()->may_wait(ticket);
   Http1Connection* const http1 = find_http1(ticket.connection);
   return http1 != nullptr && http1->may_wait();
 }
@@ -167,6 +182,8 @@ void HttpServer::answer(HttpTicket ticket, const HttpReply& reply) {
 }
 
 void HttpServer::begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream) {
+  if (HttpStreams* const http2 = find(ticket.connection)->http2())
+    return http2->begin_stream(ticket, std::move(stream));
   find_http1(ticket.connection)->begin_stream(std::move(stream));
 }
 
@@ -206,7 +223,7 @@ void HttpServer::end_round() {
   }
   if (accept_again_ <= context_.loop.now()) {
     accept_again_ = kNever;
-    context_.loop.change(listener_.get(), EPOLLIN, *this);
+    for (Listener& each : listeners_) context_.loop.change(each.socket.get(), EPOLLIN, each);
   }
   shed_replies();
   // One request of each connection in turn.
@@ -250,7 +267,7 @@ void HttpServer::give_turns() {
 
 void HttpServer::on_stop() {
   // Disconnects the clients in the backlog at once.
-  listener_.close();
+  for (Listener& each : listeners_) each.socket.close();
   go_away();
   for (auto& [id, connection] : connections_) connection.send_last();
   // The end of a call may answer another request, which must not find a half-destroyed connection.

@@ -1,12 +1,13 @@
-// The server of one port. It accepts connections, limits their number, and gives each its turn in
-// the rounds of the loop, on whose thread it runs. A handler replies at once or later; replies are
-// sent together at the end of a round, with one send per connection.
+// The server of all ports of a node. It accepts connections, limits their number, and gives each
+// its turn in the rounds of the loop, on whose thread it runs. A handler replies at once or later;
+// replies are sent together at the end of a round, with one send per connection.
 //
 // The server of cpp-httplib is not used (vesperctl uses its client): it executes parts of bodies as
 // requests, delays a stop and needs a thread for each connection.
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -16,7 +17,7 @@
 
 namespace vesper::net {
 
-class HttpServer : private Reactor::User, private Reactor::Source {
+class HttpServer : private Reactor::User {
  public:
   // Adds itself to the loop: users that were added before end their round first. Loop and handler
   // must outlive the server, and the loop's thread must have ended before the server does.
@@ -24,24 +25,26 @@ class HttpServer : private Reactor::User, private Reactor::Source {
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
-  // Binds the port; 0: the system chooses one. Call once. The system refuses connections until
+  // Binds the port; 0: the system chooses one. The system refuses connections until
   // serve(). Errors: kIo, naming the address and the reason.
   Status bind(const std::string& host, std::uint16_t port);
   // The same with a socket from bind_socket().
-  void use(FileDescriptor bound);
-  // From now on it speaks only TLS. `tls` must outlive the server.
-  void use(NodeTls& tls) { tls_ = &tls; }
+  void use(FileDescriptor bound, Audience audience = Audience::kAll);
+  // From now on the last of these ports speaks only TLS. `tls` must outlive the server.
+  void use(NodeTls& tls) { listeners_.back().tls = &tls; }
   // Starts to listen. Clients are served while the loop runs. Requires: bound, and the loop's
   // thread is not running. Call once. Errors: kIo.
   Status serve();
-  std::uint16_t port() const { return port_; }
+  // The first one.
+  std::uint16_t port() const { return listeners_.empty() ? 0 : listeners_.front().port; }
 
   // --- The loop's thread ---
   std::size_t connections() const { return connections_.size() - context_.closed.size(); }
   const HttpBudgets& budgets() const { return context_.budgets; }
   HttpClients& clients() { return context_.clients; }
   // Serves a connection. Requires: the budget for such seats admits the client.
-  void add(Channel channel, Transport::Client client, Seat seat);
+  void add(Channel channel, Transport::Client client, Seat seat,
+           Audience audience = Audience::kAll);
   // Call before a request waits for its reply. False: too many do, or too many of this client.
   bool may_wait(HttpTicket ticket);
   // Sends a reply that the handler did not return at once. Ignored if the client has disconnected.
@@ -54,15 +57,27 @@ class HttpServer : private Reactor::User, private Reactor::Source {
   std::size_t unfinished() const;
 
  private:
-  void on_ready(std::uint32_t events) override;  // the listener
+  struct Listener final : Reactor::Source {
+    Listener(HttpServer& owner, FileDescriptor bound, Audience serves);
+    void on_ready(std::uint32_t /*events*/) override { server.accept(*this); }
+
+    HttpServer& server;
+    FileDescriptor socket;
+    const std::uint16_t port;
+    const Audience audience;
+    NodeTls* tls = nullptr;
+  };
+
   void end_round() override;
   LoopTime next_deadline() const override;
   void on_stop() override;
 
-  void take_in(FileDescriptor socket, const sockaddr_storage& from);
+  Status listen(Listener& listener);
+  void accept(Listener& listener);
+  void take_in(const Listener& listener, FileDescriptor socket, const sockaddr_storage& from);
   bool make_room(const HttpClients::Client& client);
   bool make_peer_room(const HttpClients::Client& client);
-  void refuse_connection(int socket) const;
+  static void refuse_connection(int socket);
   // Nullptr: it has ended.
   Connection* find(ConnectionId id);
   Http1Connection* find_http1(ConnectionId id);
@@ -72,9 +87,7 @@ class HttpServer : private Reactor::User, private Reactor::Source {
 
   ServerContext context_;
   Http1Queues http1_;
-  NodeTls* tls_ = nullptr;
-  std::uint16_t port_ = 0;
-  FileDescriptor listener_;
+  std::list<Listener> listeners_;
   LoopTime accept_again_ = kNever;
   LoopTime shed_at_;  // not before
   std::uint64_t accepted_ = 0;

@@ -6,10 +6,12 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <cstring>
 
 #include "core/base/limits.h"
 #include "core/store/users.h"
+#include "net/disk/input_file.h"
 #include "net/tls/pem_file.h"
 
 namespace vesper::net {
@@ -19,7 +21,25 @@ namespace {
 // A stranger chooses how long a handshake holds the loop: a chain of 32 KiB took 20 ms to read, and
 // OpenSSL's largest default group 150 ms. Three certificates of RSA 4096 fit.
 constexpr long kChainBytes = 8 * 1024;
-constexpr const char* kKeyExchangeGroups = "X25519:P-256:P-384";
+constexpr const char* kKeyExchangeGroups = "X25519:P-256:P-384:P-521";
+
+// Kept in a context's store of authorities, which its copies share.
+struct LoadedRules {
+  TlsRules rules;
+  std::vector<std::shared_ptr<X509_CRL>> revocations;
+};
+
+int rules_index() {
+  const auto drop = [](void*, void* rules, CRYPTO_EX_DATA*, int, long, void*) {
+    delete static_cast<LoadedRules*>(rules);
+  };
+  static const int index = X509_STORE_get_ex_new_index(0, nullptr, nullptr, nullptr, drop);
+  return index;
+}
+
+LoadedRules& rules_in(const X509_STORE* store) {
+  return *static_cast<LoadedRules*>(::X509_STORE_get_ex_data(store, rules_index()));
+}
 
 // Or OpenSSL would ask on the terminal for the password of a key.
 int refuse_password(char*, int, int, void*) {
@@ -53,6 +73,17 @@ bool use_certificate(BIO& pem, SSL_CTX& context) {
   return is_used;
 }
 
+bool keep_revocations(X509_CRL* read, SSL_CTX& context) {
+  if (read == nullptr) return false;
+  rules_in(::SSL_CTX_get_cert_store(&context)).revocations.emplace_back(read, ::X509_CRL_free);
+  return true;
+}
+
+bool use_revocations(BIO& pem, SSL_CTX& context) {
+  return keep_revocations(::PEM_read_bio_X509_CRL(&pem, nullptr, refuse_password, nullptr),
+                          context);
+}
+
 struct PemUse {
   const char* label;
   const char* as;  // for the error
@@ -74,27 +105,78 @@ Status use_file(const std::string& file, const PemUse& how, SSL_CTX& context) {
   return {};
 }
 
+Status load_revocations(const std::string& file, SSL_CTX& context) {
+  const auto bytes = read_input_file(file);
+  if (!bytes.ok()) return bytes.error();
+  const auto* der = reinterpret_cast<const unsigned char*>(bytes.value().data());
+  const auto size = static_cast<long>(bytes.value().size());
+  if (keep_revocations(::d2i_X509_CRL(nullptr, &der, size), context)) return {};
+  ::ERR_clear_error();
+  return use_file(file, {"X509 CRL", "a revocation list", use_revocations}, context);
+}
+
 // A full name may end with a dot, but never does in a certificate.
 std::size_t size_without_dot(const std::string& host) {
   return host.size() - (host.size() > 1 && host.ends_with('.') ? 1 : 0);
 }
 
-bool has_node_unit(const X509& certificate) {
-  const X509_NAME* const subject = ::X509_get_subject_name(&certificate);
-  for (int at = -1;
-       (at = ::X509_NAME_get_index_by_NID(subject, NID_organizationalUnitName, at)) >= 0;) {
-    const ASN1_STRING* const unit = ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, at));
-    const std::string_view text(reinterpret_cast<const char*>(::ASN1_STRING_get0_data(unit)),
-                                static_cast<std::size_t>(::ASN1_STRING_length(unit)));
-    if (text == kNodeUnit) return true;
-  }
-  return false;
+bool is_for_host(X509* certificate, const std::string& host) {
+  const int fits = ::X509_check_ip_asc(certificate, host.c_str(), 0);
+  if (fits >= 0) return fits == 1;  // otherwise it is not an IP address
+  return ::X509_check_host(certificate, host.data(), size_without_dot(host),
+                           X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1;
+}
+
+std::string common_name_in(const X509* certificate) {
+  const X509_NAME* const subject = ::X509_get_subject_name(certificate);
+  const int at = ::X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (at < 0 || ::X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0) return {};
+  unsigned char* bytes = nullptr;
+  const int size =
+      ::ASN1_STRING_to_UTF8(&bytes, ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, at)));
+  const std::string name(bytes, bytes + std::max(size, 0));
+  OPENSSL_free(bytes);
+  ::ERR_clear_error();
+  return name.size() <= limits::kNameBytes && name.find('\0') == std::string::npos ? name : "";
+}
+
+bool has_both_usages(X509& certificate) {
+  constexpr std::uint32_t kBoth = XKU_SSL_SERVER | XKU_SSL_CLIENT;
+  return (::X509_get_extended_key_usage(&certificate) & kBoth) == kBoth;
 }
 
 bool is_of_a_node(X509& certificate) {
-  constexpr std::uint32_t kBoth = XKU_SSL_SERVER | XKU_SSL_CLIENT;
-  return has_node_unit(certificate) &&
-         (::X509_get_extended_key_usage(&certificate) & kBoth) == kBoth;
+  return has_node_unit(certificate) && has_both_usages(certificate);
+}
+
+// An error code of OpenSSL. Requires: it has verified the chain.
+int judge_by_rules(const X509_STORE_CTX* check) {
+  const LoadedRules& loaded = rules_in(::X509_STORE_CTX_get0_store(check));
+  STACK_OF(X509)* const chain = ::X509_STORE_CTX_get0_chain(check);
+  for (const auto& list : loaded.revocations) {
+    for (int i = 0; i < sk_X509_num(chain); ++i) {
+      if (::X509_CRL_get0_by_cert(list.get(), nullptr, sk_X509_value(chain, i)) == 1)
+        return X509_V_ERR_CERT_REVOKED;
+    }
+  }
+  const TlsRules& rules = loaded.rules;
+  X509* const other = ::X509_STORE_CTX_get0_cert(check);
+  if (rules.trust == Trust::kMembers && !has_both_usages(*other)) return X509_V_ERR_INVALID_PURPOSE;
+  if (!rules.common_names.empty() &&
+      std::ranges::count(rules.common_names, common_name_in(other)) == 0)
+    return X509_V_ERR_CERT_REJECTED;
+  const auto fits = [other](const std::string& host) { return is_for_host(other, host); };
+  if (!rules.hosts.empty() && std::ranges::none_of(rules.hosts, fits))
+    return X509_V_ERR_HOSTNAME_MISMATCH;
+  return X509_V_OK;
+}
+
+int verify_other_side(X509_STORE_CTX* check, void*) {
+  if (rules_in(::X509_STORE_CTX_get0_store(check)).rules.trust == Trust::kNobody) return 1;
+  if (::X509_verify_cert(check) != 1) return 0;
+  const int verdict = judge_by_rules(check);
+  ::X509_STORE_CTX_set_error(check, verdict);
+  return verdict == X509_V_OK ? 1 : 0;
 }
 
 int accept_only_nodes(int is_valid, X509_STORE_CTX* check) {
@@ -103,25 +185,35 @@ int accept_only_nodes(int is_valid, X509_STORE_CTX* check) {
   return 0;
 }
 
+int number_of(TlsVersion version) {
+  return version == TlsVersion::k12 ? TLS1_2_VERSION : TLS1_3_VERSION;
+}
+
 void set_rules(SSL_CTX& context) {
+  const TlsRules& rules = rules_in(::SSL_CTX_get_cert_store(&context)).rules;
   VESPER_CHECK(::SSL_CTX_ctrl(&context, SSL_CTRL_SET_GROUPS_LIST, 0,
                               const_cast<char*>(kKeyExchangeGroups)) == 1);
-  SSL_CTX_set_min_proto_version(&context, TLS1_2_VERSION);
-  ::SSL_CTX_set_cipher_list(&context, "ECDHE+AESGCM:ECDHE+CHACHA20");
+  SSL_CTX_set_min_proto_version(&context, number_of(rules.version_min));
+  SSL_CTX_set_max_proto_version(&context, number_of(rules.version_max));
+  VESPER_CHECK(::SSL_CTX_set_cipher_list(&context, rules.ciphers.c_str()) == 1);
   // No session is resumed, so every connection is judged by the files and the date of today.
   ::SSL_CTX_set_options(&context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   ::SSL_CTX_set_num_tickets(&context, 0);
   SSL_CTX_set_session_cache_mode(&context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(&context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_max_cert_list(&context, kChainBytes);
-  ::SSL_CTX_set_verify(&context, SSL_VERIFY_PEER, nullptr);
+  ::SSL_CTX_set_verify(&context, rules.trust == Trust::kNobody ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
+                       nullptr);
+  ::SSL_CTX_set_cert_verify_callback(&context, verify_other_side, nullptr);
 }
 
 Status load_files(const TlsFiles& files, SSL_CTX& context) {
   ::ERR_clear_error();
   if (files.authority.empty()) {
-    ::SSL_CTX_set_default_verify_paths(&context);
+    if (trust_of(context) != Trust::kNobody) ::SSL_CTX_set_default_verify_paths(&context);
   } else {
+    // An intermediate in the file is trusted without its root, which may sign for others too.
+    ::X509_STORE_set_flags(::SSL_CTX_get_cert_store(&context), X509_V_FLAG_PARTIAL_CHAIN);
     VESPER_TRY(use_file(files.authority,
                         {"CERTIFICATE", "the authority's certificate", use_authority}, context));
   }
@@ -140,24 +232,54 @@ Status load_files(const TlsFiles& files, SSL_CTX& context) {
 
 }  // namespace
 
-Result<TlsContext> make_context(const TlsFiles& files) {
+Result<TlsContext> make_context(const TlsFiles& files, const TlsRules& rules) {
   TlsContext context(::SSL_CTX_new(::TLS_method()), ::SSL_CTX_free);
   VESPER_CHECK(context != nullptr);
+  VESPER_CHECK(::X509_STORE_set_ex_data(::SSL_CTX_get_cert_store(context.get()), rules_index(),
+                                        new LoadedRules{rules, {}}) == 1);
   set_rules(*context);
   VESPER_TRY(load_files(files, *context));
+  if (!rules.revocation_list.empty()) VESPER_TRY(load_revocations(rules.revocation_list, *context));
   return context;
 }
 
 void copy_context(SSL_CTX& from, SSL_CTX& to) {
-  set_rules(to);
   ::SSL_CTX_set1_cert_store(&to, ::SSL_CTX_get_cert_store(&from));
+  set_rules(to);
   X509* const own = ::SSL_CTX_get0_certificate(&from);
   if (own == nullptr) return;
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(&from, &chain);
   VESPER_CHECK(::SSL_CTX_use_cert_and_key(&to, own, ::SSL_CTX_get0_privatekey(&from), chain, 1) ==
                1);
-  if (is_of_a_node(*own)) ::SSL_CTX_set_verify(&to, SSL_VERIFY_PEER, accept_only_nodes);
+  if (trust_of(from) == Trust::kUsers && is_of_a_node(*own))
+    ::SSL_CTX_set_verify(&to, SSL_VERIFY_PEER, accept_only_nodes);
+}
+
+Trust trust_of(const SSL_CTX& context) {
+  const X509_STORE* const store = ::SSL_CTX_get_cert_store(&context);
+  const bool has_rules = ::X509_STORE_get_ex_data(store, rules_index()) != nullptr;
+  return has_rules ? rules_in(store).rules.trust : Trust::kUsers;
+}
+
+void use_self_signed_certificate(SSL_CTX& context) {
+  constexpr long kValidSeconds = 10L * 365 * 24 * 3600;
+  static constexpr unsigned char kName[] = "vesper";
+  const std::shared_ptr<EVP_PKEY> key(::EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"),
+                                      ::EVP_PKEY_free);
+  const std::shared_ptr<X509> kept(::X509_new(), ::X509_free);
+  X509* const made = kept.get();
+  VESPER_CHECK(key != nullptr && made != nullptr);
+  X509_NAME* const name = ::X509_get_subject_name(made);
+  ::X509_NAME_add_entry_by_txt(name, "O", MBSTRING_ASC, kName, -1, -1, 0);
+  ::X509_set_issuer_name(made, name);
+  ::X509_set_version(made, X509_VERSION_3);
+  ::ASN1_INTEGER_set(::X509_get_serialNumber(made), std::time(nullptr));
+  ::X509_gmtime_adj(::X509_getm_notBefore(made), 0);
+  ::X509_gmtime_adj(::X509_getm_notAfter(made), kValidSeconds);
+  ::X509_set_pubkey(made, key.get());
+  VESPER_CHECK(::X509_sign(made, key.get(), ::EVP_sha256()) > 0);
+  VESPER_CHECK(::SSL_CTX_use_cert_and_key(&context, made, key.get(), nullptr, 1) == 1);
 }
 
 void expect_host(const std::string& host, X509_VERIFY_PARAM& rules) {
@@ -166,31 +288,34 @@ void expect_host(const std::string& host, X509_VERIFY_PARAM& rules) {
                ::X509_VERIFY_PARAM_set1_host(&rules, host.data(), size_without_dot(host)) == 1);
 }
 
-Status check_is_node(X509* certificate, const std::string& host) {
-  if (certificate == nullptr) return Error{ErrorCode::kInvalid, "is missing"};
-  if (!is_of_a_node(*certificate))
-    return Error{ErrorCode::kInvalid, "is not a node's: make one with vesperctl certs node"};
-  int fits = ::X509_check_ip_asc(certificate, host.c_str(), 0);
-  if (fits < 0) {  // not an IP address
-    fits = ::X509_check_host(certificate, host.data(), size_without_dot(host),
-                             X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr);
+bool has_node_unit(const X509& certificate) {
+  const X509_NAME* const subject = ::X509_get_subject_name(&certificate);
+  for (int at = -1;
+       (at = ::X509_NAME_get_index_by_NID(subject, NID_organizationalUnitName, at)) >= 0;) {
+    const ASN1_STRING* const unit = ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, at));
+    const std::string_view text(reinterpret_cast<const char*>(::ASN1_STRING_get0_data(unit)),
+                                static_cast<std::size_t>(::ASN1_STRING_length(unit)));
+    if (text == kNodeUnit) return true;
   }
-  return fits == 1 ? Status() : Error{ErrorCode::kInvalid, "is not for the host " + host};
+  return false;
+}
+
+Status check_is_node(X509* certificate, const std::string& host, Trust trust) {
+  if (trust == Trust::kNobody) return {};
+  if (certificate == nullptr) return Error{ErrorCode::kInvalid, "is missing"};
+  if (trust == Trust::kMembers && !has_both_usages(*certificate))
+    return Error{ErrorCode::kInvalid,
+                 "is not a member's: it needs the usages serverAuth and clientAuth"};
+  if (trust != Trust::kMembers && !is_of_a_node(*certificate))
+    return Error{ErrorCode::kInvalid, "is not a node's: make one with vesperctl certs node"};
+  return is_for_host(certificate, host) ? Status()
+                                        : Error{ErrorCode::kInvalid, "is not for the host " + host};
 }
 
 std::string user_in(X509* certificate) {
   if (certificate == nullptr) return {};
   if (is_of_a_node(*certificate)) return std::string(kv::kRoot);
-  const X509_NAME* const subject = ::X509_get_subject_name(certificate);
-  const int at = ::X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (at < 0 || ::X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0) return {};
-  unsigned char* bytes = nullptr;
-  const int size =
-      ::ASN1_STRING_to_UTF8(&bytes, ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, at)));
-  const std::string name(bytes, bytes + std::max(size, 0));
-  OPENSSL_free(bytes);
-  ::ERR_clear_error();
-  return name.size() <= limits::kNameBytes && name.find('\0') == std::string::npos ? name : "";
+  return common_name_in(certificate);
 }
 
 std::string openssl_error() {

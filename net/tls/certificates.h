@@ -8,6 +8,7 @@
 #include <string>
 
 #include "core/base/result.h"
+#include "net/tls/rules.h"
 
 namespace vesper::net {
 
@@ -26,15 +27,20 @@ inline constexpr const char* kNodeUnit = "vesper node";
 using TlsContext = std::shared_ptr<SSL_CTX>;
 // Its connections show the certificate, and verify the other side's. Errors: kInvalid, naming the
 // file.
-Result<TlsContext> make_context(const TlsFiles& files);
+Result<TlsContext> make_context(const TlsFiles& files, const TlsRules& rules = {});
 // The same for a context that a library has made. If the certificate is a node's, the other side's
 // must be one too.
 void copy_context(SSL_CTX& from, SSL_CTX& to);
+// That of its rules.
+Trust trust_of(const SSL_CTX& context);
+// Gives it a new key, and a certificate that nobody can verify.
+void use_self_signed_certificate(SSL_CTX& context);
 
 // `host`: a name or an IP address.
 void expect_host(const std::string& host, X509_VERIFY_PARAM& rules);
 // Does not check who has signed it. Errors: kInvalid; the text follows "the certificate".
-Status check_is_node(X509* certificate, const std::string& host);
+Status check_is_node(X509* certificate, const std::string& host, Trust trust = Trust::kUsers);
+bool has_node_unit(const X509& certificate);
 // Its common name, if it has exactly one that can be a user's; otherwise empty. A node is root: it
 // can change everything anyway. Does not check who has signed it.
 std::string user_in(X509* certificate);

@@ -11,13 +11,19 @@ namespace {
 // A new certificate may become valid a little later, without another change of its file.
 constexpr std::chrono::seconds kReloadPause{1};
 
-// HTTP/2 is only for gRPC here, whose clients offer nothing else. Browsers and curl offer both.
-int choose_protocol(SSL*, const unsigned char** chosen, unsigned char* size,
-                    const unsigned char* offered, unsigned offered_size, void*) {
-  static constexpr unsigned char kOwn[] = "\x08http/1.1\x02h2";
-  const int found = ::SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, kOwn,
-                                            sizeof kOwn - 1, offered, offered_size);
-  return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+// Nodes and vesperctl refuse a handshake message of twice this size.
+constexpr int kAuthorityNamesBytes = 4 * 1024;
+
+// So that a client with several certificates can choose. All or none: it would not send a
+// certificate whose authority is left out.
+void name_authorities(SSL_CTX& context) {
+  STACK_OF(X509)* const all = ::X509_STORE_get1_all_certs(::SSL_CTX_get_cert_store(&context));
+  int bytes = 0;
+  for (int i = 0; i < sk_X509_num(all); ++i)
+    bytes += ::i2d_X509_NAME(::X509_get_subject_name(sk_X509_value(all, i)), nullptr);
+  for (int i = 0; i < sk_X509_num(all) && bytes <= kAuthorityNamesBytes; ++i)
+    ::SSL_CTX_add_client_CA(&context, sk_X509_value(all, i));
+  sk_X509_pop_free(all, ::X509_free);
 }
 
 std::int64_t end_of(const X509* certificate) {
@@ -29,7 +35,7 @@ std::int64_t end_of(const X509* certificate) {
 // Judges the context's own certificate as another node would.
 Status check_own_certificate(SSL_CTX& context, const std::string& host, NodeTls::Ends& ends) {
   X509* const own = ::SSL_CTX_get0_certificate(&context);
-  VESPER_TRY(check_is_node(own, host));
+  if (!host.empty()) VESPER_TRY(check_is_node(own, host, trust_of(context)));
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(&context, &chain);
   const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> check(::X509_STORE_CTX_new(),
@@ -45,6 +51,11 @@ Status check_own_certificate(SSL_CTX& context, const std::string& host, NodeTls:
       ends.authority = std::min(ends.authority, end_of(sk_X509_value(path, i)));
     return {};
   }
+  // Clients may know another authority than the one that signs for them.
+  if (host.empty() || trust_of(context) == Trust::kNobody) {
+    ends = {end_of(own), end_of(own)};
+    return {};
+  }
   const char* const why = ::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(check.get()));
   return Error{ErrorCode::kInvalid, std::string("is not valid, or of another authority: ") + why};
 }
@@ -53,16 +64,18 @@ Status check_own_certificate(SSL_CTX& context, const std::string& host, NodeTls:
 
 Status NodeTls::load() {
   versions_ = look_at_files();  // first, so that no change is missed
-  auto made = make_context(options_.files);
+  auto made = make_context(options_.files, options_.rules);
   if (!made.ok()) return made.error();
   SSL_CTX& context = *made.value();
+  if (options_.files.certificate.empty()) use_self_signed_certificate(context);
   if (const Status own = check_own_certificate(context, host_, ends_); !own.ok()) {
     return Error{ErrorCode::kInvalid,
                  "the certificate " + options_.files.certificate + " " + own.error().message};
   }
-  if (!options_.serves_anonymous)
+  if (!options_.serves_anonymous && options_.rules.trust != Trust::kNobody)
     ::SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  ::SSL_CTX_set_alpn_select_cb(&context, choose_protocol, nullptr);
+  name_authorities(context);
+  TlsSession::offer_http(context);
   context_ = std::move(made.value());
   return {};
 }
@@ -74,7 +87,8 @@ NodeTls::Versions NodeTls::look_at_files() const {
     return {static_cast<std::int64_t>(info.st_ino), info.st_ctim.tv_sec, info.st_ctim.tv_nsec};
   };
   const TlsFiles& files = options_.files;
-  return {version_of(files.authority), version_of(files.certificate), version_of(files.key)};
+  return {version_of(files.authority), version_of(files.certificate), version_of(files.key),
+          version_of(options_.rules.revocation_list)};
 }
 
 // While the files cannot be used, as between the copies of a key and its certificate, the old stay.

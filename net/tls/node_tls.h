@@ -16,10 +16,12 @@ namespace vesper::net {
 class NodeTls {
  public:
   struct Options {
-    TlsFiles files;
+    TlsFiles files;                 // without a certificate, the node signs one itself
     bool serves_anonymous = false;  // clients need no certificate
+    TlsRules rules;
   };
-  // `host`: that of this node's address. The logger must outlive it.
+  // `host`: that of this node's address; empty: only clients see the certificate. The logger must
+  // outlive it.
   NodeTls(Options options, std::string host, Logger& logger)
       : options_(std::move(options)), host_(std::move(host)), logger_(logger) {}
   // Call first. Errors: kInvalid, if the other nodes would not accept this one.
@@ -42,7 +44,7 @@ class NodeTls {
 
  private:
   // Of each file: its inode and the time of its last change.
-  using Versions = std::array<std::array<std::int64_t, 3>, 3>;
+  using Versions = std::array<std::array<std::int64_t, 3>, 4>;
   Versions look_at_files() const;
 
   const Options options_;

@@ -46,6 +46,16 @@ struct TlsSession::Callbacks {
     if (++session.key_updates_ > kKeyUpdatesAtOnce) session.problem_ = "updates its keys too often";
   }
 
+  static int choose_protocol(SSL* ssl, const unsigned char** chosen, unsigned char* size,
+                             const unsigned char* offered, unsigned offered_size, void*) {
+    static constexpr unsigned char kOwn[] = "\x08http/1.1\x02h2";
+    const unsigned own_size =
+        self(::SSL_get_rbio(ssl)).takes_http2_ ? sizeof kOwn - 1 : 1U + kOwn[0];
+    const int found = ::SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, offered,
+                                              offered_size, kOwn, own_size);
+    return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+  }
+
   static BIO_METHOD* make_method() {
     BIO_METHOD* const method = ::BIO_meth_new(BIO_TYPE_SOURCE_SINK, "vesper");
     VESPER_CHECK(method != nullptr);
@@ -80,6 +90,10 @@ TlsSession::TlsSession(SSL_CTX& context, const std::string& host, std::string_vi
                         static_cast<unsigned>(list.size()));
   ::SSL_do_handshake(ssl);
   ::ERR_clear_error();
+}
+
+void TlsSession::offer_http(SSL_CTX& context) {
+  ::SSL_CTX_set_alpn_select_cb(&context, Callbacks::choose_protocol, nullptr);
 }
 
 bool TlsSession::decrypt(std::string_view bytes, std::string& plain) {
@@ -117,13 +131,22 @@ void TlsSession::say_goodbye() {
 
 Status TlsSession::check_other_is_node(const std::string& host) const {
   VESPER_CHECK(is_handshake_done_ && ::SSL_get_verify_result(ssl_.get()) == X509_V_OK);
-  return check_is_node(::SSL_get0_peer_certificate(ssl_.get()), host);
+  return check_is_node(::SSL_get0_peer_certificate(ssl_.get()), host, trust());
+}
+
+bool TlsSession::needs_known_host() const {
+  const X509* const other = ::SSL_get0_peer_certificate(ssl_.get());
+  return trust() != Trust::kNobody && (other == nullptr || !has_node_unit(*other));
+}
+
+Trust TlsSession::trust() const {
+  return trust_of(*::SSL_get_SSL_CTX(ssl_.get()));
 }
 
 const std::string& TlsSession::other_user() {
   if (!other_user_) {
     VESPER_CHECK(is_handshake_done_ && ::SSL_get_verify_result(ssl_.get()) == X509_V_OK);
-    other_user_ = user_in(::SSL_get0_peer_certificate(ssl_.get()));
+    other_user_ = trust() == Trust::kUsers ? user_in(::SSL_get0_peer_certificate(ssl_.get())) : "";
   }
   return *other_user_;
 }

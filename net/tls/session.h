@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "core/base/result.h"
+#include "net/tls/rules.h"
 
 namespace vesper::net {
 
@@ -20,6 +21,10 @@ class TlsSession {
   TlsSession(SSL_CTX& context, const std::string& host, std::string_view protocol);
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
+
+  // Its answering sessions agree on HTTP/2 or HTTP/1.1, whichever the caller prefers (ALPN).
+  static void offer_http(SSL_CTX& context);
+  void refuse_http2() { takes_http2_ = false; }
 
   // Takes one byte or more, and appends every whole record to `plain`. So nothing that could be
   // read stays in here, where no poll of the socket would find it. False: the session is over.
@@ -38,16 +43,21 @@ class TlsSession {
   bool is_plain_text() const { return is_plain_text_; }
   // As check_is_node, for the other side.
   Status check_other_is_node(const std::string& host) const;
+  // Whether only its host can tell the other side's certificate from a client's.
+  bool needs_known_host() const;
   // As user_in, for the other side. Requires: is_established().
   const std::string& other_user();
 
  private:
   struct Callbacks;
+  Trust trust() const;
+
   std::string_view input_;  // valid during decrypt()
   int key_updates_ = 0;     // in that input
   std::string output_;
   std::string problem_;
   std::optional<std::string> other_user_;
+  bool takes_http2_ = true;
   bool has_heard_ = false;
   bool is_plain_text_ = false;
   bool is_handshake_done_ = false;

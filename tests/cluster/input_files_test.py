@@ -41,7 +41,7 @@ def a_configuration_is_read_however_it_is_saved(programs):
                        "--log-level", "error"]
             cluster.processes[0] = cluster.spawn(command, cwd=cluster.dir)
             check_equal(cluster.status(cluster.wait_leader())["store_limit"], 16 << 20, "the limit")
-            replies = [ask(cluster.addresses[0], "GET", "/livez", headers={"Host": f"{name}.test"}).status
+            replies = [ask(cluster.addresses[0], "GET", "/version", headers={"Host": f"{name}.test"}).status
                        for name in "abcdef"]
             check_equal(replies, [200] * 5 + [421], "the names")
             cluster.kill(0)

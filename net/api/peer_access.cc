@@ -1,0 +1,116 @@
+#include "net/api/peer_access.h"
+
+#include <fmt/core.h>
+
+#include "net/http/client.h"
+#include "net/peers/member_list.h"
+#include "net/runtime.h"
+
+namespace vesper::net::api {
+
+namespace {
+
+constexpr std::chrono::seconds kAskingTimeout{1};  // also the pause between two rounds
+constexpr std::chrono::seconds kReportLifetime{60};
+constexpr std::string_view kStatusClaim = "status";
+
+std::string change_claim(const Runtime& runtime, std::string_view body) {
+  const node::NodeView& view = runtime.view();
+  std::string claim = fmt::format("change\n{} {}", view.cluster.value(), view.term.value());
+  if (const raft::Raft* const raft = runtime.raft()) {
+    claim += fmt::format(" {}", raft->configuration().next_id().value());
+    for (const raft::Member& each : raft->configuration().members())
+      claim += fmt::format(" {}={}", each.id.value(), each.address);
+  }
+  return claim.append("\n").append(body);
+}
+
+std::vector<std::string> members_known_to(const std::vector<std::string>& urls, SSL_CTX& tls) {
+  std::vector<std::string> found;
+  for (const std::string& url : urls) {
+    const auto address = parse_address(url);
+    if (!address.ok() || !address.value().is_tls()) continue;
+    HttpClient client(address.value(), &tls);
+    client->set_connection_timeout(kAskingTimeout);
+    client->set_read_timeout(kAskingTimeout);
+    const httplib::Result reply = client->Get("/members");
+    const auto list = parse_member_list(reply ? reply->body : "");
+    if (!list.ok()) continue;
+    for (const MemberLine& member : list.value().members) found.push_back(member.address);
+  }
+  return found;
+}
+
+// The caller may only be ahead of this node, or behind it.
+HttpReply not_a_member(std::string_view why) {
+  HttpReply reply = error_reply(403, why);
+  reply.headers.emplace_back("Retry-After", "1");
+  return reply;
+}
+
+}  // namespace
+
+std::string proof_for_status(const Runtime& runtime) {
+  return runtime.own().secret.proof(kStatusClaim);
+}
+
+std::string proof_for_change(const Runtime& runtime, std::string_view body) {
+  return runtime.own().secret.proof(change_claim(runtime, body));
+}
+
+std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
+  const std::string_view path = path_of(request.target);
+  if (path == "/version" || (path == "/members" && request.method == "GET")) return std::nullopt;
+  if (request.tls != nullptr && request.tls->needs_known_host() &&
+      !has_host_of_member(*request.tls))
+    return not_a_member("the caller's certificate is not for the host of any member's peer URL");
+  if (path == "/peer") return std::nullopt;  // its handshake proves the secret
+  const std::string claim =
+      path == "/status" ? std::string(kStatusClaim) : change_claim(runtime_, request.body);
+  if (!runtime_.own().secret.is_proof(request.proof, claim))
+    return not_a_member("this port is only for current members: use a client URL");
+  request.credentials.certificate = kv::kRoot;
+  return std::nullopt;
+}
+
+std::vector<std::string> PeerAccess::known_urls() const {
+  std::vector<std::string> urls;
+  const raft::Raft* const raft = runtime_.raft();
+  for (const auto& [id, address] : runtime_.first_addresses()) urls.push_back(address.line);
+  if (raft == nullptr) return urls;
+  for (const raft::Member& member : raft->configuration().members()) {
+    for (const std::string& url : member.peer_urls()) {
+      if (std::ranges::count(urls, url) == 0) urls.push_back(url);
+    }
+  }
+  return urls;
+}
+
+bool PeerAccess::has_host_of_member(const TlsSession& tls) {
+  const auto fits = [&](const std::string& url) {
+    const auto address = parse_address(url);
+    return address.ok() && tls.check_other_is_node(address.value().host).ok();
+  };
+  if (runtime_.loop().now() > asked_at_ + kReportLifetime) reported_urls_.clear();
+  if (std::ranges::any_of(known_urls(), fits) || std::ranges::any_of(reported_urls_, fits))
+    return true;
+  ask_for_members();
+  return false;
+}
+
+void PeerAccess::ask_for_members() {
+  const bool is_asking =
+      asking_.valid() && asking_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
+  if (is_asking || runtime_.loop().now() < asked_at_ + kAskingTimeout) return;
+  asked_at_ = runtime_.loop().now();
+  const auto ask = [this, urls = known_urls(), tls = runtime_.own().tls->context()] {
+    runtime_.loop().post([this, found = members_known_to(urls, *tls)] { reported_urls_ = found; });
+  };
+  try {
+    asking_ = std::async(std::launch::async, ask);
+  } catch (const std::system_error&) {
+    // The system has no thread now. The caller will come again.
+  }
+}
+
+}  // namespace vesper::net::api

@@ -1,0 +1,46 @@
+// Decides who is a member, for requests at a listener that is only for peers. That listener has
+// other TLS than the clients', or none, so it gives nothing but the list of members to anybody
+// else.
+//
+// A member knows the cluster's secret, if there is one. With verified TLS its certificate also has
+// vesper's unit, or is for the host of a member's peer URL. Router owns this class.
+#pragma once
+
+#include <future>
+
+#include "net/http/message.h"
+#include "net/loop/event_loop.h"
+
+namespace vesper::net {
+
+class Runtime;
+
+namespace api {
+
+// For the header Vesper-Proof. That of a change is valid only while the term and the members last,
+// so an eavesdropper cannot repeat it.
+std::string proof_for_status(const Runtime& runtime);
+std::string proof_for_change(const Runtime& runtime, std::string_view body);
+
+class PeerAccess {
+ public:
+  explicit PeerAccess(Runtime& runtime) : runtime_(runtime) {}
+
+  // Nullopt: serve it. A member then has root's certificate in its credentials.
+  std::optional<HttpReply> admit(HttpRequest& request);
+
+ private:
+  std::vector<std::string> known_urls() const;
+  bool has_host_of_member(const TlsSession& tls);
+  void ask_for_members();
+
+  Runtime& runtime_;
+  // A node that was down may not know the leader yet. The members that it knows tell it these.
+  std::vector<std::string> reported_urls_;
+  LoopTime asked_at_;
+  std::future<void> asking_;  // its destructor waits for the thread
+};
+
+}  // namespace api
+
+}  // namespace vesper::net

@@ -1,0 +1,305 @@
+#include "net/grpc/http_streams.h"
+
+#include <fmt/core.h>
+#include <nghttp2/nghttp2.h>
+
+#include "core/base/text.h"
+
+namespace vesper::net {
+
+constexpr std::size_t kExchangeBytes = 1024;  // in the budget, in addition to its request
+constexpr std::size_t kExchangesARound = 16;
+
+struct HttpStreams::Exchange {
+  enum class State : std::uint8_t { kReceiving, kWhole, kWaiting, kAnswered, kSending, kOver };
+
+  Exchange(Id of, Transport::Client from, HttpBudgets& budgets)
+      : id(of),
+        client(std::move(from)),
+        received(budgets.client_bodies, client->bodies),
+        waiting(budgets.requests, client->requests),
+        unsent(budgets.replies, client->replies) {}
+
+  bool count_reply() {
+    return unsent.resize(reply.body.size() + (reply.long_body ? reply.long_body->memory() : 0));
+  }
+  bool has_output() const {
+    return sent < reply.body.size() || (reply.long_body && reply.long_body->left() > 0) ||
+           (stream && stream->has_output());
+  }
+
+  const Id id;
+  const Transport::Client client;
+  Budget::Share received;
+  Budget::Share waiting;
+  Budget::Share unsent;
+  State state = State::kReceiving;
+  bool is_due = false;
+  bool is_closed = false;
+  bool wants_body = true;
+  LoopTime deadline = kNever;
+  std::size_t body_bytes_max = 0;
+  HttpRequest request;
+  HttpReply reply;       // its body is the next part
+  std::size_t sent = 0;  // of that
+  std::shared_ptr<ServerStream> stream;
+};
+
+HttpStreams::HttpStreams(ServerContext& server, Transport& transport, nghttp2_session& session)
+    : server_(server), transport_(transport), session_(session) {}
+
+// The end of one stream may answer another request.
+HttpStreams::~HttpStreams() {
+  std::exchange(exchanges_, {}).clear();
+}
+
+HttpStreams::Exchange* HttpStreams::find(Id id) const {
+  const auto found = exchanges_.find(id);
+  return found == exchanges_.end() ? nullptr : found->second.get();
+}
+
+HttpStreams::Exchange* HttpStreams::find_waiting(HttpTicket ticket) const {
+  Exchange* const exchange = find(static_cast<Id>(ticket.request));
+  return exchange != nullptr && exchange->state == Exchange::State::kWaiting ? exchange : nullptr;
+}
+
+// --- Requests ---
+
+void HttpStreams::begin_headers() {
+  for (std::string* const text : {&headers_.method, &headers_.path, &headers_.lines}) text->clear();
+  headers_.has_host = headers_.is_invalid = false;
+}
+
+void HttpStreams::on_header(std::string_view name, std::string_view value) {
+  headers_.is_invalid |=
+      name.find('\n') != std::string_view::npos || name.find(':', 1) != std::string_view::npos ||
+      value.find('\n') != std::string_view::npos ||
+      headers_.lines.size() + name.size() + value.size() > server_.limits.head_bytes;
+  if (headers_.is_invalid) return;
+  if (name == ":method") headers_.method = value;
+  if (name == ":path") headers_.path = value;
+  if (name == ":authority") name = "host";
+  if (name.starts_with(':') || (name == "host" && std::exchange(headers_.has_host, true))) return;
+  headers_.lines.append(name).append(": ").append(value).append("\r\n");
+}
+
+void HttpStreams::open(Id id) {
+  auto& exchange = exchanges_[id];
+  exchange = std::make_unique<Exchange>(id, transport_.client(), server_.budgets);
+  set_timeout(*exchange, server_.limits.body_time);
+  if (!exchange->received.grow_to(kExchangeBytes + headers_.path.size() + headers_.lines.size()))
+    return respond(*exchange, overloaded_reply("too many requests in progress"));
+  if (const auto refusal = read_head(*exchange)) respond(*exchange, *refusal);
+}
+
+std::optional<HttpReply> HttpStreams::read_head(Exchange& exchange) {
+  exchange.wants_body = headers_.method != "HEAD";
+  if (headers_.is_invalid) return error_reply(400, "a header is invalid or too long");
+  const std::string text =
+      fmt::format("{} {} HTTP/1.1\r\n{}\r\n", headers_.method, headers_.path, headers_.lines);
+  const Result<HttpHead> parsed = parse_http_head(text);
+  if (!parsed.ok()) return error_reply(400, parsed.error().message);
+  const HttpHead& head = parsed.value();
+  transport_.identify(head.authorization);
+  exchange.request = transport_.request_of(head);
+  exchange.request.upgrade.clear();
+  exchange.body_bytes_max = server_.handler.body_bytes_max(head.target);
+  if (auto refusal = server_.handler.refusal(head, transport_.arrival())) return refusal;
+  if (head.content_length > exchange.body_bytes_max) return std::nullopt;  // 413 follows
+  return server_.handler.reply_without_body(head.method, head.target, head.content_length);
+}
+
+void HttpStreams::on_data(Id id, std::string_view bytes) {
+  Exchange* const exchange = find(id);
+  if (exchange == nullptr || exchange->state != Exchange::State::kReceiving) return;
+  if (exchange->request.body.size() + bytes.size() > exchange->body_bytes_max) {
+    const auto why = fmt::format("the body is longer than {} bytes", exchange->body_bytes_max);
+    return respond(*exchange, error_reply(413, why));
+  }
+  if (!exchange->received.grow_to(exchange->received.amount() + bytes.size()))
+    return respond(*exchange, overloaded_reply("too many requests with long bodies in progress"));
+  exchange->request.body += bytes;
+}
+
+void HttpStreams::on_input_end(Id id) {
+  Exchange* const exchange = find(id);
+  if (exchange == nullptr || exchange->state != Exchange::State::kReceiving) return;
+  exchange->state = Exchange::State::kWhole;
+  exchange->deadline = kNever;
+  schedule(id);
+}
+
+// A request counts until it is answered, as in HTTP/1.
+bool HttpStreams::on_close(Id id) {
+  Exchange* const exchange = find(id);
+  if (exchange == nullptr) return false;
+  const Exchange::State state = exchange->state;
+  exchange->is_closed = true;
+  if (state != Exchange::State::kWaiting) exchanges_.extract(id);
+  return state < Exchange::State::kSending;
+}
+
+// --- Rounds ---
+
+void HttpStreams::schedule(Id id) {
+  Exchange* const exchange = find(id);
+  if (exchange == nullptr || std::exchange(exchange->is_due, true)) return;
+  due_.push_back(id);
+  if (!is_running_) transport_.schedule_flush();
+}
+
+void HttpStreams::run() {
+  is_running_ = true;
+  for (std::size_t left = std::min(due_.size(), kExchangesARound); left > 0; --left) {
+    Exchange* const exchange = find(due_.front());
+    due_.pop_front();
+    if (exchange == nullptr) continue;
+    exchange->is_due = false;
+    advance(*exchange);
+  }
+  is_running_ = false;
+}
+
+void HttpStreams::advance(Exchange& exchange) {
+  using enum Exchange::State;
+  if (exchange.state == kWhole) {
+    exchange.state = kWaiting;
+    const HttpTicket ticket{transport_.id(), static_cast<std::uint64_t>(exchange.id)};
+    if (const auto reply = server_.handler.handle(ticket, std::move(exchange.request)))
+      respond(exchange, *reply);
+  }
+  if (exchange.state == kSending) {
+    if (exchange.deadline == kNever) set_timeout(exchange, server_.limits.write_time);
+    nghttp2_session_resume_data(&session_, exchange.id);
+  }
+  if (exchange.state != kAnswered) return;
+  if (exchange.stream && !exchange.stream->has_output()) {
+    if (!exchange.stream->is_finished()) return;
+    if (exchange.stream->error())
+      return respond(exchange, std::exchange(exchange.stream, nullptr)->error_as_reply());
+  }
+  LongReply* const rest = exchange.reply.long_body.get();
+  if (rest != nullptr && (rest->is_lost() || !exchange.count_reply())) return reset(exchange);
+  if (rest != nullptr && !rest->measure()) return schedule(exchange.id);
+  send_headers(exchange);
+}
+
+void HttpStreams::set_timeout(Exchange& exchange, std::chrono::milliseconds time) {
+  exchange.deadline = server_.loop.now() + time;
+  expires_at_ = std::min(expires_at_, exchange.deadline);
+}
+
+void HttpStreams::expire() {
+  expires_at_ = kNever;
+  std::vector<Id> late;
+  for (const auto& [id, exchange] : exchanges_) {
+    if (exchange->deadline <= server_.loop.now()) {
+      late.push_back(id);
+    } else {
+      expires_at_ = std::min(expires_at_, exchange->deadline);
+    }
+  }
+  for (const Id id : late) reset(*find(id));
+}
+
+// --- Replies ---
+
+bool HttpStreams::may_wait(HttpTicket ticket) {
+  Exchange* const exchange = find_waiting(ticket);
+  return exchange != nullptr && exchange->waiting.grow_to(1);
+}
+
+void HttpStreams::answer(HttpTicket ticket, const HttpReply& reply) {
+  Exchange* const exchange = find_waiting(ticket);
+  if (exchange == nullptr) return;
+  if (!exchange->is_closed) return respond(*exchange, reply);
+  exchanges_.extract(exchange->id);
+}
+
+void HttpStreams::begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream) {
+  Exchange& exchange = *find_waiting(ticket);
+  respond(exchange, {});
+  exchange.stream = std::move(stream);
+  exchange.stream->begin(ServerStream::Framing::kNone, server_.budgets, exchange.client,
+                         [this, id = exchange.id] { schedule(id); });
+}
+
+void HttpStreams::respond(Exchange& exchange, const HttpReply& reply) {
+  exchange.state = Exchange::State::kAnswered;
+  exchange.deadline = kNever;
+  std::exchange(exchange.request, {});
+  exchange.received.resize(kExchangeBytes);
+  exchange.waiting.give_back();
+  exchange.reply = {.status = reply.status,
+                    .body = reply.body + std::string(reply.value.text()) + reply.rest,
+                    .headers = reply.headers,
+                    .content_type = reply.content_type,
+                    .long_body = reply.long_body};
+  if (!exchange.count_reply()) reset(exchange);
+  schedule(exchange.id);
+}
+
+void HttpStreams::send_headers(Exchange& exchange) {
+  HttpReply& reply = exchange.reply;
+  auto headers = std::exchange(reply.headers, {});
+  headers.emplace(headers.begin(), ":status", std::to_string(reply.status));
+  headers.emplace_back("content-type", reply.content_type);
+  const std::size_t length = reply.long_body ? reply.long_body->left() : reply.body.size();
+  if (!exchange.stream) headers.emplace_back("content-length", std::to_string(length));
+  std::vector<nghttp2_nv> fields;
+  for (auto& [name, value] : headers) {
+    name = ascii_lower_case(name);
+    if (name == "upgrade" || name == "connection") continue;  // RFC 9113 section 8.2.2
+    fields.push_back({reinterpret_cast<std::uint8_t*>(name.data()),
+                      reinterpret_cast<std::uint8_t*>(value.data()), name.size(), value.size(), 0});
+  }
+  const auto read = [](nghttp2_session*, Id id, std::uint8_t* to, std::size_t most,
+                       std::uint32_t* flags, nghttp2_data_source* source, void*) {
+    auto& self = *static_cast<HttpStreams*>(source->ptr);
+    return self.take_part(*self.find(id), {to, most}, *flags);
+  };
+  const nghttp2_data_provider body{.source = {.ptr = this}, .read_callback = read};
+  nghttp2_submit_response(&session_, exchange.id, fields.data(), fields.size(),
+                          exchange.wants_body ? &body : nullptr);
+  exchange.state = Exchange::State::kSending;
+  set_timeout(exchange, server_.limits.write_time);
+}
+
+ssize_t HttpStreams::take_part(Exchange& exchange, std::span<std::uint8_t> to,
+                               std::uint32_t& flags) {
+  std::string& part = exchange.reply.body;
+  LongReply* const rest = exchange.reply.long_body.get();
+  ServerStream* const stream = exchange.stream.get();
+  if (exchange.state != Exchange::State::kSending || (rest != nullptr && rest->is_lost()))
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  if (exchange.sent == part.size()) {
+    part.erase(0, std::exchange(exchange.sent, 0));
+    if (rest != nullptr && rest->left() > 0) rest->write(to.size(), part);
+    if (stream != nullptr) stream->write(to.size(), part);
+    set_timeout(exchange, server_.limits.write_time);
+  }
+  if (!exchange.count_reply() || (stream != nullptr && stream->is_broken()))
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  const std::size_t size = part.copy(reinterpret_cast<char*>(to.data()), to.size(), exchange.sent);
+  exchange.sent += size;
+  if (!exchange.has_output()) {
+    exchange.deadline = kNever;
+    if (stream == nullptr || stream->is_finished()) flags = NGHTTP2_DATA_FLAG_EOF;
+  }
+  if (size > 0 || flags == NGHTTP2_DATA_FLAG_EOF) return static_cast<ssize_t>(size);
+  part.shrink_to_fit();
+  if (exchange.has_output() && !std::exchange(exchange.is_due, true)) due_.push_back(exchange.id);
+  return NGHTTP2_ERR_DEFERRED;
+}
+
+// Clients repeat no request after this code.
+void HttpStreams::reset(Exchange& exchange) {
+  exchange.state = Exchange::State::kOver;
+  exchange.deadline = kNever;
+  std::exchange(exchange.reply, {});
+  exchange.unsent.give_back();
+  exchange.stream.reset();
+  nghttp2_submit_rst_stream(&session_, 0, exchange.id, NGHTTP2_INTERNAL_ERROR);
+}
+
+}  // namespace vesper::net

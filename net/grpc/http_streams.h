@@ -1,0 +1,79 @@
+// The streams of an HTTP/2 connection that are ordinary requests and not gRPC. In a handshake of
+// TLS, a browser and a proxy for gRPC both prefer HTTP/2, and cannot be told apart. The handler
+// gets these requests like those of HTTP/1; a ticket has the stream's id. GrpcSession owns this
+// class.
+#pragma once
+
+#include <map>
+
+#include "net/http/server_stream.h"
+#include "net/http/transport.h"
+
+struct nghttp2_session;
+
+namespace vesper::net {
+
+class HttpStreams {
+ public:
+  using Id = std::int32_t;
+  // All three must outlive it.
+  HttpStreams(ServerContext& server, Transport& transport, nghttp2_session& session);
+  ~HttpStreams();
+  HttpStreams(const HttpStreams&) = delete;
+  HttpStreams& operator=(const HttpStreams&) = delete;
+
+  // --- From the session. Streams that were not opened here are ignored ---
+  // The headers of two streams never interleave.
+  void begin_headers();
+  void on_header(std::string_view name, std::string_view value);
+  void open(Id id);
+  void on_data(Id id, std::string_view bytes);
+  void on_input_end(Id id);
+  // True: the client has left a request without its reply.
+  bool on_close(Id id);
+
+  // Handles a few requests, and continues replies.
+  void run();
+  bool has_work() const { return !due_.empty(); }
+  bool is_empty() const { return exchanges_.empty(); }
+  void expire();
+  LoopTime next_deadline() const { return expires_at_; }
+
+  // --- As in HttpServer ---
+  bool may_wait(HttpTicket ticket);
+  void answer(HttpTicket ticket, const HttpReply& reply);
+  void begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream);
+
+ private:
+  struct Exchange;
+  // Of the stream that is being opened. Their text is that of HTTP/1, for the one strict parser.
+  struct Headers {
+    std::string method;
+    std::string path;
+    std::string lines;
+    bool has_host = false;
+    bool is_invalid = false;
+  };
+
+  Exchange* find(Id id) const;
+  Exchange* find_waiting(HttpTicket ticket) const;
+  std::optional<HttpReply> read_head(Exchange& exchange);
+  void schedule(Id id);
+  void set_timeout(Exchange& exchange, std::chrono::milliseconds time);
+  void advance(Exchange& exchange);
+  void respond(Exchange& exchange, const HttpReply& reply);
+  void send_headers(Exchange& exchange);
+  ssize_t take_part(Exchange& exchange, std::span<std::uint8_t> to, std::uint32_t& flags);
+  void reset(Exchange& exchange);
+
+  ServerContext& server_;
+  Transport& transport_;
+  nghttp2_session& session_;
+  Headers headers_;
+  std::map<Id, std::unique_ptr<Exchange>> exchanges_;
+  std::deque<Id> due_;
+  bool is_running_ = false;  // what becomes due meanwhile waits for the next round
+  LoopTime expires_at_ = kNever;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,32 @@
+// Whom a listener serves. The server chooses the protocols by it, and the handler the paths.
+#pragma once
+
+#include <cstdint>
+
+namespace vesper::net {
+
+enum class Audience : std::uint8_t {
+  kAll,
+  kClients,
+  kHttpClients,  // without gRPC
+  kPeers,
+  kMonitors,  // metrics and probes
+};
+
+constexpr bool has_grpc(Audience audience) {
+  return audience == Audience::kAll || audience == Audience::kClients;
+}
+constexpr bool has_clients(Audience audience) {
+  return has_grpc(audience) || audience == Audience::kHttpClients;
+}
+constexpr bool has_peers(Audience audience) {
+  return audience == Audience::kAll || audience == Audience::kPeers;
+}
+
+// Where a request has come in.
+struct Arrival {
+  Audience audience = Audience::kAll;
+  bool is_tls = false;
+};
+
+}  // namespace vesper::net
