@@ -38,6 +38,7 @@ httplib = dependency('cpp-httplib')
 openssl = dependency('openssl', version: '>=3.0')
 nghttp2 = dependency('libnghttp2')
 systemd = dependency('libsystemd')
+yaml = dependency('yaml-0.1')
 cpp.has_header('protozero/pbf_reader.hpp', required: true)
 
 subdir('core')

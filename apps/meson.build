@@ -15,6 +15,9 @@ vesperctl_options = static_library('vesperctl_options', 'vesperctl/main.cc',
   dependencies: [net, cli11], override_options: run_once)
 vesperd_options = static_library('vesperd_options', 'vesperd/options.cc', 'vesperd/settings.cc',
   dependencies: [net, cli11], override_options: run_once)
+etcd_start = static_library('etcd_start', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/flags.cc',
+  'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc',
+  dependencies: [net, openssl, rapidjson, yaml], override_options: run_once)
 
 vesper_sim = executable('vesper-sim',
   'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
@@ -47,7 +50,7 @@ vesperd = executable('vesperd',
   'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/memory_limit.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc',
-  link_whole: [core_lib, net_lib, vesperd_options], link_with: [source_id, version],
+  link_whole: [core_lib, net_lib, vesperd_options], link_with: [etcd_start, source_id, version],
   dependencies: [allocator, net, httplib, openssl, rapidjson, systemd], install: true)
 subdir('property')
 subdir('packaging')

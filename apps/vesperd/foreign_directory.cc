@@ -67,9 +67,12 @@ std::string describe_data(const fs::path& path, int level, NodeId node) {
     return fmt::format("data of another database ({}). Use an empty directory", path.string());
   if (is_of_etcd(path, level)) {
     return fmt::format(
-        "data of etcd ({}), which vesper cannot open. Start vesper in an empty directory, "
-        "start etcd with this data, and copy the keys with: vesperctl import ETCD_ADDRESS "
-        "VESPER_ADDRESS",
+        "data of etcd ({}), which vesper cannot open. With etcd running, call etcdctl snapshot "
+        "save FILE. "
+        "Then, at each member: vesperctl restore FILE --data-dir NEW --name NAME --initial-cluster "
+        "MEMBERS --initial-advertise-peer-urls URL. "
+        "Or start vesper in an empty directory, and copy the keys with: vesperctl import "
+        "ETCD_ADDRESS VESPER_ADDRESS",
         path.string());
   }
   if (level == 1 && first_bytes(path).starts_with(kSnapshotBegins)) {

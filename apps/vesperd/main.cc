@@ -1,5 +1,5 @@
-// vesperd <id> <ip-list-file>, or vesperd <id> --join ADDRESS,...: runs one node until SIGTERM or
-// SIGINT.
+// vesperd <id> <ip-list-file>, vesperd <id> --join ADDRESS,..., or etcd's flags: runs one node
+// until SIGTERM or SIGINT.
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/resource.h>
@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <cstring>
 #include <optional>
 
 #include "apps/source_id.h"
@@ -37,6 +38,18 @@ void open_standard_descriptors() {
     if (!next.is_open() || next.get() > STDERR_FILENO) return;
     next.release();
   }
+}
+
+// The logger writes to standard error. Standard output may be a socket, which cannot be opened.
+bool redirect_log(const std::string& file) {
+  const vesper::net::FileDescriptor target(
+      file == vesper::VesperdOptions::kStandardOutput
+          ? ::dup(STDOUT_FILENO)
+          : ::open(file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
+  if (target.is_open() && ::dup2(target.get(), STDERR_FILENO) >= 0) return true;
+  std::fprintf(stderr, "vesperd: cannot write the log to %s: %s\n", file.c_str(),
+               std::strerror(errno));
+  return false;
 }
 
 // Blocks the signals before any thread is created, so that every thread inherits it. They are read
@@ -89,10 +102,16 @@ bool wait_for_stop(int requested, int ended) {
   return wait[0].revents != 0;
 }
 
-// Asks the members where this node belongs, because it has no ip list.
+// For a node that has no ip list.
 vesper::Result<vesper::Join> find_place(vesper::VesperdOptions& options,
                                         vesper::net::Logger& logger) {
-  if (options.is_tls()) VESPER_TRY(vesper::ctl::Api::use_tls(options.tls.files));
+  if (options.is_tls()) VESPER_TRY(vesper::ctl::Api::use_tls(options.tls.files, options.tls.rules));
+  if (options.identity) {
+    auto place = vesper::find_place(
+        {*options.identity, options.join_timeout, options.data_directory}, options.node, logger);
+    if (place.ok()) options.addresses = place.value().addresses;
+    return place;
+  }
   auto join = vesper::ask_members({.id = options.node.id,
                                    .ask = options.join,
                                    .timeout = options.join_timeout,
@@ -112,19 +131,38 @@ vesper::Status keep_place(const vesper::Join& place, const std::string& director
   return {};
 }
 
-struct Port {
-  vesper::net::FileDescriptor socket;
-  vesper::net::Secret secret;  // of the nodes that connect to it
-};
-
-vesper::Result<Port> take_port(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
-  auto socket = vesper::bind_own_port(options, logger);
-  if (!socket.ok()) return socket.error();
-  if (options.is_tls() && options.secret.file.empty()) return Port{std::move(socket.value()), {}};
-  auto secret = vesper::find_secret(options.secret, vesper::net::is_loopback(socket.value()));
-  if (!secret.ok()) return secret.error();
-  return Port{std::move(socket.value()), std::move(secret.value())};
+vesper::Result<vesper::net::Secret> secret_for(const std::vector<vesper::Port>& ports,
+                                               const vesper::VesperdOptions& options,
+                                               vesper::net::Logger& logger) {
+  const bool is_given = options.secret.is_given();
+  if (!options.tls.files.authority.empty() && !is_given) return vesper::net::Secret();
+  const bool is_local = std::ranges::all_of(ports, [](const vesper::Port& port) {
+    return !has_peers(port.audience) || vesper::net::is_loopback(port.socket);
+  });
+  auto secret = vesper::find_secret(options.secret, is_local);
+  const bool is_alone = options.identity && options.addresses.size() == 1;
+  if (secret.ok() || is_given || !is_local || !is_alone) return secret;
+  // In a container without a home folder.
+  logger.line(LogLevel::kWarning, "no other member can connect: " + secret.error().message);
+  return vesper::net::Secret::parse(vesper::net::new_nonce());
 }
+
+// Nullptr: plain text.
+struct Certificates {
+  std::unique_ptr<vesper::net::NodeTls> peers;
+  std::unique_ptr<vesper::net::NodeTls> clients;
+
+  vesper::Status load(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
+    if (options.is_tls()) {
+      peers = std::make_unique<vesper::net::NodeTls>(
+          options.tls, options.addresses.at(options.node.id).host, logger);
+      VESPER_TRY(peers->load());
+    }
+    if (!options.client_tls) return {};
+    clients = std::make_unique<vesper::net::NodeTls>(*options.client_tls, "", logger);
+    return clients->load();
+  }
+};
 
 // 3 tells a supervisor that restarting the node is useless.
 int exit_status_of(const vesper::Error& error) {
@@ -142,37 +180,46 @@ void log_start(const vesper::VesperdOptions& options, vesper::net::Logger& logge
                                    ", data directory " + options.data_directory);
   logger.line(LogLevel::kInfo, "may use " + std::to_string(options.node.store.memory_limit >> 20) +
                                    " MiB of memory, as " + options.memory_source + " allows");
+  for (const auto& [address, audience] : options.listeners) {
+    const char* const others = has_peers(audience) ? "peers" : "metrics and probes";
+    logger.line(LogLevel::kInfo, "listens at " + address.line + " for " +
+                                     (has_clients(audience) ? "clients" : others));
+  }
   if (options.skips_syncs)
     logger.line(LogLevel::kWarning, "runs without fsync (unsafe): a power failure may lose data");
 }
 
 int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
-  vesper::net::Logger logger(options.node.id, options.log_level, options.log_format);
+  vesper::net::Logger logger(options.identity ? std::nullopt : std::optional(options.node.id),
+                             options.log_level, options.log_format);
+  for (const auto& [level, text] : options.notes) logger.line(level, text);
   vesper::StopWatcher stop(signals, logger);
   if (const auto watched = stop.start(); !watched.ok())
     return cannot_start(watched.error(), logger);
   const auto usable = vesper::refuse_foreign_directory(options.data_directory, options.node.id);
   if (!usable.ok()) return cannot_start(usable.error(), logger);
   std::optional<vesper::Join> place;
-  if (!options.join.empty()) {
+  if (options.addresses.empty()) {
     auto found = find_place(options, logger);
     if (!found.ok()) return cannot_start(found.error(), logger);
     place = std::move(found.value());
   }
-  const vesper::net::NodeAddress& own = options.addresses.at(options.node.id);
   log_start(options, logger);
-  vesper::net::NodeTls tls(options.tls, own.host, logger);
-  if (const auto loaded = options.is_tls() ? tls.load() : vesper::Status(); !loaded.ok())
+  Certificates tls;
+  if (const auto loaded = tls.load(options, logger); !loaded.ok())
     return cannot_start(loaded.error(), logger);
-  // The port comes first: a process that cannot use it must not write an identity or vote.
-  auto port = take_port(options, logger);
-  if (!port.ok()) return cannot_start(port.error(), logger);
+  // The ports come first: a process that cannot use them must not write an identity or vote.
+  auto ports = vesper::bind_ports(options, logger);
+  if (!ports.ok()) return cannot_start(ports.error(), logger);
+  const auto secret = secret_for(ports.value(), options, logger);
+  if (!secret.ok()) return cannot_start(secret.error(), logger);
   vesper::net::EventLoop loop;
   vesper::net::Runtime runtime(
       {.node = options.node,
        .addresses = options.addresses,
-       .secret = port.value().secret,
-       .tls = options.is_tls() ? &tls : nullptr,
+       .secret = secret.value(),
+       .tls = tls.peers.get(),
+       .client_tls = tls.clients.get(),
        .disk = {.directory = options.data_directory, .syncs = !options.skips_syncs},
        .record = options.record,
        .sources = std::string(vesper::app::core_source_id())},
@@ -180,8 +227,10 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   vesper::net::Router router(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
   router.set_server(server);
-  server.use(std::move(port.value().socket));
-  if (options.is_tls()) server.use(tls);
+  for (vesper::Port& port : ports.value()) {
+    server.use(std::move(port.socket), port.audience);
+    if (port.is_tls) server.use(has_peers(port.audience) ? *tls.peers : *tls.clients);
+  }
   vesper::Status started = runtime.start();
   // Nobody can reach this node yet, so it cannot join before its list of members is on disk.
   if (started.ok() && place) started = keep_place(*place, options.data_directory, logger);
@@ -214,6 +263,7 @@ int main(int argc, char** argv) {
   for (const int reload : {SIGHUP, SIGUSR1, SIGUSR2}) std::signal(reload, SIG_IGN);
   auto parsed = vesper::parse_vesperd_options(argc, argv);
   if (!parsed.options) return parsed.exit_status;
+  if (!parsed.options->log_file.empty() && !redirect_log(parsed.options->log_file)) return 1;
   const vesper::net::FileDescriptor signals = take_signals();
   return run(std::move(*parsed.options), raise_descriptor_limit(), signals.get());
 }

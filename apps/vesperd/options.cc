@@ -1,5 +1,7 @@
 #include "apps/vesperd/options.h"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
@@ -7,6 +9,8 @@
 
 #include "apps/command_line.h"
 #include "apps/version.h"
+#include "apps/vesperd/etcd/adapter.h"
+#include "apps/vesperd/etcd/invocation.h"
 #include "apps/vesperd/memory_limit.h"
 #include "apps/vesperd/settings.h"
 #include "core/base/text.h"
@@ -98,7 +102,8 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
                "Start without a secret. Whoever reaches the port can then take over the cluster");
   app.add_option("--host-name", options.service.names,
                  "Other names or addresses by which clients reach this node, separated by commas, "
-                 "for example that of a load balancer. Requests for any other host are refused")
+                 "for example that of a load balancer. Without TLS, requests for any other host "
+                 "are refused")
       ->delimiter(',');
   app.add_flag("--form", options.node.form,
                "Start a new cluster without waiting until every node of the list is up and has an "
@@ -162,6 +167,14 @@ void add_store_options(CLI::App& app, node::StoreOptions& store) {
       [&](std::int64_t seconds) { store.history_time = Duration::seconds(seconds); },
       "... or when they are older than this, in seconds; off: no limit. Suspended while a client "
       "compacts regularly");
+  app.add_option("--max-request-bytes", store.request_bytes_max,
+                 "Maximum size of a write of etcd's API, in bytes")
+      ->check(CLI::Range(std::size_t{1}, limits::kRequestBytesMax))
+      ->capture_default_str();
+  app.add_option("--max-txn-ops", store.transaction_operations_max,
+                 "Maximum number of operations in a transaction")
+      ->check(CLI::Range(std::size_t{1}, limits::kTransactionOperationsMax))
+      ->capture_default_str();
   add_ms(app, "--call-timeout", 7000, store.call_timeout,
          "A request of etcd's API is answered within this time, in ms. It includes the wait for a "
          "leader");
@@ -241,6 +254,16 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
       [&](std::int64_t seconds) { options.service.token_time = std::chrono::seconds(seconds); },
       "How long a token stays valid after its last use, in seconds. A new password ends it "
       "earlier");
+  const auto set_form = [&](const std::string& name) {
+    options.service.snapshot_form =
+        name == "etcd" ? net::SnapshotForm::kEtcd : net::SnapshotForm::kAutomatic;
+  };
+  app.add_option_function<std::string>(
+         "--snapshot-form", set_form,
+         "What etcdctl snapshot save gets. auto: etcd's form if etcd can check all passwords. "
+         "etcd: that form, and new passwords also get a bcrypt hash")
+      ->check(CLI::IsMember({"auto", "etcd"}))
+      ->default_str("auto");
   options.node.waiting_requests_max = 4096;
   app.add_option("--max-requests", options.node.waiting_requests_max,
                  "Maximum number of requests in progress; further requests get 503 at once")
@@ -304,12 +327,17 @@ Status place(const RawOptions& raw, const Settings& settings, VesperdOptions& op
   return {};
 }
 
-Status complete_protection(const Settings& settings, VesperdOptions& options) {
-  SecretOptions& secret = options.secret;
+Status complete_secret(const Settings& settings, SecretOptions& secret) {
   const char* const variable = std::getenv("VESPER_SECRET_FILE");
   if (variable != nullptr && !settings.has("secret-file")) secret.file = trim_blanks(variable);
   if (secret.is_insecure && !secret.file.empty())
     return settings.error("insecure", "excludes --secret-file and VESPER_SECRET_FILE; remove one");
+  return {};
+}
+
+Status complete_protection(const Settings& settings, VesperdOptions& options) {
+  VESPER_TRY(complete_secret(settings, options.secret));
+  const SecretOptions& secret = options.secret;
   // A template may leave the files of one protection empty, but must then choose another.
   const bool has_chosen = options.is_tls() || secret.is_insecure || !secret.file.empty();
   const net::TlsFiles& tls = options.tls.files;
@@ -365,11 +393,32 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
   const std::size_t share = MemoryPlan(limit.bytes).buffers();
   node.raft.uncommitted_bytes_max = std::min(node.raft.uncommitted_bytes_max, share / 2);
   node.unwritten_bytes_max = std::min(node.unwritten_bytes_max, share / 2);
-  options.http.body_bytes = options.http.reply_bytes = share;
+  options.http.body_bytes = options.http.reply_bytes =
+      std::max(share, 3 * node.store.request_bytes_max);
+  options.http.message_bytes = node.store.request_limits().message_bytes();
   options.http.stall_time = std::chrono::seconds(1);
   if (!settings.has("max-connections"))
     options.http.connections =
         std::min(options.http.connections, limit.bytes / kLimitPerConnection);
+  return {};
+}
+
+Status complete_limits(const Settings& settings, const RawOptions& raw, VesperdOptions& options) {
+  VESPER_TRY(complete_memory(settings, options));
+  const raft::RaftConfig& raft = options.node.raft;
+  if (raft.heartbeat_interval >= raft.election_timeout_min ||
+      raft.election_timeout_min >= raft.election_timeout_max) {
+    const char* const other =
+        raft.heartbeat_interval >= raft.election_timeout_min ? "heartbeat" : "election-timeout-max";
+    return settings.error(
+        settings.has(other) ? other : "election-timeout-min",
+        "--heartbeat must be less than --election-timeout-min, which must be less than "
+        "--election-timeout-max");
+  }
+  options.http.requests = options.node.waiting_requests_max;
+  options.http.answer_time = std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::chrono::nanoseconds(options.node.request_timeout.nanoseconds()));
+  options.record.bytes_max = raw.record_gib * 1024 * 1024 * 1024;
   return {};
 }
 
@@ -384,25 +433,58 @@ Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
     return settings.error("data-dir", "is empty; name a folder");
   VESPER_TRY(complete_protection(settings, options));
   VESPER_TRY(complete_hosts(settings, options));
-  VESPER_TRY(complete_memory(settings, options));
-  const raft::RaftConfig& raft = options.node.raft;
-  if (raft.heartbeat_interval >= raft.election_timeout_min ||
-      raft.election_timeout_min >= raft.election_timeout_max) {
-    const char* const other =
-        raft.heartbeat_interval >= raft.election_timeout_min ? "heartbeat" : "election-timeout-max";
-    return settings.error(
-        settings.has(other) ? other : "election-timeout-min",
-        "--heartbeat must be less than --election-timeout-min, which must be less than "
-        "--election-timeout-max");
-  }
+  VESPER_TRY(complete_limits(settings, raw, options));
   VESPER_TRY(place(raw, settings, options));
   if (options.data_directory.empty()) {
     options.data_directory = "vesper-data-" + std::to_string(raw.id);
   }
-  options.http.requests = options.node.waiting_requests_max;
-  options.http.answer_time = std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::nanoseconds(options.node.request_timeout.nanoseconds()));
-  options.record.bytes_max = raw.record_gib * 1024 * 1024 * 1024;
+  return {};
+}
+
+etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* const* argv) {
+  etcd_start::Invocation invocation;
+  if (argc > 0) invocation = {.program = argv[0], .words = {argv + 1, argv + argc}};
+  for (char** entry = environ; *entry != nullptr; ++entry)
+    invocation.environment.emplace_back(*entry);
+  for (const CLI::Option* const option : app.get_options()) {
+    invocation.own_options[option->get_single_name()] =
+        option->get_expected_min() == 0 ? etcd_start::Type::kBool : etcd_start::Type::kText;
+  }
+  // etcd's flags say where the node is, and how it is reached.
+  for (const char* const name : {"id", "ip-list-file", "join", "config", "bind", "host-name",
+                                 "cacert", "cert", "key", "anonymous-clients"})
+    invocation.own_options.erase(name);
+  return invocation;
+}
+
+// vesperd's own options come last, and so override. Throws CLI::ParseError.
+Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const RawOptions& raw,
+                        VesperdOptions& options) {
+  VESPER_TRY(etcd_start::adapt(input.values, options));
+  app::refuse_ambiguous_values(app, input.own_words);
+  app.parse(std::vector(input.own_words.rbegin(), input.own_words.rend()));
+  const Settings settings(app);
+  VESPER_TRY(complete_secret(settings, options.secret));
+  VESPER_TRY(read_secret_variable(options.secret));
+  return complete_limits(settings, raw, options);
+}
+
+ParsedVesperdOptions outcome_of(const Status& completed, VesperdOptions& options) {
+  if (completed.ok()) return {std::move(options), 0};
+  std::fprintf(stderr, "vesperd: %s\n", completed.error().message.c_str());
+  return {std::nullopt, 2};
+}
+
+ParsedVesperdOptions parse_as_etcd(CLI::App& app, const etcd_start::Invocation& invocation,
+                                   const RawOptions& raw, VesperdOptions& options) {
+  using enum etcd_start::Input::Action;
+  const Result<etcd_start::Input> input = etcd_start::read_input(invocation);
+  if (!input.ok()) return outcome_of(input.error(), options);
+  if (input.value().action == kRun)
+    return outcome_of(complete_as_etcd(app, input.value(), raw, options), options);
+  const std::string version =
+      etcd_start::version_line() + '\n' + app::version_text("vesperd") + '\n';
+  std::fputs((input.value().action == kHelp ? etcd_start::help_text() : version).c_str(), stdout);
   return {};
 }
 
@@ -413,7 +495,8 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
       "vesperd: one node of a replicated key-value store.\n"
       "Exit status: 0 after SIGTERM or SIGINT, 1 if the node must not run (damage, a failed sync,\n"
       "a data directory or port that it cannot use), 2 for wrong options or a wrong ip list, 3 if\n"
-      "it was removed from the cluster."};
+      "it was removed from the cluster.\n"
+      "Without an id, it takes the flags, variables and file of etcd instead: see ETCD_FLAGS.md."};
   RawOptions raw;
   VesperdOptions options;
   app.set_version_flag("--version", app::version_text("vesperd"));
@@ -425,16 +508,15 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   add_logging_options(app, options);
   add_other_options(app, raw, options);
   try {
+    const etcd_start::Invocation invocation = invocation_of(app, argc, argv);
+    if (etcd_start::is_meant_for_etcd(invocation))
+      return parse_as_etcd(app, invocation, raw, options);
     app::refuse_ambiguous_values(app, {argv, argv + argc});
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return {std::nullopt, app.exit(error) == 0 ? 0 : 2};
   }
-  if (const Status completed = complete(app, raw, options); !completed.ok()) {
-    std::fprintf(stderr, "vesperd: %s\n", completed.error().message.c_str());
-    return {std::nullopt, 2};
-  }
-  return {std::move(options), 0};
+  return outcome_of(complete(app, raw, options), options);
 }
 
 }  // namespace vesper

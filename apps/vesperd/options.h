@@ -1,4 +1,5 @@
-// The command line options of vesperd, checked.
+// The configuration of vesperd, checked. It comes from its own options, or from those of etcd
+// (apps/vesperd/etcd).
 #pragma once
 
 #include <chrono>
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "apps/vesperd/secret.h"
+#include "core/node/initial_cluster.h"
 #include "core/node/node.h"
 #include "net/address/ip_list.h"
 #include "net/api/router_options.h"
@@ -16,7 +18,14 @@
 
 namespace vesper {
 
+struct ListenerOptions {
+  net::NodeAddress address;
+  net::Audience audience = net::Audience::kAll;
+  bool is_everywhere() const { return address.host == "0.0.0.0" || address.host == "::"; }
+};
+
 struct VesperdOptions {
+  std::optional<node::MemberIdentity> identity;  // instead of an id and the next two
   net::Addresses addresses;  // from the ip list; empty: the node joins through `join`
   std::vector<std::string> join;
   std::chrono::milliseconds join_timeout{0};
@@ -24,15 +33,29 @@ struct VesperdOptions {
   std::string memory_source;  // of node.store.memory_limit, for people
   std::string data_directory;
   bool skips_syncs = false;
-  std::string bind_host;  // empty: the host of this node's address
+  std::vector<ListenerOptions> listeners;  // empty: one for all, at this node's address
+  std::string bind_host;                   // empty: the host of this node's address
   net::RouterOptions service;
   SecretOptions secret;
-  net::NodeTls::Options tls;  // without files: plain text
-  bool is_tls() const { return !tls.files.certificate.empty(); }
+  net::NodeTls::Options tls;  // of the listeners that serve peers
+  bool is_tls() const {
+    return !tls.files.certificate.empty() || tls.rules.trust == net::Trust::kNobody;
+  }
+  std::optional<net::NodeTls::Options> client_tls;  // of the others that have https://
   net::HttpLimits http;
   net::LogLevel log_level = net::LogLevel::kInfo;
   net::LogFormat log_format = net::LogFormat::kText;
+  static constexpr const char* kStandardOutput = "/dev/stdout";
+  std::string log_file;  // empty: standard error
   net::RecordFile::Options record;
+
+  // For the log, about the options themselves.
+  struct Note {
+    net::LogLevel level;
+    std::string text;
+  };
+  std::vector<Note> notes;
+  void warn(std::string text) { notes.push_back({net::LogLevel::kWarning, std::move(text)}); }
 };
 
 // Either the options, or the exit status if there is nothing to run: 0 after --help and --version,

@@ -113,7 +113,10 @@ Result<Binding> binding_for_loopback_name(const VesperdOptions& options, const s
 }
 
 // Errors: what to wait for.
-Result<Binding> choose_binding(const VesperdOptions& options, const net::NodeAddress& own) {
+Result<Binding> choose_binding(const VesperdOptions& options, const ListenerOptions& listener) {
+  const net::NodeAddress& own = listener.address;
+  if (!options.listeners.empty())
+    return Binding{.host = listener.is_everywhere() ? all_addresses() : own.host};
   const std::string& host = options.bind_host.empty() ? own.host : options.bind_host;
   const auto found = net::resolve_host(host, own.port);
   if (!found.ok()) {
@@ -137,22 +140,21 @@ Result<net::FileDescriptor> bind_to(const Binding& binding, std::uint16_t port) 
   return socket;
 }
 
-}  // namespace
-
-Result<net::FileDescriptor> bind_own_port(const VesperdOptions& options, net::Logger& logger) {
-  const net::NodeAddress& own = options.addresses.at(options.node.id);
+Result<net::FileDescriptor> bind_patiently(const VesperdOptions& options,
+                                           const ListenerOptions& listener, net::Logger& logger) {
   std::string said;
   std::chrono::milliseconds without_address{0};
   while (true) {
-    const Result<Binding> binding = choose_binding(options, own);
-    auto socket = binding.ok() ? bind_to(binding.value(), own.port) : binding.error();
+    const Result<Binding> binding = choose_binding(options, listener);
+    auto socket = binding.ok() ? bind_to(binding.value(), listener.address.port) : binding.error();
     if (socket.ok() && !binding.value().warning.empty())
       logger.line(net::LogLevel::kWarning, binding.value().warning);
     if (socket.ok() && !said.empty()) ::sd_notify(0, "STATUS=");
     if (socket.ok() || socket.error().code != ErrorCode::kUnavailable) return socket;
     Error problem = socket.error();
     if (binding.ok()) {
-      problem.message += ". Check this node's id; behind NAT, give a local address with --bind";
+      if (options.listeners.empty())
+        problem.message += ". Check this node's id; behind NAT, give a local address with --bind";
       without_address += kBindPause;
       if (without_address > kAddressPatience) return problem;
     }
@@ -162,6 +164,20 @@ Result<net::FileDescriptor> bind_own_port(const VesperdOptions& options, net::Lo
     }
     std::this_thread::sleep_for(kBindPause);
   }
+}
+
+}  // namespace
+
+Result<std::vector<Port>> bind_ports(const VesperdOptions& options, net::Logger& logger) {
+  std::vector<ListenerOptions> listeners = options.listeners;
+  if (listeners.empty()) listeners.push_back({options.addresses.at(options.node.id)});
+  std::vector<Port> ports;
+  for (const ListenerOptions& listener : listeners) {
+    auto socket = bind_patiently(options, listener, logger);
+    if (!socket.ok()) return socket.error();
+    ports.push_back({std::move(socket.value()), listener.audience, listener.address.is_tls()});
+  }
+  return ports;
 }
 
 }  // namespace vesper

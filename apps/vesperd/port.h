@@ -5,6 +5,8 @@
 //   on all addresses                    if every client needs a certificate;
 //   on its address towards the members  if it has a secret or a certificate, but serves any client;
 //   on loopback, with a warning         otherwise.
+//
+// Listeners that the options name are bound as they are.
 #pragma once
 
 #include "apps/vesperd/options.h"
@@ -14,7 +16,13 @@
 
 namespace vesper {
 
-// Blocking. Requires: the options have the addresses. Errors: those of net::bind_socket.
-Result<net::FileDescriptor> bind_own_port(const VesperdOptions& options, net::Logger& logger);
+struct Port {
+  net::FileDescriptor socket;
+  net::Audience audience;
+  bool is_tls;
+};
+
+// Blocking. Requires: the options have listeners or addresses. Errors: those of net::bind_socket.
+Result<std::vector<Port>> bind_ports(const VesperdOptions& options, net::Logger& logger);
 
 }  // namespace vesper

@@ -12,6 +12,7 @@
 #include <filesystem>
 
 #include "apps/vesperctl/part_file.h"
+#include "core/base/text.h"
 #include "net/disk/input_file.h"
 
 namespace vesper {
@@ -22,6 +23,11 @@ constexpr std::size_t kFileBytes = 4096;
 constexpr const char* kHowTo =
     "Make a secret with `(umask 077; head -c 32 /dev/urandom | base64 >cluster.secret)`, copy the "
     "file to the machine of each node, and start all nodes with --secret-file cluster.secret";
+constexpr const char* kVariable = "VESPER_PEER_SECRET";
+constexpr const char* kHowToWithVariable =
+    "Make a secret with `head -c 32 /dev/urandom | base64`, and give it to all members in the "
+    "environment variable VESPER_PEER_SECRET. If only members can reach the peer port, "
+    "VESPER_PEER_SECRET=insecure starts without one";
 
 Error failed(const std::string& path) {
   return {ErrorCode::kIo, fmt::format("{}: {}", path, std::strerror(errno))};
@@ -73,9 +79,33 @@ Result<net::Secret> secret_of_this_machine(const std::string& folder) {
 
 }  // namespace
 
+Status read_secret_variable(SecretOptions& options) {
+  const char* const found = std::getenv(kVariable);
+  const std::string text(trim_blanks(found == nullptr ? "" : found));
+  options.variable = text == "insecure" ? "" : text;
+  if (text.empty()) return {};
+  if (options.is_insecure || !options.file.empty()) {
+    return Error{
+        ErrorCode::kInvalid,
+        fmt::format("{} excludes --insecure, --secret-file and VESPER_SECRET_FILE; remove one",
+                    kVariable)};
+  }
+  options.is_insecure = text == "insecure";
+  if (!options.is_insecure) VESPER_TRY(net::Secret::parse(text, kVariable));
+  return {};
+}
+
 Result<net::Secret> find_secret(const SecretOptions& options, bool is_local) {
   if (options.is_insecure) return net::Secret();
   if (!options.file.empty()) return read_secret(options.file);
+  if (options.is_given()) return net::Secret::parse(options.variable.value_or(""), kVariable);
+  const char* const how_to = options.variable ? kHowToWithVariable : kHowTo;
+  if (!is_local && options.variable) {
+    return Error{ErrorCode::kInvalid,
+                 fmt::format("other machines can reach the peer port, so it needs a secret, or "
+                             "https:// with --peer-trusted-ca-file. {}",
+                             how_to)};
+  }
   if (!is_local) {
     return Error{ErrorCode::kInvalid,
                  fmt::format("other machines can reach this node, so it needs a secret that only "
@@ -89,13 +119,13 @@ Result<net::Secret> find_secret(const SecretOptions& options, bool is_local) {
     return Error{ErrorCode::kInvalid,
                  fmt::format("this user has no home folder, where the nodes of this machine could "
                              "share a secret. {}",
-                             kHowTo)};
+                             how_to)};
   }
   auto secret = secret_of_this_machine(folder);
   if (secret.ok()) return secret;
   return Error{secret.error().code,
                fmt::format("the nodes of this machine cannot share a secret: {}. {}",
-                           secret.error().message, kHowTo)};
+                           secret.error().message, how_to)};
 }
 
 }  // namespace vesper

@@ -1,9 +1,11 @@
-// The input is read as a configuration file and as an ip list.
+// The input is read as a configuration file, as etcd's YAML file and as an ip list.
 #include <algorithm>
 #include <cstdlib>
 #include <set>
 
 #include "apps/vesperd/config_file.h"
+#include "apps/vesperd/etcd/adapter.h"
+#include "apps/vesperd/etcd/yaml_file.h"
 #include "core/base/limits.h"
 #include "core/base/text.h"
 #include "net/address/ip_list.h"
@@ -84,9 +86,49 @@ bool check_ip_list(std::string_view bytes) {
   return true;
 }
 
+void check_protections(const etcd_start::Values& values, const VesperdOptions& options) {
+  for (const auto& [address, audience] : options.listeners) {
+    require(audience != net::Audience::kAll, "clients and peers have their own listeners");
+    require(net::has_peers(audience) ? address.is_tls() == options.is_tls()
+                                     : !address.is_tls() || options.client_tls,
+            "a listener with https:// has its TLS");
+  }
+  const auto clients = options.client_tls.value_or(net::NodeTls::Options());
+  if (values.is_on("client-cert-auth") || values.has("trusted-ca-file")) {
+    require(clients.rules.trust != net::Trust::kNobody && !clients.files.authority.empty(),
+            "clients are verified if the file asks for it");
+  }
+  require(options.tls.files.authority.empty() != (options.tls.rules.trust == net::Trust::kMembers),
+          "peers are verified exactly if they have an authority");
+  require(Duration() < options.node.raft.heartbeat_interval &&
+              options.node.raft.heartbeat_interval < options.node.raft.election_timeout_min,
+          "heartbeats prevent elections");
+}
+
+bool check_yaml(std::string_view bytes) {
+  const auto read = etcd_start::parse_yaml_file("file", bytes);
+  if (!read.ok()) {
+    check_place(read.error(), bytes);
+    return false;
+  }
+  const etcd_start::Values& values = read.value();
+  const std::string text = decode_text("file", bytes).value();
+  std::string saved(kByteOrderMark);
+  for (const char letter : text) saved += letter == '\n' ? "\r\n" : std::string(1, letter);
+  const auto again = etcd_start::parse_yaml_file("file", saved);
+  require(again.ok(), "an editor does not break YAML");
+  for (const auto& [name, value] : values.all())
+    require(again.value().text(name) == value.text, "an editor changes no value of YAML");
+  VesperdOptions options;
+  if (!etcd_start::adapt(values, options).ok()) return false;
+  check_protections(values, options);
+  return !values.all().empty();
+}
+
 bool check_configuration(std::string_view bytes) {
   const bool has_settings = check_settings(bytes);
-  return check_ip_list(bytes) || has_settings;
+  const bool is_yaml = check_yaml(bytes);
+  return check_ip_list(bytes) || is_yaml || has_settings;
 }
 
 }  // namespace
@@ -96,6 +138,12 @@ Target configuration_target() {
           {"[default]\nid = 0 # first\n--data-dir = \"/a \\\"é\"\r\n; more\ninsecure\n'key'=`k`\n",
            "join = [http://[::1]:1, # one\n  'http://b:2',\n]\nhost-name = a, b\xc2\xa0\n",
            std::string("\xff\xfei\0=\0\x3d\xd8\x42\xde\r\0\n\0", 14),
+           "name: 'a' # first\nlisten-client-urls: [https://0.0.0.0:1]\nelection-timeout: 5e3\n"
+           "client-transport-security: &tls\n  cert-file: c\n  key-file: k\n  trusted-ca-file: a\n"
+           "  client-cert-auth: yes\npeer-transport-security:\n  <<: *tls\n  allowed-cn:\n  - x\n"
+           "listen-peer-urls: &url https://a:2\ninitial-advertise-peer-urls: *url\n",
+           "---\ninitial-cluster: >\n  a=http://a:1,\n  b=http://b:1\nwal-dir: ~\n"
+           "auto-compaction-retention: 1h30m\nauth-token: jwt,ttl=10m\nlog-outputs: [stderr]\n",
            "# nodes\nhttp://a:5000\n\nHTTP://a:5001/ # second\r\nhttp://B.:65535",
            "\xef\xbb\xbfhttps://[::1]:1\nhttps://127.0.0.1:1\n"}};
 }

@@ -1,0 +1,219 @@
+#include "apps/vesperd/etcd/adapter.h"
+
+#include <algorithm>
+
+#include "apps/vesperd/etcd/security.h"
+#include "core/base/text.h"
+#include "net/address/urls.h"
+#include "net/api/etcd/replies.h"
+
+namespace vesper::etcd_start {
+
+namespace {
+
+constexpr const char* kUsualClientUrl = "http://localhost:2379";
+constexpr const char* kUsualPeerUrl = "http://localhost:2380";
+
+Status report_unused(const Values& values, VesperdOptions& options) {
+  for (const std::string& warning : values.warnings()) options.warn(warning);
+  for (const auto& [name, value] : values.all()) {
+    const std::string reason = value.flag->reason;
+    if (value.flag->treatment == Treatment::kRefused && !value.is_off())
+      return values.error(name, "is not supported; " + reason);
+    if (value.flag->treatment == Treatment::kIgnored)
+      options.notes.push_back(
+          {net::LogLevel::kInfo, values.about(name, "ignored, because " + reason)});
+  }
+  return {};
+}
+
+Result<raft::Urls> urls_of(const Values& values, const std::string& name,
+                           const std::string& usual) {
+  Result<raft::Urls> urls = net::parse_urls(values.text(name, usual));
+  return urls.ok() ? urls : values.error(name, urls.error().message);
+}
+
+Status add_listeners(const Values& values, const std::string& name, const std::string& usual,
+                     net::Audience audience, std::vector<ListenerOptions>& listeners) {
+  if (values.text(name, usual).empty()) return {};
+  const auto urls = urls_of(values, name, usual);
+  if (!urls.ok()) return urls.error();
+  for (const std::string& url : urls.value()) {
+    net::NodeAddress address = net::parse_address(url).value();
+    if (ascii_lower_case(address.host) == "localhost") address.host = "127.0.0.1";
+    const auto same = std::ranges::find_if(listeners, [&](const ListenerOptions& other) {
+      return other.address.port == address.port &&
+             (other.address.host == address.host || other.is_everywhere() ||
+              ListenerOptions{address}.is_everywhere());
+    });
+    if (same == listeners.end()) {
+      listeners.push_back({address, audience});
+    } else if (same->audience != audience || same->address.is_tls() != address.is_tls() ||
+               same->address.host != address.host) {
+      return values.error(name, url + " needs another port than " + same->address.line);
+    }
+  }
+  return {};
+}
+
+Status adapt_listeners(const Values& values, std::vector<ListenerOptions>& all) {
+  using enum net::Audience;
+  VESPER_TRY(add_listeners(values, "listen-client-urls", kUsualClientUrl, kClients, all));
+  VESPER_TRY(add_listeners(values, "listen-peer-urls", kUsualPeerUrl, kPeers, all));
+  VESPER_TRY(add_listeners(values, "listen-client-http-urls", "", kHttpClients, all));
+  return add_listeners(values, "listen-metrics-urls", "", kMonitors, all);
+}
+
+Status check_peer_schemes(const Values& values, const raft::Urls& urls,
+                          const std::vector<ListenerOptions>& listeners) {
+  for (const auto& [address, audience] : listeners) {
+    for (const std::string& url : urls) {
+      if (!net::has_peers(audience) || address.is_tls() == url.starts_with("https:")) continue;
+      return values.error("listen-peer-urls", address.line + " does not fit the advertised " + url +
+                                                  ": use https:// for all peer URLs, or for none");
+    }
+  }
+  return {};
+}
+
+Status adapt_identity(const Values& values, VesperdOptions& options) {
+  const std::string name = values.text("name", "default");
+  const auto clients =
+      urls_of(values, "advertise-client-urls", values.text("listen-client-urls", kUsualClientUrl));
+  if (!clients.ok()) return clients.error();
+  const raft::Profile profile{name, clients.value()};
+  if (const Status valid = raft::check_profile(profile); !valid.ok())
+    return values.error("name", valid.error().message);
+  const auto peers = urls_of(values, "initial-advertise-peer-urls", kUsualPeerUrl);
+  if (!peers.ok()) return peers.error();
+  VESPER_TRY(check_peer_schemes(values, peers.value(), options.listeners));
+  const std::string token = values.text("initial-cluster-token", "etcd-cluster");
+  const auto cluster = values.has("initial-cluster")
+                           ? net::parse_initial_cluster(values.text("initial-cluster"), token)
+                           : node::InitialCluster::make({{name, peers.value()}}, token);
+  if (!cluster.ok()) return values.error("initial-cluster", cluster.error().message);
+  const std::string state = ascii_lower_case(values.text("initial-cluster-state", "new"));
+  if (state != "new" && state != "existing")
+    return values.error("initial-cluster-state", "must be new or existing");
+  options.identity = {profile, peers.value(), cluster.value(),
+                      state == "new" ? node::ClusterState::kNew : node::ClusterState::kExisting};
+  options.data_directory = values.text("data-dir", name + ".etcd");
+  return {};
+}
+
+Status adapt_timing(const Values& values, node::NodeConfig& node) {
+  const std::int64_t election = values.number("election-timeout", 1000);
+  const std::int64_t heartbeat = values.number("heartbeat-interval", 100);
+  if (election < 1 || election > 50'000)
+    return values.error("election-timeout", "must be from 1 to 50000 ms");
+  if (heartbeat < 1 || heartbeat > election / 5) {
+    return values.error(
+        values.has("heartbeat-interval") ? "heartbeat-interval" : "election-timeout",
+        "the heartbeat interval must be from 1 ms to a fifth of the election timeout");
+  }
+  node.raft.heartbeat_interval = Duration::milliseconds(heartbeat);
+  node.raft.election_timeout_min = Duration::milliseconds(election);
+  node.raft.election_timeout_max = Duration::milliseconds(2 * election);
+  node.request_timeout = std::max(Duration::seconds(2), node.raft.election_timeout_max);
+  node.store.call_timeout = Duration::seconds(5) + node.raft.election_timeout_max;
+  if (const Duration time = values.duration("watch-progress-notify-interval"); time != Duration())
+    node.store.progress_interval = std::max(time, Duration::milliseconds(100));
+  return {};
+}
+
+Status adapt_history(const Values& values, node::StoreOptions& store) {
+  const std::string name = "auto-compaction-retention";
+  const std::string mode = values.text("auto-compaction-mode", "periodic");
+  const std::string kept = values.text(name, "0");
+  store.history_memory_max = UINT64_MAX;
+  store.history_time = Duration();
+  if (mode == "revision") {
+    const std::int64_t count = parse_number(kept).value_or(-1);
+    if (count < 0) return values.error(name, "must be a number of revisions in this mode");
+    store.history_revisions = static_cast<std::uint64_t>(count);
+    return {};
+  }
+  if (mode != "periodic")
+    return values.error("auto-compaction-mode", "must be periodic or revision");
+  const std::optional<Duration> time = parse_duration(parse_number(kept) ? kept + "h" : kept);
+  if (!time) return values.error(name, "must be a number of hours, or a duration such as 30m");
+  if (*time != Duration()) store.history_time = std::max(*time, Duration::seconds(1));
+  return {};
+}
+
+Status adapt_limits(const Values& values, VesperdOptions& options) {
+  node::StoreOptions& store = options.node.store;
+  if (const std::int64_t quota = values.number("quota-backend-bytes"); quota > 0)
+    store.memory_max = std::min(static_cast<std::uint64_t>(quota), std::uint64_t{1} << 40);
+  const auto limit = [&](const char* name, std::uint64_t most, std::uint64_t& to) -> Status {
+    if (values.number(name) < 0) return values.error(name, "must not be negative");
+    const auto given = static_cast<std::uint64_t>(values.number(name));
+    if (given > most)
+      options.warn(values.about(name, "is lowered to the maximum, " + std::to_string(most)));
+    if (given > 0) to = std::min(given, most);
+    return {};
+  };
+  VESPER_TRY(limit("max-request-bytes", limits::kRequestBytesMax, store.request_bytes_max));
+  return limit("max-txn-ops", limits::kTransactionOperationsMax, store.transaction_operations_max);
+}
+
+Status adapt_log_output(const Values& values, VesperdOptions& options) {
+  const std::string name = values.has("log-outputs") ? "log-outputs" : "log-output";
+  const std::vector<std::string> outputs = split(values.text(name));
+  const auto file = std::ranges::find_if(outputs, [](const std::string& output) {
+    return std::ranges::count(
+               split("default,stderr,stdout,systemd/journal,/dev/stderr,/dev/stdout"), output) == 0;
+  });
+  if (file != outputs.end()) {
+    if (values.is_on("enable-log-rotation"))
+      return values.error("enable-log-rotation",
+                          "is not supported; use logrotate with copytruncate");
+    options.log_file = *file;
+  } else if (!outputs.empty() && outputs[0].ends_with("stdout")) {
+    options.log_file = VesperdOptions::kStandardOutput;
+  }
+  if (outputs.size() > 1)
+    options.warn(values.about(
+        name, "only " + (file != outputs.end() ? *file : outputs[0]) + " gets the log"));
+  return {};
+}
+
+Status adapt_logging(const Values& values, VesperdOptions& options) {
+  using enum net::LogLevel;
+  const std::map<std::string, net::LogLevel> levels{
+      {"debug", kInfo},  {"info", kInfo},    {"warn", kWarning}, {"warning", kWarning},
+      {"error", kError}, {"dpanic", kError}, {"panic", kError},  {"fatal", kError}};
+  const auto level = levels.find(ascii_lower_case(values.text("log-level", "info")));
+  if (level == levels.end())
+    return values.error("log-level", "must be debug, info, warn, error, panic or fatal");
+  options.log_level = values.is_on("debug") ? kInfo : level->second;
+  const std::string logger = values.text("logger", "capnslog");
+  if (logger != "zap" && logger != "capnslog")
+    return values.error("logger", "must be zap or capnslog");
+  const std::string format = values.text("log-format", logger == "zap" ? "json" : "console");
+  if (format != "json" && format != "console" && format != "text")
+    return values.error("log-format", "must be json or console");
+  options.log_format = format == "json" ? net::LogFormat::kJson : net::LogFormat::kText;
+  return adapt_log_output(values, options);
+}
+
+}  // namespace
+
+Status adapt(const Values& values, VesperdOptions& options) {
+  VESPER_TRY(report_unused(values, options));
+  VESPER_TRY(adapt_listeners(values, options.listeners));
+  VESPER_TRY(adapt_identity(values, options));
+  VESPER_TRY(adapt_security(values, options));
+  VESPER_TRY(adapt_timing(values, options.node));
+  VESPER_TRY(adapt_history(values, options.node.store));
+  VESPER_TRY(adapt_limits(values, options));
+  options.service.snapshot_form = net::SnapshotForm::kEtcd;
+  options.skips_syncs = values.is_on("unsafe-no-fsync");
+  return adapt_logging(values, options);
+}
+
+std::string version_line() {
+  return "etcd Version: " + std::string(net::etcd::kEtcdVersion);
+}
+
+}  // namespace vesper::etcd_start

@@ -1,0 +1,16 @@
+// Turns the values of etcd's flags into vesperd's options, with etcd's defaults. Nothing after it
+// knows in which way the node was started. Pure.
+#pragma once
+
+#include "apps/vesperd/etcd/values.h"
+#include "apps/vesperd/options.h"
+
+namespace vesper::etcd_start {
+
+// Errors: kInvalid, naming the flag's place.
+Status adapt(const Values& values, VesperdOptions& options);
+
+// The first line of `etcd --version`, which scripts read.
+std::string version_line();
+
+}  // namespace vesper::etcd_start

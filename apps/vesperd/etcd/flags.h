@@ -1,0 +1,34 @@
+// The flags of etcd 3.4 to 3.7, and what vesperd does with each. apps/ETCD_FLAGS.md lists them for
+// users. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace vesper::etcd_start {
+
+enum class Type : std::uint8_t { kText, kBool, kNumber, kDuration };
+
+enum class Treatment : std::uint8_t {
+  kHonoured,
+  kProtects,  // honoured, and never dropped in favour of a file
+  kIgnored,
+  kRefused,  // unless it is empty, false or off
+};
+
+struct Flag {
+  std::string name;
+  Type type;
+  Treatment treatment;
+  const char* reason;  // why it is ignored or refused
+};
+
+// Also with "experimental-" before the name. Nullptr: etcd has no such flag.
+const Flag* find_flag(std::string_view name);
+std::string help_text();
+// Trimmed, and without empty elements.
+std::vector<std::string> split(std::string_view text, char separator = ',');
+
+}  // namespace vesper::etcd_start

@@ -1,0 +1,143 @@
+#include "apps/vesperd/etcd/invocation.h"
+
+#include <algorithm>
+
+#include "apps/vesperd/etcd/yaml_file.h"
+#include "core/base/text.h"
+#include "net/disk/input_file.h"
+
+namespace vesper::etcd_start {
+
+namespace {
+
+constexpr std::string_view kVariablePrefix = "ETCD_";
+constexpr std::size_t kYamlBytesMax = std::size_t{256} * 1024;
+
+// Go takes one dash or two. Empty: it is not a flag.
+std::string name_in(const std::string& word) {
+  if (!word.starts_with('-')) return "";
+  return word.substr(0, word.find('=')).substr(word.starts_with("--") ? 2 : 1);
+}
+
+const Flag* flag_of_variable(const std::string& entry) {
+  if (!entry.starts_with(kVariablePrefix)) return nullptr;
+  std::string name =
+      ascii_lower_case(entry.substr(0, entry.find('=')).substr(kVariablePrefix.size()));
+  std::ranges::replace(name, '_', '-');
+  return find_flag(name);
+}
+
+Result<Input> read_words(const Invocation& invocation) {
+  Input input;
+  const std::vector<std::string>& words = invocation.words;
+  for (std::size_t at = 0; at < words.size(); ++at) {
+    const std::string& word = words[at];
+    const std::string name = name_in(word);
+    if (word.empty() || word == "--") continue;
+    if (name == "h" || name == "help") return Input{.action = Input::Action::kHelp};
+    if (name == "version") return Input{.action = Input::Action::kVersion};
+    if (word == "grpc-proxy" || word == "gateway")
+      return Error{ErrorCode::kInvalid, word + ": vesper has no proxy; use that of etcd"};
+    if (name.empty())
+      return Error{ErrorCode::kInvalid,
+                   word + ": is not a flag; a boolean is written as --flag=true"};
+    const std::string place = "--" + name;
+    const Flag* const flag = find_flag(name);
+    if (flag == nullptr && !invocation.own_options.contains(name))
+      return Error{ErrorCode::kInvalid,
+                   place + ": is not a flag of etcd, and cannot stand beside them"};
+    const bool is_bool = (flag ? flag->type : invocation.own_options.at(name)) == Type::kBool;
+    std::string value = "true";
+    if (const std::size_t equals = word.find('='); equals != std::string::npos) {
+      value = word.substr(equals + 1);
+    } else if (!is_bool) {
+      // After an unset shell variable, the next flag would be lost.
+      if (++at == words.size() || words[at].starts_with("--"))
+        return Error{ErrorCode::kInvalid, place + ": needs a value"};
+      value = words[at];
+    }
+    if (flag != nullptr) {
+      VESPER_TRY(input.values.set(*flag, value, place));
+    } else if (is_bool) {
+      input.own_words.push_back(std::string(place).append("=").append(value));
+    } else {
+      input.own_words.insert(input.own_words.end(), {place, value});
+    }
+  }
+  return input;
+}
+
+// Values of unknown variables are never shown: charts keep passwords in them.
+Status add_variables(const std::vector<std::string>& environment, Values& values) {
+  std::string unknown;
+  for (const std::string& entry : environment) {
+    const std::string name = entry.substr(0, entry.find('='));
+    const std::string text = entry.substr(std::min(name.size() + 1, entry.size()));
+    if (!name.starts_with(kVariablePrefix) || trim_blanks(text).empty()) continue;
+    const Flag* const flag = flag_of_variable(entry);
+    if (flag == nullptr) {
+      unknown += ' ' + name;
+      continue;
+    }
+    const std::string earlier = values.text(flag->name);
+    if (!earlier.empty() && values.has("config-file")) continue;
+    Error conflict = values.error(flag->name, name + " has another value; remove one of them");
+    VESPER_TRY(values.set(*flag, text, name));
+    if (!earlier.empty() && earlier != values.text(flag->name)) return conflict;
+  }
+  if (!unknown.empty()) values.warn("ignored, because etcd has no such variables:" + unknown);
+  return {};
+}
+
+// Whether the node would be less protected without it.
+bool is_protection(const Values::Value& value) {
+  return value.flag->treatment == Treatment::kProtects &&
+         value.is_off() == (value.flag->name == "enable-grpc-gateway");
+}
+
+Result<Values> replace_by_file(const Values& others) {
+  const std::string file = others.text("config-file");
+  const auto bytes = net::read_input_file(file, kYamlBytesMax);
+  if (!bytes.ok()) return others.error("config-file", bytes.error().message);
+  Result<Values> values = parse_yaml_file(file, bytes.value());
+  if (!values.ok()) return values;
+  for (const auto& [name, value] : others.all()) {
+    if (name == "config-file" || values.value().text(name) == value.text) continue;
+    if (is_protection(value))
+      return others.error(name, "only " + file + " counts; move it there, or remove it");
+    values.value().warn(others.about(name, "ignored, because only " + file + " counts"));
+  }
+  return values;
+}
+
+}  // namespace
+
+bool is_meant_for_etcd(const Invocation& invocation) {
+  const std::string& program = invocation.program;
+  if (program.substr(program.rfind('/') + 1) == "etcd") return true;
+  const std::vector<std::string>& words = invocation.words;
+  const auto is_config = [](const std::string& word) { return name_in(word) == "config"; };
+  if ((!words.empty() && !words[0].starts_with('-')) || std::ranges::any_of(words, is_config))
+    return false;
+  const auto is_only_etcds = [&](const std::string& word) {
+    return find_flag(name_in(word)) != nullptr && !invocation.own_options.contains(name_in(word));
+  };
+  if (std::ranges::any_of(words, is_only_etcds)) return true;
+  const Result<Input> input = read_words(invocation);  // it refuses an id
+  return input.ok() && input.value().action == Input::Action::kRun &&
+         std::ranges::any_of(invocation.environment, flag_of_variable);
+}
+
+Result<Input> read_input(const Invocation& invocation) {
+  Result<Input> input = read_words(invocation);
+  if (!input.ok() || input.value().action != Input::Action::kRun) return input;
+  Values& values = input.value().values;
+  VESPER_TRY(add_variables(invocation.environment, values));
+  if (!values.has("config-file")) return input;
+  Result<Values> of_file = replace_by_file(values);
+  if (!of_file.ok()) return of_file.error();
+  values = std::move(of_file.value());
+  return input;
+}
+
+}  // namespace vesper::etcd_start

@@ -1,0 +1,170 @@
+#include "apps/vesperd/etcd/security.h"
+
+#include <openssl/ssl.h>
+
+#include <algorithm>
+
+namespace vesper::etcd_start {
+
+namespace {
+
+// The flags of clients are spelt with two prefixes: --cert-file, but --client-crl-file.
+struct Side {
+  std::string prefix;
+  std::string long_prefix;
+  bool is_peer() const { return !prefix.empty(); }
+};
+
+Status read_version(const Values& values, const std::string& name, net::TlsVersion& version) {
+  if (!values.has(name)) return {};
+  if (values.text(name) != "TLS1.2" && values.text(name) != "TLS1.3")
+    return values.error(name, "must be TLS1.2 or TLS1.3");
+  version = values.text(name) == "TLS1.2" ? net::TlsVersion::k12 : net::TlsVersion::k13;
+  return {};
+}
+
+// As in Go, the list limits only TLS 1.2. Suites that vesper never offers stay off.
+Status read_ciphers(const Values& values, net::TlsRules& rules) {
+  if (!values.has("cipher-suites")) return {};
+  std::string chosen;
+  bool has_tls13 = false;
+  for (std::string suite : split(values.text("cipher-suites"))) {
+    const auto has = [&](const char* part) { return suite.find(part) != std::string::npos; };
+    if (suite.ends_with("_POLY1305")) suite += "_SHA256";
+    const std::string name = ::OPENSSL_cipher_name(suite.c_str());
+    if (name == "(NONE)" && !has("_RC4_") && !has("_3DES_"))
+      return values.error("cipher-suites", suite + " is not a cipher suite");
+    has_tls13 |= !has("_WITH_");
+    const bool is_offered = (has("_ECDHE_RSA_") || has("_ECDHE_ECDSA_")) &&
+                            ((has("_AES_") && has("_GCM_")) || has("_CHACHA20_"));
+    if (is_offered && name != "(NONE)") chosen += name + ':';
+  }
+  if (!chosen.empty()) {
+    rules.ciphers = chosen;
+  } else if (has_tls13) {
+    rules.version_min = net::TlsVersion::k13;
+  } else {
+    return values.error("cipher-suites", "add a suite with ECDHE, and with AES-GCM or ChaCha20");
+  }
+  return {};
+}
+
+Result<net::TlsRules> rules_of(const Values& values, const Side& side) {
+  net::TlsRules rules{.common_names = split(values.text(side.long_prefix + "cert-allowed-cn")),
+                      .hosts = split(values.text(side.long_prefix + "cert-allowed-hostname")),
+                      .revocation_list = values.text(side.long_prefix + "crl-file")};
+  VESPER_TRY(read_version(values, "tls-min-version", rules.version_min));
+  VESPER_TRY(read_version(values, "tls-max-version", rules.version_max));
+  VESPER_TRY(read_ciphers(values, rules));
+  if (rules.version_min > rules.version_max)
+    return values.error("tls-max-version",
+                        "is below what --tls-min-version or --cipher-suites need");
+  return rules;
+}
+
+// The flag that asks to verify the other side. Empty: none does.
+std::string verifying_flag(const Values& values, const Side& side) {
+  if (values.is_on(side.prefix + "client-cert-auth")) return side.prefix + "client-cert-auth";
+  for (const char* const name : {"cert-allowed-cn", "cert-allowed-hostname", "crl-file"}) {
+    if (values.has(side.long_prefix + name)) return side.long_prefix + name;
+  }
+  return values.has(side.prefix + "trusted-ca-file") ? side.prefix + "trusted-ca-file" : "";
+}
+
+// Requires: one of the side's listeners has https://.
+Result<net::NodeTls::Options> tls_of(const Values& values, const Side& side) {
+  const std::string authority = side.prefix + "trusted-ca-file";
+  const std::string certificate = side.prefix + "cert-file";
+  const std::string key = side.prefix + "key-file";
+  const std::string verifying = verifying_flag(values, side);
+  if (values.has(certificate) && !values.has(key))
+    return values.error(certificate, "requires --" + key);
+  if (!values.has(certificate)) {
+    if (values.has(key)) return values.error(key, "requires --" + certificate);
+    if (!values.is_on(side.prefix + "auto-tls"))
+      return values.error(certificate, "is required for a URL with https://");
+    if (side.is_peer() && !verifying.empty())
+      return values.error(verifying, "cannot verify the certificates of --peer-auto-tls");
+  }
+  // etcd would take the system's authorities, which sign for anybody.
+  if (!values.has(authority) && (!verifying.empty() || (side.is_peer() && values.has(certificate))))
+    return values.error(verifying.empty() ? certificate : verifying, "requires --" + authority);
+  Result<net::TlsRules> rules = rules_of(values, side);
+  if (!rules.ok()) return rules.error();
+  net::Trust& trust = rules.value().trust;
+  trust = values.is_on("client-cert-auth") ? net::Trust::kUsers : net::Trust::kAccess;
+  if (side.is_peer()) trust = net::Trust::kMembers;
+  if (verifying.empty()) trust = net::Trust::kNobody;
+  return net::NodeTls::Options{
+      .files = {values.text(authority), values.text(certificate), values.text(key)},
+      .rules = rules.value()};
+}
+
+Status adapt_side(const Values& values, const Side& side, VesperdOptions& options) {
+  std::string wanted = verifying_flag(values, side);
+  if (wanted.empty() && values.has(side.prefix + "cert-file")) wanted = side.prefix + "cert-file";
+  if (wanted.empty() && values.is_on(side.prefix + "auto-tls")) wanted = side.prefix + "auto-tls";
+  bool has_tls = false;
+  for (const auto& [address, audience] : options.listeners) {
+    if (net::has_peers(audience) != side.is_peer()) continue;
+    has_tls |= address.is_tls();
+    if (!address.is_tls() && !wanted.empty() && audience != net::Audience::kMonitors)
+      options.warn(values.about(wanted, "does not protect " + address.line + ", which has no TLS"));
+  }
+  // Plain peers still have their secret, but plain clients would have nothing.
+  if (!has_tls && !side.is_peer() && !verifying_flag(values, side).empty())
+    return values.error(wanted, "has no effect without https:// in --listen-client-urls");
+  if (!has_tls) return {};
+  const auto tls = tls_of(values, side);
+  if (!tls.ok()) return tls.error();
+  (side.is_peer() ? options.tls : options.client_tls.emplace()) = tls.value();
+  return {};
+}
+
+Status adapt_logins(const Values& values, VesperdOptions& options) {
+  constexpr std::int64_t kUsualSeconds = 300;
+  constexpr std::int64_t kUsualCost = 10;
+  if (values.number("bcrypt-cost") > kUsualCost)
+    return values.error("bcrypt-cost",
+                        "cannot be raised: new passwords get scrypt with a fixed cost");
+  const std::vector<std::string> token = split(values.text("auth-token", "simple"));
+  if (token.empty() || (token[0] != "simple" && token[0] != "jwt"))
+    return values.error("auth-token", "must begin with simple or jwt");
+  std::int64_t seconds = values.number("auth-token-ttl");
+  if (seconds < 0) return values.error("auth-token-ttl", "must not be negative");
+  if (token[0] == "jwt") {
+    seconds = 0;
+    for (const std::string& option : token) {
+      if (!option.starts_with("ttl=")) continue;
+      const std::optional<Duration> time = parse_duration(option.substr(4));
+      if (!time) return values.error("auth-token", "its ttl must be a duration, such as 10m");
+      seconds = (time->nanoseconds() + 999'999'999) / 1'000'000'000;
+    }
+    options.service.renews_tokens = false;
+    options.warn(values.about("auth-token", "its keys are not used: vesper signs its own tokens"));
+  }
+  options.service.token_time = std::chrono::seconds(
+      seconds == 0 ? kUsualSeconds : std::min<std::int64_t>(seconds, 1'000'000'000));
+  return {};
+}
+
+}  // namespace
+
+Status adapt_security(const Values& values, VesperdOptions& options) {
+  for (const std::string file : {"cert-file", "key-file"}) {
+    const std::string name = "peer-client-" + file;
+    if (values.has(name) && values.text(name) != values.text("peer-" + file))
+      return values.error(name, "a member has one certificate, with serverAuth and clientAuth");
+  }
+  VESPER_TRY(adapt_side(values, {"", "client-"}, options));
+  VESPER_TRY(adapt_side(values, {"peer-", "peer-"}, options));
+  net::RouterOptions& service = options.service;
+  service.has_http_api = values.text("enable-grpc-gateway") != "false";
+  service.takes_internal_names = !values.has("host-whitelist");
+  service.names = split(values.text("host-whitelist"));
+  for (const std::string& url : options.identity->profile.client_urls)
+    service.names.push_back(net::parse_address(url).value().host);
+  return adapt_logins(values, options);
+}
+
+}  // namespace vesper::etcd_start

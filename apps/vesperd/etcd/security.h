@@ -1,0 +1,13 @@
+// The adapter's part for TLS, tokens and hosts. What cannot be kept at least as strictly as in etcd
+// is an error. Pure.
+#pragma once
+
+#include "apps/vesperd/etcd/values.h"
+#include "apps/vesperd/options.h"
+
+namespace vesper::etcd_start {
+
+// Requires: the options have their listeners and identity. Errors: kInvalid.
+Status adapt_security(const Values& values, VesperdOptions& options);
+
+}  // namespace vesper::etcd_start

@@ -1,0 +1,193 @@
+#include "apps/vesperd/etcd/yaml_file.h"
+
+#include <yaml.h>
+
+#include <algorithm>
+#include <memory>
+#include <span>
+
+#include "core/base/text.h"
+
+namespace vesper::etcd_start {
+
+namespace {
+
+// libyaml's time grows with the square of the depth, and aliases multiply sizes.
+constexpr std::ptrdiff_t kBracketsMax = 1000;
+constexpr std::size_t kValueBytesMax = std::size_t{64} * 1024;
+constexpr std::size_t kKeysMax = 1000;
+constexpr std::size_t kKeyBytesMax = 100;
+
+constexpr std::string_view kClientSection = "client-transport-security";
+constexpr std::string_view kPeerSection = "peer-transport-security";
+
+bool is_section(std::string_view key) {
+  return key == kClientSection || key == kPeerSection || key == "socket-options" ||
+         key == "discovery-config";
+}
+
+// The flag for a key in a section.
+std::string flag_name(std::string_view section, const std::string& key) {
+  if (section == "socket-options") return "socket-" + key;
+  if (section == "discovery-config")
+    return key.starts_with("discovery-") ? key : "discovery-" + key;
+  const std::string side = section == kPeerSection ? "peer-" : "client-";
+  if (key.starts_with("allowed-")) return side + "cert-" + key;
+  if (key == "skip-client-san-verification") return "peer-" + key;
+  if (key == "crl-file" || (section == kPeerSection && !key.starts_with(side))) return side + key;
+  return key;
+}
+
+bool sounds_protective(const std::string& key) {
+  const auto has = [&](const std::string& word) { return key.find(word) != std::string::npos; };
+  return std::ranges::any_of(split("cert,tls,ca-file,crl,cipher,secur,auth,allowed,whitelist"),
+                             has);
+}
+
+// Empty for null.
+std::string text_of(const yaml_node_t& scalar) {
+  const auto& data = scalar.data.scalar;
+  const std::string text(reinterpret_cast<const char*>(data.value), data.length);
+  const bool is_null = text == "~" || ascii_lower_case(text) == "null";
+  return is_null && data.style == YAML_PLAIN_SCALAR_STYLE ? "" : std::string(trim_blanks(text));
+}
+
+bool is_empty(const yaml_node_t& node) {
+  return node.type == YAML_SCALAR_NODE && text_of(node).empty();
+}
+
+class DocumentReader {
+ public:
+  DocumentReader(const std::string& file, yaml_document_t& document, Values& values)
+      : file_(file), document_(document), values_(values) {}
+
+  Status read_mapping(const yaml_node_t& mapping, const std::string& section) {
+    if (is_empty(mapping)) return {};
+    if (mapping.type != YAML_MAPPING_NODE)
+      return wrong(mapping, "expected lines like name: value, with a space after the colon");
+    const auto& pairs = mapping.data.mapping.pairs;
+    for (const yaml_node_pair_t& pair : std::span(pairs.start, pairs.top)) {
+      const yaml_node_t& key = node_at(pair.key);
+      if (key.type != YAML_SCALAR_NODE) return wrong(key, "a key must be the name of a flag");
+      if (++keys_ > kKeysMax) return wrong(key, "the file has too many keys");
+      VESPER_TRY(read_pair(key, node_at(pair.value), section));
+    }
+    return {};
+  }
+
+ private:
+  const yaml_node_t& node_at(int index) const {
+    return *::yaml_document_get_node(&document_, index);
+  }
+  Error wrong(const yaml_node_t& node, const std::string& cause) const {
+    return error_in_line(file_, node.start_mark.line + 1, cause);
+  }
+
+  Status read_pair(const yaml_node_t& key, const yaml_node_t& value, const std::string& section) {
+    std::string name = ascii_lower_case(text_of(key)).substr(0, kKeyBytesMax);
+    std::ranges::replace_if(
+        name, [](unsigned char letter) { return letter < ' '; }, '?');
+    if (name == "<<" || (section.empty() && is_section(name)))
+      return read_mapping(value, name == "<<" ? section : name);
+    if (is_empty(value)) return {};
+    const Flag* const flag = find_flag(section.empty() ? name : flag_name(section, name));
+    if (flag == nullptr)
+      return skip_unknown(key, name, !section.empty() || value.type == YAML_MAPPING_NODE);
+    if (flag->name == "config-file") return wrong(key, name + ": a file cannot name another file");
+    Result<std::string> text = value_of(value, name);
+    if (!text.ok()) return text.error();
+    if (flag->type == Type::kDuration) {
+      if (const auto count = parse_number(text.value())) text = std::to_string(*count) + "ns";
+    }
+    const std::string earlier = values_.text(flag->name);
+    VESPER_TRY(values_.set(*flag, text.value(), wrong(key, name).message));
+    if (earlier.empty() || earlier == values_.text(flag->name)) return {};
+    return wrong(key, name + ": is set twice; remove one of them");
+  }
+
+  Status skip_unknown(const yaml_node_t& key, const std::string& name, bool is_nested) {
+    std::string meant = name;
+    std::ranges::replace_if(
+        meant, [](char c) { return c == '_' || c == ' '; }, '-');
+    meant.erase(0, meant.starts_with("etcd-") ? 5 : meant.find_first_not_of('-'));
+    if (meant != name && (find_flag(meant) != nullptr || is_section(meant)))
+      return wrong(key, name + ": unknown key; write " + meant);
+    if (is_nested || sounds_protective(name))
+      return wrong(key, name + ": unknown key; check its spelling and indentation, or remove it");
+    values_.warn(wrong(key, name + ": ignored, because etcd has no such key").message);
+    return {};
+  }
+
+  // A list becomes its elements with commas between them.
+  Result<std::string> value_of(const yaml_node_t& value, const std::string& name) const {
+    const Error nested = wrong(value, name + ": expected a value, or a short list of values");
+    if (value.type == YAML_SCALAR_NODE) return text_of(value);
+    if (value.type != YAML_SEQUENCE_NODE) return nested;
+    std::string text;
+    const auto& items = value.data.sequence.items;
+    for (const int item : std::span(items.start, items.top)) {
+      if (node_at(item).type != YAML_SCALAR_NODE || text.size() > kValueBytesMax) return nested;
+      text += (text.empty() ? "" : ",") + text_of(node_at(item));
+    }
+    return text;
+  }
+
+  const std::string& file_;
+  yaml_document_t& document_;
+  Values& values_;
+  std::size_t keys_ = 0;
+};
+
+Error syntax_error(const std::string& file, std::string_view text, const yaml_parser_t& parser) {
+  const auto line_ends = [&](std::size_t bytes) {
+    return static_cast<std::size_t>(std::ranges::count(text.substr(0, bytes), '\n'));
+  };
+  // The scanner notices a missing colon or quote only in a later line.
+  std::size_t line =
+      (parser.error == YAML_SCANNER_ERROR ? parser.context_mark : parser.problem_mark).line;
+  if (parser.error == YAML_READER_ERROR) line = line_ends(parser.problem_offset);
+  std::string cause =
+      std::string("invalid YAML: ") + (parser.problem ? parser.problem : "too large");
+  if (text.find("\n\t") != std::string_view::npos) cause += "; indent with spaces, not with tabs";
+  return error_in_line(file, std::min(line, line_ends(text.size())) + 1, cause);
+}
+
+// Text from a web page may be indented with no-break spaces. YAML 1.1 takes the others for line
+// ends.
+void make_spaces_plain(std::string& text) {
+  for (const std::string_view space : {"\u00a0", "\xc2\x85", "\u2028", "\u2029"}) {
+    for (std::size_t at = 0; (at = text.find(space, at)) != std::string::npos;)
+      text.replace(at, space.size(), " ");
+  }
+}
+
+}  // namespace
+
+Result<Values> parse_yaml_file(const std::string& file, std::string_view bytes) {
+  Result<std::string> decoded = decode_text(file, bytes);
+  if (!decoded.ok()) return decoded.error();
+  std::string& text = decoded.value();
+  make_spaces_plain(text);
+  if (std::ranges::count(text, '[') + std::ranges::count(text, '{') > kBracketsMax)
+    return error_in_line(file, 1, "the file has too many brackets");
+  yaml_parser_t parser;
+  VESPER_CHECK(::yaml_parser_initialize(&parser) == 1);
+  const std::shared_ptr<yaml_parser_t> owned_parser(&parser, ::yaml_parser_delete);
+  ::yaml_parser_set_input_string(&parser, reinterpret_cast<const unsigned char*>(text.data()),
+                                 text.size());
+  Values values;
+  for (bool has_read = false;;) {
+    yaml_document_t document;
+    if (::yaml_parser_load(&parser, &document) != 1) return syntax_error(file, text, parser);
+    const std::shared_ptr<yaml_document_t> owned(&document, ::yaml_document_delete);
+    const yaml_node_t* const root = ::yaml_document_get_root_node(&document);
+    if (root == nullptr) return values;
+    if (is_empty(*root)) continue;
+    if (has_read)
+      return error_in_line(file, root->start_mark.line + 1, "a second document: remove the ---");
+    has_read = true;
+    VESPER_TRY(DocumentReader(file, document, values).read_mapping(*root, ""));
+  }
+}
+
+}  // namespace vesper::etcd_start
