@@ -42,6 +42,8 @@ inline constexpr std::int64_t kLeaseSeconds = 9'000'000'000;
 inline constexpr std::size_t kNameBytes = 256;
 // All users, roles and permissions, as in a snapshot. Full: changes that add to them fail.
 inline constexpr std::size_t kRulesBytes = 1024 * 1024;
+// Alarms that are raised by hand. A further one is refused.
+inline constexpr std::size_t kAlarms = 128;
 // The memory of the current keys; vesperd takes it from its MemoryPlan instead. Full: writes that
 // need more fail.
 inline constexpr std::uint64_t kStoreMemory = std::uint64_t{4} << 30;

@@ -105,6 +105,7 @@ class Node final : public FrameSink, public Reporter {
   }
   Versions versions() const;
   MemoryUse memory() const;
+  NodeCounts counts() const { return running() == nullptr ? NodeCounts() : running()->counts(); }
 
   // --- For Forming and Running ---
 

@@ -130,6 +130,7 @@ class Running final : private Proposer, private FrameSink {
 
   void look(NodeView& view) const;
   MemoryUse memory() const;
+  NodeCounts counts() const { return {watches_.counts(), writes_.failed()}; }
   const raft::Raft& raft() const { return raft_; }
   const kv::StateMachine& machine() const { return machine_; }
   ClusterVersion format() const { return format_; }

@@ -14,16 +14,9 @@ Answer answer_to_get(kv::Execution& execution, Index applied) {
   return Got{found.front().shared_value(), found.front().form() == kv::Form::kJson};
 }
 
-bool may_add_records(const kv::Operation& operation) {
-  const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
-  if (transaction == nullptr) return std::holds_alternative<kv::Put>(operation.what);
-  return std::ranges::any_of(transaction->success, may_add_records) ||
-         std::ranges::any_of(transaction->failure, may_add_records);
-}
-
 bool needs_memory(const kv::Command& command) {
   const auto* call = std::get_if<kv::DecodedCall>(&command);
-  return call ? may_add_records(call->operation) : std::holds_alternative<kv::PutCommand>(command);
+  return call ? kv::has_put(call->operation) : std::holds_alternative<kv::PutCommand>(command);
 }
 
 }  // namespace
@@ -60,6 +53,9 @@ void Running::take(RequestId id, const Call& call) {
   std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation, most);
   if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
   if (failure) return answers_.add(id, Failed{*failure, applied_});
+  if (std::holds_alternative<kv::SetAlarm>(operation.what) && machine_.version() < kVersion3)
+    return answers_.add(id,
+                        Impossible{"alarms need cluster version 3: run vesperctl raise-version"});
   if (!has_place(id)) return;
   const kv::Access access = kv::access_of(operation);
   if (access == kv::Access::kWrite) return writes_.add(id, bytes, call.caller);

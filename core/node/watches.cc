@@ -63,7 +63,8 @@ void Watches::take(RequestId id, const Watch& watch) {
              .from = from,
              .next = from,
              .is_too_late = from < table().compacted(),
-             .caller = kv::KeptCaller::of(watch.caller)};
+             .caller = kv::KeptCaller::of(watch.caller),
+             .compacted = table().compacted()};
   const std::string_view bytes = watcher.bytes;
   watcher.interest.keys = {bytes.substr(0, key.size()), bytes.substr(key.size())};
   stream->starts.insert(from);
@@ -248,7 +249,8 @@ std::optional<Delivery> Watches::read(Stream& stream, kv::Work& work) {
     remove(watcher);
     return last;
   }
-  kv::ChangeReader& reader = stream.reader ? *stream.reader : stream.reader.emplace(watcher.next);
+  kv::ChangeReader& reader =
+      stream.reader ? *stream.reader : stream.reader.emplace(watcher.next, watcher.compacted);
   if (watcher.is_too_late || reader.next() < table().oldest()) {
     const Delivery last{.id = watcher.id,
                         .compacted = std::max<kv::Revision>(table().compacted(), 1)};
@@ -276,6 +278,15 @@ kv::Revision Watches::least_progress(const Stream& stream) const {
 kv::Revision Watches::progress_of(const Stream& stream) const {
   if (rules_ != in_.store.users().revision()) return 0;
   return stream.behind.empty() && announced_ >= least_progress(stream) ? announced_ : 0;
+}
+
+WatchCounts Watches::counts() const {
+  WatchCounts sum{.streams = streams_.size()};
+  for (const auto& [id, stream] : streams_) {
+    sum.watchers += stream.watchers.size();
+    sum.behind += stream.behind.size();
+  }
+  return sum;
 }
 
 // --- Polls ---

@@ -8,6 +8,7 @@
 #include <list>
 #include <set>
 
+#include "core/node/counts.h"
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
 #include "core/node/watch_index.h"
@@ -40,6 +41,7 @@ class Watches {
   // Memory is short: watchers that a compaction has passed get no more time.
   void end_grace() { kept_.oldest = kept_.newer = table().listed(); }
   bool has_streams() const { return !streams_.empty(); }
+  WatchCounts counts() const;
   void expire(Instant now);
   void reject_polls() {
     while (!polls_.empty()) answer_poll(*polls_.front(), Rejected());
@@ -61,6 +63,7 @@ class Watches {
     bool is_too_late = false;  // `from` was compacted when it began
     std::optional<std::list<Watcher*>::iterator> behind;
     kv::KeptCaller caller;
+    kv::Revision compacted = 0;  // when it began
   };
   struct Stream {
     RequestId id;

@@ -36,6 +36,8 @@ void Writes::add_without_retry(RequestId request, ByteView command, Duration tim
 }
 
 void Writes::end_proposal(Answer answer) {
+  if (std::holds_alternative<Unknown>(answer) || std::holds_alternative<Rejected>(answer))
+    ++failed_;
   in_.answers.add(proposals_.front().request, std::move(answer));
   proposals_.pop_front();
 }
@@ -61,6 +63,7 @@ Writes::Write Writes::take(std::size_t place) {
 }
 
 void Writes::give_up(std::size_t place) {
+  ++failed_;
   const Write write = take(place);
   in_.answers.add(write.request, write.number == 0 ? Answer(Rejected()) : Unknown());
 }
@@ -169,6 +172,8 @@ void Writes::on_applied(LogPosition position, kv::Verdict verdict) {
   if (proposals_.front().position != position) return end_proposal(Rejected());
   if (verdict == kv::Verdict::kDenied)
     return end_proposal(Failed{kv::Failure::kDenied, position.index});
+  if (verdict == kv::Verdict::kStopped)
+    return end_proposal(Failed{*in_.machine.store().alarms().refusal({kv::Put()}), position.index});
   if (kv::is_refusal(verdict)) return end_proposal(PutRefused{verdict});
   end_proposal(proposals_.front().success(position.index));
 }

@@ -61,6 +61,8 @@ class Writes {
   void expire(Instant now);
   Instant next_deadline() const;
   std::size_t size() const { return queue_.size() + proposals_.size(); }
+  // Those that have timed out, were cancelled, or were lost with their leader.
+  std::uint64_t failed() const { return failed_; }
 
  private:
   struct Write {
@@ -111,6 +113,7 @@ class Writes {
   Instant expires_at_ = Instant::never();  // no deadline is earlier
   std::deque<Proposal> proposals_;         // without retry; by index, and so by deadline
   std::map<NodeId, Proposed> proposed_;
+  std::uint64_t failed_ = 0;
   std::vector<std::byte> command_;
 };
 

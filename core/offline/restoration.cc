@@ -8,6 +8,7 @@ storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
                                       kv::StateMachine& machine,
                                       const storage::Identity& identity) {
   machine.raise(identity.founding_version);
+  machine.disarm_alarms();
   machine.skip(kRestorationGap);
   const LogPosition last{backup.last.term, backup.last.index.plus(kRestorationGap)};
   return {.cluster = identity.cluster, .last = last, .log_bytes = backup.log_bytes};

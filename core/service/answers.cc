@@ -40,7 +40,10 @@ Code code_of(kv::Failure failure) {
       return Code::kUnauthenticated;
     case kv::Failure::kDenied:
       return Code::kPermissionDenied;
+    case kv::Failure::kCorrupt:
+      return Code::kDataLoss;
     case kv::Failure::kNoSpace:
+    case kv::Failure::kTooManyAlarms:
     case kv::Failure::kTooManyRules:
     case kv::Failure::kCompactionLags:
       return Code::kResourceExhausted;

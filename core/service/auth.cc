@@ -91,8 +91,9 @@ SharedHandler handler_for(Opening&& opening, SetPassword request) {
 SharedHandler handler_for(Opening&& opening, GetRules request) {
   const bool lists =
       request.what == GetRules::What::kUsers || request.what == GetRules::What::kRoles;
-  return std::make_shared<GetRulesHandler>(std::move(opening), std::move(request),
-                                           lists ? Need::kRoot : Need::kUser);
+  Need need = lists ? Need::kRoot : Need::kUser;
+  if (request.what == GetRules::What::kStatus) need = Need::kNothing;
+  return std::make_shared<GetRulesHandler>(std::move(opening), std::move(request), need);
 }
 
 }  // namespace vesper::service

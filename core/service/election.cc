@@ -82,13 +82,37 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
   }
 
   void run() override {
-    if (request_.lease != 0) return enter();
+    if (request_.lease != 0) return enter_unless_held();
     request_.lease = new_lease_id(context_.crypto);
     execute(Execute({kv::Grant{request_.lease, kCandidateSeconds}}), [this](auto&) { enter(); });
   }
 
+  std::string own_key() const { return fmt::format("{}{:x}", prefix_, request_.lease); }
+
+  // As in etcd, a holder that asks again writes nothing. But if the call that created its key may
+  // still give up, only a put keeps that call from deleting the key (on_abandoned).
+  bool needs_no_put(const kv::Record& record) const {
+    const kv::KeyValue held = record.fields();
+    return held.key == key_ && held.lease == request_.lease &&
+           (request_.is_lock || held.value == request_.value) &&
+           (held.version > 1 || context_.winners.contains(held.revision));
+  }
+
+  void enter_unless_held() {
+    key_ = own_key();
+    const kv::Record* const known = store() == nullptr ? nullptr : store()->get(key_);
+    if (known == nullptr || !needs_no_put(*known)) return enter();
+    execute(Execute({first_created()}), [this](const Outcome& seen) {
+      const kv::Record first = found_in(*seen);
+      if (!first || !needs_no_put(first) || refusal_of({kv::Put{key_, {}, request_.lease}}))
+        return enter();
+      created_ = first.fields().created;
+      win(seen->revision);
+    });
+  }
+
   void enter() {
-    key_ = fmt::format("{}{:x}", prefix_, request_.lease);
+    key_ = own_key();
     const kv::Put put{key_, request_.value, request_.lease, /*wants_previous=*/true};
     const auto then = [this](const Outcome& done) {
       const kv::Record& before = std::get<kv::Written>(done->parts.front()).previous;
@@ -120,6 +144,7 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
   void on_change(kv::Revision /*at*/) override { look_ahead(); }
 
   void win(kv::Revision at) {
+    if (put_at_ != 0) context_.winners.add(put_at_);
     if (request_.is_lock) return reply(at, Locked{key_});
     reply(at, Elected{request_.name, key_, created_, request_.lease});
   }
@@ -129,6 +154,7 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
   // has created it, or `ahead_` is still before it.
   void on_abandoned() override {
     if (put_at_ == 0) return;
+    context_.winners.remove(put_at_);  // a transport may cancel while it sends the reply
     const kv::Compare is_last{
         .keys = {key_, {}}, .target = kv::Target::kRevision, .number = put_at_};
     const kv::Compare has_not_won = ahead_ ? is_created_at(ahead_.key(), ahead_.fields().created)

@@ -11,6 +11,7 @@
 #include "core/service/node_client.h"
 #include "core/service/replies.h"
 #include "core/service/timers.h"
+#include "core/service/winners.h"
 
 namespace vesper::service {
 
@@ -32,6 +33,7 @@ struct Context {
   Timers& timers;
   Admission& admission;
   Authenticator& authenticator;
+  Winners& winners;
   const std::shared_ptr<EventCache> event_cache;  // replies may outlive the service
 };
 
@@ -54,7 +56,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   virtual void on_half_close() {}
   void on_written();
   void cancel();
-  void on_drain();
+  virtual void on_drain();
   void on_stop();
   std::size_t memory() const { return ticket_.bytes.amount(); }
 
@@ -138,7 +140,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   // Sends the last reply.
   void reply(kv::Revision at, ReplyBody body = Done());
   void finish(std::optional<RpcError> error = {});
-  void fail(const node::Answer& answer);
+  virtual void fail(const node::Answer& answer);
   bool is_over() const { return is_over_; }
 
   const Context& context_;

@@ -34,10 +34,12 @@ SharedHandler handler_for(Opening&& opening, AddMember request);
 SharedHandler handler_for(Opening&& opening, UpdateMember request);
 SharedHandler handler_for(Opening&& opening, PromoteMember request);
 SharedHandler handler_for(Opening&& opening, RemoveMember request);
-// maintenance.cc
+// health.cc
+SharedHandler handler_for(Opening&& opening, GetServing request);
 SharedHandler handler_for(Opening&& opening, CheckHealth request);
 SharedHandler handler_for(Opening&& opening, GetStatus request);
 SharedHandler handler_for(Opening&& opening, ManageAlarms request);
+// maintenance.cc
 SharedHandler handler_for(Opening&& opening, HashKeys request);
 SharedHandler handler_for(Opening&& opening, Defragment request);
 SharedHandler handler_for(Opening&& opening, MoveLeader request);

@@ -1,4 +1,5 @@
 // Calls about leases. To revoke one is a plain operation.
+#include <algorithm>
 #include <deque>
 
 #include "core/service/handlers.h"
@@ -12,6 +13,7 @@ constexpr std::int64_t kLeastLeaseSeconds = 2;  // as in etcd
 // A question about a lease counts so much that the clients' budget is used up before the node's
 // limit is reached: the budget is fair, and the limit is not.
 constexpr std::size_t kAskedBytes = Config().stream_bytes / limits::kWaitingKeepAlives;
+constexpr std::size_t kSortSteps = 512;  // in one turn
 
 Records listed_in(const std::shared_ptr<kv::Outcome>& outcome) {
   return {outcome, &std::get<kv::Ranged>(outcome->parts.front()).records};
@@ -109,7 +111,7 @@ class ListLeasesHandler final : public Handler {
   void check_slice(const Outcome& found, std::size_t first) {
     const Records all = listed_in(found);
     if (!authenticator().refusal(caller(), Need::kRoot) || first == all->size())
-      return reply(found->revision, LeaseList{all});
+      return sort_slice(found, 0);
     if (!hold(all->capacity() * sizeof(kv::Record))) return finish(too_many_requests());
     kv::Work work(context_.store_options.slice_keys);
     for (; first < all->size() && work.is_left(); ++first, work.spend()) {
@@ -117,6 +119,26 @@ class ListLeasesHandler final : public Handler {
         return finish(error_of(*why));
     }
     after({}, [this, found, first] { check_slice(found, first); });
+  }
+
+  // By time to live, and then as granted. A heap sort has two steps for each, and can pause.
+  void sort_slice(const Outcome& found, std::size_t step) {
+    std::vector<kv::Record>& all = std::get<kv::Ranged>(found->parts.front()).records;
+    const auto order = [](const kv::Record& each) {
+      const kv::Lease lease = kv::lease_in(each);
+      return std::pair(lease.seconds, lease.serial);
+    };
+    const std::size_t steps = 2 * all.size();
+    for (const std::size_t end = std::min(steps, step + kSortSteps); step < end; ++step) {
+      if (step < all.size()) {
+        std::ranges::push_heap(std::span(all).first(step + 1), {}, order);
+      } else {
+        std::ranges::pop_heap(std::span(all).first(steps - step), {}, order);
+      }
+    }
+    if (step == steps) return reply(found->revision, LeaseList{listed_in(found)});
+    if (!hold(all.capacity() * sizeof(kv::Record))) return finish(too_many_requests());
+    after({}, [this, found, step] { sort_slice(found, step); });
   }
 };
 

@@ -6,51 +6,6 @@ namespace vesper::service {
 
 namespace {
 
-class HealthHandler final : public Handler {
-  using Handler::Handler;
-
-  void run() override {
-    after_read_index([this] { reply(revision()); });
-  }
-};
-
-class StatusHandler final : public Handler {
-  using Handler::Handler;
-
-  void run() override {
-    if (store() == nullptr) return finish(no_leader());
-    const node::NodeView& now = view();
-    reply(revision(), MemberStatus{store()->capture_bytes(), now.leader, now.term, now.commit,
-                                   now.applied, !now.is_voter});
-  }
-};
-
-// An alarm is not stored: it lasts exactly as long as its cause.
-class AlarmsHandler final : public HandlerOf<ManageAlarms> {
-  using HandlerOf::HandlerOf;
-
-  void run() override {
-    if (request_.action == ManageAlarms::Action::kActivate)
-      return finish(RpcError{Code::kUnimplemented, "an alarm cannot be raised by hand"});
-    AlarmList list;
-    if (is_wanted(Alarm::kNoSpace) && is_full()) list.alarms.push_back(Alarm::kNoSpace);
-    if (is_wanted(Alarm::kCorrupt) && view().doubt) list.alarms.push_back(Alarm::kCorrupt);
-    reply(revision(), std::move(list));
-  }
-
-  bool is_wanted(Alarm alarm) const {
-    return request_.action == ManageAlarms::Action::kGet && store() != nullptr &&
-           (request_.alarm == Alarm::kAny || request_.alarm == alarm);
-  }
-
-  // The store never reaches its limit: it refuses the write that would pass it.
-  bool is_full() const {
-    const std::uint64_t most = context_.replica.memory().keys_max;
-    const std::uint64_t full = most - std::min<std::uint64_t>(limits::kOperationBytes, most / 8);
-    return view().disk_full || (store()->memory() > full && !store()->keys().is_sweeping());
-  }
-};
-
 // Of the keys at one revision, as this member has them.
 class HashKeysHandler final : public HandlerOf<HashKeys> {
   using HandlerOf::HandlerOf;
@@ -161,18 +116,6 @@ class SnapshotHandler final : public Handler {
 };
 
 }  // namespace
-
-SharedHandler handler_for(Opening&& opening, CheckHealth /*request*/) {
-  return std::make_shared<HealthHandler>(std::move(opening), Need::kNothing, Wait::kBriefly);
-}
-
-SharedHandler handler_for(Opening&& opening, GetStatus /*request*/) {
-  return std::make_shared<StatusHandler>(std::move(opening), Need::kNothing);
-}
-
-SharedHandler handler_for(Opening&& opening, ManageAlarms request) {
-  return std::make_shared<AlarmsHandler>(std::move(opening), request);
-}
 
 SharedHandler handler_for(Opening&& opening, HashKeys request) {
   return std::make_shared<HashKeysHandler>(std::move(opening), request, Need::kRoot);

@@ -83,6 +83,10 @@ struct Permissions {
   kv::Users::Role role;
 };
 
+// To etcd's clients, the member id 0 means none.
+inline std::uint64_t member_id(NodeId node) {
+  return node.value() + 1;
+}
 struct MemberList {
   std::vector<raft::Member> members;
   bool is_last_new = false;
@@ -94,10 +98,14 @@ struct MemberStatus {
   Index commit;
   Index applied;
   bool is_learner = false;
+  std::uint64_t store_bytes_max = 0;
+  std::vector<kv::Alarm> alarms;
 };
 struct AlarmList {
-  std::vector<Alarm> alarms;
+  std::vector<kv::Alarm> alarms;
 };
+// The numbers are those of gRPC's health service.
+enum class Serving : std::uint8_t { kYes = 1, kNo = 2, kUnknownService = 3 };
 struct KeysHash {
   std::uint32_t hash = 0;
   kv::Revision compacted = 0;  // -1: nothing is
@@ -113,7 +121,7 @@ using ReplyBody =
     std::variant<Done, Executed, node::Answer, WatchCreated, WatchRefused, WatchEnded, WatchEvents,
                  WatchProgress, LeaseRenewed, LeaseInfo, LeaseList, Locked, Elected, CurrentLeader,
                  Token, AuthStatus, UserNames, RoleNames, Permissions, MemberList, MemberStatus,
-                 AlarmList, KeysHash, SnapshotPart>;
+                 AlarmList, KeysHash, SnapshotPart, Serving>;
 
 struct Reply {
   kv::Revision revision = 0;

@@ -29,6 +29,11 @@ struct AskNode {
 };
 // Done, if the node can answer a linearizable read now.
 struct CheckHealth {};
+// Serving; for a watcher, again after each change.
+struct GetServing {
+  bool is_of_server = true;  // otherwise it names a service, and none has a status of its own
+  bool watches = false;
+};
 
 // Streams. Their messages are below.
 struct OpenWatchStream {};
@@ -112,12 +117,11 @@ struct RemoveMember {
 
 // MemberStatus.
 struct GetStatus {};
-enum class Alarm : std::uint8_t { kAny = 0, kNoSpace = 1, kCorrupt = 2, kOther };
 // AlarmList.
 struct ManageAlarms {
   enum class Action : std::uint8_t { kGet, kActivate, kDeactivate };
   Action action = Action::kGet;
-  Alarm alarm = Alarm::kAny;
+  kv::Alarm alarm;  // for kGet only its kind counts, and kNone means all
 };
 // KeysHash.
 struct HashKeys {
@@ -136,7 +140,7 @@ using Request = std::variant<Execute, AskNode, CheckHealth, OpenWatchStream, Ope
                              GrantLease, GetLease, ListLeases, Campaign, Unlock, Proclaim, Resign,
                              GetLeader, Authenticate, SetPassword, GetRules, ListMembers, AddMember,
                              UpdateMember, PromoteMember, RemoveMember, GetStatus, ManageAlarms,
-                             HashKeys, Defragment, MoveLeader, SaveSnapshot>;
+                             HashKeys, Defragment, MoveLeader, SaveSnapshot, GetServing>;
 
 struct CallOptions {
   Credentials credentials;

@@ -28,6 +28,7 @@ Service::Service(const Config& config, const node::NodeConfig& node_config,
                timers_,
                admission_,
                authenticator_,
+               winners_,
                std::make_shared<EventCache>(EventCache{plan_.buffers() / 4})} {}
 
 // --- Calls ---

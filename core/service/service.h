@@ -84,6 +84,7 @@ class Service {
   Admission admission_;
   NodeClient node_;
   Authenticator authenticator_;
+  Winners winners_;
   const Context context_;
   CallId last_call_;
   std::map<CallId, std::shared_ptr<Handler>> calls_;

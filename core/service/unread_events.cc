@@ -16,6 +16,7 @@ UnreadEvents::UnreadEvents(const kv::Table& table, std::shared_ptr<const kv::Int
     bytes_ += event.memory();
     has_previous_ |= event.previous && event.record.revision() == first_;
   }
+  if (!has_previous_) next_.reader = kv::ChangeReader(first_, first_);
   if (bytes_ > cache_->bytes_max) return;
   while (cache_->bytes + bytes_ > cache_->bytes_max) cache_->users.front()->leave_cache();
   cached_.assign(events.begin(), events.end());

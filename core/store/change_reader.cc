@@ -125,7 +125,9 @@ bool ChangeReader::add(const Table& table, const Interest& interest, const Chang
                        Work& work) {
   if (!interest.covers(change)) return false;
   Event& event = events_.emplace_back(Event{change.as_record(), {}});
-  if (interest.wants_previous && next_ > table.oldest()) {
+  // As in etcd, a new key has none, even if its transaction has deleted an older one.
+  if (interest.wants_previous && next_ > std::max(table.oldest(), compacted_) &&
+      event.record.fields().version != 1) {
     if (const Record* before = table.get(event.record.key(), next_ - 1)) event.previous = *before;
   }
   memory_ += event.memory();

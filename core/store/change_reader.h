@@ -32,7 +32,9 @@ std::string describe(const std::vector<Event>& events);
 
 class ChangeReader {
  public:
-  explicit ChangeReader(Revision from) : next_(from) {}
+  // Events up to `compacted` have no previous record, even if that is not freed yet.
+  explicit ChangeReader(Revision from, Revision compacted = 0)
+      : next_(from), compacted_(compacted) {}
 
   // Reads until it has all listed changes, has enough for one message, or the work is used up.
   // False: it is in the middle of a revision; call it again. Requires: table.oldest() <= next().
@@ -52,6 +54,7 @@ class ChangeReader {
   bool add(const Table& table, const Interest& interest, const Change& change, Work& work);
 
   Revision next_;
+  Revision compacted_;
   std::size_t passed_ = 0;    // changes of that revision
   std::size_t misses_ = 0;    // changes of other keys in a row
   std::size_t patience_ = 4;  // after so many misses it jumps, if it has no more keys than that

@@ -98,6 +98,8 @@ void Execution::begin(Operation operation, const Store& store, std::uint64_t mem
   memory_max_ = memory_max;
   history_max_.reset();
   scan_left_ = Work::unlimited();
+  const auto* all = std::get_if<Transaction>(&operation.what);
+  is_transaction_ = all != nullptr && !(all->compares.empty() && all->success.empty());
   unplanned_.clear();
   unplanned_.push_back(std::move(operation));
   is_planned_ = false;
@@ -111,6 +113,7 @@ void Execution::begin(Operation operation, const Store& store, std::uint64_t mem
 
 void Execution::check_rights(Caller caller, const Store& store) {
   failure_ = refusal_of(unplanned_.front(), caller, store);
+  if (!failure_) failure_ = store.alarms().refusal(unplanned_.front());
 }
 
 void Execution::limit_cost(const Store& store, std::uint64_t history_max) {
@@ -137,7 +140,17 @@ bool Execution::run(Store& store, Work& work) {
     scan_ = {};
   }
   if (outcome_.revision > began_at_) store.commit();
+  add_counts(store.counts());
   return true;
+}
+
+// The store counts its puts itself.
+void Execution::add_counts(OperationCounts& counts) const {
+  if (is_transaction_) ++counts.transactions;
+  for (const Step& step : steps_) {
+    if (std::holds_alternative<Range>(step)) ++counts.ranges;
+    if (std::holds_alternative<Delete>(step)) ++counts.deletes;
+  }
 }
 
 // Visits the places of a range that may have a key at this revision, until `visit` returns false.
@@ -249,6 +262,8 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
     if (skip->to <= began_at_) return Failure::kCompacted;
   } else if (const auto* change = std::get_if<ChangeRules>(&step)) {
     return store.users().check(*change);
+  } else if (const auto* set = std::get_if<SetAlarm>(&step)) {
+    return store.alarms().check(*set);
   }
   return std::nullopt;
 }
@@ -375,6 +390,11 @@ std::optional<Part> Execution::take(const Compact& compact, Store& store, Work& 
 std::optional<Part> Execution::take(const Skip& skip, Store& store, Work& /*work*/) {
   store.skip(skip.to - began_at_);
   outcome_.revision = skip.to;
+  return Done();
+}
+
+std::optional<Part> Execution::take(const SetAlarm& set, Store& store, Work& /*work*/) {
+  store.alarms().apply(set);
   return Done();
 }
 

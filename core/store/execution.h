@@ -16,7 +16,7 @@ class Execution {
   // A write fails if it would raise Store::memory above `memory_max`; 0: no limit. Requires: the
   // operation is valid, and its bytes stay until it is done.
   void begin(Operation operation, const Store& store, std::uint64_t memory_max = 0);
-  // Call it right after begin, unless the operation is the node's own.
+  // Call it right after begin, unless the operation is the node's own. It also checks the alarms.
   void check_rights(Caller caller, const Store& store);
   // Bounds what it scans and copies. `history_max` is where the leader compacts. Call it before
   // run, except for a write before cluster version 3.
@@ -36,8 +36,8 @@ class Execution {
   Outcome take_outcome() { return std::move(outcome_); }
 
  private:
-  using Step =
-      std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke, List, Skip, ChangeRules>;
+  using Step = std::variant<Range, Put, Delete, Decided, Compact, Grant, Revoke, List, Skip,
+                            ChangeRules, SetAlarm>;
   // How far the current compare or step has come.
   struct Scan {
     Record passed;
@@ -49,6 +49,7 @@ class Execution {
     std::size_t sorted = 0;  // so many at the end of `records` are in their places
   };
 
+  void add_counts(OperationCounts& counts) const;
   bool plan(const Store& store, Work& work);
   std::optional<bool> decide(const Transaction& transaction, const Table& keys, Work& work);
   static bool must_wait(const Step& step, const Table& keys);
@@ -66,6 +67,7 @@ class Execution {
   std::optional<Part> take(const Decided& decided, Store&, Work&) { return decided; }
   std::optional<Part> take(const Compact& compact, Store& store, Work& work);
   std::optional<Part> take(const Skip& skip, Store& store, Work& work);
+  std::optional<Part> take(const SetAlarm& set, Store& store, Work& work);
   std::optional<Part> take(const Grant& grant, Store& store, Work& work);
   std::optional<Part> take(const Revoke& revoke, Store& store, Work& work);
   std::optional<Part> take(const List& list, Store& store, Work& work);
@@ -79,6 +81,7 @@ class Execution {
   std::vector<Operation> unplanned_;    // the next one is last
   std::size_t compare_ = 0;             // the next one of that operation
   bool is_planned_ = false;
+  bool is_transaction_ = false;  // and not an empty one, which only waits for the read index
   std::vector<Step> steps_;
   std::size_t step_ = 0;
   Scan scan_;

@@ -1,6 +1,7 @@
 #include "core/store/operation.h"
 
 #include <algorithm>
+#include <set>
 #include <span>
 
 #include "core/base/hash.h"
@@ -48,6 +49,9 @@ struct FindFlaw {
     constexpr Revision kHighest = Revision{1} << 52;  // JavaScript's numbers are exact up to 2^53
     return skip.to > kHighest ? Failure::kMalformed : if_nested();
   }
+  Flaw operator()(const SetAlarm& set) const {
+    return set.alarm.kind == AlarmKind::kNone ? Failure::kMalformed : if_nested();
+  }
   Flaw operator()(const Grant& grant) const {
     if (grant.lease == 0 || grant.seconds <= 0) return Failure::kMalformed;
     return grant.seconds > limits::kLeaseSeconds ? Failure::kLeaseTooLong : if_nested();
@@ -92,22 +96,22 @@ struct Touched {
   }
 };
 
-// Whether a write covers a put within another operation.
-bool has_overlap(std::span<const Touched> writes) {
-  std::vector<Touched> puts;
-  std::copy_if(writes.begin(), writes.end(), std::back_inserter(puts),
-               [](const Touched& each) { return each.is_put; });
-  const auto by_key = [](const Touched& a, const Touched& b) { return a.keys.key < b.keys.key; };
-  std::sort(puts.begin(), puts.end(), by_key);
-  // For each put, the next one that is within another operation.
-  std::vector<std::size_t> next_other(puts.size(), puts.size());
-  for (std::size_t i = puts.size(); i-- > 1;)
-    next_other[i - 1] = puts[i].within != puts[i - 1].within ? i : next_other[i];
-  for (const Touched& write : writes) {
-    auto first = static_cast<std::size_t>(
-        std::lower_bound(puts.begin(), puts.end(), write, by_key) - puts.begin());
-    if (first < puts.size() && puts[first].within == write.within) first = next_other[first];
-    if (first < puts.size() && write.covers(puts[first])) return true;
+// Whether a write covers a put of a later operation. As in etcd, deletes count as first and puts as
+// last, so a nested transaction may delete what an earlier nested one puts.
+bool has_overlap(std::span<Touched> writes) {
+  std::ranges::stable_sort(writes, {}, [](const Touched& each) {
+    if (std::holds_alternative<Transaction>(each.within->what)) return 1;
+    return each.is_put ? 2 : 0;
+  });
+  std::set<std::string_view> later_puts;
+  for (std::size_t end = writes.size(), at = end; end > 0;) {
+    for (; at > 0 && writes[at - 1].within == writes[end - 1].within; --at) {
+      const auto put = later_puts.lower_bound(writes[at - 1].keys.key);
+      if (put != later_puts.end() && writes[at - 1].covers({{*put, {}}, true})) return true;
+    }
+    for (; end > at; --end) {
+      if (writes[end - 1].is_put) later_puts.insert(writes[end - 1].keys.key);
+    }
   }
   return false;
 }
@@ -173,6 +177,13 @@ std::optional<Failure> validate(const Operation& operation, RequestLimits most) 
 bool has_duplicate_key(const Operation& operation) {
   std::vector<Touched> writes;
   return std::holds_alternative<Transaction>(operation.what) && !collect_writes(operation, writes);
+}
+
+bool has_put(const Operation& operation) {
+  const auto* transaction = std::get_if<Transaction>(&operation.what);
+  if (transaction == nullptr) return std::holds_alternative<Put>(operation.what);
+  return std::ranges::any_of(transaction->success, has_put) ||
+         std::ranges::any_of(transaction->failure, has_put);
 }
 
 Access access_of(const Operation& operation) {

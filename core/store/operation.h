@@ -103,6 +103,19 @@ struct Skip {
   Revision to = 0;
 };
 
+// The numbers are etcd's.
+enum class AlarmKind : std::uint8_t { kNone = 0, kNoSpace = 1, kCorrupt = 2 };
+struct Alarm {
+  std::uint64_t member = 0;  // as etcd's clients name it; it need not exist
+  AlarmKind kind = AlarmKind::kNone;
+  constexpr auto operator<=>(const Alarm&) const = default;
+};
+// From cluster version 3 on (alarms.h).
+struct SetAlarm {
+  Alarm alarm;
+  bool is_raised = true;
+};
+
 // --- Changes of the access rules (users.h) ---
 
 struct SetAuth {
@@ -141,7 +154,8 @@ struct ChangeRules {
 };
 
 struct Operation {
-  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke, List, Skip, ChangeRules>
+  std::variant<Range, Put, Delete, Transaction, Compact, Grant, Revoke, List, Skip, ChangeRules,
+               SetAlarm>
       what;
 };
 
@@ -197,6 +211,9 @@ enum class Failure : std::uint8_t {
   kScansTooMuch,
   kCopiesTooMuch,
   kCompactionLags,
+  // Of alarms:
+  kCorrupt,
+  kTooManyAlarms,
 };
 
 // --- Results. `revision` is that of the store after this part of the operation ---
@@ -226,7 +243,7 @@ struct Granted {
   LeaseId lease = 0;
   std::int64_t seconds = 0;
 };
-// Of Compact, Revoke, Skip and ChangeRules.
+// Of Compact, Revoke, Skip, ChangeRules and SetAlarm.
 struct Done {};
 
 using Part = std::variant<Ranged, Written, Deleted, Decided, Granted, Done>;
@@ -246,6 +263,8 @@ bool has_duplicate_key(const Operation& operation);
 // What a node must do for an operation, in rising order.
 enum class Access : std::uint8_t { kLocalRead, kRead, kWrite };
 Access access_of(const Operation& operation);
+// In any branch.
+bool has_put(const Operation& operation);
 
 // Appends the tag of its type, then its fields as varints and as bytes after their length.
 void encode_operation(const Operation& operation, std::vector<std::byte>& out);
@@ -263,5 +282,6 @@ std::string describe(const Caller& caller);
 std::string describe(const Outcome& outcome);
 // etcd's words. Its clients compare them.
 const char* describe(Failure failure);
+const char* describe(AlarmKind kind);
 
 }  // namespace vesper::kv

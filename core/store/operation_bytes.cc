@@ -23,6 +23,7 @@ template <> constexpr std::uint64_t kTag<Revoke> = 6;
 template <> constexpr std::uint64_t kTag<List> = 7;
 template <> constexpr std::uint64_t kTag<Skip> = 8;
 template <> constexpr std::uint64_t kTag<ChangeRules> = 9;
+template <> constexpr std::uint64_t kTag<SetAlarm> = 10;
 // Within ChangeRules:
 template <> constexpr std::uint64_t kTag<SetAuth> = 0;
 template <> constexpr std::uint64_t kTag<SetUser> = 1;
@@ -61,6 +62,9 @@ void list_fields(auto& codec, Like<Compact> auto& of) {
 }
 void list_fields(auto& codec, Like<Skip> auto& of) {
   each_of(codec, of.to);
+}
+void list_fields(auto& codec, Like<SetAlarm> auto& of) {
+  each_of(codec, of.alarm.member, of.alarm.kind, of.is_raised);
 }
 void list_fields(auto& codec, Like<Grant> auto& of) {
   each_of(codec, of.lease, of.seconds);
@@ -129,6 +133,8 @@ struct OperationReader {
   std::optional<Failure> failure;
 
   void field(std::int64_t& number) { number = static_cast<std::int64_t>(in.varint()); }
+  void field(std::uint64_t& number) { number = in.varint(); }
+  void field(AlarmKind& kind) { kind = up_to(AlarmKind::kCorrupt); }
   void field(bool& flag) { flag = up_to(true); }
   void field(Target& target) { target = up_to(Target::kLease); }
   void field(Compare::Relation& relation) { relation = up_to(Compare::Relation::kNotEqual); }

@@ -67,6 +67,10 @@ struct StoreWords {
     return "if " + of(all.compares) + " then " + of(all.success) + " else " + of(all.failure);
   }
   std::string of(const Compact& to) const { return fmt::format("compact {}", to.revision); }
+  std::string of(const SetAlarm& set) const {
+    return fmt::format("{} the alarm {} of member {}", set.is_raised ? "raise" : "disarm",
+                       describe(set.alarm.kind), set.alarm.member);
+  }
   std::string of(const Skip& skip) const { return fmt::format("skip to revision {}", skip.to); }
   std::string of(const Grant& grant) const {
     return fmt::format("grant lease {} for {} s", grant.lease, grant.seconds);
@@ -149,6 +153,11 @@ std::string describe(const Outcome& outcome) {
   return fmt::format("{} at revision {}", StoreWords().of(outcome.parts), outcome.revision);
 }
 
+const char* describe(AlarmKind kind) {
+  constexpr const char* kNames[] = {"NONE", "NOSPACE", "CORRUPT"};
+  return kNames[static_cast<std::size_t>(kind)];
+}
+
 const char* describe(Failure failure) {
   switch (failure) {
     case Failure::kMalformed:
@@ -211,6 +220,10 @@ const char* describe(Failure failure) {
       return "txn request keeps too many bytes with ignore_value; split it";
     case Failure::kCompactionLags:
       return "too many requests";
+    case Failure::kCorrupt:
+      return "corrupt cluster";
+    case Failure::kTooManyAlarms:
+      return "too many alarms; disarm some";
     case Failure::kTooManyRules:
       return "too many users, roles and permissions";
   }

@@ -28,6 +28,7 @@ struct HasRights {
   bool operator()(const List& list) const { return store.is_within(list.lease, may.read); }
   bool operator()(const Compact&) const { return false; }
   bool operator()(const Skip&) const { return false; }
+  bool operator()(const SetAlarm&) const { return false; }
   bool operator()(const ChangeRules&) const { return false; }
 
   bool changes(const KeyRange& keys, bool reads_too) const {

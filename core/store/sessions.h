@@ -38,7 +38,8 @@ enum class Verdict : std::uint8_t {
   kBelowWindow,
   kExpired,
   kNeverIssued,
-  kDenied,  // by the access rules, before the session is looked at
+  kDenied,   // by the access rules, before the session is looked at
+  kStopped,  // by an alarm, also before that
 };
 // True for kOtherBody to kNeverIssued.
 bool is_refusal(Verdict verdict);

@@ -54,6 +54,7 @@ Result<Verdict> StateMachine::begin_command(const Entry& entry, PutCommand& put)
     if (sessions_.is_foreign(put.once->session, OwnerId())) return Verdict::kNeverIssued;
   }
   if (store_.users().is_enabled() && !is_allowed(put)) return Verdict::kDenied;
+  if (!store_.alarms().raised().empty()) return Verdict::kStopped;
   const ByteView value = payload.view().subspan(put.value_offset);
   if (put.once) {
     const std::uint64_t body = pair_hash(put.key, value) + (put.form == Form::kText ? 1 : 0);

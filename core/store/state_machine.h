@@ -62,6 +62,7 @@ class StateMachine {
     return taken;
   }
   void skip(Revision revisions) { store_.skip(revisions); }
+  void disarm_alarms() { store_.alarms() = {}; }
   // Checks the next part of the state in memory. False: it is damaged.
   bool scrub(std::uint64_t keys);
 

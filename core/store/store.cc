@@ -26,6 +26,7 @@ std::uint64_t Store::growth(std::string_view key, std::size_t value_bytes) const
 }
 
 Record Store::put(KeyValue fields) {
+  ++counts_.puts;
   const KeyTree::Place place = keys_.tree().find(fields.key);
   fields.created = fields.revision = keys_.revision() + 1;
   fields.version = 1;
@@ -149,26 +150,29 @@ Store Store::take_records() {
 void Store::begin_capture() {
   keys_.begin_capture();
   leases_.begin_capture();
-  captured_users_ = users_.encoded();
+  captured_rest_ = alarms_.encode();
+  ByteWriter(captured_rest_).bytes(users_.encoded());
 }
 
 bool Store::capture_next(std::size_t bytes, std::vector<std::byte>& out) {
   if (keys_.capture_next(bytes, out) || leases_.capture_next(bytes, out)) return true;
-  ByteWriter(out).bytes(std::exchange(captured_users_, {}));
+  ByteWriter(out).bytes(std::exchange(captured_rest_, {}));
   return false;
 }
 
 void Store::end_capture() {
   keys_.end_capture();
   leases_.end_capture();
-  captured_users_.clear();
+  captured_rest_.clear();
 }
 
 Status Store::load(ByteView& bytes) {
   VESPER_TRY(keys_.load(bytes, [this](auto place, const Record& next) { attach(place, next); }));
   if (!keys_.is_loaded()) return {};
   VESPER_TRY(leases_.load(bytes, [](auto /*place*/, const Record& /*next*/) {}));
-  return leases_.is_loaded() ? users_.load(bytes) : Status();
+  if (!leases_.is_loaded()) return {};
+  if (Alarms::is_at_start_of(bytes)) VESPER_TRY(alarms_.load(bytes));
+  return Alarms::is_at_start_of(bytes) ? Status() : users_.load(bytes);
 }
 
 }  // namespace vesper::kv

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "core/base/limits.h"
+#include "core/store/alarms.h"
 #include "core/store/table.h"
 #include "core/store/users.h"
 
@@ -21,6 +22,14 @@ Lease lease_in(const Record& record);
 
 // kUndecided: a sweep is in progress, and may make room.
 enum class Quota : std::uint8_t { kWithin, kUndecided, kExceeded };
+
+// What this node has carried out since it made or loaded the store. It is not replicated.
+struct OperationCounts {
+  std::uint64_t ranges = 0;
+  std::uint64_t puts = 0;
+  std::uint64_t deletes = 0;
+  std::uint64_t transactions = 0;
+};
 
 class Store {
  public:
@@ -72,8 +81,12 @@ class Store {
 
   const Users& users() const { return users_; }
   Users& users() { return users_; }
+  const Alarms& alarms() const { return alarms_; }
+  Alarms& alarms() { return alarms_; }
+  const OperationCounts& counts() const { return counts_; }
+  OperationCounts& counts() { return counts_; }
 
-  // --- As in Table. A snapshot has the keys, then the leases, then the users ---
+  // --- As in Table. A snapshot has the keys, the leases, the alarms and the users ---
 
   bool free(Revision kept, Work& work) {
     return leases_.free(INT64_MAX, work) || keys_.free(kept, work);
@@ -81,10 +94,12 @@ class Store {
   bool discard(Work& work);
   bool scrub(std::uint64_t keys) { return keys_.scrub(keys) && leases_.scrub(keys); }
   std::uint64_t state_hash() const {
-    return keys_.state_hash() + 3 * leases_.state_hash() + users_.state_hash();
+    return keys_.state_hash() + 3 * leases_.state_hash() + users_.state_hash() +
+           alarms_.state_hash();
   }
   std::uint64_t capture_bytes() const {
-    return keys_.capture_bytes() + leases_.capture_bytes() + users_.encoded().size();
+    return keys_.capture_bytes() + leases_.capture_bytes() + alarms_.encode().size() +
+           users_.encoded().size();
   }
   void begin_capture();
   bool capture_next(std::size_t bytes, std::vector<std::byte>& out);
@@ -108,7 +123,9 @@ class Store {
   // The keys that have a lease. They are views into the newest records.
   Attached attached_;
   Users users_;
-  std::vector<std::byte> captured_users_;
+  Alarms alarms_;
+  std::vector<std::byte> captured_rest_;  // the alarms and the users
+  OperationCounts counts_;
 };
 
 }  // namespace vesper::kv

@@ -32,10 +32,13 @@ struct NotDoneReply {
     return reply;
   }
   HttpReply operator()(const node::Failed& answer) const {
+    if (answer.why == kv::Failure::kCorrupt)
+      return conflict_reply("the alarm CORRUPT stops all writes: see etcdctl alarm list", false);
     if (answer.why != kv::Failure::kNoSpace)
       return not_admitted_reply(service::error_of(answer.why));
-    HttpReply reply =
-        error_reply(507, "the store is full: delete keys, or raise vesperd --max-store-size");
+    HttpReply reply = error_reply(507,
+                                  "the store is full: delete keys, or raise vesperd "
+                                  "--max-store-size; see also etcdctl alarm list");
     reply.headers.emplace_back(kOutcomeHeader, kRejected);
     return reply;
   }

@@ -87,6 +87,7 @@ std::string why_refused(const ClientKey& once, kv::Verdict verdict) {
       return fmt::format("client {} was never registered: register with POST /session", client);
     case kv::Verdict::kNone:
     case kv::Verdict::kDenied:
+    case kv::Verdict::kStopped:
     case kv::Verdict::kApplied:
     case kv::Verdict::kRepeated:
       break;

@@ -10,9 +10,9 @@ namespace vesper::net {
 namespace {
 
 // clientv3 repeats these writes after any UNAVAILABLE, as if they were reads.
-constexpr std::array<std::string_view, 3> kRetriedWrites{"/etcdserverpb.Lease/LeaseGrant",
-                                                         "/etcdserverpb.Lease/LeaseRevoke",
-                                                         "/etcdserverpb.Maintenance/MoveLeader"};
+constexpr std::array<std::string_view, 4> kRetriedWrites{
+    "/etcdserverpb.Maintenance/Alarm", "/etcdserverpb.Lease/LeaseGrant",
+    "/etcdserverpb.Lease/LeaseRevoke", "/etcdserverpb.Maintenance/MoveLeader"};
 
 }  // namespace
 

@@ -130,7 +130,7 @@ void AppliedChecker::on_first_put(const node::NodeView& view, const raft::Entry&
                        {.nodes = {view.id}, .entries = {entry.index()}});
     return;
   }
-  if (verdict == kv::Verdict::kDenied) return;  // see calls.h
+  if (verdict == kv::Verdict::kDenied || verdict == kv::Verdict::kStopped) return;  // see calls.h
   if (put->once) sessions_.on_judged(entry.index(), *put->once, name, verdict);
   if (verdict != kv::Verdict::kApplied) return;
   put->is_applied = true;

@@ -76,6 +76,13 @@ void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft
                    model_.now(), is_denied);
     }
   }
+  const bool has_alarm = !model_.alarms(model_.now()).empty();
+  if (has_alarm != (applied.verdict == kv::Verdict::kStopped) && !is_denied &&
+      entry.kind() == raft::EntryKind::kCommand && kv::decode_put(entry.payload()).ok()) {
+    const char* const what = has_alarm ? "passes an alarm" : "is stopped without an alarm";
+    violations_.report("store-model", fmt::format("the put of entry {} {}", last().value(), what),
+                       {.nodes = {view.id}, .entries = {last()}, .witnesses = {{last(), what}}});
+  }
   if (applied.verdict != kv::Verdict::kApplied || kv::registers(entry.payload())) return;
   if (const auto call = kv::decode_call(entry.payload())) {
     call->origin ? apply_write(at, view.id, *call) : apply_upkeep(at, view.id, call->operation);
@@ -111,7 +118,8 @@ void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& ca
     return;
   }
   taken.entry = last();
-  const auto refusal = model_.refusal(operation, taken.call->caller, model_.now());
+  auto refusal = model_.refusal(operation, taken.call->caller, model_.now());
+  if (!refusal) refusal = model_.stopped_by_alarm(operation);
   const std::uint64_t memory_max = std::min(memory_max_, call.memory_max);  // see memory.h
   taken.expected = refusal ? *refusal : model_.write(operation, memory_max);
   if (listener_ != nullptr) listener_->on_write(operation, taken.expected, true);

@@ -213,6 +213,7 @@ void Marker::on_applied(Instant, const node::NodeView& view, const raft::Entry& 
   switch (applied.verdict) {
     case kv::Verdict::kNone:
     case kv::Verdict::kDenied:
+    case kv::Verdict::kStopped:
     case kv::Verdict::kApplied:
       return;
     case kv::Verdict::kRepeated:

@@ -131,6 +131,7 @@ inline constexpr const char* kMarkNames[] = {
     "guarded write refused",
     "waiter left the queue",
     "snapshot saved by a client",
+    "alarm raised by a client",
     "members changed by a client",
     "change relayed to the leader",
     "history compacted by age",

@@ -80,6 +80,7 @@ std::string SessionChecker::why_wrong(kv::IdempotencyKey once, std::uint64_t bod
                  : "is refused as never issued, but its session was issued";
     case kv::Verdict::kNone:
     case kv::Verdict::kDenied:
+    case kv::Verdict::kStopped:
       return "is not a command for the node";
   }
   VESPER_UNREACHABLE();

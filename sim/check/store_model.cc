@@ -41,6 +41,13 @@ bool has_any(const kv::Transaction& transaction, bool (*is_it)(const kv::Operati
          std::any_of(transaction.failure.begin(), transaction.failure.end(), is_it);
 }
 
+bool adds_records(const kv::Operation& operation) {
+  const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
+  if (transaction != nullptr) return has_any(*transaction, adds_records);
+  return std::holds_alternative<kv::Put>(operation.what) ||
+         std::holds_alternative<kv::Grant>(operation.what);
+}
+
 }  // namespace
 
 bool StoreModel::writes(const kv::Operation& operation) {
@@ -95,6 +102,16 @@ std::optional<kv::Failure> StoreModel::refusal(const kv::Operation& operation, k
   });
 }
 
+std::optional<kv::Failure> StoreModel::stopped_by_alarm(const kv::Operation& operation) const {
+  const bool is_repair = std::holds_alternative<kv::SetAlarm>(operation.what) ||
+                         std::holds_alternative<kv::ChangeRules>(operation.what);
+  for (const kv::Alarm& each : alarms_.back()) {
+    if (each.kind == kv::AlarmKind::kCorrupt && !is_repair) return kv::Failure::kCorrupt;
+  }
+  if (!alarms_.back().empty() && adds_records(operation)) return kv::Failure::kNoSpace;
+  return std::nullopt;
+}
+
 void StoreModel::put(std::string_view key, std::string_view value, kv::Form form) {
   Run run{now_};
   add({.key = key, .value = value, .form = form}, run);
@@ -130,7 +147,7 @@ std::vector<kv::Event> StoreModel::events(const kv::Interest& interest, kv::Revi
     if (end.empty() ? key != first : key < first || (end != kv::kNoEnd && key >= end)) continue;
     if (each->is_tombstone() ? interest.skips_deletes : interest.skips_puts) continue;
     found.push_back({*each, {}});
-    if (!interest.wants_previous) continue;
+    if (!interest.wants_previous || each->fields().version == 1) continue;
     for (const auto& old : find({key, {}}, each->revision() - 1))
       found.back().previous = kv::Record(old);
   }
@@ -277,6 +294,13 @@ void StoreModel::carry_out(const kv::Compact& compact, Run& run) {
 
 void StoreModel::carry_out(const kv::Skip& skip, Run& run) {
   now_.compacted = now_.revision = run.outcome.revision = skip.to;
+  run.outcome.parts.emplace_back(kv::Done());
+}
+
+void StoreModel::carry_out(const kv::SetAlarm& set, Run& run) {
+  alarms_.push_back(alarms_.back());
+  alarms_[++now_.alarms].erase(set.alarm);
+  if (set.is_raised) alarms_.back().insert(set.alarm);
   run.outcome.parts.emplace_back(kv::Done());
 }
 

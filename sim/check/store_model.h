@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -18,7 +19,8 @@ class StoreModel {
   struct Moment {
     kv::Revision revision = 1;
     kv::Revision compacted = 0;
-    std::size_t rules = 0;  // changes of them
+    std::size_t rules = 0;   // changes of them
+    std::size_t alarms = 0;  // the same
   };
   using Expected = std::variant<kv::Outcome, kv::Failure>;
 
@@ -36,6 +38,9 @@ class StoreModel {
 
   std::vector<kv::KeyValue> find(kv::KeyRange range, kv::Revision at) const;
   const RulesModel& rules(Moment at) const { return rules_[at.rules]; }
+  const std::set<kv::Alarm>& alarms(Moment at) const { return alarms_[at.alarms]; }
+  // Ask this after `refusal`, for a client's write.
+  std::optional<kv::Failure> stopped_by_alarm(const kv::Operation& operation) const;
 
   Moment now() const { return now_; }
   bool has_lease(kv::LeaseId lease) const { return leases_.contains(lease); }
@@ -70,6 +75,7 @@ class StoreModel {
   void carry_out(const kv::Transaction& transaction, Run& run);
   void carry_out(const kv::Compact& compact, Run& run);
   void carry_out(const kv::Skip& skip, Run& run);
+  void carry_out(const kv::SetAlarm& set, Run& run);
   void carry_out(const kv::Grant& grant, Run& run);
   void carry_out(const kv::Revoke& revoke, Run& run);
   void carry_out(const kv::List&, Run&) { VESPER_UNREACHABLE(); }  // it has no one place in the log
@@ -80,6 +86,7 @@ class StoreModel {
   std::map<kv::LeaseId, kv::Revision> leases_;  // their serials
   kv::Revision serial_ = 1;                     // each grant and each revocation takes one
   std::vector<RulesModel> rules_{1};            // after each change
+  std::vector<std::set<kv::Alarm>> alarms_{1};  // the same
   Moment now_;
   std::uint64_t keys_ = 0;
   std::uint64_t memory_ = 0;

@@ -10,7 +10,12 @@ class OperatorWorkload final : public Workload {
 
   void step() override {
     step_later();
+    // Soon, because the other workloads need their writes.
+    if (const auto request = next_disarming(cluster_.world)) call(*request);
     if (one_in(4)) return change_members();
+    if (one_in(20))
+      client_.call(service::GetServing{.watches = !one_in(4)}, {.timeout = up_to(4000)},
+                   [](const Response&) {});
     if (one_in(12)) {
       const std::uint64_t id = call(service::SaveSnapshot());
       if (one_in(2)) client_.stop_reading(id, up_to(1000));
@@ -33,9 +38,10 @@ class OperatorWorkload final : public Workload {
       return HashKeys{one_in(2) ? 0 : std::max<kv::Revision>(board_.revision - below(5), 1),
                       !one_in(4)};
     if (one_in(4)) return ListMembers{one_in(2)};
-    if (one_in(5))
-      return ManageAlarms{static_cast<ManageAlarms::Action>(below(3)),
-                          static_cast<Alarm>(below(3))};
+    if (one_in(5)) {
+      const auto action = static_cast<ManageAlarms::Action>(below(3));
+      return ManageAlarms{action, {member_id(any_machine()), static_cast<kv::AlarmKind>(below(3))}};
+    }
     if (one_in(6)) return AskNode{node::ListMembers()};
     if (one_in(6)) return AskNode{node::MakeSnapshot()};
     if (one_in(3)) return Defragment();
@@ -120,6 +126,14 @@ class AdministratorWorkload final : public Workload {
 };
 
 }  // namespace
+
+std::optional<service::ManageAlarms> next_disarming(const World& world) {
+  const std::optional<NodeId> leader = world.leader();
+  if (!leader) return std::nullopt;
+  const std::set<kv::Alarm>& raised = world.node(*leader).machine()->store().alarms().raised();
+  if (raised.empty()) return std::nullopt;
+  return service::ManageAlarms{service::ManageAlarms::Action::kDeactivate, *raised.begin()};
+}
 
 std::unique_ptr<Workload> make_operator(Client& client, Noticeboard& board) {
   return std::make_unique<OperatorWorkload>(client, board);

@@ -114,8 +114,8 @@ bool Probe::try_maintenance() {
   using namespace service;
   const bool has_room = cluster_.spec.stream_bytes.value() >= 4 * limits::kSnapshotChunkBytes;
   // After a write, the snapshot is a new one: a fault may have damaged the last.
-  return call(CheckHealth()) && call(GetStatus()) && call(ManageAlarms()) && call(Defragment()) &&
-         call(AskNode{node::Get{"s/probe", true}}) &&
+  return call(CheckHealth()) && call(GetServing()) && call(GetStatus()) && call(ManageAlarms()) &&
+         call(Defragment()) && call(AskNode{node::Get{"s/probe", true}}) &&
          is_any_of<node::Got>(*last_.as<node::Answer>()) &&
          (!has_room || (call(HashKeys()) && try_keys() && call(SaveSnapshot())));
 }

@@ -81,4 +81,13 @@ void Workloads::stop() {
   for (Process& process : processes_) process.client->crash({});
 }
 
+void Workloads::disarm_alarms() {
+  const std::optional<service::ManageAlarms> request = next_disarming(cluster_.world);
+  if (!request || std::exchange(is_disarming_, true)) return;
+  cluster_.client_names[800] = "last operator";
+  if (!disarmer_) disarmer_ = std::make_unique<Client>(cluster_, 800, ClientOptions());
+  disarmer_->call(*request, {.member = cluster_.world.leader()},
+                  [this](const Response&) { is_disarming_ = false; });
+}
+
 }  // namespace vesper::sim

@@ -13,6 +13,8 @@ class Workloads {
   Workloads(Cluster& cluster, std::uint32_t spares);
   // All crash, and none starts again.
   void stop();
+  // Goes on to disarm the alarms that they have left.
+  void disarm_alarms();
 
  private:
   using Maker = std::unique_ptr<Workload> (*)(Client&, Noticeboard&);
@@ -33,6 +35,8 @@ class Workloads {
   Cluster& cluster_;
   Noticeboard board_;
   std::list<Process> processes_;
+  std::unique_ptr<Client> disarmer_;
+  bool is_disarming_ = false;
   bool has_stopped_ = false;
 };
 

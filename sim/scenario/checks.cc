@@ -113,11 +113,12 @@ void Checks::observe(const World& world, bool disturbed) {
   }
   if (disturbed || !scenario_.at_end.progress) undisturbed_since_ = world.now();
   has_leader_ = world.leader().has_value();
+  const bool has_alarm = !calls_.model().alarms(calls_.model().now()).empty();
   progress_.observe(world.now(),
                     {.has_majority = has_majority_ && undisturbed_since_ != world.now(),
                      .has_leader = has_leader_,
                      .last_fault_at = std::max(world.last_fault_at(), undisturbed_since_),
-                     .puts = {world.counts().put_successes, is_asked_to_put_},
+                     .puts = {world.counts().put_successes, is_asked_to_put_ && !has_alarm},
                      .gets = {world.counts().get_successes, is_asked_to_get_}});
 }
 

@@ -212,6 +212,7 @@ class Run {
     world_.restart_in_turn({}, {});
     const auto take_event = [&] {
       world_.step();
+      service_.disarm_alarms();
       return !is_broken();
     };
     const ProgressProbe probe{.step = take_event,

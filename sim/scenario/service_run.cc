@@ -59,6 +59,10 @@ void ServiceRun::start_clients() {
                             steps_use_spares ? 0 : parts_->cluster.world.config().spares);
 }
 
+void ServiceRun::disarm_alarms() {
+  if (parts_ && parts_->workloads) parts_->workloads->disarm_alarms();
+}
+
 void ServiceRun::stop_clients() {
   if (parts_) parts_->workloads->stop();
 }

@@ -23,6 +23,8 @@ class ServiceRun {
   void start_clients();
   // They vanish in the middle of their work.
   void stop_clients();
+  // Call it after each later event: they may have left an alarm, which stops the last writes.
+  void disarm_alarms();
   // For a cluster that works: calls succeed at each member, and leave nothing behind.
   void probe(const ProgressProbe& how);
 

@@ -169,6 +169,8 @@ const char* verdict_text(kv::Verdict verdict) {
       return ", refused: expired";
     case kv::Verdict::kNeverIssued:
       return ", refused: never issued";
+    case kv::Verdict::kStopped:
+      return ", stopped by an alarm";
     case kv::Verdict::kDenied:
       return ", denied";
   }

@@ -7,21 +7,22 @@ namespace vesper::sim {
 namespace {
 
 constexpr const char* kRequestNames[] = {
-    "Execute",      "AskNode",     "CheckHealth",  "OpenWatchStream", "OpenKeepAliveStream",
-    "GrantLease",   "GetLease",    "ListLeases",   "Campaign",        "Unlock",
-    "Proclaim",     "Resign",      "GetLeader",    "Authenticate",    "SetPassword",
-    "GetRules",     "ListMembers", "AddMember",    "UpdateMember",    "PromoteMember",
-    "RemoveMember", "GetStatus",   "ManageAlarms", "HashKeys",        "Defragment",
-    "MoveLeader",   "SaveSnapshot"};
+    "Execute",      "AskNode",      "CheckHealth",  "OpenWatchStream", "OpenKeepAliveStream",
+    "GrantLease",   "GetLease",     "ListLeases",   "Campaign",        "Unlock",
+    "Proclaim",     "Resign",       "GetLeader",    "Authenticate",    "SetPassword",
+    "GetRules",     "ListMembers",  "AddMember",    "UpdateMember",    "PromoteMember",
+    "RemoveMember", "GetStatus",    "ManageAlarms", "HashKeys",        "Defragment",
+    "MoveLeader",   "SaveSnapshot", "GetServing"};
 static_assert(std::size(kRequestNames) == std::variant_size_v<service::Request>);
 constexpr const char* kMessageNames[] = {"CreateWatch", "CancelWatch", "RequestProgress",
                                          "RenewLease"};
 static_assert(std::size(kMessageNames) == std::variant_size_v<service::Message>);
 constexpr const char* kReplyNames[] = {
-    "Done",        "Executed",      "Answer",       "WatchCreated", "WatchRefused", "WatchEnded",
-    "WatchEvents", "WatchProgress", "LeaseRenewed", "LeaseInfo",    "LeaseList",    "Locked",
-    "Elected",     "CurrentLeader", "Token",        "AuthStatus",   "UserNames",    "RoleNames",
-    "Permissions", "MemberList",    "MemberStatus", "AlarmList",    "KeysHash",     "SnapshotPart"};
+    "Done",         "Executed",    "Answer",        "WatchCreated",  "WatchRefused",
+    "WatchEnded",   "WatchEvents", "WatchProgress", "LeaseRenewed",  "LeaseInfo",
+    "LeaseList",    "Locked",      "Elected",       "CurrentLeader", "Token",
+    "AuthStatus",   "UserNames",   "RoleNames",     "Permissions",   "MemberList",
+    "MemberStatus", "AlarmList",   "KeysHash",      "SnapshotPart",  "Serving"};
 static_assert(std::size(kReplyNames) == std::variant_size_v<service::ReplyBody>);
 
 // The fields that say what a request, a message or a reply is about.

@@ -29,6 +29,7 @@ struct ClientCall {
   // It has any number of replies.
   bool is_stream() const {
     const auto* leader = as<service::GetLeader>();
+    if (const auto* serving = as<service::GetServing>()) return serving->watches;
     return takes_messages() || as<service::SaveSnapshot>() || (leader && leader->observes);
   }
 };

@@ -57,6 +57,8 @@ TEST_CASE("every operation has its bytes") {
       {{Revoke{7, 2}}, "06 07 02"},
       {{List{7}}, "07 07"},
       {{Skip{9}}, "08 09"},
+      {{SetAlarm{{7, AlarmKind::kNoSpace}, false}}, "0a 07 01 00"},
+      {{SetAlarm{{7, AlarmKind::kCorrupt}, true}}, "0a 07 02 01"},
       {rule(SetAuth{true}), "09 00 01"},
       {rule(SetUser{"u", "p", true}), "09 01 0175 0170 01"},
       {rule(DropUser{"u"}), "09 02 0175"},

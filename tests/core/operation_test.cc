@@ -82,6 +82,15 @@ TEST_CASE("one branch must not write a key twice") {
   }
 }
 
+TEST_CASE("a nested transaction may delete what an earlier nested one puts, as in etcd") {
+  const Operation erase{Delete{{"b"}}};
+  CHECK(verdict(txn({txn({kPutB}), txn({erase})})) == "valid");
+  CHECK(verdict(txn({txn({erase}), txn({kPutB})})) == "duplicate");
+  CHECK(verdict(txn({txn({kPutB}), txn({kPutB})})) == "duplicate");
+  CHECK(verdict(txn({txn({kPutB}), erase})) == "duplicate");
+  CHECK(verdict(txn({kPutB, txn({erase})})) == "duplicate");
+}
+
 TEST_CASE("a transaction is read without the leader only if all its ranges are serializable") {
   const Operation local{Range{.keys = {"a"}, .serializable = true}};
   CHECK(access_of(local) == Access::kLocalRead);

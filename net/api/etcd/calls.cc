@@ -12,9 +12,6 @@ namespace {
 
 // In the body of one stream.
 constexpr std::size_t kJsonRequests = 1024;
-// gRPC's own service, and its answer SERVING.
-constexpr std::string_view kHealthCheck = "/grpc.health.v1.Health/Check";
-constexpr std::string_view kServing = "\x08\x01";
 
 service::CallOptions options_of(const Credentials& credentials,
                                 std::optional<std::chrono::nanoseconds> timeout,
@@ -185,7 +182,7 @@ class Calls::Stream final : public ServerStream {
 // --- Requests ---
 
 bool Calls::has_method(std::string_view grpc_path) {
-  return find_grpc_method(grpc_path) != nullptr || grpc_path == kHealthCheck;
+  return find_grpc_method(grpc_path) != nullptr;
 }
 
 std::shared_ptr<ServerStream> Calls::open_stream(const GrpcCall& call) {
@@ -196,7 +193,6 @@ std::shared_ptr<ServerStream> Calls::open_stream(const GrpcCall& call) {
 }
 
 void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
-  if (call->method() == kHealthCheck) return call->reply(kServing);
   Parsed parsed = read_request(*find_grpc_method(call->method()), call->request(), limits_);
   if (const auto* error = std::get_if<RpcError>(&parsed)) return call->fail(*error);
   const service::CallId id =

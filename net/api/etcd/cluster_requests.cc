@@ -1,4 +1,4 @@
-// Reads the requests of the services Cluster and Maintenance.
+// Reads the requests of the services Cluster, Maintenance and Health.
 #include "core/base/limits.h"
 #include "net/api/etcd/fields.h"
 #include "net/api/etcd/requests.h"
@@ -53,16 +53,28 @@ Parsed read_move_leader(std::string_view protobuf) {
   return service::MoveLeader{node_in(protobuf, kMoveLeaderRequest["targetID"])};
 }
 
-// The enums have etcd's order. An unknown number counts as the last value.
+// The enums have etcd's order.
 Parsed read_alarm(std::string_view protobuf) {
-  const auto up_to = [protobuf](auto last, const Field& field) {
-    const std::int64_t number = field_of(protobuf, field);
-    return number < 0 || number > static_cast<int>(last) ? last
-                                                         : static_cast<decltype(last)>(number);
-  };
-  return service::ManageAlarms{
-      up_to(service::ManageAlarms::Action::kDeactivate, kAlarmRequest["action"]),
-      up_to(service::Alarm::kOther, kAlarmRequest["alarm"])};
+  const std::int64_t action = field_of(protobuf, kAlarmRequest["action"]);
+  const std::int64_t kind = field_of(protobuf, kAlarmRequest["alarm"]);
+  if (!kAlarmRequest["action"].has_value(action) || !kAlarmRequest["alarm"].has_value(kind))
+    return RpcError{Code::kInvalidArgument, "etcdserver: invalid action or type of an alarm"};
+  const auto member = static_cast<std::uint64_t>(field_of(protobuf, kAlarmRequest["memberID"]));
+  return service::ManageAlarms{static_cast<service::ManageAlarms::Action>(action),
+                               {member, static_cast<kv::AlarmKind>(kind)}};
+}
+
+// No version of etcd can take a member's place, so no target is valid.
+Parsed read_downgrade(std::string_view protobuf) {
+  constexpr std::int64_t kCancel = 2;
+  if (field_of(protobuf, kDowngradeRequest["action"]) == kCancel)
+    return RpcError{Code::kFailedPrecondition, "etcdserver: no inflight downgrade job"};
+  return RpcError{Code::kInvalidArgument, "etcdserver: invalid downgrade target version"};
+}
+
+Parsed read_health(std::string_view protobuf, bool watches) {
+  return service::GetServing{
+      field_of<std::string_view>(protobuf, kHealthRequest["service"]).empty(), watches};
 }
 
 Parsed read_hash(std::string_view protobuf, bool wants_revisions) {
@@ -83,6 +95,14 @@ constexpr Method kClusterMethods[] = {
     {"/etcdserverpb.Maintenance/Status", "maintenance/status", &kEmpty,
      read_nothing<service::GetStatus>},
     {"/etcdserverpb.Maintenance/Alarm", "maintenance/alarm", &kAlarmRequest, read_alarm},
+    {"/etcdserverpb.Maintenance/Downgrade", "maintenance/downgrade", &kDowngradeRequest,
+     read_downgrade},
+    {"/grpc.health.v1.Health/Check", {}, &kHealthRequest, read_with<read_health, false>},
+    {"/grpc.health.v1.Health/Watch",
+     {},
+     &kHealthRequest,
+     read_with<read_health, true>,
+     Shape::kServerStream},
     {"/etcdserverpb.Maintenance/Hash", "maintenance/hash", &kHashRequest,
      read_with<read_hash, false>, Shape::kLongUnary},
     {"/etcdserverpb.Maintenance/HashKV", "maintenance/hashkv", &kHashRequest,

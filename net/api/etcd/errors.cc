@@ -29,6 +29,7 @@ int http_status_of(Code code) {
     case Code::kCancelled:
     case Code::kUnknown:
     case Code::kInternal:
+    case Code::kDataLoss:
       return 500;
     case Code::kUnimplemented:
       return 501;

@@ -29,6 +29,8 @@ struct Field {
   Type type = Type::kInt;
   const Message* message = nullptr;          // of a request's kMessage or kList
   std::span<const std::string_view> values;  // of a kEnum, from 0. A kList without both has texts
+
+  bool has_value(std::int64_t value) const { return value >= 0 && value < std::ssize(values); }
 };
 
 struct Message {
@@ -218,9 +220,21 @@ inline constexpr std::string_view kAlarmActions[] = {"GET", "ACTIVATE", "DEACTIV
 inline constexpr std::string_view kAlarmTypes[] = {"NONE", "NOSPACE", "CORRUPT"};
 inline constexpr Field kAlarmRequestFields[] = {
     {1, "action", Type::kEnum, nullptr, kAlarmActions},
+    {2, "memberID", Type::kUnsigned},
     {3, "alarm", Type::kEnum, nullptr, kAlarmTypes},
 };
 inline constexpr Message kAlarmRequest{kAlarmRequestFields};
+
+inline constexpr std::string_view kDowngradeActions[] = {"VALIDATE", "ENABLE", "CANCEL"};
+inline constexpr Field kDowngradeRequestFields[] = {
+    {1, "action", Type::kEnum, nullptr, kDowngradeActions},
+};
+inline constexpr Message kDowngradeRequest{kDowngradeRequestFields};
+
+inline constexpr Field kHealthRequestFields[] = {
+    {1, "service", Type::kText},
+};
+inline constexpr Message kHealthRequest{kHealthRequestFields};
 
 // --- Responses. Each begins with the header ---
 
@@ -319,8 +333,12 @@ inline constexpr Field kStatusResponseFields[] = {
     {5, "raftIndex", Type::kUnsigned},
     {6, "raftTerm", Type::kUnsigned},
     {7, "raftAppliedIndex", Type::kUnsigned},
+    {8, "errors", Type::kList},
     {9, "dbSizeInUse"},
     {10, "isLearner", Type::kBool},
+    {11, "storageVersion", Type::kText},
+    {12, "dbSizeQuota"},
+    {13, "downgradeInfo", Type::kMessage},
 };
 inline constexpr Message kStatusResponse{kStatusResponseFields};
 
@@ -346,6 +364,7 @@ inline constexpr Message kHashResponse{kHashResponseFields};
 inline constexpr Field kSnapshotResponseFields[] = {
     {2, "remaining_bytes", Type::kUnsigned},
     {3, "blob", Type::kBytes},
+    {4, "version", Type::kText},
 };
 inline constexpr Message kSnapshotResponse{kSnapshotResponseFields};
 
@@ -355,6 +374,9 @@ inline constexpr Field kLeasesField{2, "leases", Type::kList};
 inline constexpr Field kMembersField{2, "members", Type::kList};
 inline constexpr Field kLockKeyField{2, "key", Type::kBytes};
 inline constexpr Field kLeaderField{2, "leader", Type::kMessage};
+// These two have no header.
+inline constexpr Field kServingField{1, "status"};
+inline constexpr Field kRangeStreamField{1, "range_response", Type::kMessage};
 
 // clang-format on
 

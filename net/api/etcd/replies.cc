@@ -1,5 +1,7 @@
 #include "net/api/etcd/replies.h"
 
+#include <fmt/core.h>
+
 #include <functional>
 
 #include "core/store/store.h"
@@ -68,10 +70,18 @@ class LongList final : public LongReply {
   std::size_t left_;
 };
 
+// In etcd's words.
+std::vector<std::string> errors_in(const service::MemberStatus& status) {
+  std::vector<std::string> errors;
+  if (!status.leader) errors.push_back(service::no_leader().message);
+  for (const kv::Alarm& each : status.alarms)
+    errors.push_back(fmt::format("memberID:{} alarm:{} ", each.member, kv::describe(each.kind)));
+  return errors;
+}
+
 // Writes the fields after the header.
 struct BodyWriter {
   const FieldOutput to;
-  const std::uint64_t own_id;
   List rest;
 
   void operator()(const service::Done&) {}
@@ -166,13 +176,18 @@ struct BodyWriter {
     to.number(kStatusResponse["raftIndex"], body.commit.value());
     to.number(kStatusResponse["raftTerm"], body.term.value());
     to.number(kStatusResponse["raftAppliedIndex"], body.applied.value());
+    texts(kStatusResponse["errors"], errors_in(body));
     to.number(kStatusResponse["dbSizeInUse"], body.store_bytes);
     to.number(kStatusResponse["isLearner"], body.is_learner);
+    to.text(kStatusResponse["storageVersion"], kEtcdMinorVersion);
+    to.number(kStatusResponse["dbSizeQuota"], body.store_bytes_max);
+    to.message(kStatusResponse["downgradeInfo"], [] {});
   }
+  void operator()(service::Serving body) { to.number(kServingField, static_cast<int>(body)); }
   void operator()(const service::AlarmList& body) {
-    messages(kAlarmsField, body.alarms, [this](service::Alarm each) {
-      to.number(kAlarm["memberID"], own_id);
-      to.number(kAlarm["alarm"], static_cast<int>(each));
+    messages(kAlarmsField, body.alarms, [this](const kv::Alarm& each) {
+      to.number(kAlarm["memberID"], each.member);
+      to.number(kAlarm["alarm"], static_cast<int>(each.kind));
     });
   }
   void operator()(const service::KeysHash& body) {
@@ -183,6 +198,7 @@ struct BodyWriter {
   void operator()(const service::SnapshotPart& body) {
     to.number(kSnapshotResponse["remaining_bytes"], body.left);
     to.bytes(kSnapshotResponse["blob"], body.bytes.text());
+    to.text(kSnapshotResponse["version"], kEtcdMinorVersion);
   }
 
   void member(const raft::Member& one) {
@@ -224,8 +240,9 @@ std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat
   }
   const FieldOutput to{format.encoding == Encoding::kJson, text};
   to.json(format.is_in_stream ? R"({"result":{)" : "{");
-  to.header(format.responder, reply.revision);
-  BodyWriter writer{to, format.responder.member};
+  if (!std::holds_alternative<service::Serving>(reply.body))
+    to.header(format.responder, reply.revision);
+  BodyWriter writer{to};
   std::visit(writer, reply.body);
   List& list = writer.rest;
   if (list.size > 0) to.begin_list(*list.field);

@@ -7,13 +7,12 @@
 
 namespace vesper::net::etcd {
 
-// Clients choose their ways by it. Kubernetes asks for progress only from 3.5.13 on.
-inline constexpr std::string_view kEtcdVersion = "3.5.13";
+// Clients choose their ways by it. kubeadm needs 3.5.24, and the Go client of 3.7 may ask for 3.6.
+inline constexpr std::string_view kEtcdVersion = "3.6.5";
+// Of the cluster, and of its storage.
+inline constexpr std::string_view kEtcdMinorVersion = "3.6.0";
 
-// To etcd's clients, the member id 0 means none.
-inline std::uint64_t member_id(NodeId node) {
-  return node.value() + 1;
-}
+using service::member_id;
 
 struct ReplyFormat {
   Encoding encoding = Encoding::kProtobuf;

@@ -22,10 +22,6 @@ bool has_room_for(std::string_view transaction, std::size_t& room, std::size_t d
   return true;
 }
 
-bool is_value_of(const Field& field, std::int64_t number) {
-  return number >= 0 && number < std::ssize(field.values);
-}
-
 class RequestReader {
  public:
   using Read = kv::Operation (RequestReader::*)(std::string_view);
@@ -62,8 +58,8 @@ kv::Operation RequestReader::range(std::string_view bytes) {
     in.read(kRangeRequest["min_create_revision"], range.created.least);
     in.read(kRangeRequest["max_create_revision"], range.created.most);
   }
-  if (!is_value_of(kRangeRequest["sort_order"], order) ||
-      !is_value_of(kRangeRequest["sort_target"], target)) {
+  if (!kRangeRequest["sort_order"].has_value(order) ||
+      !kRangeRequest["sort_target"].has_value(target)) {
     error = {Code::kInvalidArgument, "etcdserver: invalid sort option"};
     return {};
   }
@@ -111,7 +107,7 @@ kv::Compare RequestReader::compare(std::string_view bytes) {
     in.read(kCompare["value"], compare.value);
     in.read(kCompare["lease"], numbers[4]);
   }
-  if (!is_value_of(kCompare["result"], relation) || !is_value_of(kCompare["target"], target)) {
+  if (!kCompare["result"].has_value(relation) || !kCompare["target"].has_value(target)) {
     error = {Code::kInvalidArgument, "etcdserver: invalid result or target of a compare"};
     return {};
   }
@@ -187,7 +183,7 @@ const Method* find_method(std::string_view Method::*by, std::string_view path) {
                                                      cluster_methods(), auth_methods()};
   for (const auto service : services) {
     for (const Method& method : service) {
-      if (method.*by == path) return &method;
+      if (method.*by == path && !path.empty()) return &method;
     }
   }
   return nullptr;

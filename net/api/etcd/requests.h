@@ -21,7 +21,7 @@ using Parsed = std::variant<std::monostate, service::Request, service::Message, 
 
 struct Method {
   std::string_view grpc_path;
-  std::string_view json_path;  // after /v3/
+  std::string_view json_path;  // after /v3/; empty: it has none
   const Message* request;
   Parsed (*read)(std::string_view protobuf);  // throws as FieldReader does
   Shape shape = Shape::kUnary;

@@ -61,7 +61,9 @@ class AskNodeJudge final : public Judge {
   void judge_rights(const kv::Operation& operation, const node::Answer& answer) {
     if (is_done(answer)) return expect_rights(operation, opened_.newest, opened_);
     const auto* failed = std::get_if<node::Failed>(&answer);
-    if (!failed || failed->why == kv::Failure::kNoSpace || may_be_unknown(opened_.own)) return;
+    if (!failed || failed->why == kv::Failure::kNoSpace || failed->why == kv::Failure::kCorrupt ||
+        may_be_unknown(opened_.own))
+      return;
     if (!facts_.ever(opened_.newest, [&](Moment at) { return !identity_.user_may(operation, at); }))
       report("access", "is refused, although its user has the rights");
   }

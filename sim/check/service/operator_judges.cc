@@ -133,11 +133,27 @@ class SnapshotJudge final : public Judge {
   std::optional<storage::SnapshotDecoder> file_;
 };
 
+class ServingJudge final : public Judge {
+  using Judge::Judge;
+
+  void judge(const service::Reply& reply) override {
+    const bool serves = facts_.world.node(member_.id).raft() != nullptr && !member_.drained_at;
+    const service::Serving due = serves ? service::Serving::kYes : service::Serving::kNo;
+    const auto* said = body_of<service::Serving>(reply);
+    expect(said && *said == due && told_ != due, reply, "which is wrong, or not new");
+    told_ = due;
+  }
+
+  bool may_succeed() const override { return !call_.is_stream() && replies_ == 1; }
+
+  std::optional<service::Serving> told_;
+};
+
 class MaintenanceJudge final : public Judge {
  public:
   explicit MaintenanceJudge(const Case& of) : Judge(of) {
     if (alarms_ != nullptr) needs_ = for_any_user();
-    if (hash_ || move_ || call_.as<service::Defragment>()) needs_ = for_root();
+    if (hash_ || move_ || sets_alarm() || call_.as<service::Defragment>()) needs_ = for_root();
     is_linearizable_ = false;
   }
 
@@ -155,12 +171,13 @@ class MaintenanceJudge final : public Judge {
     } else if (move_ != nullptr) {
       expect(view.leader == move_->to, reply, "but another member leads");
     } else if (alarms_ != nullptr) {
-      judge_alarms(reply, view);
+      judge_alarms(reply);
     } else if (call_.as<service::GetStatus>()) {
       const auto* said = body_of<service::MemberStatus>(reply);
       expect(said && said->leader == view.leader && said->term == view.term &&
                  said->commit == view.commit && said->applied == view.applied &&
-                 said->is_learner != view.is_voter,
+                 said->is_learner != view.is_voter &&
+                 are_alarms(said->alarms, kv::AlarmKind::kNone),
              reply, "which is not the member's state");
     }
   }
@@ -177,17 +194,39 @@ class MaintenanceJudge final : public Judge {
            });
   }
 
-  void judge_alarms(const service::Reply& reply, const node::NodeView& view) const {
-    using service::Alarm;
-    std::vector<Alarm> due;
-    if (view.disk_full && alarms_->alarm != Alarm::kCorrupt) due.push_back(Alarm::kNoSpace);
-    if (view.doubt && alarms_->alarm != Alarm::kNoSpace) due.push_back(Alarm::kCorrupt);
-    if (alarms_->action != service::ManageAlarms::Action::kGet) due.clear();
-    const auto* said = body_of<service::AlarmList>(reply);
+  bool sets_alarm() const {
+    return alarms_ && alarms_->action != service::ManageAlarms::Action::kGet;
+  }
+
+  bool are_alarms(std::vector<kv::Alarm> said, kv::AlarmKind kind) const {
+    const node::NodeView& view = facts_.world.view(member_.id);
+    if (view.phase == node::Phase::kForming) return said.empty();
+    std::set<kv::Alarm> due = facts_.model.alarms(facts_.state_of(member_.id));
+    const kv::Alarm full{service::member_id(view.id), kv::AlarmKind::kNoSpace};
+    if (view.disk_full) due.insert(full);
+    if (view.doubt) due.insert({full.member, kv::AlarmKind::kCorrupt});
     const bool may_be_full = facts_.config.store.memory_max < limits::kStoreMemory ||
                              facts_.config.store.memory_limit != 0;
-    expect(said && (said->alarms == due || may_be_full), reply,
-           "which are not the member's alarms");
+    if (may_be_full && !due.contains(full)) std::erase(said, full);
+    if (kind != kv::AlarmKind::kNone)
+      std::erase_if(due, [kind](auto each) { return each.kind != kind; });
+    return std::ranges::equal(said, due);
+  }
+
+  void judge_alarms(const service::Reply& reply) const {
+    const auto* said = body_of<service::AlarmList>(reply);
+    if (said == nullptr) return;
+    const kv::Alarm alarm = alarms_->alarm;
+    if (!sets_alarm())
+      return expect(are_alarms(said->alarms, alarm.kind), reply,
+                    "which are not the member's alarms");
+    const bool raises = alarms_->action == service::ManageAlarms::Action::kActivate &&
+                        alarm.kind != kv::AlarmKind::kNone;
+    if (raises) facts_.marks.hit("alarm raised by a client");
+    const auto is_done = [&](Moment at) {
+      return facts_.model.alarms(at).contains(alarm) == raises;
+    };
+    expect(facts_.ever(opened_.newest, is_done), reply, "but the alarm has not changed");
   }
 
   void judge_hash(const service::Reply& reply) const {
@@ -205,9 +244,9 @@ class MaintenanceJudge final : public Judge {
     if (hash_ && error == service::error_of(kv::Failure::kFutureRevision) &&
         hash_->revision <= facts_.calls.state_after(opened_.newest).revision)
       report("call-error", "takes an acknowledged revision for a future one");
-    if (alarms_ != nullptr)
-      return error.code == service::Code::kUnimplemented &&
-             alarms_->action == service::ManageAlarms::Action::kActivate;
+    if (sets_alarm())
+      return error.code == service::Code::kFailedPrecondition &&
+             facts_.world.node(member_.id).versions().cluster < kVersion3;
     if (error.message.ends_with("not leader"))
       return move_ && facts_.world.view(member_.id).role != node::Role::kLeader;
     return move_ && error.message.ends_with("bad leader transferee") &&
@@ -226,6 +265,7 @@ std::unique_ptr<Judge> operator_judge(const Case& of) {
   const Request& request = of.attempt.call->request;
   if (is_any_of<ListMembers, AddMember, UpdateMember, PromoteMember, RemoveMember>(request))
     return std::make_unique<MembersJudge>(of);
+  if (is_any_of<GetServing>(request)) return std::make_unique<ServingJudge>(of);
   if (is_any_of<SaveSnapshot>(request)) return std::make_unique<SnapshotJudge>(of);
   if (is_any_of<CheckHealth, GetStatus, ManageAlarms, HashKeys, Defragment, MoveLeader>(request))
     return std::make_unique<MaintenanceJudge>(of);

@@ -69,6 +69,7 @@ class RulesJudge final : public Judge {
 
  public:
   explicit RulesJudge(const Case& of) : Judge(of) {
+    if (asked_.what == What::kStatus) return;
     needs_ =
         asked_.what == What::kUsers || asked_.what == What::kRoles ? for_root() : for_any_user();
   }

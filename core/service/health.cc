@@ -1,0 +1,138 @@
+#include "core/service/health.h"
+
+#include "core/service/handlers.h"
+
+namespace vesper::service {
+
+namespace {
+
+// The store never reaches its limit: it refuses the write that would pass it.
+bool is_nearly_full(const kv::Store& store, std::uint64_t most) {
+  constexpr std::uint64_t kLongWrite = std::uint64_t{1600} * 1024;
+  return store.memory() > most - std::min(kLongWrite, most / 8) && !store.keys().is_sweeping();
+}
+
+class HealthHandler final : public Handler {
+  using Handler::Handler;
+
+  void run() override {
+    after_read_index([this] { reply(revision()); });
+  }
+};
+
+// For load balancers. Neither an alarm nor the lack of a leader counts: they would take all members
+// away at once, also from the operator who comes to repair them.
+class ServingHandler final : public HandlerOf<GetServing> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    if (!request_.watches && !request_.is_of_server)
+      return finish(RpcError{Code::kNotFound, "unknown service"});
+    if (!request_.watches) return reply(0, serving());
+    set_long_lived();
+    send_change();
+    if (store() == nullptr) after(Duration::milliseconds(100), [this] { run(); });
+  }
+
+  void on_drain() override {
+    if (told_) send_change();
+    Handler::on_drain();
+  }
+
+  Serving serving() const {
+    if (!request_.is_of_server) return Serving::kUnknownService;
+    return store() == nullptr || context_.phase == Phase::kDraining ? Serving::kNo : Serving::kYes;
+  }
+
+  void send_change() {
+    if (std::exchange(told_, serving()) != serving()) send(0, serving());
+  }
+
+  std::optional<Serving> told_;
+};
+
+class StatusHandler final : public Handler {
+  using Handler::Handler;
+
+  void run() override {
+    if (store() == nullptr) return finish(no_leader());
+    const node::NodeView& now = view();
+    reply(revision(), MemberStatus{database_size(*store()), now.leader, now.term, now.commit,
+                                   now.applied, !now.is_voter, context_.replica.memory().keys_max,
+                                   alarms_of(context_.replica)});
+  }
+};
+
+// A member that gets no read index tells what it knows: its own alarm may be the cause.
+class ListAlarmsHandler final : public HandlerOf<kv::AlarmKind> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    ask_any(read_barrier(Wait::kBriefly), [this](const node::Answer&) {
+      AlarmList list{alarms_of(context_.replica)};
+      if (request_ != kv::AlarmKind::kNone)
+        std::erase_if(list.alarms, [this](const kv::Alarm& each) { return each.kind != request_; });
+      reply(revision(), std::move(list));
+    });
+  }
+};
+
+// The reply has the alarm, unless there was nothing to raise or to disarm.
+class SetAlarmHandler final : public HandlerOf<kv::SetAlarm> {
+  using HandlerOf::HandlerOf;
+
+  void run() override {
+    after_rights_check([this] {
+      const bool has_work = request_.is_raised
+                                ? request_.alarm.kind != kv::AlarmKind::kNone
+                                : store()->alarms().raised().contains(request_.alarm);
+      if (!has_work) return reply(revision(), AlarmList());
+      execute(Execute({request_}),
+              [this](const Outcome&) { reply(revision(), AlarmList{{request_.alarm}}); });
+    });
+  }
+
+  void fail(const node::Answer& answer) override {
+    const auto* refused = std::get_if<node::Impossible>(&answer);
+    if (refused == nullptr) return Handler::fail(answer);
+    finish(RpcError{Code::kFailedPrecondition, refused->why});
+  }
+};
+
+}  // namespace
+
+std::vector<kv::Alarm> alarms_of(const Replica& replica) {
+  const kv::Store* const store = replica.store();
+  if (store == nullptr) return {};
+  const node::NodeView& view = replica.view();
+  std::set<kv::Alarm> all = store->alarms().raised();
+  if (view.disk_full || is_nearly_full(*store, replica.memory().keys_max))
+    all.insert({member_id(view.id), kv::AlarmKind::kNoSpace});
+  if (view.doubt) all.insert({member_id(view.id), kv::AlarmKind::kCorrupt});
+  return {all.begin(), all.end()};
+}
+
+std::uint64_t database_size(const kv::Store& store) {
+  return std::max(store.capture_bytes(), store.memory() + store.keys().history_memory());
+}
+
+SharedHandler handler_for(Opening&& opening, CheckHealth /*request*/) {
+  return std::make_shared<HealthHandler>(std::move(opening), Need::kNothing, Wait::kBriefly);
+}
+
+SharedHandler handler_for(Opening&& opening, GetServing request) {
+  return std::make_shared<ServingHandler>(std::move(opening), request, Need::kNothing);
+}
+
+SharedHandler handler_for(Opening&& opening, GetStatus /*request*/) {
+  return std::make_shared<StatusHandler>(std::move(opening), Need::kNothing);
+}
+
+SharedHandler handler_for(Opening&& opening, ManageAlarms request) {
+  if (request.action == ManageAlarms::Action::kGet)
+    return std::make_shared<ListAlarmsHandler>(std::move(opening), request.alarm.kind);
+  const kv::SetAlarm set{request.alarm, request.action == ManageAlarms::Action::kActivate};
+  return std::make_shared<SetAlarmHandler>(std::move(opening), set, Need::kRoot);
+}
+
+}  // namespace vesper::service
