@@ -17,8 +17,10 @@ net_lib = static_library('vesper_net', cluster_page,
   'json/base64.cc', 'json/json.cc',
   'server/connection.cc', 'server/listener.cc', 'server/server.cc',
   'loop/event_loop.cc',
+  'api/etcd/range_stream.cc', 'api/health.cc', 'grpc/decompressor.cc', 'peer_vitals.cc',
+  'websocket/connection.cc', 'websocket/handshake.cc',
   'tls/certificates.cc', 'tls/channel.cc', 'tls/node_tls.cc', 'tls/pem_file.cc', 'tls/session.cc',
   'peers/address_book.cc', 'peers/handshake.cc', 'peers/link.cc',
   'peers/links.cc', 'peers/member_list.cc', 'peers/seal.cc', 'peers/stream.cc',
-  dependencies: [core, openssl, httplib, nghttp2, rapidjson, threads])
+  dependencies: [core, openssl, httplib, nghttp2, rapidjson, threads, wslay, zlib])
 net = declare_dependency(link_with: net_lib, dependencies: [core, threads])

@@ -154,7 +154,7 @@ void Runtime::note_sender(NodeId id, const std::string& line) {
 void Runtime::deliver(const SharedBytes& frame) {
   if (has_ended_) return;
   if (recorder_) recorder_->on_message(frame);
-  vitals_.bytes_received += frame.size();
+  vitals_.peers.on_received(frame);
   node_->on_message(frame);
   is_fed_ = true;
 }
@@ -214,7 +214,7 @@ void Runtime::on_stop() {
 }
 
 void Runtime::send(NodeId to, ByteView frame) {
-  vitals_.bytes_sent += frame.size();
+  vitals_.peers.on_sent(to, frame);
   peers_.send(to, frame);
 }
 
@@ -223,6 +223,7 @@ void Runtime::meet(const raft::Configuration& configuration) {
   book_.meet(configuration);
   peers_.meet(configuration);
   peers_.set_own_address(book_.caller_line());
+  vitals_.peers.meet(configuration, options_.node.id);
   if (const std::string own = book_.line_of(options_.node.id);
       own != before && own != book_.caller_line()) {
     logger_.line(LogLevel::kWarning, "the cluster knows this node as " + own + ", but it runs at " +

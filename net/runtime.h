@@ -76,6 +76,9 @@ class Runtime final : public service::Replica,
   EventLoop& loop() { return loop_; }
   const node::NodeConfig& config() const { return options_.node; }
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
+  const Histogram& file_syncs() const { return disk_->syncs(storage::DiskLane::kBackground); }
+  const PeerLinks& links() const { return peers_; }
+  node::NodeCounts counts() const { return node_->counts(); }
   const Vitals& vitals() const { return vitals_; }
   Vitals& vitals() { return vitals_; }
   const Logger& logger() const { return logger_; }
@@ -119,6 +122,12 @@ class Runtime final : public service::Replica,
   void meet(const raft::Configuration& configuration) override;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_event(const node::NodeEvent& event) override;
+  void on_send(const node::NodeView&, const raft::Message& message) override {
+    vitals_.peers.on_message(message, options_.node.raft.heartbeat_interval);
+  }
+  void on_applied(const node::NodeView&, const raft::Entry&, const node::Applied&) override {
+    vitals_.on_applied();
+  }
 
   Options options_;
   EventLoop& loop_;

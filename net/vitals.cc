@@ -2,12 +2,16 @@
 
 namespace vesper::net {
 
+constexpr std::chrono::milliseconds kSlowApplyTime{100};
+
 void Vitals::on_leader_known(Term term) {
   if (std::exchange(last_led_, term) != term) ++leaders_;
 }
 
 void Vitals::after_turn(LoopTime now, const raft::Raft* raft, const Histogram& syncs) {
   raft != nullptr && raft->is_leader() ? time_commits(now, *raft) : uncommitted_.clear();
+  if (std::exchange(has_applied_, false) && std::chrono::steady_clock::now() - now > kSlowApplyTime)
+    ++slow_applies_;
   if (totals_.empty()) second_ends_ = now;
   second_ends_ = std::max(second_ends_, now - std::chrono::seconds(kSeconds));
   for (; second_ends_ <= now; second_ends_ += std::chrono::seconds(1)) {

@@ -7,6 +7,7 @@
 #include "core/raft/raft.h"
 #include "net/histogram.h"
 #include "net/loop/event_loop.h"
+#include "net/peer_vitals.h"
 
 namespace vesper::net {
 
@@ -22,6 +23,7 @@ class Vitals {
 
   void on_request(std::chrono::nanoseconds time) { requests_.add(time); }
   void on_leader_known(Term term);
+  void on_applied() { has_applied_ = true; }
   // `raft`: nullptr until the cluster is formed.
   void after_turn(LoopTime now, const raft::Raft* raft, const Histogram& syncs);
 
@@ -36,8 +38,13 @@ class Vitals {
   // So many seconds, which ended `ago` seconds ago. Requires: length + ago <= seconds().
   Period period(std::size_t length, std::size_t ago = 0) const;
 
-  std::uint64_t bytes_sent = 0;  // to other nodes
-  std::uint64_t bytes_received = 0;
+  // Rounds that applied entries and took more than 100 ms, which is etcd's limit for one entry.
+  std::uint64_t slow_applies() const { return slow_applies_; }
+
+  const std::chrono::system_clock::time_point started = std::chrono::system_clock::now();
+  PeerVitals peers;
+  std::uint64_t grpc_bytes_sent = 0;
+  std::uint64_t grpc_bytes_received = 0;
 
  private:
   void time_commits(LoopTime now, const raft::Raft& raft);
@@ -47,6 +54,8 @@ class Vitals {
   std::deque<std::pair<Index, LoopTime>> uncommitted_;  // the last entry of each turn
   std::uint64_t leaders_ = 0;
   Term last_led_;
+  bool has_applied_ = false;  // in this turn
+  std::uint64_t slow_applies_ = 0;
   std::deque<Period> totals_;  // from the start to the end of each second
   LoopTime second_ends_;
 };

@@ -1,25 +1,38 @@
-// GET /health and /readyz: whether this node can answer a linearizable read now.
+// GET /health, /livez, /readyz and their single checks, with etcd's names and words.
 #pragma once
 
+#include <bitset>
+
+#include "core/service/environment.h"
 #include "net/api/replies.h"
 
 namespace vesper::net::api {
 
-struct CheckHealth {
-  bool is_json = true;  // as /health answers
+HttpReply text_reply(int status, std::string text);
 
-  HttpReply reply(const std::optional<service::RpcError>& error) const {
-    if (!error)
-      return is_json ? HttpReply{200, R"({"health":"true","reason":""})"} : text(200, "ok");
-    // etcd's words.
-    const std::string why =
-        error == too_many_requests() ? "RANGE ERROR:" + error->message : "RAFT NO LEADER";
-    return is_json ? HttpReply{503, R"({"health":"false","reason":")" + why + "\"}"}
-                   : text(503, why);
-  }
-  static HttpReply text(int status, const std::string& line) {
-    return {.status = status, .body = line + '\n', .content_type = "text/plain; charset=utf-8"};
-  }
+class CheckHealth {
+ public:
+  // Nullopt: there is no such probe.
+  static std::optional<CheckHealth> parse(std::string_view target);
+
+  // Whether the reply depends on a linearizable read.
+  bool needs_read() const { return checks_[kLinearizableRead]; }
+  HttpReply reply(const service::Replica& node,
+                  const std::optional<service::RpcError>& read_error) const;
+
+ private:
+  enum Check : std::uint8_t {
+    kNoSpace,
+    kCorruption,
+    kLocalRead,
+    kLinearizableRead,
+    kVoter,
+    kChecks
+  };
+
+  std::bitset<kChecks> checks_;
+  bool is_json_ = false;
+  bool is_verbose_ = false;
 };
 
 }  // namespace vesper::net::api

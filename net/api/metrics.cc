@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 
 #include "core/base/version.h"
+#include "core/service/health.h"
+#include "net/api/process.h"
 #include "net/api/status.h"
 #include "net/runtime.h"
 
@@ -33,6 +35,16 @@ struct MetricsText {
     begin(name, name.ends_with("_total") ? "counter" : "gauge", help);
     sample("", "", static_cast<std::uint64_t>(value));
   }
+  // For etcd's names that break this rule.
+  void gauge(std::string_view name, std::uint64_t value, std::string_view help) {
+    begin(name, "gauge", help);
+    sample("", "", value);
+  }
+  void info(std::string_view name, std::string_view label, std::string_view value,
+            std::string_view help) {
+    begin(name, "gauge", help);
+    sample("", fmt::format(R"({}="{}")", label, value), 1);
+  }
   void buckets(const std::string& labels, const Histogram& times) {
     std::uint64_t count = 0;
     const Histogram::Counts counts = times.counts();
@@ -49,18 +61,29 @@ struct MetricsText {
 
 void add_node_metrics(const Runtime& runtime, MetricsText& to) {
   const node::NodeView& view = runtime.view();
+  const node::NodeCounts counts = runtime.counts();
   to.number("etcd_server_has_leader", view.leader.has_value(), "Whether this node knows a leader.");
   to.number("etcd_server_is_leader", view.role == node::Role::kLeader, "Whether it is the leader.");
   to.number("etcd_server_is_learner", !view.is_voter, "Whether it has no vote.");
   to.number("etcd_server_leader_changes_seen_total", runtime.vitals().leaders(),
             "Terms in which it has known a leader.");
-  to.number("etcd_server_proposals_committed_total", view.commit.value(), "Committed entries.");
-  to.number("etcd_server_proposals_applied_total", view.applied.value(), "Applied entries.");
+  to.gauge("etcd_server_proposals_committed_total", view.commit.value(), "Committed entries.");
+  to.gauge("etcd_server_proposals_applied_total", view.applied.value(), "Applied entries.");
   to.number("etcd_server_proposals_pending", view.last.value() - view.applied.value(),
             "Entries that are not applied yet.");
-  to.number("etcd_network_peer_sent_bytes_total", runtime.vitals().bytes_sent, "To other nodes.");
-  to.number("etcd_network_peer_received_bytes_total", runtime.vitals().bytes_received,
-            "From other nodes.");
+  to.number("etcd_server_proposals_failed_total", counts.failed_writes,
+            "Writes that timed out, were cancelled, or were lost with their leader.");
+  to.number("etcd_server_slow_apply_total", runtime.vitals().slow_applies(),
+            "Batches of entries whose round took more than 100 ms.");
+  to.number("etcd_server_heartbeat_send_failures_total", runtime.vitals().peers.late_heartbeats(),
+            "Heartbeats that left more than an interval late.");
+  to.number("etcd_network_client_grpc_received_bytes_total", runtime.vitals().grpc_bytes_received,
+            "In messages from gRPC clients.");
+  to.number("etcd_network_client_grpc_sent_bytes_total", runtime.vitals().grpc_bytes_sent,
+            "In messages to gRPC clients.");
+  to.gauge("etcd_debugging_mvcc_watch_stream_total", counts.watches.streams, "Open streams.");
+  to.gauge("etcd_debugging_mvcc_watcher_total", counts.watches.watchers, "Their watchers.");
+  to.gauge("etcd_debugging_mvcc_slow_watcher_total", counts.watches.behind, "Those that lag.");
   to.number("vesper_disk_full", view.disk_full, "Whether its disk has refused space.");
   to.number("vesper_log_in_doubt", view.doubt.has_value(),
             "Whether its disk has lost entries that are not repaired yet.");
@@ -68,6 +91,9 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "How often another node had a different state.");
   to.begin("etcd_disk_wal_fsync_duration_seconds", "histogram", "The time of a sync of the log.");
   to.buckets("", runtime.log_syncs());
+  to.begin("etcd_disk_backend_commit_duration_seconds", "histogram",
+           "The time of a sync of a snapshot, or of a new segment of the log.");
+  to.buckets("", runtime.file_syncs());
   to.begin("vesper_commit_duration_seconds", "histogram",
            "From a leader's append of entries to their commit.");
   to.buckets("", runtime.vitals().commits());
@@ -76,9 +102,49 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
   to.buckets("", runtime.vitals().requests());
 }
 
+std::string hex_member_id(NodeId node) {
+  return fmt::format("{:x}", service::member_id(node));
+}
+
+void add_peer_metrics(const Runtime& runtime, MetricsText& to) {
+  const auto& peers = runtime.vitals().peers.all();
+  const auto label = [](std::string_view name, NodeId id) {
+    return fmt::format(R"({}="{}")", name, hex_member_id(id));
+  };
+  to.begin("etcd_network_peer_sent_bytes_total", "counter", "To another member.");
+  for (const auto& [id, peer] : peers) to.sample("", label("To", id), peer.bytes_sent);
+  to.begin("etcd_network_peer_received_bytes_total", "counter", "From another member.");
+  for (const auto& [id, peer] : peers) to.sample("", label("From", id), peer.bytes_received);
+  to.begin("etcd_network_peer_round_trip_time_seconds", "histogram",
+           "From a leader's heartbeat to its reply.");
+  for (const auto& [id, peer] : peers) to.buckets(label("To", id), peer.round_trips);
+  to.begin("etcd_network_peer_sent_failures_total", "counter", "How often messages were dropped.");
+  for (const auto& [id, peer] : peers) {
+    const PeerLink* const link = runtime.links().link_to(id);
+    to.sample("", label("To", id), link == nullptr ? 0 : link->failures());
+  }
+  to.begin("etcd_network_active_peers", "gauge", "Whether it is connected to another member.");
+  const node::NodeView& view = runtime.view();
+  for (const auto& [id, peer] : peers) {
+    const PeerLink* const link = runtime.links().link_to(id);
+    const bool is_open = link != nullptr && link->is_open();
+    // Followers need no connection to each other.
+    if (is_open || !view.leader || view.leader == view.id || view.leader == id)
+      to.sample("", label("Local", view.id) + ',' + label("Remote", id), is_open ? 1 : 0);
+  }
+}
+
 void add_machine_metrics(const Runtime& runtime, MetricsText& to) {
-  to.begin("vesper_build_info", "gauge", "The version of vesperd.");
-  to.sample("", fmt::format(R"(version="{}")", kVesperVersion), 1);
+  to.info("vesper_build_info", "version", kVesperVersion, "The version of vesperd.");
+  to.info("etcd_server_version", "server_version", etcd::kEtcdVersion, "What it tells clients.");
+  to.info("etcd_cluster_version", "cluster_version",
+          etcd::kEtcdVersion.substr(0, etcd::kEtcdVersion.rfind('.')), "The same for the cluster.");
+  to.info("etcd_server_id", "server_id", hex_member_id(runtime.view().id), "Its member id.");
+  to.number("process_start_time_seconds",
+            std::chrono::system_clock::to_time_t(runtime.vitals().started), "Since 1970.");
+  if (const auto count = open_descriptors())
+    to.number("process_open_fds", *count, "Open file descriptors.");
+  to.number("process_max_fds", descriptors_max(), "Their limit.");
   to.begin("process_cpu_seconds_total", "counter", "User and system time.");
   to.sample("", "", static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
   to.number("vesper_disk_free_bytes", free_bytes(runtime.data_directory()),
@@ -99,9 +165,15 @@ void add_memory_metrics(const MemoryReport& memory, MetricsText& to) {
 
 void add_store_metrics(const kv::Store& store, std::uint64_t limit, MetricsText& to) {
   to.number("etcd_server_quota_backend_bytes", limit, "The limit of the store's size.");
-  to.number("etcd_mvcc_db_total_size_in_bytes", store.memory(), "What counts against the limit.");
-  to.number("etcd_mvcc_db_total_size_in_use_in_bytes", store.memory(),
+  const std::uint64_t size = service::database_size(store);
+  to.number("etcd_mvcc_db_total_size_in_bytes", size, "The keys and their history.");
+  to.number("etcd_mvcc_db_total_size_in_use_in_bytes", size,
             "The same: nothing needs defragmenting.");
+  to.number("etcd_mvcc_range_total", store.counts().ranges, "Ranges on this member.");
+  to.number("etcd_mvcc_put_total", store.counts().puts, "Puts on this member.");
+  to.number("etcd_mvcc_delete_total", store.counts().deletes, "Deletes on this member.");
+  to.number("etcd_mvcc_txn_total", store.counts().transactions, "Transactions on this member.");
+  to.gauge("etcd_debugging_mvcc_keys_total", store.size(), "The number of keys.");
   to.number("etcd_debugging_mvcc_current_revision", store.keys().revision(), "The revision.");
   to.number("etcd_debugging_mvcc_compact_revision", store.keys().compacted(),
             "The oldest revision that can be read.");
@@ -122,14 +194,17 @@ void add_call_metrics(const etcd::Calls::Totals& calls, MetricsText& to) {
   for (const auto& [method, total] : calls) to.sample("", labels_of(*method), total.started);
   to.begin("grpc_server_handled_total", "counter", "gRPC calls that have ended.");
   for (const auto& [method, ended] : calls) {
+    const std::string labels = labels_of(*method);
     for (std::size_t code = 0; code < kGrpcCodes; ++code) {
       // Zeros too: Prometheus does not see the step from nothing to one.
-      to.sample("", fmt::format(R"(grpc_code="{}",{})", kCodeNames[code], labels_of(*method)),
+      to.sample("", fmt::format(R"(grpc_code="{}",{})", kCodeNames[code], labels),
                 ended.by_code[code]);
     }
   }
   to.begin("grpc_server_handling_seconds", "histogram", "From a call's start to its end.");
-  for (const auto& [method, ended] : calls) to.buckets(labels_of(*method), ended.times);
+  for (const auto& [method, ended] : calls) {
+    if (ended.started > 0) to.buckets(labels_of(*method), ended.times);
+  }
 }
 
 }  // namespace
@@ -138,6 +213,7 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
                         std::size_t connections, const MemoryReport& memory) {
   MetricsText to;
   add_node_metrics(runtime, to);
+  add_peer_metrics(runtime, to);
   add_machine_metrics(runtime, to);
   if (runtime.store()) add_store_metrics(*runtime.store(), memory.node.keys_max, to);
   add_memory_metrics(memory, to);

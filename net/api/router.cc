@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "net/api/debug_vars.h"
 #include "net/api/metrics.h"
 #include "net/api/status.h"
 #include "net/auth/authorization.h"
@@ -60,6 +61,17 @@ HttpReply page_reply(const HttpRequest& request) {
           .content_type = "text/html; charset=utf-8"};
 }
 
+// Proxies check a backend in this way. The reply allows no page of another site anything.
+bool takes_options(std::string_view path) {
+  return path == "/" || path == "*" || path == "/version" || path == "/metrics" ||
+         api::CheckHealth::parse(path) || etcd::find_json_method(path) != nullptr;
+}
+
+HttpReply variables_reply(const HttpRequest& request, const node::NodeView& view) {
+  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+  return api::debug_vars_reply(view);
+}
+
 class RouteResponder final : public service::Responder {
  public:
   RouteResponder(Runtime& runtime, HttpServer& server, HttpTicket ticket, api::Call call)
@@ -95,15 +107,17 @@ class RouteResponder final : public service::Responder {
 
 class HealthResponder final : public service::Responder {
  public:
-  HealthResponder(HttpServer& server, HttpTicket ticket, api::CheckHealth check)
-      : server_(server), ticket_(ticket), check_(check) {}
+  HealthResponder(const Runtime& runtime, HttpServer& server, HttpTicket ticket,
+                  api::CheckHealth check)
+      : runtime_(runtime), server_(server), ticket_(ticket), check_(check) {}
 
   void send(const service::Reply& /*reply*/) override {}
   void end(const service::Ending& ending) override {
-    server_.answer(ticket_, check_.reply(ending.error));
+    server_.answer(ticket_, check_.reply(runtime_, ending.error));
   }
 
  private:
+  const Runtime& runtime_;
   HttpServer& server_;
   const HttpTicket ticket_;
   const api::CheckHealth check_;
@@ -189,6 +203,8 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
     if (auto refused = peer_access_.admit(request)) return refused;
   }
   const std::string_view path = path_of(request.target);
+  if (request.method == "OPTIONS" && takes_options(path)) return api::text_reply(200, {});
+  if (path == "/debug/vars") return variables_reply(request, runtime_.view());
   if (path == "/status") return on_status(request);
   if (path == "/") return page_reply(request);
   if (path == "/cluster") return on_cluster(ticket, request);
@@ -197,7 +213,8 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
   if (path == "/peer") return on_peer(request);
   const etcd::Method* const method = etcd::find_json_method(path);
   if (method == nullptr) return on_route(ticket, std::move(request));
-  if (request.method != "POST") return api::method_not_allowed(request.method, "POST");
+  if (request.method != "POST" && !request.websocket_key)
+    return api::method_not_allowed(request.method, "POST");
   return etcd_.on_json(*method, request, *server_, ticket);
 }
 
@@ -206,8 +223,9 @@ std::optional<HttpReply> Router::on_route(HttpTicket ticket, HttpRequest request
   auto begun = api::begin(std::move(request), clients_);
   if (auto* reply = std::get_if<HttpReply>(&begun)) return std::move(*reply);
   if (const auto* check = std::get_if<api::CheckHealth>(&begun)) {
+    if (!check->needs_read()) return check->reply(runtime_, std::nullopt);
     service_.open(service::CheckHealth(), std::move(options),
-                  std::make_unique<HealthResponder>(*server_, ticket, *check));
+                  std::make_unique<HealthResponder>(runtime_, *server_, ticket, *check));
     return std::nullopt;
   }
   auto& call = std::get<api::Call>(begun);

@@ -37,6 +37,8 @@ class Router : public HttpHandler, private service::WallClock {
   }
   void on_call(const std::shared_ptr<GrpcCall>& call) override { etcd_.on_grpc(call); }
   void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }
+  void on_grpc_received(std::size_t bytes) override { etcd_.on_grpc_received(bytes); }
+  void on_grpc_sent(std::size_t bytes) override { etcd_.on_grpc_sent(bytes); }
 
  private:
   std::optional<HttpReply> on_route(HttpTicket ticket, HttpRequest request);

@@ -44,14 +44,6 @@ Begun begin_snapshot(const HttpRequest& request) {
   if (request.method == "POST") return Call(MakeSnapshot());
   return method_not_allowed(request.method, "GET, POST");
 }
-// A probe that restarts the node must not depend on the other nodes.
-Begun begin_health(const HttpRequest& request, std::string_view path) {
-  if (request.method != "GET") return method_not_allowed(request.method, "GET");
-  const CheckHealth check{.is_json = path == "/health"};
-  const bool is_local =
-      path == "/livez" || request.target.find("serializable=true") != std::string::npos;
-  return is_local ? Begun(check.reply(std::nullopt)) : check;
-}
 
 }  // namespace
 
@@ -69,8 +61,8 @@ Begun begin(HttpRequest request, const ClientNumbers& clients) {
   if (path == "/raise-version") return begin_raise_version(request);
   if (path == "/members") return begin_members(request);
   if (path == "/snapshot") return begin_snapshot(request);
-  if (path == "/health" || path == "/readyz" || path == "/livez")
-    return begin_health(request, path);
+  if (const auto check = CheckHealth::parse(request.target))
+    return request.method == "GET" ? Begun(*check) : method_not_allowed(request.method, "GET");
   return error_reply(404, "no such path: " + std::string(path));
 }
 

@@ -75,6 +75,7 @@ class GrpcCall {
   bool is_post_ = false;
   bool is_grpc_ = false;
   bool has_token_ = false;
+  bool is_gzip_ = false;  // those of its messages that are compressed
   bool has_origin_ = false;
   bool needs_leader_ = false;
   LoopTime deadline_ = kNever;  // the client's

@@ -188,13 +188,15 @@ struct GrpcSession::Callbacks {
       *flags = NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
       self(session).send_status(call, source ? source->error() : std::nullopt);
     }
+    self(session).context_.handler.on_grpc_sent(*part);
     return static_cast<ssize_t>(*part);
   }
 };
 
 // --- The connection ---
 
-GrpcSession::GrpcSession(Context context) : context_(std::move(context)) {
+GrpcSession::GrpcSession(Context context)
+    : context_(std::move(context)), decompressor_(context_.loop, context_.limits.message_bytes) {
   nghttp2_session_callbacks* callbacks = nullptr;
   nghttp2_option* options = nullptr;
   VESPER_CHECK(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
@@ -367,9 +369,10 @@ std::size_t GrpcSession::announced_length(std::string_view message) {
   return length;
 }
 
-std::optional<GrpcError> GrpcSession::refusal_of(std::string_view message) const {
-  if (message[0] != 0)
-    return {{GrpcCode::kUnimplemented, "grpc: compressed requests are not supported"}};
+std::optional<GrpcError> GrpcSession::refusal_of(const GrpcCall& call,
+                                                 std::string_view message) const {
+  if (message[0] != 0 && !(message[0] == 1 && call.is_gzip_))
+    return {{GrpcCode::kUnimplemented, "grpc: a compressed request needs grpc-encoding: gzip"}};
   const std::size_t length = announced_length(message);
   const std::size_t most = context_.limits.message_bytes;
   if (length <= most) return std::nullopt;
@@ -399,6 +402,8 @@ void GrpcSession::on_header(GrpcCall& call, std::string_view name, std::string_v
   } else if (name == "token" || (name == "authorization" && !call.has_token_)) {
     call.has_token_ = name == "token";  // the other one may be for a proxy
     call.credentials_.authorization = value.substr(0, kAuthorizationBytes);
+  } else if (name == "grpc-encoding") {
+    call.is_gzip_ = value == "gzip";
   } else if (name == "hasleader") {
     call.needs_leader_ = value == "true";
   } else if (name == "grpc-timeout") {
@@ -437,7 +442,7 @@ void GrpcSession::on_data(GrpcCall& call, std::string_view bytes) {
   }
   call.bytes_ += bytes;
   if (call.bytes_.size() < GrpcCall::kPrefixBytes) return;
-  if (const auto refusal = refusal_of(call.bytes_)) return send_error(call, *refusal);
+  if (const auto refusal = refusal_of(call, call.bytes_)) return send_error(call, *refusal);
   if (call.request().size() > announced_length(call.bytes_)) send_error(call, not_one_message());
 }
 
@@ -455,6 +460,13 @@ void GrpcSession::on_request_end(GrpcCall& call) {
   if (call.bytes_.size() < GrpcCall::kPrefixBytes ||
       call.request().size() != announced_length(call.bytes_)) {
     return send_error(call, not_one_message());
+  }
+  context_.handler.on_grpc_received(call.bytes_.size());
+  if (call.bytes_[0] != 0) {
+    std::string plain(GrpcCall::kPrefixBytes, '\0');
+    if (const auto error = decompressor_.unpack(call.request(), call.body_, plain))
+      return send_error(call, *error);
+    call.bytes_ = std::move(plain);
   }
   enter(call, State::kWaiting);
   context_.handler.on_call(calls_.at(call.id_));
@@ -666,15 +678,25 @@ void GrpcSession::feed_stream(GrpcCall& call, std::string_view bytes) {
   if (stream.is_finished()) return;
   std::string_view rest = call.input_ += bytes;
   while (!stream.is_finished() && rest.size() >= GrpcCall::kPrefixBytes) {
-    if (auto refusal = refusal_of(rest)) return stream.finish(std::move(refusal));
+    if (auto refusal = refusal_of(call, rest)) return stream.finish(std::move(refusal));
     const std::size_t length = announced_length(rest);
     if (rest.size() < GrpcCall::kPrefixBytes + length) break;
-    stream.on_request(rest.substr(GrpcCall::kPrefixBytes, length));
+    pass_to_stream(call, rest.substr(0, GrpcCall::kPrefixBytes + length));
     rest.remove_prefix(GrpcCall::kPrefixBytes + length);
   }
   if (call.input_.erase(0, call.input_.size() - rest.size()).empty())
     empty(call.input_, kCallBytes);
   if (!call.body_.resize(kCallBytes + call.input_.capacity())) stream.finish(too_many_requests());
+}
+
+void GrpcSession::pass_to_stream(GrpcCall& call, std::string_view message) {
+  context_.handler.on_grpc_received(message.size());
+  const std::string_view content = message.substr(GrpcCall::kPrefixBytes);
+  if (message[0] == 0) return call.stream_->on_request(content);
+  Budget::Share share(context_.budgets.client_bodies, call.client_->bodies);
+  std::string plain;
+  const auto error = decompressor_.unpack(content, share, plain);
+  error ? call.stream_->finish(error) : call.stream_->on_request(plain);
 }
 
 bool GrpcSession::prepare_of_stream(GrpcCall& call, std::size_t most) {

@@ -9,6 +9,7 @@
 #include <unordered_map>
 
 #include "net/grpc/call.h"
+#include "net/grpc/decompressor.h"
 #include "net/grpc/http_streams.h"
 #include "net/grpc/retry_guard.h"
 
@@ -73,7 +74,7 @@ class GrpcSession {
 
   // Both require that the message's prefix is there.
   static std::size_t announced_length(std::string_view message);
-  std::optional<GrpcError> refusal_of(std::string_view message) const;
+  std::optional<GrpcError> refusal_of(const GrpcCall& call, std::string_view message) const;
   GrpcCall* find(std::int32_t stream) const;
   bool has_http_requests() const { return http_ && !http_->is_empty(); }
   bool on_open(std::int32_t stream);
@@ -110,9 +111,11 @@ class GrpcSession {
   void on_stream_output(GrpcCall& call);
   void await_reader(GrpcCall& call);
   void feed_stream(GrpcCall& call, std::string_view bytes);
+  void pass_to_stream(GrpcCall& call, std::string_view message);
   bool prepare_of_stream(GrpcCall& call, std::size_t most);
 
   const Context context_;
+  Decompressor decompressor_;
   RetryGuard guard_;
   nghttp2_session* session_ = nullptr;
   std::unique_ptr<HttpStreams> http_;

@@ -78,6 +78,10 @@ class Framing {
       upgrades_ = upgrades_ || list_has(value, "upgrade");
     } else if (equals_ignoring_case(name, "upgrade")) {
       upgrade_ = value;
+    } else if (equals_ignoring_case(name, "sec-websocket-key")) {
+      websocket_key_ = value;
+    } else if (equals_ignoring_case(name, "sec-websocket-version")) {
+      websocket_version_ = value;
     } else if (equals_ignoring_case(name, "expect")) {
       if (!equals_ignoring_case(value, "100-continue")) return invalid("an unknown Expect header");
       expects_continue_ = true;
@@ -118,6 +122,8 @@ class Framing {
     head.timeout = timeout_;
     head.idempotency_key = idempotency_key_;
     if (upgrades_ && !head.is_http10) head.upgrade = upgrade_;
+    if (head.method == "GET" && list_has(head.upgrade, "websocket"))
+      head.websocket_key = websocket_version_ == "13" ? websocket_key_ : std::string_view();
     return {};
   }
 
@@ -148,6 +154,8 @@ class Framing {
   bool keep_ = false;
   bool upgrades_ = false;
   std::string_view upgrade_;
+  std::string_view websocket_key_;
+  std::string_view websocket_version_;
   std::string_view authorization_;
   bool expects_continue_ = false;
 };

@@ -17,6 +17,8 @@ class LongReply {
   virtual std::size_t left() const = 0;
   // Appends about so many of them. If it has to search for them, that may be none.
   virtual void write(std::size_t bytes, std::string& out) = 0;
+  // Only in a stream, when nothing is left. True: it goes on as a further message.
+  virtual bool begin_next() { return false; }
   // The memory that only this reply holds.
   virtual std::size_t memory() const = 0;
   // That of the records which it shares with the store. Nullopt: not known.

@@ -20,6 +20,7 @@
 
 namespace vesper::net {
 
+class ServerStream;
 class TlsSession;
 
 // Who a client says it is.
@@ -35,6 +36,7 @@ struct HttpRequest {
   std::string body;
   std::optional<std::string> idempotency_key;  // the header, if there was one
   std::string upgrade;  // the protocol that the client wants to switch to; empty: none
+  std::optional<std::string> websocket_key;  // as in HttpHead
   Credentials credentials;
   bool needs_leader = false;        // as GrpcCall::needs_leader
   const TlsSession* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns
@@ -73,7 +75,8 @@ struct HttpReply {
   // `rest`, in this order.
   SharedBytes value;
   std::string rest;
-  std::shared_ptr<LongReply> long_body;  // instead of all other fields
+  std::shared_ptr<LongReply> long_body;     // instead of all other fields
+  std::shared_ptr<ServerStream> websocket;  // for status 101: gets the messages
 };
 
 // {"code":"fail","error":why}
@@ -86,7 +89,6 @@ const char* reason_of(int status);
 std::string_view path_of(std::string_view target);
 
 class GrpcCall;
-class ServerStream;
 
 class HttpHandler {
  public:
@@ -119,6 +121,9 @@ class HttpHandler {
   virtual void on_call(const std::shared_ptr<GrpcCall>& /*call*/) {}
   // For every call, also for streams and unknown methods.
   virtual void on_call_end(const GrpcCall& /*call*/) {}
+  // The bytes of messages, as they travel.
+  virtual void on_grpc_received(std::size_t /*bytes*/) {}
+  virtual void on_grpc_sent(std::size_t /*bytes*/) {}
 };
 
 // What clients use together. One address or user gets at most 8/9 of each (core/base/budget.h).

@@ -111,6 +111,8 @@ void ServerStream::write(std::size_t bytes, std::string& out) {
       piece.rest->write(end - std::min(end - 1, out.size()), out);
       if (piece.rest->left() > 0) return;
       end_message(out);
+      piece.has_begun = false;
+      if (piece.rest->begin_next()) return;
     }
     unsent_->resize(unsent_->amount() - piece.memory);
     unsent_bytes_ -= piece.memory + piece.content;

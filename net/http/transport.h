@@ -14,6 +14,7 @@ enum class Seat : std::uint8_t { kOrdinary, kReserved };
 enum class Successor : std::uint8_t {
   kGrpc,
   kUpgraded,
+  kWebSocket,
   kClosing,    // sends the output; lingers only if the client has sent more
   kLingering,  // sends the output, and gives the client time to read it
   kClosed,

@@ -200,6 +200,7 @@ void Http1Connection::handle() {
   const HttpHead& head = reader_.head();
   HttpRequest request = transport_.request_of(head);
   request.body = reader_.take_body();
+  request.websocket_key = head.websocket_key;
   state_ = State::kWaiting;
   transport_.set_deadline(kNever);
   if (!take_place(request.body.size())) return respond(overloaded_reply(kTooManyBodies));
@@ -246,7 +247,10 @@ void Http1Connection::respond(const HttpReply& reply) {
   // A reserved seat is for a node, which upgrades at once.
   form_.close |= transport_.has_reserved_seat() && !upgrade_;
   append_reply(reply, form_, transport_.output());
-  if (upgrade_ || form_.close) {
+  if (reply.websocket) {
+    stream_ = reply.websocket;
+    transport_.switch_to(Successor::kWebSocket);
+  } else if (upgrade_ || form_.close) {
     transport_.switch_to(upgrade_ ? Successor::kUpgraded : Successor::kClosing);
   } else {
     await_head();

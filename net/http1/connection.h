@@ -42,6 +42,10 @@ class Http1Connection {
   // For its successor.
   std::string unread() const { return std::string(reader_.waiting()); }
   std::shared_ptr<ByteStream> upgrade() const { return upgrade_; }
+  std::shared_ptr<ServerStream> stream() const { return stream_; }
+  std::size_t body_bytes_max() const {
+    return server_.handler.body_bytes_max(reader_.head().target);
+  }
 
  private:
   enum class State : std::uint8_t {

@@ -37,6 +37,7 @@ void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
 
 void append_stream_head(ReplyForm form, std::string& out) {
   out += "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n";
+  append_header("X-Accel-Buffering", "no", out);  // or nginx holds the messages back
   if (form.close) append_header("Connection", "close", out);
   if (!form.is_http10) append_header("Transfer-Encoding", "chunked", out);
   out += "\r\n";

@@ -57,7 +57,10 @@ void PeerLink::send(ByteView frame) {
   if (waiting_.empty()) long_frame_ = 0;
   if (frame.size() > kLongFrameBytes) long_frame_ = std::max(long_frame_, frame.size());
   const std::size_t most = kPeerWaitingBytes + long_frame_ - FrameSeal::kBytes;
-  if (waiting_.size() + frame.size() > most) empty(waiting_, kKeptFrameBytes);
+  if (waiting_.size() + frame.size() > most) {
+    ++failures_;
+    empty(waiting_, kKeptFrameBytes);
+  }
   if (waiting_.empty() || waiting_.size() - last_piece_ >= kPieceBytes) {
     last_piece_ = waiting_.size();
     waiting_.resize(waiting_.size() + FrameSeal::kBytes);
@@ -241,6 +244,7 @@ void PeerLink::flush() {
 
 // Drops all frames that are being sent or waiting, as a network may.
 void PeerLink::fail() {
+  if (!waiting_.empty() || !sending_.empty()) ++failures_;
   drop_connection();
   state_ = State::kPausing;
   deadline_ = loop_.now() + backoff_;

@@ -53,6 +53,9 @@ class PeerLink : public EventLoop::Source {
   LoopTime next_deadline() const { return deadline_; }
   // Sends what it can without blocking, then closes the connection.
   void close();
+  bool is_open() const { return state_ == State::kOpen; }
+  // How often it has dropped frames.
+  std::uint64_t failures() const { return failures_; }
 
  private:
   enum class State : std::uint8_t {
@@ -105,6 +108,7 @@ class PeerLink : public EventLoop::Source {
   std::size_t long_frame_ = 0;      // bytes of waiting_ that do not count
   std::vector<std::byte> sending_;  // whole pieces, of which `sent_` bytes are sent
   std::size_t sent_ = 0;
+  std::uint64_t failures_ = 0;
 };
 
 }  // namespace vesper::net

@@ -40,6 +40,10 @@ class PeerLinks : public EventLoop::User {
   void set_own_address(std::string line) { own_.address = std::move(line); }
   const OwnIdentity& own() const { return own_; }
   std::size_t size() const { return peers_.size(); }
+  // Nullptr: it has none yet.
+  const PeerLink* link_to(NodeId id) const {
+    return peers_.contains(id) ? peers_.at(id).link.get() : nullptr;
+  }
 
   void end_round() override;
   LoopTime next_deadline() const override;

@@ -26,6 +26,10 @@ void Connection::switch_protocol() {
         protocol_.emplace<UpgradedConnection>(server_, transport_, http1()->upgrade(),
                                               http1()->unread());
         break;
+      case Successor::kWebSocket:
+        protocol_.emplace<WebSocketConnection>(server_, transport_, http1()->stream(),
+                                               http1()->body_bytes_max(), http1()->unread());
+        break;
       case Successor::kClosing:
       case Successor::kLingering:
         protocol_.emplace<ClosingConnection>(transport_, *next);
@@ -40,7 +44,8 @@ void Connection::on_ready(std::uint32_t events) {
   if ((events & (EPOLLERR | EPOLLHUP | EPOLLRDHUP)) != 0) close();
   if (!transport_.channel().is_open()) return;
   if ((events & EPOLLOUT) != 0) {
-    const bool sends_pieces = grpc() || (http1() && http1()->sends_pieces());
+    const bool sends_pieces = grpc() || std::holds_alternative<WebSocketConnection>(protocol_) ||
+                              (http1() && http1()->sends_pieces());
     if (!sends_pieces || ++server_.round.pieces <= Round::kPieces) transport_.schedule_flush();
   }
   if ((events & EPOLLIN) == 0) return;
@@ -118,6 +123,7 @@ bool Connection::is_idle_for(std::chrono::milliseconds time) {
 }
 
 bool Connection::is_unfinished() const {
+  if (std::holds_alternative<WebSocketConnection>(protocol_)) return true;
   if (const auto* const requests = std::get_if<Http1Connection>(&protocol_))
     return requests->sends_pieces();
   const auto* const calls = std::get_if<GrpcConnection>(&protocol_);

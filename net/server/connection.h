@@ -9,6 +9,7 @@
 #include "net/http1/connection.h"
 #include "net/server/closing.h"
 #include "net/server/upgraded.h"
+#include "net/websocket/connection.h"
 
 namespace vesper::net {
 
@@ -57,7 +58,8 @@ class Connection : private Reactor::Source {
 
   ServerContext& server_;
   Transport transport_;
-  std::variant<Closed, Http1Connection, GrpcConnection, UpgradedConnection, ClosingConnection>
+  std::variant<Closed, Http1Connection, GrpcConnection, UpgradedConnection, WebSocketConnection,
+               ClosingConnection>
       protocol_;
   bool is_postponed_ = false;
 };

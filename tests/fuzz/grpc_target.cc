@@ -172,6 +172,8 @@ bool check_call(std::string_view bytes, std::size_t piece) {
   const Exchange seen = serve(frames_of_call(1, headers, bytes, piece), 7 * piece);
 
   std::vector<std::string> expected = take_messages(bytes);
+  // What it unpacks to is not modelled.
+  if (last["grpc-encoding"] == "gzip" && bytes.starts_with('\1')) return !seen.messages.empty();
   const bool is_grpc = last[":method"] == "POST" && !last.contains("origin") &&
                        last["content-type"].starts_with("application/grpc");
   const bool is_one = last[":path"] == "/one" && expected.size() == 1 && bytes.empty();
@@ -201,6 +203,7 @@ bool check_grpc(std::string_view bytes) {
 
 Target grpc_target() {
   const std::string message("\0\0\0\0\3abc", 8);
+  const std::string gzip("\1\0\0\0\x17\x1f\x8b\x08\0\0\0\0\0\0\3KLJ\6\0\302A$5\3\0\0\0", 28);
   const std::string head = "\2C:method POST\ncontent-type application/grpc\n";
   const auto call = [&](char stream, std::string_view path) {
     return frames_of_call(
@@ -212,6 +215,7 @@ Target grpc_target() {
   return {check_grpc,
           {head + ":path /one\ngrpc-timeout 50m\ntoken t\nauthorization a\n\n" + message,
            head + ":path /many\nhasleader true\n\n" + message + std::string(5, '\0') + message,
+           head + ":path /many\ngrpc-encoding gzip\n\n" + message + gzip,
            head + ":path /many\n\n" + message + message.substr(0, 6),
            "\20F" + call(1, "/one") + call(3, "/many"),
            "\77F" + small_window + call(1, "/many") + cancel + call(3, "/one")}};

@@ -51,10 +51,10 @@ Parsed read_assignment(std::string_view protobuf) {
 
 Parsed read_grant(std::string_view protobuf) {
   kv::Permit permit;
-  std::string_view permission;
+  std::string permission;
   for (FieldReader in(protobuf); in.next();) {
     in.read(kGrantPermissionRequest["name"], permit.role);
-    in.read(kGrantPermissionRequest["perm"], permission);
+    in.merge(kGrantPermissionRequest["perm"], permission);
   }
   if (permission.empty())
     return RpcError{Code::kInvalidArgument, "etcdserver: permission not given"};
@@ -89,10 +89,10 @@ service::Password login_in(std::string_view protobuf) {
 
 Parsed read_account(std::string_view protobuf, bool is_new) {
   auto [user, password] = login_in(protobuf);
-  std::string_view options;
+  std::string options;
   std::string_view hashed;
   for (FieldReader in(protobuf); in.next();) {
-    if (is_new) in.read(kUserAddRequest["options"], options);
+    if (is_new) in.merge(kUserAddRequest["options"], options);
     in.read(is_new ? kUserAddRequest["hashedPassword"] : kPasswordRequest["hashedPassword"],
             hashed);
   }

@@ -5,6 +5,7 @@
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/auth/authorization.h"
 #include "net/json/json.h"
+#include "net/websocket/handshake.h"
 
 namespace vesper::net::etcd {
 
@@ -28,23 +29,6 @@ service::CallOptions options_of(const GrpcCall& call) {
 // The node's latency is that of these methods.
 bool is_about_keys(const Method& method) {
   return method.json_path.starts_with("kv/");
-}
-
-// The body has the requests one after another.
-void feed_json(const Method& method, std::string_view body, ServerStream& stream) {
-  std::size_t count = 0;
-  do {
-    if (++count > kJsonRequests) return stream.finish(too_many_requests());
-    JsonReader reader(body);
-    std::string_view skipped;
-    const std::size_t size = reader.value(skipped) ? reader.offset() : body.size();
-    const Result<std::string> protobuf = protobuf_of_json(*method.request, body.substr(0, size));
-    if (!protobuf.ok())
-      return stream.finish(RpcError{Code::kInvalidArgument, protobuf.error().message});
-    stream.on_request(protobuf.value());
-    body.remove_prefix(size);
-  } while (body.find_first_not_of(" \t\r\n") != std::string_view::npos);
-  stream.on_requests_end();
 }
 
 }  // namespace
@@ -103,17 +87,15 @@ class Calls::JsonResponder final : public service::Responder {
   const LoopTime began_ = std::chrono::steady_clock::now();
 };
 
-// A call of any shape except kUnary. Its connection owns it.
+// A call of any shape except kUnary, or any call over a WebSocket. Its connection owns it.
 class Calls::Stream final : public ServerStream {
  public:
   Stream(Calls& calls, const Method& method, Encoding encoding, service::CallOptions options)
       : calls_(calls), method_(method), encoding_(encoding), options_(std::move(options)) {}
   ~Stream() override { calls_.service_.cancel(id_); }
 
-  void on_request(std::string_view protobuf) override {
-    const bool is_first = !std::exchange(has_request_, true);
-    if (!is_first && method_.shape != Shape::kBidiStream) finish(not_one_message());
-    if (!is_finished()) pass_on(read_request(method_, protobuf, calls_.limits_));
+  void on_request(std::string_view message) override {
+    encoding_ == Encoding::kJson ? take_json(message) : take(message);
   }
   void on_requests_end() override {
     if (!has_request_ && method_.shape != Shape::kBidiStream) finish(not_one_message());
@@ -147,6 +129,28 @@ class Calls::Stream final : public ServerStream {
   }
   void on_written() override { calls_.service_.on_written(id_); }
   void on_finish() override { calls_.service_.cancel(id_); }
+
+  void take(std::string_view protobuf) {
+    const bool is_first = !std::exchange(has_request_, true);
+    if (!is_first && method_.shape != Shape::kBidiStream) finish(not_one_message());
+    if (!is_finished()) pass_on(read_request(method_, protobuf, calls_.limits_));
+  }
+
+  // The body has the requests one after another.
+  void take_json(std::string_view body) {
+    std::size_t count = 0;
+    do {
+      if (++count > kJsonRequests) return finish(too_many_requests());
+      JsonReader reader(body);
+      std::string_view skipped;
+      const std::size_t size = reader.value(skipped) ? reader.offset() : body.size();
+      const Result<std::string> protobuf =
+          protobuf_of_json(*method_.request, body.substr(0, size), calls_.limits_);
+      if (!protobuf.ok()) return finish(RpcError{Code::kInvalidArgument, protobuf.error().message});
+      take(protobuf.value());
+      body.remove_prefix(size);
+    } while (body.find_first_not_of(" \t\r\n") != std::string_view::npos);
+  }
 
   void pass_on(Parsed parsed) {
     if (const auto* error = std::get_if<RpcError>(&parsed)) {
@@ -215,11 +219,13 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
                                         HttpServer& server, HttpTicket ticket) {
   service::CallOptions options =
       options_of(request.credentials, request.timeout, request.needs_leader);
-  if (method.shape != Shape::kUnary) {
+  if (method.shape != Shape::kUnary || request.websocket_key) {
     const auto stream =
         std::make_shared<Stream>(*this, method, Encoding::kJson, std::move(options));
+    if (request.websocket_key) return websocket_reply(*request.websocket_key, stream);
     server.begin_stream(ticket, stream);
-    feed_json(method, request.body, *stream);
+    stream->on_request(request.body);
+    stream->on_requests_end();
     return std::nullopt;
   }
   const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body, limits_);

@@ -21,14 +21,18 @@ class Calls {
  public:
   Calls(service::Service& service, const service::Replica& replica, Vitals& vitals,
         RequestLimits most = {})
-      : service_(service), replica_(replica), vitals_(vitals), limits_(most) {}
+      : service_(service), replica_(replica), vitals_(vitals), limits_(most) {
+    for (const Method* const each : all_methods()) totals_.try_emplace(each);
+  }
 
   // As in HttpHandler.
   static bool has_method(std::string_view grpc_path);
   std::shared_ptr<ServerStream> open_stream(const GrpcCall& call);
   void on_grpc(const std::shared_ptr<GrpcCall>& call);
   void on_grpc_end(const GrpcCall& call);
-  // For a POST. Nullopt: the reply comes later.
+  void on_grpc_received(std::size_t bytes) { vitals_.grpc_bytes_received += bytes; }
+  void on_grpc_sent(std::size_t bytes) { vitals_.grpc_bytes_sent += bytes; }
+  // For a POST or a WebSocket. Nullopt: the reply comes later.
   std::optional<HttpReply> on_json(const Method& method, const HttpRequest& request,
                                    HttpServer& server, HttpTicket ticket);
 

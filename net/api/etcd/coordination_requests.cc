@@ -69,7 +69,8 @@ Parsed read_unlock(std::string_view protobuf) {
 }
 
 Parsed read_as_leader(std::string_view protobuf, bool resigns) {
-  const auto leader = field_of<std::string_view>(protobuf, kProclaimRequest["leader"]);
+  std::string leader;
+  for (FieldReader in(protobuf); in.next();) in.merge(kProclaimRequest["leader"], leader);
   if (leader.empty()) return RpcError{Code::kUnknown, R"("leader" field must be provided)"};
   const auto key = field_of<std::string>(leader, kLeaderKey["key"]);
   const kv::Revision created = field_of(leader, kLeaderKey["rev"]);

@@ -26,6 +26,7 @@ class CountedReply final : public LongReply, private service::UnreadResults::Res
     reply_->write(bytes, out);
     if ((uncounted_ += bytes) >= kStepBytes) count();
   }
+  bool begin_next() override { return reply_->begin_next(); }
   std::size_t memory() const override { return sizeof *this; }
   bool is_lost() const override { return reply_ == nullptr; }
 

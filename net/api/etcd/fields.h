@@ -28,8 +28,10 @@ class FieldReader {
   // Skips a field that was not read.
   bool next() {
     if (std::exchange(is_unread_, true)) in_.skip();
+    while (next_wire_type() == kGroupStart) skip_group();
     return in_.next();
   }
+  std::uint32_t number() const { return in_.tag(); }
   // These read the current field if it is this one.
   void read(const Field& field, std::int64_t& to) {
     if (takes(field, protozero::pbf_wire_type::varint)) to = in_.get_int64();
@@ -46,6 +48,10 @@ class FieldReader {
   void read(const Field& field, std::string& to) {
     if (std::string_view view; read(field, view)) to = view;
   }
+  // A message that comes in several parts is their concatenation.
+  void merge(const Field& field, std::string& to) {
+    if (std::string_view view; read(field, view)) to += view;
+  }
   // A list of numbers, packed or not.
   void read_each(const Field& field, auto take) {
     if (in_.tag() != field.number) return;
@@ -56,6 +62,27 @@ class FieldReader {
   }
 
  private:
+  // No message has a group, and protozero cannot skip one.
+  static constexpr int kGroupStart = 3;
+  static constexpr int kGroupEnd = 4;
+
+  int next_wire_type() const { return in_.length() == 0 ? -1 : *in_.data().data() & 7; }
+  void skip_group() {
+    int depth = 0;
+    do {
+      const int type = next_wire_type();
+      if (type != kGroupStart && type != kGroupEnd) {
+        if (!in_.next()) throw protozero::end_of_buffer_exception();
+        in_.skip();
+        continue;
+      }
+      depth += type == kGroupStart ? 1 : -1;
+      const char* rest = in_.data().data();
+      const char* const end = rest + in_.length();
+      protozero::skip_varint(&rest, end);
+      in_ = protozero::pbf_reader(rest, static_cast<std::size_t>(end - rest));
+    } while (depth > 0);
+  }
   bool takes(const Field& field, protozero::pbf_wire_type type) {
     if (in_.tag() != field.number) return false;
     if (in_.wire_type() != type) throw protozero::unknown_pbf_wire_type_exception();

@@ -7,6 +7,7 @@
 #include "core/store/store.h"
 #include "net/api/etcd/auth_messages.h"
 #include "net/api/etcd/event_list.h"
+#include "net/api/etcd/range_stream.h"
 #include "net/api/etcd/response.h"
 #include "net/auth/authorization.h"
 
@@ -232,6 +233,8 @@ std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat
                                   std::string& text) {
   text.clear();
   if (const auto* executed = std::get_if<service::Executed>(&reply.body)) {
+    if (format.is_in_stream)
+      return std::make_unique<RangeStream>(format.responder, executed->outcome);
     Response response(format.encoding, format.responder, executed->outcome);
     if (response.records() > kShortRecords || !response.measure() || response.left() > kShortBytes)
       return std::make_unique<Response>(std::move(response));

@@ -26,6 +26,7 @@ class RequestReader {
  public:
   using Read = kv::Operation (RequestReader::*)(std::string_view);
   kv::Operation range(std::string_view bytes);
+  kv::Operation streamed_range(std::string_view bytes);
   kv::Operation put(std::string_view bytes);
   kv::Operation erase(std::string_view bytes);
   kv::Operation transaction(std::string_view bytes);
@@ -68,6 +69,19 @@ kv::Operation RequestReader::range(std::string_view bytes) {
   return {range};
 }
 
+// With etcd's limits, so that a client that works here can go back.
+kv::Operation RequestReader::streamed_range(std::string_view bytes) {
+  kv::Operation operation = range(bytes);
+  const auto& asked = std::get<kv::Range>(operation.what);
+  if (asked.needs_sorting()) {
+    error = {Code::kUnimplemented, "RangeStream does not support custom sort orders"};
+  } else if ((asked.modified.least | asked.modified.most | asked.created.least |
+              asked.created.most) != 0) {
+    error = {Code::kUnimplemented, "RangeStream does not support revision filters"};
+  }
+  return operation;
+}
+
 kv::Operation RequestReader::put(std::string_view bytes) {
   kv::Put put;
   for (FieldReader in(bytes); in.next();) {
@@ -95,17 +109,24 @@ kv::Compare RequestReader::compare(std::string_view bytes) {
   kv::Compare compare;
   std::int64_t relation = 0;
   std::int64_t target = 0;
-  std::int64_t numbers[std::size(kTargets)] = {};  // only that of the target counts
+  std::int64_t operand_of = -1;  // the target to which the operand belongs
   for (FieldReader in(bytes); in.next();) {
     in.read(kCompare["result"], relation);
     in.read(kCompare["target"], target);
     in.read(kCompare["key"], compare.keys.key);
     in.read(kCompare["range_end"], compare.keys.end);
-    in.read(kCompare["version"], numbers[0]);
-    in.read(kCompare["create_revision"], numbers[1]);
-    in.read(kCompare["mod_revision"], numbers[2]);
-    in.read(kCompare["value"], compare.value);
-    in.read(kCompare["lease"], numbers[4]);
+    std::int64_t number = 0;
+    std::string_view value;
+    in.read(kCompare["version"], number);
+    in.read(kCompare["create_revision"], number);
+    in.read(kCompare["mod_revision"], number);
+    in.read(kCompare["value"], value);
+    in.read(kCompare["lease"], number);
+    // These five are a oneof, so the last counts. But some clients send zeros for all the others.
+    if (number == 0 && value.empty()) continue;
+    operand_of = in.number() - kCompare["version"].number;
+    compare.number = number;
+    compare.value = value;
   }
   if (!kCompare["result"].has_value(relation) || !kCompare["target"].has_value(target)) {
     error = {Code::kInvalidArgument, "etcdserver: invalid result or target of a compare"};
@@ -113,7 +134,10 @@ kv::Compare RequestReader::compare(std::string_view bytes) {
   }
   compare.relation = static_cast<kv::Compare::Relation>(relation);  // in the same order
   compare.target = static_cast<kv::Target>(target + 1);             // the same, after kKey
-  compare.number = numbers[target];
+  if (operand_of != target) {
+    compare.number = 0;
+    compare.value = {};
+  }
   return compare;
 }
 
@@ -168,6 +192,11 @@ constexpr Method kMethods[] = {
     {"/etcdserverpb.KV/DeleteRange", "kv/deleterange", &kDeleteRequest,
      read_by<&RequestReader::erase>},
     {"/etcdserverpb.KV/Txn", "kv/txn", &kTxnRequest, read_by<&RequestReader::transaction>},
+    {"/etcdserverpb.KV/RangeStream",
+     {},
+     &kRangeRequest,
+     read_by<&RequestReader::streamed_range>,
+     Shape::kServerStream},
     {"/etcdserverpb.KV/Compact", "kv/compaction", &kCompactionRequest,
      read_by<&RequestReader::compact>},
     {"/vesper.KV/Skip", "vesper/skip", &kCompactionRequest, read_by<&RequestReader::skip>},
@@ -179,17 +208,25 @@ constexpr Method kMethods[] = {
 };
 
 const Method* find_method(std::string_view Method::*by, std::string_view path) {
-  static const std::span<const Method> services[] = {kMethods, coordination_methods(),
-                                                     cluster_methods(), auth_methods()};
-  for (const auto service : services) {
-    for (const Method& method : service) {
-      if (method.*by == path && !path.empty()) return &method;
-    }
+  for (const Method* const method : all_methods()) {
+    if (method->*by == path && !path.empty()) return method;
   }
   return nullptr;
 }
 
 }  // namespace
+
+const std::vector<const Method*>& all_methods() {
+  static const std::vector<const Method*> all = [] {
+    std::vector<const Method*> methods;
+    for (const auto service : {std::span<const Method>(kMethods), coordination_methods(),
+                               cluster_methods(), auth_methods()}) {
+      for (const Method& each : service) methods.push_back(&each);
+    }
+    return methods;
+  }();
+  return all;
+}
 
 const Method* find_grpc_method(std::string_view path) {
   return find_method(&Method::grpc_path, path);

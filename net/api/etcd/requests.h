@@ -31,6 +31,7 @@ struct Method {
   bool has_one_reply() const { return shape == Shape::kUnary || shape == Shape::kLongUnary; }
 };
 
+const std::vector<const Method*>& all_methods();
 // Nullptr: there is no such method.
 const Method* find_grpc_method(std::string_view path);
 const Method* find_json_method(std::string_view path);

@@ -1,6 +1,8 @@
 // Turns a request in JSON into protobuf, by the table of messages.
+#include <bitset>
 #include <cctype>
 #include <charconv>
+#include <cmath>
 #include <protozero/pbf_writer.hpp>
 
 #include "core/base/limits.h"
@@ -14,6 +16,8 @@ namespace {
 
 // A nested transaction takes two levels.
 constexpr std::size_t kMessageDepth = 2 * limits::kTransactionOperations + 2;
+
+constexpr std::size_t kFieldNumbers = 64;  // of lists
 
 // As in the table (range_end), or in camel case (rangeEnd).
 bool is_named(const Field& field, std::string_view name) {
@@ -39,12 +43,16 @@ class Transcoder {
     if (depth > kMessageDepth)
       return Error{ErrorCode::kInvalid, "the request is nested too deeply"};
     in_.begin_object();
+    std::bitset<kFieldNumbers> lists;
     for (std::string name; in_.next_member(name);) {
       const auto field = std::find_if(message.fields.begin(), message.fields.end(),
                                       [&](const Field& each) { return is_named(each, name); });
       if (field == message.fields.end() || in_.peek() == JsonReader::Kind::kNull) {
         raw_value();
       } else if (field->type == Type::kList) {
+        // Both would run, and a reader of the JSON would see only one.
+        if (lists.test(field->number)) return is_not(*field, "allowed twice");
+        lists.set(field->number);
         for (in_.begin_array(); in_.next_element();) VESPER_TRY(value(*field, depth, out));
       } else {
         VESPER_TRY(value(*field, depth, out));
@@ -105,6 +113,13 @@ class Transcoder {
                                   ? parse(reinterpret_cast<std::uint64_t&>(number))
                                   : parse(number);
     if (error == std::errc() && end == raw.data() + raw.size()) return number;
+    // 10.0 and 1e2, as far as a double is exact.
+    double real = 0;
+    const auto read = parse(real);
+    const double least = field.type == Type::kUnsigned ? -1 : -0x1p53;
+    if (read.ec == std::errc() && read.ptr == raw.data() + raw.size() && real > least &&
+        real < 0x1p53 && real == std::trunc(real))
+      return static_cast<std::int64_t>(real);
     return is_not(field, field.type == Type::kEnum ? "a known name" : "an integer of 64 bits");
   }
 

@@ -29,7 +29,8 @@ class Response::FrameWriter {
   std::size_t write() {
     to_.out.reserve(64);
     to_.json("{");
-    to_.header(response_.responder_, response_.outcome_->revision);
+    if (response_.outcome_->revision != 0)
+      to_.header(response_.responder_, response_.outcome_->revision);
     std::visit([this](const auto& each) { this->fields(each); }, next_part());
     to_.json("}");
     return size();

@@ -13,6 +13,7 @@ namespace vesper::net::etcd {
 
 class Response final : public LongReply {
  public:
+  // An outcome of revision 0 gets no header.
   Response(Encoding encoding, Responder responder, std::shared_ptr<kv::Outcome> outcome);
 
   std::size_t records() const { return records_; }

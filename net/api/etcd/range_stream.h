@@ -1,0 +1,33 @@
+// The result of one range as the messages of KV.RangeStream, in protobuf. Only the last has the
+// header, `more` and `count`. The keys are read once, so a later compaction does not end it.
+#pragma once
+
+#include "net/api/etcd/response.h"
+
+namespace vesper::net::etcd {
+
+class RangeStream final : public LongReply {
+ public:
+  // Requires: it is the outcome of a kv::Range.
+  RangeStream(Responder responder, std::shared_ptr<kv::Outcome> outcome);
+
+  bool measure() override;
+  std::size_t left() const override { return prefix_->size() + message_->left(); }
+  void write(std::size_t bytes, std::string& out) override;
+  bool begin_next() override;
+  std::size_t memory() const override;
+  std::optional<std::size_t> shared_memory() const override;
+
+ private:
+  bool is_last() const { return taken_ == all_.records.size(); }
+  void take_message();
+
+  const Responder responder_;
+  const std::shared_ptr<kv::Outcome> outcome_;
+  kv::Ranged& all_;
+  std::size_t taken_ = 0;  // of its records
+  std::optional<Response> message_;
+  std::optional<std::string> prefix_;  // of the message, once that is measured
+};
+
+}  // namespace vesper::net::etcd

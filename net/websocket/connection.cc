@@ -1,0 +1,171 @@
+#include "net/websocket/connection.h"
+
+#include <wslay/wslay.h>
+
+#include "net/buffers.h"
+
+namespace vesper::net {
+
+constexpr std::uint16_t kCloseTryAgainLater = 1013;
+// What wslay holds for a connection.
+constexpr std::size_t kWebSocketBytes = std::size_t{9} * 1024;
+
+struct WebSocketConnection::Callbacks {
+  using Frames = wslay_event_context*;
+  static WebSocketConnection& self(void* user) { return *static_cast<WebSocketConnection*>(user); }
+
+  static ssize_t read(Frames frames, std::uint8_t* to, std::size_t most, int, void* user) {
+    std::string_view& unread = self(user).unread_;
+    const std::size_t size = unread.copy(reinterpret_cast<char*>(to), most);
+    unread.remove_prefix(size);
+    if (size > 0) return static_cast<ssize_t>(size);
+    wslay_event_set_error(frames, WSLAY_ERR_WOULDBLOCK);
+    return -1;
+  }
+  static ssize_t write(Frames, const std::uint8_t* data, std::size_t size, int, void* user) {
+    self(user).transport_.output().append(reinterpret_cast<const char*>(data), size);
+    return static_cast<ssize_t>(size);
+  }
+  static void on_frame(Frames, const wslay_event_on_frame_recv_start_arg* frame, void* user) {
+    self(user).is_control_frame_ = wslay_is_ctrl_frame(frame->opcode);
+  }
+  static void on_chunk(Frames, const wslay_event_on_frame_recv_chunk_arg* chunk, void* user) {
+    if (!self(user).is_control_frame_)
+      self(user).on_part({reinterpret_cast<const char*>(chunk->data), chunk->data_length});
+  }
+  static void on_end(Frames, const wslay_event_on_msg_recv_arg* message, void* user) {
+    if (!wslay_is_ctrl_frame(message->opcode)) self(user).on_message();
+  }
+  // wslay cannot end a message with an empty frame, so the last byte waits for the line's end.
+  static ssize_t read_line(Frames, std::uint8_t* to, std::size_t most,
+                           const wslay_event_msg_source*, int* is_last, void* user) {
+    std::string& lines = self(user).lines_;
+    const std::size_t end = lines.find('\n');
+    const std::size_t size =
+        lines.copy(reinterpret_cast<char*>(to), std::min({most, end, lines.size() - 1}));
+    *is_last = size == end ? 1 : 0;
+    self(user).is_in_line_ = size != end;
+    lines.erase(0, size == end ? size + 1 : size);
+    return static_cast<ssize_t>(size);
+  }
+};
+
+WebSocketConnection::WebSocketConnection(ServerContext& server, Transport& transport,
+                                         std::shared_ptr<ServerStream> stream,
+                                         std::size_t message_bytes_max, std::string input)
+    : server_(server),
+      transport_(transport),
+      stream_(std::move(stream)),
+      message_bytes_max_(message_bytes_max),
+      input_(std::move(input)),
+      message_share_(server.budgets.client_bodies, transport.client()->bodies),
+      message_due_(server.loop.now() + server.limits.idle_time) {
+  const wslay_event_callbacks callbacks{.recv_callback = Callbacks::read,
+                                        .send_callback = Callbacks::write,
+                                        .on_frame_recv_start_callback = Callbacks::on_frame,
+                                        .on_frame_recv_chunk_callback = Callbacks::on_chunk,
+                                        .on_msg_recv_callback = Callbacks::on_end};
+  VESPER_CHECK(wslay_event_context_server_init(&frames_, &callbacks, this) == 0);
+  // Otherwise it allocates the length that a frame claims, outside of every budget.
+  wslay_event_config_set_no_buffering(frames_, 1);
+  stream_->begin(ServerStream::Framing::kNone, server.budgets, transport.client(),
+                 [this] { transport_.schedule_flush(); });
+  if (!message_share_.grow_to(kWebSocketBytes)) stream_->finish(service::too_many_requests());
+  transport.schedule_flush();
+}
+
+WebSocketConnection::~WebSocketConnection() {
+  wslay_event_context_free(frames_);
+}
+
+// --- Requests ---
+
+void WebSocketConnection::on_readable() {
+  if (transport_.receive(input_) == 0) return;
+  receive() ? transport_.schedule_flush() : transport_.close();
+}
+
+bool WebSocketConnection::receive() {
+  unread_ = input_;
+  int result = 0;
+  // wslay also returns when a frame's header is incomplete at the end of its own buffer.
+  while (result == 0 && !unread_.empty() && wslay_event_want_read(frames_) != 0)
+    result = wslay_event_recv(frames_);
+  empty(input_, kIdleBufferBytes);
+  return result == 0 || wslay_event_want_write(frames_) != 0;  // the reason for the end
+}
+
+void WebSocketConnection::on_part(std::string_view part) {
+  if (message_.empty()) message_due_ = server_.loop.now() + server_.limits.body_time;
+  const std::size_t size = message_.size() + part.size();
+  if (size > message_bytes_max_)
+    return close_with(
+        WSLAY_CODE_MESSAGE_TOO_BIG,
+        "the message is longer than " + std::to_string(message_bytes_max_) + " bytes");
+  if (!message_share_.resize(kWebSocketBytes + size))
+    return close_with(kCloseTryAgainLater, "too many bytes of requests in progress");
+  message_ += part;
+}
+
+void WebSocketConnection::on_message() {
+  if (wslay_event_want_read(frames_) != 0 && !stream_->is_finished()) stream_->on_request(message_);
+  empty(message_, kIdleBufferBytes);
+  message_share_.resize(kWebSocketBytes);
+  message_due_ = kNever;
+}
+
+void WebSocketConnection::close_with(std::uint16_t code, std::string_view reason) {
+  wslay_event_shutdown_read(frames_);
+  wslay_event_queue_close(frames_, code, reinterpret_cast<const std::uint8_t*>(reason.data()),
+                          reason.size());
+}
+
+// --- Replies ---
+
+void WebSocketConnection::take_lines() {
+  if (has_all_lines_) return;
+  stream_->write(server_.round.piece_bytes(), lines_);
+  has_replied_ |= !lines_.empty();
+  has_all_lines_ = stream_->is_finished() && !stream_->has_output();
+  if (!has_all_lines_) return;
+  if (stream_->error() && !has_replied_) lines_ = stream_->error_as_reply().body;
+  if (!lines_.empty() && !lines_.ends_with('\n')) lines_ += '\n';
+}
+
+bool WebSocketConnection::produce() {
+  take_lines();
+  if (stream_->is_broken() || wslay_event_send(frames_) != 0) return false;
+  const wslay_event_fragmented_msg line{.opcode = WSLAY_TEXT_FRAME,
+                                        .read_callback = Callbacks::read_line};
+  while (!is_in_line_ && !lines_.empty() && wslay_event_queue_fragmented_msg(frames_, &line) == 0) {
+    is_in_line_ = true;
+    if (wslay_event_send(frames_) != 0) return false;
+  }
+  if (lines_.empty()) empty(lines_, kIdleBufferBytes);
+  if (has_all_lines_) close_with(WSLAY_CODE_NORMAL_CLOSURE);
+  return wslay_event_send(frames_) == 0;
+}
+
+void WebSocketConnection::flush() {
+  if (!receive()) return transport_.close();  // what came with the handshake
+  if (!transport_.has_output()) {
+    transport_.mark_active();
+    if (!produce()) return transport_.close();
+  }
+  if (wslay_event_get_close_sent(frames_) != 0) {
+    transport_.switch_to(Successor::kLingering);
+    return transport_.schedule_flush();
+  }
+  if (!transport_.send_piece(lines_.size())) return;
+  // A client that does not read cannot ask for more, not even for a pong.
+  if (transport_.has_output()) {
+    transport_.set_deadline(transport_.active_at() + server_.limits.write_time);
+    return transport_.watch(EPOLLOUT);
+  }
+  const bool has_more =
+      stream_->has_output() || stream_->is_finished() || wslay_event_want_write(frames_) != 0;
+  transport_.set_deadline(message_due_);
+  transport_.watch(has_more ? EPOLLIN | EPOLLOUT : EPOLLIN);
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,12 @@
+// The reply that turns a connection into a WebSocket (RFC 6455). A browser lets any page
+// ask for one, so HttpHandler::refusal must have checked the header Origin. Cookies never count.
+#pragma once
+
+#include "net/http/message.h"
+
+namespace vesper::net {
+
+// 101; or 400 if the key (HttpHead::websocket_key) is invalid.
+HttpReply websocket_reply(const std::string& key, std::shared_ptr<ServerStream> stream);
+
+}  // namespace vesper::net
