@@ -159,74 +159,45 @@ const char* describe(AlarmKind kind) {
 }
 
 const char* describe(Failure failure) {
+  // clang-format off
   switch (failure) {
-    case Failure::kMalformed:
-      return "malformed request";
-    case Failure::kTooLarge:
-      return "request is too large";
-    case Failure::kNoKey:
-      return "key is not provided";
-    case Failure::kValueProvided:
-      return "value is provided";
-    case Failure::kLeaseProvided:
-      return "lease is provided";
-    case Failure::kTooManyOperations:
-      return "too many operations in txn request";
-    case Failure::kDuplicateKey:
-      return "duplicate key given in txn request";
-    case Failure::kLeaseTooLong:
-      return "too large lease TTL";
-    case Failure::kKeyNotFound:
-      return "key not found";
-    case Failure::kLeaseNotFound:
-      return "requested lease not found";
-    case Failure::kLeaseExists:
-      return "lease already exists";
-    case Failure::kCompacted:
-      return "mvcc: required revision has been compacted";
-    case Failure::kFutureRevision:
-      return "mvcc: required revision is a future revision";
-    case Failure::kNoSpace:
-      return "mvcc: database space exceeded";
-    case Failure::kNoUser:
-      return "user name is empty";
-    case Failure::kOldPassword:
-      return "invalid auth token";
-    case Failure::kDenied:
-      return "permission denied";
-    case Failure::kNoRole:
-      return "role name is empty";
-    case Failure::kUserExists:
-      return "user name already exists";
-    case Failure::kUserNotFound:
-      return "user name not found";
-    case Failure::kRoleExists:
-      return "role name already exists";
-    case Failure::kRoleNotFound:
-      return "role name not found";
-    case Failure::kRoleNotGranted:
-      return "role is not granted to the user";
-    case Failure::kPermissionNotGranted:
-      return "permission is not granted to the role";
-    case Failure::kNoRootUser:
-      return "root user does not exist";
-    case Failure::kNoRootRole:
-      return "root user does not have root role";
-    case Failure::kInvalidChange:
-      return "invalid auth management";
+    case Failure::kMalformed: return "malformed request";
+    case Failure::kTooLarge: return "request is too large";
+    case Failure::kNoKey: return "key is not provided";
+    case Failure::kValueProvided: return "value is provided";
+    case Failure::kLeaseProvided: return "lease is provided";
+    case Failure::kTooManyOperations: return "too many operations in txn request";
+    case Failure::kDuplicateKey: return "duplicate key given in txn request";
+    case Failure::kLeaseTooLong: return "too large lease TTL";
+    case Failure::kKeyNotFound: return "key not found";
+    case Failure::kLeaseNotFound: return "requested lease not found";
+    case Failure::kLeaseExists: return "lease already exists";
+    case Failure::kCompacted: return "mvcc: required revision has been compacted";
+    case Failure::kFutureRevision: return "mvcc: required revision is a future revision";
+    case Failure::kNoSpace: return "mvcc: database space exceeded";
+    case Failure::kNoUser: return "user name is empty";
+    case Failure::kOldPassword: return "invalid auth token";
+    case Failure::kDenied: return "permission denied";
+    case Failure::kNoRole: return "role name is empty";
+    case Failure::kUserExists: return "user name already exists";
+    case Failure::kUserNotFound: return "user name not found";
+    case Failure::kRoleExists: return "role name already exists";
+    case Failure::kRoleNotFound: return "role name not found";
+    case Failure::kRoleNotGranted: return "role is not granted to the user";
+    case Failure::kPermissionNotGranted: return "permission is not granted to the role";
+    case Failure::kNoRootUser: return "root user does not exist";
+    case Failure::kNoRootRole: return "root user does not have root role";
+    case Failure::kInvalidChange: return "invalid auth management";
     case Failure::kScansTooMuch:
       return "txn request visits too many keys; narrow its ranges, or split it";
     case Failure::kCopiesTooMuch:
       return "txn request keeps too many bytes with ignore_value; split it";
-    case Failure::kCompactionLags:
-      return "too many requests";
-    case Failure::kCorrupt:
-      return "corrupt cluster";
-    case Failure::kTooManyAlarms:
-      return "too many alarms; disarm some";
-    case Failure::kTooManyRules:
-      return "too many users, roles and permissions";
+    case Failure::kCompactionLags: return "too many requests";
+    case Failure::kCorrupt: return "corrupt cluster";
+    case Failure::kTooManyAlarms: return "too many alarms; disarm some";
+    case Failure::kTooManyRules: return "too many users, roles and permissions";
   }
+  // clang-format on
   VESPER_UNREACHABLE();
 }
 

@@ -197,7 +197,8 @@ def damaged_bytes_do_not_harm_the_node(programs):
         wait_until(lambda: cluster.status(0)["connections"] == 1, "the end of all other connections")
 
 
-main([wrong_calls_get_errors_and_the_connection_lives_on, the_server_keeps_deadlines_and_cancelled_calls_free_their_places,
-      a_reply_waits_for_the_window_and_ends_although_the_node_stops, a_client_may_cancel_many_watches,
-      a_flood_of_resets_gets_a_goaway_and_no_later_put_takes_effect, only_a_read_is_reset_with_cancel,
-      a_write_in_doubt_gets_no_status_on_which_clients_repeat_it, damaged_bytes_do_not_harm_the_node], calm=True)
+if __name__ == "__main__":
+    main([wrong_calls_get_errors_and_the_connection_lives_on, the_server_keeps_deadlines_and_cancelled_calls_free_their_places,
+          a_reply_waits_for_the_window_and_ends_although_the_node_stops, a_client_may_cancel_many_watches,
+          a_flood_of_resets_gets_a_goaway_and_no_later_put_takes_effect, only_a_read_is_reset_with_cancel,
+          a_write_in_doubt_gets_no_status_on_which_clients_repeat_it, damaged_bytes_do_not_harm_the_node], calm=True)

@@ -5,8 +5,11 @@ import pathlib
 import re
 import socket
 
+from etcd3.etcdrpc import rpc_pb2 as pb
+
 from certificates import SecureCluster
-from harness import PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until
+from etcd_client import Client, error_of, started
+from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until
 from users_test import b64, post
 
 ALERTS = pathlib.Path(__file__).resolve().parents[2] / "apps/packaging/etc/alerts.yml"
@@ -60,5 +63,46 @@ def the_metrics_count_requests_and_have_what_the_alerts_need(programs):
         check_equal(needed - {name.partition("{")[0] for name in after}, set(), "metrics that only the alerts know")
 
 
+def what_etcds_alerts_and_dashboard_read_is_measured(programs):
+    with started(programs, 2, *CALM, "--snapshot-entries", "3") as (cluster, leader):
+        client, other = Client(cluster, leader), f'"{2 - leader}"'
+        watch = client.watch.Watch(iter([pb.WatchRequest(create_request={"key": b"w"})]))
+        next(watch)
+        for _ in range(5):
+            client.put(b"k", bytes(10_000))
+        client.kv.Txn(pb.TxnRequest(success=[{"request_range": {"key": b"k"}}, {"request_delete_range": {"key": b"x"}}]))
+        size = client.maintenance.Status(pb.StatusRequest()).dbSize
+        failures = f"etcd_network_peer_sent_failures_total{{To={other}}}"
+        active = f'etcd_network_active_peers{{Local="{leader + 1}",Remote={other}}}'
+        put = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"'
+        exact = {"etcd_server_has_leader": 1, "etcd_server_proposals_failed_total": 0, active: 1,
+                 "etcd_mvcc_db_total_size_in_bytes": size, "etcd_mvcc_db_total_size_in_use_in_bytes": size,
+                 "etcd_mvcc_put_total": 5, "etcd_mvcc_txn_total": 1, "etcd_mvcc_delete_total": 1, "etcd_mvcc_range_total": 1,
+                 "etcd_debugging_mvcc_keys_total": 1, "etcd_debugging_mvcc_watcher_total": 1,
+                 f"grpc_server_started_total{{{put}}}": 5, f'grpc_server_handled_total{{grpc_code="OK",{put}}}': 5,
+                 f'grpc_server_handling_seconds_bucket{{{put},le="+Inf"}}': 5,
+                 'grpc_server_started_total{grpc_method="LeaseKeepAlive",grpc_service="etcdserverpb.Lease",grpc_type="bidi_stream"}': 0}
+        before = metrics_of(client.address)
+        check_equal({name: before[name] for name in exact}, exact, "the counts")
+
+        def wait_for_least(least):
+            for name, value in least.items():
+                wait_until(lambda: metrics_of(client.address)[name] >= value, name)
+
+        wait_for_least({
+            "etcd_server_leader_changes_seen_total": 1, "etcd_server_quota_backend_bytes": size,
+            "etcd_server_proposals_committed_total": 6, "etcd_server_proposals_applied_total": 6,
+            "etcd_network_client_grpc_received_bytes_total": 50_000, "etcd_network_client_grpc_sent_bytes_total": 10_000,
+            f"etcd_network_peer_sent_bytes_total{{To={other}}}": 50_000, f"etcd_network_peer_received_bytes_total{{From={other}}}": 1,
+            f'etcd_network_peer_round_trip_time_seconds_bucket{{To={other},le="+Inf"}}': 2,
+            'etcd_disk_wal_fsync_duration_seconds_bucket{le="+Inf"}': 5, 'etcd_disk_backend_commit_duration_seconds_bucket{le="+Inf"}': 1,
+            "process_resident_memory_bytes": 1, "process_open_fds": 5, "process_max_fds": 5, "process_start_time_seconds": 1e9})
+        cluster.kill(1 - leader)
+        error_of(client.kv.Put, pb.PutRequest(key=b"k"), timeout=1)
+        wait_for_least({failures: before[failures] + 1, "etcd_server_proposals_failed_total": 1})
+        check_equal(metrics_of(client.address)[active], 0, "a dead member")
+
+
 if __name__ == "__main__":
-    main([a_node_reads_its_file_tells_systemd_and_logs_json, the_metrics_count_requests_and_have_what_the_alerts_need])
+    main([a_node_reads_its_file_tells_systemd_and_logs_json, the_metrics_count_requests_and_have_what_the_alerts_need,
+          what_etcds_alerts_and_dashboard_read_is_measured])
