@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "core/base/time.h"
 #include "core/raft/configuration.h"
 #include "core/raft/message.h"
 #include "net/histogram.h"
