@@ -4,7 +4,7 @@ core_sources = files(
   'node/membership.cc', 'node/memory_budget.cc', 'node/node.cc', 'node/running.cc', 'node/running_requests.cc', 'node/waiters.cc',
   'node/keep_alives.cc', 'node/lease_timers.cc', 'node/reads.cc', 'node/auto_compactor.cc', 'node/watches.cc',
   'node/outbox.cc', 'node/pacing.cc', 'node/place.cc', 'node/publisher.cc', 'node/running_version.cc', 'node/stored_state.cc', 'node/wire.cc', 'node/writes.cc',
-  'offline/restoration.cc', 'offline/survivor.cc',
+  'offline/flat_reader.cc', 'offline/flat_state.cc', 'offline/restoration.cc', 'offline/survivor.cc',
   'raft/codec.cc', 'raft/configuration.cc', 'raft/doubt.cc', 'raft/durability.cc', 'raft/election.cc', 'raft/entry.cc',
   'raft/follower_reads.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc', 'raft/profile.cc', 'raft/progress.cc', 'raft/raft.cc',
   'raft/read_index.cc', 'raft/replication.cc', 'raft/snapshot.cc', 'raft/state_bytes.cc', 'raft/transfer.cc',
@@ -15,7 +15,7 @@ core_sources = files(
   'storage/file_window.cc', 'storage/wal_reader.cc',
   'store/command.cc', 'store/cost.cc', 'store/execution.cc', 'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc',
   'store/operation_words.cc', 'store/origins.cc', 'store/record.cc', 'store/sessions.cc', 'store/state_machine.cc',
-  'store/alarms.cc', 'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc', 'store/version_1.cc',
+  'store/alarms.cc', 'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc', 'store/version_1.cc', 'store/verifier.cc',
 )
 core_lib = static_library('vesper_core', core_sources,
   include_directories: root, dependencies: [fmt, isal, xxhash])
@@ -23,6 +23,6 @@ core_lib = static_library('vesper_core', core_sources,
 service_lib = static_library('vesper_service',
   'service/answers.cc', 'service/auth.cc', 'service/authenticator.cc', 'service/election.cc', 'service/handler.cc',
   'service/health.cc', 'service/kv.cc', 'service/lease.cc', 'service/maintenance.cc', 'service/members.cc', 'service/passwords.cc',
-  'service/service.cc', 'service/status.cc', 'service/unread_events.cc', 'service/unread_results.cc', 'service/watch.cc',
+  'service/service.cc', 'service/status.cc', 'service/unread_events.cc', 'service/unread_results.cc', 'service/watch.cc', 'service/snapshot.cc',
   include_directories: root, dependencies: [fmt])
 core = declare_dependency(link_with: [service_lib, core_lib], include_directories: root, dependencies: [fmt])

@@ -81,10 +81,11 @@ class Runtime final : public service::Replica,
   node::NodeCounts counts() const { return node_->counts(); }
   const Vitals& vitals() const { return vitals_; }
   Vitals& vitals() { return vitals_; }
-  const Logger& logger() const { return logger_; }
+  Logger& logger() const { return logger_; }
   const std::string& data_directory() const { return options_.disk.directory; }
   // Null until the cluster is formed.
   const raft::Raft* raft() const override { return node_->raft(); }
+  ClusterVersion version() const override { return versions().cluster.value_or(kVersion2); }
   node::MemoryUse memory() const override { return node_->memory(); }
   node::Versions versions() const { return node_->versions(); }
   const AddressBook& addresses() const { return book_; }

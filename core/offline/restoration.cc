@@ -5,11 +5,11 @@
 namespace vesper::node {
 
 storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
-                                      kv::StateMachine& machine,
-                                      const storage::Identity& identity) {
+                                      kv::StateMachine& machine, const storage::Identity& identity,
+                                      kv::Revision revision_gap) {
   machine.raise(identity.founding_version);
   machine.disarm_alarms();
-  machine.skip(kRestorationGap);
+  if (revision_gap > 0) machine.skip(revision_gap);
   const LogPosition last{backup.last.term, backup.last.index.plus(kRestorationGap)};
   return {.cluster = identity.cluster, .last = last, .log_bytes = backup.log_bytes};
 }

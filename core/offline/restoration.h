@@ -10,7 +10,8 @@
 //
 // All nodes may start with the same state, because no directory of the new cluster has ever voted
 // or acknowledged anything. This is true only for directories that were made together, once. So
-// each restoration draws a new cluster id and new incarnations at random.
+// each restoration draws a new cluster id and new incarnations at random. Members that are restored
+// separately derive the id, and the log records their incarnations (core/node/initial_cluster.h).
 #pragma once
 
 #include <cstdint>
@@ -26,11 +27,11 @@ namespace vesper::node {
 inline constexpr std::uint64_t kRestorationGap = std::uint64_t{1} << 40;
 
 // Turns a backup's state into that of the cluster of `identity`, and returns the `end` for a
-// SnapshotWriter. The revision rises
-// by the gap too, and all before it is compacted: the old cluster may have used later revisions,
+// SnapshotWriter. Unless `revision_gap` is 0, the revision rises by it, and all before it is compacted: the old cluster may have used later revisions,
 // and a client that knows one of them must get an error, not other data.
 storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
-                                      kv::StateMachine& machine, const storage::Identity& identity);
+                                      kv::StateMachine& machine, const storage::Identity& identity,
+                                      kv::Revision revision_gap = kRestorationGap);
 
 struct RestoredSnapshot {
   LogPosition last;

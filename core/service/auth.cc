@@ -1,6 +1,7 @@
 // Calls that need a password's hash, and the lists of users and roles. Other changes of the rules
 // are plain operations.
 #include "core/service/handlers.h"
+#include "core/store/verifier.h"
 
 namespace vesper::service {
 
@@ -13,10 +14,20 @@ class AuthenticateHandler final : public HandlerOf<Authenticate> {
     after_read_index([this] {
       const auto then = [this](const Or<Token>& result) {
         const auto* token = std::get_if<Token>(&result);
-        token != nullptr ? reply(revision(), *token) : finish(std::get<RpcError>(result));
+        token != nullptr ? hand_out(*token) : finish(std::get<RpcError>(result));
       };
       authenticator().make_token(request_.login, options_.credentials.client, while_open(then));
     });
+  }
+
+  // If the password has changed before the entry is applied, the caller no longer counts.
+  void hand_out(const Token& token) {
+    const std::optional<std::string> verifier = authenticator().completion_for(token);
+    if (!verifier) return reply(revision(), token);
+    act_as({token.user, kv::password_id(*verifier)});
+    const kv::SetUser change{.user = token.user, .verifier = *verifier, .is_new = false};
+    execute(Execute({kv::ChangeRules{change}}),
+            [this, token](auto& done) { reply(done->revision, token); });
   }
 };
 
@@ -30,7 +41,21 @@ class SetPasswordHandler final : public HandlerOf<SetPassword> {
       execute(Execute({kv::ChangeRules{change}}), [this](auto& done) { reply(done->revision); });
     };
     if (!request_.password) return set(std::string());
+    if (request_.is_hashed) return after_read_index([this, set] { set(checked_hash()); });
     authenticator().make_verifier(*request_.password, options_.credentials.client, while_open(set));
+  }
+
+  Or<std::string> checked_hash() const {
+    if (!kv::is_usable_bcrypt(*request_.password)) {
+      return RpcError{
+          Code::kInvalidArgument,
+          "etcdserver: hashedPassword must be a bcrypt hash in base64, with a cost of at most " +
+              std::to_string(kv::kBcryptCostMax)};
+    }
+    if (context_.replica.version() >= kVersion3) return *request_.password;
+    return RpcError{Code::kFailedPrecondition,
+                    "etcdserver: hashedPassword needs cluster version 3: run vesperctl "
+                    "raise-version, or send the password"};
   }
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/hash.h"
+#include "core/store/verifier.h"
 
 namespace vesper::service {
 
@@ -96,12 +97,18 @@ std::optional<kv::KeptCaller> Authenticator::identify(const Credentials& credent
   return std::nullopt;
 }
 
+bool Authenticator::is_current(const Login& login, std::string_view user) const {
+  const std::string_view stored = verifier_of(user);
+  return login.verifier == stored || (kv::completes(login.verifier, stored) &&
+                                      login.verifier.starts_with(PasswordScheme::salt_of(stored)));
+}
+
 // After a few wrong passwords, a client learns nothing here for the rest of the second. Or it could
 // guess at the speed of the network, and only look for a quick success.
 const Authenticator::Login* Authenticator::known_login(const Password& given,
                                                        std::uint64_t client) {
   const auto known = logins_.find(given.user);
-  if (known == logins_.end() || known->second.verifier != verifier_of(given.user)) return nullptr;
+  if (known == logins_.end() || !is_current(known->second, given.user)) return nullptr;
   const std::uint64_t now = clock_.seconds_since_1970();
   if (std::exchange(missed_at_, now) != now) misses_.clear();
   const auto missed = misses_.find(client);
@@ -145,11 +152,33 @@ void Authenticator::admit(const Credentials& credentials, Need need,
 
 void Authenticator::log_in(const Password& given, std::uint64_t client, const Then<Login>& then) {
   if (const Login* const login = known_login(given, client)) return then(*login);
+  if (kv::is_usable_bcrypt(verifier_of(given.user))) return log_in_by_bcrypt(given, client, then);
+  log_in_by_key(given, client, {}, then);
+}
+
+void Authenticator::log_in_by_bcrypt(const Password& given, std::uint64_t client,
+                                     const Then<Login>& then) {
+  const std::string hash(verifier_of(given.user));
+  const std::string setting = hash.substr(0, kv::kBcryptSettingBytes);
+  const Key fingerprint = scheme_.fingerprint(given.password, setting);
+  hashes_.add(given.password, setting, fingerprint, client,
+              [=, this](const std::optional<Key>& digest) {
+                if (!digest) return then(too_many_requests());
+                if (verifier_of(given.user) != hash) return log_in(given, client, then);
+                if (!scheme_.matches_bcrypt(*digest, hash)) return then(wrong_password());
+                log_in_by_key(given, client, hash, then);
+              });
+}
+
+// `proved`: a bcrypt hash that the password has matched, or nothing.
+void Authenticator::log_in_by_key(const Password& given, std::uint64_t client,
+                                  const std::string& proved, const Then<Login>& then) {
   const std::string salt = PasswordScheme::salt_of(verifier_of(given.user));
   const Key fingerprint = scheme_.fingerprint(given.password, salt);
   hashes_.add(given.password, salt, fingerprint, client, [=, this](const std::optional<Key>& key) {
     if (!key) return then(too_many_requests());
-    const std::string verifier(verifier_of(given.user));
+    std::string verifier(verifier_of(given.user));
+    if (!proved.empty() && verifier == proved) verifier.insert(0, scheme_.verifier_of(*key, salt));
     // The same password may have been set again meanwhile, with a new salt.
     if (PasswordScheme::salt_of(verifier) != salt) return log_in(given, client, then);
     if (!scheme_.is_verified(*key, verifier)) return then(wrong_password());
@@ -168,13 +197,25 @@ void Authenticator::make_token(const Password& given, std::uint64_t client,
   });
 }
 
+std::optional<std::string> Authenticator::completion_for(const Token& token) const {
+  const std::string& proved = logins_.at(token.user).verifier;
+  const std::string_view stored = verifier_of(token.user);
+  return proved != stored && kv::completes(proved, stored) ? std::optional(proved) : std::nullopt;
+}
+
 void Authenticator::make_verifier(const std::string& password, std::uint64_t client,
                                   const Then<std::string>& then) {
+  const auto hash = [=, this](const std::string& with, auto go_on) {
+    hashes_.add(password, with, scheme_.fingerprint(password, with), client,
+                [then, go_on](const auto& key) { key ? go_on(*key) : then(too_many_requests()); });
+  };
   const std::string salt = scheme_.new_salt();
-  hashes_.add(password, salt, scheme_.fingerprint(password, salt), client,
-              [this, salt, then](const std::optional<Key>& key) {
-                key ? then(scheme_.verifier_of(*key, salt)) : then(too_many_requests());
-              });
+  hash(salt, [=, this](const Key& key) {
+    const std::string own = scheme_.verifier_of(key, salt);
+    if (bcrypt_cost_ == 0 || replica_.version() < kVersion3) return then(own);
+    const std::string setting = scheme_.new_bcrypt_setting(bcrypt_cost_);
+    hash(setting, [=](const Key& sum) { then(own + PasswordScheme::bcrypt_of(sum, setting)); });
+  });
 }
 
 }  // namespace vesper::service

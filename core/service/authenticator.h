@@ -26,6 +26,7 @@ class Authenticator {
         clock_(environment.wall_clock),
         token_seconds_(config.token_seconds),
         renews_tokens_(config.renews_tokens),
+        bcrypt_cost_(config.bcrypt_cost),
         scheme_(environment.crypto),
         hashes_(environment.hasher) {}
 
@@ -45,6 +46,8 @@ class Authenticator {
   void make_token(const Password& given, std::uint64_t client, const Then<Token>& then);
   void make_verifier(const std::string& password, std::uint64_t client,
                      const Then<std::string>& then);
+  // Right after make_token: the verifier that must be stored before the token counts, if any.
+  std::optional<std::string> completion_for(const Token& token) const;
 
   // For a call that was admitted: counts as a use of its token. False: the token has expired.
   bool keep_alive(const Authorization& authorization);
@@ -69,11 +72,16 @@ class Authenticator {
   void forget_unused_tokens();
   const Login* known_login(const Password& given, std::uint64_t client);
   void log_in(const Password& given, std::uint64_t client, const Then<Login>& then);
+  void log_in_by_bcrypt(const Password& given, std::uint64_t client, const Then<Login>& then);
+  void log_in_by_key(const Password& given, std::uint64_t client, const std::string& proved,
+                     const Then<Login>& then);
+  bool is_current(const Login& login, std::string_view user) const;
 
   const Replica& replica_;
   const WallClock& clock_;
   const std::uint64_t token_seconds_;
   const bool renews_tokens_;
+  const int bcrypt_cost_;
   PasswordScheme scheme_;
   HashQueue hashes_;
   // That were proved. By a hash first, so that the time of a search does not give a proof away.

@@ -6,6 +6,7 @@
 #include "core/node/memory_use.h"
 #include "core/raft/raft.h"
 #include "core/service/passwords.h"
+#include "core/service/snapshot_converter.h"
 #include "core/store/store.h"
 
 namespace vesper::service {
@@ -25,6 +26,9 @@ struct Config {
   Duration drain_time = Duration::milliseconds(500);
   // More events than this for one watcher come with their UnreadEvents.
   std::uint64_t short_event_bytes = 2048;
+  // New passwords also get a bcrypt hash of this cost (core/store/verifier.h); 0: none.
+  int bcrypt_cost = 0;
+  ChooseConverter choose_converter;  // optional
 };
 
 // The node behind the service.
@@ -38,6 +42,8 @@ class Replica {
   // Both are null until the cluster is formed.
   virtual const kv::Store* store() const = 0;
   virtual const raft::Raft* raft() const = 0;
+  // Of the cluster, as far as this node has applied its log.
+  virtual ClusterVersion version() const = 0;
 };
 
 // The other members, as a client reaches them.
@@ -64,6 +70,7 @@ class PasswordHasher {
  public:
   virtual ~PasswordHasher() = default;
   // Begins the slow hash. Service::on_hashed gets the result. Requires: none is in progress.
+  // If the salt is a setting of bcrypt, the result is its digest as text; zeros if there is none.
   virtual void begin(const std::string& password, const std::string& salt) = 0;
 };
 

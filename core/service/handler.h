@@ -90,6 +90,8 @@ class Handler : public std::enable_shared_from_this<Handler> {
   std::optional<kv::Failure> refusal_of(const kv::Operation& operation);
   // From now on only the user's rights count, and a new password does not end the call.
   void outlive_password() { caller_.password = 0; }
+  // For a call that has checked a password itself.
+  void act_as(kv::KeptCaller proved) { caller_ = std::move(proved); }
 
   // --- Steps. None begins or goes on after the call is over ---
   // For callbacks: the result keeps the handler alive.

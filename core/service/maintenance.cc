@@ -1,6 +1,5 @@
 // An operator's calls about one member.
 #include "core/service/handlers.h"
-#include "core/storage/snapshot_format.h"
 
 namespace vesper::service {
 
@@ -64,57 +63,6 @@ class MoveLeaderHandler final : public HandlerOf<MoveLeader> {
   }
 };
 
-// Reads the next part from the disk when the client has taken the last one.
-class SnapshotHandler final : public Handler {
-  using Handler::Handler;
-
-  static constexpr int kReadAttempts = 30;  // the disk may be busy with the next snapshot
-
-  void run() override {
-    set_long_lived();
-    if (!hold(2 * limits::kSnapshotChunkBytes)) return finish(too_many_requests());
-    // Unlike MakeSnapshot, this waits for a leader.
-    after_rights_check([this] {
-      ask<node::SnapshotPromised>(node::MakeSnapshot(), [this](auto made) { await(made.index); });
-    });
-  }
-
-  void await(Index wanted) {
-    if (view().snapshot < wanted) {
-      if (view().disk_full) return fail(node::DiskFull());
-      return after(Duration::milliseconds(20), [this, wanted] { await(wanted); });
-    }
-    snapshot_ = view().snapshot;
-    total_ = view().snapshot_bytes;
-    checked_.emplace(total_);
-    read_part(kReadAttempts);
-  }
-
-  void read_part(int attempts) {
-    ask_any(node::ReadSnapshot{snapshot_, checked_->fed()}, [this, attempts](const auto& answer) {
-      const auto* read = std::get_if<node::SnapshotRead>(&answer);
-      if (read == nullptr) return attempts > 1 ? read_part(attempts - 1) : fail(answer);
-      if (read->block) return on_part(*read->block);
-      finish(RpcError{Code::kUnavailable, "a newer snapshot has replaced this one: ask again"});
-    });
-  }
-
-  void on_part(const SharedBytes& part) {
-    // Or the saved file's hash would vouch for what the disk has damaged.
-    if (const Status fed = checked_->feed(part.view()); !fed.ok()) {
-      return finish(RpcError{Code::kInternal, "the snapshot is damaged " + fed.error().message +
-                                                  ": ask another member"});
-    }
-    checked_->take(checked_->content().size());
-    send(0, SnapshotPart{part, total_, total_ - checked_->fed()});
-    checked_->is_complete() ? finish() : when_written([this] { read_part(kReadAttempts); });
-  }
-
-  Index snapshot_;
-  std::uint64_t total_ = 0;
-  std::optional<storage::SnapshotDecoder> checked_;
-};
-
 }  // namespace
 
 SharedHandler handler_for(Opening&& opening, HashKeys request) {
@@ -127,10 +75,6 @@ SharedHandler handler_for(Opening&& opening, Defragment /*request*/) {
 
 SharedHandler handler_for(Opening&& opening, MoveLeader request) {
   return std::make_shared<MoveLeaderHandler>(std::move(opening), request, Need::kRoot);
-}
-
-SharedHandler handler_for(Opening&& opening, SaveSnapshot /*request*/) {
-  return std::make_shared<SnapshotHandler>(std::move(opening), Need::kRoot);
 }
 
 }  // namespace vesper::service

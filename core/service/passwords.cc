@@ -1,12 +1,16 @@
 #include "core/service/passwords.h"
 
+#include <fmt/core.h>
+
 #include "core/base/bytes.h"
+#include "core/store/verifier.h"
 
 namespace vesper::service {
 
 constexpr char kHashCost = 15;  // scrypt's N is 2 to this power
 constexpr char kHashCostMax = 18;
 constexpr std::size_t kSaltBytes = 1 + 16;
+static_assert(kSaltBytes + sizeof(Key) == kv::kOwnVerifierBytes);
 
 std::string Token::claims() const {
   FieldWriter<sizeof expires> time;
@@ -19,6 +23,11 @@ std::string PasswordScheme::new_salt() {
 }
 
 std::string PasswordScheme::salt_of(std::string_view verifier) {
+  // From bcrypt's salt, so that all members complete this verifier in the same way.
+  if (kv::is_usable_bcrypt(verifier))
+    return kHashCost +
+           std::string(verifier.substr(kv::kBcryptSettingBytes - kSaltBytes, kSaltBytes - 1));
+  verifier = kv::own_part(verifier);
   const bool is_one =
       verifier.size() == kSaltBytes + sizeof(Key) && verifier[0] > 0 && verifier[0] <= kHashCostMax;
   return is_one ? std::string(verifier.substr(0, kSaltBytes)) : std::string(kSaltBytes, kHashCost);
@@ -30,7 +39,25 @@ std::string PasswordScheme::verifier_of(const Key& key, std::string_view salt) c
 }
 
 bool PasswordScheme::is_verified(const Key& key, std::string_view verifier) const {
-  return crypto_.is_equal(verifier_of(key, salt_of(verifier)), verifier);
+  return crypto_.is_equal(verifier_of(key, salt_of(verifier)), kv::own_part(verifier));
+}
+
+std::string PasswordScheme::new_bcrypt_setting(int cost) {
+  std::string setting = fmt::format("$2a${:02}$", cost);
+  for (const char each : crypto_.random_bytes(kv::kBcryptSettingBytes - setting.size())) {
+    const bool is_last = setting.size() + 1 == kv::kBcryptSettingBytes;  // it has only two bits
+    setting += kv::kBcryptAlphabet[static_cast<unsigned char>(each) & (is_last ? 0x30U : 0x3fU)];
+  }
+  return setting;
+}
+
+std::string PasswordScheme::bcrypt_of(const Key& digest, std::string_view setting) {
+  if (digest == Key()) return {};
+  return std::string(setting).append(digest.data(), kv::kBcryptBytes - kv::kBcryptSettingBytes);
+}
+
+bool PasswordScheme::matches_bcrypt(const Key& digest, std::string_view hash) const {
+  return crypto_.is_equal(bcrypt_of(digest, hash.substr(0, kv::kBcryptSettingBytes)), hash);
 }
 
 Key PasswordScheme::fingerprint(std::string_view password, std::string_view salt) const {

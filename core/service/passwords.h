@@ -6,7 +6,8 @@
 //
 // So every node can check a token, and nodes share no secret for that. Who has only the verifier
 // cannot make a token. Who has only a token cannot change its time, and learns nothing about the
-// password.
+// password. A bcrypt hash cannot give that, so it only admits the login that completes its verifier
+// (core/store/verifier.h).
 #pragma once
 
 #include <array>
@@ -63,6 +64,10 @@ class PasswordScheme {
   static std::string salt_of(std::string_view verifier);
   std::string verifier_of(const Key& key, std::string_view salt) const;
   bool is_verified(const Key& key, std::string_view verifier) const;
+  std::string new_bcrypt_setting(int cost);
+  // Empty: bcrypt has no digest of this password.
+  static std::string bcrypt_of(const Key& digest, std::string_view setting);
+  bool matches_bcrypt(const Key& digest, std::string_view hash) const;
   // Fast, and for this process only: tells whether a password is the same as before.
   Key fingerprint(std::string_view password, std::string_view salt) const;
 

@@ -114,7 +114,8 @@ struct KeysHash {
 struct SnapshotPart {
   SharedBytes bytes;
   std::uint64_t total = 0;
-  std::uint64_t left = 0;  // after this part
+  std::uint64_t left = 0;     // after this part
+  bool is_converted = false;  // by a SnapshotConverter; then `total` is not set
 };
 
 using ReplyBody =

@@ -87,6 +87,7 @@ struct SetPassword {
   std::string user;
   std::optional<std::string> password;  // none: only a certificate can prove this user
   bool is_new = true;
+  bool is_hashed = false;  // `password` is its bcrypt hash
 };
 // AuthStatus, UserNames, RoleNames (also for one user), or Permissions.
 struct GetRules {

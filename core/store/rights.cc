@@ -43,6 +43,8 @@ std::optional<Failure> refusal_of(const Operation& operation, Caller caller, con
   if (!users.is_enabled()) return std::nullopt;
   if (const auto refusal = users.refusal(caller)) return refusal;
   if (users.may_do_all(caller)) return std::nullopt;
+  const auto* change = std::get_if<ChangeRules>(&operation.what);
+  if (change != nullptr && users.is_completion(*change, caller.user)) return std::nullopt;
   if (HasRights{users.allowed(caller), store}(operation)) return std::nullopt;
   return Failure::kDenied;
 }

@@ -20,6 +20,12 @@ class StateMachine {
  public:
   explicit StateMachine(SessionBounds bounds = {}, ClusterVersion version = kVersion2)
       : version_(version), sessions_(bounds) {}
+  // At the newest version, around a store that no log has made.
+  static StateMachine of(Store store) {
+    StateMachine machine({}, kNewestVersion);
+    machine.store_ = std::move(store);
+    return machine;
+  }
 
   // Applies the command of the entry at `index`. Invalid bytes change nothing and return an error.
   // No later entry may be applied then: other nodes may have understood this one.

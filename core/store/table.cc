@@ -261,6 +261,15 @@ bool Table::scrub_older(Work work) {
 
 // --- Snapshots ---
 
+std::vector<std::byte> Table::head_of(Revision revision, Revision compacted, std::uint64_t bytes) {
+  std::vector<std::byte> head;
+  ByteWriter out(head);
+  out.u64(static_cast<std::uint64_t>(revision));
+  out.u64(static_cast<std::uint64_t>(compacted));
+  out.u64(bytes);
+  return head;
+}
+
 // 0 for an empty table.
 std::uint64_t Table::state_hash() const {
   return added_.hash - dropped_.hash +
@@ -285,11 +294,8 @@ bool Table::capture_next(std::size_t bytes, std::vector<std::byte>& out) {
   if (!capture_) return false;
   Capture& capture = *capture_;
   ByteWriter writer(out);
-  if (!std::exchange(capture.has_head, true)) {
-    writer.u64(static_cast<std::uint64_t>(capture.revision));
-    writer.u64(static_cast<std::uint64_t>(capture.compacted));
-    writer.u64(capture.bytes);
-  }
+  if (!std::exchange(capture.has_head, true))
+    writer.bytes(head_of(capture.revision, capture.compacted, capture.bytes));
   Work work(bytes / 64 + 1);  // keys that are newer add no bytes
   for (auto place = resume(capture.passed); !capture.has_keys && place.get(); place.advance()) {
     if (out.size() >= bytes || !work.is_left()) return true;

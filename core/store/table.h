@@ -113,6 +113,8 @@ class Table {
   // --- Snapshots: u64 revision, u64 compacted revision, u64 bytes of the records; the records from
   // before the compacted revision by key; the others in the order in which they were added ---
 
+  static constexpr std::size_t kHeadBytes = 24;
+  static std::vector<std::byte> head_of(Revision revision, Revision compacted, std::uint64_t bytes);
   std::uint64_t state_hash() const;
   std::uint64_t capture_bytes() const { return kHeadBytes + added_.bytes - dropped_.bytes; }
   // Captures the present state, while changes go on. Requires: all are committed and listed.
@@ -148,8 +150,6 @@ class Table {
   Table take_records();
 
  private:
-  static constexpr std::size_t kHeadBytes = 24;
-
   // A compaction at this revision leaves so much dropped, since the table was made.
   struct Doom {
     Revision revision = 0;

@@ -4,6 +4,7 @@
 
 #include "core/base/hash.h"
 #include "core/base/limits.h"
+#include "core/store/verifier.h"
 
 namespace vesper::kv {
 
@@ -16,7 +17,8 @@ constexpr std::size_t kAllowedBytes = 32 * limits::kRulesBytes;
 }  // namespace
 
 std::uint64_t password_id(std::string_view verifier) {
-  return hash64(as_bytes(verifier)) | 1;
+  const std::string_view bcrypt = bcrypt_part(verifier);  // a completion keeps it
+  return hash64(as_bytes(bcrypt.empty() ? verifier : bcrypt)) | 1;
 }
 
 OwnerId owner_of(std::string_view user) {
@@ -111,6 +113,7 @@ struct Users::Check {
     const User* const known = rules.user(set.user);
     if (set.is_new) return known != nullptr ? Failure::kUserExists : if_full();
     if (known == nullptr) return Failure::kUserNotFound;
+    if (completes(set.verifier, known->verifier)) return {};  // less than doubles a user's size
     return set.verifier.size() > known->verifier.size() ? if_full() : Flaw();
   }
   Flaw operator()(const DropUser& drop) const {
@@ -173,9 +176,35 @@ std::optional<Failure> Users::check(const ChangeRules& change) const {
 }
 
 void Users::apply(const ChangeRules& change) {
+  const auto* set = std::get_if<SetUser>(&change.what);
+  if (set == nullptr || !is_completion(change, set->user)) ++revision_;
   std::visit(Apply{*this}, change.what);
-  ++revision_;
   on_changed();
+}
+
+bool Users::is_completion(const ChangeRules& change, std::string_view name) const {
+  const auto* set = std::get_if<SetUser>(&change.what);
+  if (set == nullptr || set->is_new || set->user != name) return false;
+  return user(name) != nullptr && completes(set->verifier, user(name)->verifier);
+}
+
+Result<Users> Users::make(const std::vector<ChangeRules>& changes, std::uint64_t revision) {
+  VESPER_CHECK(revision > 0);
+  Users rules;
+  for (const ChangeRules& change : changes) {
+    if (validate({change}) || rules.check(change))
+      return Error{ErrorCode::kInvalid, "the users and roles contradict each other"};
+    std::visit(Apply{rules}, change.what);
+  }
+  rules.revision_ = revision;
+  rules.on_changed();
+  // They must still load when all verifiers are complete.
+  std::size_t bytes = rules.encoded_.size();
+  for (const auto& [name, each] : rules.users_) {
+    if (each.verifier.size() == kBcryptBytes) bytes += kOwnVerifierBytes + 1;
+  }
+  if (bytes <= 2 * limits::kRulesBytes) return rules;
+  return Error{ErrorCode::kLimit, "the users and roles exceed 1 MiB: remove some of them"};
 }
 
 void Users::on_changed() {

@@ -67,6 +67,12 @@ class Users {
   // Both require a valid operation, and the second that the first finds nothing.
   std::optional<Failure> check(const ChangeRules& change) const;
   void apply(const ChangeRules& change);
+  // Whether it only completes this user's verifier (verifier.h). Users may do that themselves, and
+  // it does not count as a change.
+  bool is_completion(const ChangeRules& change, std::string_view name) const;
+  // The rules that these changes make from none, in linear time. Requires: revision > 0.
+  // Errors: kInvalid, kLimit.
+  static Result<Users> make(const std::vector<ChangeRules>& changes, std::uint64_t revision);
 
   // For a snapshot: nothing at revision 0. Otherwise u32 length, u64 revision, and the changes that
   // make these rules from none, each as an operation after its length.

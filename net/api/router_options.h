@@ -23,6 +23,7 @@ struct RouterOptions {
   bool takes_internal_names = false;  // as OwnNames::add_internal_names
   std::optional<std::size_t> body_bytes_max;  // of a client's HTTP request; none: each route's own
   SnapshotForm snapshot_form = SnapshotForm::kAutomatic;
+  int bcrypt_cost = 10;  // with kEtcd; from 4 to kv::kBcryptCostMax
 };
 
 }  // namespace vesper::net

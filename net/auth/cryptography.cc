@@ -1,10 +1,14 @@
 #include "net/auth/cryptography.h"
 
+#include <crypt.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include <memory>
+
 #include "core/base/check.h"
+#include "core/store/verifier.h"
 
 namespace vesper::net::auth {
 
@@ -12,6 +16,19 @@ namespace {
 
 unsigned char* unsigned_data(auto& text) {
   return reinterpret_cast<unsigned char*>(const_cast<char*>(text.data()));
+}
+
+service::Key bcrypt_digest(std::string_view password, std::string setting) {
+  constexpr std::size_t kUsedBytes = 72;
+  const std::string used(password.substr(0, kUsedBytes));
+  service::Key digest{};
+  if (used.find('\0') != std::string::npos) return digest;  // libcrypt would ignore the rest
+  setting[2] = 'b';  // libcrypt's $2a$ differs from etcd's for some passwords that are not UTF-8
+  const auto scratch = std::make_unique<crypt_data>();
+  const char* const hash =
+      ::crypt_rn(used.c_str(), setting.c_str(), scratch.get(), sizeof *scratch);
+  if (hash != nullptr) std::string_view(hash).copy(digest.data(), digest.size(), setting.size());
+  return digest;
 }
 
 }  // namespace
@@ -42,6 +59,7 @@ bool OpenSslCryptography::is_equal(std::string_view one, std::string_view other)
 }
 
 std::optional<service::Key> slow_key(std::string_view password, std::string_view salt) {
+  if (salt.size() == kv::kBcryptSettingBytes) return bcrypt_digest(password, std::string(salt));
   constexpr std::uint64_t kBlockSize = 8;
   service::Key key;
   const std::uint64_t blocks = std::uint64_t{1} << salt[0];

@@ -39,6 +39,7 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   node::MemoryUse memory() const override { return {}; }
   const kv::Store* store() const override { return nullptr; }
   const raft::Raft* raft() const override { return nullptr; }
+  ClusterVersion version() const override { return kNewestVersion; }
   std::string address_of(const raft::Member& member) const override { return member.address; }
   std::optional<std::string> normalize(std::string_view) const override { return std::nullopt; }
   RequestId relay(NodeId, const node::Request& change, const Authorization&) override {

@@ -98,14 +98,18 @@ Parsed read_account(std::string_view protobuf, bool is_new) {
   }
   bool has_none = false;
   for (FieldReader in(options); in.next();) in.read(kUserOptions["no_password"], has_none);
-  has_none = has_none || (!is_new && password.empty());  // as in etcd
-  if (!hashed.empty())
-    return RpcError{Code::kUnimplemented,
-                    "etcdserver: hashedPassword is not supported: send the password"};
+  // As in etcd: the password takes precedence, and a change to an empty one removes it.
+  const bool is_hashed = password.empty() && !hashed.empty();
+  has_none = has_none || (!is_new && password.empty() && !is_hashed);
+  if (is_hashed) {
+    const std::string text(hashed.substr(0, kPasswordBytes));
+    password = from_base64(text).value_or(text);
+  }
   if (password.size() > kPasswordBytes) return service::error_of(kv::Failure::kTooLarge);
   if (auto error = unless_utf8(user)) return std::move(*error);
   return service::SetPassword{std::move(user),
-                              has_none ? std::nullopt : std::optional(std::move(password)), is_new};
+                              has_none ? std::nullopt : std::optional(std::move(password)), is_new,
+                              is_hashed};
 }
 
 Parsed read_login(std::string_view protobuf) {

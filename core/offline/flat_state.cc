@@ -1,0 +1,81 @@
+#include "core/offline/flat_state.h"
+
+#include <algorithm>
+
+namespace vesper::node {
+
+namespace {
+
+// Brings records from the order of revisions into that of a snapshot (core/store/table.h).
+void order_for_table(std::vector<kv::Record>& records, kv::Revision compacted) {
+  const auto from = [&](kv::Revision revision) {
+    return std::partition_point(records.begin(), records.end(),
+                                [&](const kv::Record& each) { return each.revision() < revision; });
+  };
+  const auto history = from(compacted);
+  std::set<std::string_view> replaced;
+  std::for_each(history, from(compacted + 1), [&](auto& each) { replaced.insert(each.key()); });
+  std::stable_sort(records.begin(), history, [](auto& a, auto& b) { return a.key() < b.key(); });
+  for (auto each = records.begin(); each != history; ++each) {
+    const bool is_newest = each + 1 == history || each[1].key() != each->key();
+    if (!is_newest || each->is_tombstone() || replaced.contains(each->key())) *each = {};
+  }
+  std::erase_if(records, [](const kv::Record& each) { return !each; });
+}
+
+}  // namespace
+
+StateSize FlatState::size() const {
+  StateSize sum{.leases = leases.size()};
+  for (const kv::Record& each : records) sum.add_record(each.encoded().size(), each.form());
+  return sum;
+}
+
+FlatState flatten(const kv::StateMachine& machine, const storage::SnapshotHeader& source) {
+  VESPER_CHECK(machine.is_settled());
+  const kv::Table& table = machine.store().keys();
+  const kv::Revision compacted = table.compacted();
+  FlatState state{{source, table.revision(), compacted, machine.store().users()}};
+  machine.sessions().encode(state.head.sessions);
+
+  for (auto place = table.tree().find({}); place.get() != nullptr; place.advance()) {
+    const kv::Record* const record = place.get()->at(compacted);
+    if (record != nullptr && record->revision() < compacted) state.records.push_back(*record);
+  }
+  std::stable_sort(state.records.begin(), state.records.end(),
+                   [](auto& a, auto& b) { return a.revision() < b.revision(); });
+  for (const kv::Change& change : table.changes()) {
+    if (change.revision() >= compacted) state.records.push_back(change.as_record());
+  }
+
+  std::vector<kv::Record> leases;
+  kv::Record passed;
+  kv::Work work = kv::Work::unlimited();
+  machine.store().list_leases(passed, work, leases);
+  for (const kv::Record& each : leases) state.leases.push_back(kv::lease_in(each));
+  std::sort(state.leases.begin(), state.leases.end(), [](auto& a, auto& b) {
+    return static_cast<std::uint64_t>(a.id) < static_cast<std::uint64_t>(b.id);
+  });
+  return state;
+}
+
+Result<kv::StateMachine> unflatten(FlatState state, const std::function<void()>& on_record) {
+  const StateHead& head = state.head;
+  order_for_table(state.records, head.compacted);
+  // Loaded like a snapshot, so that the store checks all that it will check at a start.
+  kv::Store store;
+  const auto load = [&store](ByteView bytes) { return store.load(bytes); };
+  VESPER_TRY(load(kv::Table::head_of(head.revision, head.compacted, state.size().record_bytes)));
+  for (kv::Record& each : state.records) {
+    VESPER_TRY(load(std::exchange(each, {}).encoded()));
+    if (on_record) on_record();
+  }
+  for (const kv::Lease& each : state.leases) store.grant(each.id, each.seconds);
+  store.users() = head.users;
+  kv::StateMachine machine = kv::StateMachine::of(std::move(store));
+  if (!head.sessions.empty())
+    VESPER_TRY(machine.load_sessions(head.sessions, {}, head.source.last.index));
+  return machine;
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,109 @@
+// A client saves a snapshot of this member.
+#include "core/service/handlers.h"
+#include "core/storage/snapshot_format.h"
+
+namespace vesper::service {
+
+namespace {
+
+// Reads the next part from the disk when the client has taken the last one.
+class SnapshotHandler final : public Handler {
+  using Handler::Handler;
+
+  static constexpr int kReadAttempts = 30;  // the disk may be busy with the next snapshot
+  static constexpr std::size_t kPlainBuffers = 2 * limits::kSnapshotChunkBytes;
+  static constexpr std::size_t kConverterBuffers = 4 * limits::kSnapshotChunkBytes;
+  // The node keeps a replaced snapshot only while it is read (node::kPartKept).
+  static constexpr Duration kReadInterval = Duration::seconds(2);
+
+  void run() override {
+    set_long_lived();
+    if (!hold(kPlainBuffers)) return finish(too_many_requests());
+    // Unlike MakeSnapshot, this waits for a leader.
+    after_rights_check([this] {
+      ask<node::SnapshotPromised>(node::MakeSnapshot(), [this](auto made) { await(made.index); });
+    });
+  }
+
+  void await(Index wanted) {
+    if (view().snapshot < wanted) {
+      if (view().disk_full) return fail(node::DiskFull());
+      return after(Duration::milliseconds(20), [this, wanted] { await(wanted); });
+    }
+    snapshot_ = view().snapshot;
+    total_ = view().snapshot_bytes;
+    if (context_.config.choose_converter) choose_converter();
+    if (converter_) return convert();
+    checked_.emplace(total_);
+    read_part(0);
+  }
+
+  // A converter is faster with more memory. Half of what is free stays for other streams.
+  void choose_converter() {
+    const std::size_t free = context_.config.stream_bytes - context_.admission.bytes();
+    constexpr std::uint64_t kGrowth = 6;  // of the smallest records, from the file to memory
+    const auto room = static_cast<std::size_t>(std::min<std::uint64_t>(kGrowth * total_, free / 2));
+    converter_ = context_.config.choose_converter(
+        {total_, room, context_.replica.version(), authenticator().users()});
+    if (converter_ && !hold(kConverterBuffers + room)) finish(too_many_requests());
+  }
+
+  void read_part(std::uint64_t offset, int attempts = kReadAttempts) {
+    read_at_ = context_.timers.now();
+    ask_any(node::ReadSnapshot{snapshot_, offset}, [this, offset, attempts](const auto& answer) {
+      const auto* read = std::get_if<node::SnapshotRead>(&answer);
+      if (read == nullptr) return attempts > 1 ? read_part(offset, attempts - 1) : fail(answer);
+      if (read->block) return converter_ ? feed_converter(*read->block) : send_plain(*read->block);
+      finish(RpcError{Code::kUnavailable, "a newer snapshot has replaced this one: ask again"});
+    });
+  }
+
+  void send_plain(const SharedBytes& part) {
+    // Or the saved file's hash would vouch for what the disk has damaged.
+    if (const Status fed = checked_->feed(part.view()); !fed.ok()) return on_damage(fed.error());
+    checked_->take(checked_->content().size());
+    send(0, SnapshotPart{part, total_, total_ - checked_->fed()});
+    checked_->is_complete() ? finish() : when_written([this] { read_part(checked_->fed()); });
+  }
+
+  void feed_converter(const SharedBytes& part) {
+    const Status fed = converter_->feed(part.view());
+    fed.ok() ? convert() : on_damage(fed.error());
+  }
+
+  void convert() {
+    if (const auto offset = converter_->wanted()) return read_part(*offset);
+    const Result<SharedBytes> next = converter_->take();
+    if (!next.ok()) return on_damage(next.error());
+    if (!next.value().empty()) {
+      const std::uint64_t left = converter_->left();
+      send(0, SnapshotPart{.bytes = next.value(), .left = left, .is_converted = true});
+      if (left == 0) return finish();
+    }
+    if (context_.timers.now() - read_at_ > kReadInterval) {
+      read_at_ = context_.timers.now();
+      tell(node::ReadSnapshot{snapshot_, 0});
+    }
+    when_written([this] { after({}, [this] { convert(); }); });
+  }
+
+  void on_damage(const Error& why) {
+    finish(RpcError{Code::kInternal,
+                    "the snapshot is damaged " + why.message + ": ask another member"});
+  }
+
+  Index snapshot_;
+  std::uint64_t total_ = 0;
+  Instant read_at_;
+  // One of the two.
+  std::optional<storage::SnapshotDecoder> checked_;
+  std::unique_ptr<SnapshotConverter> converter_;
+};
+
+}  // namespace
+
+SharedHandler handler_for(Opening&& opening, SaveSnapshot /*request*/) {
+  return std::make_shared<SnapshotHandler>(std::move(opening), Need::kRoot);
+}
+
+}  // namespace vesper::service
