@@ -50,8 +50,8 @@ def a_streamed_range_is_the_range_in_parts(programs):
 def gzip_is_unpacked_within_a_bound(programs):
     with started(programs, 1) as (cluster, node):
         client = Client(cluster, node)
-        client.kv.Put(pb.PutRequest(key=b"k", value=b"v" * 1_000_000), compression=grpc.Compression.Gzip)
-        check(client.range(b"k").kvs[0].value == b"v" * 1_000_000, "the value")
+        client.kv.Put(pb.PutRequest(key=b"long", value=b"v" * 1_000_000), compression=grpc.Compression.Gzip)
+        check(client.range(b"long").kvs[0].value == b"v" * 1_000_000, "the value")
         create = pb.WatchRequest(create_request={"key": b"k" * 999})
         check(next(client.watch.Watch(iter([create]), compression=grpc.Compression.Gzip)).created, "in a stream")
         raw, packed = Connection(client.address), gzip.compress(KEY)
