@@ -30,7 +30,7 @@ class InitialCluster {
   // By node id: sorted by their peer URLs.
   const std::vector<InitialMember>& members() const { return members_; }
   const std::string& token() const { return token_; }
-  // Of the peer URLs and the token. Founders form a cluster only if they agree on it. 0: no members.
+  // Of the peer URLs and the token. All founders must agree on it. 0: no members.
   std::uint64_t digest() const;
   // Errors: kMismatch (no member has this name, or it has other URLs).
   Result<NodeId> id_of(const InitialMember& own) const;

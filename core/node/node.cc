@@ -27,7 +27,7 @@ Status check_list_size(const NodeConfig& config, const storage::Identity& identi
                    "change, start it once with its old list, or with --join"};
 }
 
-// Until the log has the founders' addresses, a founder without an ip list needs the initial cluster.
+// Until the log has the founders' addresses, a named founder needs the initial cluster.
 Status check_founders_known(const NodeConfig& config, const raft::Configuration& members) {
   const auto is_unknown = [&](const raft::Member& each) {
     return each.id != config.id && each.address.empty();

@@ -1,6 +1,6 @@
 // How a node that is started by name finds its id: in its data directory, among the members of a
 // running cluster, or in the initial cluster, in this order. So the same command founds a cluster,
-// restarts a member, and brings it back after it was removed and added again. Pure: the caller reads
+// restarts a member, and brings it back after its removal and addition. Pure: the caller reads
 // the directory and asks the peers. A wrong answer is safe, because the id belongs to a directory
 // only after the cluster has agreed (forming.h, membership.h).
 #pragma once

@@ -1,6 +1,6 @@
 // Brings the members' names and client URLs into the configuration, from cluster version 3 on. A
 // member tells the leader its profile for as long as its log has another one. So a lost entry, or a
-// late frame from before a restart, is corrected, and a restart that changes nothing writes nothing.
+// late frame from before a restart, is corrected, and an unchanged profile writes nothing.
 // Membership owns this class.
 #pragma once
 
@@ -33,7 +33,7 @@ class Publisher {
 
   // Heartbeats cause enough turns.
   void tell_leader(Instant now);
-  // Appends one configuration with all that waits, if Raft takes one now. Requires: this node leads.
+  // Appends one configuration with all that waits, if Raft takes it. Requires: this node leads.
   void append(Instant now);
 
   // With what this node knows before it is in the log: its own profile, and the initial cluster.

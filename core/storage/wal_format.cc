@@ -31,7 +31,7 @@ constexpr std::uint32_t kSoughtMagics[] = {kGroupMagic, kMarkMagic, kGroupMagic3
 constexpr std::size_t kSecondSector = kSectorBytes - kHeadBytes;
 // In a head of layout 3, segment number and sequence have 48 bits.
 constexpr std::uint64_t kPlaceMax = (std::uint64_t{1} << 48) - 1;
-// A sector rules out one mask for each magic that has its upper 16 bits, and at most two magics have
+// A sector rules out one mask for each magic that has its upper 16 bits; at most two magics have
 // the same. A long entry has a group of its own. So a mask of 16 bits is always left.
 static_assert(kGroupMagic >> 16 != kGroupMagic3 >> 16 && kMarkMagic >> 16 != kMarkMagic3 >> 16);
 static_assert(2 * (limits::kEntryPayloadBytes / kSectorBytes + 2) < 0xffff);

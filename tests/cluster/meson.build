@@ -7,6 +7,7 @@ over_each_api = ['document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls
 with_threads = ['document', 'users', 'maintenance']
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
+                'named_members', 'request_limits',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'release_data',
                 'hosts', 'input_files', 'interfaces', 'memory']

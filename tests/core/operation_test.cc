@@ -20,11 +20,11 @@ const Operation kRead{Range{{"a"}}};
 const Operation kPutB{Put{"b"}};
 
 // As a node sees it.
-std::string verdict(const Operation& operation) {
+std::string verdict(const Operation& operation, RequestLimits most = {}) {
   std::vector<std::byte> bytes;
   encode_operation(operation, bytes);
   Operation decoded;
-  if (const auto failure = decode_operation(bytes, decoded)) return describe(*failure);
+  if (const auto failure = decode_operation(bytes, decoded, most)) return describe(*failure);
   return has_duplicate_key(decoded) ? "duplicate" : "valid";
 }
 
@@ -68,6 +68,24 @@ TEST_CASE("a transaction has 128 operations, counted through the nesting, and 10
   CHECK(verdict(txn({kRead, txn(List(127, kRead))})) == too_many);
   CHECK(verdict(txn(List(32, txn(List(31, kRead))))) == "valid");
   CHECK(verdict(txn(List(32, txn(List(31, kRead))), {kRead})) == too_many);
+}
+
+TEST_CASE("a higher limit allows longer transactions, but not deeper ones") {
+  constexpr RequestLimits kMore{.operations = 2000};
+  CHECK(verdict(txn(List(2000, kRead), List(2000, kRead)), kMore) == "valid");
+  CHECK(verdict(txn(List(2001, kRead)), kMore) == "too many operations in txn request");
+  CHECK(verdict(txn({{Compact()}}), kMore) == "malformed request");
+  CHECK(verdict({Compact()}, {.operations = 1}) == "valid");
+  Operation deep = txn({});
+  for (std::size_t depth = 1; depth < limits::kTransactionDepth; ++depth) deep = txn({deep});
+  CHECK(verdict(deep) == "valid");
+  CHECK(verdict(txn({deep}), kMore) == "too many operations in txn request");
+}
+
+TEST_CASE("a put in the other branch of a delete does not hide a later one in its range") {
+  const Operation either = txn({{Delete{{"a", "d"}}}}, {kPutB});
+  CHECK(verdict(txn({either, {Put{"c"}}})) == "duplicate");
+  CHECK(verdict(txn({either, {Put{"d"}}})) == "valid");
 }
 
 TEST_CASE("one branch must not write a key twice") {

@@ -29,6 +29,20 @@ raft::Configuration with_learner(const std::string& learner) {
 
 TEST_SUITE_BEGIN("address_book");
 
+TEST_CASE("clients of a named member get its client URL, and none before it has started") {
+  net::AddressBook book(net::by_id({address("http://a:1"), address("http://b:1")}), false,
+                        NodeId(0), {"a", {"https://a:2"}});
+  CHECK(book.client_lines() == std::vector<std::string>{"https://a:2"});
+
+  raft::Configuration members = with_learner("http://c:1,http://d:1");
+  members.publish(NodeId(1), Incarnation(2), {"b", {"https://127.0.0.1:2", "https://b:2"}});
+  book.meet(members);
+
+  CHECK(book.client_lines() == std::vector<std::string>{"https://a:2", "https://b:2"});
+  CHECK(book.line_of(NodeId(1)) == "http://b:1");
+  CHECK(book.alternatives(NodeId(2)) == std::vector{address("http://d:1")});
+}
+
 TEST_CASE("founders are found by the ip list until the configuration has their addresses") {
   net::AddressBook book(net::by_id({address("http://a:1"), address("http://b:2")}));
   CHECK(book.lines() == std::vector<std::string>{"http://a:1", "http://b:2"});
