@@ -8,6 +8,7 @@
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/part_file.h"
+#include "apps/vesperctl/progress.h"
 #include "apps/vesperctl/request.h"
 #include "apps/vesperctl/status.h"
 #include "core/snapshot/loader.h"
@@ -36,7 +37,7 @@ class Backup {
   int run() {
     for (int round = 0; round < kRoundsMax; ++round) {
       if (!ask_for_snapshot() || !wait_for_snapshot()) return give_up();
-      if (fetch()) return report();
+      if (fetch()) return options_.is_quiet ? kSuccess : report();
       if (!was_replaced_) return give_up();
     }
     failed_ = {kFail, "newer snapshots replaced the requested one too often"};
@@ -102,6 +103,7 @@ class Backup {
     loader_ = std::make_unique<node::SnapshotLoader>(status_.snapshot_bytes, ClusterId(cluster),
                                                      kv::SessionBounds(), /*memory_max=*/0);
     made_progress();
+    Progress progress("fetching", status_.snapshot_bytes);
     while (!loader_->is_complete()) {
       const std::string path =
           fmt::format("/snapshot?index={}&offset={}", status_.snapshot, loader_->fed());
@@ -119,6 +121,7 @@ class Backup {
       if (const Status written = file.append(reply.body); !written.ok()) {
         return fails(written.error().message);
       }
+      progress.add(reply.body.size());
       made_progress();
     }
     if (const Status whole = loader_->finish(); !whole.ok()) {

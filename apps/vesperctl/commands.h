@@ -125,11 +125,22 @@ struct BackupOptions {
   std::string address;
   std::string file;
   std::chrono::milliseconds timeout{60'000};  // without any progress
+  bool is_quiet = false;                      // prints no summary
 };
 // Asks a node for a snapshot that contains all writes acknowledged before, fetches it in pieces and
 // verifies it. The file gets its name, and replaces an existing one, when it is complete and
 // durable.
 int run_backup(const BackupOptions& options);
+
+struct ExportOptions {
+  std::string source;  // an address, or a backup
+  std::string file;
+  std::string root_password_file;  // optional
+  bool skips_hash = false;
+  std::chrono::milliseconds timeout = BackupOptions().timeout;
+};
+// Writes a snapshot of etcd.
+int run_export(const ExportOptions& options);
 
 struct ImportOptions {
   std::vector<std::string> source;  // members of the old cluster
@@ -156,7 +167,15 @@ int run_certs(const CertsOptions& options);
 // These two create the data directories of all nodes of a new cluster, or none.
 struct RestoreOptions {
   std::string file;
-  NewCluster cluster;
+  NewCluster cluster;  // without a directory, only `member` is made
+  // As etcdutl's flags.
+  struct Member {
+    std::string name = "default";
+    std::string directory;  // empty: NAME.etcd
+    std::string peer_urls = "http://localhost:2380";
+    std::string initial_cluster;  // empty: only this member
+  } member;
+  bool skips_hash = false;
 };
 int run_restore(const RestoreOptions& options);
 

@@ -425,16 +425,88 @@ void add_new_cluster(CLI::App& command, const char* directory, NewCluster& clust
       ->capture_default_str();
 }
 
+constexpr const char* kSkipHashHelp =
+    "Do not check the SHA-256 of a file of etcd. Needed for member/snap/db";
+
+// etcdutl's flags.
+void add_restored_member(CLI::App& restore, RestoreOptions::Member& member) {
+  const auto add = [&](const char* name, std::string& to, const char* help) {
+    restore.add_option(name, to, help)
+        ->capture_default_str()
+        ->check([](const std::string& text) { return text.empty() ? "needs a value" : ""; })
+        ->excludes(restore.get_option("DIR"));
+  };
+  add("--name", member.name, "Instead of DIR: restore only the member with this name");
+  add("--data-dir", member.directory, "Its data directory, missing or empty. Default: NAME.etcd");
+  add("--initial-advertise-peer-urls", member.peer_urls, "Its peer URLs, with commas");
+  add("--initial-cluster", member.initial_cluster,
+      "All members, as NAME=URL with commas. Default: only this one");
+  const auto ignore = [&](const std::string& name, const char* why) {
+    const auto say = [=](const std::string&) {
+      fmt::print(stderr, "vesperctl: {} is ignored: {}\n", name, why);
+    };
+    restore.add_option_function<std::string>(name, say, std::string("Ignored: ") + why);
+  };
+  ignore("--wal-dir", "the log is in the data directory");
+  ignore("--initial-memory-map-size", "no file is mapped");
+}
+
 void add_restore(CLI::App& app, Work& work) {
   const auto options = std::make_shared<RestoreOptions>();
+  NewCluster& cluster = options->cluster;
   CLI::App& restore =
       add_command(app, work, "restore", "Make the data directories of a new cluster from a backup",
                   run_restore, options);
   restore
       .add_option("FILE", options->file,
-                  "File from vesperctl backup, or from etcdctl snapshot save")
+                  "File from vesperctl backup, or from etcdctl snapshot save at vesper or etcd")
       ->required();
-  add_new_cluster(restore, "DIR", options->cluster);
+  add_new_cluster(restore, "DIR", cluster);
+  CLI::Option* const directory = restore.get_option("DIR")->required(false);
+  restore.get_option("--nodes")->needs(directory);
+  add_restored_member(restore, options->member);
+  CLI::Option* const token =
+      restore
+          .add_option(
+              "--initial-cluster-token", cluster.token,
+              "Members that are restored separately need the same. Choose a new one each time")
+          ->capture_default_str();
+  restore.add_option("--node", cluster.only_node, "Make only this node's directory in DIR")
+      ->needs(directory, token);
+  restore.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
+  CLI::Option* const bump =
+      restore
+          .add_option(
+              "--bump-revision", cluster.revision_gap,
+              "Raise the revision by this much and compact all before it, so that clients drop "
+              "their caches. Default: 2^40 for a backup of vesper into DIR, otherwise 0")
+          ->check(CLI::Range(std::int64_t{0}, std::int64_t{1} << 52));
+  restore.add_flag("--mark-compacted", "Optional: --bump-revision always compacts")->needs(bump);
+  restore.parse_complete_callback([&cluster, directory] {
+    if (directory->count() > 0 && cluster.directory.empty())
+      throw CLI::ValidationError("DIR", "is empty");
+    if (cluster.only_node >= cluster.nodes)
+      throw CLI::ValidationError("--node", "must be less than --nodes");
+  });
+}
+
+void add_export(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<ExportOptions>();
+  CLI::App& command =
+      add_command(app, work, "export", "Write all data to a file for etcdutl snapshot restore",
+                  run_export, options);
+  command.add_option("SOURCE", options->source, "Any node, as http://host:port, or a backup")
+      ->transform(tidied)
+      ->required();
+  command
+      .add_option("FILE", options->file,
+                  "File to write. It gets this name only when it is complete")
+      ->required();
+  command.add_option("--root-password-file", options->root_password_file,
+                     "File with the password that root gets in etcd");
+  command.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
+  add_timeout(command, options->timeout,
+              "Give up on a node after this time without progress, in ms");
 }
 
 void add_recover(CLI::App& app, Work& work) {
@@ -481,7 +553,7 @@ int run_subcommand(const std::vector<std::string>& words) {
   Work work = [] { return kBadUsage; };
   for (const auto add : {add_keys, add_watch, add_lease, add_status, add_doctor, add_move_leader,
                          add_member, add_bench, add_cluster, add_wal, add_backup, add_import,
-                         add_certs, add_restore, add_recover, add_raise_version}) {
+                         add_certs, add_restore, add_export, add_recover, add_raise_version}) {
     add(app, work);
   }
   try {

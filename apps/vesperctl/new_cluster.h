@@ -7,6 +7,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
+#include "core/node/initial_cluster.h"
 #include "core/storage/snapshot_format.h"
 #include "core/store/state_machine.h"
 
@@ -16,11 +17,27 @@ struct NewCluster {
   std::string directory;  // for all nodes' data directories; must not exist
   std::uint32_t nodes = 5;
   std::uint64_t segment_mib = 64;
+  // See node::restore_state. Default: kRestorationGap for a backup of vesper, 0 for one of etcd.
+  std::optional<kv::Revision> revision_gap;
+  // Only this node's directory. Then all ids follow from the backup and the token.
+  std::optional<std::uint32_t> only_node;
+  std::string token = "etcd-cluster";
+};
+
+// Of a cluster whose nodes start by name.
+struct NewMember {
+  std::string directory;  // its data directory; missing or empty
+  node::InitialCluster cluster;
+  NodeId id;
+  std::uint64_t segment_mib = 0;
+  kv::Revision revision_gap = 0;
 };
 
 struct VerifiedBackup {
   kv::StateMachine machine;
   storage::SnapshotHeader header;
+
+  bool is_from_etcd() const { return header.cluster == ClusterId(); }
 };
 
 // Loads and verifies all of it, also if it has format 1. Errors: kCorruption, kMismatch; they begin
@@ -32,8 +49,12 @@ inline Result<VerifiedBackup> verified_backup(const SharedBytes& bytes, const st
 
 // Errors: kInvalid if the path exists.
 Status refuse_existing(const std::string& directory);
+// Errors: kInvalid, unless it is missing, empty, or a new volume.
+Status refuse_used(const std::string& directory);
 
 // Creates directory/n0 and so on, and prints them. Errors: the reason; then nothing is created.
 Status make_cluster(const NewCluster& options, VerifiedBackup backup);
+// The same for one member. After an error, its directory is empty.
+Status make_member(const NewMember& member, VerifiedBackup backup);
 
 }  // namespace vesper::ctl

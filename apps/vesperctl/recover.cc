@@ -1,8 +1,5 @@
-#include <fcntl.h>
 #include <fmt/core.h>
 
-#include <cerrno>
-#include <cstring>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -10,7 +7,6 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
 #include "core/offline/survivor.h"
-#include "net/api/etcd/saved_snapshot.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
@@ -18,30 +14,6 @@ namespace vesper::ctl {
 namespace {
 
 using node::Survivor;
-
-Status restore(const RestoreOptions& options) {
-  VESPER_TRY(refuse_existing(options.cluster.directory));
-  const net::FileDescriptor file(::open(options.file.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.is_open()) {
-    return Error{ErrorCode::kIo, "open " + options.file + ": " + std::strerror(errno)};
-  }
-  const auto source = net::source_of(file, options.file);
-  if (!source.ok()) return source.error();
-  const auto bytes = source.value().read({0, storage::kSectorBytes});
-  if (!bytes.ok()) return bytes.error();
-  constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";  // after a page header of 16 bytes
-  if (bytes.value().text().substr(0, 20).ends_with(kBoltMagic)) {
-    return Error{ErrorCode::kMismatch,
-                 options.file + " is from etcd: restore it there, and use vesperctl import"};
-  }
-  auto snapshot = net::etcd::unwrap_snapshot(source.value());
-  if (!snapshot.ok()) {
-    return Error{snapshot.error().code, options.file + " is damaged: " + snapshot.error().message};
-  }
-  auto backup = verified_backup(snapshot.value(), options.file);
-  if (!backup.ok()) return backup.error();
-  return make_cluster(options.cluster, std::move(backup.value()));
-}
 
 // A directory that was read. Its state is not kept, because two may not fit into memory.
 struct Found {
@@ -145,13 +117,6 @@ class Recovery {
 };
 
 }  // namespace
-
-int run_restore(const RestoreOptions& options) {
-  const Status restored = restore(options);
-  if (restored.ok()) return kSuccess;
-  fmt::print(stderr, "vesperctl: the restore failed: {}\n", restored.error().message);
-  return kFail;
-}
 
 int run_recover(const RecoverOptions& options) {
   const Status recovered = Recovery(options).run();

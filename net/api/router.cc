@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "net/api/debug_vars.h"
+#include "net/api/etcd/snapshot_form.h"
 #include "net/api/metrics.h"
 #include "net/api/status.h"
 #include "net/auth/authorization.h"
@@ -134,10 +135,13 @@ Router::Router(Runtime& runtime, RouterOptions options)
       started_(std::chrono::steady_clock::now()),
       hasher_(runtime.loop(), [this](const auto& key) { service_.on_hashed(key); }),
       relay_(runtime, [this](RequestId id, const auto& answer) { service_.on_answer(id, answer); }),
-      service_({.token_seconds = static_cast<std::uint64_t>(options.token_time.count()),
-                .renews_tokens = options.renews_tokens,
-                .stream_bytes = MemoryPlan(runtime.config().store.memory_limit).buffers()},
-               runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}),
+      service_(
+          {.token_seconds = static_cast<std::uint64_t>(options.token_time.count()),
+           .renews_tokens = options.renews_tokens,
+           .stream_bytes = MemoryPlan(runtime.config().store.memory_limit).buffers(),
+           .bcrypt_cost = options.snapshot_form == SnapshotForm::kEtcd ? options.bcrypt_cost : 0,
+           .choose_converter = etcd::converter_for(options.snapshot_form, runtime.logger())},
+          runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}),
       etcd_(service_, runtime, runtime.vitals(), runtime.config().store.request_limits()) {
   if (options.takes_internal_names) names_.add_internal_names();
   names_.add(runtime.own_address().host);

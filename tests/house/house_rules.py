@@ -10,7 +10,7 @@ FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
 CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "record", "service")
-NET_LAYERS = ("buffers.", "histogram.", "json/", "loop/", "logger.", "peer_vitals.", "vitals.", "disk/", "address/", "tls/", "http/",
+NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "peer_vitals.", "vitals.", "disk/", "address/", "tls/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
 ARROWS = {

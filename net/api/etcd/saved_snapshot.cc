@@ -28,10 +28,11 @@ std::vector<service::SnapshotPart> SnapshotWrapper::wrap(const service::Snapshot
     hash_.reset(EVP_MD_CTX_new(), EVP_MD_CTX_free);
     VESPER_CHECK(hash_ && EVP_DigestInit(hash_.get(), EVP_sha256()) == 1);
   }
-  const std::vector<std::byte> padding = padding_of(part.total);
+  const std::vector<std::byte> padding =
+      part.is_converted ? std::vector<std::byte>() : padding_of(part.total);
   std::vector<service::SnapshotPart> parts{
       {.bytes = part.bytes, .left = part.left + padding.size()}};
-  if (part.left == 0) parts.push_back({SharedBytes::copy_of(padding)});
+  if (part.left == 0 && !padding.empty()) parts.push_back({SharedBytes::copy_of(padding)});
   for (const service::SnapshotPart& each : parts)
     VESPER_CHECK(EVP_DigestUpdate(hash_.get(), each.bytes.view().data(), each.bytes.size()) == 1);
   if (part.left > 0) return parts;
@@ -41,16 +42,13 @@ std::vector<service::SnapshotPart> SnapshotWrapper::wrap(const service::Snapshot
   return parts;
 }
 
-Result<storage::FileSource> unwrap_snapshot(const storage::FileSource& file) {
-  Sha256 sum;
-  if (file.size < storage::kSectorBytes || file.size % storage::kSectorBytes != sum.size())
-    return file;
-  const std::uint64_t hashed = file.size - sum.size();
-  const auto end = file.read({hashed - storage::kSectorBytes, storage::kSectorBytes + sum.size()});
-  if (!end.ok()) return end.error();
-  const ByteView last_sector = end.value().view().first(storage::kSectorBytes);
-  if (!as_text(last_sector).ends_with(kSavedMagic)) return file;
+bool has_hash(const storage::FileSource& file) {
+  return file.size > storage::kSectorBytes && file.size % storage::kSectorBytes == sizeof(Sha256);
+}
 
+Status check_hash(const storage::FileSource& file) {
+  Sha256 sum;
+  const std::uint64_t hashed = file.size - sum.size();
   const std::shared_ptr<EVP_MD_CTX> hash(EVP_MD_CTX_new(), EVP_MD_CTX_free);
   VESPER_CHECK(hash && EVP_DigestInit(hash.get(), EVP_sha256()) == 1);
   for (std::uint64_t at = 0; at < hashed; at += limits::kSnapshotChunkBytes) {
@@ -60,10 +58,21 @@ Result<storage::FileSource> unwrap_snapshot(const storage::FileSource& file) {
                  1);
   }
   VESPER_CHECK(EVP_DigestFinal(hash.get(), sum.data(), nullptr) == 1);
-  const std::uint64_t length = ByteReader(last_sector.last(kSavedEndBytes)).u64();
-  if (length > hashed || !end.value().text().ends_with(as_text(std::as_bytes(std::span(sum))))) {
-    return Error{ErrorCode::kCorruption, "it does not have the SHA-256 that is written at its end"};
-  }
+  const auto written = file.read({hashed, sum.size()});
+  if (!written.ok()) return written.error();
+  if (written.value().text() == as_text(std::as_bytes(std::span(sum)))) return {};
+  return Error{ErrorCode::kCorruption, "it does not have the SHA-256 that is written at its end"};
+}
+
+Result<storage::FileSource> unwrap_snapshot(const storage::FileSource& file) {
+  if (!has_hash(file)) return file;
+  const std::uint64_t hashed = file.size - sizeof(Sha256);
+  const auto end = file.read({hashed - kSavedEndBytes, kSavedEndBytes});
+  if (!end.ok()) return end.error();
+  if (!end.value().text().ends_with(kSavedMagic)) return file;
+  VESPER_TRY(check_hash(file));
+  const std::uint64_t length = ByteReader(end.value().view()).u64();
+  if (length > hashed) return Error{ErrorCode::kCorruption, "it is shorter than its end says"};
   return storage::FileSource{length, file.read};
 }
 

@@ -2,6 +2,7 @@
 //   a snapshot (core/storage/snapshot_format.h)
 //   zeros, u64 length of the snapshot, "VSPSAVED": up to a multiple of 512 bytes
 //   the SHA-256 of all that
+// In etcd's form, a database (database.h) takes the place of the first two.
 #pragma once
 
 #include "core/base/bytes.h"
@@ -21,6 +22,11 @@ class SnapshotWrapper {
  private:
   std::shared_ptr<evp_md_ctx_st> hash_;
 };
+
+// Whether its size is that of whole sectors and a hash.
+bool has_hash(const storage::FileSource& file);
+// Requires: has_hash. Errors: kCorruption, kIo.
+Status check_hash(const storage::FileSource& file);
 
 // Returns the snapshot in such a file, and any other file as it is. Errors: kCorruption, kIo.
 Result<storage::FileSource> unwrap_snapshot(const storage::FileSource& file);

@@ -1,0 +1,93 @@
+// What etcd 3.4 to 3.7 keeps in the buckets of its database (net/bolt/format.h). Numbers in keys
+// are big-endian, and most values are protobuf.
+//
+//   key        a change: u64 revision, '_', u64 place in it, 't' if it deletes -> KeyValue
+//   lease      its id -> kStoredLease
+//   meta       the compacted revision, written like a change; from 3.6 on, the format's version
+//   auth       whether the rules are enabled, and their revision
+//   authUsers  the name -> kStoredUser
+//   authRoles  the name -> kStoredRole
+//
+// Three more buckets have what only vesper knows. etcd ignores them, and keeps them.
+//
+//   vesper           the source (u64 cluster, term, index, bytes of the log), and the sessions
+//   vesperJson       the changes whose value is JSON, from /request
+//   vesperPasswords  a user's name -> its verifier; it counts while etcd's password is unchanged
+#pragma once
+
+#include <string>
+
+#include "core/store/record.h"
+#include "core/store/verifier.h"
+#include "net/api/etcd/auth_messages.h"
+
+namespace vesper::net::etcd::database {
+
+inline constexpr std::string_view kKeys = "key";
+inline constexpr std::string_view kLeases = "lease";
+inline constexpr std::string_view kMeta = "meta";
+inline constexpr std::string_view kAuth = "auth";
+inline constexpr std::string_view kUsers = "authUsers";
+inline constexpr std::string_view kRoles = "authRoles";
+inline constexpr std::string_view kOwn = "vesper";
+inline constexpr std::string_view kOwnJson = "vesperJson";
+inline constexpr std::string_view kOwnPasswords = "vesperPasswords";
+// A new cluster takes nothing from these, but etcd's tools expect them.
+inline constexpr std::string_view kUnused[] = {"alarm", "cluster", "members", "members_removed"};
+
+inline constexpr std::string_view kFinishedCompaction = "finishedCompactRev";
+inline constexpr std::string_view kScheduledCompaction = "scheduledCompactRev";
+inline constexpr std::string_view kStorageVersion = "storageVersion";
+inline constexpr std::string_view kAuthEnabled = "authEnabled";
+inline constexpr std::string_view kAuthRevision = "authRevision";
+inline constexpr std::string_view kSource = "source";
+inline constexpr std::string_view kSessions = "sessions";
+
+// clang-format off
+inline constexpr Field kStoredLeaseFields[] = {
+    {1, "ID"},
+    {2, "TTL"},
+};
+inline constexpr Message kStoredLease{kStoredLeaseFields};
+
+inline constexpr Field kStoredUserFields[] = {
+    {1, "name", Type::kBytes},
+    {2, "password", Type::kBytes},
+    {3, "roles", Type::kList},
+    {4, "options", Type::kMessage, &kUserOptions},
+};
+inline constexpr Message kStoredUser{kStoredUserFields};
+
+inline constexpr Field kStoredRoleFields[] = {
+    {1, "name", Type::kBytes},
+    {2, "keyPermission", Type::kList, &kPermission},
+};
+inline constexpr Message kStoredRole{kStoredRoleFields};
+// clang-format on
+
+inline std::string big_endian(std::uint64_t number) {
+  std::string bytes;
+  for (int shift = 56; shift >= 0; shift -= 8) bytes += static_cast<char>(number >> shift);
+  return bytes;
+}
+// Of the first eight bytes.
+inline std::uint64_t from_big_endian(std::string_view bytes) {
+  std::uint64_t number = 0;
+  for (const char each : bytes.substr(0, 8)) number = number << 8 | static_cast<std::uint8_t>(each);
+  return number;
+}
+
+inline constexpr std::size_t kChangeKeyBytes = 17;
+inline constexpr char kDeletionMark = 't';
+inline std::string change_key(kv::Revision revision, std::uint64_t place) {
+  return big_endian(static_cast<std::uint64_t>(revision)) + '_' + big_endian(place);
+}
+
+// No password matches it, in etcd or in vesper.
+inline constexpr std::string_view kLockedPassword = "!";
+inline std::string_view stored_password(std::string_view verifier) {
+  const std::string_view bcrypt = kv::bcrypt_part(verifier);
+  return bcrypt.empty() && !verifier.empty() ? kLockedPassword : bcrypt;
+}
+
+}  // namespace vesper::net::etcd::database

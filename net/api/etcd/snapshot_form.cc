@@ -1,0 +1,41 @@
+#include "net/api/etcd/snapshot_form.h"
+
+#include <fmt/core.h>
+
+#include "net/api/etcd/database_converter.h"
+#include "net/api/etcd/database_reader.h"
+
+namespace vesper::net::etcd {
+
+namespace {
+
+bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, Logger& logger) {
+  const std::vector<std::string> locked = database::locked_users(snapshot.users);
+  // At version 2, the operator may still go back to a release that reads only vesper's form.
+  if (form == SnapshotForm::kAutomatic) return snapshot.version >= kVersion3 && locked.empty();
+  if (database::locks_root_out(snapshot.users)) {
+    logger.line(LogLevel::kWarning,
+                "a client gets a snapshot that only vesperctl reads, because etcd could not check "
+                "root's password: set it again with etcdctl user passwd");
+    return false;
+  }
+  if (!locked.empty()) {
+    logger.line(LogLevel::kWarning,
+                fmt::format("a client gets a snapshot in which etcd cannot check the passwords of "
+                            "{} users, such as {}: set them again with etcdctl user passwd",
+                            locked.size(), database::quoted_name(locked.front())));
+  }
+  return true;
+}
+
+}  // namespace
+
+service::ChooseConverter converter_for(SnapshotForm form, Logger& logger) {
+  return [form, &logger](const service::SnapshotToSave& snapshot) {
+    return gets_database(snapshot, form, logger)
+               ? std::make_unique<database::Converter>(snapshot.file_bytes, snapshot.memory)
+               : nullptr;
+  };
+}
+
+}  // namespace vesper::net::etcd
