@@ -12,7 +12,7 @@ namespace {
 constexpr std::int64_t kLeastLeaseSeconds = 2;  // as in etcd
 // A question about a lease counts so much that the clients' budget is used up before the node's
 // limit is reached: the budget is fair, and the limit is not.
-constexpr std::size_t kAskedBytes = Config().stream_bytes / limits::kWaitingKeepAlives;
+const std::size_t kAskedBytes = Config().stream_bytes / limits::kWaitingKeepAlives;
 constexpr std::size_t kSortSteps = 512;  // in one turn
 
 Records listed_in(const std::shared_ptr<kv::Outcome>& outcome) {
