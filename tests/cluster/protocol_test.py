@@ -185,7 +185,8 @@ def unusual_requests_get_etcds_answers(programs):
         for group, code in ((b"\x7b\x08\1\x7b\x7c\x7c", 0), (b"\x7b\x08\1", 13), (b"\x7c", 13)):
             check_equal(raw.status(framed(group + KEY))[1], code, f"the group {group}")
         client.put(b"z")
-        for operands, holds in (({"version": 1, "mod_revision": 9}, None), ({"version": 1, "mod_revision": 0}, True)):
+        for operands, holds in (({"version": 1, "mod_revision": 9}, None), ({"version": 1, "mod_revision": 0}, True),
+                                ({"target": "VALUE", "version": 9, "value": b64("v")}, True)):
             check_equal(post(client, "kv/txn", compare=[{"key": b64("z"), **operands}]).get("succeeded"), holds, operands)
         anew = [{"request_delete_range": {"key": b"z", "range_end": b"\0"}}, {"request_put": {"key": b"z"}}]
         create = {"key": b"z", "prev_kv": True, "start_revision": client.kv.Txn(pb.TxnRequest(success=anew)).header.revision}

@@ -111,6 +111,7 @@ kv::Compare RequestReader::compare(std::string_view bytes) {
   std::int64_t target = 0;
   std::int64_t operand_of = -1;  // the target to which the operand belongs
   for (FieldReader in(bytes); in.next();) {
+    const std::int64_t field = in.number();  // a read may reset it
     in.read(kCompare["result"], relation);
     in.read(kCompare["target"], target);
     in.read(kCompare["key"], compare.keys.key);
@@ -124,7 +125,7 @@ kv::Compare RequestReader::compare(std::string_view bytes) {
     in.read(kCompare["lease"], number);
     // These five are a oneof, so the last counts. But some clients send zeros for all the others.
     if (number == 0 && value.empty()) continue;
-    operand_of = in.number() - kCompare["version"].number;
+    operand_of = field - kCompare["version"].number;
     compare.number = number;
     compare.value = value;
   }
