@@ -200,7 +200,9 @@ void PeerLink::read_greeting() {
   const std::string_view nonce = header_in(greeting_, kNonceHeader);
   const std::string_view proof = header_in(greeting_, kProofHeader);
   if (!own_.secret.is_proof(proof, call_, nonce)) {
-    return fail("has another secret: start all nodes of a cluster with the same --secret-file");
+    return fail(
+        "has another secret: start all nodes of a cluster with the same --secret-file (or "
+        "VESPER_PEER_SECRET)");
   }
   seal_ = std::move(own_.secret.seals(call_, nonce).front());
   sending_.assign(FrameSeal::kBytes, std::byte{0});  // an empty piece is the proof

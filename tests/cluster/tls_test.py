@@ -60,7 +60,7 @@ def every_client_is_served_on_one_port_also_after_the_leader_dies(programs):
         vesperctl(cluster, at, "name", "Leslie")
         check_equal(get(at, "name").message, cluster.addresses[leader], "the redirect")
         check_equal(etcdctl(cluster, other, "get", "name"), "name\nLeslie\n", "etcdctl")
-        for version in (["--tlsv1.3"], ["--tls-max", "1.2"]):  # curl offers HTTP/2, which is only for gRPC
+        for version in (["--tlsv1.3"], ["--tls-max", "1.2"]):
             check("etcdserver" in must(["curl", "-sS", *version, *cluster.client, at + "/version"]), "curl")
         client = Client(cluster, other)
         changes = client.watch.Watch(iter([pb.WatchRequest(create_request={"start_revision": 1, **ALL})]), timeout=PATIENCE)

@@ -76,6 +76,20 @@ TEST_CASE_FIXTURE(Ports, "a poll waits until a watched key changes") {
   CHECK(news->progress == store.keys().revision());
 }
 
+TEST_CASE_FIXTURE(Ports, "a quiet poll ends after the interval for progress notices") {
+  options.progress_interval = Duration::seconds(2);
+  const kv::Store store;
+  Watches watches({options, kTimeout, *this, store, answers});
+  watches.take(RequestId(1), OpenStream());
+  watches.take(RequestId(2), Poll{RequestId(1)});
+  answers.list.clear();
+
+  watches.expire(now() + Duration::seconds(1));
+  CHECK(answers.list.empty());
+  watches.expire(now() + Duration::seconds(2));
+  take_answer<Polled>(RequestId(2));
+}
+
 TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, until its timeout") {
   Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
                 Random(1));

@@ -43,7 +43,7 @@ constexpr Group kGroups[] = {
     {Treatment::kIgnored,
      "the gates switch etcd's internals, and the members always compare their states",
      "feature-gates"},
-    {Treatment::kIgnored, "vesper has its own timers for leases",
+    {Treatment::kIgnored, "a new leader always gives each lease its full time",
      "enable-lease-checkpoint=B enable-lease-checkpoint-persist=B"},
     {Treatment::kIgnored, "vesper always uses pre-vote, and checks each change of the members",
      "pre-vote=B initial-election-tick-advance=B strict-reconfig-check=B max-learners=N"},

@@ -1,0 +1,420 @@
+"""Nodes that are started in etcd's way: flags, variables, the YAML file, listeners and certificates."""
+
+import base64
+import datetime
+import http.client
+import json
+import os
+import pathlib
+import re
+import socket
+import ssl
+import subprocess
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+
+import harness
+from certificates import must
+from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, free_ports, main, run, wait_until, with_lifetime
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SECRET = {"VESPER_PEER_SECRET": "Zq1" * 12}
+UPGRADE = {"Connection": "Upgrade", "Upgrade": "vesper-frames/2"}
+CHANGE = {"add": "http://127.0.0.1:1"}
+
+
+def flags(values):
+    return [f"--{name}={value}" for name, value in values.items()]
+
+
+def variables(values):
+    return {"ETCD_" + name.upper().replace("-", "_"): str(value) for name, value in values.items()}
+
+
+def yaml(values, indent=""):
+    return "".join(f"{indent}{name}: {value}\n" for name, value in values.items())
+
+
+def status_at(url, path, tls=None, method="GET", body=None, headers=None):
+    """None: the connection is refused or closed."""
+    usual = harness.TLS_CONTEXTS.get(url)
+    harness.TLS_CONTEXTS[url] = tls or usual
+    try:
+        return ask(url, method, path, body, headers).status
+    except (OSError, http.client.HTTPException):
+        return None
+    finally:
+        harness.TLS_CONTEXTS[url] = usual
+
+
+class Deployment(Cluster):
+    """Member N has the peer host 127.0.0.(N+1), so its id is N. With https, clients and peers each have an
+    intermediate of one root. No certificate has vesper's unit."""
+
+    def __init__(self, programs, nodes=1, founders=None, clients="http", peers="http"):
+        super().__init__(programs, nodes)
+        self.founders = founders or nodes
+        self.addresses = [clients + address[4:] for address in self.addresses]
+        self.peers = [f"{peers}://127.0.0.{node + 1}:{port}" for node, port in enumerate(free_ports(nodes))]
+        self.monitors = [f"http://127.0.0.1:{port}" for port in free_ports(nodes)]
+        self.etcd = self.dir + "/etcd"
+        os.symlink(programs.vesperd, self.etcd)
+        self.client = []
+        if "https" in (clients, peers):
+            for name, issuer in ("company", None), ("clients", "company"), ("peers", "company"):
+                self.sign(name, issuer, uses=None)
+            self.sign("server", "clients")
+            self.sign("root", "clients", "clientAuth")
+            for node in range(nodes):
+                self.sign(f"m{node}", "peers", host=f"127.0.0.{node + 1}")
+            self.client = ["--cacert", "clients.crt", "--cert", "root.crt", "--key", "root.key"]
+            harness.TLS_CONTEXTS.update(dict.fromkeys(self.addresses, self.context("root")))
+
+    def sign(self, name, issuer, uses="serverAuth,clientAuth", host="127.0.0.1", curve="P-256"):
+        extensions = [f"basicConstraints=critical,CA:{'FALSE' if uses else 'TRUE'}"]
+        extensions += [f"extendedKeyUsage={uses}", f"subjectAltName=IP:{host}"] if uses else []
+        must(["openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:" + curve,
+              "-keyout", name + ".key", "-out", name + ".crt", "-subj", "/CN=" + name,
+              *(word for each in extensions for word in ("-addext", each)),
+              *(["-CA", issuer + ".crt", "-CAkey", issuer + ".key"] if issuer else [])], cwd=self.dir)
+        return self.context(name)
+
+    def context(self, name=None):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        if name:
+            context.load_cert_chain(f"{self.dir}/{name}.crt", f"{self.dir}/{name}.key")
+        return context
+
+    def place(self, node=0):
+        members = reversed(range(max(self.founders, node + 1)))
+        return {"name": f"m{node}", "data-dir": self.data_dir(node), "listen-metrics-urls": self.monitors[node],
+                "listen-client-urls": self.addresses[node], "advertise-client-urls": self.addresses[node],
+                "listen-peer-urls": self.peers[node], "initial-advertise-peer-urls": self.peers[node],
+                "initial-cluster": "".join(f"m{each}={self.peers[each]}," for each in members),
+                "initial-cluster-state": "new" if node < self.founders else "existing"}
+
+    @staticmethod
+    def files_of(own, authority, prefix=""):
+        return {prefix + "cert-file": own + ".crt", prefix + "key-file": own + ".key",
+                prefix + "trusted-ca-file": authority + ".crt", prefix + "client-cert-auth": "true"}
+
+    def words(self, node=0):
+        values = self.place(node)
+        if self.addresses[node].startswith("https"):
+            values |= self.files_of("server", "clients")
+        if self.peers[node].startswith("https"):
+            values |= self.files_of(f"m{node}", "peers", "peer-")
+        return flags(values)
+
+    def launch(self, node, words, environment=None, program=None):
+        with open(self.log_file(node), "a") as log:
+            self.processes[node] = self.spawn([program or self.programs.vesperd, *words], stderr=log, cwd=self.dir,
+                                              env=os.environ | (environment or {}))
+
+    def wait_ready(self, *nodes):
+        for node in nodes:
+            wait_until(lambda: node not in self.up() or status_at(self.monitors[node], "/readyz") == 200, "it is ready")
+            check(node in self.up(), "it has ended")
+
+    def serve(self, *more, nodes=None, environment=None):
+        nodes = nodes or range(self.founders)
+        for node in nodes:
+            self.launch(node, [*self.words(node), *more], environment)
+        self.wait_ready(*nodes)
+
+    def refuses(self, words, said, environment=None, status=2):
+        done = run([self.etcd, *words], cwd=self.dir, env=os.environ | (environment or {}))
+        check(done.returncode == status and said in done.stderr, f"expected {said!r}: {done}")
+
+    def ctl(self, node, *words):
+        return must([*ETCDCTL, "--endpoints", self.addresses[node], *self.client, *words], cwd=self.dir)
+
+    def enable_users(self):
+        for words in "user add root:pw", "user grant-role root root", "auth enable":
+            self.ctl(0, *words.split())
+
+    def write(self, text, encoding="utf-8"):
+        pathlib.Path(self.dir, "etcd.yml").write_bytes(text.encode(encoding))
+        return ["--config-file", "etcd.yml"]
+
+
+def flags_variables_and_a_file_start_members_of_one_cluster(programs):
+    with Deployment(programs, 3) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        systemd.bind(cluster.dir + "/notify")
+        systemd.settimeout(PATIENCE)
+        more = {"quota-backend-bytes": "2.097152e+06", "snapshot-count": 5, "max-txn-ops": 2}
+        cluster.launch(0, [word for name, value in (cluster.place(0) | more).items() for word in ("-" + name, value)])
+        cluster.launch(1, [], variables(cluster.place(1) | more | {"root-password": "hush", "wal-dir": ""})
+                       | {"NOTIFY_SOCKET": cluster.dir + "/notify"}, cluster.etcd)
+        text = yaml(cluster.place(2) | more | {"proxy": "'off'", "cors": "", "log-outputs": "[stderr]"})
+        cluster.launch(2, [*cluster.write(text.replace("\n", "\r\n"), "utf-16"), "--memory-limit", "256"], {"ETCD_NAME": "x"})
+        check_equal(systemd.recv(100), b"READY=1", "what systemd hears")
+        cluster.wait_ready(0, 1, 2)
+
+        cluster.ctl(0, "put", "a", "1")
+        check_equal(cluster.ctl(2, "get", "a"), "a\n1\n", "the value")
+        for node, place in enumerate(("--snapshot-count", "ETCD_SNAPSHOT_COUNT", "etcd.yml:11: snapshot-count")):
+            check_equal(cluster.status(node)["store_limit"], 2 << 20, "the quota")
+            long = ask(cluster.addresses[node], "POST", "/v3/kv/txn", {"success": [{"request_range": {"key": "YQ=="}}] * 3})
+            check("too many operations" in long.body, long)
+            wait_until(lambda: place + ": ignored" in cluster.log(node), "the log names what is ignored")
+        check("ETCD_ROOT_PASSWORD" in cluster.log(1) and "hush" not in cluster.log(1), "an unknown variable")
+        check("ETCD_NAME: ignored" in cluster.log(2) and "256 MiB" in cluster.log(2), "what stands beside the file")
+
+
+def a_start_with_an_id_reads_nothing_of_etcd(programs):
+    with Deployment(programs) as cluster:
+        environment = {"ETCD_DATA_DIR": "other", "ETCD_CONFIG_FILE": "none", "ETCD_WAL_DIR": "x", "VESPER_PEER_SECRET": "x"}
+        pathlib.Path(cluster.dir, "conf").write_text("id = 0\nip-list-file = ip_list.txt\n")
+        for words in ["0", "ip_list.txt"], ["--log-level", "info", "--no-fsync", "0", "ip_list.txt"], ["--config=conf"]:
+            cluster.launch(0, words, environment)
+            cluster.wait_leader()
+            cluster.kill(0)
+        check(os.path.isdir(cluster.dir + "/vesper-data-0") and "ETCD" not in cluster.log(0), "it has read a variable")
+        check(must([programs.vesperd, "--version"], env=os.environ | environment).startswith("vesperd"), "its own version")
+        check(must([cluster.etcd, "--version"]).startswith("etcd Version: 3."), "the version for scripts")
+
+
+def what_cannot_be_honoured_is_refused_by_name(programs):
+    with Deployment(programs, clients="https", peers="https") as cluster:
+        for flag in ("--force-new-cluster --wal-dir=w --discovery-srv=a.test --proxy=on --nonsense=1 --cacert=c "
+                     "--client-cert-auth= --election-timeout=1s --election-timeout=01000 --heartbeat-interval=900 "
+                     "--initial-cluster=m0 --initial-cluster-state=old --auto-compaction-retention=1d --bcrypt-cost=31 "
+                     "--cipher-suites=TLS_RSA_WITH_AES_128_CBC_SHA --cipher-suites=X --tls-min-version=TLS1.0 "
+                     "--peer-client-cert-file=other --trusted-ca-file= --peer-trusted-ca-file= --key-file= --auth-token=x "
+                     f"--listen-client-urls=unix://s --listen-metrics-urls={cluster.peers[0]} --max-txn-ops=-1 "
+                     f"--listen-client-urls=http{cluster.addresses[0][5:]} --listen-peer-urls=http{cluster.peers[0][5:]}").split():
+            cluster.refuses([*cluster.words(), flag], flag.split("=")[0])
+        cluster.refuses([*cluster.words(), "--client-cert-auth", "false"], "--flag=true")
+        cluster.refuses([*cluster.words(), "--data-dir", "--client-cert-auth"], "--data-dir: needs a value")
+        cluster.refuses(cluster.words(), "ETCD_NAME has another value", {"ETCD_NAME": "other"})
+        cluster.refuses([*cluster.words(), "--peer-cert-file=root.crt", "--peer-key-file=root.key"], "serverAuth", status=1)
+        start = yaml(cluster.place())
+        cluster.refuses([*cluster.write(start), "--client-cert-auth"], "--client-cert-auth: only etcd.yml counts")
+        for rest, said in (("name: other", "10: name: is set twice"), ("data_dir: d", "write data-dir"),
+                           ("client-transport-security:\n  client-cert-aut: true", "11: client-cert-aut: unknown"),
+                           ("client-transport:\n  key-file: k", "10: client-transport: unknown"),
+                           ("logger: 'zap", "10: invalid YAML"), ("---\nname: b", "11: a second document"),
+                           ("client-transport-security: &a\n  <<: *a", "too many keys")):
+            cluster.refuses(cluster.write(start + rest), said)
+        check(not os.path.exists(cluster.data_dir(0)), "it has written something")
+
+
+def the_manual_names_every_flag(programs):
+    with Deployment(programs) as cluster:
+        known = set(re.findall(r" --([\w-]+)", must([cluster.etcd, "--help"])))
+        named = set(re.findall(r"`([\w-]+)`", (ROOT / "apps/ETCD_FLAGS.md").read_text()))
+        check(len(known) > 100, known)
+        check_equal(known - named, set(), "flags that the manual lacks")
+
+
+def a_plain_peer_port_beyond_loopback_needs_the_variable(programs):
+    with Deployment(programs) as cluster:
+        words = [*cluster.words(), "--listen-peer-urls=" + cluster.peers[0].replace("127.0.0.1", "0.0.0.0")]
+        cluster.refuses(words, "VESPER_PEER_SECRET=insecure", status=1)
+        cluster.refuses(words, "at least 32", {"VESPER_PEER_SECRET": "false"})
+        homeless = {"XDG_STATE_HOME": "/dev/null"}
+        cluster.serve(environment=homeless | {"VESPER_PEER_SECRET": "insecure"})
+        cluster.kill(0)
+        check("no other member can connect" not in cluster.log(0), "it has looked for a secret")
+        cluster.serve(environment=homeless)
+        wait_until(lambda: "no other member can connect" in cluster.log(0), "a single member runs without a home folder")
+
+
+def plain_ports_are_no_way_around_the_tls_of_clients(programs):
+    with Deployment(programs, 3, founders=2, clients="https") as cluster:
+        cluster.serve(environment=SECRET)
+        leader = cluster.wait_settled()
+        peer, monitor = cluster.peers[leader], cluster.monitors[leader]
+        for url in peer, monitor:
+            for path in "/v3/kv/range", "/request", "/snapshot", "/move-leader", "/cluster", "/", "/livez/../request":
+                check(status_at(url, path, method="POST", body={"key": "YQ=="}) in (404, 405), url + path)
+            with socket.create_connection(url[7:].split(":"), PATIENCE) as grpc:
+                grpc.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+                check_equal(grpc.recv(9), b"", "gRPC")
+        for path, method in ("/members", "POST"), ("/status", "GET"):
+            found = [status_at(url, path, None, method, CHANGE, {"Vesper-Proof": "0" * 64}) for url in (peer, monitor)]
+            check_equal(found, [403, 404], path)
+        check_equal(status_at(monitor, "/metrics", headers={"Host": "any.example"}), 200, "metrics")
+        check_equal(status_at(cluster.addresses[0], "/peer", headers=UPGRADE), 404, "a link at the clients' port")
+
+        cluster.enable_users()
+        follower = cluster.follower_of(leader)
+        check_equal(harness.get(cluster.addresses[follower], "a").message, cluster.addresses[leader], "the redirect")
+        wait_until(lambda: all(each["status"] for each in ask(cluster.addresses[0], "GET", "/cluster").json["members"]),
+                   "members get each other's status")
+        cluster.ctl(follower, "member", "add", "m2", "--peer-urls", cluster.peers[2])
+        cluster.serve(nodes=[2], environment=SECRET)
+
+
+def no_certificate_of_a_client_passes_as_a_members(programs):
+    def call(tls, host="127.0.0.2"):
+        at = cluster.peers[1].replace("127.0.0.2", host)
+        return status_at(cluster.peers[0], f"/peer?from=1&to=0&nonce={'a' * 64}&at={at}", tls, headers=UPGRADE)
+    with Deployment(programs, 2, clients="https", peers="https") as cluster:
+        cluster.serve()
+        check_equal(call(cluster.context("m1")), 101, "a member")
+        check_equal(call(cluster.context()), None, "no certificate")
+        check_equal(call(cluster.sign("a", "peers", "clientAuth", "127.0.0.2")), None, "one usage")
+        for issuer in "clients", "company":
+            check_equal(call(cluster.sign("b", issuer, host="127.0.0.2")), None, issuer)
+        stranger = cluster.sign("c", "peers", host="127.0.0.9")
+        check_equal([call(stranger), call(stranger, "127.0.0.9")], [403, 403], "another host")
+        check_equal(status_at(cluster.peers[0], "/members", stranger, "POST", CHANGE), 403, "its change")
+        check_equal(status_at(cluster.addresses[0], "/version", cluster.context("m1")), None, "a member as a client")
+        cluster.enable_users()
+        check_equal(status_at(cluster.addresses[0], "/snapshot", cluster.context("server"), "POST"), 403, "both usages")
+
+        cluster.kill(0)
+        cluster.serve("--peer-cert-allowed-cn=m0,m1", nodes=[0])
+        check_equal(call(cluster.sign("d", "peers", host="127.0.0.2")), None, "another common name")
+
+
+def a_member_that_was_down_follows_a_leader_that_it_does_not_know(programs):
+    with Deployment(programs, 4, founders=3, clients="https", peers="https") as cluster:
+        cluster.serve()
+        late = cluster.follower_of(cluster.wait_settled())
+        cluster.kill(late)
+        cluster.ctl(cluster.up()[0], "member", "add", "m3", "--peer-urls", cluster.peers[3])
+        cluster.serve(nodes=[3])
+        cluster.voters.add(3)
+        wait_until(lambda: run([programs.vesperctl, *cluster.client, "move-leader", cluster.addresses[3], 3],
+                               cwd=cluster.dir).returncode == 0, "the new member leads")
+        cluster.serve(nodes=[late])
+        check_equal(cluster.wait_settled(), 3, "the leader")
+
+
+def revoke(cluster, name, encoding):
+    folder, now = pathlib.Path(cluster.dir), datetime.datetime(2020, 1, 1)
+    certificate = x509.load_pem_x509_certificate((folder / f"{name}.crt").read_bytes())
+    entry = x509.RevokedCertificateBuilder(certificate.serial_number, now).build()
+    key = serialization.load_pem_private_key((folder / "clients.key").read_bytes(), None)
+    made = x509.CertificateRevocationListBuilder(certificate.issuer, now, now, [], [entry]).sign(key, hashes.SHA256())
+    (folder / "revoked").write_bytes(made.public_bytes(encoding))
+
+
+def the_rules_for_clients_are_kept(programs):
+    def served(*contexts):
+        return [status_at(cluster.addresses[0], "/version", each) == 200 for each in contexts]
+
+    def older(ciphers):
+        context = cluster.sign("old", "clients", curve="P-521")
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.set_ciphers(ciphers)
+        return context
+    with Deployment(programs, clients="https") as cluster:
+        first, second = cluster.sign("first", "clients"), cluster.sign("second", "clients")
+        revoke(cluster, "first", serialization.Encoding.DER)
+        cluster.launch(0, cluster.write(
+            yaml(cluster.place() | {"client-crl-file": "revoked", "cipher-suites": "[TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305]"})
+            + "client-transport-security:\n" + yaml(cluster.files_of("server", "clients") | {"allowed-hostname": "[127.0.0.1]"}, "  ")))
+        cluster.wait_ready(0)
+        check_equal(served(first, second), [False, True], "a revoked certificate")
+        revoke(cluster, "second", serialization.Encoding.PEM)
+        check_equal(served(first, second), [True, False], "a new list")
+        check_equal(served(cluster.sign("far", "clients", host="127.0.0.9")), [False], "another host")
+        check_equal(served(older("CHACHA20"), older("AESGCM")), [True, False], "the suites")
+        shown = run(["openssl", "s_client", "-connect", cluster.addresses[0][8:]], input="").stdout
+        check(re.search(r"CA names\nCN ?= ?clients", shown), shown)
+        cluster.enable_users()
+
+        cluster.kill(0)
+        cluster.serve("--client-cert-auth=false", "--tls-min-version=TLS1.3")
+        check_equal(served(first, cluster.context(), older("ALL")), [True, False, False], "an authority alone")
+        check_equal(status_at(cluster.addresses[0], "/snapshot", method="POST"), 401, "a common name is no login then")
+
+        cluster.kill(0)
+        cluster.serve("--client-cert-auth=false", "--trusted-ca-file=", "--enable-grpc-gateway=false")
+        check_equal(served(cluster.context()), [True], "no authority")
+        check_equal(status_at(cluster.addresses[0], "/v3/kv/range", method="POST"), 404, "no gateway")
+        cluster.ctl(0, "--user=root:pw", "put", "a", "1")
+
+
+def self_signed_members_need_the_secret(programs):
+    with Deployment(programs, 2, clients="https", peers="https") as cluster:
+        def launch(node, environment):
+            cluster.launch(node, [*flags(cluster.place(node)), "--auto-tls", "--peer-auto-tls"], environment)
+        launch(0, SECRET)
+        launch(1, {"VESPER_PEER_SECRET": "x" * 32})
+        wait_until(lambda: "has another secret" in cluster.log(0) + cluster.log(1), "they refuse each other")
+        cluster.kill(1)
+        launch(1, SECRET)
+        cluster.wait_ready(0, 1)
+        cluster.put_done("a", "1")
+        check_equal(status_at(cluster.peers[0], "/status", cluster.context("m1")), 403, "a certificate without the secret")
+
+
+def names_of_services_are_served_but_not_those_of_web_pages(programs):
+    def found(path, *hosts):
+        return [status_at(cluster.addresses[0], path, headers={"Host": host}) for host in hosts]
+    with Deployment(programs) as cluster:
+        cluster.serve()
+        check_equal(found("/status", "etcd:1", "etcd.ns.svc", "e.ns.svc.cluster.local.", "192.0.2.1", "a.example"),
+                    [200] * 4 + [421], "by default")
+        check_equal(found("/livez", "a.example"), [200], "a probe")
+        for names, expected in ("a.example", [200, 421]), ("*", [200, 200]):
+            cluster.kill(0)
+            cluster.serve("--host-whitelist=" + names)
+            check_equal(found("/status", "a.example", "etcd"), expected, names)
+
+
+def ordinary_requests_are_served_over_http2(programs):
+    def curl(path, *more, body=None):
+        words = ["-d", "@-"] if body else []
+        text = run([*command, url + path, "-w", "\n%{http_version} %{http_code}", *words, *more], input=json.dumps(body),
+                   cwd=cluster.dir).stdout
+        return text.rsplit("\n", 1)
+    with Deployment(programs, clients="https") as cluster:
+        cluster.serve("--experimental-watch-progress-notify-interval=200ms")
+        url, command = cluster.addresses[0], ["curl", "-sSN", "--max-time", PATIENCE, *cluster.client]
+        watch = cluster.spawn([*command, url + "/v3/watch", "-d", '{"create_request":{"key":"YQ==","progress_notify":true}}'],
+                              stdout=subprocess.PIPE, cwd=cluster.dir)
+        messages = (json.loads(line)["result"] for line in watch.stdout)
+        check(next(messages)["created"] and list(next(messages)) == ["header"], "a watcher gets a notice")
+        value = base64.b64encode(os.urandom(700_000)).decode()
+        check_equal(curl("/v3/kv/put", body={"key": "YQ==", "value": value})[1], "2 200", "a put")
+        check(next(each for each in messages if "events" in each)["events"][0]["kv"]["value"] == value, "the event")
+        check(json.loads(curl("/v3/kv/range", body={"key": "YQ=="})[0])["kvs"][0]["value"] == value, "a long reply")
+        cluster.put_done("b", value)
+        check(value in curl("/request", "-XGET", body={"payload": {"key": "b"}})[0], "a long value")
+        for expected, (_, status) in (("2 200", curl("/cluster", "-H", "Host: any.example")), ("2 404", curl("/none", "-I")),
+                                      ("2 403", curl("/status", "-H", "Origin: https://a.example")),
+                                      ("2 400", curl("/v3/watch", body="text")),
+                                      ("2 413", curl("/request", "-XPUT", body="x" * (1 << 20)))):
+            check_equal(status, expected, "the status")
+        check_equal(cluster.terminate(0), 0, "a stop with an open stream")
+
+
+@with_lifetime(2)
+def use_does_not_renew_a_jwt(programs, seconds):
+    with Deployment(programs) as cluster:
+        cluster.serve(f"--auth-token=jwt,priv-key=k,sign-method=RS256,ttl={seconds}s", "--log-outputs=own.log", "--logger=zap")
+        cluster.enable_users()
+        token = ask(cluster.addresses[0], "POST", "/v3/auth/authenticate", {"name": "root", "password": "pw"}).json["token"]
+
+        def read():
+            return status_at(cluster.addresses[0], "/v3/kv/range", None, "POST", {"key": "YQ=="}, {"Authorization": token})
+        check_equal(read(), 200, "a new token")
+        wait_until(lambda: read() == 401, "it expires")
+        with open(cluster.dir + "/own.log") as log:
+            check("its keys are not used" in str(json.loads(log.readline())), "the log")
+
+
+if __name__ == "__main__":
+    main([
+        flags_variables_and_a_file_start_members_of_one_cluster,
+        a_start_with_an_id_reads_nothing_of_etcd,
+        what_cannot_be_honoured_is_refused_by_name,
+        the_manual_names_every_flag,
+        a_plain_peer_port_beyond_loopback_needs_the_variable,
+        plain_ports_are_no_way_around_the_tls_of_clients,
+        no_certificate_of_a_client_passes_as_a_members,
+        a_member_that_was_down_follows_a_leader_that_it_does_not_know,
+        the_rules_for_clients_are_kept,
+        self_signed_members_need_the_secret,
+        names_of_services_are_served_but_not_those_of_web_pages,
+        ordinary_requests_are_served_over_http2,
+        use_does_not_renew_a_jwt,
+    ])
