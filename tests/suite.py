@@ -2,7 +2,8 @@
 
     tests/run          one build: unit and property tests, all scenarios, a short hunt, real clusters over each API
     tests/run --ci     all cluster tests, the engines, linters, a second compiler, real clusters under ASan and UBSan
-    tests/run --full   exhaustive unit tests, these under ASan too, TSan, other optimisation levels, planted bugs
+    tests/run --full   exhaustive unit tests, these under ASan too, TSan, other optimisation levels, planted bugs,
+                       Kubernetes and etcd 3.5 (as root)
 
 If a test fails, the others still run, but the exit status is 1. The report before the last line lists what the tests
 have counted; a count that is missing or zero is a failure too."""
@@ -233,6 +234,12 @@ def planted(report):
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
 
 
+def deployment(build, report):
+    output = step(report, run([ROOT / "tests" / "deployment" / "run", build.folder / "apps"], "deployments",
+                              progress="ok |FAIL |installing "))
+    report.add(f"deployments: {output.splitlines()[-1] if output else 'FAILED'}")
+
+
 def usual(build, arguments, report):
     suites = ["house", *UNIT_SUITES, "cluster" if arguments.quick else "api", *["engines"] * arguments.engines]
     build.test(suites, arguments.jobs, report)
@@ -286,6 +293,7 @@ def beyond_usual(build, arguments, report):
     if is_full:
         sanitize("tsan", "thread", ["net", "threads"], build, jobs, report)
         planted(report)
+        deployment(others[0], report)
 
 
 def left_out(arguments):
@@ -293,7 +301,7 @@ def left_out(arguments):
              (arguments.engines, "--ci or --engines: hunts with GNU parallel and Slurm, and import from etcd"),
              (arguments.ci, "--ci: linters, a second compiler, real clusters under ASan and UBSan"),
              (arguments.full, "--full: every bit flip and variant of a scenario, unit tests under ASan, TSan, other "
-                              "optimisation levels, planted bugs"),
+                              "optimisation levels, planted bugs, tests/deployment/run"),
              (arguments.each_file, "--each-file: the search for missing includes"),
              (shutil.which("chromium"), "apps/install-packages browser: pages in Chromium"),
              (False, "commands of their own: tests/{clients,fuzz,packaging,playground}/run")]

@@ -1,0 +1,76 @@
+"""Stands in for a kubelet: runs the container of a pod in the unpacked files of the image, and asks its probes."""
+
+import json
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import signal
+
+from harness import check_equal, run
+from parts import ROOT
+from testbed import PATIENCE, must, wait_ready
+
+
+def build_image(programs, *options):
+    return must(ROOT / "apps/packaging/image", "--programs", os.path.dirname(programs.vesperd), *options)
+
+
+class Image:
+    """Built by the project's script, and unpacked by tools that check its format and its digests."""
+
+    def __init__(self, programs, *options, transport="oci-archive"):
+        build_image(programs, "--output=image.tar", *options)
+        must("skopeo", "--insecure-policy", "copy", f"{transport}:image.tar", "oci:layout:test")
+        must("umoci", "unpack", "--image=layout:test", "bundle")
+        self.name = json.loads(must("tar", "xOf", "image.tar", "manifest.json"))[0]["RepoTags"][0]
+        self.root = pathlib.Path("bundle/rootfs").resolve()
+        self.process = json.loads(pathlib.Path("bundle/config.json").read_text())["process"]
+
+    def command(self, words, mounts, variables, user=0):
+        """Runs `words` as process 1, with a read-only root. `mounts`: for each folder in the image, one outside."""
+        steps = [["mount", "--bind", "-r", self.root, self.root]]
+        for inside, outside in {"/proc": "/proc", "/etc/hosts": "/etc/hosts", **mounts}.items():
+            point = self.root / inside.lstrip("/")
+            point.mkdir(parents=True, exist_ok=True) if os.path.isdir(outside) else point.touch()
+            steps.append(["mount", "--bind", outside, point])
+        steps.append(["exec", "env", "-i", *self.process["env"], *map("=".join, variables.items()),
+                      shutil.which("unshare"), "--root", self.root, "--wd", self.process["cwd"],
+                      "--setuid", user, "--setgid", user, "--", *(words or self.process["args"])])
+        script = " && ".join(shlex.join(map(str, step)) for step in steps)
+        return ["unshare", "--mount", "--pid", "--mount-proc", "--kill-child", "sh", "-c", script]
+
+
+class Pod:
+    def __init__(self, bed, host, image, pod, volumes):
+        """`volumes`: the folder for each name."""
+        self.host, [self.container], variables = host, pod["spec"]["containers"], {}
+        check_equal(self.container["image"], image.name, "the pod's image")
+
+        def expanded(text):
+            return re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], text)
+        for each in self.container.get("env", ()):
+            field = each.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath", "").removeprefix("metadata.")
+            variables[each["name"]] = pod["metadata"][field] if field else expanded(each["value"])
+        mounts = {each["mountPath"]: volumes[each["name"]] for each in self.container["volumeMounts"]}
+        command = image.command([*map(expanded, self.container["command"])], mounts, variables,
+                                pod["spec"]["securityContext"].get("runAsUser", 0))
+        self.process = bed.spawn(host.name, *host.enter, *command)
+        bed.callback(self.stop, signal.SIGKILL)
+
+    def passes(self, probe):
+        request = self.container[probe]["httpGet"]
+        [port] = [each["containerPort"] for each in self.container["ports"] if each["name"] == request["port"]]
+        url = f"http://{request.get('host', self.host.address)}:{port}{request['path']}"
+        return run([*self.host.enter, "curl", "--fail", "--max-time", 10, url]).returncode == 0
+
+    def wait_ready(self):
+        probes = ("startupProbe", "livenessProbe", "readinessProbe")
+        wait_ready(self.process, lambda: all(map(self.passes, probes)), f"the pod on {self.host.name}")
+
+    def stop(self, how=signal.SIGTERM):
+        if self.process.poll() is None:
+            for child in run(["ps", "-o", "pid=", "--ppid", self.process.pid]).stdout.split():
+                os.kill(int(child), how)
+        return self.process.wait(PATIENCE)

@@ -1,0 +1,98 @@
+"""Follows apps/CONTAINERS.md. A real apiserver and controller make the pods, which then run in the image."""
+
+import base64
+import os
+import pathlib
+import shutil
+import signal
+
+from control_plane import Apiserver, Machine, Store
+from documents_test import commands_of
+from harness import check, check_equal, main, run
+from parts import ROOT
+from pods import Image, Pod
+from testbed import Etcdctl, Testbed, eventually, kill
+
+NAMESPACE = "/api/v1/namespaces/store"
+SERVICE = "vesper.store.svc"
+
+
+def apply_the_page(bed):
+    """Returns the pods and the secrets, by name."""
+    machine = Machine("cp").init()
+    store = Store(bed, machine, "etcd", "etcd", size=1).start()
+    api = Apiserver(bed, machine, store.urls)
+    controllers = api.start_controllers("statefulset")
+    os.symlink(ROOT / "apps", "apps")
+    for command in commands_of("apps/CONTAINERS.md", "shell-session"):
+        done = run(["sh", "-c", command.text], env={**os.environ, "KUBECONFIG": api.kubeconfig})
+        check_equal((done.returncode, done.stderr), (0, ""), command.text)
+    eventually(lambda: len(api.objects(f"{NAMESPACE}/pods")) == 3, "all pods exist, although none is ready")
+    pods, secrets, services = (api.objects(f"{NAMESPACE}/{kind}") for kind in ("pods", "secrets", "services"))
+    for pod in pods.values():
+        check(services[pod["spec"]["subdomain"]]["spec"]["publishNotReadyAddresses"], "the pod gets no name")
+        for name, service in services.items():
+            check(service["spec"]["selector"].items() <= pod["metadata"]["labels"].items(), f"{name} misses the pod")
+    kill(controllers, api.process)
+    store.stop()
+    return pods, secrets
+
+
+class Replica:
+    def __init__(self, bed, image, spec, secrets):
+        self.bed, self.image, self.spec, self.secrets, self.name = bed, image, spec, secrets, spec["metadata"]["name"]
+        self.domain = f"{spec['spec']['hostname']}.{spec['spec']['subdomain']}.store.svc"
+        self.etcdctl = Etcdctl([f"https://{self.domain}:2379"], "certs/ca.crt", "certs/root")
+
+    def volume(self, volume):
+        folder = pathlib.Path(self.name, volume["name"])
+        folder.mkdir(parents=True, exist_ok=True)
+        os.chown(folder, 0, self.spec["spec"]["securityContext"]["fsGroup"])
+        folder.chmod(0o2770)
+        if secret := volume.get("secret"):
+            for name, content in self.secrets[secret["secretName"]]["data"].items():
+                (folder / name).write_bytes(base64.b64decode(content))
+                (folder / name).chmod(secret["defaultMode"])
+        return folder
+
+    def start(self):
+        """Each start has a new address."""
+        host = self.bed.add_host(self.name)
+        volumes = {each["name"]: self.volume(each) for each in self.spec["spec"]["volumes"]}
+        self.pod = Pod(self.bed, host, self.image, self.spec, volumes)
+        self.bed.name({self.domain: host.address})
+        return self.pod
+
+
+def the_pods_form_a_cluster_and_survive_new_addresses_and_a_lost_volume(programs):
+    with Testbed() as bed:
+        image, (specs, secrets) = Image(programs), apply_the_page(bed)
+        replicas = first, second, third = [Replica(bed, image, spec, secrets) for spec in specs.values()]
+        for pod in [each.start() for each in replicas]:
+            pod.wait_ready()
+        bed.name({SERVICE: third.pod.host.address})
+        Etcdctl([f"https://{SERVICE}:2379"], "certs/ca.crt", "certs/root")("put", "key", "value")
+
+        for each in reversed(replicas):
+            check_equal(each.pod.stop(), 0, "the status after SIGTERM")
+            each.start().wait_ready()
+
+        lost = first.etcdctl.members()[second.name]["ID"]
+        second.pod.stop(signal.SIGKILL)
+        shutil.rmtree(f"{second.name}/data")
+        empty = second.start()
+        eventually(lambda: empty.process.poll() is not None or empty.passes("livenessProbe"), "the empty pod starts")
+        first.pod.wait_ready()
+        check(not empty.passes("readinessProbe"), "a member without its data is ready")
+        first.etcdctl("member", "remove", f"{lost:x}")
+        first.etcdctl("member", "add", second.name, f"--peer-urls=https://{second.domain}:2380")
+        empty.stop()
+        second.start().wait_ready()
+
+        first.pod.stop(signal.SIGKILL)
+        eventually(lambda: second.etcdctl("put", "later", "1"), "a write that needs the new member's vote")
+        check_equal(second.etcdctl("get", "key").split(), ["key", "value"], "the first write")
+        check_equal(sorted(third.etcdctl.members()), sorted(specs), "the members")
+
+
+main([the_pods_form_a_cluster_and_survive_new_addresses_and_a_lost_volume])

@@ -1,0 +1,69 @@
+"""The steps of apps/UPGRADE.md on a cluster of the last release, while clients write."""
+
+import copy
+import json
+
+import parts
+from clients import Client, finish, lost
+from harness import ETCDCTL, PATIENCE, Cluster, check, check_equal, main, run, wait_until
+from testbed import eventually, must
+
+NODES = range(3)
+
+
+def wait_for_writes(clients):
+    for client, goal in [(client, client.done + 20) for client in clients]:
+        wait_until(lambda: client.done >= goal or client.failed, "writes go on")
+
+
+def restart(cluster, nodes, vesperd, clients):
+    """Each node leads after its restart, so each release leads the other."""
+    cluster.programs.vesperd = vesperd
+    for node in nodes:
+        check_equal(cluster.terminate(node), 0, "the status after SIGTERM")
+        wait_for_writes(clients)
+        cluster.start(node)
+        cluster.wait_settled()
+        eventually(lambda: must(cluster.programs.vesperctl, "move-leader", cluster.addresses[node], node), "a transfer")
+        wait_for_writes(clients)
+
+
+def a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write(programs):
+    old, new = parts.release() / "vesperd", programs.vesperd
+    with Cluster(copy.copy(programs), len(NODES)) as cluster:
+        def etcdctl(*words, node=0):
+            return json.loads(must(*ETCDCTL, "--endpoints", cluster.addresses[node], "--write-out=json", *words))
+        cluster.programs.vesperd = old
+        cluster.start_all()
+        cluster.wait_settled()
+        etcdctl("put", "leased", "1", f"--lease={etcdctl('lease', 'grant', 3600)['ID']:x}")
+        members, leased = etcdctl("member", "list")["members"], etcdctl("get", "leased")["kvs"]
+        raise_version = [programs.vesperctl, "raise-version", cluster.addresses[0]]
+        clients = [Client(number, cluster.addresses, keys=50, patience=PATIENCE, think=0.005) for number in range(8)]
+        for client in clients:
+            client.start()
+        try:
+            restart(cluster, NODES, new, clients)
+            restart(cluster, NODES, old, clients)
+            restart(cluster, NODES[:2], new, clients)
+            check(run(raise_version).returncode != 0, "the version is raised although a member is old")
+            restart(cluster, NODES[2:], new, clients)
+            must(*raise_version)
+            restart(cluster, NODES, new, clients)
+        finally:
+            finish(clients)
+
+        done = [client.done for client in clients]
+        check_equal((sum(client.failed for client in clients), lost(clients, done)), (0, []), "failed and lost writes")
+        for node in NODES:
+            versions = sum(each["version"] for each in etcdctl("get", "--prefix", "client", node=node)["kvs"])
+            check_equal(versions, sum(done), f"the writes that n{node} has applied")
+            check_equal(etcdctl("get", "leased", node=node)["kvs"], leased, "the key with a lease")
+            check_equal(etcdctl("member", "list", node=node)["members"], members, "the members")
+        cluster.terminate(0)
+        cluster.programs.vesperd = old
+        check_equal(cluster.start(0).wait(PATIENCE), 1, "the status of the old release on a raised directory")
+        print(f"{sum(done)} writes during 12 restarts")
+
+
+main([a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write], calm=True)
