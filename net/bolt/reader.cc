@@ -124,7 +124,7 @@ Status Reader::walk_tree(std::uint64_t page, int depth, Walk& walk) {
   if (!read.ok()) return at_page(page, read.error());
   const ByteView node = read.value().view();
   const NodeHeader header = NodeHeader::of(node);
-  if (header.elements == 0 && (depth > 0 || header.kind == NodeKind::kBranch))
+  if (header.elements == 0 && header.kind == NodeKind::kBranch)
     return at_page(page, broken("it has no elements"));
   if (header.kind != NodeKind::kBranch) {
     const Status done = walk_leaf(node, walk);

@@ -66,6 +66,30 @@ def request(at, method, key, headers):
     return ask(at, method, "/request", {"payload": {"key": key, "value": 1}}, headers)
 
 
+def a_password_can_be_given_as_its_bcrypt_hash(programs):
+    hashed = "$2a$04$abcdefghijklmnopqrstuu5MkBOcCyBG.X9zg2RzyE6JQpW7ogdUC"  # of ann's password
+    with with_users(programs, 1) as (cluster, _):
+        at = cluster.addresses[0]
+        old_token = token_of(at, "ann")
+        for wrong in ("no hash", hashed[:-1], hashed.replace("$04$", "$31$")):
+            reply = ask(at, "POST", "/v3/auth/user/add", {"name": "bob", "hashedPassword": b64(wrong)}, ROOT)
+            check(reply.status == 400 and "bcrypt" in reply.body, f"{wrong}: {reply}")
+        post(at, "auth/user/add", name="bob", hashedPassword=b64(hashed))
+        post(at, "auth/user/changepw", name="ann", hashedPassword=b64(hashed))
+        revision = post(at, "auth/status")["authRevision"]
+        for headers in (basic("ann", hashed), basic("ann", PASSWORDS["ann"] + "\0x"), {"Authorization": old_token}):
+            check_equal(request(at, "PUT", "a/1", headers).status, 401, f"a put with {headers}")
+        check_equal(request(at, "PUT", "a/1", ANN).status, 200, "a put with the password")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            tokens = list(pool.map(lambda _: token_of(at, "ann"), range(4)))
+        post(at, "auth/authenticate", {}, name="bob", password=PASSWORDS["ann"])
+        cluster.kill(0)
+        cluster.start(0)
+        cluster.wait_leader()
+        check_equal([request(at, "PUT", "a/1", {"Authorization": each}).status for each in tokens], [200] * 4, "the first tokens")
+        check_equal(post(at, "auth/status")["authRevision"], revision, "the revision of the rules after the logins")
+
+
 def every_door_checks_the_same_rights(programs):
     with with_users(programs, 1) as (cluster, _):
         at = cluster.addresses[0]
@@ -370,6 +394,7 @@ if __name__ == "__main__":
           a_watcher_and_a_waiting_lock_outlive_a_password_but_not_their_user,
           a_certificate_names_its_user_for_every_client,
           root_changes_the_members_through_a_follower_and_imports_with_passwords,
+          a_password_can_be_given_as_its_bcrypt_hash,
           no_file_and_no_error_has_a_password_or_a_token,
           wrong_passwords_of_one_address_keep_nobody_else_out,
           users_at_one_address_have_their_own_shares], calm=True)

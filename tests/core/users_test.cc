@@ -1,7 +1,9 @@
 // What the simulator's model does not reach: limits, damaged rules, and older builds.
 #include <doctest/doctest.h>
 
+#include "core/store/rights.h"
 #include "core/store/state_machine.h"
+#include "core/store/verifier.h"
 
 namespace vesper::kv::users_test {
 namespace {
@@ -21,6 +23,32 @@ TEST_CASE("permissions that touch each other cover a range together") {
   CHECK_FALSE(keys.covers({"a", kNoEnd}));
   CHECK_FALSE(keys.covers({"A", "b"}));
   CHECK(keys.covers({"y", kNoEnd}));
+}
+
+TEST_CASE("a user may complete only the own verifier, and only for the password that was proved") {
+  const std::string bcrypt = "$2a$04$" + std::string(53, 'a');
+  const std::string other = "$2a$04$" + std::string(53, 'b');
+  const std::string own(kOwnVerifierBytes, 'x');
+  Store store;
+  for (const char* name : {"root", "ann"}) change(store.users(), {SetUser{name, bcrypt}});
+  change(store.users(), {Assign{kRoot, kRoot}});
+  change(store.users(), {SetAuth{true}});
+  const auto refusal = [&](std::string_view user, const std::string& verifier) {
+    return refusal_of({ChangeRules{SetUser{user, verifier, false}}}, {"ann", password_id(bcrypt)},
+                      store);
+  };
+
+  CHECK_FALSE(refusal("ann", own + bcrypt));
+  CHECK(refusal("root", own + bcrypt) == Failure::kDenied);
+  CHECK(refusal("ann", own + other) == Failure::kDenied);
+  CHECK(refusal("ann", own) == Failure::kDenied);
+
+  change(store.users(), {SetUser{"ann", own + bcrypt, false}});
+  CHECK_FALSE(refusal("ann", own + bcrypt));
+  CHECK(refusal("ann", std::string(kOwnVerifierBytes, 'y') + bcrypt) == Failure::kDenied);
+
+  change(store.users(), {SetUser{"ann", other, false}});
+  CHECK(refusal("ann", own + bcrypt) == Failure::kOldPassword);
 }
 
 TEST_CASE("full rules can shrink, and a password can still change") {

@@ -8,3 +8,7 @@ test('import', python,
   args: [files('import_test.py'), '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],
   env: {'PYTHONDONTWRITEBYTECODE': '1'},
   suite: 'engines', timeout: 240, is_parallel: false)
+test('etcd_snapshots', python,
+  args: [files('snapshot_test.py'), '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],
+  env: {'PYTHONDONTWRITEBYTECODE': '1'},
+  suite: 'engines', timeout: 240)

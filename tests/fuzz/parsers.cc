@@ -89,6 +89,7 @@ std::function<void(std::string_view)> prepare_parser(const std::string& name) {
   if (name == "commands") return fuzz_commands;
   const std::map<std::string, fuzz::Target (*)()> targets{
       {"http", fuzz::http_target},
+      {"database", fuzz::database_target},
       {"grpc", fuzz::grpc_target},
       {"messages", fuzz::messages_target},
       {"configuration", fuzz::configuration_target}};

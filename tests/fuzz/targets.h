@@ -19,6 +19,7 @@ Target http_target();
 Target grpc_target();
 Target messages_target();
 Target configuration_target();
+Target database_target();
 
 // Unlike VESPER_CHECK, it lets a property test shrink the input.
 inline void require(bool holds, const char* property) {

@@ -68,4 +68,8 @@ TEST_CASE("a configuration file and an ip list mean the same from any editor") {
   examine("configuration", configuration_target());
 }
 
+TEST_CASE("a database of etcd is refused, or survives a restore and an export") {
+  examine("database", database_target());
+}
+
 }  // namespace vesper::fuzz

@@ -1,0 +1,266 @@
+#!/usr/bin/python3
+"""Snapshots from and to a real etcd: the first on the PATH."""
+
+import gzip
+import hashlib
+import os
+import pathlib
+import random
+import shutil
+import struct
+import sys
+
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / "cluster")]
+
+from etcd3.etcdrpc import rpc_pb2 as pb  # noqa: E402
+
+from etcd_client import ALL, Client, error_of, started  # noqa: E402
+from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, get, main, run, wait_until  # noqa: E402
+
+ETCDUTL = ["etcdutl"] if shutil.which("etcdutl") else ETCDCTL  # etcd 3.4 has only one tool
+ROOT = "--user=root:sésame"
+
+
+def succeeds(*command):
+    done = run(command)
+    check_equal(done.returncode, 0, f"exit status of {command}: {done.stderr}")
+    return done
+
+
+def refused(why, *command):
+    done = run(command)
+    check(done.returncode in (1, 2) and why in done.stderr, f"{command}: {done.returncode}, without '{why}': {done.stderr}")
+    return done
+
+
+def ctl(cluster, *words, node=0):
+    return [*ETCDCTL, "--endpoints", cluster.addresses[node], *words]
+
+
+def saved(cluster, *login):
+    succeeds(*ctl(cluster, *login, "snapshot", "save", f"{cluster.dir}/saved"))
+    return f"{cluster.dir}/saved"
+
+
+class Members(Cluster):
+    """A cluster of etcd or of vesper, with etcd's flags. The spare addresses are its peer URLs."""
+
+    def __init__(self, programs, is_etcd, size=1):
+        super().__init__(programs, size, spare=size)
+        self.server = "etcd" if is_etcd else programs.vesperd
+        self.restorer = [*ETCDUTL, "snapshot", "restore"] if is_etcd else [programs.vesperctl, "restore"]
+
+    def identity(self, node):
+        members = [f"m{number}={url}" for number, url in enumerate(self.spare)]
+        return [f"--name=m{node}", f"--data-dir={self.data_dir(node)}", f"--initial-advertise-peer-urls={self.spare[node]}",
+                "--initial-cluster=" + ",".join(members[node:] + members[:node])]
+
+    def serve(self, file=None, *flags):
+        for node, url in enumerate(self.addresses):
+            if file:
+                succeeds(*self.restorer, file, *self.identity(node), *flags)
+            with open(self.log_file(node), "a") as log:
+                self.processes[node] = self.spawn(
+                    [self.server, *self.identity(node), f"--listen-peer-urls={self.spare[node]}", f"--listen-client-urls={url}",
+                     f"--advertise-client-urls={url}"], stderr=log, env={**os.environ, "HOME": self.dir})
+        for url in self.addresses:
+            wait_until(lambda: run(["curl", "-sf", "--noproxy", "*", url + "/health"]).returncode == 0, f"{url} is healthy")
+        return Client(self, 0)
+
+
+def fill(client, writes=300):
+    """Returns the compacted revision. Keys are not in the order of their revisions."""
+    draw, leases = random.Random(1), [0, 1, 256, 2**62]
+    for lease in leases[1:]:
+        client.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=1000 + lease % 7))
+    client.put(b"\xff\0large", draw.randbytes(1_400_000))
+    for number in range(writes):
+        keys = [b"%03d" % each for each in draw.sample(range(400), draw.randint(1, 4))]
+        puts = [{"request_put": {"key": key, "value": draw.randbytes(draw.choice([0, 9, 5000])), "lease": draw.choice(leases)}}
+                for key in keys]
+        revision = client.kv.Txn(pb.TxnRequest(success=puts)).header.revision
+        if number == writes // 2:
+            compacted = revision
+        if number % 10 == 9:
+            client.kv.DeleteRange(pb.DeleteRangeRequest(key=keys[0], range_end=keys[0][:2] + b"a"))
+    client.kv.Compact(pb.CompactionRequest(revision=compacted, physical=True))
+    return compacted
+
+
+def observed(client, compacted):
+    now, events = client.range(**ALL), []
+    request = pb.WatchRequest(create_request={"start_revision": compacted + 1, "prev_kv": True, **ALL})
+    for reply in client.watch.Watch(iter([request]), timeout=PATIENCE):
+        events += reply.events
+        if events and events[-1].kv.mod_revision == now.header.revision:
+            break
+    ids = sorted(int(each["ID"]) for each in ask(client.address, "POST", "/v3/lease/leases", {}).json["leases"])
+    leases = [client.lease.LeaseTimeToLive(pb.LeaseTimeToLiveRequest(ID=each, keys=True)) for each in ids]
+    return {"revision": now.header.revision, "keys": now.kvs, "events": events,
+            "oldest keys": client.range(**ALL, revision=compacted).kvs,
+            "compaction": error_of(client.range, b"k", revision=compacted - 1),
+            "leases": [(each.ID, each.grantedTTL, sorted(each.keys)) for each in leases]}
+
+
+def check_same(found, expected, where):
+    check_equal([name for name in expected if found[name] != expected[name]], [], f"what differs in {where}")
+
+
+def add_users(cluster):
+    for words in ("user add root:sésame", "user grant-role root root", "user add ann:first", "user add bob --no-password",
+                  "role add reader", "role grant-permission reader read a c", "user grant-role ann reader", "put b 1", "auth enable"):
+        succeeds(*ctl(cluster, *words.split()))
+
+
+def check_users(cluster, password_of_ann):
+    refused("authentication failed", *ctl(cluster, "--user=ann:wrong", "get", "b"))
+    ann = f"--user=ann:{password_of_ann}"
+    check_equal(succeeds(*ctl(cluster, ann, "get", "b")).stdout, "b\n1\n", "what ann reads")
+    refused("permission denied", *ctl(cluster, ann, "put", "b", "2"))
+    refused("user name is empty", *ctl(cluster, "get", "b"))
+    check_equal(succeeds(*ctl(cluster, ROOT, "user", "list")).stdout.split(), ["ann", "bob", "root"], "the users")
+
+
+def everything_goes_from_etcd_to_three_members_and_back(programs):
+    with Members(programs, True) as old, Members(programs, False, 3) as new, Members(programs, True) as back:
+        source = old.serve()
+        compacted = fill(source)
+        expected = observed(source, compacted)
+        os.makedirs(new.data_dir(1) + "/lost+found")
+        client = new.serve(saved(old))
+        for node in range(3):
+            check_same(observed(Client(new, node), compacted), expected, f"member {node}")
+        for each in source, client:
+            each.lease.LeaseRevoke(pb.LeaseRevokeRequest(ID=256))
+        expected = observed(source, compacted)
+
+        file = saved(new)
+        succeeds(*ETCDUTL, "snapshot", "status", file)
+        succeeds(programs.vesperctl, "backup", new.addresses[0], f"{new.dir}/backup")
+        succeeds(programs.vesperctl, "export", f"{new.dir}/backup", f"{new.dir}/export")
+        succeeds(*ETCDUTL, "snapshot", "status", f"{new.dir}/export")
+        client = back.serve(file)
+        check_same(observed(client, compacted), expected, "etcd")
+
+        # etcd rewrites the pages.
+        client.kv.DeleteRange(pb.DeleteRangeRequest(key=b"0", range_end=b"3"))
+        client.kv.Compact(pb.CompactionRequest(revision=client.put(b"k"), physical=True))
+        succeeds(*ETCDUTL, "snapshot", "status", saved(back))
+        succeeds(*ctl(back, "defrag"))
+        with Cluster(programs, 1) as again:
+            succeeds(programs.vesperctl, "restore", saved(back), f"{again.dir}/new", "--nodes=1")
+            again.start(0, data_dir=f"{again.dir}/new/n0")
+            found, wanted = Client(again, again.wait_leader()).range(**ALL), client.range(**ALL)
+            check((found.header.revision, found.kvs) == (wanted.header.revision, wanted.kvs), "the second move differs")
+
+
+def passwords_work_in_both_directions(programs):
+    with Members(programs, True) as old, Members(programs, False, 3) as new, Members(programs, True) as back:
+        old.serve()
+        add_users(old)
+        new.serve(saved(old, ROOT))
+        login = {"name": "ann", "password": "first"}
+        token = ask(new.addresses[1], "POST", "/v3/auth/authenticate", login).json["token"]
+        reply = ask(new.addresses[2], "POST", "/v3/kv/range", {"key": "Yg=="}, {"Authorization": token})
+        check_equal(reply.status, 200, "the first token, at another member")
+        check_users(new, "first")
+        run(ctl(new, ROOT, "user", "passwd", "ann", "--interactive=false"), input="second\n", check=True)
+        back.serve(saved(new, ROOT))
+        check_users(back, "second")
+
+        run(ctl(back, ROOT, "user", "passwd", "ann", "--interactive=false"), input="third\n", check=True)
+        with Members(programs, False) as again:
+            again.serve(saved(back, ROOT))
+            refused("authentication failed", *ctl(again, "--user=ann:second", "get", "b"))
+            check_users(again, "third")
+
+
+def passwords_without_bcrypt_never_lock_root_out_silently(programs):
+    with started(programs, 1) as (old, _), Members(programs, True) as back, Members(programs, False) as own:
+        add_users(old)
+        check(run([*ETCDUTL, "snapshot", "status", saved(old, ROOT)]).returncode != 0, "etcd takes the file")
+        own.serve(f"{old.dir}/saved")
+        check_users(own, "first")
+        check(run([*ETCDUTL, "snapshot", "status", saved(own, ROOT)]).returncode != 0, "etcd takes the second file")
+        wait_until(lambda: "could not check root's password" in own.log(0), "a warning")
+
+        export = [programs.vesperctl, ROOT, "export", old.addresses[0], f"{back.dir}/export"]
+        refused("--root-password-file", *export)
+        check_equal([name for name in os.listdir(back.dir) if "export" in name], [], "files of a refused export")
+        pathlib.Path(old.dir, "password").write_text("sésame\r\n", encoding="utf-8-sig")
+        warnings = succeeds(*export, "--root-password-file", f"{old.dir}/password").stderr
+        check('"ann"' in warnings and "bob" not in warnings, warnings)
+        back.serve(f"{back.dir}/export")
+        refused("user name is empty", *ctl(back, "get", "b"))
+        refused("authentication failed", *ctl(back, "--user=ann:first", "get", "b"))
+        with Members(programs, False) as again:
+            again.serve(saved(back, ROOT))
+            check_users(again, "first")
+
+
+def a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node(programs):
+    with started(programs, 1, "--memory-limit", "64") as (old, _), Cluster(programs, 2) as new, Members(programs, True) as back:
+        client = Client(old, 0)
+        old.put_done("json", {"a": [1]})
+        for number in random.Random(2).sample(range(100), 100):
+            revision = client.put(b"%d" % number, os.urandom(60_000))
+        client.kv.Compact(pb.CompactionRequest(revision=revision))
+        file, keys = saved(old), client.range(**ALL).kvs
+        check(back.serve(file).range(**ALL).kvs == keys, "the keys differ in etcd")
+        for node in range(2):
+            succeeds(programs.vesperctl, "restore", file, f"{new.dir}/{node}", "--nodes=2", f"--node={node}", "--initial-cluster-token=t")
+            check_equal(os.listdir(f"{new.dir}/{node}"), [f"n{node}"], "the directories")
+            new.start(node, data_dir=f"{new.dir}/{node}/n{node}")
+        check_equal(new.get_until_answered("json").json, get(old.addresses[0], "json").json, "a JSON value")
+        found = Client(new, 0).range(**ALL)
+        check(found.kvs == keys, "the keys differ in vesper")
+        check_equal(found.header.revision, revision + 2**40, "the revision")
+
+
+def the_database_of_a_stopped_member_is_read_when_asked(programs):
+    with Members(programs, True) as old, Members(programs, False) as new:
+        revision = old.serve().put(b"k")
+        database = f"{old.data_dir(0)}/member/snap/db"
+        refused("is in use", *new.restorer, database, *new.identity(0), "--skip-hash-check")
+        old.terminate(0)
+        refused("add --skip-hash-check", *new.restorer, database, *new.identity(0))
+        refused("is a directory", *new.restorer, old.data_dir(0), *new.identity(0))
+        refused("is not empty", *new.restorer, database, "--data-dir", old.data_dir(0))
+        client = new.serve(database, "--skip-hash-check", "--bump-revision=1000", "--mark-compacted")
+        found = client.range(b"k")
+        check_equal((found.header.revision, found.kvs[0].mod_revision), (revision + 1000, revision), "the revisions")
+        check("compacted" in error_of(client.range, b"k", revision=revision), "the old revision can be read")
+
+
+def damaged_files_are_refused_by_name(programs):
+    with Members(programs, True) as old:
+        fill(old.serve(), writes=20)
+        succeeds(*ctl(old, "defrag"))  # leaves no old pages
+        whole = pathlib.Path(saved(old)).read_bytes()
+        size, = struct.unpack_from("<I", whole, 24)
+        branch = next(at for at in range(0, len(whole), size) if struct.unpack_from("<QH", whole, at) == (at // size, 1))
+        leaf = size * struct.unpack_from("<Q", whole, branch + 24)[0]
+
+        def edited(at, form, number):
+            content = bytearray(whole[:-32])
+            struct.pack_into(form, content, at, number)
+            return content + hashlib.sha256(content).digest()
+
+        for why, content in {"is empty": b"", "is cut short": whole[:len(whole) // 2], "has no SHA-256": whole[:-1],
+                             "does not have the SHA-256": whole[:-32] + bytes(32), "is compressed": gzip.compress(whole),
+                             "neither of its two meta pages": whole[:30] + bytes(2 * size) + whole[30 + 2 * size:],
+                             "part of a cycle": edited(branch + 24, "<Q", branch // size),
+                             "outside the database": edited(branch + 24, "<Q", 2**64 - 1),
+                             "overflows the database": edited(leaf + 12, "<I", 2**32 - 1),
+                             "too many elements": edited(branch + 10, "<H", 65535),
+                             "invalid offset": edited(leaf + 20, "<I", 2**32 - 16),
+                             "overflows its page": edited(leaf + 28, "<I", 2**32 - 1)}.items():
+            pathlib.Path(old.dir, "bad.db").write_bytes(content)
+            done = refused(why, programs.vesperctl, "restore", f"{old.dir}/bad.db", "--data-dir", f"{old.dir}/new")
+            check("bad.db" in done.stderr and not os.path.exists(f"{old.dir}/new"), done.stderr)
+
+
+if __name__ == "__main__":
+    main([everything_goes_from_etcd_to_three_members_and_back, passwords_work_in_both_directions,
+          passwords_without_bcrypt_never_lock_root_out_silently, a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node,
+          the_database_of_a_stopped_member_is_read_when_asked, damaged_files_are_refused_by_name], calm=True)

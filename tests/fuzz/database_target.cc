@@ -1,0 +1,125 @@
+// A database of etcd. What the reader accepts must make a snapshot that a node loads. Both ways to
+// write it back must give one file, which has the same state.
+#include "core/snapshot/loader.h"
+#include "core/snapshot/writer.h"
+#include "net/api/etcd/database_converter.h"
+#include "net/api/etcd/database_reader.h"
+#include "net/bolt/format.h"
+#include "tests/fuzz/targets.h"
+
+namespace vesper::fuzz {
+
+namespace {
+
+namespace database = net::etcd::database;
+
+// A few keys make a tree of three levels.
+constexpr net::bolt::Layout kTinyPages{.page_bytes = 128, .leaf_bytes = 80, .fan_out = 3};
+
+Result<database::Contents> contents_of(std::string_view file) {
+  auto reader = net::bolt::Reader::open(storage::source_of(SharedBytes::copy_of(as_bytes(file))));
+  return reader.ok() ? database::read_all(reader.value()) : reader.error();
+}
+
+std::string exported(const node::FlatState& state) {
+  std::string file;
+  const auto append = [&](const SharedBytes& piece, std::uint64_t /*left*/) {
+    file += piece.text();
+    return Status();
+  };
+  require(database::write_all(state, append, kTinyPages).ok(), "a state can be written");
+  return file;
+}
+
+// Block by block, and with memory for two records.
+std::string converted(const SharedBytes& snapshot) {
+  database::Converter converter(snapshot.size(), 300, kTinyPages);
+  std::string file;
+  while (file.empty() || converter.left() > 0) {
+    if (const auto offset = converter.wanted()) {
+      const auto block = storage::source_of(snapshot).read({*offset, storage::kSnapshotBlockBytes});
+      require(converter.feed(block.value().view()).ok(), "the converter asks for the right block");
+    }
+    const auto piece = converter.take();
+    require(piece.ok(), "a snapshot can be converted");
+    file += piece.value().text();
+  }
+  return file;
+}
+
+// No edit would pass the checksum.
+std::string with_valid_meta(std::string file) {
+  if (file.size() < kTinyPages.page_bytes) return file;
+  FieldWriter<8> sum;
+  sum.u64(net::bolt::meta_checksum(as_bytes(file)));
+  return file.replace(net::bolt::kNodeHeaderBytes + net::bolt::kMetaSummedBytes, 8,
+                      as_text(sum.view()));
+}
+
+bool check_database(std::string_view bytes) {
+  auto read = contents_of(with_valid_meta(std::string(bytes)));
+  if (!read.ok()) return false;
+  const storage::SnapshotHeader source = read.value().state.head.source;
+  auto made = node::unflatten(std::move(read.value().state));
+  if (!made.ok()) return false;
+  kv::StateMachine& machine = made.value();
+
+  const auto members = raft::Configuration::of_founders({Incarnation(1)});
+  const SharedBytes snapshot = node::whole_snapshot(source, members, machine);
+  node::SnapshotLoader loader(snapshot.size(), source.cluster, {});
+  require(loader.load(storage::source_of(snapshot), "snapshot").ok(), "a node loads the state");
+
+  const std::string file = exported(node::flatten(machine, source));
+  require(converted(snapshot) == file, "a node sends what export writes");
+  auto again = contents_of(file);
+  require(again.ok(), "an export can be read");
+  const auto twin = node::unflatten(std::move(again.value().state));
+  require(twin.ok() && twin.value().state_hash() == machine.state_hash(),
+          "an export loses nothing");
+
+  machine.skip(1);
+  kv::Work work = kv::Work::unlimited();
+  machine.free(INT64_MAX, work);
+  require(node::flatten(machine, source).records.size() == machine.store().size(),
+          "a compaction leaves the current keys");
+  return true;
+}
+
+node::FlatState state_with_everything() {
+  node::FlatState state{
+      {.source = {ClusterId(7), {Term(2), Index(30)}}, .revision = 11, .compacted = 8}};
+  const auto put = [&](std::string_view key, kv::Revision at, kv::Form form = kv::Form::kText) {
+    state.records.emplace_back(kv::KeyValue{key, "[1]", form, 2, at, at / 2, at % 2});
+  };
+  kv::Revision revision = 1;
+  for (const char* key : {"e", "b", "d", "c", "b", "a", "c"}) put(key, ++revision);
+  state.records.push_back(kv::Record::tombstone("f", 8));
+  put("j", 9, kv::Form::kJson);
+  state.records.push_back(kv::Record::tombstone("a", 10));
+  put("a", 11);
+  state.leases = {{1, 60}, {2, 5}, {256, 60}, {-1, 9}};
+  const std::string bcrypt = "$2a$04$" + std::string(53, 'a');
+  const std::string own(49, '\17');
+  state.head.users = kv::Users::make({{kv::AddRole{"r"}},
+                                      {kv::Permit{"r", {"a", "c"}, kv::Rights::kRead}},
+                                      {kv::SetUser{"ann", own}},
+                                      {kv::Assign{"ann", "r"}},
+                                      {kv::SetUser{"root", bcrypt}},
+                                      {kv::Assign{"root", "root"}},
+                                      {kv::SetAuth{true}}},
+                                     9)
+                         .value();
+  kv::Sessions sessions{kv::SessionBounds()};
+  sessions.open(Index(3), {});
+  sessions.encode(state.head.sessions);
+  return state;
+}
+
+}  // namespace
+
+Target database_target() {
+  const node::FlatState full = state_with_everything();
+  return {check_database, {exported(full), exported({{.source = full.head.source}})}};
+}
+
+}  // namespace vesper::fuzz
