@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "core/store/verifier.h"
+
 namespace vesper::etcd_start {
 
 namespace {
@@ -123,10 +125,10 @@ Status adapt_side(const Values& values, const Side& side, VesperdOptions& option
 
 Status adapt_logins(const Values& values, VesperdOptions& options) {
   constexpr std::int64_t kUsualSeconds = 300;
-  constexpr std::int64_t kUsualCost = 10;
-  if (values.number("bcrypt-cost") > kUsualCost)
-    return values.error("bcrypt-cost",
-                        "cannot be raised: new passwords get scrypt with a fixed cost");
+  const std::int64_t cost = values.number("bcrypt-cost");
+  if (cost > kv::kBcryptCostMax)
+    return values.error("bcrypt-cost", "must be at most " + std::to_string(kv::kBcryptCostMax));
+  if (cost > options.service.bcrypt_cost) options.service.bcrypt_cost = static_cast<int>(cost);
   const std::vector<std::string> token = split(values.text("auth-token", "simple"));
   if (token.empty() || (token[0] != "simple" && token[0] != "jwt"))
     return values.error("auth-token", "must begin with simple or jwt");
