@@ -481,7 +481,9 @@ void add_restore(CLI::App& app, Work& work) {
               "Raise the revision by this much and compact all before it, so that clients drop "
               "their caches. Default: 2^40 for a backup of vesper into DIR, otherwise 0")
           ->check(CLI::Range(std::int64_t{0}, std::int64_t{1} << 52));
-  restore.add_flag("--mark-compacted", "Optional: --bump-revision always compacts")->needs(bump);
+  restore.add_flag("--mark-compacted")
+      ->description("Optional: --bump-revision always compacts")
+      ->needs(bump);
   restore.parse_complete_callback([&cluster, directory] {
     if (directory->count() > 0 && cluster.directory.empty())
       throw CLI::ValidationError("DIR", "is empty");

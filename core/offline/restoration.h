@@ -27,8 +27,9 @@ namespace vesper::node {
 inline constexpr std::uint64_t kRestorationGap = std::uint64_t{1} << 40;
 
 // Turns a backup's state into that of the cluster of `identity`, and returns the `end` for a
-// SnapshotWriter. Unless `revision_gap` is 0, the revision rises by it, and all before it is compacted: the old cluster may have used later revisions,
-// and a client that knows one of them must get an error, not other data.
+// SnapshotWriter. Unless `revision_gap` is 0, the revision rises by it, and all before it is
+// compacted: the old cluster may have used later revisions, and a client that knows one of them
+// must get an error, not other data.
 storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
                                       kv::StateMachine& machine, const storage::Identity& identity,
                                       kv::Revision revision_gap = kRestorationGap);

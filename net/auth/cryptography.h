@@ -1,4 +1,4 @@
-// The functions for core/service/passwords.h: SHA-256 and scrypt from OpenSSL, bcrypt from libcrypt.
+// For core/service/passwords.h: SHA-256 and scrypt from OpenSSL, bcrypt from libcrypt.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,8 @@ class OpenSslCryptography final : public service::Cryptography {
   bool is_equal(std::string_view one, std::string_view other) const override;
 };
 
-// As service::PasswordHasher. Takes about 32 MiB and a tenth of a second. Nullopt: there is no memory.
+// As service::PasswordHasher. Takes about 32 MiB and a tenth of a second.
+// Nullopt: there is no memory.
 std::optional<service::Key> slow_key(std::string_view password, std::string_view salt);
 
 }  // namespace vesper::net::auth

@@ -6,7 +6,7 @@
 //   branch   element: u32 offset, u32 key size, u64 page of the child
 //   leaf     element: u32 flags, u32 offset, u32 key size, u32 value size
 //   bucket   a value in the root tree: u64 root page, u64 sequence. With page 0, a leaf follows
-//   meta     pages 0 and 1, after a node's header: u32 magic, u32 version, u32 page size, u32 flags,
+//   meta     pages 0 and 1, after a header: u32 magic, u32 version, u32 page size, u32 flags,
 //            the root as a bucket, u64 page of the free list, u64 count of pages, u64 transaction,
 //            u64 checksum. The valid one with the higher transaction counts
 #pragma once
