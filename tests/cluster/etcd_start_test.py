@@ -11,6 +11,9 @@ import socket
 import ssl
 import subprocess
 
+import h2.config
+import h2.connection
+import h2.events
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
@@ -191,6 +194,7 @@ def what_cannot_be_honoured_is_refused_by_name(programs):
         cluster.refuses([*cluster.words(), "--data-dir", "--client-cert-auth"], "--data-dir: needs a value")
         cluster.refuses(cluster.words(), "ETCD_NAME has another value", {"ETCD_NAME": "other"})
         cluster.refuses([*cluster.words(), "--peer-cert-file=root.crt", "--peer-key-file=root.key"], "serverAuth", status=1)
+        cluster.refuses(cluster.write("\n"), "the file is empty")
         start = yaml(cluster.place())
         cluster.refuses([*cluster.write(start), "--client-cert-auth"], "--client-cert-auth: only etcd.yml counts")
         for rest, said in (("name: other", "10: name: is set twice"), ("data_dir: d", "write data-dir"),
@@ -387,6 +391,38 @@ def ordinary_requests_are_served_over_http2(programs):
         check_equal(cluster.terminate(0), 0, "a stop with an open stream")
 
 
+def one_connection_of_a_proxy_carries_grpc_and_other_requests(programs):
+    def begin(path, body, *headers):
+        stream = proxy.get_next_available_stream_id()
+        proxy.send_headers(stream, [(":method", "POST"), (":scheme", "https"), (":authority", "a"), (":path", path), *headers])
+        proxy.send_data(stream, body, end_stream=True)
+        link.sendall(proxy.data_to_send())
+        return stream
+    proxy = h2.connection.H2Connection(h2.config.H2Configuration(validate_outbound_headers=False))
+    proxy.initiate_connection()
+    proxy.increment_flow_control_window(1 << 30)
+    with Deployment(programs, clients="https") as cluster:
+        cluster.serve()
+        context = cluster.context("root")
+        context.set_alpn_protocols(["h2", "http/1.1"])
+        with context.wrap_socket(socket.create_connection(cluster.addresses[0][8:].split(":"), PATIENCE)) as link:
+            check_equal(link.selected_alpn_protocol(), "h2", "the protocol")
+            expected, found = {begin("/v3/kv/put", b'{"key":"YQ=="}', ("a", "b\r\nc: d")): b"400"}, {}
+            for _ in range(30):
+                expected[begin("/etcdserverpb.KV/Put", b"\0\0\0\0\3\n\1a", ("content-type", "application/grpc"))] = b"200"
+                for request in ("/v3/kv/put", b'{"key":"YQ=="}'), ("/v3/watch", b'{"create_request":{"key":"YQ=="}}'):
+                    proxy.reset_stream(begin(*request))
+                    expected[begin(*request)] = b"200"
+            while len(found) < len(expected):
+                check(received := link.recv(1 << 16), "the node has closed the connection")
+                found |= {event.stream_id: dict(event.headers)[b":status"] for event in proxy.receive_data(received)
+                          if isinstance(event, h2.events.ResponseReceived)}
+            check_equal(found, expected, "the replies")
+            begin("/v3/kv/put", b'{"key":"YQ=="}')
+        cluster.ctl(0, "put", "a", "after the proxy has left its watchers and a put")
+        check_equal(cluster.terminate(0), 0, "the exit status")
+
+
 @with_lifetime(2)
 def use_does_not_renew_a_jwt(programs, seconds):
     with Deployment(programs) as cluster:
@@ -416,5 +452,6 @@ if __name__ == "__main__":
         self_signed_members_need_the_secret,
         names_of_services_are_served_but_not_those_of_web_pages,
         ordinary_requests_are_served_over_http2,
+        one_connection_of_a_proxy_carries_grpc_and_other_requests,
         use_does_not_renew_a_jwt,
     ])

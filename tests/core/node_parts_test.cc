@@ -1,6 +1,7 @@
 // The parts of a node that serve clients, each without a node.
 #include <doctest/doctest.h>
 
+#include "core/node/auto_compactor.h"
 #include "core/node/reads.h"
 #include "core/node/watches.h"
 #include "core/node/writes.h"
@@ -88,6 +89,43 @@ TEST_CASE_FIXTURE(Ports, "a quiet poll ends after the interval for progress noti
   CHECK(answers.list.empty());
   watches.expire(now() + Duration::seconds(2));
   take_answer<Polled>(RequestId(2));
+}
+
+TEST_CASE_FIXTURE(Ports, "a leader compacts to the kept number of revisions every five minutes") {
+  struct Commands : Proposer {
+    std::optional<Answer> propose(ByteView command, Instant) override {
+      list.emplace_back(as_text(command));
+      return std::nullopt;
+    }
+    std::vector<std::string> list;
+  } proposed, expected;
+  raft::Raft leader{
+      {.configuration = raft::Configuration::of_founders(std::vector<Incarnation>(1))},
+      {},
+      raft::Log({}, {}),
+      Instant()};
+  const Instant elected = now() + Duration::seconds(10);
+  raft::Ready ready;
+  leader.tick(elected);
+  REQUIRE(leader.collect(ready));
+  leader.persisted(elected, ready.write);
+  REQUIRE(leader.is_leader());
+  kv::Store store;
+  while (store.keys().revision() < 10) {
+    store.put({.key = "k", .value = "v"});
+    store.commit();
+  }
+  options.history_time = Duration();
+  options.history_revisions = 3;
+  AutoCompactor compactor({options, leader, store, applied, proposed, budget});
+
+  compactor.run_turn(elected);
+  compactor.run_turn(elected + Duration::seconds(299));
+  CHECK(proposed.list.empty());
+  compactor.run_turn(elected + Duration::seconds(300));
+
+  expected.propose_own({kv::Compact{7}}, elected);
+  CHECK(proposed.list == expected.list);
 }
 
 TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, until its timeout") {

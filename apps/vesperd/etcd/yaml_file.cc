@@ -149,6 +149,7 @@ Error syntax_error(const std::string& file, std::string_view text, const yaml_pa
   std::string cause =
       std::string("invalid YAML: ") + (parser.problem ? parser.problem : "too large");
   if (text.find("\n\t") != std::string_view::npos) cause += "; indent with spaces, not with tabs";
+  if (text.find("```") != std::string_view::npos) cause += "; remove the lines with ```";
   return error_in_line(file, std::min(line, line_ends(text.size())) + 1, cause);
 }
 
@@ -168,6 +169,9 @@ Result<Values> parse_yaml_file(const std::string& file, std::string_view bytes) 
   if (!decoded.ok()) return decoded.error();
   std::string& text = decoded.value();
   make_spaces_plain(text);
+  // With the defaults, the node would serve a new store without TLS.
+  if (text.find_first_not_of(" \t\n") == std::string::npos)
+    return error_in_line(file, 1, "the file is empty; for the defaults, write {}");
   if (std::ranges::count(text, '[') + std::ranges::count(text, '{') > kBracketsMax)
     return error_in_line(file, 1, "the file has too many brackets");
   yaml_parser_t parser;
