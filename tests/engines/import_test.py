@@ -86,7 +86,8 @@ def every_change_arrives_once_and_in_order_although_members_of_both_clusters_fai
                     "a revision of the old cluster")
         check_equal([new.lease.LeaseTimeToLive(pb.LeaseTimeToLiveRequest(ID=i)).grantedTTL for i in (1, 2)], [600, 0], "leases")
         first = cluster.status(1)["compacted"]
-        check(contents(new, revision=first) == contents(old, revision=copied), "the first revisions differ")
+        at_first = [each for each in contents(new, revision=first) if each[0] != b"vesper-import"]
+        check(at_first == contents(old, revision=copied), "the first revisions differ")
         check(changes_since(new, first + 1) == changes_since(old, copied + 1), "the changes differ")
 
 
