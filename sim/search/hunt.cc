@@ -48,7 +48,7 @@ enum Concern : std::uint64_t {
   kWipedFounders = 31,
   kService = 32,
   kMemory = 40,
-  kNames = 41,
+  kNamedMembers = 41,
 };
 
 template <std::size_t N>
@@ -286,7 +286,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_hunt_wiped_founders(stream(seed, kWipedFounders), calm_at, scenario);
   draw_hunt_service(stream(seed, kService), window, scenario);
   draw_memory(stream(seed, kMemory), scenario);
-  scenario.cluster.named = stream(seed, kNames).chance_ppm(200'000);
+  scenario.cluster.named = stream(seed, kNamedMembers).chance_ppm(200'000);
 
   Step calm;
   calm.time = calm_at;

@@ -80,7 +80,7 @@ def clients_are_sent_only_to_client_urls(programs):
             done = run([programs.vesperctl, *words])
             check(done.returncode == 0 and "unreachable" not in done.stdout, f"{words}: {done.stdout}{done.stderr}")
         doctor = run([programs.vesperctl, "doctor", at]).stdout
-        check(all(f"n{pod} uses" in doctor for pod in range(3)), doctor)
+        check("A cluster of 3" in doctor and "does not answer" not in doctor, doctor)
 
         for pod in range(3):
             run([programs.vesperctl, "backup", pods.addresses[pod], os.path.join(pods.dir, f"backup{pod}")], check=True)
