@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <ctime>
 
 #include "core/base/limits.h"
 #include "core/store/users.h"

@@ -19,7 +19,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 
 import harness
 from certificates import must
-from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, free_ports, main, run, wait_until, with_lifetime
+from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, free_ports, main, run, wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SECRET = {"VESPER_PEER_SECRET": "Zq1" * 12}
@@ -152,7 +152,8 @@ def flags_variables_and_a_file_start_members_of_one_cluster(programs):
         cluster.launch(1, [], variables(cluster.place(1) | more | {"root-password": "hush", "wal-dir": ""})
                        | {"NOTIFY_SOCKET": cluster.dir + "/notify"}, cluster.etcd)
         text = yaml(cluster.place(2) | more | {"proxy": "'off'", "cors": "", "log-outputs": "[stderr]"})
-        cluster.launch(2, [*cluster.write(text.replace("\n", "\r\n"), "utf-16"), "--memory-limit", "256"], {"ETCD_NAME": "x"})
+        cluster.launch(2, [*cluster.write(text.replace("\n", "\r\n"), "utf-16"), "--memory-limit", "256"],
+                       {"ETCD_NAME": "x"})
         check_equal(systemd.recv(100), b"READY=1", "what systemd hears")
         cluster.wait_ready(0, 1, 2)
 
@@ -160,7 +161,8 @@ def flags_variables_and_a_file_start_members_of_one_cluster(programs):
         check_equal(cluster.ctl(2, "get", "a"), "a\n1\n", "the value")
         for node, place in enumerate(("--snapshot-count", "ETCD_SNAPSHOT_COUNT", "etcd.yml:11: snapshot-count")):
             check_equal(cluster.status(node)["store_limit"], 2 << 20, "the quota")
-            long = ask(cluster.addresses[node], "POST", "/v3/kv/txn", {"success": [{"request_range": {"key": "YQ=="}}] * 3})
+            long = ask(cluster.addresses[node], "POST", "/v3/kv/txn",
+                       {"success": [{"request_range": {"key": "YQ=="}}] * 3})
             check("too many operations" in long.body, long)
             wait_until(lambda: place + ": ignored" in cluster.log(node), "the log names what is ignored")
         check("ETCD_ROOT_PASSWORD" in cluster.log(1) and "hush" not in cluster.log(1), "an unknown variable")
@@ -169,14 +171,16 @@ def flags_variables_and_a_file_start_members_of_one_cluster(programs):
 
 def a_start_with_an_id_reads_nothing_of_etcd(programs):
     with Deployment(programs) as cluster:
-        environment = {"ETCD_DATA_DIR": "other", "ETCD_CONFIG_FILE": "none", "ETCD_WAL_DIR": "x", "VESPER_PEER_SECRET": "x"}
+        environment = {"ETCD_DATA_DIR": "other", "ETCD_CONFIG_FILE": "none", "ETCD_WAL_DIR": "x",
+                       "VESPER_PEER_SECRET": "x"}
         pathlib.Path(cluster.dir, "conf").write_text("id = 0\nip-list-file = ip_list.txt\n")
         for words in ["0", "ip_list.txt"], ["--log-level", "info", "--no-fsync", "0", "ip_list.txt"], ["--config=conf"]:
             cluster.launch(0, words, environment)
             cluster.wait_leader()
             cluster.kill(0)
         check(os.path.isdir(cluster.dir + "/vesper-data-0") and "ETCD" not in cluster.log(0), "it has read a variable")
-        check(must([programs.vesperd, "--version"], env=os.environ | environment).startswith("vesperd"), "its own version")
+        check(must([programs.vesperd, "--version"], env=os.environ | environment).startswith("vesperd"),
+              "its own version")
         check(must([cluster.etcd, "--version"]).startswith("etcd Version: 3."), "the version for scripts")
 
 
@@ -186,14 +190,17 @@ def what_cannot_be_honoured_is_refused_by_name(programs):
                      "--client-cert-auth= --election-timeout=1s --election-timeout=01000 --heartbeat-interval=900 "
                      "--initial-cluster=m0 --initial-cluster-state=old --auto-compaction-retention=1d --bcrypt-cost=31 "
                      "--cipher-suites=TLS_RSA_WITH_AES_128_CBC_SHA --cipher-suites=X --tls-min-version=TLS1.0 "
-                     "--peer-client-cert-file=other --trusted-ca-file= --peer-trusted-ca-file= --key-file= --auth-token=x "
+                     "--peer-client-cert-file=other --trusted-ca-file= --peer-trusted-ca-file= --key-file= "
+                     "--auth-token=x "
                      f"--listen-client-urls=unix://s --listen-metrics-urls={cluster.peers[0]} --max-txn-ops=-1 "
-                     f"--listen-client-urls=http{cluster.addresses[0][5:]} --listen-peer-urls=http{cluster.peers[0][5:]}").split():
+                     f"--listen-client-urls=http{cluster.addresses[0][5:]} "
+                     f"--listen-peer-urls=http{cluster.peers[0][5:]}").split():
             cluster.refuses([*cluster.words(), flag], flag.split("=")[0])
         cluster.refuses([*cluster.words(), "--client-cert-auth", "false"], "--flag=true")
         cluster.refuses([*cluster.words(), "--data-dir", "--client-cert-auth"], "--data-dir: needs a value")
         cluster.refuses(cluster.words(), "ETCD_NAME has another value", {"ETCD_NAME": "other"})
-        cluster.refuses([*cluster.words(), "--peer-cert-file=root.crt", "--peer-key-file=root.key"], "serverAuth", status=1)
+        cluster.refuses([*cluster.words(), "--peer-cert-file=root.crt", "--peer-key-file=root.key"], "serverAuth",
+                        status=1)
         cluster.refuses(cluster.write("\n"), "the file is empty")
         start = yaml(cluster.place())
         cluster.refuses([*cluster.write(start), "--client-cert-auth"], "--client-cert-auth: only etcd.yml counts")
@@ -224,7 +231,8 @@ def a_plain_peer_port_beyond_loopback_needs_the_variable(programs):
         cluster.kill(0)
         check("no other member can connect" not in cluster.log(0), "it has looked for a secret")
         cluster.serve(environment=homeless)
-        wait_until(lambda: "no other member can connect" in cluster.log(0), "a single member runs without a home folder")
+        wait_until(lambda: "no other member can connect" in cluster.log(0),
+                   "a single member runs without a home folder")
 
 
 def plain_ports_are_no_way_around_the_tls_of_clients(programs):
@@ -312,8 +320,10 @@ def the_rules_for_clients_are_kept(programs):
         first, second = cluster.sign("first", "clients"), cluster.sign("second", "clients")
         revoke(cluster, "first", serialization.Encoding.DER)
         cluster.launch(0, cluster.write(
-            yaml(cluster.place() | {"client-crl-file": "revoked", "cipher-suites": "[TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305]"})
-            + "client-transport-security:\n" + yaml(cluster.files_of("server", "clients") | {"allowed-hostname": "[127.0.0.1]"}, "  ")))
+            yaml(cluster.place() | {"client-crl-file": "revoked",
+                                    "cipher-suites": "[TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305]"})
+            + "client-transport-security:\n"
+            + yaml(cluster.files_of("server", "clients") | {"allowed-hostname": "[127.0.0.1]"}, "  ")))
         cluster.wait_ready(0)
         check_equal(served(first, second), [False, True], "a revoked certificate")
         revoke(cluster, "second", serialization.Encoding.PEM)
@@ -347,7 +357,8 @@ def self_signed_members_need_the_secret(programs):
         launch(1, SECRET)
         cluster.wait_ready(0, 1)
         cluster.put_done("a", "1")
-        check_equal(status_at(cluster.peers[0], "/status", cluster.context("m1")), 403, "a certificate without the secret")
+        check_equal(status_at(cluster.peers[0], "/status", cluster.context("m1")), 403,
+                    "a certificate without the secret")
 
 
 def names_of_services_are_served_but_not_those_of_web_pages(programs):
@@ -367,13 +378,15 @@ def names_of_services_are_served_but_not_those_of_web_pages(programs):
 def ordinary_requests_are_served_over_http2(programs):
     def curl(path, *more, body=None):
         words = ["-d", "@-"] if body else []
-        text = run([*command, url + path, "-w", "\n%{http_version} %{http_code}", *words, *more], input=json.dumps(body),
+        text = run([*command, url + path, "-w", "\n%{http_version} %{http_code}", *words, *more],
+                   input=json.dumps(body),
                    cwd=cluster.dir).stdout
         return text.rsplit("\n", 1)
     with Deployment(programs, clients="https") as cluster:
         cluster.serve("--experimental-watch-progress-notify-interval=200ms")
         url, command = cluster.addresses[0], ["curl", "-sSN", "--max-time", PATIENCE, *cluster.client]
-        watch = cluster.spawn([*command, url + "/v3/watch", "-d", '{"create_request":{"key":"YQ==","progress_notify":true}}'],
+        watch = cluster.spawn([*command, url + "/v3/watch", "-d",
+                               '{"create_request":{"key":"YQ==","progress_notify":true}}'],
                               stdout=subprocess.PIPE, cwd=cluster.dir)
         messages = (json.loads(line)["result"] for line in watch.stdout)
         check(next(messages)["created"] and list(next(messages)) == ["header"], "a watcher gets a notice")
@@ -383,7 +396,8 @@ def ordinary_requests_are_served_over_http2(programs):
         check(json.loads(curl("/v3/kv/range", body={"key": "YQ=="})[0])["kvs"][0]["value"] == value, "a long reply")
         cluster.put_done("b", value)
         check(value in curl("/request", "-XGET", body={"payload": {"key": "b"}})[0], "a long value")
-        for expected, (_, status) in (("2 200", curl("/cluster", "-H", "Host: any.example")), ("2 404", curl("/none", "-I")),
+        for expected, (_, status) in (("2 200", curl("/cluster", "-H", "Host: any.example")),
+                                      ("2 404", curl("/none", "-I")),
                                       ("2 403", curl("/status", "-H", "Origin: https://a.example")),
                                       ("2 400", curl("/v3/watch", body="text")),
                                       ("2 413", curl("/request", "-XPUT", body="x" * (1 << 20)))):
@@ -394,7 +408,8 @@ def ordinary_requests_are_served_over_http2(programs):
 def one_connection_of_a_proxy_carries_grpc_and_other_requests(programs):
     def begin(path, body, *headers):
         stream = proxy.get_next_available_stream_id()
-        proxy.send_headers(stream, [(":method", "POST"), (":scheme", "https"), (":authority", "a"), (":path", path), *headers])
+        proxy.send_headers(stream, [(":method", "POST"), (":scheme", "https"), (":authority", "a"), (":path", path),
+                                    *headers])
         proxy.send_data(stream, body, end_stream=True)
         link.sendall(proxy.data_to_send())
         return stream
@@ -409,7 +424,8 @@ def one_connection_of_a_proxy_carries_grpc_and_other_requests(programs):
             check_equal(link.selected_alpn_protocol(), "h2", "the protocol")
             expected, found = {begin("/v3/kv/put", b'{"key":"YQ=="}', ("a", "b\r\nc: d")): b"400"}, {}
             for _ in range(30):
-                expected[begin("/etcdserverpb.KV/Put", b"\0\0\0\0\3\n\1a", ("content-type", "application/grpc"))] = b"200"
+                expected[begin("/etcdserverpb.KV/Put", b"\0\0\0\0\3\n\1a",
+                               ("content-type", "application/grpc"))] = b"200"
                 for request in ("/v3/kv/put", b'{"key":"YQ=="}'), ("/v3/watch", b'{"create_request":{"key":"YQ=="}}'):
                     proxy.reset_stream(begin(*request))
                     expected[begin(*request)] = b"200"
@@ -423,15 +439,18 @@ def one_connection_of_a_proxy_carries_grpc_and_other_requests(programs):
         check_equal(cluster.terminate(0), 0, "the exit status")
 
 
-@with_lifetime(2)
+@harness.with_lifetime(2)
 def use_does_not_renew_a_jwt(programs, seconds):
     with Deployment(programs) as cluster:
-        cluster.serve(f"--auth-token=jwt,priv-key=k,sign-method=RS256,ttl={seconds}s", "--log-outputs=own.log", "--logger=zap")
+        cluster.serve(f"--auth-token=jwt,priv-key=k,sign-method=RS256,ttl={seconds}s", "--log-outputs=own.log",
+                      "--logger=zap")
         cluster.enable_users()
-        token = ask(cluster.addresses[0], "POST", "/v3/auth/authenticate", {"name": "root", "password": "pw"}).json["token"]
+        token = ask(cluster.addresses[0], "POST", "/v3/auth/authenticate",
+                    {"name": "root", "password": "pw"}).json["token"]
 
         def read():
-            return status_at(cluster.addresses[0], "/v3/kv/range", None, "POST", {"key": "YQ=="}, {"Authorization": token})
+            return status_at(cluster.addresses[0], "/v3/kv/range", None, "POST", {"key": "YQ=="},
+                             {"Authorization": token})
         check_equal(read(), 200, "a new token")
         wait_until(lambda: read() == 401, "it expires")
         with open(cluster.dir + "/own.log") as log:
