@@ -29,7 +29,8 @@ def succeeds(*command):
 
 def refused(why, *command):
     done = run(command)
-    check(done.returncode in (1, 2) and why in done.stderr, f"{command}: {done.returncode}, without '{why}': {done.stderr}")
+    check(done.returncode in (1, 2) and why in done.stderr,
+          f"{command}: {done.returncode}, without '{why}': {done.stderr}")
     return done
 
 
@@ -52,7 +53,8 @@ class Members(Cluster):
 
     def identity(self, node):
         members = [f"m{number}={url}" for number, url in enumerate(self.spare)]
-        return [f"--name=m{node}", f"--data-dir={self.data_dir(node)}", f"--initial-advertise-peer-urls={self.spare[node]}",
+        return [f"--name=m{node}", f"--data-dir={self.data_dir(node)}",
+                f"--initial-advertise-peer-urls={self.spare[node]}",
                 "--initial-cluster=" + ",".join(members[node:] + members[:node])]
 
     def serve(self, file=None, *flags):
@@ -61,10 +63,12 @@ class Members(Cluster):
                 succeeds(*self.restorer, file, *self.identity(node), *flags)
             with open(self.log_file(node), "a") as log:
                 self.processes[node] = self.spawn(
-                    [self.server, *self.identity(node), f"--listen-peer-urls={self.spare[node]}", f"--listen-client-urls={url}",
+                    [self.server, *self.identity(node), f"--listen-peer-urls={self.spare[node]}",
+                     f"--listen-client-urls={url}",
                      f"--advertise-client-urls={url}"], stderr=log, env={**os.environ, "HOME": self.dir})
         for url in self.addresses:
-            wait_until(lambda: run(["curl", "-sf", "--noproxy", "*", url + "/health"]).returncode == 0, f"{url} is healthy")
+            wait_until(lambda: run(["curl", "-sf", "--noproxy", "*", url + "/health"]).returncode == 0,
+                       f"{url} is healthy")
         return Client(self, 0)
 
 
@@ -76,7 +80,8 @@ def fill(client, writes=300):
     client.put(b"\xff\0large", draw.randbytes(1_400_000))
     for number in range(writes):
         keys = [b"%03d" % each for each in draw.sample(range(400), draw.randint(1, 4))]
-        puts = [{"request_put": {"key": key, "value": draw.randbytes(draw.choice([0, 9, 5000])), "lease": draw.choice(leases)}}
+        puts = [{"request_put": {"key": key, "value": draw.randbytes(draw.choice([0, 9, 5000])),
+                                 "lease": draw.choice(leases)}}
                 for key in keys]
         revision = client.kv.Txn(pb.TxnRequest(success=puts)).header.revision
         if number == writes // 2:
@@ -107,8 +112,10 @@ def check_same(found, expected, where):
 
 
 def add_users(cluster):
-    for words in ("user add root:sésame", "user grant-role root root", "user add ann:first", "user add bob --no-password",
-                  "role add reader", "role grant-permission reader read a c", "user grant-role ann reader", "put b 1", "auth enable"):
+    for words in ("user add root:sésame", "user grant-role root root", "user add ann:first",
+                  "user add bob --no-password",
+                  "role add reader", "role grant-permission reader read a c", "user grant-role ann reader", "put b 1",
+                  "auth enable"):
         succeeds(*ctl(cluster, *words.split()))
 
 
@@ -199,7 +206,8 @@ def passwords_without_bcrypt_never_lock_root_out_silently(programs):
 
 
 def a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node(programs):
-    with started(programs, 1, "--memory-limit", "64") as (old, _), Cluster(programs, 2) as new, Members(programs, True) as back:
+    with started(programs, 1, "--memory-limit", "64") as (old, _), Cluster(programs, 2) as new, Members(programs,
+                                                                                                        True) as back:
         client = Client(old, 0)
         old.put_done("json", {"a": [1]})
         for number in random.Random(2).sample(range(100), 100):
@@ -208,7 +216,8 @@ def a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node(programs
         file, keys = saved(old), client.range(**ALL).kvs
         check(back.serve(file).range(**ALL).kvs == keys, "the keys differ in etcd")
         for node in range(2):
-            succeeds(programs.vesperctl, "restore", file, f"{new.dir}/{node}", "--nodes=2", f"--node={node}", "--initial-cluster-token=t")
+            succeeds(programs.vesperctl, "restore", file, f"{new.dir}/{node}", "--nodes=2", f"--node={node}",
+                     "--initial-cluster-token=t")
             check_equal(os.listdir(f"{new.dir}/{node}"), [f"n{node}"], "the directories")
             new.start(node, data_dir=f"{new.dir}/{node}/n{node}")
         check_equal(new.get_until_answered("json").json, get(old.addresses[0], "json").json, "a JSON value")
@@ -238,7 +247,8 @@ def damaged_files_are_refused_by_name(programs):
         succeeds(*ctl(old, "defrag"))  # leaves no old pages
         whole = pathlib.Path(saved(old)).read_bytes()
         size, = struct.unpack_from("<I", whole, 24)
-        branch = next(at for at in range(0, len(whole), size) if struct.unpack_from("<QH", whole, at) == (at // size, 1))
+        branch = next(at for at in range(0, len(whole), size) if struct.unpack_from("<QH", whole, at) == (at // size,
+                                                                                                          1))
         leaf = size * struct.unpack_from("<Q", whole, branch + 24)[0]
 
         def edited(at, form, number):
@@ -247,7 +257,8 @@ def damaged_files_are_refused_by_name(programs):
             return content + hashlib.sha256(content).digest()
 
         for why, content in {"is empty": b"", "is cut short": whole[:len(whole) // 2], "has no SHA-256": whole[:-1],
-                             "does not have the SHA-256": whole[:-32] + bytes(32), "is compressed": gzip.compress(whole),
+                             "does not have the SHA-256": whole[:-32] + bytes(32),
+                             "is compressed": gzip.compress(whole),
                              "neither of its two meta pages": whole[:30] + bytes(2 * size) + whole[30 + 2 * size:],
                              "part of a cycle": edited(branch + 24, "<Q", branch // size),
                              "outside the database": edited(branch + 24, "<Q", 2**64 - 1),
@@ -262,5 +273,6 @@ def damaged_files_are_refused_by_name(programs):
 
 if __name__ == "__main__":
     main([everything_goes_from_etcd_to_three_members_and_back, passwords_work_in_both_directions,
-          passwords_without_bcrypt_never_lock_root_out_silently, a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node,
+          passwords_without_bcrypt_never_lock_root_out_silently,
+          a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node,
           the_database_of_a_stopped_member_is_read_when_asked, damaged_files_are_refused_by_name], calm=True)
