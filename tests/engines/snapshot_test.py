@@ -206,8 +206,8 @@ def passwords_without_bcrypt_never_lock_root_out_silently(programs):
 
 
 def a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node(programs):
-    with started(programs, 1, "--memory-limit", "64") as (old, _), Cluster(programs, 2) as new, Members(programs,
-                                                                                                        True) as back:
+    with (started(programs, 1, "--memory-limit", "64") as (old, _), Cluster(programs, 2) as new,
+          Members(programs, True) as back):
         client = Client(old, 0)
         old.put_done("json", {"a": [1]})
         for number in random.Random(2).sample(range(100), 100):
@@ -247,8 +247,8 @@ def damaged_files_are_refused_by_name(programs):
         succeeds(*ctl(old, "defrag"))  # leaves no old pages
         whole = pathlib.Path(saved(old)).read_bytes()
         size, = struct.unpack_from("<I", whole, 24)
-        branch = next(at for at in range(0, len(whole), size) if struct.unpack_from("<QH", whole, at) == (at // size,
-                                                                                                          1))
+        branch = next(at for at in range(0, len(whole), size)
+                      if struct.unpack_from("<QH", whole, at) == (at // size, 1))
         leaf = size * struct.unpack_from("<Q", whole, branch + 24)[0]
 
         def edited(at, form, number):
