@@ -21,7 +21,8 @@ class Pods(Cluster):
 
     def identity(self, pod, initial):
         pairs = [f"pod{each}={url}" for each in initial or range(len(self.peers)) for url in self.peers[each]]
-        return [f"--name=pod{pod}", "--data-dir=" + self.data_dir(pod), "--initial-cluster=" + ",".join(pairs[pod:] + pairs[:pod]),
+        return [f"--name=pod{pod}", "--data-dir=" + self.data_dir(pod),
+                "--initial-cluster=" + ",".join(pairs[pod:] + pairs[:pod]),
                 "--initial-advertise-peer-urls=" + ",".join(self.peers[pod])]
 
     def start(self, pod, *options, initial=None, has_identity=True):
@@ -48,10 +49,12 @@ class Pods(Cluster):
 
     def id_at(self, pod, asked):
         """As kubeadm finds it."""
-        return next(f"{each['ID']:x}" for each in self.member(asked, "list")["members"] if each["peerURLs"] == self.peers[pod])
+        members = self.member(asked, "list")["members"]
+        return next(f"{each['ID']:x}" for each in members if each["peerURLs"] == self.peers[pod])
 
     def wait_voters(self, *pods):
-        wanted = [{"name": f"pod{pod}", "peerURLs": self.peers[pod], "clientURLs": [self.addresses[pod]]} for pod in pods]
+        wanted = [{"name": f"pod{pod}", "peerURLs": self.peers[pod], "clientURLs": [self.addresses[pod]]}
+                  for pod in pods]
 
         def listed(pod):
             members = ask(self.addresses[pod], "POST", "/v3/cluster/member/list", {}).json.get("members", [])
@@ -74,7 +77,8 @@ def clients_are_sent_only_to_client_urls(programs):
         at = pods.addresses[follower]
         check_equal(put(at, "k", 1).message, pods.addresses[leader], "the redirect")
         check_equal(pods.status(follower)["nodes"], pods.addresses, "the nodes of /status")
-        check_equal([(each["name"], each["address"], each["status"]["id"]) for each in ask(at, "GET", "/cluster").json["members"]],
+        shown = ask(at, "GET", "/cluster").json["members"]
+        check_equal([(each["name"], each["address"], each["status"]["id"]) for each in shown],
                     [(f"pod{pod}", pods.addresses[pod], pod) for pod in range(3)], "the page's members")
         for words in ([at, "k", "v"], ["status", at], ["member", "list", at], ["move-leader", at]):
             done = run([programs.vesperctl, *words])
@@ -102,7 +106,8 @@ def kubeadm_joins_a_member_and_resets_the_first(programs):
         added = pods.member(0, "add", "pod1", "--learner", "--peer-urls", ",".join(reversed(pods.peers[1])))["member"]
         check_equal(added, {"ID": 2, "peerURLs": pods.peers[1], "isLearner": True}, "the new member")
         check("2, unstarted, , " in pods.etcdctl(0, "member", "list").stdout, "it is unstarted")
-        for words, error in ((["add", "x", "--peer-urls", pods.peers[1][1]], "already exists"), (["remove", "0"], "not found")):
+        for words, error in ((["add", "x", "--peer-urls", pods.peers[1][1]], "already exists"),
+                             (["remove", "0"], "not found")):
             check(error in pods.etcdctl(0, "member", *words).stderr, f"{words} is refused")
         pods.start(1, "--initial-cluster-state=existing")
         wait_until(lambda: pods.etcdctl(0, "member", "promote", "2").returncode == 0, "the promotion")

@@ -10,7 +10,8 @@ from etcd_client import ALL, Client, error_of
 from harness import PATIENCE, Cluster, ask, check, check_equal, main, run, wait_until
 
 MOST = 10 << 20
-OPTIONS = [("--max-request-bytes", str(MOST), "--max-txn-ops", "5000"), (), ("--max-request-bytes", "1000", "--max-txn-ops", "4")]
+OPTIONS = [("--max-request-bytes", str(MOST), "--max-txn-ops", "5000"), (),
+           ("--max-request-bytes", "1000", "--max-txn-ops", "4")]
 
 
 def puts(client, count):
@@ -30,7 +31,8 @@ def each_member_checks_its_own_limits_and_applies_all(programs):
             client.put(b"k", value[:size - 100])
             puts(client, count)
             check_equal(error_of(client.put, b"k", bytes(size)), "INVALID_ARGUMENT request is too large", f"n{node}")
-            check_equal(error_of(puts, client, count + 1), "INVALID_ARGUMENT too many operations in txn request", f"n{node}")
+            check_equal(error_of(puts, client, count + 1),
+                        "INVALID_ARGUMENT too many operations in txn request", f"n{node}")
         as_json = {"key": "anNvbg==", "value": base64.b64encode(bytes(3 << 20)).decode()}
         check_equal(ask(cluster.addresses[0], "POST", "/v3/kv/put", as_json).status, 200, "a long put in JSON")
 
