@@ -118,6 +118,7 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
       const kv::Record& before = std::get<kv::Written>(done->parts.front()).previous;
       created_ = before ? before.fields().created : done->revision;
       put_at_ = done->revision;
+      is_proclamation_ = before && before.fields().lease == request_.lease;
       outlive_password();
       is_over() ? on_abandoned() : look_ahead();
     };
@@ -146,6 +147,8 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
   void win(kv::Revision at) {
     if (put_at_ != 0) context_.winners.add(put_at_);
     if (request_.is_lock) return reply(at, Locked{key_});
+    // As in etcd, a leader that only changes its value gets the revision before that.
+    if (is_proclamation_ && at == put_at_) --at;
     reply(at, Elected{request_.name, key_, created_, request_.lease});
   }
 
@@ -167,7 +170,8 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
   std::string key_;
   kv::Revision created_ = 0;
   kv::Revision put_at_ = 0;
-  kv::Record ahead_;  // only if an earlier call has created the key
+  bool is_proclamation_ = false;  // that put has changed only the value
+  kv::Record ahead_;              // only if an earlier call has created the key
 };
 
 // Unlock and Resign. They succeed even if the key is gone.
