@@ -39,7 +39,8 @@ class Connection::Responder final : public service::Responder {
     if (ending.error) {
       const ClientCall& call = *stream_->attempt.call;
       const bool is_retried_like_read =
-          is_any_of<service::GrantLease, service::MoveLeader>(call.request) ||
+          is_any_of<service::GrantLease, service::MoveLeader, service::ManageAlarms>(
+              call.request) ||
           call.operation<kv::Revoke>();
       stream_->ending->error =
           service::without_retry_signal(*ending.error, ending.effect, is_retried_like_read);
