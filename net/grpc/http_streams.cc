@@ -20,11 +20,28 @@ struct HttpStreams::Exchange {
         waiting(budgets.requests, client->requests),
         unsent(budgets.replies, client->replies) {}
 
+  // A short reply always fits: it may be that of a write.
   bool count_reply() {
-    return unsent.resize(reply.body.size() + (reply.long_body ? reply.long_body->memory() : 0));
+    const std::size_t bytes =
+        reply.body.size() + reply.rest.size() + (reply.long_body ? reply.long_body->memory() : 0);
+    return unsent.resize(bytes - std::min(bytes, kExchangeBytes));
+  }
+  // From the body, then from the shared value, then from the rest.
+  std::size_t copy_to(std::span<std::uint8_t> to) {
+    char* const out = reinterpret_cast<char*>(to.data());
+    const std::size_t own = reply.body.copy(out, to.size(), sent);
+    sent += own;
+    if (!value) return own;
+    const std::size_t shared = value_left.copy(out + own, to.size() - own);
+    value_left.remove_prefix(shared);
+    if (value_left.empty()) {
+      value.reset();
+      reply.body += std::exchange(reply.rest, {});
+    }
+    return own + shared;
   }
   bool has_output() const {
-    return sent < reply.body.size() || (reply.long_body && reply.long_body->left() > 0) ||
+    return sent < reply.body.size() || value || (reply.long_body && reply.long_body->left() > 0) ||
            (stream && stream->has_output());
   }
 
@@ -43,6 +60,8 @@ struct HttpStreams::Exchange {
   HttpReply reply;       // its body is the next part
   std::size_t sent = 0;  // of that
   std::shared_ptr<ServerStream> stream;
+  std::shared_ptr<const UnsentValues::Value> value;
+  std::string_view value_left;
 };
 
 HttpStreams::HttpStreams(ServerContext& server, Transport& transport, nghttp2_session& session)
@@ -202,6 +221,24 @@ void HttpStreams::expire() {
   for (const Id id : late) reset(*find(id));
 }
 
+void HttpStreams::shed(LoopTime stalled_since) {
+  std::vector<Id> stalled;
+  for (const auto& [id, each] : exchanges_) {
+    const bool holds_memory = each->value || each->stream || each->unsent.amount() > 0;
+    const bool is_blocked = nghttp2_session_get_stream_remote_window_size(&session_, id) <= 0 ||
+                            nghttp2_session_get_remote_window_size(&session_) <= 0;
+    // Each part that the client takes sets the deadline anew.
+    if (each->state == Exchange::State::kSending && holds_memory && is_blocked &&
+        each->deadline <= stalled_since + server_.limits.write_time)
+      stalled.push_back(id);
+  }
+  for (const Id id : stalled) {
+    if (!server_.budgets.has_many_replies()) return;
+    reset(*find(id));
+    transport_.schedule_flush();
+  }
+}
+
 // --- Replies ---
 
 bool HttpStreams::may_wait(HttpTicket ticket) {
@@ -231,10 +268,17 @@ void HttpStreams::respond(Exchange& exchange, const HttpReply& reply) {
   exchange.received.resize(kExchangeBytes);
   exchange.waiting.give_back();
   exchange.reply = {.status = reply.status,
-                    .body = reply.body + std::string(reply.value.text()) + reply.rest,
+                    .body = reply.value.empty() ? reply.body + reply.rest : reply.body,
                     .headers = reply.headers,
                     .content_type = reply.content_type,
                     .long_body = reply.long_body};
+  if (!reply.value.empty()) {
+    exchange.value = server_.values.hold(reply.value, exchange.client);
+    if (!exchange.value)
+      return respond(exchange, overloaded_reply("too many bytes of replies in progress"));
+    exchange.value_left = exchange.value->bytes.text();
+    exchange.reply.rest = reply.rest;
+  }
   if (!exchange.count_reply()) reset(exchange);
   schedule(exchange.id);
 }
@@ -244,7 +288,9 @@ void HttpStreams::send_headers(Exchange& exchange) {
   auto headers = std::exchange(reply.headers, {});
   headers.emplace(headers.begin(), ":status", std::to_string(reply.status));
   headers.emplace_back("content-type", reply.content_type);
-  const std::size_t length = reply.long_body ? reply.long_body->left() : reply.body.size();
+  const std::size_t length =
+      reply.long_body ? reply.long_body->left()
+                      : reply.body.size() + exchange.value_left.size() + reply.rest.size();
   if (!exchange.stream) headers.emplace_back("content-length", std::to_string(length));
   std::vector<nghttp2_nv> fields;
   for (auto& [name, value] : headers) {
@@ -280,8 +326,7 @@ ssize_t HttpStreams::take_part(Exchange& exchange, std::span<std::uint8_t> to,
   }
   if (!exchange.count_reply() || (stream != nullptr && stream->is_broken()))
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
-  const std::size_t size = part.copy(reinterpret_cast<char*>(to.data()), to.size(), exchange.sent);
-  exchange.sent += size;
+  const std::size_t size = exchange.copy_to(to);
   if (!exchange.has_output()) {
     exchange.deadline = kNever;
     if (stream == nullptr || stream->is_finished()) flags = NGHTTP2_DATA_FLAG_EOF;
@@ -299,6 +344,7 @@ void HttpStreams::reset(Exchange& exchange) {
   std::exchange(exchange.reply, {});
   exchange.unsent.give_back();
   exchange.stream.reset();
+  exchange.value.reset();
   nghttp2_submit_rst_stream(&session_, 0, exchange.id, NGHTTP2_INTERNAL_ERROR);
 }
 

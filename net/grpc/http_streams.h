@@ -37,6 +37,7 @@ class HttpStreams {
   bool has_work() const { return !due_.empty(); }
   bool is_empty() const { return exchanges_.empty(); }
   void expire();
+  void shed(LoopTime stalled_since);
   LoopTime next_deadline() const { return expires_at_; }
 
   // --- As in HttpServer ---

@@ -298,6 +298,7 @@ void GrpcSession::expire() {
 }
 
 void GrpcSession::shed(LoopTime stalled_since) {
+  if (http_) http_->shed(stalled_since);
   for (const auto& [stream, call] : calls_) {
     if (!context_.budgets.has_many_replies()) return;
     const bool has_output =
