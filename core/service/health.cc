@@ -58,7 +58,7 @@ class StatusHandler final : public Handler {
     if (store() == nullptr) return finish(no_leader());
     const node::NodeView& now = view();
     reply(revision(), MemberStatus{database_size(*store()), now.leader, now.term, now.commit,
-                                   now.applied, !now.is_voter, context_.replica.memory().keys_max,
+                                   now.applied, !now.is_voter, database_quota(context_.replica),
                                    alarms_of(context_.replica)});
   }
 };
@@ -114,6 +114,10 @@ std::vector<kv::Alarm> alarms_of(const Replica& replica) {
 
 std::uint64_t database_size(const kv::Store& store) {
   return std::max(store.capture_bytes(), store.memory() + store.keys().history_memory());
+}
+
+std::uint64_t database_quota(const Replica& replica) {
+  return replica.memory().keys_max + replica.store()->keys().history_memory();
 }
 
 SharedHandler handler_for(Opening&& opening, CheckHealth /*request*/) {

@@ -215,7 +215,7 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
   add_node_metrics(runtime, to);
   add_peer_metrics(runtime, to);
   add_machine_metrics(runtime, to);
-  if (runtime.store()) add_store_metrics(*runtime.store(), memory.node.keys_max, to);
+  if (runtime.store()) add_store_metrics(*runtime.store(), service::database_quota(runtime), to);
   add_memory_metrics(memory, to);
   to.number("vesper_connections", connections, "Open connections from clients and other nodes.");
   add_call_metrics(calls, to);

@@ -5,12 +5,14 @@ import gzip
 import json
 
 import grpc
+import h2.events
 import websocket
 from etcd3.etcdrpc import rpc_pb2 as pb
 
+from certificates import SecureCluster
 from etcd_client import ALL, Client, error_of, started
 from grpc_test import KEY, Connection, framed
-from harness import CALM, PATIENCE, ask, check, check_equal, free_ports, main, put, wait_until
+from harness import CALM, PATIENCE, TLS_CONTEXTS, ask, check, check_equal, free_ports, main, put, wait_until
 from users_test import b64
 
 
@@ -174,6 +176,7 @@ def probes_name_their_checks_and_a_learner_is_not_ready(programs):
 def unusual_requests_get_etcds_answers(programs):
     with started(programs, 1, "--max-store-size", "8") as (cluster, node):
         client = Client(cluster, node)
+        check_equal(post(client, "maintenance/status")["dbSizeQuota"], str(8 << 20), "the quota")
         for text, seconds in (("60.0", "60"), ("1e2", "100"), ('"3e1"', "30"), ("1.5", None), ("1e30", None), ('"nan"', None)):
             check_equal(ask(client.address, "POST", "/v3/lease/grant", f'{{"TTL": {text}}}').json.get("TTL"), seconds, text)
         check_equal(ask(client.address, "POST", "/v3/kv/txn", '{"success": [], "success": []}').status, 400, "a list twice")
@@ -181,6 +184,8 @@ def unusual_requests_get_etcds_answers(programs):
         check_equal([each["ID"] for each in post(client, "lease/leases")["leases"]][-300:], leases, "the order of leases")
         locks = [post(client, "lock/lock", name=b64("l"), lease=leases[0]) for _ in range(2)]
         check_equal(locks[1], locks[0], "a second lock writes nothing")
+        seats = [post(client, "election/campaign", name=b64("e"), lease=leases[0], value=b64(value)) for value in "xxy"]
+        check_equal((seats, client.range(b"e/", range_end=b"e0").kvs[0].version), (seats[:1] * 3, 2), "further campaigns")
         raw = Connection(client.address)
         for group, code in ((b"\x7b\x08\1\x7b\x7c\x7c", 0), (b"\x7b\x08\1", 13), (b"\x7c", 13)):
             check_equal(raw.status(framed(group + KEY))[1], code, f"the group {group}")
@@ -194,13 +199,40 @@ def unusual_requests_get_etcds_answers(programs):
         next(news)
         check_equal([each.HasField("prev_kv") for each in next(news).events], [True, False], "a key that is made anew")
         status, version = post(client, "maintenance/status"), ask(client.address, "GET", "/version").json
-        check_equal((status["dbSizeQuota"], status["storageVersion"]), (str(8 << 20), version["storage"]), "the status")
+        check_equal(status["storageVersion"], version["storage"], "the status")
+        room = (8 << 20) - cluster.status(node)["store_size"]
+        check_equal(int(status["dbSizeQuota"]) - int(status["dbSize"]), room, "history takes no room")
         check([int(part) for part in version["etcdserver"].split(".")] >= [3, 5, 24], "kubeadm's least version")
         check_equal(post(client, "maintenance/downgrade", version="3.5")["code"], 3, "a downgrade")
+
+
+def long_values_over_http2_are_shared(programs):
+    with SecureCluster(programs, 1) as cluster:
+        address = cluster.addresses[cluster.start_all("--memory-limit", "128")]
+        for number in range(12):
+            cluster.put_done(f"k{number}", "v" * 900_000)
+        raw, context = Connection(address), TLS_CONTEXTS[address]
+        context.set_alpn_protocols(["h2"])
+        raw.socket = context.wrap_socket(raw.socket, server_hostname="127.0.0.1")
+        events = []
+
+        def status_of(key):
+            body = json.dumps({"type": "get", "payload": {"key": key}}).encode()
+            raw.call(body, headers={":method": "GET", ":path": "/request", "content-type": "application/json"})
+            events.extend(raw.until(h2.events.ResponseReceived))
+            return [dict(each.headers)[b":status"] for each in events if hasattr(each, "headers")][-1]
+
+        raw.h2.increment_flow_control_window(900_000)
+        status_of("k0")
+        raw.h2.increment_flow_control_window(900_000, 1)
+        text = b"".join(getattr(each, "data", b"") for each in events + raw.until(h2.events.StreamEnded))
+        check(json.loads(text)["payload"]["value"] == "v" * 900_000, "the value")
+        check_equal({status_of("k0") for _ in range(30)}, {b"200"}, "one value, not read")
+        check({status_of(f"k{number}") for number in range(12)} <= {b"200", b"503"}, "more values than fit")
 
 
 if __name__ == "__main__":
     main([a_streamed_range_is_the_range_in_parts, gzip_is_unpacked_within_a_bound,
           a_websocket_carries_a_call_in_both_directions, a_websocket_refuses_other_sites_and_bad_messages,
           an_alarm_stops_writes_at_all_members_until_it_is_disarmed, probes_name_their_checks_and_a_learner_is_not_ready,
-          unusual_requests_get_etcds_answers])
+          unusual_requests_get_etcds_answers, long_values_over_http2_are_shared])

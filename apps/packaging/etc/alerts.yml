@@ -23,7 +23,7 @@ groups:
         for: 1m
         annotations: {summary: "{{ $labels.instance }} has little room on its disk"}
       - alert: VesperStoreNearlyFull
-        expr: vesper_memory_bytes{account="keys"} > ignoring (account) 0.9 * etcd_server_quota_backend_bytes
+        expr: etcd_mvcc_db_total_size_in_bytes{job="vesper"} > 0.9 * etcd_server_quota_backend_bytes
         for: 1m
         annotations: {summary: "{{ $labels.instance }} has a store that is nearly full"}
       - alert: VesperSlowDisk
