@@ -49,7 +49,7 @@ class Growth:
         """Measures a cell, and returns its result."""
         before = nodes.term(cluster)
         result = loads.measure(cluster, lambda address, seconds: loads.wrk(
-            cluster.name, address, op, clients, seconds, made="each", **load), self.options.seconds)
+            address, op, clients, seconds, made="each", **load), self.options.seconds)
         result["elections"] = nodes.term(cluster) - before
         result["resident_mib"] = nodes.resident_mib(cluster)
         result["value_mb_per_second"] = result["per_second"] * load.get("value_size", loads.VALUE_SIZE) / 1e6
@@ -126,7 +126,7 @@ class Growth:
             while left > 0:
                 seconds = min(60, left)
                 leader = nodes.wait_leading_node(cluster)
-                result = loads.wrk(cluster.name, cluster.addresses[leader], "put", STEADY_CLIENTS, seconds, made="each")
+                result = loads.wrk(cluster.addresses[leader], "put", STEADY_CLIENTS, seconds, made="each")
                 nodes.check_running(cluster)
                 resident = {node: nodes.memory_mib(cluster, node, "VmRSS") for node in cluster.processes}
                 result["leader_mib"] = resident.pop(nodes.wait_leading_node(cluster))

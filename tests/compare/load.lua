@@ -1,11 +1,11 @@
--- The script for wrk in tests/compare/etcd and tests/compare/growth. Its arguments follow the URL:
+-- The script for wrk in loads.py. Its arguments follow the URL:
 --
---   wrk ... -s load.lua URL -- vesper|etcd put|get KEYS VALUE_SIZE before|each [COUNT]
+--   wrk ... -s load.lua URL -- put|get KEYS VALUE_SIZE before|each [COUNT]
 --
 -- Each request uses one of KEYS keys at random. With "before", all requests are made before the first is sent. With
 -- "each", a request is made when it is sent, in equal time and memory for any number of keys and size of values. Every
 -- reply is checked. done() prints one line of JSON. With COUNT, the keys are put in order, and wrk ends after COUNT
--- replies: this fills a system, and both systems get equally many PUTs.
+-- replies: this fills a store.
 
 local threads = {}
 
@@ -14,23 +14,6 @@ function setup(thread)
   thread:set("number", #threads)
 end
 
-local DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
-
-local function base64(text)
-  local out = {}
-  for at = 1, #text, 3 do
-    local a, b, c = text:byte(at, at + 2)
-    local bits = a * 65536 + (b or 0) * 256 + (c or 0)
-    for place = 0, 3 do
-      local digit = math.floor(bits / 64 ^ (3 - place)) % 64 + 1
-      local is_filler = (place == 2 and not b) or (place == 3 and not c)
-      table.insert(out, is_filler and "=" or DIGITS:sub(digit, digit))
-    end
-  end
-  return table.concat(out)
-end
-
--- The same as in etcd_load.cc.
 local function key_of(index)
   return string.format("key-%08d", index)
 end
@@ -41,70 +24,55 @@ local function value_of(index, size)
 end
 
 local MAKERS = {
-  vesper = {
-    put = function(key, value)
-      return "PUT", "/request", string.format('{"type":"put","payload":{"key":"%s","value":"%s"}}', key, value)
-    end,
-    get = function(key)
-      return "GET", "/request", string.format('{"type":"get","payload":{"key":"%s"}}', key)
-    end,
-  },
-  etcd = {
-    put = function(key, value)
-      return "POST", "/v3/kv/put", string.format('{"key":"%s","value":"%s"}', base64(key), base64(value))
-    end,
-    get = function(key)
-      return "POST", "/v3/kv/range", string.format('{"key":"%s"}', base64(key))
-    end,
-  },
+  put = function(key, value)
+    return "PUT", "/request", string.format('{"type":"put","payload":{"key":"%s","value":"%s"}}', key, value)
+  end,
+  get = function(key)
+    return "GET", "/request", string.format('{"type":"get","payload":{"key":"%s"}}', key)
+  end,
 }
 
 -- A successful reply contains these texts. A get must find a value.
-local SUCCESS = {
-  vesper = {put = {'"code":"success"'}, get = {'"code":"success"', '"value"'}},
-  etcd = {put = {'"revision"'}, get = {'"revision"', '"value"'}},
-}
+local SUCCESS = {put = {'"code":"success"'}, get = {'"code":"success"', '"value"'}}
 
 local request_of, key_count, success, count
 local sent, good = 0, 0
 bad, told = 0, ""
 
--- All requests have the same length and differ only in the key. (In etcd's too: base64 encodes the 12 bytes of a key
--- separately.)
-local function request_maker(system, op, value_size)
+-- All requests have the same length and differ only in the key.
+local function request_maker(op, value_size)
   local headers = {["Content-Type"] = "application/json"}
   return function(index)
-    local method, path, body = MAKERS[system][op](key_of(index), value_of(index, value_size))
+    local method, path, body = MAKERS[op](key_of(index), value_of(index, value_size))
     return wrk.format(method, path, headers, body)
   end
 end
 
 -- Makes the same requests, but only inserts the key into a prepared text.
-local function quick_request_maker(system, op, value_size)
-  local model = request_maker(system, op, value_size)(0)
-  local encode = system == "etcd" and base64 or function(key) return key end
-  local first, last = model:find(encode(key_of(0)), 1, true)
+local function quick_request_maker(op, value_size)
+  local model = request_maker(op, value_size)(0)
+  local first, last = model:find(key_of(0), 1, true)
   local head, tail = model:sub(1, first - 1), model:sub(last + 1)
-  local again, again_last = tail:find(encode(key_of(0)), 1, true)
+  local again, again_last = tail:find(key_of(0), 1, true)
   if not again then
-    return function(index) return head .. encode(key_of(index)) .. tail end
+    return function(index) return head .. key_of(index) .. tail end
   end
   local middle, rest = tail:sub(1, again - 1), tail:sub(again_last + 1)
   return function(index)
-    local key = encode(key_of(index))
+    local key = key_of(index)
     return head .. key .. middle .. key .. rest
   end
 end
 
 function init(words)
-  local system, op, value_size = words[1], words[2], tonumber(words[4])
-  key_count, count, success = tonumber(words[3]), tonumber(words[6]), SUCCESS[system][op]
+  local op, value_size = words[1], tonumber(words[3])
+  key_count, count, success = tonumber(words[2]), tonumber(words[5]), SUCCESS[op]
   math.randomseed(1000 + number)
-  if words[5] == "each" then
-    request_of = quick_request_maker(system, op, value_size)
+  if words[4] == "each" then
+    request_of = quick_request_maker(op, value_size)
     return
   end
-  local make, requests = request_maker(system, op, value_size), {}
+  local make, requests = request_maker(op, value_size), {}
   for index = 0, key_count - 1 do requests[index] = make(index) end
   request_of = function(index) return requests[index] end
 end

@@ -1,17 +1,11 @@
-"""The loads of tests/compare/etcd and tests/compare/growth, their programs, and a measurement of the disk alone."""
+"""Loads at /request, and their programs."""
 
 import base64
 import json
-import os
 import pathlib
-import re
 import resource
 import shutil
-import statistics
 import subprocess
-import tempfile
-import threading
-import time
 
 import nodes
 from harness import Failure, check, run
@@ -22,10 +16,6 @@ KEYS = 10_000
 VALUE_SIZE = 100
 WARM_UP_SECONDS = 1
 FILL_SECONDS_MAX = 3600
-BLOCK = 4096
-SAMPLES = 200
-HISTORY_KEYS = 50
-HISTORY_SECONDS_MAX = 600
 
 
 def missing(programs):
@@ -61,19 +51,14 @@ def last_json(done, what):
     return json.loads(lines[-1])
 
 
-def wrk(system, address, op, clients, seconds, *, keys=KEYS, value_size=VALUE_SIZE, made="before", count=None):
+def wrk(address, op, clients, seconds, *, keys=KEYS, value_size=VALUE_SIZE, made="before", count=None):
     """Runs wrk, and returns what load.lua prints. With `count`, it ends after that many replies."""
     threads = 2 if clients % 2 == 0 and count is None else 1
     command = ["wrk", f"-t{threads}", f"-c{clients}", f"-d{seconds}s", "--timeout", "5s", "--latency", "-s", SCRIPT,
-               address, "--", system, op, keys, value_size, made, *([count] if count else [])]
+               address, "--", op, keys, value_size, made, *([count] if count else [])]
     result = last_json(run(command, timeout=seconds + 60), "wrk")
     result["told"] = base64.b64decode(result["told"]).decode(errors="replace")
     return result
-
-
-def native(program, address, op, clients, seconds):
-    command = [program, address.removeprefix("http://"), op, clients, seconds, KEYS]
-    return last_json(run(command, timeout=seconds + 60), "etcd_load")
 
 
 def client_cpu_seconds():
@@ -98,59 +83,5 @@ def measure(cluster, send, seconds):
 
 def fill(cluster, count, clients=64, **load):
     """Sends `count` PUTs to the leader, with the keys in order."""
-    result = wrk(cluster.name, nodes.wait_leader(cluster), "put", clients, FILL_SECONDS_MAX, count=count, **load)
+    result = wrk(nodes.wait_leader(cluster), "put", clients, FILL_SECONDS_MAX, count=count, **load)
     check(result.get("ok") == count and result["errors"] == 0, f"{cluster.name}: filling it: {result}")
-
-
-def history(build, cluster, clients, seconds):
-    """Clients of vesper put and get a few shared keys at the leader, and `vesper-sim check` checks their history.
-    Returns its last line, and the number of operations, or None if they are not linearizable."""
-    path = os.path.join(tempfile.gettempdir(), f"{cluster.name}-{clients}.jsonl")
-    done = run([build / "vesperctl", "bench", nodes.wait_leader(cluster), "--op", "mixed", "--clients", clients,
-                "--seconds", seconds, "--keys", HISTORY_KEYS, "--history", path], timeout=seconds + 60)
-    check(done.returncode == 0, f"vesperctl bench: {done.stdout}{done.stderr}")
-    judged = run([build / "vesper-sim", "check", path], timeout=HISTORY_SECONDS_MAX)
-    os.unlink(path)
-    told = (judged.stdout + judged.stderr).strip().splitlines()[-1]
-    passed = re.fullmatch(r"PASS .* operations=(\d+)", told) if judged.returncode == 0 else None
-    return told, int(passed[1]) if passed else None
-
-
-class Writer(threading.Thread):
-    """Writes and syncs a block at each signal, and notes when it began and ended."""
-
-    def __init__(self, path):
-        super().__init__(daemon=True)
-        self.file = os.open(path, os.O_RDWR | os.O_CREAT)
-        os.pwrite(self.file, bytes(BLOCK * SAMPLES), 0)  # later writes need no new blocks
-        os.fsync(self.file)
-        self.go, self.done, self.times = threading.Semaphore(0), threading.Semaphore(0), []
-
-    def run(self):
-        for number in range(SAMPLES):
-            self.go.acquire()
-            begin = time.perf_counter()
-            os.pwrite(self.file, bytes([number % 255 + 1]) * BLOCK, BLOCK * number)
-            os.fdatasync(self.file)
-            self.times.append((begin, time.perf_counter()))
-            self.done.release()
-        os.close(self.file)
-
-
-def disk_ms(nodes, needed):
-    """The median time in which `needed` of all parallel writers have written and synced a block."""
-    with tempfile.TemporaryDirectory() as folder:
-        writers = [Writer(os.path.join(folder, str(number))) for number in range(nodes)]
-        for writer in writers:
-            writer.start()
-        for _ in range(SAMPLES):
-            for writer in writers:
-                writer.go.release()
-            for writer in writers:
-                writer.done.acquire()
-        for writer in writers:
-            writer.join()
-        took = []
-        for times in zip(*(writer.times for writer in writers)):
-            took.append(sorted(end for _, end in times)[needed - 1] - min(begin for begin, _ in times))
-        return 1000 * statistics.median(took)

@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import types
 
@@ -18,6 +19,7 @@ NODES = 5
 
 class Vesper(Cluster):
     name = "vesper"
+    client = ()  # its options for TLS
 
     def __init__(self, build, count=NODES):
         super().__init__(types.SimpleNamespace(vesperd=str(build / "vesperd")), count)
@@ -31,25 +33,30 @@ class Vesper(Cluster):
 class VesperWithTls(SecureCluster):
     name = "vesper-tls"
 
-    def __init__(self, build):
-        super().__init__(types.SimpleNamespace(vesperd=str(build / "vesperd"), vesperctl=str(build / "vesperctl")), NODES)
+    def __init__(self, build, count=NODES):
+        super().__init__(types.SimpleNamespace(vesperd=str(build / "vesperd"), vesperctl=str(build / "vesperctl")), count)
 
 
-class Etcd(Cluster):
-    """etcd gets only the options that a cluster of five needs, and no ETCD_ variable."""
+class Etcd(SecureCluster):
+    """etcd gets only the options that a cluster needs, and no ETCD_ variable. `build` makes its certificates."""
 
     name = "etcd"
 
-    def __init__(self):
-        super().__init__(types.SimpleNamespace(etcd="etcd"), NODES, spare=NODES)
+    def __init__(self, program, build, count, has_tls):
+        programs = types.SimpleNamespace(etcd=os.path.abspath(shutil.which(program)), vesperctl=build / "vesperctl")
+        super().__init__(programs, count, spare=count, scheme="https" if has_tls else "http")
         self.peers, self.members = self.spare, {}
+        certificate, key = self.authority.pair("node")
+        tls = (f"cert-file={certificate}", f"key-file={key}", f"trusted-ca-file={self.authority.file}", "client-cert-auth")
+        self.options = [prefix + option for prefix in ("--", "--peer-") for option in tls if has_tls]
+        self.client = self.client if has_tls else ()
 
     def command(self, node):
         members = ",".join(f"n{other}={peer}" for other, peer in enumerate(self.peers))
         return [self.programs.etcd, "--name", f"n{node}", "--data-dir", self.data_dir(node),
                 "--listen-client-urls", self.addresses[node], "--advertise-client-urls", self.addresses[node],
                 "--listen-peer-urls", self.peers[node], "--initial-advertise-peer-urls", self.peers[node],
-                "--initial-cluster", members, "--initial-cluster-state", "new"]
+                "--initial-cluster", members, "--log-level", "error", *self.options]
 
     def start(self, node, *options, **others):
         assert not options and not others
@@ -77,10 +84,6 @@ class Etcd(Cluster):
         for node in self.up():
             self.status(node)
         return super().leader_now()
-
-    def describe(self):
-        version = subprocess.run([self.programs.etcd, "--version"], capture_output=True, text=True, check=True)
-        return f"etcd {version.stdout.split()[2]}: {' '.join(self.command(0))}"
 
 
 def check_running(cluster):
@@ -130,11 +133,6 @@ def memory_mib(cluster, node, field):
     """`field`: VmRSS for the resident memory, VmHWM for its peak."""
     status = pathlib.Path(f"/proc/{cluster.processes[node].pid}/status").read_text()
     return next(int(line.split()[1]) for line in status.splitlines() if line.startswith(field + ":")) / 1024
-
-
-def peak_mib(cluster):
-    """The sum of the peaks of the nodes' resident memory."""
-    return sum(memory_mib(cluster, node, "VmHWM") for node in cluster.processes)
 
 
 def resident_mib(cluster):

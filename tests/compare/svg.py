@@ -1,4 +1,4 @@
-"""Draws plots as SVG: panels of lines with axes, two panels in a row."""
+"""Draws plots as SVG: panels of lines or bars, two panels in a row."""
 
 import dataclasses
 import html
@@ -36,6 +36,15 @@ class Panel:
     series: list
     marks: list = dataclasses.field(default_factory=list)  # of (x, label): vertical lines
     dots: bool = True
+
+
+@dataclasses.dataclass
+class Bars:
+    """Ratios to a reference, which is drawn as a line at 1."""
+    title: str
+    label: str
+    reference: str
+    ratios: dict
 
 
 def number(value):
@@ -145,6 +154,20 @@ def drawn(panel):
     return out
 
 
+def drawn_bars(panel):
+    left, top, bottom = 230, 46, PANEL_HEIGHT - BOTTOM
+    x = Scale(Axis(panel.label), [1, *panel.ratios.values()], left, PANEL_WIDTH - 2 * RIGHT)
+    out = [text(16, 18, panel.title, 14, "start", DARK, ' font-weight="bold"'),
+           text((x.begin + x.end) / 2, bottom + 34, panel.label)]
+    for at, label in x.ticks:
+        out += [line(x.place(at), top, x.place(at), bottom, LIGHT), text(x.place(at), bottom + 16, label, 11)]
+    for place, (name, ratio) in enumerate(panel.ratios.items()):
+        y = top + (place + 0.5) * (bottom - top) / len(panel.ratios)
+        out += [text(left - 8, y + 4, name, 12, "end"), line(left, y, x.place(ratio), y, "#5b9bd5", ' stroke-width="18"'),
+                text(x.place(ratio) + 4, y + 4, f"{ratio:.2f}", 11, "start")]
+    return [*out, line(x.place(1), top, x.place(1), bottom, DARK), text(x.place(1), top - 5, panel.reference, 11)]
+
+
 def write(path, title, note, panels):
     width, height = 2 * PANEL_WIDTH + 20, HEAD + math.ceil(len(panels) / 2) * PANEL_HEIGHT
     out = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
@@ -153,5 +176,5 @@ def write(path, title, note, panels):
            text(16, 28, title, 18, "start", DARK, ' font-weight="bold"'), text(16, 48, note, 12, "start", GREY)]
     for place, panel in enumerate(panels):
         out.append(f'<g transform="translate({place % 2 * (PANEL_WIDTH + 10)} {HEAD + place // 2 * PANEL_HEIGHT})">')
-        out += [*drawn(panel), "</g>"]
+        out += [*(drawn_bars if isinstance(panel, Bars) else drawn)(panel), "</g>"]
     path.write_text("\n".join([*out, "</svg>"]) + "\n")

@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import pathlib
 import resource
 import shutil
 import signal
@@ -15,6 +16,10 @@ FILES_MAX = 65536
 
 def numbers(text):
     return sorted({int(float(number)) for number in text.split(",")})
+
+
+def path(text):
+    return pathlib.Path(text).resolve()
 
 
 def words(*known):
