@@ -11,6 +11,9 @@ namespace {
 // The limit for a group's body. Larger groups gain little from sharing a sync, and delay the next
 // one.
 constexpr std::size_t kGroupBodyBytes = 1024 * 1024;
+// Zeros in a new segment spare each sync a change of metadata. With such groups, syncs are so few
+// that writing the segment twice costs more.
+constexpr std::uint64_t kLargeGroupBytes = 64 * 1024;
 // Buffers kept for reuse: the batch in flight, the group that is being filled, and one more.
 constexpr std::size_t kSpareBuffers = 3;
 // The zeros in one batch that cuts a damaged log.
@@ -154,7 +157,8 @@ bool Wal::needs_next() const {
 // In the background lane: creating a segment takes longer than a sync of the log.
 void Wal::ask_for_next(std::uint64_t segment_bytes) {
   DiskBatch batch{DiskLane::kBackground, ++last_ticket_, removal_of_leftovers()};
-  format::add_create_segment(identity_, at_.segment + 1, segment_bytes, batch.ops);
+  format::add_create_segment(identity_, at_.segment + 1, segment_bytes, batch.ops,
+                             usual_group_bytes_ < kLargeGroupBytes);
   next_ = {.bytes = segment_bytes, .is_there = false, .is_asked = true};
   next_ticket_ = batch.ticket;
   disk_->submit(std::move(batch));
@@ -340,6 +344,7 @@ void Wal::submit_group(DiskBatch batch) {
   const std::string name = format::segment_name(at_.segment);
   batch.ops.push_back(WriteFile{name, at_.offset, std::move(group.bytes)});
   batch.ops.push_back(SyncFile{name});
+  usual_group_bytes_ = (15 * usual_group_bytes_ + framed) / 16;
   at_.offset += framed;
   at_.sequence += 1;
   flight_ = Flight{batch.ticket, group.last};

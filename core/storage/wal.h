@@ -371,6 +371,7 @@ class Wal {
   WriteId last_append_;
   std::optional<Flight> flight_;
   std::size_t flight_bytes_ = 0;
+  std::uint64_t usual_group_bytes_ = 0;  // a moving average
   std::uint64_t last_ticket_ = 0;
   std::deque<Group> groups_;                           // appended, not submitted; oldest first
   std::vector<std::vector<std::byte>> spare_buffers_;  // for reuse

@@ -153,10 +153,10 @@ Result<SegmentHeader> decode_header(ByteView sector) {
 }
 
 void add_create_segment(const Identity& identity, std::uint64_t segment,
-                        std::uint64_t segment_bytes, std::vector<DiskOp>& ops) {
+                        std::uint64_t segment_bytes, std::vector<DiskOp>& ops, bool is_written) {
   const std::string name = segment_name(segment);
   const std::string temporary = name + std::string(kTemporarySuffix);
-  ops.push_back(CreateFile{temporary, segment_bytes});
+  ops.push_back(CreateFile{temporary, segment_bytes, is_written});
   ops.push_back(WriteFile{temporary, 0,
                           encode_header({.segment = segment,
                                          .segment_bytes = segment_bytes,
