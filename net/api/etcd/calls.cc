@@ -39,7 +39,7 @@ std::unique_ptr<LongReply> Calls::encode(const service::Reply& reply, Encoding e
                                          bool is_in_stream) {
   const node::NodeView& view = replica_.view();
   const Responder responder{view.cluster.value(), member_id(view.id), view.term.value()};
-  auto rest = etcd::encode(reply, {encoding, is_in_stream, responder}, text_);
+  auto rest = etcd::encode(reply, {encoding, is_in_stream, responder}, text_, event_texts_);
   if (!rest || std::holds_alternative<service::WatchEvents>(reply.body)) return rest;
   return std::make_unique<CountedReply>(std::move(rest), service_, replica_.memory().store());
 }

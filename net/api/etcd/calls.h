@@ -59,6 +59,7 @@ class Calls {
   const RequestLimits limits_;
   Totals totals_;
   std::string text_;
+  const std::shared_ptr<EventTexts> event_texts_ = make_event_texts();
 };
 
 }  // namespace vesper::net::etcd

@@ -2,8 +2,6 @@
 
 namespace vesper::net::etcd {
 
-namespace {
-
 // The work of one call: events that are measured, and reads of UnreadEvents.
 constexpr std::size_t kEventsAtOnce = 512;
 constexpr int kReadsAtOnce = 32;
@@ -13,6 +11,8 @@ constexpr int kReadsAtOnce = 32;
 class EventText {
  public:
   explicit EventText(bool is_json) : to_{is_json, text_} {}
+  EventText(const EventText&) = delete;
+  EventText& operator=(const EventText&) = delete;
 
   void set(const kv::Event& event, bool is_first) {
     text_.clear();
@@ -90,6 +90,51 @@ class EventText {
   std::array<Gap, 2> gaps_;
 };
 
+namespace {
+
+bool is_same(const kv::Record& one, const kv::Record& other) {
+  return one && other ? one.key().data() == other.key().data() : !one && !other;
+}
+
+}  // namespace
+
+// The texts of recent events in protobuf. It keeps their records alive, so it takes only short ones.
+class EventTexts {
+ public:
+  // Valid until the next call. Nullptr: the event is too long.
+  const EventText* of(const kv::Event& event) {
+    if (event.memory() > kEventBytes) return nullptr;
+    Slot& slot = slots_[event.record.hash() % slots_.size()];
+    if (!is_same(slot.event.record, event.record) ||
+        !is_same(slot.event.previous, event.previous)) {
+      slot.event = event;
+      slot.text.set(event, false);
+    }
+    return &slot.text;
+  }
+
+ private:
+  static constexpr std::size_t kEventBytes = 4096;
+  struct Slot {
+    kv::Event event;
+    EventText text{false};
+  };
+  std::array<Slot, 256> slots_;
+};
+
+std::shared_ptr<EventTexts> make_event_texts() {
+  return std::make_shared<EventTexts>();
+}
+
+namespace {
+
+const EventText& text_of(const kv::Event& event, bool is_first, EventTexts* shared,
+                         EventText& own) {
+  if (const EventText* const known = shared ? shared->of(event) : nullptr) return *known;
+  own.set(event, is_first);
+  return own;
+}
+
 }  // namespace
 
 void write_event(const kv::Event& event, const FieldOutput& to) {
@@ -99,23 +144,23 @@ void write_event(const kv::Event& event, const FieldOutput& to) {
 }
 
 EventList::EventList(bool is_json, std::string start, const service::WatchEvents& message,
-                     std::string end)
+                     std::string end, std::shared_ptr<EventTexts> texts)
     : is_json_(is_json),
       start_(std::move(start)),
       end_(std::move(end)),
+      texts_(is_json ? nullptr : std::move(texts)),
       events_(message.unread),
       count_(message.events.size()),
       left_(start_.size() + end_.size()) {}
 
 bool EventList::measure() {
   if (!ahead_) ahead_ = events_->next();
-  EventText text(is_json_);
+  EventText own(is_json_);
   kv::Work work(kEventsAtOnce);
   for (int i = 0; i < kReadsAtOnce && measured_ < count_ && work.is_left(); ++i) {
     events_->read(*ahead_, [&](const kv::Event& event) {
       if (measured_ == count_ || !work.is_left()) return false;
-      text.set(event, measured_++ == 0);
-      left_ += text.size();
+      left_ += text_of(event, measured_++ == 0, texts_.get(), own).size();
       work.spend();
       work.spend_bytes(event.record.key().size());
       return true;
@@ -128,11 +173,11 @@ void EventList::write(std::size_t bytes, std::string& out) {
   const std::size_t before = out.size();
   const auto wants_more = [&] { return written_ < count_ && out.size() < before + bytes; };
   out += std::exchange(start_, {});
-  EventText text(is_json_);
+  EventText own(is_json_);
   for (int i = 0; i < kReadsAtOnce && wants_more(); ++i) {
     events_->read(events_->next(), [&](const kv::Event& event) {
       if (!wants_more()) return false;
-      text.set(event, written_ == 0);
+      const EventText& text = text_of(event, written_ == 0, texts_.get(), own);
       offset_ = text.write(offset_, before + bytes, out);
       if (offset_ < text.size()) return false;
       offset_ = 0;

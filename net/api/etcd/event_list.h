@@ -11,10 +11,15 @@ namespace vesper::net::etcd {
 // Appends a whole element of WatchResponse.events.
 void write_event(const kv::Event& event, const FieldOutput& to);
 
+// Lets all watchers of an event share its encoding.
+class EventTexts;
+std::shared_ptr<EventTexts> make_event_texts();
+
 class EventList final : public LongReply {
  public:
   // `start` and `end`: the text around the events. Requires: message.unread.
-  EventList(bool is_json, std::string start, const service::WatchEvents& message, std::string end);
+  EventList(bool is_json, std::string start, const service::WatchEvents& message, std::string end,
+            std::shared_ptr<EventTexts> texts);
 
   bool measure() override;
   std::size_t left() const override { return left_; }
@@ -26,6 +31,7 @@ class EventList final : public LongReply {
   const bool is_json_;
   std::string start_;
   const std::string end_;
+  const std::shared_ptr<EventTexts> texts_;  // may be null
   const std::shared_ptr<service::UnreadEvents> events_;
   const std::size_t count_;
   std::optional<service::UnreadEvents::Position> ahead_;  // of the first that is not measured

@@ -230,7 +230,7 @@ struct BodyWriter {
 }  // namespace
 
 std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat& format,
-                                  std::string& text) {
+                                  std::string& text, const std::shared_ptr<EventTexts>& texts) {
   text.clear();
   if (const auto* executed = std::get_if<service::Executed>(&reply.body)) {
     if (format.is_in_stream)
@@ -252,7 +252,8 @@ std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat
   std::string end;
   if (to.is_json) end.append(list.size > 0 ? "]" : "").append(format.is_in_stream ? "}}\n" : "}");
   const auto* events = std::get_if<service::WatchEvents>(&reply.body);
-  if (events && events->unread) return std::make_unique<EventList>(to.is_json, text, *events, end);
+  if (events && events->unread)
+    return std::make_unique<EventList>(to.is_json, text, *events, end, texts);
   std::size_t written = 0;
   while (written < list.size && text.size() < kListBytesAtOnce) list.element(written++, to);
   if (written < list.size)

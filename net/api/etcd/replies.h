@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/service/replies.h"
+#include "net/api/etcd/event_list.h"
 #include "net/api/etcd/fields.h"
 #include "net/http/long_reply.h"
 
@@ -22,6 +23,6 @@ struct ReplyFormat {
 
 // Nullptr: `text` is now the whole message. A long one is written as fast as the client reads.
 std::unique_ptr<LongReply> encode(const service::Reply& reply, const ReplyFormat& format,
-                                  std::string& text);
+                                  std::string& text, const std::shared_ptr<EventTexts>& texts = {});
 
 }  // namespace vesper::net::etcd
