@@ -28,13 +28,28 @@ void GrpcConnection::feed() {
   if (!only_waits || session_.next_deadline() < transport_.deadline()) transport_.schedule_flush();
 }
 
-void GrpcConnection::flush() {
-  if (!transport_.has_output()) {
-    transport_.mark_active();
-    if (!session_.produce(server_.round.piece_bytes(), transport_.output()))
-      return transport_.close();
+// Each send wakes the client, so large pieces are much cheaper. But what the socket does not take
+// stays in memory. So they grow only while the client keeps up, and the budget has room.
+bool GrpcConnection::send_next_piece() {
+  constexpr std::size_t kLargestPiece = std::size_t{256} * 1024;
+  const Budget& budget = server_.budgets.replies;
+  const bool has_room =
+      server_.round.may_send_bulk() && budget.used() + piece_bytes_ < budget.bound() / 4;
+  const std::size_t wanted = std::max(server_.round.piece_bytes(), has_room ? piece_bytes_ : 0);
+  transport_.mark_active();
+  server_.frames.clear();
+  if (!session_.produce(wanted, server_.frames)) {
+    transport_.close();
+    return false;
   }
-  if (!transport_.send_piece()) return;
+  if (!transport_.send_from(server_.frames)) return false;
+  const std::size_t grown = std::min(2 * server_.frames.size(), kLargestPiece);
+  piece_bytes_ = transport_.has_output() ? 0 : std::max(piece_bytes_, grown);
+  return true;
+}
+
+void GrpcConnection::flush() {
+  if (!(transport_.has_output() ? transport_.send_piece() : send_next_piece())) return;
   const bool is_blocked = transport_.has_output();
   if (!is_blocked && session_.is_over()) {
     transport_.switch_to(Successor::kLingering);

@@ -26,9 +26,13 @@ class GrpcConnection {
   bool is_unfinished() const { return session_.has_calls() || transport_.has_output(); }
 
  private:
+  // False: it has closed.
+  bool send_next_piece();
+
   ServerContext& server_;
   Transport& transport_;
   std::string input_;
+  std::size_t piece_bytes_ = 0;  // that the socket is likely to take
   GrpcSession session_;
 };
 

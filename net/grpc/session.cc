@@ -14,6 +14,7 @@ constexpr std::size_t kReplyBytes = INT32_MAX;
 constexpr std::uint32_t kStreams = 64 * 1024;
 // Large enough that a long request never waits for the window. The budgets limit the memory.
 constexpr std::int32_t kWindowBytes = 4 * 1024 * 1024;
+constexpr std::size_t kFrameHeaderBytes = 9;
 constexpr std::size_t kMethodBytes = 256;
 // A connection may reset so many calls before any answer, and one more in each interval. Beyond
 // that it gets GOAWAY.
@@ -175,10 +176,17 @@ struct GrpcSession::Callbacks {
     }
     return 0;
   }
-  static ssize_t on_read(nghttp2_session*, std::int32_t stream, std::uint8_t* to, std::size_t most,
-                         std::uint32_t* flags, nghttp2_data_source*, void* session) {
+  // Writes the payload straight into the output, after room for the frame's header. Unless it is
+  // empty, nghttp2 calls on_frame_header next.
+  static ssize_t on_read(nghttp2_session*, std::int32_t stream, std::uint8_t* /*to*/,
+                         std::size_t most, std::uint32_t* flags, nghttp2_data_source*,
+                         void* session) {
     GrpcCall& call = *self(session).find(stream);
-    const std::optional<std::size_t> part = self(session).take_part(call, {to, most});
+    std::string& out = *self(session).output_.text;
+    const std::size_t frame = out.size();
+    out.resize(frame + kFrameHeaderBytes);
+    const std::optional<std::size_t> part = self(session).take_part(call, most, out);
+    if (part.value_or(0) == 0) out.resize(frame);
     if (!part) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     const ServerStream* const source = call.stream_.get();
     const bool has_more =
@@ -189,7 +197,14 @@ struct GrpcSession::Callbacks {
       self(session).send_status(call, source ? source->error() : std::nullopt);
     }
     self(session).context_.handler.on_grpc_sent(*part);
+    if (*part > 0) *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     return static_cast<ssize_t>(*part);
+  }
+  static int on_frame_header(nghttp2_session*, nghttp2_frame*, const std::uint8_t* bytes,
+                             std::size_t payload, nghttp2_data_source*, void* session) {
+    const auto [out, wanted] = self(session).output_;
+    std::memcpy(out->data() + out->size() - payload - kFrameHeaderBytes, bytes, kFrameHeaderBytes);
+    return out->size() < wanted ? 0 : NGHTTP2_ERR_PAUSE;
   }
 };
 
@@ -207,6 +222,7 @@ GrpcSession::GrpcSession(Context context)
   nghttp2_session_callbacks_set_before_frame_send_callback(callbacks, Callbacks::before_send);
   nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, Callbacks::on_sent);
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Callbacks::on_close);
+  nghttp2_session_callbacks_set_send_data_callback(callbacks, Callbacks::on_frame_header);
   nghttp2_option_set_no_closed_streams(options, 1);
   // At its own limit, which ordinary clients reach, nghttp2 queues a GOAWAY without telling us and
   // still delivers later streams. count_abandoned replaces that limit.
@@ -240,6 +256,7 @@ bool GrpcSession::produce(std::size_t bytes, std::string& out) {
   run_queued();
   if (http_) http_->run();
   if (!measuring_.empty()) measure_next();
+  output_ = {&out, bytes};
   while (out.size() < bytes) {
     const std::uint8_t* frame = nullptr;
     const ssize_t size = nghttp2_session_mem_send(session_, &frame);
@@ -551,12 +568,21 @@ void GrpcSession::send_headers(GrpcCall& call) {
 
 // A call makes only what its window takes, so one that stalls keeps no buffer. Nullopt: the stream
 // must be reset.
-std::optional<std::size_t> GrpcSession::take_part(GrpcCall& call, std::span<std::uint8_t> to) {
-  if (!(call.stream_ ? prepare_of_stream(call, to.size()) : prepare_part(call, to.size())))
+std::optional<std::size_t> GrpcSession::take_part(GrpcCall& call, std::size_t most,
+                                                  std::string& out) {
+  const std::size_t start = out.size();
+  const std::size_t ready = out.append(call.bytes_, call.sent_, most).size() - start;
+  call.sent_ += ready;
+  if (call.stream_) {
+    if (ready < most) call.stream_->write(most - ready, out);
+    if (call.stream_->is_broken()) return std::nullopt;
+    if (out.size() == start && call.stream_->has_output()) measuring_.push_back(call.id_);
+  } else if (!write_rest(call, most - ready, out)) {
     return std::nullopt;
-  const std::size_t size = std::min(to.size(), call.bytes_.size() - call.sent_);
-  std::memcpy(to.data(), call.bytes_.data() + call.sent_, size);
-  call.sent_ += size;
+  }
+  const std::size_t size = std::min(most, out.size() - start);
+  call.bytes_.append(out, start + size);
+  out.resize(start + size);
   sent_at_ = context_.loop.now();
   if (call.sent_ >= call.bytes_.size() / 2) {
     call.bytes_.erase(0, std::exchange(call.sent_, 0));
@@ -568,17 +594,15 @@ std::optional<std::size_t> GrpcSession::take_part(GrpcCall& call, std::span<std:
   return call.unsent_.resize(call.bytes_.size()) ? std::optional(size) : std::nullopt;
 }
 
-bool GrpcSession::prepare_part(GrpcCall& call, std::size_t most) {
+bool GrpcSession::write_rest(GrpcCall& call, std::size_t bytes, std::string& out) {
   if (call.state_ != State::kSending || (call.rest_ && call.rest_->is_lost())) return false;
-  const std::size_t ready = call.bytes_.size() - call.sent_;
-  if (!call.rest_ || ready >= most) return true;
-  if ((call.taken_ += most) >= kPartBytes) {
+  if (!call.rest_ || bytes == 0) return true;
+  if ((call.taken_ += bytes) >= kPartBytes) {
     call.taken_ = 0;
     enter(call, State::kSending);  // the client reads on
     progress_at_ = context_.loop.now();
   }
-  call.bytes_.reserve(call.sent_ + most + kCallBytes);
-  call.rest_->write(most - ready, call.bytes_);
+  call.rest_->write(bytes, out);
   if (call.rest_->left() == 0) call.rest_.reset();
   return true;
 }
@@ -698,14 +722,6 @@ void GrpcSession::pass_to_stream(GrpcCall& call, std::string_view message) {
   std::string plain;
   const auto error = decompressor_.unpack(content, share, plain);
   error ? call.stream_->finish(error) : call.stream_->on_request(plain);
-}
-
-bool GrpcSession::prepare_of_stream(GrpcCall& call, std::size_t most) {
-  const std::size_t ready = call.bytes_.size() - call.sent_;
-  if (ready >= most) return true;
-  call.stream_->write(most - ready, call.bytes_);
-  if (call.bytes_.empty() && call.stream_->has_output()) measuring_.push_back(call.id_);
-  return !call.stream_->is_broken();
 }
 
 }  // namespace vesper::net

@@ -96,8 +96,8 @@ class GrpcSession {
   void send_headers(GrpcCall& call);
   bool hold_reply(GrpcCall& call);
   void measure_next();
-  bool prepare_part(GrpcCall& call, std::size_t most);
-  std::optional<std::size_t> take_part(GrpcCall& call, std::span<std::uint8_t> to);
+  bool write_rest(GrpcCall& call, std::size_t bytes, std::string& out);
+  std::optional<std::size_t> take_part(GrpcCall& call, std::size_t most, std::string& out);
 
   void run_or_queue(GrpcCall& call);
   void run(GrpcCall& call);
@@ -112,12 +112,15 @@ class GrpcSession {
   void await_reader(GrpcCall& call);
   void feed_stream(GrpcCall& call, std::string_view bytes);
   void pass_to_stream(GrpcCall& call, std::string_view message);
-  bool prepare_of_stream(GrpcCall& call, std::size_t most);
 
   const Context context_;
   Decompressor decompressor_;
   RetryGuard guard_;
   nghttp2_session* session_ = nullptr;
+  struct {
+    std::string* text = nullptr;
+    std::size_t wanted = 0;
+  } output_;  // valid during produce()
   std::unique_ptr<HttpStreams> http_;
   std::unordered_map<std::int32_t, std::shared_ptr<GrpcCall>> calls_;  // by stream
   std::deque<std::int32_t> measuring_;

@@ -49,6 +49,7 @@ struct ServerContext {
   HttpClients clients;
   UnsentValues values{budgets.replies};
   std::vector<char> scratch = std::vector<char>(kSocketReadBytes);
+  std::string frames;  // the output of one HTTP/2 connection, during its flush
   Round round;
   bool is_draining = false;
 

@@ -111,7 +111,17 @@ bool Transport::send_all() {
 }
 
 bool Transport::send_piece(std::size_t held) {
-  const std::optional<std::size_t> count = send();
+  return count_piece(send(), held);
+}
+
+bool Transport::send_from(std::string_view piece) {
+  std::size_t taken = 0;
+  const std::optional<std::size_t> count = channel_.send({piece}, taken);
+  output_ = piece.substr(taken);
+  return count_piece(count, 0);
+}
+
+bool Transport::count_piece(std::optional<std::size_t> count, std::size_t held) {
   server_.round.bytes_sent += count.value_or(0);
   if (count && unsent_.resize(held + output_.size() + channel_.held())) return true;
   close();

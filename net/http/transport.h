@@ -58,6 +58,8 @@ class Transport {
   bool send_all();
   // For output that is made in pieces. `held`: other memory of the reply. False: it has closed.
   bool send_piece(std::size_t held = 0);
+  // The same from another buffer: it keeps only what the socket does not take. Requires: no output.
+  bool send_from(std::string_view piece);
 
   // `events`: EPOLLIN etc.
   void watch(std::uint32_t events);
@@ -88,6 +90,7 @@ class Transport {
 
  private:
   std::optional<std::size_t> send();
+  bool count_piece(std::optional<std::size_t> count, std::size_t held);
 
   ServerContext& server_;
   Reactor::Source& source_;

@@ -31,6 +31,9 @@ class UpgradedConnection {
   bool is_trusted() const { return stream_->is_trusted(); }
 
  private:
+  // There are few nodes, and a buffer that grows anew for each batch copies it again.
+  static constexpr std::size_t kPeerBufferBytes = std::size_t{512} * 1024;
+
   // A node that vanished must not keep its connection. A living one reconnects when it needs to.
   void set_timeout() {
     transport_.set_read_timeout(is_trusted() ? limits_.idle_time : limits_.peer_time);
@@ -41,7 +44,8 @@ class UpgradedConnection {
     if (!taken.ok()) return transport_.close();
     // Only bytes that are proved to come from a node extend the time.
     if (is_trusted() && taken.value() > 0) set_timeout();
-    if (input_.erase(0, taken.value()).empty()) empty(input_, kIdleBufferBytes);
+    if (input_.erase(0, taken.value()).empty())
+      empty(input_, is_trusted() ? kPeerBufferBytes : kIdleBufferBytes);
     share_.give_back();
     if (!share_.grow_to(input_.size())) transport_.close();
   }
