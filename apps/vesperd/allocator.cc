@@ -1,11 +1,15 @@
 // How the process takes memory from the system, and gives it back. Builds with a sanitizer do not
 // have this file. `ulimit -d` and `ulimit -v` count addresses, used or not, so it maps few of them.
+#include <fcntl.h>
 #include <jemalloc/jemalloc.h>
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <atomic>
 
 // MALLOC_CONF in the environment overrides these.
 const char* malloc_conf =
@@ -33,6 +37,23 @@ constexpr size_t kThreadStackBytes = size_t{1} << 20;
   pthread_attr_destroy(&threads);
 }
 
+// Each gap splits a mapping, and Linux allows about 65,000 of those. It must not allocate.
+bool has_few_mappings() {
+  constexpr long kFew = 48'000;
+  constexpr unsigned kCallsPerCount = 4096;
+  static std::atomic<unsigned> calls;
+  static std::atomic<bool> has_few;
+  if (calls++ % kCallsPerCount != 0) return has_few;
+  const int file = open("/proc/self/maps", O_RDONLY | O_CLOEXEC);
+  if (file < 0) return has_few = false;
+  std::array<char, 4096> text{};
+  long lines = 0;
+  for (ssize_t size = 0; (size = read(file, text.data(), text.size())) > 0;)
+    lines += std::count(text.data(), text.data() + size, '\n');
+  close(file);
+  return has_few = lines < kFew;
+}
+
 // jemalloc keeps the addresses of free pages. When values get longer they fit into none of these
 // gaps, which would then use up a ulimit.
 [[gnu::constructor]] void unmap_gaps_under_ulimit() {
@@ -45,9 +66,9 @@ constexpr size_t kThreadStackBytes = size_t{1} << 20;
   if (limit == RLIM_INFINITY || mallctl("arena.0.extent_hooks", &hooks, &size, nullptr, 0) != 0)
     return;
   static extent_hooks_t unmapping = *hooks;
-  // True: it stays mapped. Each gap splits a mapping, and Linux allows about 65,000 of those.
+  // True: it stays mapped. Small gaps must go too: between unmapped ones they could never merge.
   unmapping.dalloc = [](extent_hooks_t*, void* at, size_t bytes, bool, unsigned) {
-    return bytes < limit / 32'768 || munmap(at, bytes) != 0;
+    return (!has_few_mappings() && bytes < limit / 8192) || munmap(at, bytes) != 0;
   };
   hooks = &unmapping;
   mallctl("arena.0.extent_hooks", nullptr, nullptr, &hooks, size);
