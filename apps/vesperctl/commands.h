@@ -148,7 +148,7 @@ struct ImportOptions {
   std::string source_user;  // NAME or NAME:PASSWORD
   std::vector<std::string> target;
   std::optional<std::chrono::milliseconds> until_quiet;
-  bool skips_users = false;
+  bool copies_users = false;
   std::chrono::milliseconds timeout{30'000};
 };
 int run_import(const ImportOptions& options);

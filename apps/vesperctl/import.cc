@@ -374,11 +374,12 @@ class Import {
         "copied {} users and {} roles, but no passwords: set them with etcdctl user passwd",
         all.users, all.roles));
     if (!all.are_enabled)
-      say("the new cluster lets every client do everything until you run etcdctl auth enable");
+      say("the new cluster lets every client do everything until you give root a password or a "
+          "certificate, and run etcdctl auth enable");
   }
 
   Status finish() {
-    if (!options_.skips_users) add_users();
+    if (options_.copies_users) add_users();
     VESPER_TRY(leases_.replace_all());
     // The source never had the states before that.
     const auto compacted =

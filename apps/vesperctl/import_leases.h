@@ -17,7 +17,7 @@ class LeaseCopies {
   Status need(const std::set<kv::LeaseId>& ids);
   // Whether the source has granted this id again, with another time.
   bool is_outdated(kv::LeaseId id) const { return outdated_.contains(id); }
-  // Replaces an outdated copy, unless it still has keys of the earlier lease: their deletion follows.
+  // Replaces an outdated copy, unless it still has keys of the earlier lease.
   Status replace(kv::LeaseId id);
   // Replaces all outdated copies. Requires: the target has all changes.
   Status replace_all();

@@ -352,7 +352,7 @@ void add_backup(CLI::App& app, Work& work) {
 void add_import(CLI::App& app, Work& work) {
   const auto options = std::make_shared<ImportOptions>();
   CLI::App& command = add_command(app, work, "import",
-                                  "Copy the keys, leases and users of a running etcd, follow its "
+                                  "Copy the keys and leases of a running etcd, follow its "
                                   "changes, and say when to switch",
                                   run_import, options);
   const auto add_members = [&](const char* name, std::vector<std::string>& to, const char* help) {
@@ -373,7 +373,8 @@ void add_import(CLI::App& app, Work& work) {
   command.add_option("--etcd-cert", tls.certificate, "As etcdctl's --cert");
   command.add_option("--etcd-key", tls.key, "As etcdctl's --key");
   command.add_option("--etcd-user", options->source_user, "As etcdctl's --user");
-  command.add_flag("--no-users", options->skips_users, "Do not copy users and roles");
+  command.add_flag("--users", options->copies_users,
+                   "Also copy users, roles and permissions, but no passwords");
   const auto set_quiet = [options](int ms) { options->until_quiet.emplace(ms); };
   command
       .add_option_function<int>("--until-quiet", set_quiet,

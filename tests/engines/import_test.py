@@ -243,7 +243,7 @@ def changes_arrive_through_the_proxy_of_etcd(programs):
 
 def it_logs_in_when_users_are_enabled_and_again_when_its_token_ends(programs):
     with moving(programs) as move:
-        move.begin("--etcd-user", "root:secret", "--no-users")
+        move.begin("--etcd-user", "root:secret")
         for commands in (ENABLE_USERS, ("--user root:secret auth disable", "auth enable")):
             with move.paused():
                 etcdctl(move.old, *commands)
@@ -251,7 +251,7 @@ def it_logs_in_when_users_are_enabled_and_again_when_its_token_ends(programs):
             lease = etcdctl(move.old, "--user root:secret lease grant 600").split()[1]
             wait_until(lambda: move.process.poll() or lease in etcdctl(move.new, "lease list"), "the lease is copied")
         move.finish()
-        check_equal(etcdctl(move.new, "user list"), "", "users despite --no-users")
+        check_equal(etcdctl(move.new, "user list"), "", "users without --users")
 
 
 def users_get_their_roles_and_rights_but_no_passwords(programs):
@@ -260,7 +260,7 @@ def users_get_their_roles_and_rights_but_no_passwords(programs):
                 "role grant-permission app read " + "x" * 5000,
                 "user add alice:old", "user add bob:old", "user grant-role alice app", *ENABLE_USERS)
         etcdctl(move.new, "user add alice:new")
-        move.begin("--etcd-user", "root:secret")
+        move.begin("--etcd-user", "root:secret", "--users")
         move.finish()
         for words in ("copied 3 users", "no passwords", "auth enable", 'left out the permission of the role "app" for "xxx'):
             check(words in move.said, move.said)
@@ -274,7 +274,7 @@ def a_user_who_may_only_read_keys_copies_them_and_is_warned(programs):
         etcdctl(move.old, "role add all", "user add reader:secret", "user grant-role reader all")
         run([*ETCDCTL, "--endpoints", move.old.address, "role", "grant-permission", "all", "--prefix", "read", ""], check=True)
         etcdctl(move.old, *ENABLE_USERS)
-        move.begin("--etcd-user", "reader:secret")
+        move.begin("--etcd-user", "reader:secret", "--users")
         check("warning: users and roles are not all copied" in move.finish(), move.said)
         check_equal(contents(move.new), [(b"k", b"v", 0)], "the keys")
 
