@@ -23,9 +23,8 @@ constexpr std::size_t kBodyBytes = 1024 * 1024;
 
 HttpReply version_reply(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
-  return {.body =
-              fmt::format(R"({{"etcdserver":"{}","etcdcluster":"{}","storage":"{}"}})",
-                          etcd::kEtcdVersion, etcd::kEtcdMinorVersion, etcd::kEtcdMinorVersion)};
+  return {.body = fmt::format(R"({{"etcdserver":"{}","etcdcluster":"{}"}})", etcd::kEtcdVersion,
+                              etcd::kEtcdMinorVersion)};
 }
 
 bool is_probe(std::string_view path) {

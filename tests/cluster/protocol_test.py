@@ -37,7 +37,8 @@ def a_streamed_range_is_the_range_in_parts(programs):
         for number in range(8):
             client.put(b"k%d" % number, bytes([number]) * 500_000)
         for request, sizes in ((ALL, [3, 3, 2]), (ALL | {"limit": 4}, [3, 1]), (ALL | {"revision": 4}, [3]),
-                               (ALL | {"keys_only": True}, [8]), (ALL | {"count_only": True}, [0]), ({"key": b"x"}, [0])):
+                               (ALL | {"keys_only": True}, [8]), (ALL | {"count_only": True}, [0]),
+                               ({"key": b"x"}, [0])):
             parts, whole = parts_of(**request), pb.RangeResponse()
             check_equal([len(each.kvs) for each in parts], sizes, f"the parts of {request}")
             check(all(len(each.ListFields()) == 1 for each in parts[:-1]), "only the last part has more than keys")
@@ -62,7 +63,8 @@ def gzip_is_unpacked_within_a_bound(programs):
             return raw.status(b"\1" + framed(body)[1:], method, {"grpc-encoding": encoding})[1]
 
         for method in ("Range", "Watch/Watch"):
-            for body, code in ((gzip.compress(bytes(3 << 20)), 8), (packed[:-1], 13), (packed + b"x", 13), (KEY, 13), (b"", 13)):
+            for body, code in ((gzip.compress(bytes(3 << 20)), 8), (packed[:-1], 13), (packed + b"x", 13),
+                               (KEY, 13), (b"", 13)):
                 check_equal(code_of(body, method), code, f"{method} with {body[:30]}")
         check_equal(code_of(packed, encoding="snappy"), 12, "another encoding")
         check_equal(code_of(gzip.compress(KEY[:1]) + gzip.compress(KEY[1:])), 0, "two members")
@@ -96,13 +98,15 @@ def a_websocket_carries_a_call_in_both_directions(programs):
         watch.send('{"cancel_request": {}}')
         check(json.loads(watch.recv())["result"]["canceled"], "a request after replies")
         cluster.terminate(node)
-        check_equal((json.loads(watch.recv())["error"]["message"], close_code(watch)), ("etcdserver: server stopped", 1000), "end")
+        check_equal((json.loads(watch.recv())["error"]["message"], close_code(watch)),
+                    ("etcdserver: server stopped", 1000), "end")
 
 
 def a_websocket_refuses_other_sites_and_bad_messages(programs):
     with started(programs, 1) as (cluster, node):
         client = Client(cluster, node)
-        valid = {"Connection": "Upgrade", "Upgrade": "WebSocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": b64("k" * 16)}
+        valid = {"Connection": "Upgrade", "Upgrade": "WebSocket", "Sec-WebSocket-Version": "13",
+                 "Sec-WebSocket-Key": b64("k" * 16)}
         for more, status in (({}, 101), ({"Origin": "http://other.example.com"}, 403), ({"Origin": "null"}, 403),
                              ({"Origin": "http://other.example.com", "Host": "other.example.com"}, 421),
                              ({"Sec-WebSocket-Version": "8"}, 400), ({"Sec-WebSocket-Key": "short"}, 400)):
@@ -140,11 +144,13 @@ def an_alarm_stops_writes_at_all_members_until_it_is_disarmed(programs):
         check_equal(error_of(client.put, b"k"), "RESOURCE_EXHAUSTED mvcc: database space exceeded", "a put")
         check_equal(post(client, "maintenance/status")["errors"], ["memberID:7 alarm:NOSPACE "], "the status")
         check_equal(ask(client.address, "GET", "/health").json["reason"], "ALARM NOSPACE", "the health")
-        probes = ("/health?exclude=NOSPACE", "/readyz", "/readyz/data_corruption", "/livez", "/health?serializable=true")
+        probes = ("/health?exclude=NOSPACE", "/readyz", "/readyz/data_corruption", "/livez",
+                  "/health?serializable=true")
         check_equal(statuses(client, *probes), [200] * 5, "NOSPACE")
         post(client, "maintenance/alarm", action="ACTIVATE", alarm="CORRUPT")
         check_equal(statuses(client, *probes), [503, 503, 503, 200, 200], "CORRUPT")
-        check_equal(error_of(client.kv.DeleteRange, pb.DeleteRangeRequest(key=b"k")), "DATA_LOSS corrupt cluster", "a delete")
+        check_equal(error_of(client.kv.DeleteRange, pb.DeleteRangeRequest(key=b"k")),
+                    "DATA_LOSS corrupt cluster", "a delete")
         for each in post(client, "maintenance/alarm")["alarms"]:
             post(client, "maintenance/alarm", action="DEACTIVATE", **each)
         check_equal((client.put(b"k"), statuses(client, "/health")), (2, [200]), "without alarms")
@@ -154,18 +160,22 @@ def probes_name_their_checks_and_a_learner_is_not_ready(programs):
     with started(programs, 1) as (cluster, node):
         client = Client(cluster, node)
         check_equal(ask(client.address, "GET", "/livez?verbose").body, "[+]serializable_read ok\nok\n", "verbose")
-        check_equal(statuses(client, "/readyz/non_learner", "/livez/non_learner", "/readyz/"), [200, 404, 404], "by name")
+        check_equal(statuses(client, "/readyz/non_learner", "/livez/non_learner", "/readyz/"), [200, 404, 404],
+                    "by name")
         check_equal(ask(client.address, "OPTIONS", "/health").status, 200, "OPTIONS")
         check_equal(ask(client.address, "OPTIONS", "/v3/kv/put", headers={"Origin": "null"}).status, 403, "a preflight")
-        check_equal(ask(client.address, "GET", "/debug/vars").json["raft.status"]["raftState"], "StateLeader", "the variables")
+        check_equal(ask(client.address, "GET", "/debug/vars").json["raft.status"]["raftState"], "StateLeader",
+                    "the variables")
         cluster.addresses.append(f"http://127.0.0.1:{free_ports(1)[0]}")
         post(client, "cluster/member/add", peerURLs=cluster.addresses[1:], isLearner=True)
         cluster.start(1)
         learner = Client(cluster, 1)
-        wait_until(lambda: cluster.status(1) and statuses(learner, "/readyz?exclude=non_learner") == [200], "the learner")
+        wait_until(lambda: cluster.status(1) and statuses(learner, "/readyz?exclude=non_learner") == [200],
+                   "the learner")
         check_equal(statuses(learner, "/readyz", "/livez"), [503, 200], "a learner")
         unknown = b"\x0a\1x"
-        check_equal(error_of(client.channel.unary_unary("/grpc.health.v1.Health/Check"), unknown), "NOT_FOUND unknown service", "x")
+        check_equal(error_of(client.channel.unary_unary("/grpc.health.v1.Health/Check"), unknown),
+                    "NOT_FOUND unknown service", "x")
         watch = client.channel.unary_stream("/grpc.health.v1.Health/Watch")
         news = watch(b"", PATIENCE)
         check_equal((next(news), next(watch(unknown, PATIENCE))), (b"\x08\1", b"\x08\3"), "SERVING and SERVICE_UNKNOWN")
@@ -177,29 +187,35 @@ def unusual_requests_get_etcds_answers(programs):
     with started(programs, 1, "--max-store-size", "8") as (cluster, node):
         client = Client(cluster, node)
         check_equal(post(client, "maintenance/status")["dbSizeQuota"], str(8 << 20), "the quota")
-        for text, seconds in (("60.0", "60"), ("1e2", "100"), ('"3e1"', "30"), ("1.5", None), ("1e30", None), ('"nan"', None)):
-            check_equal(ask(client.address, "POST", "/v3/lease/grant", f'{{"TTL": {text}}}').json.get("TTL"), seconds, text)
-        check_equal(ask(client.address, "POST", "/v3/kv/txn", '{"success": [], "success": []}').status, 400, "a list twice")
+        for text, seconds in (("60.0", "60"), ("1e2", "100"), ('"3e1"', "30"), ("1.5", None), ("1e30", None),
+                              ('"nan"', None)):
+            check_equal(ask(client.address, "POST", "/v3/lease/grant", f'{{"TTL": {text}}}').json.get("TTL"),
+                        seconds, text)
+        check_equal(ask(client.address, "POST", "/v3/kv/txn", '{"success": [], "success": []}').status, 400,
+                    "a list twice")
         leases = [post(client, "lease/grant", TTL=900)["ID"] for _ in range(300)]
-        check_equal([each["ID"] for each in post(client, "lease/leases")["leases"]][-300:], leases, "the order of leases")
+        check_equal([each["ID"] for each in post(client, "lease/leases")["leases"]][-300:], leases,
+                    "the order of leases")
         locks = [post(client, "lock/lock", name=b64("l"), lease=leases[0]) for _ in range(2)]
         check_equal(locks[1], locks[0], "a second lock writes nothing")
         seats = [post(client, "election/campaign", name=b64("e"), lease=leases[0], value=b64(value)) for value in "xxy"]
-        check_equal((seats, client.range(b"e/", range_end=b"e0").kvs[0].version), (seats[:1] * 3, 2), "further campaigns")
+        check_equal((seats, client.range(b"e/", range_end=b"e0").kvs[0].version), (seats[:1] * 3, 2),
+                    "further campaigns")
         raw = Connection(client.address)
         for group, code in ((b"\x7b\x08\1\x7b\x7c\x7c", 0), (b"\x7b\x08\1", 13), (b"\x7c", 13)):
             check_equal(raw.status(framed(group + KEY))[1], code, f"the group {group}")
         client.put(b"z")
         for operands, holds in (({"version": 1, "mod_revision": 9}, None), ({"version": 1, "mod_revision": 0}, True),
                                 ({"target": "VALUE", "version": 9, "value": b64("v")}, True)):
-            check_equal(post(client, "kv/txn", compare=[{"key": b64("z"), **operands}]).get("succeeded"), holds, operands)
+            check_equal(post(client, "kv/txn", compare=[{"key": b64("z"), **operands}]).get("succeeded"), holds,
+                        operands)
         anew = [{"request_delete_range": {"key": b"z", "range_end": b"\0"}}, {"request_put": {"key": b"z"}}]
         create = {"key": b"z", "prev_kv": True, "start_revision": client.kv.Txn(pb.TxnRequest(success=anew)).header.revision}
         news = client.watch.Watch(iter([pb.WatchRequest(create_request=create)]), timeout=PATIENCE)
         next(news)
         check_equal([each.HasField("prev_kv") for each in next(news).events], [True, False], "a key that is made anew")
         status, version = post(client, "maintenance/status"), ask(client.address, "GET", "/version").json
-        check_equal(status["storageVersion"], version["storage"], "the status")
+        check_equal(status["storageVersion"], version["etcdcluster"], "the status")
         room = (8 << 20) - cluster.status(node)["store_size"]
         check_equal(int(status["dbSizeQuota"]) - int(status["dbSize"]), room, "history takes no room")
         check([int(part) for part in version["etcdserver"].split(".")] >= [3, 5, 24], "kubeadm's least version")
@@ -234,5 +250,6 @@ def long_values_over_http2_are_shared(programs):
 if __name__ == "__main__":
     main([a_streamed_range_is_the_range_in_parts, gzip_is_unpacked_within_a_bound,
           a_websocket_carries_a_call_in_both_directions, a_websocket_refuses_other_sites_and_bad_messages,
-          an_alarm_stops_writes_at_all_members_until_it_is_disarmed, probes_name_their_checks_and_a_learner_is_not_ready,
+          an_alarm_stops_writes_at_all_members_until_it_is_disarmed,
+          probes_name_their_checks_and_a_learner_is_not_ready,
           unusual_requests_get_etcds_answers, long_values_over_http2_are_shared])
