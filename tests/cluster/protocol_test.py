@@ -210,7 +210,8 @@ def unusual_requests_get_etcds_answers(programs):
             check_equal(post(client, "kv/txn", compare=[{"key": b64("z"), **operands}]).get("succeeded"), holds,
                         operands)
         anew = [{"request_delete_range": {"key": b"z", "range_end": b"\0"}}, {"request_put": {"key": b"z"}}]
-        create = {"key": b"z", "prev_kv": True, "start_revision": client.kv.Txn(pb.TxnRequest(success=anew)).header.revision}
+        revision = client.kv.Txn(pb.TxnRequest(success=anew)).header.revision
+        create = {"key": b"z", "prev_kv": True, "start_revision": revision}
         news = client.watch.Watch(iter([pb.WatchRequest(create_request=create)]), timeout=PATIENCE)
         next(news)
         check_equal([each.HasField("prev_kv") for each in next(news).events], [True, False], "a key that is made anew")
