@@ -274,7 +274,10 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     for (const auto& [until, bytes] : life.lingering) memory += bytes;
     memory += life.answered.size() * 10 * 1024;  // what calls have given back in this turn
     for (const auto& [id, judge] : life.judges) {
-      requests += judge->is_long_lived() ? 0U : 1U;
+      // An observer counts while it waits for a starting member's first leader.
+      const bool may_wait =
+          judge->attempt().call->as<service::GetLeader>() && life.uptime <= facts_.start_time();
+      requests += judge->is_long_lived() && !may_wait ? 0U : 1U;
       memory += judge->memory();
     }
     // One client may use 8/9 of each.
