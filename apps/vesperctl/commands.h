@@ -174,6 +174,7 @@ struct RestoreOptions {
     std::string directory;  // empty: NAME.etcd
     std::string peer_urls = "http://localhost:2380";
     std::string initial_cluster;  // empty: only this member
+    std::string token = "etcd-cluster";
   } member;
   bool skips_hash = false;
 };

@@ -442,6 +442,8 @@ void add_restored_member(CLI::App& restore, RestoreOptions::Member& member) {
   add("--initial-advertise-peer-urls", member.peer_urls, "Its peer URLs, with commas");
   add("--initial-cluster", member.initial_cluster,
       "All members, as NAME=URL with commas. Default: only this one");
+  add("--initial-cluster-token", member.token,
+      "The same for all members. Choose a new one for each new cluster");
   const auto ignore = [&](const std::string& name, const char* why) {
     const auto say = [=](const std::string&) {
       fmt::print(stderr, "vesperctl: {} is ignored: {}\n", name, why);
@@ -466,14 +468,6 @@ void add_restore(CLI::App& app, Work& work) {
   CLI::Option* const directory = restore.get_option("DIR")->required(false);
   restore.get_option("--nodes")->needs(directory);
   add_restored_member(restore, options->member);
-  CLI::Option* const token =
-      restore
-          .add_option(
-              "--initial-cluster-token", cluster.token,
-              "Members that are restored separately need the same. Choose a new one each time")
-          ->capture_default_str();
-  restore.add_option("--node", cluster.only_node, "Make only this node's directory in DIR")
-      ->needs(directory, token);
   restore.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
   CLI::Option* const bump =
       restore
@@ -488,8 +482,6 @@ void add_restore(CLI::App& app, Work& work) {
   restore.parse_complete_callback([&cluster, directory] {
     if (directory->count() > 0 && cluster.directory.empty())
       throw CLI::ValidationError("DIR", "is empty");
-    if (cluster.only_node >= cluster.nodes)
-      throw CLI::ValidationError("--node", "must be less than --nodes");
   });
 }
 

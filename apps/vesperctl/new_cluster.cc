@@ -76,22 +76,17 @@ Status make_all(const NewCluster& options, const std::string& part, VerifiedBack
                 storage::Identity& identity) {
   const kv::Revision gap =
       options.revision_gap.value_or(backup.is_from_etcd() ? 0 : node::kRestorationGap);
-  std::uint64_t derived = hash64(as_bytes(options.token), restored_hash(backup, gap));
-  const auto next_id = [&] {
-    return options.only_node ? (derived = mix64(derived, options.nodes) | 1) : draw();
-  };
-  const auto cluster = next_id();
+  const auto cluster = draw();
   if (!cluster.ok()) return cluster.error();
   identity.cluster = ClusterId(cluster.value());
   for (std::uint32_t id = 0; id < options.nodes; ++id) {
-    const auto incarnation = next_id();
+    const auto incarnation = draw();
     if (!incarnation.ok()) return incarnation.error();
     identity.founders.emplace_back(incarnation.value());
   }
   const auto snapshot = node::restore_state(backup.header, backup.machine, identity, gap);
   const auto members = raft::Configuration::of_founders(identity.founders);
   for (std::uint32_t id = 0; id < options.nodes; ++id) {
-    if (id != options.only_node.value_or(id)) continue;
     identity.node = NodeId(id);
     identity.incarnation = identity.founders[id];
     VESPER_TRY(make_directory(fmt::format("{}/n{}", part, id), snapshot, backup.machine, identity,
@@ -180,7 +175,7 @@ Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
   fmt::print("cluster {:016x} of {} nodes, from {}\n", identity.cluster.value(), options.nodes,
              source);
   for (std::uint32_t id = 0; id < options.nodes; ++id) {
-    if (id == options.only_node.value_or(id)) fmt::print("n{}  {}/n{}\n", id, directory, id);
+    fmt::print("n{}  {}/n{}\n", id, directory, id);
   }
   return {};
 }

@@ -19,9 +19,6 @@ struct NewCluster {
   std::uint64_t segment_mib = 64;
   // See node::restore_state. Default: kRestorationGap for a backup of vesper, 0 for one of etcd.
   std::optional<kv::Revision> revision_gap;
-  // Only this node's directory. Then all ids follow from the backup and the token.
-  std::optional<std::uint32_t> only_node;
-  std::string token = "etcd-cluster";
 };
 
 // Of a cluster whose nodes start by name.

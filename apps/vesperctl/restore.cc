@@ -50,10 +50,9 @@ Status restore_member(const RestoreOptions& options) {
   const RestoreOptions::Member& given = options.member;
   const auto urls = net::parse_urls(given.peer_urls);
   if (!urls.ok()) return in_flag("--initial-advertise-peer-urls", urls.error());
-  const auto cluster =
-      given.initial_cluster.empty()
-          ? node::InitialCluster::make({{given.name, urls.value()}}, options.cluster.token)
-          : net::parse_initial_cluster(given.initial_cluster, options.cluster.token);
+  const auto cluster = given.initial_cluster.empty()
+                           ? node::InitialCluster::make({{given.name, urls.value()}}, given.token)
+                           : net::parse_initial_cluster(given.initial_cluster, given.token);
   if (!cluster.ok()) return in_flag("--initial-cluster", cluster.error());
   const auto id = cluster.value().id_of({given.name, urls.value()});
   if (!id.ok()) return id.error();
