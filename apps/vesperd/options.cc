@@ -254,15 +254,18 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
       [&](std::int64_t seconds) { options.service.token_time = std::chrono::seconds(seconds); },
       "How long a token stays valid after its last use, in seconds. A new password ends it "
       "earlier");
-  const auto set_form = [&](const std::string& name) {
-    options.service.snapshot_form =
-        name == "etcd" ? net::SnapshotForm::kEtcd : net::SnapshotForm::kAutomatic;
+  const std::map<std::string, net::SnapshotForm> forms{{"auto", net::SnapshotForm::kAutomatic},
+                                                       {"etcd", net::SnapshotForm::kEtcd},
+                                                       {"vesper", net::SnapshotForm::kVesper}};
+  const auto set_form = [&options, forms](const std::string& name) {
+    options.service.snapshot_form = forms.at(name);
   };
   app.add_option_function<std::string>(
          "--snapshot-form", set_form,
-         "What etcdctl snapshot save gets. auto: etcd's form if etcd can check all passwords. "
-         "etcd: that form, and new passwords also get a bcrypt hash")
-      ->check(CLI::IsMember({"auto", "etcd"}))
+         "What etcdctl snapshot save gets. auto: etcd's form if etcd can check all passwords and "
+         "the store is quick to sort. etcd: that form, and new passwords also get a bcrypt hash. "
+         "vesper: the fastest form, which only vesperctl reads")
+      ->check(CLI::IsMember({"auto", "etcd", "vesper"}))
       ->default_str("auto");
   options.node.waiting_requests_max = 4096;
   app.add_option("--max-requests", options.node.waiting_requests_max,

@@ -43,6 +43,10 @@ def saved(cluster, *login):
     return f"{cluster.dir}/saved"
 
 
+def form_of(file):
+    return "etcd" if run([*ETCDUTL, "snapshot", "status", file]).returncode == 0 else "vesper"
+
+
 class Members(Cluster):
     """A cluster of etcd or of vesper, with etcd's flags. The spare addresses are its peer URLs."""
 
@@ -57,15 +61,19 @@ class Members(Cluster):
                 f"--initial-advertise-peer-urls={self.spare[node]}",
                 "--initial-cluster=" + ",".join(members[node:] + members[:node])]
 
+    def launch(self, node, *flags):
+        url = self.addresses[node]
+        with open(self.log_file(node), "a") as log:
+            self.processes[node] = self.spawn(
+                [self.server, *self.identity(node), f"--listen-peer-urls={self.spare[node]}",
+                 f"--listen-client-urls={url}", f"--advertise-client-urls={url}", *flags],
+                stderr=log, env={**os.environ, "HOME": self.dir})
+
     def serve(self, file=None, *flags):
-        for node, url in enumerate(self.addresses):
+        for node in range(len(self.addresses)):
             if file:
                 succeeds(*self.restorer, file, *self.identity(node), *flags)
-            with open(self.log_file(node), "a") as log:
-                self.processes[node] = self.spawn(
-                    [self.server, *self.identity(node), f"--listen-peer-urls={self.spare[node]}",
-                     f"--listen-client-urls={url}",
-                     f"--advertise-client-urls={url}"], stderr=log, env={**os.environ, "HOME": self.dir})
+            self.launch(node)
         for url in self.addresses:
             wait_until(lambda: run(["curl", "-sf", "--noproxy", "*", url + "/health"]).returncode == 0,
                        f"{url} is healthy")
@@ -205,7 +213,7 @@ def passwords_without_bcrypt_never_lock_root_out_silently(programs):
             check_users(again, "first")
 
 
-def a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node(programs):
+def a_store_that_exceeds_the_buffers_is_saved_and_restored(programs):
     with (started(programs, 1, "--memory-limit", "64") as (old, _), Cluster(programs, 2) as new,
           Members(programs, True) as back):
         client = Client(old, 0)
@@ -213,17 +221,53 @@ def a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node(programs
         for number in random.Random(2).sample(range(100), 100):
             revision = client.put(b"%d" % number, os.urandom(60_000))
         client.kv.Compact(pb.CompactionRequest(revision=revision))
-        file, keys = saved(old), client.range(**ALL).kvs
+        keys = client.range(**ALL).kvs
+        check_equal(form_of(saved(old)), "vesper", "the default form")
+        wait_until(lambda: "too large to convert quickly" in old.log(0), "a warning")
+        old.terminate(0)
+        old.start(0, "--memory-limit", "64", "--snapshot-form", "etcd")
+        old.wait_leader()
+        file = saved(old)
         check(back.serve(file).range(**ALL).kvs == keys, "the keys differ in etcd")
+        succeeds(programs.vesperctl, "restore", file, f"{new.dir}/new", "--nodes=2")
         for node in range(2):
-            succeeds(programs.vesperctl, "restore", file, f"{new.dir}/{node}", "--nodes=2", f"--node={node}",
-                     "--initial-cluster-token=t")
-            check_equal(os.listdir(f"{new.dir}/{node}"), [f"n{node}"], "the directories")
-            new.start(node, data_dir=f"{new.dir}/{node}/n{node}")
+            new.start(node, data_dir=f"{new.dir}/new/n{node}")
         check_equal(new.get_until_answered("json").json, get(old.addresses[0], "json").json, "a JSON value")
         found = Client(new, 0).range(**ALL)
         check(found.kvs == keys, "the keys differ in vesper")
         check_equal(found.header.revision, revision + 2**40, "the revision")
+
+
+def vespers_form_can_be_chosen(programs):
+    with started(programs, 1, "--snapshot-form", "vesper") as (old, _), Members(programs, False) as new:
+        Client(old, 0).put(b"k", b"v")
+        file = saved(old)
+        check_equal(form_of(file), "vesper", "the form after a start by id")
+        check_equal(new.serve(file).range(b"k").kvs[0].value, b"v", "the restored value")
+        new.terminate(0)
+        new.launch(0, "--snapshot-form=vesper")
+        new.wait_leader()
+        check_equal(form_of(saved(new)), "vesper", "the form after a start with etcd's flags")
+
+
+def a_second_restore_gives_no_voter_of_the_first_cluster(programs):
+    with started(programs, 1) as (old, _), Members(programs, False, 3) as new:
+        file, token = saved(old), "--initial-cluster-token=t"
+        check_equal(form_of(file), "etcd", "the default form of a small store")
+        restore = [*new.restorer, file]
+        refused("--node", *restore, f"{new.dir}/a", "--node=1")
+        refused("excludes", *restore, f"{new.dir}/a", token)
+        ids = [succeeds(*restore, f"{new.dir}/{name}", "--nodes=1").stdout.split()[1] for name in "ab"]
+        check(ids[0] != ids[1], "two restores into a directory have the same cluster id")
+
+        client = new.serve(file, token)
+        wait_until(lambda: new.addresses[1] in run(ctl(new, "member", "list")).stdout, "m1 has published")
+        client.put(b"k")
+        new.kill(1)
+        shutil.rmtree(new.data_dir(1))
+        succeeds(*restore, *new.identity(1), token)
+        new.launch(1)
+        check(new.processes.pop(1).wait(PATIENCE) != 0 and "another data directory" in new.log(1), new.log(1))
 
 
 def the_database_of_a_stopped_member_is_read_when_asked(programs):
@@ -274,5 +318,6 @@ def damaged_files_are_refused_by_name(programs):
 if __name__ == "__main__":
     main([everything_goes_from_etcd_to_three_members_and_back, passwords_work_in_both_directions,
           passwords_without_bcrypt_never_lock_root_out_silently,
-          a_store_that_exceeds_the_buffers_is_saved_and_restored_node_by_node,
+          a_store_that_exceeds_the_buffers_is_saved_and_restored,
+          vespers_form_can_be_chosen, a_second_restore_gives_no_voter_of_the_first_cluster,
           the_database_of_a_stopped_member_is_read_when_asked, damaged_files_are_refused_by_name], calm=True)

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "net/api/etcd/database_converter.h"
 #include "net/api/etcd/database_reader.h"
 
@@ -9,10 +11,22 @@ namespace vesper::net::etcd {
 
 namespace {
 
+// The converter reads the keys once for each portion that it sorts. A portion also has a limit on
+// its number of keys, so more memory does not help without end.
+bool is_quick_to_sort(const service::SnapshotToSave& snapshot, Logger& logger) {
+  constexpr std::uint64_t kQuickBytesMax = std::uint64_t{128} * 1024 * 1024;
+  if (snapshot.file_bytes <= std::min(2 * snapshot.memory, kQuickBytesMax)) return true;
+  logger.line(LogLevel::kWarning,
+              "a client gets a snapshot that only vesperctl reads, because the store is too large "
+              "to convert quickly: use vesperctl export, or choose a --snapshot-form");
+  return false;
+}
+
 bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, Logger& logger) {
   const std::vector<std::string> locked = database::locked_users(snapshot.users);
   // At version 2, the operator may still go back to a release that reads only vesper's form.
-  if (form == SnapshotForm::kAutomatic) return snapshot.version >= kVersion3 && locked.empty();
+  if (form == SnapshotForm::kAutomatic)
+    return snapshot.version >= kVersion3 && locked.empty() && is_quick_to_sort(snapshot, logger);
   if (database::locks_root_out(snapshot.users)) {
     logger.line(LogLevel::kWarning,
                 "a client gets a snapshot that only vesperctl reads, because etcd could not check "
@@ -31,6 +45,7 @@ bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, L
 }  // namespace
 
 service::ChooseConverter converter_for(SnapshotForm form, Logger& logger) {
+  if (form == SnapshotForm::kVesper) return nullptr;
   return [form, &logger](const service::SnapshotToSave& snapshot) {
     return gets_database(snapshot, form, logger)
                ? std::make_unique<database::Converter>(snapshot.file_bytes, snapshot.memory)
