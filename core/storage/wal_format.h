@@ -61,7 +61,7 @@ std::vector<std::byte> encode_header(const SegmentHeader& header);
 // One copy. Errors: kInvalid (does not verify), kMismatch (another format version).
 Result<SegmentHeader> decode_header(ByteView sector);
 
-// Adds the operations that create an empty segment durably and atomically. `is_written`: as in CreateFile.
+// Adds the operations that create an empty segment durably and atomically.
 void add_create_segment(const Identity& identity, std::uint64_t segment,
                         std::uint64_t segment_bytes, std::vector<DiskOp>& ops,
                         bool is_written = true);

@@ -98,7 +98,7 @@ bool is_same(const kv::Record& one, const kv::Record& other) {
 
 }  // namespace
 
-// The texts of recent events in protobuf. It keeps their records alive, so it takes only short ones.
+// The texts of recent events in protobuf. Only of short ones: it keeps their records alive.
 class EventTexts {
  public:
   // Valid until the next call. Nullptr: the event is too long.
