@@ -22,6 +22,19 @@ __attribute__((target("avx"))) void clear_with_avx() {
 void clear_upper_halves() {
   if (__builtin_cpu_supports("avx")) clear_with_avx();
 }
+
+// For fewer bytes, as in most frames and entries, ISA-L's setup takes longer than the sum.
+constexpr std::size_t kShortSumBytes = 200;
+
+__attribute__((target("sse4.2"))) std::uint32_t short_crc32c(ByteView bytes, std::uint32_t seed) {
+  std::uint64_t wide = ~seed;
+  for (; bytes.size() >= sizeof wide; bytes = bytes.subspan(sizeof wide)) {
+    wide = _mm_crc32_u64(wide, load_little<std::uint64_t>(bytes.data()));
+  }
+  auto sum = static_cast<std::uint32_t>(wide);
+  for (const std::byte each : bytes) sum = _mm_crc32_u8(sum, std::to_integer<std::uint8_t>(each));
+  return ~sum;
+}
 #else
 void clear_upper_halves() {}
 #endif
@@ -29,6 +42,10 @@ void clear_upper_halves() {}
 }  // namespace
 
 std::uint32_t crc32c(ByteView bytes, std::uint32_t seed) {
+#if defined(__x86_64__)
+  if (bytes.size() < kShortSumBytes && __builtin_cpu_supports("sse4.2"))
+    return short_crc32c(bytes, seed);
+#endif
   VESPER_CHECK(bytes.size() <= std::numeric_limits<int>::max());
   // ISA-L takes a mutable pointer but only reads. The caller has to invert the seed and the result.
   auto* data = reinterpret_cast<unsigned char*>(const_cast<std::byte*>(bytes.data()));

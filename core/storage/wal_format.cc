@@ -94,7 +94,12 @@ bool is_sum_of_one_bit(std::uint32_t sum) {
 }  // namespace
 
 std::string segment_name(std::uint64_t segment) {
-  return fmt::format("{}{:016x}.log", kNamePrefix, segment);
+  // Without fmt, which takes several times as long: each write of the log needs the name.
+  std::string name = "segment-0000000000000000.log";
+  for (std::size_t at = name.rfind('0'); segment != 0; segment /= 16) {
+    name[at--] = "0123456789abcdef"[segment % 16];
+  }
+  return name;
 }
 
 std::optional<std::uint64_t> segment_of(const std::string& name) {

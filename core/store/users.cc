@@ -219,6 +219,8 @@ void Users::on_changed() {
 std::vector<std::byte> Users::encode() const {
   std::vector<std::byte> all;
   std::vector<std::byte> one;
+  all.reserve(encoded_.size());
+  one.reserve(encoded_.size());
   ByteWriter out(all);
   const auto add = [&](const auto& change) {
     one.clear();

@@ -201,6 +201,16 @@ TEST_CASE("crc32c can be computed in parts") {
   }));
 }
 
+TEST_CASE("crc32c of any length agrees with the sum byte by byte") {
+  std::vector<std::byte> bytes;
+  std::uint32_t sum = 0;
+  while (bytes.size() < 600) {
+    bytes.push_back(static_cast<std::byte>(mix64(1, bytes.size()) & 0xff));
+    sum = crc32c(ByteView(bytes).last(1), sum);
+    REQUIRE(crc32c(bytes) == sum);
+  }
+}
+
 TEST_CASE("crc32c detects every flipped bit") {
   std::vector<std::byte> bytes(64);
   std::iota(reinterpret_cast<std::uint8_t*>(bytes.data()),
