@@ -119,19 +119,37 @@ void StoreModel::put(std::string_view key, std::string_view value, kv::Form form
 
 // --- Looking ---
 
+std::optional<kv::KeyValue> StoreModel::as_of(const History::value_type& of_key, kv::Revision at) {
+  const auto& [key, versions] = of_key;
+  if (versions.empty()) return std::nullopt;
+  auto version = std::prev(versions.end());
+  if (version->first > at) {
+    version = versions.upper_bound(at);
+    if (version == versions.begin()) return std::nullopt;
+    --version;
+  }
+  kv::KeyValue found = version->second.numbers;
+  if (found.form == kv::Form::kTombstone) return std::nullopt;
+  found.key = key;
+  found.value = version->second.value;
+  return found;
+}
+
+std::optional<kv::KeyValue> StoreModel::get(std::string_view key, kv::Revision at) const {
+  const auto known = history_.find(key);
+  return known == history_.end() ? std::nullopt : as_of(*known, at);
+}
+
 std::vector<kv::KeyValue> StoreModel::find(kv::KeyRange range, kv::Revision at) const {
   std::vector<kv::KeyValue> found;
+  if (range.end.empty()) {
+    if (const auto one = get(range.key, at)) found.push_back(*one);
+    return found;
+  }
+  const bool has_end = range.end != kv::kNoEnd;
   for (auto each = history_.lower_bound(range.key); each != history_.end(); ++each) {
-    const auto& [key, versions] = *each;
-    if (range.end.empty() && key != range.key) break;
-    if (!range.end.empty() && range.end != kv::kNoEnd && key >= range.end) break;
-    const auto later = versions.rbegin()->first <= at ? versions.end() : versions.upper_bound(at);
-    if (later == versions.begin()) continue;
-    const Version& version = std::prev(later)->second;
-    if (version.numbers.form == kv::Form::kTombstone) continue;
-    found.push_back(version.numbers);
-    found.back().key = key;
-    found.back().value = version.value;
+    if (has_end && each->first >= range.end) break;
+    if (const auto one = as_of(*each, at)) found.push_back(*one);
   }
   return found;
 }
@@ -148,8 +166,7 @@ std::vector<kv::Event> StoreModel::events(const kv::Interest& interest, kv::Revi
     if (each->is_tombstone() ? interest.skips_deletes : interest.skips_puts) continue;
     found.push_back({*each, {}});
     if (!interest.wants_previous || each->fields().version == 1) continue;
-    for (const auto& old : find({key, {}}, each->revision() - 1))
-      found.back().previous = kv::Record(old);
+    if (const auto old = get(key, each->revision() - 1)) found.back().previous = kv::Record(*old);
   }
   return found;
 }
@@ -182,11 +199,11 @@ std::optional<kv::Failure> StoreModel::check(const kv::Operation& operation, Mom
     if (range->revision < at.compacted) return Failure::kCompacted;
     if (range->revision > at.revision) return Failure::kFutureRevision;
   } else if (const auto* put = std::get_if<kv::Put>(&operation.what)) {
-    const auto old = find({put->key, {}}, at.revision);
-    if (old.empty() && (put->keeps_value || put->keeps_lease)) return Failure::kKeyNotFound;
+    const auto old = get(put->key, at.revision);
+    if (!old && (put->keeps_value || put->keeps_lease)) return Failure::kKeyNotFound;
     if (put->lease != 0 && !leases_.contains(put->lease)) return Failure::kLeaseNotFound;
-    if (old.empty()) growth += kv::kRecordOverhead + put->key.size();
-    const std::size_t had = old.empty() ? 0 : old[0].value.size();
+    if (!old) growth += kv::kRecordOverhead + put->key.size();
+    const std::size_t had = old ? old->value.size() : 0;
     if (put->value.size() > had) growth += put->value.size() - had;
   } else if (const auto* compact = std::get_if<kv::Compact>(&operation.what)) {
     if (compact->revision > at.revision) return Failure::kFutureRevision;
@@ -217,11 +234,12 @@ void StoreModel::add(kv::KeyValue fields, Run& run) {
                    .revision = now_.revision,
                    .version = 1,
                    .lease = fields.lease}};
-  for (const kv::KeyValue& old : find({fields.key, {}}, now_.revision)) {
-    version.numbers.created = old.created;
-    version.numbers.version = old.version + 1;
+  auto& of_key = *history_.try_emplace(std::string(fields.key)).first;
+  if (const auto old = as_of(of_key, now_.revision)) {
+    version.numbers.created = old->created;
+    version.numbers.version = old->version + 1;
     --keys_;
-    memory_ -= kv::kRecordOverhead + old.key.size() + old.value.size();
+    memory_ -= kv::kRecordOverhead + old->key.size() + old->value.size();
   }
   if (fields.form != kv::Form::kTombstone) {
     ++keys_;
@@ -232,7 +250,7 @@ void StoreModel::add(kv::KeyValue fields, Run& run) {
   const bool is_deleted = fields.form == kv::Form::kTombstone;
   changes_.push_back(is_deleted ? kv::Record::tombstone(whole.key, whole.revision)
                                 : kv::Record(whole));
-  auto& versions = history_[std::string(fields.key)];
+  auto& versions = of_key.second;
   versions.insert_or_assign(versions.end(), now_.revision, std::move(version));
 }
 
@@ -260,13 +278,13 @@ void StoreModel::carry_out(const kv::Range& range, Run& run) {
 
 void StoreModel::carry_out(const kv::Put& put, Run& run) {
   kv::KeyValue fields{.key = put.key, .value = put.value, .lease = put.lease};
-  for (const kv::KeyValue& old : find({put.key, {}}, run.began.revision)) {
-    if (put.keeps_value) std::tie(fields.value, fields.form) = std::tie(old.value, old.form);
-    if (put.keeps_lease) fields.lease = old.lease;
+  const bool keeps = put.keeps_value || put.keeps_lease;
+  if (const auto old = keeps ? get(put.key, run.began.revision) : std::nullopt) {
+    if (put.keeps_value) std::tie(fields.value, fields.form) = std::tie(old->value, old->form);
+    if (put.keeps_lease) fields.lease = old->lease;
   }
-  const auto old = find({put.key, {}}, now_.revision);
-  const kv::Record previous =
-      put.wants_previous && !old.empty() ? kv::Record(old[0]) : kv::Record();
+  const auto old = put.wants_previous ? get(put.key, now_.revision) : std::nullopt;
+  const kv::Record previous = old ? kv::Record(*old) : kv::Record();
   add(fields, run);
   run.outcome.parts.emplace_back(kv::Written{now_.revision, previous});
 }

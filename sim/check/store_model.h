@@ -57,12 +57,15 @@ class StoreModel {
     std::string value;
     kv::KeyValue numbers;  // without key and value
   };
+  using History = std::map<std::string, std::map<kv::Revision, Version>, std::less<>>;
   // One operation in progress.
   struct Run {
     Moment began;
     kv::Outcome outcome;
   };
 
+  static std::optional<kv::KeyValue> as_of(const History::value_type& of_key, kv::Revision at);
+  std::optional<kv::KeyValue> get(std::string_view key, kv::Revision at) const;
   bool succeeds(const kv::Transaction& transaction, kv::Revision at) const;
   std::optional<kv::Failure> check(const kv::Operation& operation, Moment at,
                                    std::uint64_t& growth) const;
@@ -82,7 +85,7 @@ class StoreModel {
   void carry_out(const kv::ChangeRules& change, Run& run);
 
   std::vector<kv::Record> changes_;  // in the order in which they were made
-  std::map<std::string, std::map<kv::Revision, Version>, std::less<>> history_;
+  History history_;
   std::map<kv::LeaseId, kv::Revision> leases_;  // their serials
   kv::Revision serial_ = 1;                     // each grant and each revocation takes one
   std::vector<RulesModel> rules_{1};            // after each change

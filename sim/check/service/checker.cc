@@ -132,11 +132,12 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void after_run(NodeId member, Instant next_deadline) override {
     Life& life = life_of(member);
     life.answered.clear();
-    for (const RequestId id : std::exchange(life.orphans, {})) {
+    for (const RequestId id : life.orphans) {
       if (life.waiting.contains(id) && !life.waiting.at(id).is_cancelled)
         facts_.report("nothing-left", member, "the node goes on with a put whose call is over",
                       {{id, "is not cancelled"}});
     }
+    if (!life.orphans.empty()) life.orphans.clear();
     if (life.drained_at) {
       if (life.must_hand_over)
         facts_.report("graceful-stop", member, "the leader drains without handing over");

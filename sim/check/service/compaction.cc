@@ -20,7 +20,8 @@ void CompactionChecker::after_turn(NodeId member) {
   Seen& seen = members_[member];
   const kv::Table& keys = node.machine()->store().keys();
   const raft::Log& log = node.raft()->log();
-  seen.reached.try_emplace(seen.reached.end(), keys.revision(), facts_.now(member));
+  if (std::exchange(seen.revision, keys.revision()) != keys.revision())
+    seen.reached.try_emplace(seen.reached.end(), keys.revision(), facts_.now(member));
   const bool is_too_large =
       keys.history_memory() >
       std::min(

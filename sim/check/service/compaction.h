@@ -20,7 +20,8 @@ class CompactionChecker {
  private:
   // Instants are by the member's clock.
   struct Seen {
-    Index last;  // of its log
+    Index last;                 // of its log
+    kv::Revision revision = 0;  // of its store
     bool was_too_large = false;
     std::map<kv::Revision, Instant> reached;
     std::optional<Instant> client_compacted_at;
