@@ -5,6 +5,7 @@
 //   check    rules for its values beyond the form of each value, if there are any
 // and one of
 //   run      changes the world; false: not possible yet, for example because there is no leader
+//            (for other reasons, see waits_for_state in list.h)
 //   strike   the same for each node that the step names (OnNodes), or for each direction from a to
 //            b (OnLinks)
 //   decide   decides what happens to the message that triggers the step

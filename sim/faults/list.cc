@@ -188,6 +188,11 @@ Fate decide(const Action& action, const RandomStream& draws) {
       action);
 }
 
+bool waits_for_state(const Action& action) {
+  return std::holds_alternative<actions::Alter>(action) ||
+         std::holds_alternative<actions::ByClient>(action);
+}
+
 bool carry_out(const Action& action, Stage& stage, const std::vector<NodeId>& nodes) {
   return std::visit(
       [&]<class Each>(const Each& each) -> bool {

@@ -73,5 +73,8 @@ Fate decide(const Action& action, const RandomStream& draws);
 // False: not possible yet. `nodes` are those of nodes_of. Requires: !decides_on_messages;
 // with `stage.until`, the action outlives the stage.
 bool carry_out(const Action& action, Stage& stage, const std::vector<NodeId>& nodes);
+// Whether that can fail for another reason than a missing node or leader. Such an action is tried
+// again after every event; others only after a change of World::roles_version, or another step.
+bool waits_for_state(const Action& action);
 
 }  // namespace vesper::sim

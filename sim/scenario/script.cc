@@ -102,6 +102,11 @@ void Script::mark_done(std::size_t step) {
   if (next < scenario_.steps.size() && scenario_.steps[next].trigger != Trigger::kAt) arm(next);
 }
 
+bool Script::waits_for_roles(const Step& step) const {
+  const bool remembers = !step.name.empty() && !pasts_.empty();
+  return step.trigger != Trigger::kWhen && !remembers && !waits_for_state(step.action);
+}
+
 void Script::run_steps() {
   stage_.end_due_faults();
   for (const std::size_t step : std::exchange(awaited_, {})) mark_done(step);
@@ -128,6 +133,9 @@ void Script::run_steps() {
     mark_done(index);
     i = 0;
   }
+  const auto can_rest = [this](std::size_t step) { return waits_for_roles(scenario_.steps[step]); };
+  const bool is_settled = awaited_.empty() && std::all_of(polled_.begin(), polled_.end(), can_rest);
+  settled_roles_ = is_settled ? std::optional(world_.roles_version()) : std::nullopt;
   if (rules_.empty()) return;
   rules_.erase(std::remove_if(rules_.begin(), rules_.end(), [](const Rule& r) { return r.spent; }),
                rules_.end());
@@ -259,6 +267,7 @@ Fate Script::on_frame(const node::Frame& frame) {
       ends_turn = ends_turn || is_mid_turn(step);
     }
     rule.spent = rule.seen + 1 >= match.nth + match.count;
+    if (rule.spent) settled_roles_.reset();
     if (fate.kind == Fate::Kind::kSend) fate = fate_of(rule.step, rule.seen - match.nth);
     if (fate.kind == Fate::Kind::kHold) stage_.disturbed.holds_messages = true;
   }

@@ -35,8 +35,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // Runs all steps that are due by time, condition, message or disk operation. Call it after every
   // event and after each advance to next_at().
   void run_due(Instant now) {
-    if (next_at() <= now || !polled_.empty() || !triggered_.empty() || !rules_.empty() ||
-        !awaited_.empty())
+    if (settled_roles_ != world_.roles_version() || next_at() <= now || !triggered_.empty())
       run_steps();
   }
 
@@ -97,6 +96,8 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   bool run(const Step& step);
   void give_up_optional();
   bool has_disturbing_rule() const;
+  // Whether only a change of World::roles_version can let this polled step run.
+  bool waits_for_roles(const Step& step) const;
   void run_steps();
   void run_triggered();
   void aim_rules();
@@ -120,6 +121,8 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   };
   std::vector<Triggered> triggered_;  // by a message or disk operation in this event
   std::vector<Rule> rules_;
+  // No waiting step or rule needs another look while World::roles_version is this.
+  std::optional<std::uint64_t> settled_roles_;
   bool gives_up_optional_ = false;  // a calm has just run
   // The values at earlier steps that conditions use.
   struct Past {

@@ -223,8 +223,8 @@ std::string Crowd::next_value(std::uint32_t client_index) {
   Client& client = clients_[client_index];
   std::string value = "\"c" + std::to_string(client_index) + '.' + std::to_string(++client.puts);
   const std::uint64_t least = crowds_[client.crowd].value_bytes.value();
-  while (value.size() + 1 < least) value += '.';
-  value += '"';
+  value.resize(std::max(value.size() + 1, static_cast<std::size_t>(least)), '.');
+  value.back() = '"';
   return value;
 }
 

@@ -24,7 +24,7 @@ enum class EventKind : std::uint8_t {
   kClientTick,     // what: a client
   kClientRetry,    // what: a client; generation: the operation's id
   kOperator,       // generation: counts the changes of the wanted members
-  kTask,           // what: a task of World::after
+  kTask,           // what: counts the tasks of World::after; generation: its slot
 };
 
 struct Event {
@@ -39,19 +39,20 @@ struct Event {
 
 class EventQueue {
  public:
-  bool empty() const { return heap_.empty() && limits_.empty(); }
+  bool empty() const { return soon_.empty() && heap_.empty() && limits_.empty(); }
   // Instant::never() for an empty queue.
   Instant next_at() const {
-    if (is_limit_next()) return limits_.front().at;
-    return heap_.empty() ? Instant::never() : heap_.front().at;
+    return soon_.empty() ? later_at_ : std::min(soon_.back().at, later_at_);
   }
 
   void push(Event event) {
     event.order = next_order_++;
+    // Most events are due long before the many timers, so they bypass the heap.
+    if (event.at < horizon_ && soon_.size() < kSoonEvents) return push_soon(event);
+    later_at_ = std::min(later_at_, event.at);
     // Timeouts of clients are usually pushed in order of time. There are many, and most are
     // obsolete when they are due. They wait in a queue of their own, so that the heap stays small.
-    const bool is_in_turn = limits_.empty() || limits_.back().at <= event.at;
-    if (event.kind == EventKind::kGiveUp && is_in_turn) {
+    if (event.kind == EventKind::kGiveUp && (limits_.empty() || limits_.back().at <= event.at)) {
       limits_.push_back(event);
     } else {
       push_to_heap(event);
@@ -61,13 +62,14 @@ class EventQueue {
   // Requires: !empty().
   Event pop() {
     VESPER_CHECK(!empty());
-    if (!is_limit_next()) return pop_from_heap();
-    const Event event = limits_.front();
-    limits_.pop_front();
+    const Event event = is_soon_next() ? pop_soon() : pop_later();
+    horizon_ = event.at + kSoonTime;
     return event;
   }
 
  private:
+  static constexpr std::size_t kSoonEvents = 32;
+  static constexpr Duration kSoonTime = Duration::milliseconds(50);
   // Four children per node: half the depth of a binary heap, and siblings are adjacent in memory.
   static constexpr std::size_t kChildren = 4;
 
@@ -84,6 +86,32 @@ class EventQueue {
   bool is_limit_next() const {
     if (limits_.empty()) return false;
     return heap_.empty() || comes_before(limits_.front(), heap_.front());
+  }
+
+  const Event& first_later() const { return is_limit_next() ? limits_.front() : heap_.front(); }
+  bool is_soon_next() const {
+    return !soon_.empty() &&
+           (soon_.back().at < later_at_ || comes_before(soon_.back(), first_later()));
+  }
+
+  void push_soon(const Event& event) {
+    std::size_t hole = soon_.size();
+    soon_.push_back(event);
+    for (; hole > 0 && soon_[hole - 1].at <= event.at; --hole) soon_[hole] = soon_[hole - 1];
+    soon_[hole] = event;
+  }
+
+  Event pop_soon() {
+    const Event event = soon_.back();
+    soon_.pop_back();
+    return event;
+  }
+
+  Event pop_later() {
+    const Event event = first_later();
+    is_limit_next() ? limits_.pop_front() : pop_from_heap();
+    later_at_ = heap_.empty() && limits_.empty() ? Instant::never() : first_later().at;
+    return event;
   }
 
   void push_to_heap(const Event& event) {
@@ -114,11 +142,10 @@ class EventQueue {
     return first;
   }
 
-  Event pop_from_heap() {
-    const Event event = heap_.front();
+  void pop_from_heap() {
     const Event last = heap_.back();
     heap_.pop_back();
-    if (heap_.empty()) return event;
+    if (heap_.empty()) return;
     // Move the hole to the bottom first. Then move the last event up from there: it came from the
     // bottom and usually belongs there.
     std::size_t hole = 0;
@@ -128,9 +155,11 @@ class EventQueue {
       hole = next;
     }
     put_above(hole, last);
-    return event;
   }
 
+  std::vector<Event> soon_;              // sorted, the earliest last
+  Instant horizon_;                      // kSoonTime after the last event
+  Instant later_at_ = Instant::never();  // of the earliest event in the next two
   std::vector<Event> heap_;
   std::deque<Event> limits_;  // kGiveUp events that were pushed in order of time
   std::uint64_t next_order_ = 0;

@@ -14,6 +14,11 @@ constexpr std::size_t kKept = 8;
 // Larger frames (long appends, parts of snapshots) would use most of the memory.
 constexpr std::size_t kFrameBytes = 16 * 1024;
 
+std::size_t link_number(NodeId from, NodeId to) {
+  VESPER_CHECK(to.value() < limits::kNodes);
+  return std::size_t{from.value()} * limits::kNodes + to.value();
+}
+
 std::string_view type_of(const node::Frame& frame) {
   if (std::holds_alternative<node::Forward>(frame.body)) return "Forward";
   if (std::holds_alternative<node::LeaseReply>(frame.body)) return "LeaseReply";
@@ -25,10 +30,12 @@ std::string_view type_of(const node::Frame& frame) {
 
 void OldFrames::remember(NodeId from, NodeId to, const Old& frame) {
   if (frame.bytes.size() > kFrameBytes) return;
-  const auto decoded = node::decode_frame(frame.bytes);
-  VESPER_CHECK(decoded.ok());
-  const std::string_view name = type_of(decoded.value());
-  std::vector<Type>& types = links_[{from, to}];
+  node::Frame decoded;
+  VESPER_CHECK(node::decode_frame(frame.bytes, decoded).ok());
+  const std::string_view name = type_of(decoded);
+  const std::size_t link = link_number(from, to);
+  if (link >= links_.size()) links_.resize(link + 1);
+  std::vector<Type>& types = links_[link];
   auto type =
       std::find_if(types.begin(), types.end(), [&](const Type& t) { return t.name == name; });
   if (type == types.end()) type = types.insert(types.end(), Type{.name = name, .seen = 0});
@@ -48,13 +55,14 @@ void OldFrames::remember(NodeId from, NodeId to, const Old& frame) {
 
 const OldFrames::Old* OldFrames::choose(NodeId from, NodeId to, const Wanted& wanted,
                                         RandomStream& draws) const {
-  const auto link = links_.find({from, to});
-  if (link == links_.end()) return nullptr;
+  const std::size_t link = link_number(from, to);
+  if (link >= links_.size()) return nullptr;
   // Choose the type first, so that votes are as likely as heartbeats, which are far more frequent.
   std::vector<std::vector<const Old*>> found;
-  for (const Type& type : link->second) {
+  for (const Type& type : links_[link]) {
     if (!wanted.type.empty() && wanted.type != type.name) continue;
     std::vector<const Old*> fitting;
+    fitting.reserve(kKept);
     for (const Old& old : type.kept) {
       if (old.sent_at >= wanted.since) fitting.push_back(&old);
     }

@@ -5,9 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "core/base/bytes.h"
@@ -41,10 +39,9 @@ class OldFrames {
     std::uint64_t seen = 0;
     std::vector<Old> kept;
   };
-  using Link = std::pair<NodeId, NodeId>;
 
   Random random_;
-  std::map<Link, std::vector<Type>> links_;
+  std::vector<std::vector<Type>> links_;  // by sender, then by receiver
 };
 
 }  // namespace vesper::sim

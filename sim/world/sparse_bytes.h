@@ -36,19 +36,18 @@ class SparseBytes {
       const std::size_t kept =
           begin < kept_bytes_ ? std::min<std::size_t>(kept_bytes_ - begin, to.size()) : 0;
       if (kept > 0) std::memcpy(to.data(), kept_.get() + begin, kept);
-      const std::span<std::byte> rest = to.subspan(kept);
-      std::fill(rest.begin(), rest.end(), fill_);
+      if (kept < to.size()) std::memset(&to[kept], std::to_integer<int>(fill_), to.size() - kept);
     }
 
    private:
+    // Rounded up to whole blocks, which are faster to compare than bytes.
     static std::uint16_t before_fill(std::span<const std::byte, storage::kSectorBytes> bytes) {
-      constexpr std::uint64_t kEach = 0x0101'0101'0101'0101;
-      const std::uint64_t word = kEach * std::to_integer<std::uint64_t>(bytes.back());
+      constexpr std::size_t kBlock = 32;
+      std::array<std::byte, kBlock> filled;
+      filled.fill(bytes.back());
       std::size_t size = bytes.size();
-      while (size > 0 && load_little<std::uint64_t>(bytes.data() + size - sizeof word) == word) {
-        size -= sizeof word;
-      }
-      while (size > 0 && bytes[size - 1] == bytes.back()) --size;
+      while (size > 0 && std::memcmp(&bytes[size - kBlock], filled.data(), kBlock) == 0)
+        size -= kBlock;
       return static_cast<std::uint16_t>(size);
     }
 

@@ -71,7 +71,7 @@ void WorldImpl::step() {
       on_operator(event);
       break;
     case EventKind::kTask:
-      tasks.extract(event.what).mapped()();
+      tasks.take(event.generation)();
       break;
   }
   observers.tell<&WorldObserver::on_event_end>(now, number);

@@ -190,10 +190,11 @@ class World : private WorldImpl {
   // --- Queries ---
   const WorldConfig& config() const { return WorldImpl::config; }
   const WorldCounts& counts() const { return WorldImpl::counts; }
-  // The next three are described in WorldImpl.
+  // The next four are described in WorldImpl.
   std::uint64_t hash() const { return WorldImpl::hash; }
   Instant last_fault_at() const { return WorldImpl::last_fault_at; }
   std::uint64_t members_version() const { return WorldImpl::members_version; }
+  std::uint64_t roles_version() const { return WorldImpl::roles_version; }
   // Whether the node's process exists, even if it is paused.
   bool is_up(NodeId node) const { return member(node).node != nullptr; }
   bool is_paused(NodeId node) const { return member(node).is_paused; }

@@ -40,9 +40,9 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
   tell_frame(FrameStep::Kind::kSent, to, frame);
   if (interceptor == nullptr) return transmit(to, std::move(frame), Duration());
 
-  const auto decoded = node::decode_frame(frame.bytes);
-  VESPER_CHECK(decoded.ok());
-  const Fate fate = interceptor->on_frame(decoded.value());
+  node::Frame decoded;
+  VESPER_CHECK(node::decode_frame(frame.bytes, decoded).ok());
+  const Fate fate = interceptor->on_frame(decoded);
   if (fate.ends_turn) {
     ++counts.turn_stops;
     members[from.value()]->is_silenced = true;
@@ -119,19 +119,12 @@ void WorldImpl::replay(NodeId from, NodeId to, const OldFrames::Wanted& which) {
 }
 
 void WorldImpl::deliver_in(Duration after, NodeId to, Frame&& frame) {
-  if (free_in_flight.empty()) {
-    free_in_flight.push_back(static_cast<std::uint32_t>(in_flight.size()));
-    in_flight.emplace_back();
-  }
-  const std::uint32_t slot = free_in_flight.back();
-  free_in_flight.pop_back();
-  in_flight[slot] = std::move(frame);
+  const std::uint32_t slot = in_flight.put(std::move(frame));
   queue.push({.at = now + after, .what = slot, .who = to.value(), .kind = EventKind::kDeliver});
 }
 
 void WorldImpl::on_deliver(const Event& event) {
-  Frame frame = std::move(in_flight[event.what]);
-  free_in_flight.push_back(event.what);
+  Frame frame = in_flight.take(event.what);
   Member& member = *members[event.who];
   if (links.is_clogged(frame.from, member.id)) return clog_up(member.id, std::move(frame));
   if (member.node == nullptr || member.has_stopped) {

@@ -6,8 +6,9 @@
 namespace vesper::sim {
 
 void World::after(Duration delay, std::function<void()> task) {
-  tasks.emplace_hint(tasks.end(), ++last_task, std::move(task));
-  queue.push({.at = now() + delay, .what = last_task, .kind = EventKind::kTask});
+  const std::uint32_t slot = tasks.put(std::move(task));
+  queue.push(
+      {.at = now() + delay, .what = ++last_task, .generation = slot, .kind = EventKind::kTask});
 }
 
 // --- Requests ---

@@ -24,6 +24,7 @@
 #include "sim/world/links.h"
 #include "sim/world/observers.h"
 #include "sim/world/old_frames.h"
+#include "sim/world/slots.h"
 
 namespace vesper::sim {
 
@@ -277,6 +278,10 @@ class WorldImpl {
   void note_members(const Member& seen);
   Member* leading_member() const;
   Member* find_leading_member() const;
+  void note_roles_changed() {
+    leader_now.reset();
+    ++roles_version;
+  }
 
   // world_frontends.cc
   void answer_frontend(Member& member, RequestId id, const node::Answer& answer);
@@ -293,6 +298,8 @@ class WorldImpl {
   Instant last_fault_at;
   // Increases whenever World::configurations_in_force may have changed.
   std::uint64_t members_version = 0;
+  // Increases whenever a life, a pause, a role or a term changes.
+  std::uint64_t roles_version = 0;
 
   EventQueue queue;
   Index counted_verdicts;  // the last entry whose verdict was counted
@@ -302,9 +309,7 @@ class WorldImpl {
   std::uint32_t tick_generation = 0;
   std::vector<std::unique_ptr<Member>> members;
 
-  // Frames in flight. Slots are reused.
-  std::vector<Frame> in_flight;
-  std::vector<std::uint32_t> free_in_flight;
+  Slots<Frame> in_flight;
   struct Held {
     NodeId to;
     Frame frame;
@@ -317,7 +322,7 @@ class WorldImpl {
   Interceptor* interceptor = nullptr;
   DiskWatcher* disk_watcher = nullptr;
 
-  std::map<std::uint32_t, std::function<void()>> tasks;
+  Slots<std::function<void()>> tasks;
   std::uint32_t last_task = 0;
   std::uint64_t frontend_requests = 0;
   struct Rolling {
@@ -337,7 +342,7 @@ class WorldImpl {
   };
   Wanted wanted;
   std::uint32_t operator_generation = 0;
-  // The cached leader. Reset whenever a life, a pause, a role or a term changes.
+  // The cached leader, for this roles_version.
   mutable std::optional<Member*> leader_now;
   // The latest configuration that any node has known to be committed.
   raft::Configuration members_now;

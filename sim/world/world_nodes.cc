@@ -119,7 +119,7 @@ void WorldImpl::preset_disks() {
 }
 
 void WorldImpl::start_node(Member& member) {
-  leader_now.reset();
+  note_roles_changed();
   ++member.life;
   member.is_paused = false;
   member.has_stopped = false;
@@ -150,7 +150,7 @@ void WorldImpl::start_node(Member& member) {
   const Status opened = member.node->open();
   note_misdeeds(member);
   note_standing(member);
-  leader_now.reset();  // a call during open may have cached the old standing
+  note_roles_changed();  // a call during open may have cached the old standing
   if (!opened.ok()) return note_stop(member, opened.error());
   if (member.damage != Member::Damage::kNone) {
     const bool is_found = member.node->view().doubt.has_value();
@@ -162,7 +162,7 @@ void WorldImpl::start_node(Member& member) {
 }
 
 void WorldImpl::note_stop(Member& member, const Error& reason) {
-  leader_now.reset();
+  note_roles_changed();
   member.has_stopped = true;
   stir(static_cast<std::uint64_t>(reason.code));
   if (member.frontend != nullptr && !member.is_silenced) member.frontend->on_stop();
@@ -177,7 +177,7 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
     observers.tell<&WorldObserver::on_log_durable>(now, member.id, ticket);
   }
   note_misdeeds(member);
-  leader_now.reset();
+  note_roles_changed();
   if (member.node && member.node->identity().formed()) member.identity = member.node->identity();
   member.node.reset();
   member.is_silenced = false;
@@ -191,14 +191,14 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
 }
 
 void WorldImpl::pause(Member& member) {
-  leader_now.reset();
+  note_roles_changed();
   member.is_paused = true;
   tell(ProcessFault{ProcessFault::Kind::kPaused, member.id});
   observers.tell<&WorldObserver::on_pause>(now, member.id);
 }
 
 void WorldImpl::resume(Member& member) {
-  leader_now.reset();
+  note_roles_changed();
   member.is_paused = false;
   tell(ProcessFault{ProcessFault::Kind::kResumed, member.id});
   member.inbox_traffic = 0;
@@ -266,7 +266,7 @@ void WorldImpl::note_standing(Member& member) {
                        .configuration = raft->configurations().latest_index()};
   }
   if (member.standing.role != before.role || member.standing.term != before.term) {
-    leader_now.reset();
+    note_roles_changed();
   }
 }
 

@@ -26,6 +26,8 @@ TEST_CASE("events are ordered by time, and events of the same time by creation")
     RandomStream draws(Random(seed), {Purpose::kTest, seed});
     EventQueue queue;
     std::vector<Waiting> expected;  // not a heap: it could have the same error
+    // With the longer unit, only some events are due soon.
+    const Duration unit = seed % 2 == 0 ? Duration::nanoseconds(1) : Duration::milliseconds(2);
     Instant now;
     std::uint64_t made = 0;
 
@@ -36,7 +38,7 @@ TEST_CASE("events are ordered by time, and events of the same time by creation")
         const bool is_limit = draws.chance_ppm(400'000);
         const std::int64_t after = static_cast<std::int64_t>(draws.below(is_limit ? 900 : 40));
         const bool is_usual = is_limit && draws.chance_ppm(800'000);
-        const Instant at = now + Duration::nanoseconds(is_usual ? 500 : after);
+        const Instant at = now + unit * (is_usual ? 500 : after);
         queue.push(
             {.at = at, .what = what, .kind = is_limit ? EventKind::kGiveUp : EventKind::kDeliver});
         expected.push_back({at, made++, what});
