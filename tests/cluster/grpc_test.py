@@ -80,6 +80,7 @@ def the_server_keeps_deadlines_and_cancelled_calls_free_their_places(programs):
         cluster.kill(1)
         client = Connection(cluster.addresses[0])
         check_equal(client.status(framed(KEY), headers={"grpc-timeout": "50m"}), (200, 4), "a deadline")
+        client.ping()  # that call keeps its place until the node's next turn
         waiting = [client.call(framed(KEY)) for _ in range(18)]
         local = framed(pb.RangeRequest(key=b"k", serializable=True).SerializeToString())
         check_equal(client.status(local), (200, 8), "one call too many")

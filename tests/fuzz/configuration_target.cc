@@ -138,12 +138,12 @@ Target configuration_target() {
           {"[default]\nid = 0 # first\n--data-dir = \"/a \\\"é\"\r\n; more\ninsecure\n'key'=`k`\n",
            "join = [http://[::1]:1, # one\n  'http://b:2',\n]\nhost-name = a, b\xc2\xa0\n",
            std::string("\xff\xfei\0=\0\x3d\xd8\x42\xde\r\0\n\0", 14),
-           "name: 'a' # first\nlisten-client-urls: [https://0.0.0.0:1]\nelection-timeout: 5e3\n"
-           "client-transport-security: &tls\n  cert-file: c\n  key-file: k\n  trusted-ca-file: a\n"
-           "  client-cert-auth: yes\npeer-transport-security:\n  <<: *tls\n  allowed-cn:\n  - x\n"
-           "listen-peer-urls: &url https://a:2\ninitial-advertise-peer-urls: *url\n",
-           "---\ninitial-cluster: >\n  a=http://a:1,\n  b=http://b:1\nwal-dir: ~\n"
-           "auto-compaction-retention: 1h30m\nauth-token: jwt,ttl=10m\nlog-outputs: [stderr]\n",
+           ("name: 'a' # first\nlisten-client-urls: [https://0.0.0.0:1]\nelection-timeout: 5e3\n"
+            "client-transport-security: &tls\n  cert-file: c\n  key-file: k\n  trusted-ca-file: a\n"
+            "  client-cert-auth: yes\npeer-transport-security:\n  <<: *tls\n  allowed-cn:\n  - x\n"
+            "listen-peer-urls: &url https://a:2\ninitial-advertise-peer-urls: *url\n"),
+           ("---\ninitial-cluster: >\n  a=http://a:1,\n  b=http://b:1\nwal-dir: ~\n"
+            "auto-compaction-retention: 1h30m\nauth-token: jwt,ttl=10m\nlog-outputs: [stderr]\n"),
            "# nodes\nhttp://a:5000\n\nHTTP://a:5001/ # second\r\nhttp://B.:65535",
            "\xef\xbb\xbfhttps://[::1]:1\nhttps://127.0.0.1:1\n"}};
 }

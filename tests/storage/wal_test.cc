@@ -136,7 +136,9 @@ TEST_CASE("the largest entry fits, whatever the segment size") {
     life->settle();
   }
 
-  const auto recovered = recover(disk);
+  const auto recovered = Wal::recover(
+      disk, testing::formed_identity(),
+      {.segment_bytes = kSegmentBytesMin, .cache_bytes = 4 * limits::kEntryPayloadBytes});
 
   REQUIRE(recovered.ok());
   CHECK(history.durable().entries.size() == 6);
