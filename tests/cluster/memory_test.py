@@ -36,8 +36,10 @@ def the_limit_comes_from_the_option_or_from_the_system(programs):
         for text, limit in (("100", 100 * MIB), ("0.25 GiB", 256 * MIB), ("200MB", 200_000_000), ("128Mi", 128 * MIB)):
             check_equal(cluster.status(cluster.start_all("--memory-limit", text))["memory"]["limit"], limit, text)
             cluster.kill(0)
-        check(cluster.status(cluster.start_all("--memory-limit", "30TiB"))["memory"]["limit"] < 30 << 40, "the machine's")
-        for text, words in (("much", "not a size"), ("0", "not a size"), ("536870912", "not a size"), ("8", "at least 64")):
+        check(cluster.status(cluster.start_all("--memory-limit", "30TiB"))["memory"]["limit"] < 30 << 40,
+              "the machine's")
+        for text, words in (("much", "not a size"), ("0", "not a size"), ("536870912", "not a size"),
+                            ("8", "at least 64")):
             result = run([programs.vesperd, 0, cluster.ip_list, "--memory-limit", text], cwd=cluster.dir)
             check(result.returncode == 2 and words in result.stderr, f"{text}: {result.stderr}")
 
@@ -124,7 +126,8 @@ def stalled_watchers_keep_only_their_positions(programs):
         values = fill(client, 100, 20_000)
         stalled = Stalled(client.address, "Watch/Watch", WATCH_ALL, 100)
         connection = http.client.HTTPConnection(client.address.removeprefix("http://"), timeout=PATIENCE)
-        connection.request("POST", "/v3/watch", '{"create_request": {"key": "AA==", "range_end": "AA==", "prev_kv": true}}')
+        connection.request("POST", "/v3/watch",
+                           '{"create_request": {"key": "AA==", "range_end": "AA==", "prev_kv": true}}')
         lines = connection.getresponse()
         client.kv.DeleteRange(pb.DeleteRangeRequest(**ALL))
         while min(map(len, stalled.data.values())) < 1000:
