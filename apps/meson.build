@@ -48,7 +48,7 @@ if get_option('b_sanitize') == 'none'
   allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: cpp.find_library('jemalloc'))
 endif
 vesperd = executable('vesperd',
-  'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc',
+  'vesperd/caller.cc', 'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/memory_limit.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',
   'vesperctl/api.cc', 'vesperctl/part_file.cc', 'vesperctl/watchdog.cc',
   link_whole: [core_lib, net_lib, vesperd_options], link_with: [etcd_start, source_id, version],

@@ -26,6 +26,7 @@ using net::LogLevel;
 constexpr std::chrono::milliseconds kAnswerTimeout{1000};
 constexpr std::chrono::milliseconds kPause{200};
 constexpr const char* kFile = "members";
+constexpr const char* kFoundingFile = "initial-cluster";
 
 std::string name(NodeId id) {
   return fmt::format("n{}", id.value());
@@ -141,14 +142,59 @@ void ask_peers(const raft::Urls& peers, std::optional<net::MemberList>& list, st
   }
 }
 
+std::string founding_of(const node::MemberIdentity& own) {
+  return fmt::format("{:016x}", own.initial_cluster.digest());
+}
+
+// If not, the initial cluster says nothing about ids: those of an ip list follow its lines.
+bool has_founded(const PlaceOptions& options) {
+  std::string kept;
+  std::ifstream(options.data_directory + "/" + kFoundingFile) >> kept;
+  return kept == founding_of(options.identity);
+}
+
+// The peer URLs of a cluster that has called this empty node, now or at an earlier start.
+raft::Urls callers_of(const PlaceOptions& options, net::Logger& logger) {
+  if (!options.caller.empty()) return {options.caller};
+  raft::Urls urls;
+  const auto kept = kept_members(options.data_directory, logger);
+  if (!kept) return urls;
+  for (const net::MemberLine& member : kept->members) {
+    if (net::parse_address(member.address).ok() &&
+        std::ranges::count(options.identity.peer_urls, member.address) == 0)
+      urls.push_back(member.address);
+  }
+  return urls;
+}
+
+// Nobody calls between `member remove` and `member add`, and a supervisor may start the node then.
+Status keep_callers(const std::string& directory, const net::MemberList& list) {
+  const auto locked = net::PosixDisk::open({.directory = directory});
+  if (!locked.ok()) return locked.error();
+  return keep_members(directory, net::to_json(list));
+}
+
 // `list` gets the answer that has decided, if any.
 Result<node::Place> wait_for_place(const PlaceOptions& options, const Stored& stored,
                                    std::optional<net::MemberList>& list, net::Logger& logger) {
   const Clock::time_point end = Clock::now() + options.timeout;
+  raft::Urls peers = node::peers_to_ask(options.identity);
+  const raft::Urls callers = peers.empty() ? callers_of(options, logger) : raft::Urls();
+  if (!callers.empty()) {
+    peers = callers;
+    logger.line(LogLevel::kWarning,
+                "founds no cluster, because one exists at " + raft::joined(callers) +
+                    ". To begin a new one, stop its members and empty the data directory");
+  }
   for (std::string said;; std::this_thread::sleep_for(kPause)) {
     std::string why;
-    ask_peers(node::peers_to_ask(options.identity), list, why);
-    auto place = node::choose_place(options.identity, stored, answer_in(list));
+    const bool had_list = list.has_value();
+    ask_peers(peers, list, why);
+    if (!callers.empty() && list && !had_list)
+      VESPER_TRY(keep_callers(options.data_directory, *list));
+    auto place = list || callers.empty()
+                     ? node::choose_place(options.identity, stored, answer_in(list))
+                     : Error{ErrorCode::kUnavailable, why};
     if (place.ok() || place.error().code != ErrorCode::kUnavailable) return place;
     if (list) why = place.error().message;
     if (why != said) logger.line(LogLevel::kWarning, "has not found its id yet: " + why);
@@ -188,9 +234,11 @@ Result<Join> find_place(const PlaceOptions& options, node::NodeConfig& node, net
   const Stored& stored = found.value();
   const bool is_member = stored && stored->formed();
   auto list = is_member ? kept_members(options.data_directory, logger) : std::nullopt;
-  const auto place = is_member ? node::choose_place(own, stored, std::nullopt)
-                               : wait_for_place(options, stored, list, logger);
+  auto place = is_member ? node::choose_place(own, stored, std::nullopt)
+                         : wait_for_place(options, stored, list, logger);
   if (!place.ok()) return place.error();
+  if (is_member && !has_founded(options)) place.value().is_in_initial_cluster = false;
+  const bool founds = !is_member && place.value().is_in_initial_cluster;
   node::take_place(own, place.value(), node);
   logger.set_node(node.id);
   logger.line(LogLevel::kInfo,
@@ -208,7 +256,8 @@ Result<Join> find_place(const PlaceOptions& options, node::NodeConfig& node, net
   return Join{.addresses = std::move(addresses.value()),
               .others = node.join_by,
               .record = list && !is_member ? net::to_json(*list) : std::string(),
-              .is_kept = is_member};
+              .is_kept = is_member,
+              .founding = founds ? founding_of(own) : std::string()};
 }
 
 Result<Join> ask_members(const JoinOptions& options, net::Logger& logger) {
@@ -252,6 +301,14 @@ Status keep_members(const std::string& data_directory, const std::string& record
   ctl::PartFile file(data_directory + "/" + kFile);
   VESPER_TRY(file.begin());
   VESPER_TRY(file.append(net::to_file(record)));
+  return file.finish();
+}
+
+Status keep_founding(const std::string& data_directory, const std::string& founding) {
+  if (founding.empty()) return {};
+  ctl::PartFile file(data_directory + "/" + kFoundingFile);
+  VESPER_TRY(file.begin());
+  VESPER_TRY(file.append(founding + '\n'));
   return file.finish();
 }
 

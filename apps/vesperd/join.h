@@ -27,6 +27,7 @@ struct Join {
   std::vector<NodeId> others;  // all members except this node
   std::string record;          // for keep_members; empty: nothing new
   bool is_kept = false;        // the data directory already has a list with this node
+  std::string founding;        // for keep_founding; empty: it founds no cluster by name
 };
 
 // Retries until an answer contains this node, or until the timeout. If the data directory has a
@@ -37,6 +38,7 @@ struct PlaceOptions {
   node::MemberIdentity identity;
   std::chrono::milliseconds timeout{60'000};
   std::string data_directory;
+  std::string caller;  // see caller.h; empty: none
 };
 
 // For a node without a given id. Finds the id in the data directory, in the initial cluster, or by
@@ -46,5 +48,7 @@ Result<Join> find_place(const PlaceOptions& options, node::NodeConfig& node, net
 
 // Requires: the directory exists, and this process has locked it. Errors: kIo.
 Status keep_members(const std::string& data_directory, const std::string& record);
+// The same for the digest of the initial cluster.
+Status keep_founding(const std::string& data_directory, const std::string& founding);
 
 }  // namespace vesper

@@ -15,6 +15,7 @@
 
 #include "apps/source_id.h"
 #include "apps/vesperctl/api.h"
+#include "apps/vesperd/caller.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/join.h"
 #include "apps/vesperd/options.h"
@@ -104,11 +105,13 @@ bool wait_for_stop(int requested, int ended) {
 
 // For a node that has no ip list.
 vesper::Result<vesper::Join> find_place(vesper::VesperdOptions& options,
-                                        vesper::net::Logger& logger) {
+                                        vesper::net::Logger& logger,
+                                        const std::string& caller = {}) {
   if (options.is_tls()) VESPER_TRY(vesper::ctl::Api::use_tls(options.tls.files, options.tls.rules));
   if (options.identity) {
     auto place = vesper::find_place(
-        {*options.identity, options.join_timeout, options.data_directory}, options.node, logger);
+        {*options.identity, options.join_timeout, options.data_directory, caller}, options.node,
+        logger);
     if (place.ok()) options.addresses = place.value().addresses;
     return place;
   }
@@ -123,8 +126,26 @@ vesper::Result<vesper::Join> find_place(vesper::VesperdOptions& options,
   return join;
 }
 
+// Replaces the place of a single founder, if its cluster exists already.
+vesper::Status listen_before_founding(const std::vector<vesper::Port>& ports,
+                                      const vesper::net::OwnIdentity& own,
+                                      vesper::VesperdOptions& options, vesper::Join& place,
+                                      vesper::net::Logger& logger) {
+  if (place.founding.empty() || place.addresses.size() > 1) return {};
+  const auto caller = vesper::wait_for_caller(
+      ports, own, std::max(vesper::Duration::seconds(1), options.node.raft.heartbeat_interval * 2));
+  if (!caller.ok()) return caller.error();
+  options.node.listen_intervals = 0;  // it has listened
+  if (caller.value().empty()) return {};
+  auto found = find_place(options, logger, caller.value());
+  if (!found.ok()) return found.error();
+  place = std::move(found.value());
+  return {};
+}
+
 vesper::Status keep_place(const vesper::Join& place, const std::string& directory,
                           vesper::net::Logger& logger) {
+  VESPER_TRY(vesper::keep_founding(directory, place.founding));
   const vesper::Status kept = vesper::keep_members(directory, place.record);
   if (kept.ok() || !place.is_kept) return kept;
   logger.line(LogLevel::kWarning, kept.error().message + ": keeps the older list of members");
@@ -152,10 +173,13 @@ struct Certificates {
   std::unique_ptr<vesper::net::NodeTls> peers;
   std::unique_ptr<vesper::net::NodeTls> clients;
 
-  vesper::Status load(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
+  vesper::Status load(const vesper::VesperdOptions& options, bool is_member,
+                      vesper::net::Logger& logger) {
     if (options.is_tls()) {
-      peers = std::make_unique<vesper::net::NodeTls>(
-          options.tls, options.addresses.at(options.node.id).host, logger);
+      std::string host = options.addresses.at(options.node.id).host;
+      // The default. Then the node calls with the URL in its log (AddressBook::caller_line).
+      if (options.identity && is_member && host == "localhost") host.clear();
+      peers = std::make_unique<vesper::net::NodeTls>(options.tls, host, logger);
       VESPER_TRY(peers->load());
     }
     if (!options.client_tls) return {};
@@ -206,13 +230,18 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   }
   log_start(options, logger);
   Certificates tls;
-  if (const auto loaded = tls.load(options, logger); !loaded.ok())
+  if (const auto loaded = tls.load(options, place && place->is_kept, logger); !loaded.ok())
     return cannot_start(loaded.error(), logger);
   // The ports come first: a process that cannot use them must not write an identity or vote.
   auto ports = vesper::bind_ports(options, logger);
   if (!ports.ok()) return cannot_start(ports.error(), logger);
   const auto secret = secret_for(ports.value(), options, logger);
   if (!secret.ok()) return cannot_start(secret.error(), logger);
+  if (place) {
+    const auto listened = listen_before_founding(
+        ports.value(), {.secret = secret.value(), .tls = tls.peers.get()}, options, *place, logger);
+    if (!listened.ok()) return cannot_start(listened.error(), logger);
+  }
   vesper::net::EventLoop loop;
   vesper::net::Runtime runtime(
       {.node = options.node,

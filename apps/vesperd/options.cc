@@ -11,6 +11,7 @@
 #include "apps/version.h"
 #include "apps/vesperd/etcd/adapter.h"
 #include "apps/vesperd/etcd/invocation.h"
+#include "apps/vesperd/etcd/security.h"
 #include "apps/vesperd/memory_limit.h"
 #include "apps/vesperd/settings.h"
 #include "core/base/text.h"
@@ -453,9 +454,9 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
     invocation.own_options[option->get_single_name()] =
         option->get_expected_min() == 0 ? etcd_start::Type::kBool : etcd_start::Type::kText;
   }
-  // etcd's flags say where the node is, and how it is reached.
-  for (const char* const name : {"id", "ip-list-file", "join", "config", "bind", "host-name",
-                                 "cacert", "cert", "key", "anonymous-clients"})
+  // etcd's flags say where the node is, how it is reached, and how its cluster begins.
+  for (const char* const name : {"id", "ip-list-file", "join", "form", "config", "bind",
+                                 "host-name", "cacert", "cert", "key", "anonymous-clients"})
     invocation.own_options.erase(name);
   return invocation;
 }
@@ -469,6 +470,7 @@ Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const Raw
   const Settings settings(app);
   VESPER_TRY(complete_secret(settings, options.secret));
   VESPER_TRY(read_secret_variable(options.secret));
+  VESPER_TRY(etcd_start::check_peer_protection(input.values, options));
   return complete_limits(settings, raw, options);
 }
 

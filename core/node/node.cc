@@ -39,8 +39,9 @@ Status check_founders_known(const NodeConfig& config, const raft::Configuration&
   return Error{
       ErrorCode::kMismatch,
       "the data directory belongs to " + name_of(config.id) +
-          " and has no addresses of the other members. Start it with its id and the ip "
-          "list, or with an initial cluster whose sorted peer URLs are in the order of the ids"};
+          " and has no addresses of the other members. Start it as at first: with the same "
+          "initial cluster and token, or with its id and the ip list. Any change of the members "
+          "then stores the addresses"};
 }
 
 }  // namespace

@@ -41,6 +41,15 @@ std::vector<std::string> members_known_to(const std::vector<std::string>& urls, 
   return found;
 }
 
+// Than the addresses that this node started with: the log has removed the member, or has its URL.
+bool log_knows_better(const raft::Raft& raft, NodeId id) {
+  const raft::Configuration& members = raft.configuration();
+  // A log that ends before this node was added is older than those addresses.
+  if (std::max(id, raft.id()) >= members.next_id()) return false;
+  const raft::Member* const member = members.find(id);
+  return member == nullptr || !member->address.empty();
+}
+
 // The caller may only be ahead of this node, or behind it.
 HttpReply not_a_member(std::string_view why) {
   HttpReply reply = error_reply(403, why);
@@ -76,7 +85,10 @@ std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
 std::vector<std::string> PeerAccess::known_urls() const {
   std::vector<std::string> urls;
   const raft::Raft* const raft = runtime_.raft();
-  for (const auto& [id, address] : runtime_.first_addresses()) urls.push_back(address.line);
+  for (const auto& [id, address] : runtime_.first_addresses()) {
+    if (id == runtime_.own().id) continue;  // its flag may be old, or the default
+    if (raft == nullptr || !log_knows_better(*raft, id)) urls.push_back(address.line);
+  }
   if (raft == nullptr) return urls;
   for (const raft::Member& member : raft->configuration().members()) {
     for (const std::string& url : member.peer_urls()) {

@@ -129,14 +129,14 @@ bool Http1Connection::read_head() {
   if (got != HttpReader::Got::kHead) return false;
   const HttpHead& head = reader_.head();
   const bool is_peer = server_.handler.is_from_peer(path_of(head.target));
-  if (transport_.has_reserved_seat() && !is_peer) {
+  const bool is_client = !is_peer && has_clients(transport_.arrival().audience);
+  if (transport_.has_reserved_seat() && is_client) {
     refuse(overloaded_reply("too many connections"));
     return false;
   }
   form_ = {
       .close = !head.keep_alive, .is_http10 = head.is_http10, .is_head = head.method == "HEAD"};
-  if (!is_peer && has_clients(transport_.arrival().audience))
-    transport_.identify(head.authorization);
+  if (is_client) transport_.identify(head.authorization);
   body_.emplace(is_peer ? server_.budgets.peer_bodies : server_.budgets.client_bodies,
                 is_peer ? transport_.client()->peer_bodies : transport_.client()->bodies);
   reader_.begin_body(server_.handler.body_bytes_max(head.target));
@@ -244,7 +244,7 @@ void Http1Connection::respond(const HttpReply& reply) {
   if (!reply.value.empty() && !form_.is_head && !transport_.attach_value(reply.value, reply.rest))
     return respond(overloaded_reply("too many bytes of replies in progress"));
   upgrade_ = reply.stream;
-  // A reserved seat is for a node, which upgrades at once.
+  // A reserved seat is for one request, or for the link of a node.
   form_.close |= transport_.has_reserved_seat() && !upgrade_;
   append_reply(reply, form_, transport_.output());
   if (reply.websocket) {

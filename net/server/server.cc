@@ -106,7 +106,8 @@ void HttpServer::take_in(const Listener& listener, FileDescriptor socket,
                          const sockaddr_storage& from) {
   Transport::Client client = context_.clients.find(from);
   const Seat seat = make_room(*client) ? Seat::kOrdinary : Seat::kReserved;
-  if (seat == Seat::kReserved && !(has_peers(listener.audience) && make_peer_room(*client))) {
+  const bool has_reserve = has_peers(listener.audience) || listener.audience == Audience::kMonitors;
+  if (seat == Seat::kReserved && !(has_reserve && make_peer_room(*client))) {
     if (listener.tls == nullptr) refuse_connection(socket.get());
     return;
   }

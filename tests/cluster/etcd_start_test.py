@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import socket
 import ssl
 import subprocess
@@ -24,6 +25,7 @@ from harness import ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, free_po
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SECRET = {"VESPER_PEER_SECRET": "Zq1" * 12}
 UPGRADE = {"Connection": "Upgrade", "Upgrade": "vesper-frames/2"}
+CALL = f"/peer?from=1&to=0&nonce={'a' * 64}&at="
 CHANGE = {"add": "http://127.0.0.1:1"}
 
 
@@ -191,7 +193,7 @@ def what_cannot_be_honoured_is_refused_by_name(programs):
                      "--initial-cluster=m0 --initial-cluster-state=old --auto-compaction-retention=1d --bcrypt-cost=31 "
                      "--cipher-suites=TLS_RSA_WITH_AES_128_CBC_SHA --cipher-suites=X --tls-min-version=TLS1.0 "
                      "--peer-client-cert-file=other --trusted-ca-file= --peer-trusted-ca-file= --key-file= "
-                     "--auth-token=x "
+                     "--auth-token=x --form "
                      f"--listen-client-urls=unix://s --listen-metrics-urls={cluster.peers[0]} --max-txn-ops=-1 "
                      f"--listen-client-urls=http{cluster.addresses[0][5:]} "
                      f"--listen-peer-urls=http{cluster.peers[0][5:]}").split():
@@ -296,6 +298,84 @@ def a_member_that_was_down_follows_a_leader_that_it_does_not_know(programs):
                                cwd=cluster.dir).returncode == 0, "the new member leads")
         cluster.serve(nodes=[late])
         check_equal(cluster.wait_settled(), 3, "the leader")
+
+
+def a_removed_founder_is_a_stranger(programs):
+    with Deployment(programs, 2, peers="https") as cluster:
+        cluster.serve()
+        check_equal(status_at(cluster.peers[0], CALL + cluster.peers[1], cluster.context("m1"), headers=UPGRADE), 101,
+                    "a member")
+        cluster.ctl(0, "member", "remove", "2")
+        cluster.processes[1].wait(PATIENCE)
+        check_equal(status_at(cluster.peers[0], CALL + cluster.peers[1], cluster.context("m1"), headers=UPGRADE), 403,
+                    "after its removal")
+
+
+def members_with_tls_restart_without_the_initial_flags(programs):
+    with Deployment(programs, 2, peers="https") as cluster:
+        cluster.serve()
+        wait_until(lambda: all(cluster.addresses[1 - node] in cluster.ctl(node, "member", "list") for node in (0, 1)),
+                   "the logs have the URLs")
+        cluster.ctl(0, "put", "a", "1")
+        for node in 0, 1:
+            cluster.kill(node)
+            cluster.launch(node, [word for word in cluster.words(node) if not word.startswith("--initial")])
+        cluster.wait_ready(0, 1)
+        local = cluster.sign("local", "peers", host="127.0.0.9,DNS:localhost")
+        check_equal(status_at(cluster.peers[0], CALL + "https://localhost:2380", local, headers=UPGRADE), 403,
+                    "the host of the default URL")
+
+
+def verification_that_protects_nothing_is_refused(programs):
+    with Deployment(programs) as cluster:
+        cluster.refuses([*cluster.words(), *flags(cluster.files_of("server", "clients")),
+                         "--listen-metrics-urls=https" + cluster.monitors[0][4:]], "--client-cert-auth: has no effect")
+        cluster.refuses([*cluster.words(), "--peer-client-cert-auth"], "--peer-client-cert-auth: has no effect",
+                        {"VESPER_PEER_SECRET": "insecure"})
+
+
+def a_single_founder_that_lost_its_disk_rejoins_with_its_old_command(programs):
+    def change(node, *words):
+        command = [*ETCDCTL, "--endpoints", cluster.addresses[node], "member", *words]
+        wait_until(lambda: run(command).returncode == 0, f"member {words}")
+
+    def wipe():
+        cluster.kill(0)
+        shutil.rmtree(cluster.data_dir(0))
+    patient = ["--heartbeat-interval=5000", "--election-timeout=25000"]  # so it listens for longer
+    with Deployment(programs, 3, founders=1, peers="https") as cluster:
+        cluster.serve()
+        cluster.ctl(0, "put", "a", "1")
+        for node in 1, 2:
+            change(0, "add", f"m{node}", "--learner", "--peer-urls", cluster.peers[node])
+            cluster.launch(node, cluster.words(node))
+            change(0, "promote", node + 1)
+        wipe()
+        cluster.refuses([*cluster.words(), *patient], "etcdctl member remove 1", status=1)
+        change(1, "remove", 1)
+        cluster.refuses(cluster.words(), "has no member at", status=1)
+        change(1, "add", "m0", "--peer-urls", cluster.peers[0])
+        cluster.serve()
+        check_equal(cluster.ctl(0, "get", "a"), "a\n1\n", "the key, after starts that were refused")
+
+        wipe()
+        change(1, "remove", 4)
+        change(1, "add", "m0", "--peer-urls", cluster.peers[0])
+        cluster.serve(*patient)
+        check_equal(cluster.ctl(0, "get", "a"), "a\n1\n", "the key, at the first start")
+
+
+def probes_and_peers_are_served_when_clients_have_all_connections(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve("--max-connections=1")
+        held = []
+
+        def is_full():
+            held.append(socket.create_connection(cluster.addresses[0][7:].split(":"), PATIENCE))
+            return status_at(cluster.addresses[0], "/version") != 200
+        wait_until(is_full, "clients are refused")
+        check_equal([status_at(cluster.monitors[0], "/livez"), status_at(cluster.peers[0], "/members")], [200, 200],
+                    "the other ports")
 
 
 def revoke(cluster, name, encoding):
@@ -467,6 +547,11 @@ if __name__ == "__main__":
         plain_ports_are_no_way_around_the_tls_of_clients,
         no_certificate_of_a_client_passes_as_a_members,
         a_member_that_was_down_follows_a_leader_that_it_does_not_know,
+        a_removed_founder_is_a_stranger,
+        members_with_tls_restart_without_the_initial_flags,
+        verification_that_protects_nothing_is_refused,
+        a_single_founder_that_lost_its_disk_rejoins_with_its_old_command,
+        probes_and_peers_are_served_when_clients_have_all_connections,
         the_rules_for_clients_are_kept,
         self_signed_members_need_the_secret,
         names_of_services_are_served_but_not_those_of_web_pages,

@@ -165,6 +165,31 @@ def a_member_that_is_restored_a_second_time_is_refused(programs):
         pods.is_refused(2, "has another data directory")
 
 
+def the_ids_of_an_ip_list_are_not_guessed_from_sorted_urls(programs):
+    with Pods(programs, 3) as pods:
+        pods.addresses.sort(reverse=True)
+        pods.peers = [[url] for url in pods.addresses]
+        with open(pods.ip_list, "w") as file:
+            file.write("\n".join(pods.addresses))
+        for pod in range(3):
+            Cluster.start(pods, pod)
+        pods.wait_settled()
+        pods.kill(1)
+        pods.addresses[1] = new_url()
+        pods.is_refused(1, "has no addresses of the other members")
+
+        Cluster.start(pods, 1)
+        add = ["member", "add", "x", "--learner", "--peer-urls", new_url()]
+        wait_until(lambda: pods.etcdctl(0, *add).returncode == 0, "a change of the members")
+        pods.member(0, "remove", "4")
+        wait_until(lambda: run([*ETCDCTL, "--endpoints", pods.peers[1][0], "get", "k"]).returncode == 0, "n1 has it")
+        pods.kill(1)
+        pods.start(1)
+        wait_until(lambda: "pod1" in pods.etcdctl(0, "member", "list").stdout, "it has its name")
+        check_equal([each["peerURLs"] for each in pods.member(1, "list")["members"]], pods.peers, "the peer URLs")
+
+
 if __name__ == "__main__":
     main([clients_are_sent_only_to_client_urls, kubeadm_joins_a_member_and_resets_the_first,
-          a_pod_that_lost_its_volume_rejoins_with_its_old_command, a_member_that_is_restored_a_second_time_is_refused])
+          a_pod_that_lost_its_volume_rejoins_with_its_old_command, a_member_that_is_restored_a_second_time_is_refused,
+          the_ids_of_an_ip_list_are_not_guessed_from_sorted_urls])

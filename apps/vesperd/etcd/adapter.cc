@@ -13,6 +13,7 @@ namespace {
 
 constexpr const char* kUsualClientUrl = "http://localhost:2379";
 constexpr const char* kUsualPeerUrl = "http://localhost:2380";
+constexpr const char* kUsualTlsPeerUrl = "https://localhost:2380";
 
 Status report_unused(const Values& values, VesperdOptions& options) {
   for (const std::string& warning : values.warnings()) options.warn(warning);
@@ -84,7 +85,11 @@ Status adapt_identity(const Values& values, VesperdOptions& options) {
   const raft::Profile profile{name, clients.value()};
   if (const Status valid = raft::check_profile(profile); !valid.ok())
     return values.error("name", valid.error().message);
-  const auto peers = urls_of(values, "initial-advertise-peer-urls", kUsualPeerUrl);
+  const bool is_tls = std::ranges::any_of(options.listeners, [](const ListenerOptions& each) {
+    return net::has_peers(each.audience) && each.address.is_tls();
+  });
+  const auto peers =
+      urls_of(values, "initial-advertise-peer-urls", is_tls ? kUsualTlsPeerUrl : kUsualPeerUrl);
   if (!peers.ok()) return peers.error();
   VESPER_TRY(check_peer_schemes(values, peers.value(), options.listeners));
   const std::string token = values.text("initial-cluster-token", "etcd-cluster");

@@ -107,14 +107,16 @@ Status adapt_side(const Values& values, const Side& side, VesperdOptions& option
   if (wanted.empty() && values.has(side.prefix + "cert-file")) wanted = side.prefix + "cert-file";
   if (wanted.empty() && values.is_on(side.prefix + "auto-tls")) wanted = side.prefix + "auto-tls";
   bool has_tls = false;
+  bool has_tls_for_clients = false;
   for (const auto& [address, audience] : options.listeners) {
     if (net::has_peers(audience) != side.is_peer()) continue;
     has_tls |= address.is_tls();
+    has_tls_for_clients |= address.is_tls() && net::has_clients(audience);
     if (!address.is_tls() && !wanted.empty() && audience != net::Audience::kMonitors)
       options.warn(values.about(wanted, "does not protect " + address.line + ", which has no TLS"));
   }
-  // Plain peers still have their secret, but plain clients would have nothing.
-  if (!has_tls && !side.is_peer() && !verifying_flag(values, side).empty())
+  // Plain peers have their secret (check_peer_protection), but plain clients would have nothing.
+  if (!has_tls_for_clients && !side.is_peer() && !verifying_flag(values, side).empty())
     return values.error(wanted, "has no effect without https:// in --listen-client-urls");
   if (!has_tls) return {};
   const auto tls = tls_of(values, side);
@@ -167,6 +169,13 @@ Status adapt_security(const Values& values, VesperdOptions& options) {
   for (const std::string& url : options.identity->profile.client_urls)
     service.names.push_back(net::parse_address(url).value().host);
   return adapt_logins(values, options);
+}
+
+Status check_peer_protection(const Values& values, const VesperdOptions& options) {
+  const std::string wanted = verifying_flag(values, {"peer-", "peer-"});
+  if (wanted.empty() || options.is_tls() || !options.secret.is_insecure) return {};
+  return values.error(
+      wanted, "has no effect without https:// in --listen-peer-urls, and the peers have no secret");
 }
 
 }  // namespace vesper::etcd_start

@@ -10,4 +10,8 @@ namespace vesper::etcd_start {
 // Requires: the options have their listeners and identity. Errors: kInvalid.
 Status adapt_security(const Values& values, VesperdOptions& options);
 
+// Requires: the options have their secret. Errors: kInvalid (a flag asks to verify peers, and
+// nothing does).
+Status check_peer_protection(const Values& values, const VesperdOptions& options);
+
 }  // namespace vesper::etcd_start
