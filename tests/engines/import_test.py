@@ -24,6 +24,12 @@ from harness import ETCDCTL, PATIENCE, check, check_equal, free_ports, main, run
 TRY_SECONDS = 2  # then a writer gives up a write that a dead leader has lost
 
 
+def real_etcd(programs, members, *options):
+    etcd = nodes.Etcd("etcd", pathlib.Path(programs.vesperctl).parent, members, has_tls=False)
+    etcd.options += options
+    return etcd
+
+
 def change_of(record, is_deleted=False):
     return (record.key, None) if is_deleted else (record.key, record.value, record.lease)
 
@@ -52,7 +58,7 @@ def write_until(client, stop):
 
 
 def every_change_arrives_once_and_in_order_although_members_of_both_clusters_fail(programs):
-    with nodes.Etcd() as etcd, started(programs, 3) as (cluster, leader), concurrent.futures.ThreadPoolExecutor() as pool:
+    with real_etcd(programs, 5) as etcd, started(programs, 3) as (cluster, leader), concurrent.futures.ThreadPoolExecutor() as pool:
         nodes.start(etcd)
         old, stop = Client(etcd, 4), threading.Event()
         for first in range(0, 3000, 100):
@@ -105,15 +111,6 @@ def a_target_with_keys_and_a_source_that_is_down_are_refused(programs):
             check(done[0] == status and words in done[1], f"{addresses}: {done}")
 
 
-class SingleEtcd(nodes.Etcd):
-    def __init__(self, options):
-        super().__init__()
-        self.options, self.peers, self.voters = options, self.peers[:1], {0}
-
-    def command(self, node):
-        return [*super().command(node), "--bcrypt-cost=4", *self.options]
-
-
 class Move:
     """One member of etcd, one of vesper, and an import between them."""
 
@@ -144,7 +141,7 @@ class Move:
 
 @contextlib.contextmanager
 def moving(programs, *etcd_options):
-    with SingleEtcd(etcd_options) as etcd, started(programs, 1) as (cluster, _):
+    with real_etcd(programs, 1, "--bcrypt-cost=4", *etcd_options) as etcd, started(programs, 1) as (cluster, _):
         etcd.start(0)
         etcd.wait_leader()
         yield Move(etcd, cluster)
