@@ -41,6 +41,33 @@ bool none_of(const auto& all, auto test) {
   return std::none_of(std::begin(all), std::end(all), test);
 }
 
+bool all_of(const auto& all, auto test) {
+  return std::all_of(std::begin(all), std::end(all), test);
+}
+
+bool equal(const auto& one, const auto& other) {
+  return std::equal(std::begin(one), std::end(one), std::begin(other), std::end(other));
+}
+
+// The `{}` before a projection.
+struct default_order {
+  auto by(auto key) const {
+    return [key](const auto& one, const auto& other) { return key(one) < key(other); };
+  }
+};
+
+void stable_sort(auto& all, default_order order, auto key) {
+  std::stable_sort(std::begin(all), std::end(all), order.by(key));
+}
+
+void push_heap(auto&& all, default_order order, auto key) {
+  std::push_heap(std::begin(all), std::end(all), order.by(key));
+}
+
+void pop_heap(auto&& all, default_order order, auto key) {
+  std::pop_heap(std::begin(all), std::end(all), order.by(key));
+}
+
 }  // namespace ranges
 _LIBCPP_END_NAMESPACE_STD
 #endif
