@@ -13,9 +13,10 @@ class OperatorWorkload final : public Workload {
     // Soon, because the other workloads need their writes.
     if (const auto request = next_disarming(cluster_.world)) call(*request);
     if (one_in(4)) return change_members();
-    if (one_in(20))
-      client_.call(service::GetServing{.watches = !one_in(4)}, {.timeout = up_to(4000)},
-                   [](const Response&) {});
+    if (one_in(20)) {
+      const service::GetServing request{.watches = !one_in(4)};
+      client_.call(request, {.timeout = up_to(4000)}, [](const Response&) {});
+    }
     if (one_in(12)) {
       const std::uint64_t id = call(service::SaveSnapshot());
       if (one_in(2)) client_.stop_reading(id, up_to(1000));
