@@ -29,6 +29,8 @@ def an_altered_state_is_reported_and_stops_the_node_and_the_rest_serve_on(progra
         load = run([programs.vesperctl, "bench", cluster.addresses[leader], "--clients", "8", "--seconds", "2",
                     "--op", "put", "--value-size", "100"])
         check_equal(load.returncode, 0, f"bench: {load.stdout}{load.stderr}")
+        for _ in range(cluster.commit(), 301):  # a busy machine may not have reached a snapshot
+            cluster.put_done("filler", 1)
         node = cluster.follower_of(cluster.wait_settled())
         wait_until(lambda: cluster.status(node)["snapshot"] > 0, "a snapshot of the node")
         wait_until(lambda: cluster.status(node)["checks"] > 0, "the nodes compare their states")
