@@ -71,6 +71,7 @@ class WatchJudge final : public Judge {
   void on_message(const service::Message& message) override {
     if (unconfirmed_.empty() && !progress_asked_at_) answered_at_ = member_.uptime;
     if (const auto* create = std::get_if<service::CreateWatch>(&message)) {
+      if (unconfirmed_.empty()) unconfirmed_since_ = member_.uptime;
       unconfirmed_.push_back({*create, facts_.arrival(member_)});
     } else if (const auto* cancel = std::get_if<service::CancelWatch>(&message)) {
       cancelled_[cancel->id] = member_.uptime;
@@ -216,7 +217,7 @@ class WatchJudge final : public Judge {
     const auto is_late = [&](Duration since) {
       return waited(std::max(since, answered_at_)) > facts_.time_for(3);
     };
-    if (!unconfirmed_.empty() && is_late({}))
+    if (!unconfirmed_.empty() && is_late(unconfirmed_since_))
       report("watch-stalls", "gets no reply for a new watcher");
     if (!facts_.is_prompt()) return;
     const kv::Revision revision = facts_.state_of(member_.id).revision;
@@ -261,6 +262,7 @@ class WatchJudge final : public Judge {
   std::map<node::WatchId, Duration> cancelled_;
   std::optional<Duration> progress_asked_at_;
   Duration answered_at_;
+  Duration unconfirmed_since_;
   Duration ahead_at_;  // when a watcher last began in the future, which holds back all progress
   node::Polled last_read_;
   int blind_reads_ = 0;  // in a row
