@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <compare>
+#include <functional>
 #include <string>
 
 #if defined(_LIBCPP_VERSION) && _LIBCPP_VERSION < 15000
@@ -27,6 +28,11 @@ namespace ranges {
 
 auto count(const auto& all, const auto& value) {
   return std::count(std::begin(all), std::end(all), value);
+}
+
+auto count(const auto& all, const auto& value, auto key) {
+  return std::count_if(std::begin(all), std::end(all),
+                       [&](const auto& each) { return std::invoke(key, each) == value; });
 }
 
 auto find_if(auto& all, auto test) {
