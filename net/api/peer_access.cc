@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include "net/http/client.h"
-#include "net/peers/member_list.h"
 #include "net/runtime.h"
 
 namespace vesper::net::api {
@@ -25,8 +24,8 @@ std::string change_claim(const Runtime& runtime, std::string_view body) {
   return claim.append("\n").append(body);
 }
 
-std::vector<std::string> members_known_to(const std::vector<std::string>& urls, SSL_CTX& tls) {
-  std::vector<std::string> found;
+std::vector<MemberList> members_known_to(const std::vector<std::string>& urls, SSL_CTX& tls) {
+  std::vector<MemberList> found;
   for (const std::string& url : urls) {
     const auto address = parse_address(url);
     if (!address.ok() || !address.value().is_tls()) continue;
@@ -35,8 +34,7 @@ std::vector<std::string> members_known_to(const std::vector<std::string>& urls, 
     client->set_read_timeout(kAskingTimeout);
     const httplib::Result reply = client->Get("/members");
     const auto list = parse_member_list(reply ? reply->body : "");
-    if (!list.ok()) continue;
-    for (const MemberLine& member : list.value().members) found.push_back(member.address);
+    if (list.ok()) found.push_back(list.value());
   }
   return found;
 }
@@ -48,6 +46,13 @@ bool log_knows_better(const raft::Raft& raft, NodeId id) {
   if (std::max(id, raft.id()) >= members.next_id()) return false;
   const raft::Member* const member = members.find(id);
   return member == nullptr || !member->address.empty();
+}
+
+// The member was removed or moved after the report. A change that is not committed may be undone.
+bool is_outdated(const raft::Raft& raft, const MemberList& report, const MemberLine& line) {
+  if (report.index > raft.commit().value()) return false;
+  const raft::Member* const member = raft.configurations().at(raft.commit()).find(line.id);
+  return member == nullptr || (!member->address.empty() && member->address != line.address);
 }
 
 // The caller may only be ahead of this node, or behind it.
@@ -98,13 +103,24 @@ std::vector<std::string> PeerAccess::known_urls() const {
   return urls;
 }
 
+std::vector<std::string> PeerAccess::reported_urls() const {
+  std::vector<std::string> urls;
+  const raft::Raft* const raft = runtime_.raft();
+  for (const MemberList& report : reports_) {
+    for (const MemberLine& line : report.members) {
+      if (raft == nullptr || !is_outdated(*raft, report, line)) urls.push_back(line.address);
+    }
+  }
+  return urls;
+}
+
 bool PeerAccess::has_host_of_member(const TlsSession& tls) {
   const auto fits = [&](const std::string& url) {
     const auto address = parse_address(url);
     return address.ok() && tls.check_other_is_node(address.value().host).ok();
   };
-  if (runtime_.loop().now() > asked_at_ + kReportLifetime) reported_urls_.clear();
-  if (std::ranges::any_of(known_urls(), fits) || std::ranges::any_of(reported_urls_, fits))
+  if (runtime_.loop().now() > asked_at_ + kReportLifetime) reports_.clear();
+  if (std::ranges::any_of(known_urls(), fits) || std::ranges::any_of(reported_urls(), fits))
     return true;
   ask_for_members();
   return false;
@@ -116,7 +132,7 @@ void PeerAccess::ask_for_members() {
   if (is_asking || runtime_.loop().now() < asked_at_ + kAskingTimeout) return;
   asked_at_ = runtime_.loop().now();
   const auto ask = [this, urls = known_urls(), tls = runtime_.own().tls->context()] {
-    runtime_.loop().post([this, found = members_known_to(urls, *tls)] { reported_urls_ = found; });
+    runtime_.loop().post([this, found = members_known_to(urls, *tls)] { reports_ = found; });
   };
   try {
     asking_ = std::async(std::launch::async, ask);

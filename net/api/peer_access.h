@@ -10,6 +10,7 @@
 
 #include "net/http/message.h"
 #include "net/loop/event_loop.h"
+#include "net/peers/member_list.h"
 
 namespace vesper::net {
 
@@ -31,12 +32,13 @@ class PeerAccess {
 
  private:
   std::vector<std::string> known_urls() const;
+  std::vector<std::string> reported_urls() const;
   bool has_host_of_member(const TlsSession& tls);
   void ask_for_members();
 
   Runtime& runtime_;
   // A node that was down may not know the leader yet. The members that it knows tell it these.
-  std::vector<std::string> reported_urls_;
+  std::vector<MemberList> reports_;
   LoopTime asked_at_;
   std::future<void> asking_;  // its destructor waits for the thread
 };
