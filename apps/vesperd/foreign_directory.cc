@@ -119,4 +119,17 @@ Status refuse_foreign_directory(const std::string& directory, NodeId node) {
   return {};
 }
 
+Status refuse_nested_directory(const std::string& directory) {
+  std::error_code ignored;
+  const fs::path parent = (fs::absolute(directory, ignored) / "..").lexically_normal();
+  if (has_files_of_a_node(directory) ||
+      !first_bytes(parent / "identity").starts_with(kIdentityBegins))
+    return {};
+  return Error{
+      ErrorCode::kMismatch,
+      fmt::format("{0} has no data, but is inside the data directory of a node. If that is "
+                  "this node's, start with --data-dir {1}. Otherwise use a directory outside it",
+                  directory, parent.string())};
+}
+
 }  // namespace vesper

@@ -14,4 +14,8 @@ namespace vesper {
 // what to do.
 Status refuse_foreign_directory(const std::string& directory, NodeId node);
 
+// Refuses a new data directory directly inside another one, as after a restore to /var/lib/etcd
+// for a node that uses /var/lib/etcd/default. Errors: kMismatch.
+Status refuse_nested_directory(const std::string& directory);
+
 }  // namespace vesper

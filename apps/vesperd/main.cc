@@ -109,6 +109,7 @@ vesper::Result<vesper::Join> find_place(vesper::VesperdOptions& options,
                                         const std::string& caller = {}) {
   if (options.is_tls()) VESPER_TRY(vesper::ctl::Api::use_tls(options.tls.files, options.tls.rules));
   if (options.identity) {
+    VESPER_TRY(vesper::refuse_nested_directory(options.data_directory));
     auto place = vesper::find_place(
         {*options.identity, options.join_timeout, options.data_directory, caller}, options.node,
         logger);

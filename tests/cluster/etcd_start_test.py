@@ -171,6 +171,19 @@ def flags_variables_and_a_file_start_members_of_one_cluster(programs):
         check("ETCD_NAME: ignored" in cluster.log(2) and "256 MiB" in cluster.log(2), "what stands beside the file")
 
 
+def a_key_of_the_file_overrides_a_merged_one(programs):
+    with Deployment(programs, clients="https", peers="https") as cluster:
+        cluster.launch(0, cluster.write(
+            yaml(cluster.place() | {"<<": "[{log-level: warn}, {log-level: info, enable-v2: true, max-wals: 5}]"})
+            + "client-transport-security: &tls\n" + yaml(cluster.files_of("server", "clients"), "  ")
+            + "peer-transport-security:\n" + yaml({"<<": "*tls"} | cluster.files_of("m0", "peers"), "  ")))
+        cluster.wait_ready(0)
+        check_equal([status_at(cluster.peers[0], "/version", cluster.context(name)) for name in ("m0", "server")],
+                    [200, None], "the authority of the peers")
+        cluster.terminate(0)
+        check_equal(re.findall(r"(\S+): ignored", cluster.log(0)), ["enable-v2"], "the warnings")
+
+
 def a_start_with_an_id_reads_nothing_of_etcd(programs):
     with Deployment(programs) as cluster:
         environment = {"ETCD_DATA_DIR": "other", "ETCD_CONFIG_FILE": "none", "ETCD_WAL_DIR": "x",
@@ -213,6 +226,16 @@ def what_cannot_be_honoured_is_refused_by_name(programs):
                            ("client-transport-security: &a\n  <<: *a", "too many keys")):
             cluster.refuses(cluster.write(start + rest), said)
         check(not os.path.exists(cluster.data_dir(0)), "it has written something")
+
+
+def no_empty_store_is_founded_inside_a_data_directory(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve()
+        cluster.kill(0)
+        data = cluster.data_dir(0)
+        for inner in data + "/default", os.path.relpath(data, cluster.dir) + "/default/":
+            cluster.refuses([*cluster.words(), "--data-dir", inner], "is inside the data directory", status=1)
+        cluster.serve("--data-dir", data + "/")
 
 
 def the_manual_names_every_flag(programs):
@@ -305,8 +328,11 @@ def a_removed_founder_is_a_stranger(programs):
         cluster.serve()
         check_equal(status_at(cluster.peers[0], CALL + cluster.peers[1], cluster.context("m1"), headers=UPGRADE), 101,
                     "a member")
+        stranger = cluster.sign("far", "peers", host="127.0.0.9")
+        check_equal(status_at(cluster.peers[0], "/status", stranger), 403, "a call that makes it ask for the members")
         cluster.ctl(0, "member", "remove", "2")
         cluster.processes[1].wait(PATIENCE)
+        cluster.wait_ready(0)  # so it knows that the removal is committed
         check_equal(status_at(cluster.peers[0], CALL + cluster.peers[1], cluster.context("m1"), headers=UPGRADE), 403,
                     "after its removal")
 
@@ -540,8 +566,10 @@ def use_does_not_renew_a_jwt(programs, seconds):
 if __name__ == "__main__":
     main([
         flags_variables_and_a_file_start_members_of_one_cluster,
+        a_key_of_the_file_overrides_a_merged_one,
         a_start_with_an_id_reads_nothing_of_etcd,
         what_cannot_be_honoured_is_refused_by_name,
+        no_empty_store_is_founded_inside_a_data_directory,
         the_manual_names_every_flag,
         a_plain_peer_port_beyond_loopback_needs_the_variable,
         plain_ports_are_no_way_around_the_tls_of_clients,

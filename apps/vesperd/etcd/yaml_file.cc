@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <span>
 
 #include "core/base/text.h"
@@ -52,6 +53,13 @@ std::string text_of(const yaml_node_t& scalar) {
   return is_null && data.style == YAML_PLAIN_SCALAR_STYLE ? "" : std::string(trim_blanks(text));
 }
 
+std::string name_of_key(const yaml_node_t& key) {
+  std::string name = ascii_lower_case(text_of(key)).substr(0, kKeyBytesMax);
+  std::ranges::replace_if(
+      name, [](unsigned char letter) { return letter < ' '; }, '?');
+  return name;
+}
+
 bool is_empty(const yaml_node_t& node) {
   return node.type == YAML_SCALAR_NODE && text_of(node).empty();
 }
@@ -62,20 +70,48 @@ class DocumentReader {
       : file_(file), document_(document), values_(values) {}
 
   Status read_mapping(const yaml_node_t& mapping, const std::string& section) {
+    std::set<std::string> taken;
+    return read_keys(mapping, section, taken);
+  }
+
+ private:
+  // Skips the keys in `taken`, and adds the others. So a key overrides those that `<<` merges.
+  Status read_keys(const yaml_node_t& mapping, const std::string& section,
+                   std::set<std::string>& taken) {
     if (is_empty(mapping)) return {};
     if (mapping.type != YAML_MAPPING_NODE)
       return wrong(mapping, "expected lines like name: value, with a space after the colon");
+    std::set<std::string> own;
+    std::vector<int> merged;
     const auto& pairs = mapping.data.mapping.pairs;
     for (const yaml_node_pair_t& pair : std::span(pairs.start, pairs.top)) {
       const yaml_node_t& key = node_at(pair.key);
       if (key.type != YAML_SCALAR_NODE) return wrong(key, "a key must be the name of a flag");
       if (++keys_ > kKeysMax) return wrong(key, "the file has too many keys");
-      VESPER_TRY(read_pair(key, node_at(pair.value), section));
+      const std::string name = name_of_key(key);
+      if (name == "<<") {
+        merged.push_back(pair.value);
+      } else if (!taken.contains(name)) {
+        own.insert(name);
+        VESPER_TRY(read_pair(key, node_at(pair.value), section));
+      }
+    }
+    taken.merge(own);
+    for (const int index : merged) VESPER_TRY(read_merged(node_at(index), section, taken));
+    return {};
+  }
+
+  Status read_merged(const yaml_node_t& value, const std::string& section,
+                     std::set<std::string>& taken) {
+    if (value.type != YAML_SEQUENCE_NODE) return read_keys(value, section, taken);
+    const auto& items = value.data.sequence.items;
+    for (const int item : std::span(items.start, items.top)) {
+      if (++keys_ > kKeysMax) return wrong(value, "the file has too many keys");
+      VESPER_TRY(read_keys(node_at(item), section, taken));
     }
     return {};
   }
 
- private:
   const yaml_node_t& node_at(int index) const {
     return *::yaml_document_get_node(&document_, index);
   }
@@ -84,11 +120,8 @@ class DocumentReader {
   }
 
   Status read_pair(const yaml_node_t& key, const yaml_node_t& value, const std::string& section) {
-    std::string name = ascii_lower_case(text_of(key)).substr(0, kKeyBytesMax);
-    std::ranges::replace_if(
-        name, [](unsigned char letter) { return letter < ' '; }, '?');
-    if (name == "<<" || (section.empty() && is_section(name)))
-      return read_mapping(value, name == "<<" ? section : name);
+    const std::string name = name_of_key(key);
+    if (section.empty() && is_section(name)) return read_mapping(value, name);
     if (is_empty(value)) return {};
     const Flag* const flag = find_flag(section.empty() ? name : flag_name(section, name));
     if (flag == nullptr)
