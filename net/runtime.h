@@ -46,13 +46,13 @@ class Runtime final : public service::Replica,
  public:
   struct Options {
     node::NodeConfig node;
-    Addresses addresses;            // known at the start; this node must be included
-    Secret secret;                  // of the cluster
-    NodeTls* tls = nullptr;         // none: plain text. It must outlive the runtime
-    NodeTls* client_tls = nullptr;  // if clients have their own; the same
+    Addresses addresses;     // known at the start; this node must be included
+    Secret secret;           // of the cluster
+    NodeTls* tls = nullptr;  // none: plain text. It must outlive the runtime
     PosixDisk::Options disk;
-    RecordFile::Options record;  // no path: nothing is recorded
-    std::string sources;         // a hash of the program's sources, for the recording
+    RecordFile::Options record;     // no path: nothing is recorded
+    std::string sources;            // a hash of the program's sources, for the recording
+    NodeTls* client_tls = nullptr;  // if clients have their own. It must outlive the runtime
   };
   // Adds itself to the loop, then its links. Loop and logger must outlive the runtime.
   Runtime(Options options, EventLoop& loop, Logger& logger);

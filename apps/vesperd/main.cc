@@ -249,10 +249,10 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
        .addresses = options.addresses,
        .secret = secret.value(),
        .tls = tls.peers.get(),
-       .client_tls = tls.clients.get(),
        .disk = {.directory = options.data_directory, .syncs = !options.skips_syncs},
        .record = options.record,
-       .sources = std::string(vesper::app::core_source_id())},
+       .sources = std::string(vesper::app::core_source_id()),
+       .client_tls = tls.clients.get()},
       loop, logger);
   vesper::net::Router router(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);

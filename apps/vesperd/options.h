@@ -25,29 +25,29 @@ struct ListenerOptions {
 };
 
 struct VesperdOptions {
-  std::optional<node::MemberIdentity> identity;  // instead of an id and the next two
   net::Addresses addresses;  // from the ip list; empty: the node joins through `join`
   std::vector<std::string> join;
   std::chrono::milliseconds join_timeout{0};
   node::NodeConfig node;
-  std::string memory_source;  // of node.store.memory_limit, for people
   std::string data_directory;
-  bool skips_syncs = false;
-  std::vector<ListenerOptions> listeners;  // empty: one for all, at this node's address
-  std::string bind_host;                   // empty: the host of this node's address
+  std::string bind_host;  // empty: the host of this node's address
   net::RouterOptions service;
   SecretOptions secret;
   net::NodeTls::Options tls;  // of the listeners that serve peers
   bool is_tls() const {
     return !tls.files.certificate.empty() || tls.rules.trust == net::Trust::kNobody;
   }
-  std::optional<net::NodeTls::Options> client_tls;  // of the others that have https://
   net::HttpLimits http;
-  net::LogLevel log_level = net::LogLevel::kInfo;
   net::LogFormat log_format = net::LogFormat::kText;
+  net::RecordFile::Options record;
+  std::optional<node::MemberIdentity> identity;  // instead of an id, `addresses` and `join`
+  std::string memory_source;                     // of node.store.memory_limit, for people
+  bool skips_syncs = false;
+  std::vector<ListenerOptions> listeners;           // empty: one for all, at this node's address
+  std::optional<net::NodeTls::Options> client_tls;  // of the other listeners with https://
+  net::LogLevel log_level = net::LogLevel::kInfo;
   static constexpr const char* kStandardOutput = "/dev/stdout";
   std::string log_file;  // empty: standard error
-  net::RecordFile::Options record;
 
   // For the log, about the options themselves.
   struct Note {

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "net/http/client.h"
 #include "tests/net/counts.h"
 #include "tests/net/death.h"
 #include "tests/net/echo_server.h"
@@ -325,6 +326,26 @@ TEST_CASE("a port that is bound but not served yet refuses connections") {
   CHECK(!RawClient(server.port()).is_connected());
   REQUIRE(server.serve().ok());
   CHECK(RawClient(server.port()).is_connected());
+}
+
+TEST_CASE("TLS can be chosen before the port is bound") {
+  net::Logger logger(std::nullopt);
+  net::NodeTls tls({.rules = {.trust = net::Trust::kNobody}}, "", logger);
+  REQUIRE(tls.load().ok());
+  EchoHandler handler;
+  net::EventLoop loop;
+  net::HttpServer server(loop, {}, handler);
+
+  server.use(tls);
+  REQUIRE(server.bind("127.0.0.1", 0).ok());
+
+  const auto address = net::parse_address("https://127.0.0.1:" + std::to_string(server.port()));
+  net::HttpClient client(address.value(), tls.context().get());
+  REQUIRE(server.serve().ok());
+  REQUIRE(loop.start().ok());
+  client->Get("/a");
+  loop.stop();
+  CHECK(handler.handled() == std::vector<std::string>{"GET /a "});
 }
 
 TEST_CASE("binding a port a second time fails with the reason") {
