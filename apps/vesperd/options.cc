@@ -21,6 +21,8 @@ namespace vesper {
 
 namespace {
 
+constexpr int kMostMib = 1024 * 1024;  // of --max-store-size, and its default
+
 // Options that need more than one value, or a check against others.
 struct RawOptions {
   std::uint32_t id = 0;
@@ -152,7 +154,6 @@ void add_store_options(CLI::App& app, node::StoreOptions& store) {
       ->check([](const std::string& text) {
         return bytes_in(text) ? "" : text + " is not a size; write for example 512 or 4GiB";
       });
-  constexpr int kMostMib = 1024 * 1024;
   add_mib(app, "--max-store-size", kMostMib, kMostMib, store.memory_max,
           "Refuse writes that would make the current keys and values larger than this, in MiB. "
           "Deletes continue (default, and at most: their share of --memory-limit)");
@@ -378,6 +379,23 @@ Status complete_hosts(const Settings& settings, VesperdOptions& options) {
   return settings.error("bind", bind + " is not a host; the port is that of this node's address");
 }
 
+void warn_of_lowered_sizes(const Settings& settings, VesperdOptions& options) {
+  const node::StoreOptions& store = options.node.store;
+  const MemoryPlan plan(store.memory_limit);
+  const auto check = [&](const std::string& flag, std::uint64_t given, std::uint64_t share) {
+    if (given <= share) return;
+    options.warn(flag + " is lowered to " + std::to_string(share >> 20) +
+                 " MiB, its share of the memory that " + options.memory_source + " allows");
+  };
+  if (settings.has("max-store-size")) {
+    check("--max-store-size", store.memory_max, plan.keys());
+  } else if (store.memory_max >> 20 < kMostMib) {
+    check("--quota-backend-bytes", store.memory_max, plan.keys());
+  }
+  if (settings.has("history-size") && store.history_memory_max != UINT64_MAX)
+    check("--history-size", store.history_memory_max, plan.history(0));
+}
+
 // Finds the limit of memory, and fits the limits of all buffers into it.
 Status complete_memory(const Settings& settings, VesperdOptions& options) {
   constexpr std::uint64_t kLeastMib = 64;
@@ -394,6 +412,7 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
   }
   node.store.memory_limit = limit.bytes;
   options.memory_source = limit.source;
+  warn_of_lowered_sizes(settings, options);
   const std::size_t share = MemoryPlan(limit.bytes).buffers();
   node.raft.uncommitted_bytes_max = std::min(node.raft.uncommitted_bytes_max, share / 2);
   node.unwritten_bytes_max = std::min(node.unwritten_bytes_max, share / 2);

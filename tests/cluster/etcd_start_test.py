@@ -238,6 +238,17 @@ def no_empty_store_is_founded_inside_a_data_directory(programs):
         cluster.serve("--data-dir", data + "/")
 
 
+def a_size_beyond_its_share_of_memory_gets_a_warning(programs):
+    with Deployment(programs) as cluster:
+        for more in ("--history-size=off", "--max-store-size=8 --history-size=5", "--quota-backend-bytes=8589934592",
+                     "--max-store-size=9 --history-size=6"):
+            cluster.launch(0, [*cluster.words(), "--memory-limit=64", *more.split()])
+            wait_until(lambda: status_at(cluster.monitors[0], "/version"), "it listens")
+            cluster.terminate(0)
+        check_equal(re.findall(r"--(\S+) is lowered to (\d+) MiB", cluster.log(0)),
+                    [("quota-backend-bytes", "8"), ("max-store-size", "8"), ("history-size", "5")], "the warnings")
+
+
 def the_manual_names_every_flag(programs):
     with Deployment(programs) as cluster:
         known = set(re.findall(r" --([\w-]+)", must([cluster.etcd, "--help"])))
@@ -570,6 +581,7 @@ if __name__ == "__main__":
         a_start_with_an_id_reads_nothing_of_etcd,
         what_cannot_be_honoured_is_refused_by_name,
         no_empty_store_is_founded_inside_a_data_directory,
+        a_size_beyond_its_share_of_memory_gets_a_warning,
         the_manual_names_every_flag,
         a_plain_peer_port_beyond_loopback_needs_the_variable,
         plain_ports_are_no_way_around_the_tls_of_clients,
