@@ -35,10 +35,11 @@ class WalRecovery {
     std::uint64_t number = 0;
     FileWindow bytes;
     std::uint64_t groups_end() const { return format::groups_end(bytes.size()); }
-    // Enough bytes for a head or a mark that begins here and ends by `end`. This is the mark of a
-    // group of 8 MiB, and no group is that large.
+    // Enough bytes for a head or a mark that begins here and ends by `end`. The largest group has
+    // one entry, and a few short records.
     SharedBytes frame_at(std::uint64_t offset, std::uint64_t end) const {
-      return bytes.at(offset, std::min<std::uint64_t>(end - offset, 64 * 1024));
+      constexpr std::uint64_t kMost = format::mark_bytes(limits::kEntryPayloadBytes) + kSectorBytes;
+      return bytes.at(offset, std::min(end - offset, kMost));
     }
   };
   struct GroupAt : format::Group {

@@ -145,6 +145,22 @@ TEST_CASE("the largest entry fits, whatever the segment size") {
   CHECK(history.durable().is_in(recovered.value()));
 }
 
+TEST_CASE("a flipped bit in the largest entry is damage, not a torn tail") {
+  MemoryDisk disk = empty_log();
+  History history;
+  std::string problem;
+  auto life = Life::begin(disk, history, testing::small_segments(), problem);
+  REQUIRE(life);
+  life->write(ready_of(0, {entry_of(Term(1), Index(1), limits::kEntryPayloadBytes)}));
+  life->settle();
+  const FileInfo largest = std::ranges::max(disk.list().value(), {}, &FileInfo::size);
+  std::vector<std::byte> bytes = disk.contents(largest.name);
+  bytes.at(limits::kEntryPayloadBytes / 2) ^= std::byte{1};
+  disk.put(largest.name, bytes);
+
+  is_reported(recover(disk), ErrorCode::kCorruption, largest.name + " at offset ");
+}
+
 TEST_CASE("a log continues with segments of another size") {
   MemoryDisk disk = empty_log();
   History history;
