@@ -53,6 +53,12 @@ bool MemoryBudget::is_tight() const {
          (table().compacted_memory() > 0 || table().compacted() < table().revision());
 }
 
+bool MemoryBudget::awaits_freeing() const {
+  if (!is_tight()) return false;
+  if (table().compacted_memory() > 0 || in_.raft.is_leader()) return true;
+  return in_.machine.version() >= kVersion3 && in_.raft.configuration().is_voter(in_.raft.id());
+}
+
 bool MemoryBudget::must_pause() const {
   return excess() > own_.buffers() && table().compacted_memory() > 0;
 }

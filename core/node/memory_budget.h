@@ -36,6 +36,8 @@ class MemoryBudget {
   // Old versions have used up the store's share, and some of them will be freed. Until then a
   // leader takes only the writes that make room.
   bool is_tight() const;
+  // And that is soon. A leader does not compact for the sake of a learner.
+  bool awaits_freeing() const;
   // They have also used up the margin for writes in flight. Applying waits, for example for the end
   // of the snapshot that keeps them.
   bool must_pause() const;

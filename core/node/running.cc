@@ -387,10 +387,12 @@ void Running::work_on_store(Instant now) {
   if (is_tight) watches_.end_grace();
   kv::Work work(is_tight ? 2 * options.slice_keys : options.slice_keys / 16 + 1);
   const bool has_garbage = machine_.free(oldest_revision(), work);
+  const bool resumes = watches_.pause_long_reads(budget_.awaits_freeing());
   next_slice_ = has_garbage || sweeps ? now + kFreeingPause : Instant::never();
   const bool may_apply =
       !unapplied_.empty() && !waits_for_snapshot() && (machine_.is_busy() || !budget_.must_pause());
-  if (has_reads || has_watches || has_leases || hurries || may_apply || (is_tight && has_garbage))
+  if (has_reads || has_watches || resumes || has_leases || hurries || may_apply ||
+      (is_tight && has_garbage))
     next_slice_ = now + options.slice_pause;
 }
 

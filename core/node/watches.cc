@@ -192,8 +192,9 @@ bool Watches::serve(Instant now, std::optional<NodeId> leader) {
     make_ready(streams_.at(early_.begin()->second));
   }
   serve(ready_, kv::Work(slice));
-  serve(long_, kv::Work(slice));
-  return !closed_.empty() || !ready_.empty() || !long_.empty() || announced_ < table().listed();
+  if (!is_paused_) serve(long_, kv::Work(slice));
+  return !closed_.empty() || !ready_.empty() || (!long_.empty() && !is_paused_) ||
+         announced_ < table().listed();
 }
 
 void Watches::serve(std::deque<RequestId>& streams, kv::Work work) {

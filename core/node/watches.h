@@ -36,6 +36,11 @@ class Watches {
 
   // Does a turn's share of the work. True: there is more.
   bool serve(Instant now, std::optional<NodeId> leader);
+  // The events of a large delete copy its keys, unless its revision is compacted and freed. So
+  // streams in the middle of a large revision pause while memory is short. True: some go on now.
+  bool pause_long_reads(bool is_on) {
+    return std::exchange(is_paused_, is_on) && !is_on && !long_.empty();
+  }
   // The store must keep the changes after this revision, even if they are compacted.
   kv::Revision oldest_revision() const { return streams_.empty() ? INT64_MAX : kept_.oldest; }
   // Memory is short: watchers that a compaction has passed get no more time.
@@ -114,6 +119,7 @@ class Watches {
   // Streams in the middle of a large revision. One at a time reads on, with work of its own: each
   // holds all that it has read, and the other streams must not wait for them.
   std::deque<RequestId> long_;
+  bool is_paused_ = false;  // only these
   // Streams that want progress, by the revision that must be announced first.
   std::set<std::pair<kv::Revision, RequestId>> early_;
   kv::Revision announced_ = 0;  // the changes up to here have woken their watchers

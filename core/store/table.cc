@@ -194,7 +194,7 @@ bool Table::free(Revision kept, Work& work) {
     } else if (cleared_ < changes_.size() && changes_[cleared_].revision() == floor) {
       Change& change = changes_[cleared_++];
       drop_replaced(change, floor, work);
-      change = {change.as_record()};  // a deletion lets go of the value
+      if (change.deleted_at != 0) change = {tombstone_for(change)};  // lets go of the value
     } else if (!has_doom) {
       freed_ = floor;
       return false;
@@ -212,6 +212,15 @@ void Table::drop_replaced(const Change& change, Revision floor, Work& work) {
   const bool is_last = versions->last().revision() == change.revision();
   if (is_last && !versions->is_live() && change.revision() < floor) return tree_.erase(place);
   tree_.drop_versions(place, change.revision());
+}
+
+// The tree's, if it has one: a second copy of each key may not fit into memory.
+Record Table::tombstone_for(const Change& deletion) const {
+  const std::string_view key = deletion.record.key();
+  const Versions* const versions = tree_.find(key).get(key);
+  const bool has_it = versions != nullptr && versions->newest().is_tombstone() &&
+                      versions->newest().revision() == deletion.deleted_at;
+  return has_it ? versions->newest() : deletion.as_record();
 }
 
 bool Table::discard(Work& work) {
@@ -366,6 +375,11 @@ Status Table::load_record(KeyTree::Place place, Record record) {
   const Revision at = record.revision();
   if (at > revision_ || (!changes_.empty() && at < changes_.back().revision())) {
     return Error{ErrorCode::kInvalid, "the changes are not in the order of their revisions"};
+  }
+  const Versions* const known = place.get(record.key());
+  if (at > compacted_ && record.is_tombstone() && known != nullptr && known->is_live()) {
+    erase(place, at);  // without a copy of the key
+    return {};
   }
   if (at >= compacted_) {
     changes_.push_back({record});

@@ -188,6 +188,7 @@ class Table {
   void insert(KeyTree::Place place, Record record);
   void retire(const Record& record, Revision at);
   void doom(const Weight& weight, Revision at);
+  Record tombstone_for(const Change& deletion) const;
   void drop_replaced(const Change& change, Revision floor, Work& work);
   Result<Record> next_to_load(ByteView& bytes);
   bool admit(const Record& record);

@@ -63,6 +63,29 @@ TEST_CASE_FIXTURE(ThreeVersions, "compacted versions count until they are freed"
   CHECK(table.compacted_memory() == 0);
 }
 
+TEST_CASE_FIXTURE(ThreeVersions, "a deletion makes no second copy of its key") {
+  table.erase(table.tree().find("k"));
+  table.commit();
+  SUBCASE("when its revision is compacted") {
+    table.compact(5);
+    table.free(INT64_MAX, work);
+    const kv::Record& listed = table.changes().back().record;
+    CHECK(listed.is_tombstone());
+    CHECK(listed.encoded().data() == table.tree().find("k").get()->newest().encoded().data());
+  }
+  SUBCASE("when it is loaded from a snapshot") {
+    std::vector<std::byte> bytes;
+    table.begin_capture();
+    REQUIRE(!table.capture_next(4096, bytes));
+    kv::Table loaded;
+    ByteView rest = bytes;
+    REQUIRE(loaded.load(rest, [](auto /*place*/, const kv::Record& /*next*/) {}).ok());
+    CHECK(loaded.state_hash() == table.state_hash());
+    CHECK(loaded.history_memory() == table.history_memory());
+    CHECK(loaded.changes().back().deleted_at == 5);
+  }
+}
+
 TEST_CASE_FIXTURE(ThreeVersions, "only cached events outlast a compaction") {
   const auto interest = std::make_shared<kv::Interest>(kv::Interest{{"k", {}}, true});
   const auto cache = std::make_shared<EventCache>(EventCache{500});
