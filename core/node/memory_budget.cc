@@ -1,5 +1,7 @@
 #include "core/node/memory_budget.h"
 
+#include "core/store/cost.h"
+
 namespace vesper::node {
 
 // A frame may be lost, and its receiver may restart.
@@ -40,6 +42,26 @@ kv::CallCommand MemoryBudget::with_limits(kv::CallCommand call) const {
   call.memory_max = std::min(call.memory_max, MemoryPlan(cluster_limit()).keys());
   if (in_.machine.version() >= kVersion3) call.history_max = history_max();
   return call;
+}
+
+std::optional<kv::Failure> MemoryBudget::early_refusal(const kv::Operation& operation) const {
+  if (in_.machine.version() >= kVersion3) return std::nullopt;
+  const auto* transaction = std::get_if<kv::Transaction>(&operation.what);
+  if (transaction != nullptr && kv::scan_cost(*transaction, table()) > kv::scan_allowance(table()))
+    return kv::Failure::kScansTooMuch;
+  return kv::copy_refusal(kv::copy_cost(operation, table()), table(), history_max());
+}
+
+bool MemoryBudget::reserve_copies(const kv::Operation& operation, Index applied) {
+  if (in_.machine.version() >= kVersion3) return true;
+  const std::uint64_t copied = kv::copy_cost(operation, table());
+  if (copied == 0) return true;
+  const Index last = in_.raft.log().last_index();
+  if (applied >= std::min(copies_until_, last)) copies_ = 0;
+  if (kv::copy_refusal(copies_ + copied, table(), history_max())) return false;
+  copies_ += copied;
+  copies_until_ = last.next();
+  return true;
 }
 
 std::uint64_t MemoryBudget::excess() const {

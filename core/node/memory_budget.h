@@ -33,6 +33,11 @@ class MemoryBudget {
   // The call as a leader appends it.
   kv::CallCommand with_limits(kv::CallCommand call) const;
 
+  // Before cluster version 3, applying an entry has no limits on work. So the member that takes a
+  // write checks them, and a leader counts the copies of the entries that it has not applied yet.
+  std::optional<kv::Failure> early_refusal(const kv::Operation& operation) const;
+  bool reserve_copies(const kv::Operation& operation, Index applied);
+
   // Old versions have used up the store's share, and some of them will be freed. Until then a
   // leader takes only the writes that make room.
   bool is_tight() const;
@@ -53,6 +58,8 @@ class MemoryBudget {
   const Inputs in_;
   const MemoryPlan own_{in_.options.memory_limit};
   std::map<NodeId, std::uint64_t> limits_;  // a member that is down keeps its last one
+  std::uint64_t copies_ = 0;                // reserved bytes
+  Index copies_until_;                      // the last of their entries
   Instant tell_at_;
   std::pair<Term, Index> told_in_;  // and with this configuration
 };

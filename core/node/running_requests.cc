@@ -52,6 +52,7 @@ void Running::take(RequestId id, const Call& call) {
       machine_.version() >= kVersion3 ? RequestLimits::widest() : RequestLimits());
   std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation, most);
   if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
+  if (!failure) failure = budget_.early_refusal(operation);
   if (failure) return answers_.add(id, Failed{*failure, applied_});
   if (std::holds_alternative<kv::SetAlarm>(operation.what) && machine_.version() < kVersion3)
     return answers_.add(id,
@@ -122,6 +123,8 @@ std::optional<Answer> Running::propose(ByteView command, Instant now) {
   const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
                     (room_to_apply() == 0 || !raft_.has_more_committed());
   if ((lags || budget_.is_tight()) && needs_memory(decoded.value())) return Overloaded();
+  const auto* call = std::get_if<kv::DecodedCall>(&decoded.value());
+  if (call != nullptr && !budget_.reserve_copies(call->operation, applied_)) return Overloaded();
   if (auto refusal = append_raise(now)) return refusal;
   return append(command, now);
 }

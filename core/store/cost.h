@@ -14,4 +14,10 @@ std::uint64_t scan_allowance(const Table& keys);
 // are free: no key is deleted twice.
 std::uint64_t scan_cost(const Transaction& transaction, const Table& keys);
 
+// The bytes that its puts copy to keep their values, in the dearer branch.
+std::uint64_t copy_cost(const Operation& operation, const Table& keys);
+// A few bytes in the log can copy long values, faster than the leader's compactions follow.
+std::optional<Failure> copy_refusal(std::uint64_t copied, const Table& keys,
+                                    std::uint64_t history_max);
+
 }  // namespace vesper::kv

@@ -88,7 +88,9 @@ void heap_pop(std::span<Record> heap, ComesFirst comes_first) {
 }
 
 // Some work is not in scan_cost: sorting, and passing the deleted keys of an earlier revision.
-constexpr std::uint64_t kUnforeseenWorkFactor = 16;
+std::uint64_t work_max(const Table& keys) {
+  return 16 * static_cast<std::uint64_t>(keys.size()) + 4 * limits::kTransactionScan;
+}
 
 }  // namespace
 
@@ -120,9 +122,9 @@ void Execution::limit_cost(const Store& store, std::uint64_t history_max) {
   history_max_ = history_max;
   const auto* transaction = std::get_if<Transaction>(&unplanned_.front().what);
   if (failure_ || transaction == nullptr) return;
-  const std::uint64_t allowance = scan_allowance(store.keys());
-  if (scan_cost(*transaction, store.keys()) > allowance) failure_ = Failure::kScansTooMuch;
-  scan_left_ = Work(kUnforeseenWorkFactor * allowance);
+  if (scan_cost(*transaction, store.keys()) > scan_allowance(store.keys()))
+    failure_ = Failure::kScansTooMuch;
+  scan_left_ = Work(work_max(store.keys()));
 }
 
 bool Execution::run(Store& store, Work& work) {
@@ -166,7 +168,7 @@ bool Execution::scan(const Table& keys, const KeyRange& range, Revision at, Work
     if (place.get() == nullptr || !range.reaches(place.get()->key())) break;
     if (!visit(place) || range.end.empty()) break;
     work.spend();
-    work.spend_bytes(place.get()->key().size());
+    work.spend_bytes(std::min(place.get()->key().size(), range.end.size()));
     if (work.is_left()) continue;
     scan_.passed = place.get()->newest();
     return false;
@@ -268,7 +270,6 @@ std::optional<Failure> Execution::check(const Step& step, const Store& store) co
   return std::nullopt;
 }
 
-// A few bytes in the log can copy long values, faster than the leader's compactions follow.
 std::optional<Failure> Execution::check_copies(const Store& store,
                                                std::uint64_t history_max) const {
   std::uint64_t copied = 0;
@@ -276,12 +277,7 @@ std::optional<Failure> Execution::check_copies(const Store& store,
     const auto* put = std::get_if<Put>(&step);
     if (put != nullptr && put->keeps_value) copied += store.get(put->key)->value().size();
   }
-  if (copied <= Work::kBytesOfKey) return std::nullopt;  // no more than any request costs
-  const std::uint64_t most = history_max / 2 + limits::kCopiedBytes;
-  if (copied > most) return Failure::kCopiesTooMuch;
-  const std::uint64_t excess = std::max(store.keys().history_memory(), history_max) - history_max;
-  if (excess + copied > most) return Failure::kCompactionLags;
-  return std::nullopt;
+  return copy_refusal(copied, store.keys(), history_max);
 }
 
 // What the same operation deletes does not count: finding that out may take long.
@@ -374,6 +370,7 @@ std::optional<Part> Execution::take(const Delete& erase, Store& store, Work& wor
     if (!place.get()->is_live()) return true;
     ++scan_.count;
     if (erase.wants_previous && has_outcome_) scan_.records.push_back(record);
+    work.spend_bytes(record.key().size());
     store.erase(place);
     return true;
   });

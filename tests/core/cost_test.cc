@@ -75,6 +75,13 @@ TEST_CASE("nested parts, ranges and long operands count; counts and pages are ch
   }
 }
 
+TEST_CASE("passing a long key costs no more than passing a short one") {
+  Store store;
+  for (std::uint64_t i = 0; i < 8; ++i) store.put({.key = std::string(kMebibyte, 'k') + key(i)});
+  store.commit();
+  CHECK(execute(put_after(100, kAllExist), store).work < 1000);
+}
+
 TEST_CASE("deleted keys cost nothing, however far a member has swept them") {
   for (const std::uint64_t swept : {0U, 5'000U, 20'000U}) {
     Store store = filled(20'000);
@@ -121,7 +128,7 @@ TEST_CASE("ranges that take far longer than foreseen lose the answer, but not th
   std::get<Transaction>(sorts.what).success.push_back({Put{"z", "1"}});
   const Ran ran = execute(sorts, store);
   CHECK(!ran.has_outcome);
-  CHECK(ran.work < 17 * limits::kTransactionScan);
+  CHECK(ran.work < 5 * limits::kTransactionScan);
   CHECK(store.get("z") != nullptr);
 }
 
