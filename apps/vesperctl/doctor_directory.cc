@@ -49,7 +49,8 @@ void examine_node(storage::Disk& disk, const storage::Identity& identity, const 
   const std::string id = std::to_string(identity.node.value());
   if (const Status noted = node::refuse_divergence_note(disk); !noted.ok())
     return found.findings.push_back(unusable(path, noted.error(), id));
-  const auto stored = node::read_stored_state(disk, identity, {}, node::IfDamaged::kGoOnWithOthers);
+  const auto stored = node::read_stored_state(disk, identity, {.wal = storage::kBoundedCache},
+                                              node::IfDamaged::kGoOnWithOthers);
   if (!stored.ok()) return found.findings.push_back(unusable(path, stored.error(), id));
   const storage::RecoveredLog& log = stored.value().log;
   if (log.doubt) {

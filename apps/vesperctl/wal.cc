@@ -258,7 +258,8 @@ int run_wal_verify(const WalCommand& command) {
     }
   }
   EntryRange range;
-  const auto log = storage::Wal::recover(*directory, identity, {}, snapshot, &range);
+  const auto log =
+      storage::Wal::recover(*directory, identity, storage::kBoundedCache, snapshot, &range);
   if (!log.ok()) {
     fmt::print("damaged: {}; before the damage, the log has {}\n", log.error().message,
                range.text());
@@ -303,7 +304,8 @@ int run_wal_dump(const WalCommand& command) {
                header.store_bytes);  // again, under its name in the first release
   }
   Dumper dumper(command.as_json);
-  const auto log = storage::Wal::recover(*directory, identity, {}, snapshot, &dumper);
+  const auto log =
+      storage::Wal::recover(*directory, identity, storage::kBoundedCache, snapshot, &dumper);
   if (!log.ok()) {
     fmt::print(stderr, "vesperctl: {}\n", log.error().message);
     return kDamaged;

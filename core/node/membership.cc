@@ -101,12 +101,15 @@ void Membership::follow_change() {
   in_.waiters.end(Pending::kChange, MembersChanged{change_.added});
 }
 
+void Membership::publish_profiles(Instant now) {
+  if (in_.raft.is_leader() && !in_.waiters.has(Pending::kChange)) publisher_.append(now);
+}
+
 // If Raft refuses, a later turn tries again.
-void Membership::make_own_changes(Instant now) {
+void Membership::promote_learners(Instant now) {
   raft::Raft& raft = in_.raft;
   if (!raft.is_leader()) return;
   if (in_.waiters.has(Pending::kChange)) return;  // its answer would wait for this
-  publisher_.append(now);
   for (const raft::Member& member : raft.configuration().members()) {
     if (!member.becomes_voter || member.incarnation == Incarnation()) continue;
     if (raft.change_members(now, {.promote = {member.id}}, {}).ok()) return;

@@ -65,8 +65,9 @@ class Membership {
 
   // --- Parts of a turn ---
 
-  // Publishes profiles and promotes learners. Call it before Raft's work is collected.
-  void make_own_changes(Instant now);
+  // Call both before Raft's work is collected.
+  void publish_profiles(Instant now);
+  void promote_learners(Instant now);
   // Handles changes of Raft's configuration.
   void follow();
   void speak(Instant now);

@@ -90,6 +90,7 @@ Status Node::check_identity() const {
 Status Node::start_running() {
   const std::uint64_t limit = config_.store.memory_limit;
   storage::WalOptions wal = config_.wal;
+  wal.cache_bytes = std::min(wal.cache_bytes, limits::kLogCacheBytes);
   if (limit != 0) wal.cache_bytes = std::min(wal.cache_bytes, limit / kLogCacheShare);
   auto stored = read_stored_state(environment_.disk, identity_,
                                   {.wal = wal,

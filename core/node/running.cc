@@ -172,7 +172,10 @@ void Running::on_disk_done(storage::DiskDone done) {
 void Running::run_turn(Instant now) {
   raft_.tick(now);
   follow_version(now);
-  if (!disk_health_.is_disk_full()) members_.make_own_changes(now);
+  if (!disk_health_.is_disk_full()) {
+    members_.publish_profiles(now);
+    members_.promote_learners(now);
+  }
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
   budget_.run_turn(now);

@@ -37,7 +37,8 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged, LaterE
     return Error{ErrorCode::kInvalid, "the node does not belong to a cluster yet"};
   Survivor survivor;
   survivor.identity = std::move(*identity.value());
-  auto stored = read_stored_state(disk, survivor.identity, {}, if_damaged);
+  auto stored =
+      read_stored_state(disk, survivor.identity, {.wal = storage::kBoundedCache}, if_damaged);
   if (!stored.ok()) return stored.error();
 
   survivor.machine = std::move(stored.value().machine);

@@ -264,6 +264,15 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
   remove_unused(now, raft);
 }
 
+void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine) {
+  storage::WalIndex sizes;
+  const raft::Log& log = raft.log();
+  for (Index at = log.evicted().next();
+       !trail_ && at <= newest().last.index && at <= log.last_index(); at = at.next())
+    sizes.add({.range = {0, 1}, .first = at, .entry_bytes = log.at(at).record().size()}, 0);
+  turn(now, raft, machine, sizes);
+}
+
 // Of the entries in this snapshot, those after the returned index stay in the log.
 Index Snapshots::trail_of(Index last, const storage::WalIndex& log) const {
   const Index by_count(last.value() - std::min(last.value(), options_.trailing_entries));

@@ -109,8 +109,9 @@ class Snapshots {
 
   // Does a turn's share of the work: writes the next piece of a snapshot, drops entries that the
   // newest one includes, removes files that are no longer needed.
-  void turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
-            const storage::WalIndex& log = {});
+  void turn(Instant now, raft::Raft& raft, kv::StateMachine& machine, const storage::WalIndex& log);
+  // The same for a log that is all in memory.
+  void turn(Instant now, raft::Raft& raft, kv::StateMachine& machine);
   // Whether applying must wait for the snapshot in progress (limits::kSnapshotLead).
   bool is_behind(std::uint64_t slack) const {
     return making_ && !making_->writer.has_all() &&

@@ -103,7 +103,8 @@ struct WalOptions {
   // A multiple of kSectorBytes, at least kSegmentBytesMin.
   std::uint64_t segment_bytes = 64 * 1024 * 1024;
   // The memory for the newest entries. Older ones are read from the disk when they are needed.
-  std::uint64_t cache_bytes = limits::kLogCacheBytes;
+  // A node takes at most limits::kLogCacheBytes.
+  std::uint64_t cache_bytes = UINT64_MAX;
 
   // How much is read at a time, unless a group is larger.
   std::size_t read_bytes() const {
@@ -112,6 +113,9 @@ struct WalOptions {
     return static_cast<std::size_t>(sectors * kSectorBytes);
   }
 };
+
+// For reading a log that may not fit into memory.
+inline constexpr WalOptions kBoundedCache{.cache_bytes = limits::kLogCacheBytes};
 
 struct LogRecord {
   std::uint64_t segment = 0;

@@ -21,10 +21,10 @@ Result<RecoveredLog> Wal::recover(Disk& disk, const Identity& identity, const Wa
   VESPER_CHECK(options.segment_bytes >= kSegmentBytesMin);
   VESPER_CHECK(options.segment_bytes % kSectorBytes == 0);
   WalRecovery recovery(disk, identity, options, snapshot, visitor);
-  return recovery.finish(recovery.run());
+  return recovery.run();
 }
 
-Status WalRecovery::run() {
+Status WalRecovery::read_intact() {
   VESPER_TRY(read_log());
   return join_snapshot();
 }

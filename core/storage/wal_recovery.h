@@ -25,12 +25,16 @@ class WalRecovery {
         visitor_(visitor),
         recovered_{{}, {}, {}, Wal(disk, identity, options), 0, {}, {}, {}, {}} {}
 
-  Status run();
-  Status salvage(const Wal::Suspicion& suspicion);
-  // Takes the result of either.
-  Result<RecoveredLog> finish(const Status& status);
+  Result<RecoveredLog> run() { return finish(read_intact()); }
+  Result<RecoveredLog> salvage(const Wal::Suspicion& suspicion) {
+    return finish(read_damaged(suspicion));
+  }
 
  private:
+  Status read_intact();
+  Status read_damaged(const Wal::Suspicion& suspicion);
+  Result<RecoveredLog> finish(const Status& status);
+
   struct Segment {
     std::uint64_t number = 0;
     FileWindow bytes;

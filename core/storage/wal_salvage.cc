@@ -28,10 +28,10 @@ Result<RecoveredLog> Wal::salvage(Disk& disk, const Identity& identity, const Wa
                                   LogVisitor* visitor) {
   VESPER_CHECK(identity.formed());
   WalRecovery recovery(disk, identity, options, snapshot, visitor);
-  return recovery.finish(recovery.salvage(suspicion));
+  return recovery.salvage(suspicion);
 }
 
-Status WalRecovery::salvage(const Wal::Suspicion& suspicion) {
+Status WalRecovery::read_damaged(const Wal::Suspicion& suspicion) {
   if (suspicion.known) known_cut_ = suspicion.known->cut;
   const Status read = read_log();
   if (!read.ok() && !hole_) return read.error();

@@ -66,9 +66,12 @@ class Table {
   // Deletes the range's `count` keys, as the last change of a revision. Requires: !is_sweeping().
   void begin_sweep(KeyRange keys, std::int64_t count);
   bool is_sweeping() const { return sweep_.has_value(); }
-  // Whether a sweep's range has this key. Such a key must not be changed.
+  // Whether a sweep's range has this key, or one of these. Such a key must not be changed.
   bool is_swept(std::string_view key) const {
     return sweep_ && key >= sweep_->key && KeyRange{sweep_->key, sweep_->end}.reaches(key);
+  }
+  bool is_swept(KeyRange keys) const {
+    return is_swept(keys.key) || (sweep_ && sweep_->key > keys.key && keys.reaches(sweep_->key));
   }
   // Both require: is_sweeping().
   std::string_view sweep_end() const { return sweep_->end; }

@@ -51,7 +51,6 @@ struct ClusterSpec {
   Range<std::uint64_t> snapshot_entries = 500'000;
   Range<std::uint64_t> snapshot_bytes = 64 * 1024 * 1024;
   Range<std::uint64_t> trailing_entries = 20'000;
-  Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
   // The part of a snapshot that one message carries; a multiple of 512.
   Range<std::uint64_t> snapshot_chunk_bytes = 256 * 1024;
   // A node's turn comes up to this long after its first input, so that inputs can collect.
@@ -73,6 +72,7 @@ struct ClusterSpec {
   bool operator==(const ClusterSpec&) const = default;
   // Nodes are started by name, and find their ids (sim/world/named.h).
   bool named = false;
+  Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
 };
 
 // [[link]]: settings of one direction. The others have the drawn values of [network].

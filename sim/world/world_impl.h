@@ -43,8 +43,6 @@ struct WorldCounts {
   std::uint64_t lost_answers = 0;
   std::uint64_t turn_stops = 0;  // crashes in the middle of a turn
   std::uint64_t disk_stops = 0;  // crashes at a chosen disk operation
-  std::uint64_t log_reads = 0;   // of evicted entries
-  std::uint64_t reloads = 0;     // of a leader's snapshot from its file
   std::uint64_t timers = 0;
   std::uint64_t turns = 0;         // turns that had an event of their own
   std::uint64_t completions = 0;   // completed disk batches
@@ -76,6 +74,8 @@ struct WorldCounts {
   std::uint64_t store_successes = 0;   // of clients with `calls`, `keepers` or `watchers`
   std::uint64_t store_refusals = 0;    // likewise, such as for a lease that does not exist
   std::uint64_t missed_transfers = 0;  // part of `transfers`: another node than the target won
+  std::uint64_t log_reads = 0;         // of evicted entries
+  std::uint64_t reloads = 0;           // of a leader's snapshot from its file
 };
 
 // What happens to a frame that is about to be sent.

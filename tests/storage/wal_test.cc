@@ -136,9 +136,7 @@ TEST_CASE("the largest entry fits, whatever the segment size") {
     life->settle();
   }
 
-  const auto recovered = Wal::recover(
-      disk, testing::formed_identity(),
-      {.segment_bytes = kSegmentBytesMin, .cache_bytes = 4 * limits::kEntryPayloadBytes});
+  const auto recovered = recover(disk);
 
   REQUIRE(recovered.ok());
   CHECK(history.durable().entries.size() == 6);
