@@ -4,6 +4,7 @@ The archives in release_data/ come from the releases' own programs. For one more
     release_data_test.py --record FORMAT FOLDER_OF_ITS_PROGRAMS"""
 
 import base64
+import concurrent.futures
 import contextlib
 import json
 import pathlib
@@ -180,6 +181,24 @@ def a_raise_needs_every_member(programs):
         check_whole(cluster, expected, 2)
 
 
+def copies_are_bounded_before_the_raise(programs):
+    with opened(programs, 2, 1) as (cluster, _):
+        cluster.kill(0)
+        address = cluster.addresses[cluster.start_all(*OPTIONS, "--memory-limit", "64")]
+        keys = [b64(f"large {number}") for number in range(7)]
+        for key in keys:
+            v3(address, "kv/put", key=key, value=b64("v" * 1_000_000))
+
+        def keep(count):
+            puts = [{"request_put": {"key": key, "ignore_value": True}} for key in keys[:count]]
+            return ask(address, "POST", "/v3/kv/txn", {"success": puts}).status
+        check_equal(keep(7), 400, "too many copies in one request")
+        with concurrent.futures.ThreadPoolExecutor(30) as pool:
+            check(200 in list(pool.map(keep, [4] * 30)), "some of many requests succeed")
+        wait_until(lambda: keep(4) == 200, "the node goes on")
+        check_equal(cluster.status(0)["cluster_version"], 2, "the version")
+
+
 def the_dump_knows_every_command(programs):
     with opened(programs, 2, 1) as (cluster, _):
         ctl(cluster, "raise-version")
@@ -209,4 +228,5 @@ if __name__ == "__main__":
             record(release, int(sys.argv[2]), size)
     else:
         main([format_1_is_migrated_at_the_start, format_2_stays_until_it_is_raised, a_raise_needs_every_member,
-              the_dump_knows_every_command, a_new_cluster_has_the_newest_version_and_no_plain_session_numbers])
+              copies_are_bounded_before_the_raise, the_dump_knows_every_command,
+              a_new_cluster_has_the_newest_version_and_no_plain_session_numbers])
