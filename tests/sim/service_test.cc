@@ -137,6 +137,21 @@ TEST_CASE_FIXTURE(Single, "wrong replies, repeated writes and silence break rule
   CHECK(broken() == rule);
 }
 
+TEST_CASE_FIXTURE(Single, "a new watcher's time counts from its own request") {
+  const Attempt stream = pretend(service::OpenWatchStream());
+  rules->on_long_lived(stream);
+  rules->on_message(stream, service::CreateWatch{.key = "k", .from = 100});
+  rules->on_reply(stream, {1, service::WatchCreated()});
+  rules->on_message(stream, service::RequestProgress());  // it waits for that revision
+  run(60'000);
+
+  rules->on_message(stream, service::CreateWatch{"k"});
+  run(15'000);
+  CHECK(broken() == "");
+  run(60'000);
+  CHECK(broken() == "watch-stalls");
+}
+
 TEST_CASE("the workloads reach what the rules are about") {
   const char* const text = R"(
 version = 1
