@@ -19,6 +19,16 @@ etcd_start = static_library('etcd_start', 'vesperd/etcd/adapter.cc', 'vesperd/et
   'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc',
   dependencies: [net, openssl, rapidjson, yaml], override_options: run_once)
 
+# jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.
+# Sanitizers bring their own allocator.
+allocator = []
+sim_allocator = []
+if get_option('b_sanitize') == 'none'
+  jemalloc = cpp.find_library('jemalloc')
+  allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: jemalloc)
+  sim_allocator = declare_dependency(sources: 'vesper-sim/allocator.cc', dependencies: jemalloc)
+endif
+
 vesper_sim = executable('vesper-sim',
   'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
   'vesper-sim/junit.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc', 'vesper-sim/plan.cc',
@@ -27,7 +37,7 @@ vesper_sim = executable('vesper-sim',
   'vesper-sim/shrink.cc', 'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc',
   'vesper-sim/words.cc',
   link_whole: [core_lib, sim_lib, sim_options], link_with: [source_id, version],
-  include_directories: root, dependencies: [sim, rapidjson], install: true)
+  include_directories: root, dependencies: [sim_allocator, sim, rapidjson], install: true)
 # playground/build compiles it to WebAssembly. This build only checks that it still fits the simulator.
 static_library('playground', 'playground/simulator.cc', dependencies: [sim, rapidjson])
 vesperctl = executable('vesperctl',
@@ -42,11 +52,6 @@ vesperctl = executable('vesperctl',
   'vesperctl/import_users.cc',
   link_whole: [core_lib, net_lib, vesperctl_options], link_with: version,
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
-# jemalloc returns freed memory to the system without stopping the node. Sanitizers bring their own allocator.
-allocator = []
-if get_option('b_sanitize') == 'none'
-  allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: cpp.find_library('jemalloc'))
-endif
 vesperd = executable('vesperd',
   'vesperd/caller.cc', 'vesperd/config_file.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc',
   'vesperd/join.cc', 'vesperd/main.cc', 'vesperd/memory_limit.cc', 'vesperd/secret.cc', 'vesperd/stop.cc',

@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <malloc.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -152,9 +151,6 @@ bool bench_memory(std::int64_t seconds) {
 // used ones, which would falsify the result.
 void warm_memory(std::size_t bytes) {
   constexpr std::size_t kBlock = 16 * 1024 * 1024;
-  // Never return memory to the system, and take blocks of this size from the heap.
-  VESPER_CHECK(mallopt(M_TRIM_THRESHOLD, -1) == 1);
-  VESPER_CHECK(mallopt(M_MMAP_THRESHOLD, 2 * kBlock) == 1);
   std::vector<std::vector<char>> blocks;
   while (blocks.size() * kBlock < bytes) blocks.emplace_back(kBlock, 1);
 }
