@@ -1,7 +1,11 @@
-// A gRPC call as its handler sees it. GrpcSession makes it, and moves it through its states.
+// The states and timeouts of one gRPC call. Its public part is for the handler. GrpcSession makes
+// it, and passes it the events of its stream.
 #pragma once
 
-#include "net/http/server_stream.h"
+#include "net/grpc/call_head.h"
+#include "net/grpc/call_input.h"
+#include "net/grpc/call_output.h"
+#include "net/grpc/framer.h"
 
 namespace vesper::net {
 
@@ -10,22 +14,22 @@ inline constexpr std::size_t kGrpcCodes = 17;
 using service::deadline_exceeded;
 using service::timed_out;
 using service::too_many_requests;
-GrpcError not_one_message();
 
 class GrpcSession;
+struct CallContext;
 
 // One call. It counts against its client's shares for as long as the handler keeps it, even if the
 // client has cancelled it.
-class GrpcCall {
+class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
  public:
   GrpcCall(GrpcSession& session, std::int32_t stream);
 
-  std::string_view method() const { return method_; }
+  std::string_view method() const { return head_.method; }
   // Valid until HttpHandler::on_call returns.
-  std::string_view request() const { return std::string_view(bytes_).substr(kPrefixBytes); }
+  std::string_view request() const { return input_.message(); }
   // The client wants an error at once if the node knows no leader.
-  bool needs_leader() const { return needs_leader_; }
-  const Credentials& credentials() const { return credentials_; }
+  bool needs_leader() const { return head_.needs_leader; }
+  const Credentials& credentials() const { return head_.credentials; }
   // Until the client's deadline. While the handler has the call, it keeps that deadline.
   // Requires: the call is not over.
   std::optional<std::chrono::nanoseconds> time_left() const;
@@ -46,7 +50,6 @@ class GrpcCall {
 
  private:
   friend class GrpcSession;
-  static constexpr std::size_t kPrefixBytes = 5;  // of a message: u8 compressed, u32 length
   enum class State : std::uint8_t {
     kQueued,
     kReceiving,
@@ -57,36 +60,63 @@ class GrpcCall {
     kOver
   };
 
-  GrpcSession* session_;  // valid unless it is over
+  GrpcCall(CallContext& context, std::int32_t stream);
+
+  // --- For the session ---
+  // False: it must be refused.
+  bool open();
+  bool is_grpc() const { return head_.is_grpc; }
+  // The next four require it.
+  bool takes_input() const {
+    return stream_ || state_ == State::kReceiving || state_ == State::kQueued;
+  }
+  void on_header(std::string_view name, std::string_view value);
+  void on_headers_end();
+  void on_data(std::string_view bytes);
+  void on_input_end();
+  void run_queued();
+  void measure();
+  GrpcFramer::Flow take_part(std::size_t most, std::string& out);
+  void on_answered() { is_answered_ = true; }
+  bool is_answered() const { return is_answered_; }
+  void expire();
+  void shed(LoopTime stalled_since);
+  void cancel();
+
+  // --- Its own steps ---
+  void enter(State state);
+  void run();
+  void free_slot();
+  CallInput::Rules input_rules() const;
+  bool hold_reply();
+  void begin_reply(std::string_view start);
+  void on_stream_output();
+  void offer_output();
+  bool has_output() const { return !output_.is_empty() || (stream_ && stream_->has_output()); }
+  void send_error(const GrpcError& error, std::string_view http_status = "200");
+  void send_status(const std::optional<GrpcError>& error, std::string_view http_status = "200");
+  void set_timeout(std::chrono::milliseconds time);
+  void await_reader();
+  void on_part_taken();
+  void abort();
+
+  CallContext& context_;  // valid unless it is over
   const std::int32_t id_;
   std::shared_ptr<HttpClients::Client> client_;
-  Budget::Share body_;
-  Budget::Share unsent_;
   const LoopTime began_;
+  CallHead head_;
+  CallInput input_;
+  CallOutput output_;
   GrpcCode code_ = GrpcCode::kCancelled;
   State state_ = State::kReceiving;
   Effect effect_ = Effect::kNone;
-  bool has_response_ = false;  // nghttp2 has its headers
-  bool is_answered_ = false;   // and has sent them
-  std::string method_;
-  Credentials credentials_;
   bool has_slot_ = false;
   bool has_all_input_ = false;
-  bool is_post_ = false;
-  bool is_grpc_ = false;
-  bool has_token_ = false;
-  bool is_gzip_ = false;  // those of its messages that are compressed
-  bool has_origin_ = false;
-  bool needs_leader_ = false;
-  LoopTime deadline_ = kNever;  // the client's
-  LoopTime stalls_at_;          // unless the client has sent the request, or read on
-  std::string bytes_;           // the request; later the next part of the reply
-  std::size_t sent_ = 0;        // of bytes_
-  LoopTime read_at_;            // when its output began to wait, or the client last read on
-  std::size_t taken_ = 0;       // bytes of rest_ since then
-  std::shared_ptr<LongReply> rest_;
+  bool has_response_ = false;  // the framer has its headers
+  bool is_answered_ = false;   // and has sent them
+  LoopTime stalls_at_;         // unless the client has sent the request, or read on
+  LoopTime read_at_;           // when its output began to wait, or the client last read on
   std::shared_ptr<ServerStream> stream_;  // in kStreaming
-  std::string input_;                     // the start of its next request; in kQueued, all input
 };
 
 }  // namespace vesper::net

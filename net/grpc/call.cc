@@ -1,0 +1,279 @@
+#include "net/grpc/call.h"
+
+#include <fmt/core.h>
+
+#include "net/grpc/call_context.h"
+
+namespace vesper::net {
+
+constexpr std::size_t kReplyBytes = INT32_MAX;
+
+GrpcCall::GrpcCall(CallContext& context, std::int32_t stream)
+    : context_(context),
+      id_(stream),
+      client_(context.client),
+      began_(context.loop.now()),
+      input_(context.budgets.client_bodies, client_->bodies),
+      output_(context.budgets.replies, client_->replies) {}
+
+std::optional<std::chrono::nanoseconds> GrpcCall::time_left() const {
+  if (head_.deadline == kNever) return std::nullopt;
+  return head_.deadline - context_.loop.read_clock();
+}
+
+Effect GrpcCall::effect() const {
+  return stream_ ? stream_->effect() : effect_;
+}
+
+void GrpcCall::enter(State state) {
+  if (state_ == State::kQueued) context_.slots.dequeue(id_);
+  if (state_ == State::kWaiting) --context_.at_node;
+  if (state_ == State::kStreaming) --context_.streams;
+  state_ = state;
+  if (state_ == State::kQueued) context_.slots.enqueue(id_, 0);
+  if (state_ == State::kWaiting) ++context_.at_node;
+  if (state_ == State::kStreaming) ++context_.streams;
+
+  stalls_at_ = kNever;
+  if (state_ == State::kQueued) set_timeout(context_.limits.idle_time);
+  if (state_ == State::kReceiving) set_timeout(context_.limits.body_time);
+  if (state_ == State::kSending) await_reader();
+  context_.wake_at(head_.deadline);
+}
+
+// --- Requests ---
+
+bool GrpcCall::open() {
+  if (!input_.open() || !context_.framer.admit(id_)) return false;
+  enter(State::kReceiving);
+  return true;
+}
+
+void GrpcCall::on_header(std::string_view name, std::string_view value) {
+  head_.add(name, value, context_.loop);
+  context_.wake_at(head_.deadline);
+}
+
+// The host is not checked: etcd's clients name one endpoint to all, and browsers use HTTP/2 only
+// with TLS.
+void GrpcCall::on_headers_end() {
+  head_.credentials = context_.identify(head_.credentials.authorization);
+  if (client_ != context_.client) {
+    input_.move_to(context_.client->bodies);
+    output_.move_to(context_.client->replies);
+    client_ = context_.client;
+  }
+  if (head_.has_origin) {
+    send_error({GrpcCode::kPermissionDenied, "a web page sent this request"}, "403");
+  } else if (!head_.is_post || !head_.is_grpc) {
+    send_error({GrpcCode::kInvalidArgument, "HTTP/2 is only for gRPC: use HTTP/1.1"}, "415");
+  } else if (!context_.handler.has_method(head_.method)) {
+    send_error({GrpcCode::kUnimplemented, "unknown method " + head_.method});
+  } else {
+    context_.slots.admits_new() ? run() : enter(State::kQueued);
+  }
+}
+
+void GrpcCall::run() {
+  has_slot_ = true;
+  context_.slots.take();
+  stream_ = context_.handler.open_stream(*this);
+  if (!stream_) return;
+  enter(State::kStreaming);
+  const auto on_long_lived = [this] {
+    free_slot();
+    if (context_.slots.admits_queued()) context_.on_output();
+  };
+  stream_->begin(
+      ServerStream::Framing::kGrpc, context_.budgets, context_.client,
+      [this] { on_stream_output(); }, on_long_lived);
+}
+
+void GrpcCall::run_queued() {
+  enter(State::kReceiving);
+  run();
+  on_data({});
+  if (has_all_input_) on_input_end();
+}
+
+void GrpcCall::free_slot() {
+  if (std::exchange(has_slot_, false)) context_.slots.give_back();
+}
+
+CallInput::Rules GrpcCall::input_rules() const {
+  return {context_.limits.message_bytes, head_.is_gzip ? &context_.decompressor : nullptr,
+          context_.handler};
+}
+
+void GrpcCall::on_data(std::string_view bytes) {
+  if (stream_) return input_.feed(bytes, input_rules(), *stream_);
+  if (!input_.append(bytes)) return send_error(too_many_requests());
+  if (state_ == State::kQueued) return context_.slots.enqueue(id_, bytes.size());
+  if (const auto error = input_.check_start(input_rules())) send_error(*error);
+}
+
+void GrpcCall::on_input_end() {
+  has_all_input_ = true;
+  if (stream_) return input_.end(*stream_);
+  if (state_ != State::kReceiving) return;
+  if (const auto error = input_.complete(input_rules())) return send_error(*error);
+  enter(State::kWaiting);
+  context_.handler.on_call(shared_from_this());
+  input_.clear();
+}
+
+// --- Replies ---
+
+void GrpcCall::reply(std::string_view message) {
+  if (state_ == State::kWaiting) begin_reply(message);
+}
+
+void GrpcCall::reply(std::shared_ptr<LongReply> message) {
+  if (state_ != State::kWaiting) return;
+  output_.set_rest(std::move(message));
+  if (!hold_reply()) return;
+  enter(State::kMeasuring);
+  context_.measuring.push_back(id_);
+  context_.on_output();
+}
+
+void GrpcCall::fail(const GrpcError& error) {
+  if (state_ == State::kWaiting) send_error(error);
+}
+
+// False: there is no room, and the call is over.
+bool GrpcCall::hold_reply() {
+  if (output_.count()) return true;
+  send_error(timed_out());  // not "too many requests": a write has taken effect
+  return false;
+}
+
+void GrpcCall::measure() {
+  if (stream_) context_.framer.resume(id_);
+  if (state_ != State::kMeasuring) return;
+  LongReply& rest = *output_.rest();
+  if (rest.is_lost()) return send_error(timed_out());
+  const bool is_measured = rest.measure();
+  if (!hold_reply()) return;
+  if (!is_measured) return context_.measuring.push_back(id_);
+  if (rest.left() <= kReplyBytes) return begin_reply({});
+  send_error({GrpcCode::kResourceExhausted,
+              fmt::format("grpc: trying to send message larger than max ({} vs. {})", rest.left(),
+                          kReplyBytes)});
+}
+
+void GrpcCall::begin_reply(std::string_view start) {
+  output_.begin(start, input_.take_buffer());
+  if (!hold_reply()) return;
+  enter(State::kSending);
+  offer_output();
+}
+
+void GrpcCall::on_stream_output() {
+  if (!has_response_ && stream_->error()) return send_error(*stream_->error());
+  await_reader();
+  offer_output();
+}
+
+void GrpcCall::offer_output() {
+  GrpcFramer& framer = context_.framer;
+  std::exchange(has_response_, true) ? framer.resume(id_) : framer.begin_reply(id_);
+  context_.on_output();
+}
+
+GrpcFramer::Flow GrpcCall::take_part(std::size_t most, std::string& out) {
+  using enum GrpcFramer::Flow;
+  const std::size_t start = out.size();
+  if (state_ == State::kOver || !output_.take(most, stream_.get(), out)) return kBroken;
+  const std::size_t size = out.size() - start;
+  context_.handler.on_grpc_sent(size);
+  on_part_taken();
+  if (size == 0 && stream_ && stream_->has_output()) context_.measuring.push_back(id_);
+  if (has_output() || (stream_ && !stream_->is_finished())) return size > 0 ? kGoesOn : kWaits;
+  send_status(stream_ ? stream_->error() : std::nullopt);
+  return kEnded;
+}
+
+void GrpcCall::send_error(const GrpcError& error, std::string_view http_status) {
+  enter(State::kOver);
+  input_.clear();
+  output_.clear();
+  send_status(error, http_status);
+  context_.on_output();
+}
+
+// Every status leaves through here.
+void GrpcCall::send_status(const std::optional<GrpcError>& error, std::string_view http_status) {
+  const GrpcError told =
+      error ? RetryGuard::status_for(*error, effect(), head_.method) : GrpcError{GrpcCode::kOk, {}};
+  code_ = told.code;
+  if (std::exchange(has_response_, true)) return context_.framer.send_trailers(id_, told);
+  context_.framer.send_only_status(id_, told, effect(), http_status);
+}
+
+// --- Timeouts, and other early ends ---
+
+void GrpcCall::set_timeout(std::chrono::milliseconds time) {
+  stalls_at_ = context_.loop.now() + time;
+  context_.wake_at(stalls_at_);
+}
+
+// A client may pause a stream for minutes, but not for ever. It can repeat a read, but only this
+// reply has the result of its write.
+void GrpcCall::await_reader() {
+  read_at_ = context_.loop.now();
+  const bool is_write = effect() == Effect::kPossible;
+  const bool is_kept = stream_ ? is_write || !stream_->is_finished() : is_write && !output_.rest();
+  set_timeout(is_kept ? context_.limits.idle_time : context_.limits.write_time);
+}
+
+void GrpcCall::on_part_taken() {
+  context_.sent_at = context_.loop.now();
+  if (stream_) {
+    stalls_at_ = kNever;
+    if (has_output()) await_reader();
+  } else if (output_.take_progress()) {
+    context_.progress_at = context_.loop.now();
+    await_reader();
+  }
+}
+
+void GrpcCall::expire() {
+  if (state_ == State::kOver) return;
+  const bool waits_for_others = state_ == State::kSending && context_.framer.has_window(id_);
+  if (waits_for_others)
+    stalls_at_ = std::max(stalls_at_, context_.progress_at + context_.limits.write_time);
+  const bool is_handled = stream_ ? stream_->keeps_deadline() : state_ == State::kWaiting;
+  // Only its reply has the result of a write.
+  const bool is_kept = is_handled || effect() == Effect::kPossible;
+  const LoopTime ends = std::min(is_kept ? kNever : head_.deadline, stalls_at_);
+  ends > context_.loop.now() ? context_.wake_at(ends) : abort();
+}
+
+void GrpcCall::shed(LoopTime stalled_since) {
+  const bool awaits_reader = stream_ ? stalls_at_ != kNever : state_ == State::kSending;
+  const bool is_blocked = !context_.framer.has_window(id_) || context_.sent_at <= stalled_since;
+  if (!awaits_reader || !is_blocked || read_at_ > stalled_since || effect() == Effect::kPossible)
+    return;
+  abort();
+  context_.on_output();
+}
+
+void GrpcCall::abort() {
+  const bool was_stream = stream_ != nullptr;
+  cancel();
+  if (!has_response_) return send_error(deadline_exceeded());
+  output_.clear();
+  // After CANCEL, clients would not continue their watchers.
+  was_stream ? context_.framer.fail(id_) : context_.framer.cancel(id_, effect());
+}
+
+void GrpcCall::cancel() {
+  if (state_ == State::kWaiting && on_cancel) on_cancel();
+  effect_ = effect();
+  free_slot();
+  stream_.reset();
+  enter(State::kOver);
+}
+
+}  // namespace vesper::net

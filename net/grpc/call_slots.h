@@ -1,0 +1,43 @@
+// A connection has a limited number of slots, and further calls wait for one, so that a burst does
+// not use up the client's share of requests. Long-lived streams give their slot back: otherwise the
+// call that they wait for could never begin.
+//
+// HTTP/2's limit on streams cannot do this: it counts all streams alike, and gRPC's C library does
+// not begin its queued calls when that limit rises.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+namespace vesper::net {
+
+class CallSlots {
+ public:
+  using Id = std::int32_t;
+
+  bool admits_new() const { return queue_.empty() && used_ < kSlots; }
+  bool admits_queued() const { return !queue_.empty() && used_ < kSlots; }
+  void take() { ++used_; }
+  void give_back() { --used_; }
+
+  // Call it again for each further part of the request.
+  void enqueue(Id id, std::size_t bytes) {
+    queue_[id] += bytes;
+    queued_bytes_ += bytes;
+  }
+  // Requires: it is queued.
+  void dequeue(Id id) { queued_bytes_ -= queue_.extract(id).mapped(); }
+  bool has_queued() const { return !queue_.empty(); }
+  Id first_queued() const { return queue_.begin()->first; }
+  bool is_queue_full() const { return queued_bytes_ >= kQueuedBytes; }
+
+ private:
+  static constexpr std::size_t kSlots = 1024;
+  static constexpr std::size_t kQueuedBytes = std::size_t{16} * 1024 * 1024;
+
+  std::size_t used_ = 0;
+  std::map<Id, std::size_t> queue_;  // with the bytes of their requests
+  std::size_t queued_bytes_ = 0;
+};
+
+}  // namespace vesper::net

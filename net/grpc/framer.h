@@ -1,0 +1,81 @@
+// The frames of one HTTP/2 connection, by the ids of their streams. nghttp2 does the framing,
+// header compression, flow control and pings. This class knows no call, and lets no frame leave
+// that breaks the rule of RetryGuard.
+#pragma once
+
+#include "net/grpc/retry_guard.h"
+#include "net/http/server_stream.h"
+
+struct nghttp2_session;
+
+namespace vesper::net {
+
+class GrpcFramer {
+ public:
+  using Id = std::int32_t;
+  // After a part of a reply. kWaits: there is none until resume(). kBroken: the stream is reset.
+  enum class Flow : std::uint8_t { kGoesOn, kWaits, kEnded, kBroken };
+
+  class Listener {
+   public:
+    virtual ~Listener() = default;
+    // False: the stream is refused.
+    virtual bool on_open(Id id) = 0;
+    virtual void on_header(Id id, std::string_view name, std::string_view value) = 0;
+    virtual void on_headers_end(Id id) = 0;
+    virtual void on_data(Id id, std::string_view bytes) = 0;
+    virtual void on_input_end(Id id) = 0;
+    virtual void on_answered(Id id) = 0;
+    // True: the client has left it without an answer.
+    virtual bool on_close(Id id) = 0;
+    virtual Effect effect_of(Id id) const = 0;
+    // Appends at most so many bytes of a reply. Before kEnded, it must send the trailers.
+    virtual Flow take_part(Id id, std::size_t most, std::string& out) = 0;
+  };
+
+  // Both must outlive it.
+  GrpcFramer(const Reactor& loop, Listener& listener);
+  ~GrpcFramer();
+  GrpcFramer(const GrpcFramer&) = delete;
+  GrpcFramer& operator=(const GrpcFramer&) = delete;
+
+  // As in GrpcSession.
+  bool receive(std::string_view bytes);
+  bool produce(std::size_t bytes, std::string& out);
+  bool wants_input() const;
+  bool has_output() const;
+  void go_away();
+  nghttp2_session& session() { return *session_; }
+
+  // As in RetryGuard.
+  bool admit(Id id) { return guard_.admit(id); }
+  bool has_window(Id id) const;
+  // Sends the headers, and then asks the listener for parts.
+  void begin_reply(Id id);
+  void resume(Id id);
+  void send_trailers(Id id, const GrpcError& status);
+  // Instead of these three. `http_status` must be a constant.
+  void send_only_status(Id id, const GrpcError& status, Effect effect,
+                        std::string_view http_status);
+  // Three ways to reset a stream. After the first, clients send the call to another node.
+  void refuse(Id id);
+  void cancel(Id id, Effect effect);
+  void fail(Id id);
+
+ private:
+  struct Callbacks;
+  void count_abandoned();
+  void send_goaway(std::uint32_t code);
+
+  const Reactor& loop_;
+  Listener& listener_;
+  RetryGuard guard_;
+  nghttp2_session* session_ = nullptr;
+  struct {
+    std::string* text = nullptr;
+    std::size_t wanted = 0;
+  } output_;                  // valid during produce()
+  LoopTime abandoned_until_;  // when the leaky bucket of abandoned calls is empty
+};
+
+}  // namespace vesper::net
