@@ -327,7 +327,10 @@ def root_changes_the_members_through_a_follower_and_imports_with_passwords(progr
         post(other, "cluster/member/add", peerURLs=["http://127.0.0.1:1"], isLearner=True)
         post(other, "kv/put", key=b64("c"), value=b64("copied"))
         login = "root:" + PASSWORDS["root"]
-        must([programs.vesperctl, "--user", login, "import", other, *target.addresses, "--until-quiet", 0, "--etcd-user", login])
+        post(other, "auth/role/add", name="root")  # it lists a range from the empty key
+        done = run([programs.vesperctl, "--user", login, "import", other, *target.addresses, "--until-quiet", 0,
+                    "--etcd-user", login, "--users"])
+        check(done.returncode == 0 and "left out" not in done.stdout + done.stderr, f"the import: {done}")
         check_equal(post(target.addresses[0], "kv/range", key=b64("c"))["kvs"][0]["value"], b64("copied"), "the copy")
 
 
