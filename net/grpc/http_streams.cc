@@ -4,6 +4,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include "core/base/text.h"
+#include "net/buffers.h"
 
 namespace vesper::net {
 
@@ -15,9 +16,8 @@ struct HttpStreams::Exchange {
 
   Exchange(Id of, Transport::Client from, HttpBudgets& budgets)
       : id(of),
-        client(std::move(from)),
-        received(budgets.client_bodies, client->bodies),
-        waiting(budgets.requests, client->requests),
+        shares(std::make_unique<RequestShares>(budgets, std::move(from))),
+        client(shares->client),
         unsent(budgets.replies, client->replies) {}
 
   // A short reply always fits: it may be that of a write.
@@ -46,16 +46,15 @@ struct HttpStreams::Exchange {
   }
 
   const Id id;
+  std::unique_ptr<RequestShares> shares;
   const Transport::Client client;
-  Budget::Share received;
-  Budget::Share waiting;
   Budget::Share unsent;
   State state = State::kReceiving;
   bool is_due = false;
-  bool is_closed = false;
   bool wants_body = true;
   LoopTime deadline = kNever;
   std::size_t body_bytes_max = 0;
+  std::uint64_t content_length = 0;  // as in HttpHead
   HttpRequest request;
   HttpReply reply;       // its body is the next part
   std::size_t sent = 0;  // of that
@@ -69,7 +68,17 @@ HttpStreams::HttpStreams(ServerContext& server, Transport& transport, nghttp2_se
 
 // The end of one stream may answer another request.
 HttpStreams::~HttpStreams() {
+  for (const auto& [id, exchange] : exchanges_) abandon(*exchange);
   std::exchange(exchanges_, {}).clear();
+}
+
+void HttpStreams::abandon(Exchange& exchange) {
+  if (exchange.state == Exchange::State::kWaiting)
+    server_.abandoned.emplace(ticket_of(exchange), std::move(exchange.shares));
+}
+
+HttpTicket HttpStreams::ticket_of(const Exchange& exchange) const {
+  return {transport_.id(), static_cast<std::uint64_t>(exchange.id)};
 }
 
 HttpStreams::Exchange* HttpStreams::find(Id id) const {
@@ -106,7 +115,8 @@ void HttpStreams::open(Id id) {
   auto& exchange = exchanges_[id];
   exchange = std::make_unique<Exchange>(id, transport_.client(), server_.budgets);
   set_timeout(*exchange, server_.limits.body_time);
-  if (!exchange->received.grow_to(kExchangeBytes + headers_.path.size() + headers_.lines.size()))
+  if (!exchange->shares->body.grow_to(kExchangeBytes + headers_.path.size() +
+                                      headers_.lines.size()))
     return respond(*exchange, overloaded_reply("too many requests in progress"));
   if (const auto refusal = read_head(*exchange)) respond(*exchange, *refusal);
 }
@@ -123,6 +133,7 @@ std::optional<HttpReply> HttpStreams::read_head(Exchange& exchange) {
   exchange.request = transport_.request_of(head);
   exchange.request.upgrade.clear();
   exchange.body_bytes_max = server_.handler.body_bytes_max(head.target);
+  exchange.content_length = head.content_length;
   if (auto refusal = server_.handler.refusal(head, transport_.arrival())) return refusal;
   if (head.content_length > exchange.body_bytes_max) return std::nullopt;  // 413 follows
   return server_.handler.reply_without_body(head.method, head.target, head.content_length);
@@ -135,7 +146,7 @@ void HttpStreams::on_data(Id id, std::string_view bytes) {
     const auto why = fmt::format("the body is longer than {} bytes", exchange->body_bytes_max);
     return respond(*exchange, error_reply(413, why));
   }
-  if (!exchange->received.grow_to(exchange->received.amount() + bytes.size()))
+  if (!exchange->shares->body.grow_to(exchange->shares->body.amount() + bytes.size()))
     return respond(*exchange, overloaded_reply("too many requests with long bodies in progress"));
   exchange->request.body += bytes;
 }
@@ -143,19 +154,20 @@ void HttpStreams::on_data(Id id, std::string_view bytes) {
 void HttpStreams::on_input_end(Id id) {
   Exchange* const exchange = find(id);
   if (exchange == nullptr || exchange->state != Exchange::State::kReceiving) return;
+  // RFC 9113 section 8.1.1.
+  if (exchange->content_length != 0 && exchange->content_length != exchange->request.body.size())
+    return respond(*exchange,
+                   error_reply(400, "the body does not have the length in Content-Length"));
   exchange->state = Exchange::State::kWhole;
   exchange->deadline = kNever;
   schedule(id);
 }
 
-// A request counts until it is answered, as in HTTP/1.
 bool HttpStreams::on_close(Id id) {
-  Exchange* const exchange = find(id);
-  if (exchange == nullptr) return false;
-  const Exchange::State state = exchange->state;
-  exchange->is_closed = true;
-  if (state != Exchange::State::kWaiting) exchanges_.extract(id);
-  return state < Exchange::State::kSending;
+  const auto closed = exchanges_.extract(id);
+  if (!closed) return false;
+  abandon(*closed.mapped());
+  return closed.mapped()->state < Exchange::State::kSending;
 }
 
 // --- Rounds ---
@@ -183,8 +195,7 @@ void HttpStreams::advance(Exchange& exchange) {
   using enum Exchange::State;
   if (exchange.state == kWhole) {
     exchange.state = kWaiting;
-    const HttpTicket ticket{transport_.id(), static_cast<std::uint64_t>(exchange.id)};
-    if (const auto reply = server_.handler.handle(ticket, std::move(exchange.request)))
+    if (const auto reply = server_.handler.handle(ticket_of(exchange), std::move(exchange.request)))
       respond(exchange, *reply);
   }
   if (exchange.state == kSending) {
@@ -243,14 +254,11 @@ void HttpStreams::shed(LoopTime stalled_since) {
 
 bool HttpStreams::may_wait(HttpTicket ticket) {
   Exchange* const exchange = find_waiting(ticket);
-  return exchange != nullptr && exchange->waiting.grow_to(1);
+  return exchange != nullptr && exchange->shares->waiting.grow_to(1);
 }
 
 void HttpStreams::answer(HttpTicket ticket, const HttpReply& reply) {
-  Exchange* const exchange = find_waiting(ticket);
-  if (exchange == nullptr) return;
-  if (!exchange->is_closed) return respond(*exchange, reply);
-  exchanges_.extract(exchange->id);
+  if (Exchange* const exchange = find_waiting(ticket)) respond(*exchange, reply);
 }
 
 void HttpStreams::begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream) {
@@ -265,8 +273,8 @@ void HttpStreams::respond(Exchange& exchange, const HttpReply& reply) {
   exchange.state = Exchange::State::kAnswered;
   exchange.deadline = kNever;
   std::exchange(exchange.request, {});
-  exchange.received.resize(kExchangeBytes);
-  exchange.waiting.give_back();
+  exchange.shares->body.resize(kExchangeBytes);
+  exchange.shares->waiting.give_back();
   exchange.reply = {.status = reply.status,
                     .body = reply.value.empty() ? reply.body + reply.rest : reply.body,
                     .headers = reply.headers,
@@ -319,11 +327,12 @@ ssize_t HttpStreams::take_part(Exchange& exchange, std::span<std::uint8_t> to,
   if (exchange.state != Exchange::State::kSending || (rest != nullptr && rest->is_lost()))
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   if (exchange.sent == part.size()) {
-    part.erase(0, std::exchange(exchange.sent, 0));
+    exchange.sent = 0;
+    empty(part, 2 * to.size());  // the budget does not count spare capacity
     if (rest != nullptr && rest->left() > 0) rest->write(to.size(), part);
     if (stream != nullptr) stream->write(to.size(), part);
-    set_timeout(exchange, server_.limits.write_time);
   }
+  set_timeout(exchange, server_.limits.write_time);
   if (!exchange.count_reply() || (stream != nullptr && stream->is_broken()))
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   const std::size_t size = exchange.copy_to(to);

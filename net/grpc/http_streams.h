@@ -58,6 +58,8 @@ class HttpStreams {
 
   Exchange* find(Id id) const;
   Exchange* find_waiting(HttpTicket ticket) const;
+  HttpTicket ticket_of(const Exchange& exchange) const;
+  void abandon(Exchange& exchange);
   std::optional<HttpReply> read_head(Exchange& exchange);
   void schedule(Id id);
   void set_timeout(Exchange& exchange, std::chrono::milliseconds time);

@@ -96,4 +96,17 @@ class HttpClients {
   std::map<Name, std::weak_ptr<Client>> clients_;
 };
 
+// What one request uses. Keep it until the node has answered, even if the client leaves: otherwise a
+// client could fill the node with requests that it abandons.
+struct RequestShares {
+  RequestShares(HttpBudgets& budgets, std::shared_ptr<HttpClients::Client> from)
+      : client(std::move(from)),
+        body(budgets.client_bodies, client->bodies),
+        waiting(budgets.requests, client->requests) {}
+
+  const std::shared_ptr<HttpClients::Client> client;
+  Budget::Share body;
+  Budget::Share waiting;
+};
+
 }  // namespace vesper::net

@@ -52,6 +52,7 @@ enum class ConnectionId : std::uint64_t {};
 struct HttpTicket {
   ConnectionId connection{};
   std::uint64_t request = 0;  // counts the connection's requests, from 1
+  auto operator<=>(const HttpTicket&) const = default;
 };
 
 // Receives a connection's bytes after it was upgraded from HTTP.

@@ -48,6 +48,8 @@ struct ServerContext {
                       .replies = Budget(limits.reply_bytes)};
   HttpClients clients;
   UnsentValues values{budgets.replies};
+  // Requests over HTTP/2 whose clients have left, until the handler answers them.
+  std::map<HttpTicket, std::unique_ptr<RequestShares>> abandoned;
   std::vector<char> scratch = std::vector<char>(kSocketReadBytes);
   std::string frames;  // the output of one HTTP/2 connection, during its flush
   Round round;

@@ -26,7 +26,7 @@ void ServerStream::begin(Framing framing, HttpBudgets& budgets,
                          std::function<void()> on_output, std::function<void()> on_long_lived) {
   framing_ = framing;
   client_ = std::move(client);
-  budget_ = &budgets.replies;
+  budgets_ = &budgets;
   unsent_.emplace(budgets.replies, client_->replies);
   on_output_ = std::move(on_output);
   on_long_lived_ = std::move(on_long_lived);
@@ -35,6 +35,11 @@ void ServerStream::begin(Framing framing, HttpBudgets& budgets,
 
 void ServerStream::set_long_lived() {
   if (on_long_lived_) std::exchange(on_long_lived_, {})();
+}
+
+std::unique_ptr<RequestShares> ServerStream::count_request(std::size_t bytes) {
+  auto shares = std::make_unique<RequestShares>(*budgets_, client_);
+  return shares->body.resize(bytes) ? std::move(shares) : nullptr;
 }
 
 void ServerStream::begin_message(std::size_t size, std::string& out) const {
@@ -48,9 +53,10 @@ void ServerStream::end_message(std::string& out) const {
 
 // Nullptr: the stream is finished.
 ServerStream::Piece* ServerStream::make_room(std::size_t memory) {
+  const Budget& budget = budgets_->replies;
   // Streams that are behind leave a part of the budget to all other replies.
   const bool takes_too_much =
-      unsent_->amount() > kShortQueueBytes && budget_->used() > budget_->bound() / 4 * 3;
+      unsent_->amount() > kShortQueueBytes && budget.used() > budget.bound() / 4 * 3;
   if (!is_finished_ && (takes_too_much || !unsent_->resize(unsent_->amount() + memory)))
     finish(not_read());
   if (is_finished_) return nullptr;
@@ -83,13 +89,19 @@ void ServerStream::abandon(GrpcError error) {
   is_broken_ = queue_.front().has_begun;
   queue_.clear();
   unsent_->give_back();
-  finish(std::move(error));
+  if (!is_finished_) return finish(std::move(error));
+  if (!error_) error_ = std::move(error);
+  announce_end();
 }
 
 void ServerStream::finish(std::optional<GrpcError> error) {
   if (std::exchange(is_finished_, true)) return;
   error_ = std::move(error);
   on_finish();
+  announce_end();
+}
+
+void ServerStream::announce_end() {
   if (error_ && has_sent_ && framing_ != Framing::kGrpc) {
     append_message(error_as_message(), queue_.emplace_back().text);
   }

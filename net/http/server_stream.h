@@ -37,7 +37,8 @@ class ServerStream {
   bool has_output() const { return !queue_.empty(); }
   // Appends about so many bytes. While a long message is measured, that may be none.
   void write(std::size_t bytes, std::string& out);
-  // No more messages follow. Only the first call counts.
+  // No more messages follow. Only the first call counts. If a message is lost afterwards, the
+  // stream still ends with an error.
   void finish(std::optional<GrpcError> error = {});
   // The rest of a message that has begun is lost. The connection has to abort the call.
   bool is_broken() const { return is_broken_; }
@@ -53,6 +54,8 @@ class ServerStream {
   virtual void on_begin() = 0;
   // From now on it waits for its client or for other clients, and not only for the node.
   void set_long_lived();
+  // For a request that is kept after on_request. Nullptr: the budget has no room.
+  std::unique_ptr<RequestShares> count_request(std::size_t bytes);
   // As in GrpcCall.
   void set_effect(Effect effect) { effect_ = effect; }
   // These do nothing after finish. If the client's share of replies is used up, the stream fails.
@@ -76,13 +79,14 @@ class ServerStream {
   };
   Piece* make_room(std::size_t memory);
   void abandon(GrpcError error);
+  void announce_end();
   void begin_message(std::size_t size, std::string& out) const;
   void end_message(std::string& out) const;
   void append_message(std::string_view message, std::string& out) const;
 
   Framing framing_ = Framing::kNone;
   std::shared_ptr<HttpClients::Client> client_;
-  const Budget* budget_ = nullptr;
+  HttpBudgets* budgets_ = nullptr;
   std::optional<Budget::Share> unsent_;
   std::size_t unsent_bytes_ = 0;
   std::function<void()> on_output_;

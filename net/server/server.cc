@@ -180,6 +180,7 @@ bool HttpServer::may_wait(HttpTicket ticket) {
 
 void HttpServer::answer(HttpTicket ticket, const HttpReply& reply) {
   if (Connection* const connection = find(ticket.connection)) connection->answer(ticket, reply);
+  context_.abandoned.erase(ticket);
 }
 
 void HttpServer::begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> stream) {

@@ -39,13 +39,13 @@ struct WebSocketConnection::Callbacks {
   // wslay cannot end a message with an empty frame, so the last byte waits for the line's end.
   static ssize_t read_line(Frames, std::uint8_t* to, std::size_t most,
                            const wslay_event_msg_source*, int* is_last, void* user) {
-    std::string& lines = self(user).lines_;
+    const auto lines = std::string_view(self(user).lines_).substr(self(user).framed_, most + 1);
     const std::size_t end = lines.find('\n');
     const std::size_t size =
         lines.copy(reinterpret_cast<char*>(to), std::min({most, end, lines.size() - 1}));
     *is_last = size == end ? 1 : 0;
     self(user).is_in_line_ = size != end;
-    lines.erase(0, size == end ? size + 1 : size);
+    self(user).framed_ += size == end ? size + 1 : size;
     return static_cast<ssize_t>(size);
   }
 };
@@ -137,11 +137,13 @@ bool WebSocketConnection::produce() {
   if (stream_->is_broken() || wslay_event_send(frames_) != 0) return false;
   const wslay_event_fragmented_msg line{.opcode = WSLAY_TEXT_FRAME,
                                         .read_callback = Callbacks::read_line};
-  while (!is_in_line_ && !lines_.empty() && wslay_event_queue_fragmented_msg(frames_, &line) == 0) {
+  while (!is_in_line_ && framed_ < lines_.size() &&
+         wslay_event_queue_fragmented_msg(frames_, &line) == 0) {
     is_in_line_ = true;
     if (wslay_event_send(frames_) != 0) return false;
   }
-  if (lines_.empty()) empty(lines_, kIdleBufferBytes);
+  lines_.erase(0, std::exchange(framed_, 0));
+  if (lines_.capacity() > kIdleBufferBytes) lines_.shrink_to_fit();
   if (has_all_lines_) close_with(WSLAY_CODE_NORMAL_CLOSURE);
   return wslay_event_send(frames_) == 0;
 }

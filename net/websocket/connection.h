@@ -47,7 +47,8 @@ class WebSocketConnection {
   Budget::Share message_share_;
   LoopTime message_due_;  // of the first message, and of one that has begun
 
-  std::string lines_;  // the last may be incomplete
+  std::string lines_;       // the last may be incomplete
+  std::size_t framed_ = 0;  // of these, during produce()
   bool has_replied_ = false;
   bool has_all_lines_ = false;
   bool is_in_line_ = false;  // wslay has begun its message

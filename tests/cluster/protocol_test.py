@@ -3,6 +3,7 @@
 
 import gzip
 import json
+import socket
 
 import grpc
 import h2.events
@@ -201,6 +202,10 @@ def unusual_requests_get_etcds_answers(programs):
         seats = [post(client, "election/campaign", name=b64("e"), lease=leases[0], value=b64(value)) for value in "xxy"]
         check_equal((seats, client.range(b"e/", range_end=b"e0").kvs[0].version), (seats[:1] * 3, 2),
                     "further campaigns")
+        post(client, "auth/role/add", name="r")
+        for key, code in (("", 3), ("\0", None)):
+            granted = post(client, "auth/role/grant", name="r", perm={"key": b64(key), "range_end": b64("c")})
+            check_equal(granted.get("code"), code, f"a permission from {key!r}")
         raw = Connection(client.address)
         for group, code in ((b"\x7b\x08\1\x7b\x7c\x7c", 0), (b"\x7b\x08\1", 13), (b"\x7c", 13)):
             check_equal(raw.status(framed(group + KEY))[1], code, f"the group {group}")
@@ -223,15 +228,46 @@ def unusual_requests_get_etcds_answers(programs):
         check_equal(post(client, "maintenance/downgrade", version="3.5")["code"], 3, "a downgrade")
 
 
+def connect_http2(address):
+    raw, context = Connection(address), TLS_CONTEXTS[address]
+    context.set_alpn_protocols(["h2"])
+    raw.socket = context.wrap_socket(raw.socket, server_hostname="127.0.0.1")
+    context.set_alpn_protocols(["http/1.1"])
+    return raw
+
+
+def a_request_counts_while_the_node_has_it(programs):
+    with SecureCluster(programs, 2) as cluster:
+        node = cluster.start_all("--call-timeout", "3600000")
+        address, body = cluster.addresses[node], json.dumps({"key": b64("k"), "value": b64("v" * 12_000)}).encode()
+
+        def counted():
+            return cluster.status(node)["memory"]["accounts"]["requests"]
+
+        cluster.kill(1 - node)
+        link = websocket.create_connection(address.replace("http", "ws") + "/v3/kv/put", PATIENCE,
+                                           sslopt={"context": TLS_CONTEXTS[address]}, http_no_proxy=["127.0.0.1"])
+        link.send(json.dumps({"key": b64("k"), "value": b64("v" * 100_000)}))
+        link.ping()
+        link.recv_frame()
+        check(counted() > 100_000, "a put over a WebSocket")
+        before, raw = counted(), connect_http2(address)
+        raw.call(body, headers={":path": "/v3/kv/put", "content-type": "application/json"})
+        raw.ping()
+        raw.socket.shutdown(socket.SHUT_WR)
+        while raw.socket.recv(1 << 16):
+            continue
+        check(counted() > before + len(body), "a put over HTTP/2 whose connection has closed")
+        cluster.start(1 - node)
+        wait_until(lambda: counted() == 0, "the end of both")
+
+
 def long_values_over_http2_are_shared(programs):
     with SecureCluster(programs, 1) as cluster:
         address = cluster.addresses[cluster.start_all("--memory-limit", "128")]
         for number in range(12):
             cluster.put_done(f"k{number}", "v" * 900_000)
-        raw, context = Connection(address), TLS_CONTEXTS[address]
-        context.set_alpn_protocols(["h2"])
-        raw.socket = context.wrap_socket(raw.socket, server_hostname="127.0.0.1")
-        events = []
+        raw, events = connect_http2(address), []
 
         def status_of(key):
             body = json.dumps({"type": "get", "payload": {"key": key}}).encode()
@@ -253,4 +289,4 @@ if __name__ == "__main__":
           a_websocket_carries_a_call_in_both_directions, a_websocket_refuses_other_sites_and_bad_messages,
           an_alarm_stops_writes_at_all_members_until_it_is_disarmed,
           probes_name_their_checks_and_a_learner_is_not_ready,
-          unusual_requests_get_etcds_answers, long_values_over_http2_are_shared])
+          unusual_requests_get_etcds_answers, a_request_counts_while_the_node_has_it, long_values_over_http2_are_shared])

@@ -115,17 +115,22 @@ class Calls::Stream final : public ServerStream {
  private:
   // The service may keep it for longer than the stream lives, but does not call it then.
   struct Output final : service::Responder {
-    explicit Output(Stream& of) : stream(of) {}
+    Output(Stream& of, std::unique_ptr<RequestShares> counted)
+        : stream(of), request(std::move(counted)) {}
     void send(const service::Reply& reply) override { stream.on_reply(reply); }
     void end(const service::Ending& ending) override { stream.finish(ending.error); }
     void on_effect(Effect effect) override { stream.set_effect(effect); }
-    void on_long_lived() override { stream.set_long_lived(); }
+    void on_long_lived() override {
+      request.reset();  // the service counts such calls
+      stream.set_long_lived();
+    }
     std::size_t unsent() const override { return stream.unsent(); }
     Stream& stream;
+    std::unique_ptr<RequestShares> request;
   };
 
   void on_begin() override {
-    if (method_.shape == Shape::kBidiStream) pass_on(method_.open({}));
+    if (method_.shape == Shape::kBidiStream) pass_on(method_.open({}), 0);
   }
   void on_written() override { calls_.service_.on_written(id_); }
   void on_finish() override { calls_.service_.cancel(id_); }
@@ -133,7 +138,7 @@ class Calls::Stream final : public ServerStream {
   void take(std::string_view protobuf) {
     const bool is_first = !std::exchange(has_request_, true);
     if (!is_first && method_.shape != Shape::kBidiStream) finish(not_one_message());
-    if (!is_finished()) pass_on(read_request(method_, protobuf, calls_.limits_));
+    if (!is_finished()) pass_on(read_request(method_, protobuf, calls_.limits_), protobuf.size());
   }
 
   // The body has the requests one after another.
@@ -152,14 +157,16 @@ class Calls::Stream final : public ServerStream {
     } while (body.find_first_not_of(" \t\r\n") != std::string_view::npos);
   }
 
-  void pass_on(Parsed parsed) {
+  void pass_on(Parsed parsed, std::size_t bytes) {
     if (const auto* error = std::get_if<RpcError>(&parsed)) {
       finish(*error);
     } else if (const auto* message = std::get_if<service::Message>(&parsed)) {
       calls_.service_.on_message(id_, *message);
     } else if (auto* request = std::get_if<service::Request>(&parsed)) {
+      auto counted = count_request(bytes);
+      if (!counted) return finish(too_many_requests());
       id_ = calls_.service_.open(std::move(*request), std::move(options_),
-                                 std::make_unique<Output>(*this));
+                                 std::make_unique<Output>(*this, std::move(counted)));
     }
   }
 
