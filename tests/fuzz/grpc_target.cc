@@ -5,21 +5,11 @@
 #include <map>
 
 #include "net/grpc/session.h"
-#include "tests/fuzz/targets.h"
+#include "tests/fuzz/http2_frames.h"
 
 namespace vesper::fuzz {
 
 namespace {
-
-constexpr std::size_t kCallBytesMax = 4096;  // its headers fit into one frame
-constexpr char kDataFrame = 0;
-constexpr char kHeadersFrame = 1;
-constexpr char kResetFrame = 3;
-constexpr char kSettingsFrame = 4;
-constexpr char kEndStream = 1;
-constexpr char kEndHeaders = 4;
-
-using Headers = std::vector<std::pair<std::string_view, std::string_view>>;
 
 // What the handler and the client have seen.
 struct Exchange {
@@ -67,53 +57,6 @@ struct EchoService : net::HttpHandler {
   Exchange seen;
 };
 
-// Requires: fewer than 65536 bytes.
-std::string frame_of(char type, char flags, char stream, std::string_view bytes) {
-  const auto size = [&](int shift) { return static_cast<char>(bytes.size() >> shift); };
-  return std::string{0, size(8), size(0), type, flags, 0, 0, 0, stream}.append(bytes);
-}
-
-// RFC 7541 section 5.2.
-void append_literal(std::string_view text, std::string& out) {
-  std::size_t size = text.size();
-  if (size >= 127) {
-    out += '\x7f';
-    for (size -= 127; size >= 128; size /= 128) out += static_cast<char>(size % 128 + 128);
-  }
-  out.append(1, static_cast<char>(size)).append(text);
-}
-
-std::string frames_of_call(char stream, const Headers& headers, std::string_view body,
-                           std::size_t piece) {
-  std::string block;
-  for (const auto& [name, value] : headers) {
-    block += '\0';
-    append_literal(name, block);
-    append_literal(value, block);
-  }
-  std::string frames = frame_of(kHeadersFrame, kEndHeaders, stream, block);
-  while (body.size() > piece) frames += frame_of(kDataFrame, 0, stream, take_bytes(body, piece));
-  return frames + frame_of(kDataFrame, kEndStream, stream, body);
-}
-
-std::size_t take_length(std::string_view& bytes, int digits) {
-  std::size_t length = 0;
-  for (int i = 0; i < digits; ++i) length = length * 256 + take_byte(bytes);
-  return length;
-}
-
-std::string data_in(std::string_view frames) {
-  std::string data;
-  while (!frames.empty()) {
-    const std::size_t length = take_length(frames, 3);
-    require(frames.size() >= 6 + length, "the server sends whole frames");
-    const bool is_data = take_bytes(frames, 6).front() == kDataFrame;
-    const std::string_view payload = take_bytes(frames, length);
-    if (is_data) data += payload;
-  }
-  return data;
-}
-
 Exchange serve(std::string_view frames, std::size_t piece) {
   static const net::EventLoop kLoop;
   const net::HttpLimits limits;
@@ -125,8 +68,7 @@ Exchange serve(std::string_view frames, std::size_t piece) {
   EchoService service;
   {
     net::GrpcSession session({kLoop, limits, budgets, service, client, [] {}, identify});
-    bool is_open =
-        session.receive("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame_of(kSettingsFrame, 0, 0, ""));
+    bool is_open = session.receive(preface());
     while (is_open && !frames.empty() && !session.is_over()) {
       is_open = session.receive(take_bytes(frames, piece)) &&
                 session.produce(SIZE_MAX, service.seen.output);
@@ -210,15 +152,13 @@ Target grpc_target() {
         stream, {{":method", "POST"}, {":path", path}, {"content-type", "application/grpc"}},
         message, 6);
   };
-  const std::string small_window = frame_of(kSettingsFrame, 0, 0, {"\0\4\0\0\0\2", 6});
-  const std::string cancel = frame_of(kResetFrame, 0, 1, {"\0\0\0\x08", 4});
   return {check_grpc,
           {head + ":path /one\ngrpc-timeout 50m\ntoken t\nauthorization a\n\n" + message,
            head + ":path /many\nhasleader true\n\n" + message + std::string(5, '\0') + message,
            head + ":path /many\ngrpc-encoding gzip\n\n" + message + gzip,
            head + ":path /many\n\n" + message + message.substr(0, 6),
            "\20F" + call(1, "/one") + call(3, "/many"),
-           "\77F" + small_window + call(1, "/many") + cancel + call(3, "/one")}};
+           "\77F" + window_setting(2) + call(1, "/many") + cancel_frame(1) + call(3, "/one")}};
 }
 
 }  // namespace vesper::fuzz

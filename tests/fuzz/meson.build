@@ -3,6 +3,7 @@ static_library('fuzz_parsers', 'parsers.cc', dependencies: [net, rapidjson], ove
 
 targets_test = executable('targets_test',
   'configuration_target.cc', 'database_target.cc', 'grpc_target.cc', 'http_target.cc', 'messages_target.cc', 'targets_test.cc',
+  'http2_target.cc', 'websocket_target.cc',
   '../../apps/vesperd/config_file.cc', link_with: etcd_start,
   dependencies: [net, rapidjson, test_main], override_options: test_code)
 test('net_parsers', targets_test, suite: 'net', timeout: 120, env: property_env)

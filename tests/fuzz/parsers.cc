@@ -89,6 +89,8 @@ std::function<void(std::string_view)> prepare_parser(const std::string& name) {
   if (name == "commands") return fuzz_commands;
   const std::map<std::string, fuzz::Target (*)()> targets{
       {"http", fuzz::http_target},
+      {"http2", fuzz::http2_target},
+      {"websocket", fuzz::websocket_target},
       {"database", fuzz::database_target},
       {"grpc", fuzz::grpc_target},
       {"messages", fuzz::messages_target},

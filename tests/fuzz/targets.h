@@ -16,6 +16,8 @@ struct Target {
 };
 
 Target http_target();
+Target http2_target();
+Target websocket_target();
 Target grpc_target();
 Target messages_target();
 Target configuration_target();
@@ -32,6 +34,13 @@ inline std::size_t take_byte(std::string_view& bytes) {
   const auto first = static_cast<unsigned char>(bytes.front());
   bytes.remove_prefix(1);
   return first;
+}
+
+// Removes a big-endian number.
+inline std::size_t take_length(std::string_view& bytes, int digits) {
+  std::size_t length = 0;
+  for (int i = 0; i < digits; ++i) length = length * 256 + take_byte(bytes);
+  return length;
 }
 
 // Removes so many bytes, or all.

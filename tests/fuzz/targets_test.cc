@@ -56,6 +56,18 @@ TEST_CASE("a tab before the size of a chunk is refused") {
       "\1PUT / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n\t0\r\n\r\n"));
 }
 
+TEST_CASE("a handler gets exactly the plain requests of HTTP/2, and each is answered") {
+  examine("http2", http2_target());
+}
+
+TEST_CASE("a body over HTTP/2 that is shorter than its Content-Length is refused") {
+  CHECK_FALSE(http2_target().check("\2R:authority h|:method PUT|:path /|content-length 4||abc"));
+}
+
+TEST_CASE("the messages of a WebSocket are the same at any split, in both directions") {
+  examine("websocket", websocket_target());
+}
+
 TEST_CASE("a gRPC handler gets exactly the messages of valid calls") {
   examine("grpc", grpc_target());
 }

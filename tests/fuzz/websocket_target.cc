@@ -1,0 +1,131 @@
+// WebSocket. The input is a size of pieces in one byte, and then the client's frames.
+#include "net/websocket/connection.h"
+#include "tests/fuzz/memory_connection.h"
+
+namespace vesper::fuzz {
+
+namespace {
+
+using Texts = std::vector<std::string>;
+// Small, so that short inputs reach it.
+constexpr std::size_t kWebSocketMessageBytes = 200;
+// Of a reply to a message that begins with +. About one frame of wslay.
+constexpr std::size_t kPaddingBytes = 4090;
+
+std::string line_for(std::string message) {
+  std::ranges::replace(message, '\n', ' ');
+  return std::string(message.starts_with('+') ? kPaddingBytes : 1, '>') + message;
+}
+
+// Answers each message with a line, every second one in parts. The message "end" finishes it.
+struct LineEcho final : ManualStream {
+  LineEcho(Texts& seen, std::size_t most) : messages(seen), piece(most) {}
+
+  void on_request(std::string_view message) override {
+    const std::string line = line_for(messages.emplace_back(message)) + '\n';
+    messages.size() % 2 == 0 ? send(std::make_unique<TextReply>(line, piece)) : send(line);
+    if (message == "end") finish();
+  }
+
+  Texts& messages;
+  const std::size_t piece;
+};
+
+// The whole messages before a close frame, without any check (RFC 6455 section 5.2).
+Texts messages_in(std::string_view frames) {
+  Texts messages;
+  for (std::string message; frames.size() >= 2;) {
+    const std::size_t kind = take_byte(frames);
+    const std::size_t second = take_byte(frames);
+    const std::size_t mask_bytes = second >= 128 ? 4 : 0;
+    std::size_t length = second % 128;
+    if (length >= 126) length = take_length(frames, length == 126 ? 2 : 8);
+    const std::string_view mask = take_bytes(frames, mask_bytes);
+    if (mask.size() < mask_bytes || frames.size() < length || kind % 16 == 8) break;
+    const std::string_view payload = take_bytes(frames, length);
+    if (kind % 16 > 8) continue;
+    for (std::size_t i = 0; i < length; ++i)
+      message += static_cast<char>(payload[i] ^ (mask.empty() ? 0 : mask[i % 4]));
+    if (kind >= 128) messages.push_back(std::exchange(message, {}));
+  }
+  return messages;
+}
+
+// Gives it the events that a server would. False: it has ended.
+bool run_until_quiet(net::WebSocketConnection& socket, MemoryConnection& link) {
+  for (int round = 0; !link.transport.take_successor(); ++round) {
+    require(round < 10'000'000, "the server comes to rest");
+    const bool is_due = !std::exchange(link.server.flushes, {}).empty();
+    if (!is_due && !link.input.empty() && link.transport.is_reading()) {
+      socket.on_readable();
+    } else if (is_due || (link.watched & EPOLLOUT) != 0) {
+      link.transport.on_flush();
+      socket.flush();
+    } else {
+      return true;
+    }
+  }
+  return false;
+}
+
+bool is_prefix_of(const Texts& part, const Texts& all) {
+  return std::ranges::mismatch(part, all).in1 == part.end();
+}
+
+// Returns what the stream has got. The first piece arrives with the handshake.
+Texts converse(std::string_view frames, std::size_t piece) {
+  MemoryConnection link({}, piece);
+  link.input = frames;
+  Texts got;
+  bool is_open = false;
+  {
+    net::WebSocketConnection socket(link.server, link.transport,
+                                    std::make_shared<LineEcho>(got, piece), kWebSocketMessageBytes,
+                                    std::string(take_bytes(link.input, piece)));
+    is_open = run_until_quiet(socket, link);
+  }
+  while (!link.transport.send_all()) continue;
+  require(link.server.budgets.client_bodies.used() + link.server.budgets.replies.used() == 0,
+          "a closed connection holds nothing");
+  const Texts sent = messages_in(frames);
+  require(is_open ? got == sent : is_prefix_of(got, sent), "the stream gets the client's messages");
+  Texts lines;
+  for (const std::string& each : got) {
+    require(each.size() <= kWebSocketMessageBytes, "a message has a limit");
+    lines.push_back(line_for(each));
+  }
+  const Texts replies = messages_in(link.output);
+  require(is_open ? replies == lines : is_prefix_of(replies, lines), "each line is one message");
+  return got;
+}
+
+bool check_websocket(std::string_view bytes) {
+  const std::size_t piece = 1 + take_byte(bytes);
+  const Texts whole = converse(bytes, net::kSocketReadBytes);
+  require(converse(bytes, piece) == whole, "it does not matter where the bytes are split");
+  return !whole.empty();
+}
+
+// With a mask of zeros. Requires: fewer than 256 bytes.
+std::string client_frame(char kind, const std::string& payload) {
+  const std::string length = payload.size() < 126
+                                 ? std::string{static_cast<char>(128 + payload.size())}
+                                 : std::string{'\xfe', 0, static_cast<char>(payload.size())};
+  return kind + length + std::string(4, '\0') + payload;
+}
+
+}  // namespace
+
+Target websocket_target() {
+  const auto text = [](const std::string& payload) { return client_frame('\x81', payload); };
+  const std::string ping = client_frame('\x89', "ping");
+  return {check_websocket,
+          {"\2" + text("{}") + text("a\nb") + text("") + text("end"),
+           "\5" + client_frame('\1', "\xc3") + ping + client_frame('\x80', "\xa4") +
+               client_frame('\x88', "\3\xe8"),
+           "\77" + client_frame('\2', std::string(130, '\xff')) +
+               client_frame('\x80', std::string(70, 'b')),
+           "\377" + text("+12345") + text("+123456") + ping, "\1\x82\x85maskbytes"}};
+}
+
+}  // namespace vesper::fuzz
