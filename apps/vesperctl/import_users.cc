@@ -48,26 +48,19 @@ Result<Grants> read_grants(GrpcClient& source, const GrantQuery& query) {
   return all;
 }
 
-// A source may list a range from the empty key, but a grant has to begin at the least key.
-std::string grantable(const std::string& permission) {
-  const bool lacks_start = bytes_at(permission, kPermission["key"]).empty() &&
-                           !bytes_at(permission, kPermission["range_end"]).empty();
-  if (!lacks_start) return permission;
-  return Protobuf{permission}.with(kPermission["key"], std::string(1, '\0')).text;
-}
-
 std::vector<RuleChange> rule_changes(const Grants& roles, const Grants& users) {
   constexpr auto kExists = net::GrpcCode::kFailedPrecondition;
   std::vector<RuleChange> all;
   for (const auto& [role, permissions] : roles) {
     all.push_back({"/etcdserverpb.Auth/RoleAdd", request_about(role),
                    fmt::format("the role {:?}", role), kExists});
+    if (role == "root")
+      continue;  // it may do all, and lists that as a range that cannot be granted
     for (const std::string& permission : permissions) {
-      all.push_back(
-          {"/etcdserverpb.Auth/RoleGrantPermission",
-           request_about(role).with(kGrantPermissionRequest["perm"], grantable(permission)),
-           fmt::format("the permission of the role {:?} for {}", role,
-                       quoted_key(bytes_at(permission, kPermission["key"])))});
+      all.push_back({"/etcdserverpb.Auth/RoleGrantPermission",
+                     request_about(role).with(kGrantPermissionRequest["perm"], permission),
+                     fmt::format("the permission of the role {:?} for {}", role,
+                                 quoted_key(bytes_at(permission, kPermission["key"])))});
     }
   }
   const std::string options = Protobuf().with(kUserOptions["no_password"], 1).text;
