@@ -154,6 +154,7 @@ void Runtime::note_sender(NodeId id, const std::string& line) {
 void Runtime::deliver(const SharedBytes& frame) {
   if (has_ended_) return;
   if (recorder_) recorder_->on_message(frame);
+  vitals_.bytes_received += frame.size();
   vitals_.peers.on_received(frame);
   node_->on_message(frame);
   is_fed_ = true;
@@ -214,6 +215,7 @@ void Runtime::on_stop() {
 }
 
 void Runtime::send(NodeId to, ByteView frame) {
+  vitals_.bytes_sent += frame.size();
   vitals_.peers.on_sent(to, frame);
   peers_.send(to, frame);
 }

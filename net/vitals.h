@@ -42,6 +42,8 @@ class Vitals {
   std::uint64_t slow_applies() const { return slow_applies_; }
 
   const std::chrono::system_clock::time_point started = std::chrono::system_clock::now();
+  std::uint64_t bytes_sent = 0;  // to other nodes
+  std::uint64_t bytes_received = 0;
   PeerVitals peers;
   std::uint64_t grpc_bytes_sent = 0;
   std::uint64_t grpc_bytes_received = 0;

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "core/service/answers.h"
 #include "core/service/health.h"
 
 namespace vesper::net::api {
@@ -24,6 +25,14 @@ bool has_parameter(std::string_view target, std::string_view name,
   return false;
 }
 
+std::string read_failure(const service::RpcError& error) {
+  return error == too_many_requests() ? "RANGE ERROR:" + error.message : "RAFT NO LEADER";
+}
+
+HttpReply unhealthy_json(const std::string& why) {
+  return {503, R"({"health":"false","reason":")" + why + "\"}"};
+}
+
 }  // namespace
 
 HttpReply text_reply(int status, std::string text) {
@@ -33,25 +42,24 @@ HttpReply text_reply(int status, std::string text) {
 // A probe that restarts the node depends neither on other nodes nor on alarms.
 std::optional<CheckHealth> CheckHealth::parse(std::string_view target) {
   const std::string_view path = path_of(target);
-  CheckHealth probe;
-  if (path == "/health") {
-    probe.is_json_ = true;
+  CheckHealth probe{.is_json = path == "/health"};
+  if (probe.is_json) {
     if (has_parameter(target, "serializable", "true")) return probe;
-    probe.checks_[kNoSpace] = !has_parameter(target, "exclude", "NOSPACE");
-    probe.checks_[kCorruption] = !has_parameter(target, "exclude", "CORRUPT");
-    probe.checks_[kLinearizableRead] = true;
+    probe.checks[kNoSpace] = !has_parameter(target, "exclude", "NOSPACE");
+    probe.checks[kCorruption] = !has_parameter(target, "exclude", "CORRUPT");
+    probe.checks[kLinearizableRead] = true;
     return probe;
   }
   const std::string_view root = path.substr(0, path.find('/', 1));
   if (root != "/livez" && root != "/readyz") return std::nullopt;
-  probe.is_verbose_ = has_parameter(target, "verbose");
+  probe.is_verbose = has_parameter(target, "verbose");
   for (std::size_t check = kCorruption; check < kChecks; ++check) {
     if (root == "/livez" && check != kLocalRead) continue;
-    probe.checks_[check] = path == root ? !has_parameter(target, "exclude", kCheckNames[check])
-                                        : path.substr(root.size() + 1) == kCheckNames[check];
+    probe.checks[check] = path == root ? !has_parameter(target, "exclude", kCheckNames[check])
+                                       : path.substr(root.size() + 1) == kCheckNames[check];
   }
-  if (path != root) return probe.checks_.any() ? std::optional(probe) : std::nullopt;
-  if (has_parameter(target, "serializable", "true")) probe.checks_[kLinearizableRead] = false;
+  if (path != root) return probe.checks.any() ? std::optional(probe) : std::nullopt;
+  if (has_parameter(target, "serializable", "true")) probe.checks[kLinearizableRead] = false;
   return probe;
 }
 
@@ -61,26 +69,33 @@ HttpReply CheckHealth::reply(const service::Replica& node,
   std::array<std::string, kChecks> failures;
   for (const kv::Alarm& each : service::alarms_of(node)) {
     failures[each.kind == kv::AlarmKind::kNoSpace ? kNoSpace : kCorruption] =
-        fmt::format("{} {}", is_json_ ? "ALARM" : "alarm activated:", kv::describe(each.kind));
+        fmt::format("{} {}", is_json ? "ALARM" : "alarm activated:", kv::describe(each.kind));
   }
-  if (read_error) {
-    failures[kLinearizableRead] =
-        read_error == too_many_requests() ? "RANGE ERROR:" + read_error->message : "RAFT NO LEADER";
-  }
+  if (read_error) failures[kLinearizableRead] = read_failure(*read_error);
   if (!node.view().is_voter) failures[kVoter] = "not supported for learner";
 
   std::string lines;
   bool has_failed = false;
   for (std::size_t check = 0; check < kChecks; ++check) {
-    if (!checks_[check]) continue;
+    if (!checks[check]) continue;
     const std::string& why = failures[check];
     has_failed |= !why.empty();
-    if (is_json_ && has_failed) return {503, R"({"health":"false","reason":")" + why + "\"}"};
+    if (is_json && has_failed) return unhealthy_json(why);
     lines += why.empty() ? fmt::format("[+]{} ok\n", kCheckNames[check])
                          : fmt::format("[-]{} failed: {}\n", kCheckNames[check], why);
   }
-  if (is_json_) return {200, R"({"health":"true","reason":""})"};
-  return has_failed ? text_reply(503, lines) : text_reply(200, (is_verbose_ ? lines : "") + "ok\n");
+  if (has_failed) return text_reply(503, lines);
+  return is_verbose ? text(200, lines + "ok") : healthy();
+}
+
+HttpReply CheckHealth::reply(const node::Answer& answer, const AddressBook& /*addresses*/) const {
+  if (service::is_read(answer)) return healthy();
+  const std::string why = read_failure(service::why_not(answer, false));
+  return is_json ? unhealthy_json(why) : text(503, why);
+}
+
+HttpReply CheckHealth::healthy() const {
+  return is_json ? HttpReply{200, R"({"health":"true","reason":""})"} : text(200, "ok");
 }
 
 }  // namespace vesper::net::api

@@ -10,17 +10,21 @@ namespace vesper::net::api {
 
 HttpReply text_reply(int status, std::string text);
 
-class CheckHealth {
- public:
+struct CheckHealth {
   // Nullopt: there is no such probe.
   static std::optional<CheckHealth> parse(std::string_view target);
 
   // Whether the reply depends on a linearizable read.
-  bool needs_read() const { return checks_[kLinearizableRead]; }
+  bool needs_read() const { return checks[kLinearizableRead]; }
   HttpReply reply(const service::Replica& node,
                   const std::optional<service::RpcError>& read_error) const;
+  // By the answer to that read alone.
+  HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const;
+  HttpReply healthy() const;
+  static HttpReply text(int status, const std::string& line) {
+    return text_reply(status, line + '\n');
+  }
 
- private:
   enum Check : std::uint8_t {
     kNoSpace,
     kCorruption,
@@ -30,9 +34,9 @@ class CheckHealth {
     kChecks
   };
 
-  std::bitset<kChecks> checks_;
-  bool is_json_ = false;
-  bool is_verbose_ = false;
+  bool is_json = true;  // as /health answers
+  bool is_verbose = false;
+  std::bitset<kChecks> checks;
 };
 
 }  // namespace vesper::net::api

@@ -113,8 +113,10 @@ void add_peer_metrics(const Runtime& runtime, MetricsText& to) {
   };
   to.begin("etcd_network_peer_sent_bytes_total", "counter", "To another member.");
   for (const auto& [id, peer] : peers) to.sample("", label("To", id), peer.bytes_sent);
+  if (peers.empty()) to.sample("", "", runtime.vitals().bytes_sent);
   to.begin("etcd_network_peer_received_bytes_total", "counter", "From another member.");
   for (const auto& [id, peer] : peers) to.sample("", label("From", id), peer.bytes_received);
+  if (peers.empty()) to.sample("", "", runtime.vitals().bytes_received);
   to.begin("etcd_network_peer_round_trip_time_seconds", "histogram",
            "From a leader's heartbeat to its reply.");
   for (const auto& [id, peer] : peers) to.buckets(label("To", id), peer.round_trips);

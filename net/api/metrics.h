@@ -11,6 +11,6 @@ class Runtime;
 namespace vesper::net::api {
 
 HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls,
-                        std::size_t connections, const MemoryReport& memory);
+                        std::size_t connections, const MemoryReport& memory = {});
 
 }  // namespace vesper::net::api

@@ -183,7 +183,7 @@ std::optional<HttpReply> Router::reply_without_body(std::string_view method,
                                           : std::string());
 }
 
-std::optional<HttpReply> Router::refusal(const HttpHead& head, Arrival arrival) {
+std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arrival) {
   const std::string_view path = path_of(head.target);
   const bool is_of_client = has_clients(arrival.audience);
   if (const char* const why = why_not_served(path, arrival.audience)) return error_reply(404, why);

@@ -28,7 +28,7 @@ class Router : public HttpHandler, private service::WallClock {
   std::size_t body_bytes_max(std::string_view target) const override;
   std::optional<HttpReply> reply_without_body(std::string_view method, std::string_view target,
                                               std::size_t bytes) override;
-  std::optional<HttpReply> refusal(const HttpHead& head, Arrival arrival) override;
+  std::optional<HttpReply> refusal_at(const HttpHead& head, Arrival arrival) override;
   std::string user_of(const Credentials& credentials) override;
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
   bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }

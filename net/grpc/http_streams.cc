@@ -134,7 +134,7 @@ std::optional<HttpReply> HttpStreams::read_head(Exchange& exchange) {
   exchange.request.upgrade.clear();
   exchange.body_bytes_max = server_.handler.body_bytes_max(head.target);
   exchange.content_length = head.content_length;
-  if (auto refusal = server_.handler.refusal(head, transport_.arrival())) return refusal;
+  if (auto refusal = server_.handler.refusal_at(head, transport_.arrival())) return refusal;
   if (head.content_length > exchange.body_bytes_max) return std::nullopt;  // 413 follows
   return server_.handler.reply_without_body(head.method, head.target, head.content_length);
 }

@@ -28,12 +28,12 @@ struct HttpHead {
   std::optional<std::string_view> origin;  // the site whose page sent it; only browsers say it
   std::optional<std::string_view> idempotency_key;
   std::string_view authorization;
-  // It asks for a WebSocket. Empty: without a key, or not of version 13.
-  std::optional<std::string_view> websocket_key;
-  std::string_view proof;     // Vesper-Proof, of another member
   std::string_view upgrade;   // empty: none, or there is no `Connection: upgrade`
   bool needs_leader = false;  // as GrpcCall::needs_leader
   std::optional<std::chrono::nanoseconds> timeout;  // Grpc-Timeout
+  // It asks for a WebSocket. Empty: without a key, or not of version 13.
+  std::optional<std::string_view> websocket_key;
+  std::string_view proof;  // Vesper-Proof, of another member
 };
 
 // Returns the length of the head with its empty line; npos if it is incomplete. `from`: where an

@@ -36,13 +36,13 @@ struct HttpRequest {
   std::string body;
   std::optional<std::string> idempotency_key;  // the header, if there was one
   std::string upgrade;  // the protocol that the client wants to switch to; empty: none
-  std::optional<std::string> websocket_key;  // as in HttpHead
   Credentials credentials;
   bool needs_leader = false;        // as GrpcCall::needs_leader
   const TlsSession* tls = nullptr;  // of its connection; valid until HttpHandler::handle returns
   std::optional<std::chrono::nanoseconds> timeout;  // as in HttpHead
   std::string proof;                                // as in HttpHead
   Audience audience = Audience::kAll;
+  std::optional<std::string> websocket_key;  // as in HttpHead
 };
 
 // Counts the connections of a server, from 1.
@@ -100,8 +100,10 @@ class HttpHandler {
   virtual std::size_t body_bytes_max(std::string_view target) const = 0;
   // Called for each request when its body is complete. If it returns a reply, the server sends it
   // and does not handle the request.
-  virtual std::optional<HttpReply> refusal(const HttpHead& /*head*/, Arrival /*arrival*/) {
-    return std::nullopt;
+  virtual std::optional<HttpReply> refusal(const HttpHead& /*head*/) { return std::nullopt; }
+  // The same, for a handler that tells its listeners apart.
+  virtual std::optional<HttpReply> refusal_at(const HttpHead& head, Arrival /*arrival*/) {
+    return refusal(head);
   }
   // The user that these prove without waiting; empty: none. It gets a client's share of the limits.
   virtual std::string user_of(const Credentials& /*credentials*/) { return {}; }

@@ -151,7 +151,7 @@ bool Http1Connection::admit_body() {
   const HttpHead& head = reader_.head();
   const std::size_t bytes = reader_.body_bytes();
   if (bytes < LongBodies::kLongBytes || bytes > handler.body_bytes_max(head.target)) return true;
-  auto reply = handler.refusal(head, transport_.arrival());
+  auto reply = handler.refusal_at(head, transport_.arrival());
   if (!reply) reply = handler.reply_without_body(head.method, head.target, bytes);
   if (reply) {
     refuse(*reply);
@@ -207,7 +207,7 @@ void Http1Connection::handle() {
   if (place_) place_->asked(server_.loop.now());
   const HttpTicket ticket{transport_.id(), ++requests_};
   // Exceptions are not caught: the node could not continue after one, so it must end the process.
-  auto reply = server_.handler.refusal(head, transport_.arrival());
+  auto reply = server_.handler.refusal_at(head, transport_.arrival());
   if (!reply) reply = server_.handler.handle(ticket, std::move(request));
   if (reply) respond(*reply);
 }

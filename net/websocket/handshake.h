@@ -1,5 +1,5 @@
 // The reply that turns a connection into a WebSocket (RFC 6455). A browser lets any page
-// ask for one, so HttpHandler::refusal must have checked the header Origin. Cookies never count.
+// ask for one, so HttpHandler::refusal_at must have checked the header Origin. Cookies never count.
 #pragma once
 
 #include "net/http/message.h"

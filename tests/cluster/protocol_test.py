@@ -157,6 +157,17 @@ def an_alarm_stops_writes_at_all_members_until_it_is_disarmed(programs):
         check_equal((client.put(b"k"), statuses(client, "/health")), (2, [200]), "without alarms")
 
 
+def health_fails_while_the_store_is_full(programs):
+    with started(programs, 1, "--max-store-size", "1") as (cluster, node):
+        client = Client(cluster, node)
+        for number in range(10):
+            client.put(b"k%d" % number, bytes(100_000))
+        check_equal((error_of(client.put, b"more", bytes(100_000)), statuses(client, "/health", "/readyz")),
+                    ("RESOURCE_EXHAUSTED mvcc: database space exceeded", [503, 200]), "a full store")
+        client.kv.DeleteRange(pb.DeleteRangeRequest(key=b"k0", range_end=b"k2"))
+        check_equal(statuses(client, "/health"), [200], "after a delete")
+
+
 def probes_name_their_checks_and_a_learner_is_not_ready(programs):
     with started(programs, 1) as (cluster, node):
         client = Client(cluster, node)
@@ -167,6 +178,7 @@ def probes_name_their_checks_and_a_learner_is_not_ready(programs):
         check_equal(ask(client.address, "OPTIONS", "/v3/kv/put", headers={"Origin": "null"}).status, 403, "a preflight")
         check_equal(ask(client.address, "GET", "/debug/vars").json["raft.status"]["raftState"], "StateLeader",
                     "the variables")
+        check("\netcd_network_peer_sent_bytes_total 0\n" in ask(client.address, "GET", "/metrics").body, "no peers")
         cluster.addresses.append(f"http://127.0.0.1:{free_ports(1)[0]}")
         post(client, "cluster/member/add", peerURLs=cluster.addresses[1:], isLearner=True)
         cluster.start(1)
@@ -287,6 +299,6 @@ def long_values_over_http2_are_shared(programs):
 if __name__ == "__main__":
     main([a_streamed_range_is_the_range_in_parts, gzip_is_unpacked_within_a_bound,
           a_websocket_carries_a_call_in_both_directions, a_websocket_refuses_other_sites_and_bad_messages,
-          an_alarm_stops_writes_at_all_members_until_it_is_disarmed,
+          an_alarm_stops_writes_at_all_members_until_it_is_disarmed, health_fails_while_the_store_is_full,
           probes_name_their_checks_and_a_learner_is_not_ready,
           unusual_requests_get_etcds_answers, a_request_counts_while_the_node_has_it, long_values_over_http2_are_shared])

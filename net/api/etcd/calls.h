@@ -13,8 +13,9 @@
 namespace vesper::net::etcd {
 
 // Enough for the longest request, with its bytes in base64.
+inline constexpr std::size_t kJsonBytes = 2 * limits::kRequestBytes;
 constexpr std::size_t json_bytes(RequestLimits most) {
-  return 2 * std::max(most.bytes, limits::kRequestBytes);
+  return std::max(2 * most.bytes, kJsonBytes);
 }
 
 class Calls {
