@@ -96,7 +96,7 @@ class HttpClients {
   std::map<Name, std::weak_ptr<Client>> clients_;
 };
 
-// What one request uses. Keep it until the node has answered, even if the client leaves: otherwise a
+// What a request uses. Keep it until the node has answered, even if the client leaves: otherwise a
 // client could fill the node with requests that it abandons.
 struct RequestShares {
   RequestShares(HttpBudgets& budgets, std::shared_ptr<HttpClients::Client> from)

@@ -301,4 +301,5 @@ if __name__ == "__main__":
           a_websocket_carries_a_call_in_both_directions, a_websocket_refuses_other_sites_and_bad_messages,
           an_alarm_stops_writes_at_all_members_until_it_is_disarmed, health_fails_while_the_store_is_full,
           probes_name_their_checks_and_a_learner_is_not_ready,
-          unusual_requests_get_etcds_answers, a_request_counts_while_the_node_has_it, long_values_over_http2_are_shared])
+          unusual_requests_get_etcds_answers, a_request_counts_while_the_node_has_it,
+          long_values_over_http2_are_shared])

@@ -1,4 +1,4 @@
-// Plain requests over HTTP/2, with a handler that sends each body back. The path chooses the kind of
+// Plain requests over HTTP/2, with a handler that sends each body back. The path picks the kind of
 // reply: /value, /long, /stream, /later, or any other for a short one.
 #pragma once
 
