@@ -190,8 +190,9 @@ class ContentsReader {
                                            quoted_name(role), quoted_name(keys.first));
       const auto flaw = kv::validate({permit});
       if (flaw == kv::Failure::kTooLarge) return too_long(name, limits::kKeyBytes);
-      flaw || bits == 0 ? warn(name + " allows nothing, and is left out")
-                        : rules_.push_back(permit);
+      // In etcd, a range from the empty key has no keys.
+      flaw || bits == 0 || keys.first.empty() ? warn(name + " allows nothing, and is left out")
+                                              : rules_.push_back(permit);
     }
     return {};
   }

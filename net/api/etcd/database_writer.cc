@@ -27,7 +27,9 @@ std::string encode_role(std::string_view name, const kv::Users::Role& role) {
   for (const auto& each : role) {
     to.message(kStoredRole["keyPermission"], [&] {
       to.number(kPermission["permType"], static_cast<int>(each.second) - 1);
-      to.bytes(kPermission["key"], each.first.first);
+      // In etcd, a range from the empty key has no keys.
+      const std::string_view first = each.first.first;
+      to.bytes(kPermission["key"], first.empty() ? std::string_view("\0", 1) : first);
       to.bytes(kPermission["range_end"], each.first.second);
     });
   }
