@@ -148,8 +148,8 @@ struct ImportOptions {
   std::string source_user;  // NAME or NAME:PASSWORD
   std::vector<std::string> target;
   std::optional<std::chrono::milliseconds> until_quiet;
-  bool copies_users = false;
   std::chrono::milliseconds timeout{30'000};
+  bool copies_users = false;
 };
 int run_import(const ImportOptions& options);
 

@@ -219,7 +219,7 @@ Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
   for (auto gives_up = Clock::now() + times_.patience; replies.size() < requests.size();) {
     while (replies.size() + sent.size() < requests.size() && sent.size() < kCallsAtOnce &&
            (session_ || sent.empty())) {
-      sent.push_back(open(method, requests[replies.size() + sent.size()], {}));
+      sent.push_back(open(method, requests[replies.size() + sent.size()]));
     }
     Call& first = *sent.front();
     // The messages of a stream may keep the connection busy.

@@ -56,8 +56,11 @@ class GrpcClient {
 
     std::optional<std::string> take_message();
   };
-  // Its messages arrive while ask or wait runs. The sending side stays open: the proxy of etcd 3.4
-  // ends a watch that is half closed.
+  // Its messages arrive while ask or wait runs.
+  std::shared_ptr<Call> open(const char* method, std::string_view request) {
+    return open(method, request, Call());
+  }
+  // The same, but the sending side stays open: the proxy of etcd 3.4 ends a half-closed watch.
   std::shared_ptr<Call> open_stream(const char* method, std::string_view request) {
     return open(method, request, {.keeps_sending = true});
   }

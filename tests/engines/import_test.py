@@ -227,6 +227,26 @@ def a_compaction_between_two_pages_makes_it_read_again(programs):
         check_equal(contents(move.new), contents(move.old), "the keys")
 
 
+def slow_steps_show_their_progress(programs):
+    with moving(programs) as move, socket.create_server(("127.0.0.1", 0)) as listener:
+        lease = move.old.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=600)).ID
+        # In the request for the second page, and in one between the first two batches of writes.
+        marks = {b"paged", pb.LeaseTimeToLiveRequest(ID=lease).SerializeToString()}
+
+        def delay_until_a_lease_ends(request):
+            for mark in [each for each in marks if each in request]:
+                marks.remove(mark)
+                move.old.put(b"timer", lease=move.old.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=3)).ID)
+                wait_until(lambda: not move.old.range(b"timer").kvs, "the lease ends")
+        for number in range(20):
+            move.old.put(b"paged %d" % number, bytes(300_000), lease=lease)
+        threading.Thread(target=relay, args=(listener, move.old.address, delay_until_a_lease_ends), daemon=True).start()
+        move.begin(source=f"127.0.0.1:{listener.getsockname()[1]}")
+        move.finish()
+        for line in ("reading: 17 of 20 keys (85 %)", "copying: 15 of 20 keys (75 %)"):
+            check(line in move.said, move.said)
+
+
 def changes_arrive_through_the_proxy_of_etcd(programs):
     with moving(programs) as move:
         proxy = f"127.0.0.1:{free_ports(1)[0]}"
@@ -282,6 +302,7 @@ main([every_change_arrives_once_and_in_order_although_members_of_both_clusters_f
       a_value_at_the_limit_is_copied_and_a_longer_one_is_named,
       a_lease_id_that_is_granted_again_gets_its_new_time,
       a_compaction_between_two_pages_makes_it_read_again,
+      slow_steps_show_their_progress,
       changes_arrive_through_the_proxy_of_etcd,
       it_logs_in_when_users_are_enabled_and_again_when_its_token_ends,
       users_get_their_roles_and_rights_but_no_passwords,
