@@ -7,6 +7,21 @@
 
 namespace vesper::service {
 
+namespace {
+
+// bcrypt ignores the rest of a long password. A verifier that is completed from its hash must do the
+// same, or the first login would decide which rest is right.
+Password significant_part(Password given, std::string_view verifier) {
+  constexpr std::size_t kSignificantBytes = 72;
+  const std::string_view bcrypt = kv::bcrypt_part(verifier);
+  if (given.password.size() > kSignificantBytes && kv::is_usable_bcrypt(bcrypt) &&
+      PasswordScheme::salt_of(bcrypt) == PasswordScheme::salt_of(verifier))
+    given.password.resize(kSignificantBytes);
+  return given;
+}
+
+}  // namespace
+
 // Of tokens, and of logins. Those that are forgotten are proved again when they come.
 constexpr std::size_t kRemembered = std::size_t{16} * 1024;
 // About as many as scrypt allows. One wrong request counts up to four times.
@@ -91,7 +106,8 @@ std::optional<kv::KeptCaller> Authenticator::identify(const Credentials& credent
   if (const auto* token = std::get_if<Token>(&said)) {
     if (const KnownToken* const known = use(*token)) return known->caller;
   } else if (const auto* given = std::get_if<Password>(&said)) {
-    const Login* const login = known_login(*given, credentials.client);
+    const Login* const login =
+        known_login(significant_part(*given, verifier_of(given->user)), credentials.client);
     if (login != nullptr) return kv::KeptCaller{given->user, kv::password_id(login->verifier)};
   }
   return std::nullopt;
@@ -151,9 +167,10 @@ void Authenticator::admit(const Credentials& credentials, Need need,
 }
 
 void Authenticator::log_in(const Password& given, std::uint64_t client, const Then<Login>& then) {
-  if (const Login* const login = known_login(given, client)) return then(*login);
-  if (kv::is_usable_bcrypt(verifier_of(given.user))) return log_in_by_bcrypt(given, client, then);
-  log_in_by_key(given, client, {}, then);
+  const Password used = significant_part(given, verifier_of(given.user));
+  if (const Login* const login = known_login(used, client)) return then(*login);
+  if (kv::is_usable_bcrypt(verifier_of(used.user))) return log_in_by_bcrypt(used, client, then);
+  log_in_by_key(used, client, {}, then);
 }
 
 void Authenticator::log_in_by_bcrypt(const Password& given, std::uint64_t client,
