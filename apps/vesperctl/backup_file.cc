@@ -38,11 +38,14 @@ Result<VerifiedBackup> read_database(const storage::FileSource& source, const Ba
                  "it has no SHA-256 at its end, so it is cut short or changed, or is not from "
                  "etcdctl snapshot save. For etcd's member/snap/db, add --skip-hash-check"};
   }
-  if (!file.skips_hash) VESPER_TRY(net::etcd::check_hash(with_progress(source, "verifying")));
+  const Status hashed =
+      has_hash ? net::etcd::check_hash(with_progress(source, "verifying")) : Status();
+  if (!hashed.ok() && !file.skips_hash) return hashed.error();
   auto contents = net::etcd::database::read_all(reader.value());
   if (!contents.ok()) return contents.error();
   auto& [state, warnings] = contents.value();
   if (!has_hash) warnings.emplace_back("a member's database may lack the cluster's last writes");
+  if (!hashed.ok()) warnings.push_back(hashed.error().message + ": keys and values may be wrong");
   for (const std::string& each : warnings)
     fmt::print(stderr, "vesperctl: warning: {}: {}\n", file.path, each);
   const storage::SnapshotHeader header = state.head.source;

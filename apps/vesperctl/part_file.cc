@@ -17,6 +17,13 @@ Status failed(const char* what, const std::string& name) {
   return Error{ErrorCode::kIo, fmt::format("{} {}: {}", what, name, std::strerror(errno))};
 }
 
+// A rename would replace a pipe, a device or the link /dev/stdout, and nothing would arrive there.
+bool is_replaceable(const std::string& name) {
+  std::error_code ignored;
+  if (std::filesystem::read_symlink(name, ignored).string().starts_with("/proc/")) return false;
+  return !std::filesystem::exists(name, ignored) || std::filesystem::is_regular_file(name, ignored);
+}
+
 }  // namespace
 
 Status sync_parent(const std::string& path) {
@@ -31,6 +38,9 @@ PartFile::~PartFile() {
 }
 
 Status PartFile::begin() {
+  if (!is_replaceable(name_))
+    return Error{ErrorCode::kIo,
+                 name_ + " is a directory, a pipe or a device: name a regular file"};
   part_ = name_ + ".part-" + std::string(6, 'X');  // mkostemp replaces these
   file_ = net::FileDescriptor(::mkostemp(part_.data(), O_CLOEXEC));
   return file_.is_open() ? Status() : failed("create", part_);
