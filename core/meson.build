@@ -16,6 +16,7 @@ core_sources = files(
   'store/command.cc', 'store/cost.cc', 'store/execution.cc', 'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc',
   'store/operation_words.cc', 'store/origins.cc', 'store/record.cc', 'store/sessions.cc', 'store/state_machine.cc',
   'store/alarms.cc', 'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc', 'store/version_1.cc', 'store/verifier.cc',
+  'offline/external_sort.cc',
 )
 core_lib = static_library('vesper_core', core_sources,
   include_directories: root, dependencies: [fmt, isal, xxhash])

@@ -264,8 +264,8 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
   };
   app.add_option_function<std::string>(
          "--snapshot-form", set_form,
-         "What etcdctl snapshot save gets. auto: etcd's form if etcd can check all passwords and "
-         "the store is quick to sort. etcd: that form, and new passwords also get a bcrypt hash. "
+         "What etcdctl snapshot save gets. auto: etcd's form if etcd can check all passwords. "
+         "etcd: that form, and new passwords also get a bcrypt hash. "
          "vesper: the fastest form, which only vesperctl reads")
       ->check(CLI::IsMember({"auto", "etcd", "vesper"}))
       ->default_str("auto");

@@ -2,21 +2,14 @@
 
 namespace vesper::node {
 
-// A reader that is given up frees them in one turn.
-constexpr std::size_t kSelectedRecordsMax = std::size_t{256} * 1024;
-// Beyond Record::memory, for its node in the map.
-constexpr std::uint64_t kSelectedOverhead = 32;
-
 Result<FlatReader::Item> FlatReader::next() {
   while (step_ != Step::kEnd) {
-    if (is_pass_over_ && !selected_.empty()) {
-      kv::Record record = std::move(selected_.extract(selected_.begin()).mapped());
-      return step_ == Step::kSelectKeys ? Item(std::move(record)) : Item(kv::lease_in(record));
-    }
-    if (step_ == Step::kHistory && peek()) {
-      Result<kv::Record> record = decode();
-      if (!record.ok()) return record.error();
-      pass(record.value().encoded().size());
+    const auto encoded = take_record();
+    if (!encoded.ok()) return encoded.error();
+    if (encoded.value()) {
+      Result<kv::Record> record = kv::Record::decode(*encoded.value());
+      if (!record.ok()) return damage(record.error().message);
+      if (step_ == Step::kLeases) return Item(kv::lease_in(record.value()));
       return Item(std::move(record.value()));
     }
     const Step before = step_;
@@ -35,19 +28,13 @@ Result<bool> FlatReader::advance() {
   if (step_ == Step::kSessions) return read_sessions();
   if (step_ == Step::kCountKeys || step_ == Step::kCountLeases) return count();
   if (step_ == Step::kUsers) return read_users();
+  if (step_ == Step::kSortKeys || step_ == Step::kSortLeases) return sort();
   if (step_ == Step::kHistory) {
     if (at_.left > 0) return false;
-    at_ = *leases_;
-    step_ = Step::kSelectLeases;
-    return true;
-  }
-  if (!std::exchange(is_pass_over_, false)) return select();
-  memory_ = 0;
-  lowest_ = deferred_.value_or(Rank());
-  if (std::exchange(deferred_, std::nullopt)) {
-    at_ = step_ == Step::kSelectKeys ? *keys_ : *leases_;
+    begin_sort(Step::kSortLeases, std::move(*leases_));
   } else {
-    step_ = step_ == Step::kSelectKeys ? Step::kHistory : Step::kEnd;
+    sorted_.reset();
+    step_ = step_ == Step::kKeys ? Step::kHistory : Step::kEnd;
   }
   return true;
 }
@@ -100,42 +87,43 @@ Result<bool> FlatReader::read_users() {
     if (!store.load(part).ok() || !part.empty()) return damage("the users and roles are invalid");
   }
   head_.users = std::move(store.users());
-  at_ = *keys_;
-  step_ = Step::kSelectKeys;
+  begin_sort(Step::kSortKeys, std::move(*keys_));
   return true;
 }
 
-// --- Further passes ---
+// --- The second pass ---
 
-Result<bool> FlatReader::select() {
-  const bool is_lease = step_ == Step::kSelectLeases;
+void FlatReader::begin_sort(Step step, Position table) {
+  step_ = step;
+  at_ = std::move(table);
+  sorted_.emplace(memory_, scratch_);
+}
+
+Result<bool> FlatReader::sort() {
+  const bool is_lease = step_ == Step::kSortLeases;
   while (at_.left > 0) {
     const auto outline = peek();
     if (!outline) return false;
     if (!is_lease && outline->revision >= head_.compacted) break;
-    const Rank rank(is_lease ? ByteReader(as_bytes(outline->key)).u64()
-                             : static_cast<std::uint64_t>(outline->revision),
-                    UINT64_MAX - at_.left);
-    const bool is_next = rank >= lowest_ && (!deferred_ || rank < *deferred_);
-    if (is_next && outline->form != kv::Form::kTombstone) {
-      Result<kv::Record> record = decode();
-      if (!record.ok()) return record.error();
-      keep(rank, std::move(record.value()));
-    }
+    const std::uint64_t rank = is_lease ? ByteReader(as_bytes(outline->key)).u64()
+                                        : static_cast<std::uint64_t>(outline->revision);
+    if (outline->form != kv::Form::kTombstone)
+      VESPER_TRY(sorted_->add(rank, at_.decoder.content().first(outline->bytes)));
     pass(outline->bytes);
   }
-  is_pass_over_ = true;
+  VESPER_TRY(sorted_->finish());
+  step_ = is_lease ? Step::kLeases : Step::kKeys;
   return true;
 }
 
-void FlatReader::keep(Rank rank, kv::Record record) {
-  memory_ += record.memory() + kSelectedOverhead;
-  selected_.emplace(rank, std::move(record));
-  while (selected_.size() > (memory_ > memory_max_ ? 1 : kSelectedRecordsMax)) {
-    const auto last = selected_.extract(std::prev(selected_.end()));
-    memory_ -= last.mapped().memory() + kSelectedOverhead;
-    deferred_ = last.key();
-  }
+// Nullopt: this step has no record for the caller now.
+Result<std::optional<ByteView>> FlatReader::take_record() {
+  if (step_ == Step::kKeys || step_ == Step::kLeases) return sorted_->next();
+  const auto outline = step_ == Step::kHistory ? peek() : std::nullopt;
+  if (!outline) return std::optional<ByteView>();
+  const ByteView encoded = at_.decoder.content().first(outline->bytes);
+  pass(outline->bytes);  // the decoder keeps them until it is fed
+  return std::optional(encoded);
 }
 
 // --- Records ---
@@ -157,12 +145,6 @@ std::optional<kv::Record::Outline> FlatReader::peek() const {
 void FlatReader::pass(std::size_t bytes) {
   at_.decoder.take(bytes);
   at_.left -= bytes;
-}
-
-Result<kv::Record> FlatReader::decode() const {
-  Result<kv::Record> record = kv::Record::decode(at_.decoder.content());
-  if (!record.ok()) return damage(record.error().message);
-  return record;
 }
 
 Error FlatReader::damage(const std::string& what) const {

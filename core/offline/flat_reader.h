@@ -1,22 +1,23 @@
-// Reads a snapshot as a FlatState, item by item and in bounded memory. It does no I/O.
+// Reads a snapshot as a FlatState, item by item and in bounded memory. It asks its caller for the
+// snapshot's blocks, and waits only for its scratch file.
 //
-// A first pass finds the head and the sizes. Then come the records. Those from before the compacted
-// revision are stored by key, so each further pass over them selects the next ones by revision, as
-// many as fit into memory. The history is in order already. Leases are selected in the same way.
+// A first pass finds the head and the sizes. The second has the records. Those from before the
+// compacted revision are stored by key, so they are sorted by revision. The history is in order
+// already. Leases are sorted by id.
 #pragma once
 
-#include <map>
 #include <variant>
 
+#include "core/offline/external_sort.h"
 #include "core/offline/flat_state.h"
 
 namespace vesper::node {
 
 class FlatReader {
  public:
-  // `memory`: for selected records; it keeps at least one. Requires: the format is 2 or later.
-  FlatReader(std::uint64_t file_bytes, std::uint64_t memory)
-      : at_{storage::SnapshotDecoder(file_bytes)}, memory_max_(memory) {}
+  // `memory`, `scratch`: for an ExternalSort. Requires: the format is 2 or later.
+  FlatReader(std::uint64_t file_bytes, std::size_t memory, ScratchFile& scratch)
+      : at_{storage::SnapshotDecoder(file_bytes)}, memory_(memory), scratch_(scratch) {}
 
   struct NeedsBlocks {
     std::uint64_t offset = 0;
@@ -25,7 +26,7 @@ class FlatReader {
   struct End {};
   using Item = std::variant<NeedsBlocks, HasHead, kv::Record, kv::Lease, End>;
 
-  // Its work is bounded by what was fed last. Errors: kCorruption.
+  // Errors: kCorruption, and those of ExternalSort.
   Result<Item> next();
   // After NeedsBlocks. Errors: as SnapshotDecoder.
   Status feed(ByteView blocks) { return at_.decoder.feed(blocks); }
@@ -39,9 +40,11 @@ class FlatReader {
     kCountKeys,
     kCountLeases,
     kUsers,
-    kSelectKeys,
+    kSortKeys,
+    kKeys,
     kHistory,
-    kSelectLeases,
+    kSortLeases,
+    kLeases,
     kEnd,
   };
   // A place in the file. A copy is a bookmark.
@@ -49,21 +52,20 @@ class FlatReader {
     storage::SnapshotDecoder decoder;
     std::uint64_t left = 0;  // bytes of records in this table
   };
-  // The revision or the lease's id; then the place in the table.
-  using Rank = std::pair<std::uint64_t, std::uint64_t>;
 
   // These return false if they need more blocks.
   Result<bool> advance();
   bool read_sessions();
   bool count();
   Result<bool> read_users();
-  Result<bool> select();
+  Result<bool> sort();
+
+  void begin_sort(Step step, Position table);
+  Result<std::optional<ByteView>> take_record();
 
   std::optional<kv::Record::Outline> peek() const;
   void pass(std::size_t bytes);
   void open_table(std::size_t skipped);
-  Result<kv::Record> decode() const;
-  void keep(Rank rank, kv::Record record);
   Error damage(const std::string& what) const;
 
   Step step_ = Step::kSessions;
@@ -73,13 +75,9 @@ class FlatReader {
   StateHead head_;
   StateSize size_;
 
-  const std::uint64_t memory_max_;
-  std::map<Rank, kv::Record> selected_;
-  std::uint64_t memory_ = 0;
-  // A pass selects from `lowest_` on. What did not fit begins at `deferred_`.
-  Rank lowest_;
-  std::optional<Rank> deferred_;
-  bool is_pass_over_ = false;
+  const std::size_t memory_;
+  ScratchFile& scratch_;
+  std::optional<ExternalSort> sorted_;
 };
 
 }  // namespace vesper::node

@@ -9,7 +9,7 @@ namespace vesper::service {
 
 namespace {
 
-// bcrypt ignores the rest of a long password. A verifier that is completed from its hash must do the
+// bcrypt ignores the rest of a long password. A verifier completed from its hash must do the
 // same, or the first login would decide which rest is right.
 Password significant_part(Password given, std::string_view verifier) {
   constexpr std::size_t kSignificantBytes = 72;

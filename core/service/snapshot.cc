@@ -15,6 +15,7 @@ class SnapshotHandler final : public Handler {
   static constexpr std::size_t kConverterBuffers = 4 * limits::kSnapshotChunkBytes;
   // The node keeps a replaced snapshot only while it is read (node::kPartKept).
   static constexpr Duration kReadInterval = Duration::seconds(2);
+  static constexpr Duration kConverterPoll = Duration::milliseconds(1);
 
   void run() override {
     set_long_lived();
@@ -38,7 +39,7 @@ class SnapshotHandler final : public Handler {
     read_part(0);
   }
 
-  // A converter is faster with more memory. Half of what is free stays for other streams.
+  // With less memory, a converter needs the disk. Half of what is free stays for other streams.
   void choose_converter() {
     const std::size_t free = context_.config.stream_bytes - context_.admission.bytes();
     constexpr std::uint64_t kGrowth = 6;  // of the smallest records, from the file to memory
@@ -74,7 +75,7 @@ class SnapshotHandler final : public Handler {
   void convert() {
     if (const auto offset = converter_->wanted()) return read_part(*offset);
     const Result<SharedBytes> next = converter_->take();
-    if (!next.ok()) return on_damage(next.error());
+    if (!next.ok()) return on_converter_error(next.error());
     if (!next.value().empty()) {
       const std::uint64_t left = converter_->left();
       send(0, SnapshotPart{.bytes = next.value(), .left = left, .is_converted = true});
@@ -84,7 +85,18 @@ class SnapshotHandler final : public Handler {
       read_at_ = context_.timers.now();
       tell(node::ReadSnapshot{snapshot_, 0});
     }
-    when_written([this] { after({}, [this] { convert(); }); });
+    const bool is_busy = next.value().empty() && !converter_->wanted();
+    const Duration pause = is_busy ? kConverterPoll : Duration();
+    when_written([this, pause] { after(pause, [this] { convert(); }); });
+  }
+
+  void on_converter_error(const Error& why) {
+    const bool is_full = why.code == ErrorCode::kNoSpace;
+    if (!is_full && why.code != ErrorCode::kIo) return on_damage(why);
+    finish(RpcError{is_full ? Code::kResourceExhausted : Code::kInternal,
+                    "cannot sort the snapshot: " + why.message +
+                        (is_full ? ". Free space there, ask" : ". Ask") +
+                        " another member, or use vesperctl export"});
   }
 
   void on_damage(const Error& why) {

@@ -11,7 +11,7 @@ namespace vesper::net {
 
 // When `etcdctl snapshot save` gets etcd's form of a snapshot (apps/SNAPSHOTS.md).
 enum class SnapshotForm : std::uint8_t {
-  kAutomatic,  // at cluster version 3, if etcd can check all passwords and sorting is cheap
+  kAutomatic,  // at cluster version 3, if etcd can check all passwords
   kEtcd,       // unless etcd would lock root out. New passwords get a bcrypt hash too
   kVesper,     // never
 };

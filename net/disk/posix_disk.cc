@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "core/base/bytes.h"
+#include "net/disk/file_io.h"
 
 namespace vesper::net {
 
@@ -23,62 +23,14 @@ using storage::DiskOp;
 constexpr const char* kLockName = "lock";
 // The system may cache each of these writes as one page, which every later sync then walks.
 constexpr std::size_t kZerosBytes = 32 * 1024;
-// The disk gets the zeros in such parts. Syncs of the log would wait behind a whole segment.
-constexpr std::size_t kWriteBackBytes = 1024 * 1024;
 // What is durable leaves the system's cache in such parts.
 constexpr std::uint64_t kUncacheBytes = 1024 * 1024;
-
-Error io_error(const std::string& operation, const std::string& name, int error = errno) {
-  return {ErrorCode::kIo, operation + " " + name + ": " + std::strerror(error)};
-}
-
-// For operations that may need space: a full disk is not a disk failure.
-Error room_error(const std::string& operation, const std::string& name, int error = errno) {
-  Error result = io_error(operation, name, error);
-  if (error == ENOSPC || error == EDQUOT) result.code = ErrorCode::kNoSpace;
-  return result;
-}
 
 // For an existing file. Only EIO means damage; after other errors the file may be intact.
 Error open_error(const std::string& name, int error = errno) {
   Error result = io_error("open", name, error);
   if (error == EIO) result.code = ErrorCode::kCorruption;
   return result;
-}
-
-Status write_at(int file, const std::string& name, ByteView bytes, std::uint64_t offset) {
-  while (!bytes.empty()) {
-    const ssize_t written = ::pwrite(file, bytes.data(), bytes.size(), static_cast<off_t>(offset));
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return room_error("write", name);
-    bytes = bytes.subspan(static_cast<std::size_t>(written));
-    offset += static_cast<std::uint64_t>(written);
-  }
-  return {};
-}
-
-// Waits until the disk has taken what was written so far. It is not durable yet.
-Status write_back(int file, const std::string& name) {
-  if (::sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0)
-    return {};
-  return errno == ENOSYS || errno == EOPNOTSUPP ? Status() : room_error("write", name);
-}
-
-// 0, or the error if not everything could be read.
-int read_error(int file, std::span<std::byte> to, std::uint64_t offset) {
-  while (!to.empty()) {
-    const ssize_t count = ::pread(file, to.data(), to.size(), static_cast<off_t>(offset));
-    if (count < 0 && errno == EINTR) continue;
-    if (count <= 0) return count == 0 ? EIO : errno;
-    to = to.subspan(static_cast<std::size_t>(count));
-    offset += static_cast<std::uint64_t>(count);
-  }
-  return 0;
-}
-
-Status read_at(int file, const std::string& name, std::span<std::byte> to, std::uint64_t offset) {
-  const int error = read_error(file, to, offset);
-  return error == 0 ? Status() : io_error("read", name, error);
 }
 
 // Reads all readable sectors and marks the others (storage::Disk::read).
@@ -131,7 +83,7 @@ class Executor {
     FileDescriptor file(
         ::openat(directory_, op.name.c_str(), O_CREAT | O_TRUNC | O_RDWR | O_CLOEXEC, 0600));
     if (!file.is_open()) return room_error("create", op.name);
-    VESPER_TRY(look_for_room(op));
+    VESPER_TRY(look_for_room(directory_, op.name, op.size));
     // Real zeros, not only reserved space: then a later sync changes no metadata.
     const std::vector<std::byte> zeros(std::min<std::size_t>(kZerosBytes, op.size));
     if (op.size > 0) {
@@ -149,16 +101,6 @@ class Executor {
     }
     open_ = {op.name, std::move(file)};
     return {};
-  }
-
-  // Checked before allocating: an attempt that must fail would take the last free space from all
-  // others for a while, and it is repeated as long as the disk is full.
-  Status look_for_room(const storage::CreateFile& op) const {
-    struct statvfs info {};
-    if (::fstatvfs(directory_, &info) != 0) return io_error("check the free space for", op.name);
-    if (info.f_blocks == 0) return {};  // a file system without a size, such as ramfs
-    if (op.size / info.f_frsize < info.f_bavail) return {};
-    return room_error("allocate", op.name, ENOSPC);
   }
 
   Status run(const storage::WriteFile& op) {

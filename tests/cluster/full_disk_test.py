@@ -7,11 +7,12 @@ cannot mount a kind of file system, they are skipped and say so."""
 
 import contextlib
 import os
+import shutil
 import subprocess
 import sys
 import time
 
-from harness import PATIENCE, Cluster, check, check_equal, main, put, run, wait_until
+from harness import CALM, ETCDCTL, PATIENCE, Cluster, check, check_equal, main, put, run, wait_until
 from members import add
 
 IN_NAMESPACE = "VESPER_TEST_MOUNTS"
@@ -262,6 +263,35 @@ def a_restart_forgets_what_a_failed_sync_lost(programs, kind):
             run(["umount", disk, pool])
 
 
+def a_snapshot_without_room_to_sort_is_refused(programs, kind):
+    with Cluster(programs, nodes=1) as cluster:
+        disk = os.path.join(cluster.dir, "disk")
+        data, ballast = (os.path.join(disk, name) for name in ("data", "ballast"))
+        mount(kind, disk, None)
+        try:
+            # The log stays in one segment, so a snapshot frees nothing.
+            cluster.start(0, *CALM, "--segment-size", "6", "--memory-limit", "64", data_dir=data)
+            for number in range(20):
+                cluster.put_done(f"key {number}", "x" * 100_000)
+            etcdctl = [*ETCDCTL, "--endpoints", cluster.addresses[0]]
+            run([*etcdctl, "compact", "21"], check=True)
+            save = [*etcdctl, "snapshot", "save", os.path.join(cluster.dir, "saved")]
+            with open(ballast, "wb") as file:  # leaves room for the snapshot
+                file.write(bytes(shutil.disk_usage(disk).free - 3 * MIB))
+
+            done = run(save)
+            check(done.returncode != 0 and f"temporary file in {data}: No space left" in done.stderr, done.stderr)
+            cluster.put_done("after", 1)
+            os.remove(ballast)
+            run(save, check=True)
+            wait_until(lambda: "scratch-" not in run(["ls", "-l", data, f"/proc/{cluster.processes[0].pid}/fd"]).stdout,
+                       "the temporary files are gone")
+        finally:
+            if 0 in cluster.processes:
+                cluster.kill(0)
+            run(["umount", disk])
+
+
 def skipping(test, kind):
     def skipped_or_run(programs):
         try:
@@ -294,4 +324,5 @@ if __name__ == "__main__":
               for test in (all_disks_are_full_then_have_room, a_leader_alone_with_a_full_disk_hands_over)
               for kind in ("tmpfs", "ext4")] +
              [skipping(a_node_that_joined_starts_on_a_full_disk, "tmpfs"),
+              skipping(a_snapshot_without_room_to_sort_is_refused, "tmpfs"),
               skipping(a_restart_forgets_what_a_failed_sync_lost, "ext4")])

@@ -190,6 +190,20 @@ def passwords_work_in_both_directions(programs):
             check_users(again, "third")
 
 
+def the_first_login_does_not_change_a_long_password(programs):
+    with Members(programs, True) as old, Members(programs, False) as new:
+        old.serve()
+        root = "root:" + "p" * 72
+        for words in (f"user add {root}", "user grant-role root root", "auth enable"):
+            succeeds(*ctl(old, *words.split()))
+        new.serve(saved(old, f"--user={root}"))
+        succeeds(*ctl(new, f"--user={root}typo", "get", "k"))
+        refused("authentication failed", *ctl(new, f"--user={root[:-1]}", "get", "k"))
+        run(ctl(new, f"--user={root}", "user", "passwd", "root", "--interactive=false"), input="p" * 73, check=True)
+        refused("authentication failed", *ctl(new, f"--user={root}typo", "get", "k"))
+        succeeds(*ctl(new, f"--user={root}p", "get", "k"))
+
+
 def passwords_without_bcrypt_never_lock_root_out_silently(programs):
     with started(programs, 1) as (old, _), Members(programs, True) as back, Members(programs, False) as own:
         add_users(old)
@@ -222,11 +236,6 @@ def a_store_that_exceeds_the_buffers_is_saved_and_restored(programs):
             revision = client.put(b"%d" % number, os.urandom(60_000))
         client.kv.Compact(pb.CompactionRequest(revision=revision))
         keys = client.range(**ALL).kvs
-        check_equal(form_of(saved(old)), "vesper", "the default form")
-        wait_until(lambda: "too large to convert quickly" in old.log(0), "a warning")
-        old.terminate(0)
-        old.start(0, "--memory-limit", "64", "--snapshot-form", "etcd")
-        old.wait_leader()
         file = saved(old)
         check(back.serve(file).range(**ALL).kvs == keys, "the keys differ in etcd")
         succeeds(programs.vesperctl, "restore", file, f"{new.dir}/new", "--nodes=2")
@@ -253,7 +262,7 @@ def vespers_form_can_be_chosen(programs):
 def a_second_restore_gives_no_voter_of_the_first_cluster(programs):
     with started(programs, 1) as (old, _), Members(programs, False, 3) as new:
         file, token = saved(old), "--initial-cluster-token=t"
-        check_equal(form_of(file), "etcd", "the default form of a small store")
+        check_equal(form_of(file), "etcd", "the default form")
         restore = [*new.restorer, file]
         refused("--node", *restore, f"{new.dir}/a", "--node=1")
         refused("excludes", *restore, f"{new.dir}/a", token)
@@ -314,10 +323,25 @@ def damaged_files_are_refused_by_name(programs):
             done = refused(why, programs.vesperctl, "restore", f"{old.dir}/bad.db", "--data-dir", f"{old.dir}/new")
             check("bad.db" in done.stderr and not os.path.exists(f"{old.dir}/new"), done.stderr)
 
+        pathlib.Path(old.dir, "bad.db").write_bytes(whole.replace(b"large", b"lorge"))
+        for name in ("saved", "bad.db"):
+            done = succeeds(programs.vesperctl, "export", f"{old.dir}/{name}", f"{old.dir}/copy", "--skip-hash-check")
+            check_equal("may be wrong" in done.stderr, name == "bad.db", f"a warning about {name}")
+
+
+def a_pipe_is_not_replaced_by_a_backup(programs):
+    with started(programs, 1) as (old, _):
+        os.mkfifo(f"{old.dir}/pipe")
+        os.symlink("/proc/self/fd/1", f"{old.dir}/stdout")
+        for command in ("backup", "export"):
+            words = [programs.vesperctl, command, old.addresses[0]]
+            refused("name a regular file", *words, f"{old.dir}/pipe")
+            refused("name a regular file", "sh", "-c", '"$@" > "$0"', f"{old.dir}/out", *words, f"{old.dir}/stdout")
+
 
 if __name__ == "__main__":
     main([everything_goes_from_etcd_to_three_members_and_back, passwords_work_in_both_directions,
-          passwords_without_bcrypt_never_lock_root_out_silently,
-          a_store_that_exceeds_the_buffers_is_saved_and_restored,
+          passwords_without_bcrypt_never_lock_root_out_silently, the_first_login_does_not_change_a_long_password,
+          a_store_that_exceeds_the_buffers_is_saved_and_restored, a_pipe_is_not_replaced_by_a_backup,
           vespers_form_can_be_chosen, a_second_restore_gives_no_voter_of_the_first_cluster,
           the_database_of_a_stopped_member_is_read_when_asked, damaged_files_are_refused_by_name], calm=True)

@@ -6,6 +6,7 @@
 #include "net/api/etcd/database_reader.h"
 #include "net/bolt/format.h"
 #include "tests/fuzz/targets.h"
+#include "tests/storage/memory_scratch.h"
 
 namespace vesper::fuzz {
 
@@ -31,18 +32,19 @@ std::string exported(const node::FlatState& state) {
   return file;
 }
 
-// Block by block, and with memory for two records.
+// Block by block, and with memory for three records.
 std::string converted(const SharedBytes& snapshot) {
-  database::Converter converter(snapshot.size(), 300, kTinyPages);
+  database::Converter converter(snapshot.size(), 300, std::make_unique<node::MemoryScratch>(),
+                                kTinyPages);
   std::string file;
-  while (file.empty() || converter.left() > 0) {
-    if (const auto offset = converter.wanted()) {
-      const auto block = storage::source_of(snapshot).read({*offset, storage::kSnapshotBlockBytes});
-      require(converter.feed(block.value().view()).ok(), "the converter asks for the right block");
-    }
-    const auto piece = converter.take();
-    require(piece.ok(), "a snapshot can be converted");
-    file += piece.value().text();
+  for (database::Converter::Output last; last.left > 0; file += last.bytes.text()) {
+    SharedBytes block;
+    if (last.wanted)
+      block =
+          storage::source_of(snapshot).read({*last.wanted, storage::kSnapshotBlockBytes}).value();
+    const auto output = converter.step(block.view());
+    require(output.ok(), "a snapshot can be converted");
+    last = output.value();
   }
   return file;
 }

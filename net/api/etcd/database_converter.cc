@@ -2,24 +2,21 @@
 
 namespace vesper::net::etcd::database {
 
-Status Converter::feed(ByteView blocks) {
-  wanted_.reset();
-  return reader_.feed(blocks);
-}
-
 bool Converter::needs_item() const {
-  if (wanted_ || has_all_) return false;
+  if (has_all_) return false;
   return !writer_ || writer_->file().ready() < limits::kSnapshotChunkBytes;
 }
 
-Result<SharedBytes> Converter::take() {
+Result<Converter::Output> Converter::step(ByteView wanted_blocks) {
   using node::FlatReader;
-  for (kv::Work work(limits::kSliceKeys); work.is_left() && needs_item(); work.spend()) {
+  if (!wanted_blocks.empty()) VESPER_TRY(reader_.feed(wanted_blocks));
+  Output output;
+  while (!output.wanted && needs_item()) {
     const Result<FlatReader::Item> next = reader_.next();
     if (!next.ok()) return next.error();
     const FlatReader::Item& item = next.value();
     if (const auto* needs = std::get_if<FlatReader::NeedsBlocks>(&item)) {
-      wanted_ = needs->offset;
+      output.wanted = needs->offset;
     } else if (std::holds_alternative<FlatReader::HasHead>(item)) {
       writer_.emplace(reader_.head(), reader_.size(), layout_);
     } else if (const auto* record = std::get_if<kv::Record>(&item)) {
@@ -31,7 +28,10 @@ Result<SharedBytes> Converter::take() {
       has_all_ = true;
     }
   }
-  return writer_ ? writer_->file().take(limits::kSnapshotChunkBytes) : SharedBytes();
+  if (!writer_) return output;
+  output.bytes = writer_->file().take(limits::kSnapshotChunkBytes);
+  output.left = writer_->file().left();
+  return output;
 }
 
 }  // namespace vesper::net::etcd::database

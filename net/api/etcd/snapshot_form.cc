@@ -4,29 +4,27 @@
 
 #include <algorithm>
 
-#include "net/api/etcd/database_converter.h"
+#include "net/api/etcd/background_converter.h"
 #include "net/api/etcd/database_reader.h"
+#include "net/disk/temporary_file.h"
 
 namespace vesper::net::etcd {
 
 namespace {
 
-// The converter reads the keys once for each portion that it sorts. A portion also has a limit on
-// its number of keys, so more memory does not help without end.
-bool is_quick_to_sort(const service::SnapshotToSave& snapshot, Logger& logger) {
-  constexpr std::uint64_t kQuickBytesMax = std::uint64_t{128} * 1024 * 1024;
-  if (snapshot.file_bytes <= std::min(2 * snapshot.memory, kQuickBytesMax)) return true;
-  logger.line(LogLevel::kWarning,
-              "a client gets a snapshot that only vesperctl reads, because the store is too large "
-              "to convert quickly: use vesperctl export, or choose a --snapshot-form");
-  return false;
+std::unique_ptr<database::Converter> make_converter(const service::SnapshotToSave& snapshot,
+                                                    const std::string& directory) {
+  // A backup must not take the room that the log needs meanwhile.
+  constexpr std::uint64_t kSpareBytesMax = std::uint64_t{64} * 1024 * 1024;
+  return std::make_unique<database::Converter>(
+      snapshot.file_bytes, snapshot.memory,
+      std::make_unique<TemporaryFile>(directory, std::min(snapshot.file_bytes, kSpareBytesMax)));
 }
 
 bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, Logger& logger) {
   const std::vector<std::string> locked = database::locked_users(snapshot.users);
   // At version 2, the operator may still go back to a release that reads only vesper's form.
-  if (form == SnapshotForm::kAutomatic)
-    return snapshot.version >= kVersion3 && locked.empty() && is_quick_to_sort(snapshot, logger);
+  if (form == SnapshotForm::kAutomatic) return snapshot.version >= kVersion3 && locked.empty();
   if (database::locks_root_out(snapshot.users)) {
     logger.line(LogLevel::kWarning,
                 "a client gets a snapshot that only vesperctl reads, because etcd could not check "
@@ -44,12 +42,14 @@ bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, L
 
 }  // namespace
 
-service::ChooseConverter converter_for(SnapshotForm form, Logger& logger) {
+service::ChooseConverter converter_for(SnapshotForm form, const std::string& directory,
+                                       Logger& logger) {
   if (form == SnapshotForm::kVesper) return nullptr;
-  return [form, &logger](const service::SnapshotToSave& snapshot) {
-    return gets_database(snapshot, form, logger)
-               ? std::make_unique<database::Converter>(snapshot.file_bytes, snapshot.memory)
-               : nullptr;
+  const auto thread = std::make_shared<TaskThread>();
+  return [form, directory, thread, &logger](const service::SnapshotToSave& snapshot) {
+    return gets_database(snapshot, form, logger) ? std::make_unique<database::BackgroundConverter>(
+                                                       make_converter(snapshot, directory), thread)
+                                                 : nullptr;
   };
 }
 

@@ -8,7 +8,8 @@
 
 namespace vesper::net::etcd {
 
-// The logger must outlive the result.
-service::ChooseConverter converter_for(SnapshotForm form, Logger& logger);
+// `directory`: for temporary files. The logger must outlive the result.
+service::ChooseConverter converter_for(SnapshotForm form, const std::string& directory,
+                                       Logger& logger);
 
 }  // namespace vesper::net::etcd

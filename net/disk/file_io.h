@@ -1,0 +1,76 @@
+// Blocking system calls on an open file. Errors name the operation and the file.
+#pragma once
+
+#include <fcntl.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+
+#include "core/base/bytes.h"
+#include "core/base/result.h"
+
+namespace vesper::net {
+
+// The disk gets a large file in such parts. Syncs of the log would wait behind the whole.
+inline constexpr std::size_t kWriteBackBytes = std::size_t{1024} * 1024;
+
+inline Error io_error(const std::string& operation, const std::string& name, int error = errno) {
+  return {ErrorCode::kIo, operation + " " + name + ": " + std::strerror(error)};
+}
+
+// For operations that may need space: a full disk is not a disk failure.
+inline Error room_error(const std::string& operation, const std::string& name, int error = errno) {
+  Error result = io_error(operation, name, error);
+  if (error == ENOSPC || error == EDQUOT) result.code = ErrorCode::kNoSpace;
+  return result;
+}
+
+inline Status write_at(int file, const std::string& name, ByteView bytes, std::uint64_t offset) {
+  while (!bytes.empty()) {
+    const ssize_t written = ::pwrite(file, bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    if (written < 0 && errno == EINTR) continue;
+    if (written < 0) return room_error("write", name);
+    bytes = bytes.subspan(static_cast<std::size_t>(written));
+    offset += static_cast<std::uint64_t>(written);
+  }
+  return {};
+}
+
+// Waits until the disk has taken what was written so far. It is not durable yet.
+inline Status write_back(int file, const std::string& name) {
+  if (::sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0)
+    return {};
+  return errno == ENOSYS || errno == EOPNOTSUPP ? Status() : room_error("write", name);
+}
+
+// 0, or the error if not everything could be read.
+inline int read_error(int file, std::span<std::byte> to, std::uint64_t offset) {
+  while (!to.empty()) {
+    const ssize_t count = ::pread(file, to.data(), to.size(), static_cast<off_t>(offset));
+    if (count < 0 && errno == EINTR) continue;
+    if (count <= 0) return count == 0 ? EIO : errno;
+    to = to.subspan(static_cast<std::size_t>(count));
+    offset += static_cast<std::uint64_t>(count);
+  }
+  return 0;
+}
+
+inline Status read_at(int file, const std::string& name, std::span<std::byte> to,
+                      std::uint64_t offset) {
+  const int error = read_error(file, to, offset);
+  return error == 0 ? Status() : io_error("read", name, error);
+}
+
+// Checked before allocating: an attempt that must fail would take the last free space from all
+// others for a while, and it is repeated as long as the disk is full.
+inline Status look_for_room(int file, const std::string& name, std::uint64_t bytes) {
+  struct statvfs info {};
+  if (::fstatvfs(file, &info) != 0) return io_error("check the free space for", name);
+  if (info.f_blocks == 0) return {};  // a file system without a size, such as ramfs
+  if (bytes / info.f_frsize < info.f_bavail) return {};
+  return room_error("allocate", name, ENOSPC);
+}
+
+}  // namespace vesper::net
