@@ -124,7 +124,7 @@ Target websocket_target() {
            "\5" + client_frame('\1', "\xc3") + ping + client_frame('\x80', "\xa4") +
                client_frame('\x88', "\3\xe8"),
            "\77" + client_frame('\2', std::string(130, '\xff')) +
-               client_frame('\x80', std::string(70, 'b')),
+               client_frame('\x80', std::string(70, 'b')) + text(std::string(60, 'c')),
            "\377" + text("+12345") + text("+123456") + ping, "\1\x82\x85maskbytes"}};
 }
 
