@@ -48,15 +48,20 @@ Result<Grants> read_grants(GrpcClient& source, const GrantQuery& query) {
   return all;
 }
 
-std::vector<RuleChange> rule_changes(const Grants& roles, const Grants& users) {
+std::vector<RuleChange> rule_changes(const Grants& roles, const Grants& users,
+                                     std::vector<std::string>& left_out) {
   constexpr auto kExists = net::GrpcCode::kFailedPrecondition;
   std::vector<RuleChange> all;
   for (const auto& [role, permissions] : roles) {
     all.push_back({"/etcdserverpb.Auth/RoleAdd", request_about(role),
                    fmt::format("the role {:?}", role), kExists});
-    if (role == "root")
-      continue;  // it may do all, and lists that as a range that cannot be granted
+    if (role == "root") continue;  // it may do all
     for (const std::string& permission : permissions) {
+      if (bytes_at(permission, kPermission["key"]).empty()) {
+        left_out.push_back(fmt::format(
+            "the permission of the role {:?} from the empty key: in etcd it allows nothing", role));
+        continue;
+      }
       all.push_back({"/etcdserverpb.Auth/RoleGrantPermission",
                      request_about(role).with(kGrantPermissionRequest["perm"], permission),
                      fmt::format("the permission of the role {:?} for {}", role,
@@ -90,7 +95,7 @@ Result<CopiedUsers> copy_users(GrpcClient& source, GrpcClient& target,
   CopiedUsers copied{.users = users.value().size(),
                      .roles = roles.value().size(),
                      .are_enabled = number_at(status.value(), kAuthStatus["enabled"]) != 0};
-  for (const RuleChange& change : rule_changes(roles.value(), users.value())) {
+  for (const RuleChange& change : rule_changes(roles.value(), users.value(), copied.left_out)) {
     VESPER_TRY(meanwhile());
     const auto done = target.ask(change.method, change.request.text, change.harmless);
     if (done.ok()) continue;

@@ -10,7 +10,7 @@ struct CopiedUsers {
   std::size_t users = 0;
   std::size_t roles = 0;
   bool are_enabled = false;           // in the new cluster
-  std::vector<std::string> left_out;  // what the new cluster has refused, and why
+  std::vector<std::string> left_out;  // what is not copied, and why
 };
 
 // `meanwhile` is called between requests to the target, and may use it. Errors: GrpcClient's.

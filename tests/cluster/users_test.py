@@ -328,9 +328,12 @@ def root_changes_the_members_through_a_follower_and_imports_with_passwords(progr
         post(other, "kv/put", key=b64("c"), value=b64("copied"))
         login = "root:" + PASSWORDS["root"]
         post(other, "auth/role/add", name="root")  # it lists a range from the empty key
+        post(other, "auth/role/add", name="wide")
+        post(other, "auth/role/grant", name="wide", perm={"range_end": b64("m")})
         done = run([programs.vesperctl, "--user", login, "import", other, *target.addresses, "--until-quiet", 0,
                     "--etcd-user", login, "--users"])
-        check(done.returncode == 0 and "left out" not in done.stdout + done.stderr, f"the import: {done}")
+        check(done.returncode == 0 and done.stderr.count("left out") == 1, f"the import: {done}")
+        check("perm" not in post(target.addresses[0], "auth/role/get", role="wide"), "it allows nothing in etcd")
         check_equal(post(target.addresses[0], "kv/range", key=b64("c"))["kvs"][0]["value"], b64("copied"), "the copy")
 
 

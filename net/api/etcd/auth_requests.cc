@@ -66,9 +66,6 @@ Parsed read_grant(std::string_view protobuf) {
   }
   if (type < 0 || type >= std::ssize(kPermissionTypes))
     return service::error_of(kv::Failure::kInvalidChange);
-  // etcd refuses the empty key. The store takes it with an end, because old entries have that.
-  // Without one it gives etcd's error, after it has checked the caller.
-  if (permit.keys.key.empty()) permit.keys.end = {};
   permit.rights = static_cast<kv::Rights>(type + 1);  // in the same order, after kNone
   return change_of(permit);
 }
