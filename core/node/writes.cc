@@ -85,7 +85,9 @@ void Writes::send(Instant now) {
     if (!send_next()) send_at_ = now + times.heartbeat_interval / 4;
   }
   if (sent_ > 0 && leader.second != self_) {
-    repeat_at_ = std::min(repeat_at_, now + times.election_timeout_min / 2);
+    // Long writes take longer, and their copies would overflow the buffer of the link.
+    const auto rounds = static_cast<std::int64_t>(1 + sent_bytes_ / (2 * limits::kAppendBytes));
+    repeat_at_ = std::min(repeat_at_, now + times.election_timeout_min / 2 * rounds);
   }
 }
 

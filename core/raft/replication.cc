@@ -19,8 +19,10 @@ Result<LogPosition> Raft::propose(ByteView payload) {
     return Error{ErrorCode::kUnavailable, "this leader is not a voter and is about to hand over"};
   }
   // One proposal is always accepted. Otherwise a limit below its size would refuse it for ever.
+  // A long one needs room only for its beginning, or a stream of short ones would starve it.
+  const std::size_t needed = std::min(payload.size(), limits::kAppendBytes);
   if (leader->uncommitted_bytes > 0 &&
-      leader->uncommitted_bytes + payload.size() > config_.uncommitted_bytes_max) {
+      leader->uncommitted_bytes + needed > config_.uncommitted_bytes_max) {
     return Error{ErrorCode::kLimit, "too many bytes wait to be committed"};
   }
   Entry entry = Entry::make({term(), log_.last_index().next()}, EntryKind::kCommand, payload);

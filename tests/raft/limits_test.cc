@@ -151,6 +151,16 @@ TEST_CASE("proposals are refused while too many bytes are uncommitted") {
   CHECK_FALSE(node.propose("1"));
 }
 
+TEST_CASE("short proposals in flight do not starve a long one") {
+  RaftConfig config;
+  config.uncommitted_bytes_max = 2 * limits::kAppendBytes;
+  Bench node = replicating_leader(config);
+
+  CHECK(node.propose("1"));
+  CHECK(node.propose(std::string(3 * limits::kAppendBytes, 'x')));
+  CHECK_FALSE(node.propose("1"));
+}
+
 TEST_CASE("a single proposal may exceed the limit, or it would be refused forever") {
   RaftConfig config;
   config.uncommitted_bytes_max = 10;
