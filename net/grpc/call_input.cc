@@ -70,6 +70,7 @@ void CallInput::feed(std::string_view bytes, const Rules& rules, ServerStream& s
     if (auto refusal = check_prefix(rest, rules)) return stream.finish(std::move(refusal));
     const std::size_t length = kPrefixBytes + announced_length(rest);
     if (rest.size() < length) break;
+    share_.resize(kOpenCallBytes);  // the stream counts what it keeps
     pass_on(rest.substr(0, length), rules, stream);
     rest.remove_prefix(length);
   }

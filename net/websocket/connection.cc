@@ -108,9 +108,9 @@ void WebSocketConnection::on_part(std::string_view part) {
 }
 
 void WebSocketConnection::on_message() {
+  message_share_.resize(kWebSocketBytes);  // the stream counts what it keeps
   if (wslay_event_want_read(frames_) != 0 && !stream_->is_finished()) stream_->on_request(message_);
   empty(message_, kIdleBufferBytes);
-  message_share_.resize(kWebSocketBytes);
   message_due_ = kNever;
 }
 
