@@ -155,7 +155,17 @@ def a_stalled_list_does_not_keep_compacted_values(programs):
         check_equal(stalled.read(1), None, "the rest of a dropped list")
 
 
+def waiting_replies_keep_no_copy_of_a_long_key(programs):
+    with started(programs, 1) as (cluster, node):
+        client = Client(cluster, node)
+        client.put(b"k" * 1_000_000)
+        stalled = Stalled(client.address, "KV/Range", pb.RangeRequest(**ALL).SerializeToString(), 50)
+        check_equal(len(client.range(**ALL).kvs), 1, "a read beside stalled ones")
+        check(accounts(cluster, node)["replies"] < 70 * MIB, accounts(cluster, node))
+        check(stalled.read(1), "a client that reads on gets its reply")
+
+
 main([the_limit_comes_from_the_option_or_from_the_system, the_smallest_voter_limits_the_store_and_a_delete_makes_room,
       a_learner_without_room_for_the_history_says_so, data_that_does_not_fit_is_refused_and_stays_unchanged,
-      a_follower_refuses_a_snapshot_until_it_fits,
+      a_follower_refuses_a_snapshot_until_it_fits, waiting_replies_keep_no_copy_of_a_long_key,
       stalled_watchers_keep_only_their_positions, a_stalled_list_does_not_keep_compacted_values], calm=True)

@@ -1,6 +1,7 @@
 #include "net/api/etcd/response.h"
 
 #include "core/store/work.h"
+#include "net/buffers.h"
 #include "net/json/base64.h"
 
 namespace vesper::net::etcd {
@@ -118,6 +119,9 @@ class Response::FrameWriter {
 
 // --- The records ---
 
+// A reply that waits keeps no copy of a longer key.
+constexpr std::size_t kKeptKeyBytes = 4096;
+
 Response::Response(Encoding encoding, Responder responder, std::shared_ptr<kv::Outcome> outcome)
     : encoding_(encoding), responder_(responder), outcome_(std::move(outcome)) {
   for (kv::Part& part : outcome_->parts) {
@@ -171,6 +175,7 @@ bool Response::measure() {
     gaps_[gap_].bytes += encoding_ == Encoding::kJson ? base64_size(value) : value;
     shared_ += gaps_[gap_].records[record_].memory();
     work.spend_bytes(before_.size());
+    empty(before_, kKeptKeyBytes);
   }
   gap_ = 0;
   left_ = FrameWriter(*this).write();
@@ -192,6 +197,7 @@ void Response::write(std::size_t bytes, std::string& out) {
     if (value_.empty()) {
       value_ = split_record();
       out += before_;
+      empty(before_, kKeptKeyBytes);
     }
     const std::size_t room = bytes - std::min(bytes, out.size() - begin);
     const std::string_view part = value_.substr(0, (room / 3 + 1) * 3);
