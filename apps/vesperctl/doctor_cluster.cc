@@ -332,6 +332,9 @@ class Examination {
         add(describe_memory(each) + " Its limit is too low for the keys of the cluster.",
             fmt::format("Delete keys, or give it at least {} MiB (--memory-limit).",
                         (MemoryPlan::limit_for(keys) >> 20) + 1));
+      } else if (each.now.memory.usable < each.now.memory.limit / 4 * 3) {
+        add(describe_memory(each) + " Fragmentation or leases take much of the room for keys.",
+            "Restart it after its next snapshot, revoke leases, or give it more memory.");
       } else if (permille(each) > 950) {
         add(describe_memory(each) + " That is nearly all.", "Give it more memory, and restart it.");
       }
@@ -344,7 +347,7 @@ class Examination {
   std::string how_to_raise(std::uint64_t store_limit) const {
     std::string names;
     for (const Patient& each : patients_) {
-      if (each.is_voter() && MemoryPlan(each.now.memory.limit).keys() == store_limit)
+      if (each.is_voter() && MemoryPlan(each.now.memory.usable).keys() == store_limit)
         names += (names.empty() ? "" : ", ") + each.name();
     }
     if (names.empty()) return "restart the nodes one by one with a higher --max-store-size.";

@@ -54,7 +54,8 @@ NodeStatus::Machine machine_in(const rapidjson::Value& json, std::int64_t asked_
 }
 
 NodeStatus::Memory memory_in(const rapidjson::Value& json) {
-  NodeStatus::Memory memory{number(json, "limit"), number(json, "resident")};
+  NodeStatus::Memory memory{number(json, "limit"), number(json, "resident"),
+                            number(json, "usable")};
   for (const char* const name :
        {"keys", "history", "log", "snapshots", "requests", "replies", "watchers"})
     memory.accounts.emplace_back(name, number(find(json, "accounts"), name));

@@ -58,6 +58,7 @@ struct NodeStatus {
   struct Memory {
     std::uint64_t limit = 0;
     std::uint64_t resident = 0;
+    std::uint64_t usable = 0;
     std::vector<std::pair<std::string, std::uint64_t>> accounts;
   };
   Memory memory;

@@ -1,5 +1,7 @@
 // How the process takes memory from the system, and gives it back. Builds with a sanitizer do not
 // have this file. `ulimit -d` and `ulimit -v` count addresses, used or not, so it maps few of them.
+#include "apps/vesperd/allocator.h"
+
 #include <fcntl.h>
 #include <jemalloc/jemalloc.h>
 #include <pthread.h>
@@ -74,4 +76,18 @@ bool has_few_mappings() {
   mallctl("arena.0.extent_hooks", nullptr, nullptr, &hooks, size);
 }
 
+size_t statistic(const char* name) {
+  size_t value = 0;
+  size_t size = sizeof value;
+  mallctl(name, &value, &size, nullptr, 0);
+  return value;
+}
+
 }  // namespace
+
+std::uint64_t vesper::heap_fragmentation() {
+  std::uint64_t epoch = 1;  // writing it refreshes the statistics
+  mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch);
+  const size_t active = statistic("stats.active");
+  return active - std::min(active, statistic("stats.allocated"));
+}

@@ -9,6 +9,7 @@
 
 #include "apps/command_line.h"
 #include "apps/version.h"
+#include "apps/vesperd/allocator.h"
 #include "apps/vesperd/etcd/adapter.h"
 #include "apps/vesperd/etcd/invocation.h"
 #include "apps/vesperd/etcd/security.h"
@@ -412,6 +413,7 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
   }
   node.store.memory_limit = limit.bytes;
   options.memory_source = limit.source;
+  options.service.measure_fragmentation = heap_fragmentation;
   warn_of_lowered_sizes(settings, options);
   const std::size_t share = MemoryPlan(limit.bytes).buffers();
   node.raft.uncommitted_bytes_max = std::min(node.raft.uncommitted_bytes_max, share / 2);

@@ -15,13 +15,23 @@ void MemoryBudget::run_turn(Instant now) {
   tell_at_ = now + kLimitInterval;
   for (const raft::Member& each : raft.configuration().members()) {
     const bool has_joined = each.incarnation != Incarnation();
-    if (each.id != raft.id() && has_joined)
-      in_.peers.send_frame(each.id, MemoryLimit{in_.options.memory_limit});
+    if (each.id != raft.id() && has_joined) in_.peers.send_frame(each.id, MemoryLimit{usable()});
   }
 }
 
+// The plan has some room for what no account covers. More than that lowers the limit.
+std::uint64_t MemoryBudget::usable() const {
+  constexpr std::uint64_t kLeaseTimerBytes = 160;  // at a leader, which any voter may become
+  constexpr std::uint64_t kPlannedBytes = std::uint64_t{16} << 20;
+  const std::uint64_t limit = in_.options.memory_limit;
+  const std::uint64_t planned = kPlannedBytes + limit / 32;
+  const std::uint64_t uncounted =
+      fragmentation_ + kLeaseTimerBytes * in_.machine.store().lease_count();
+  return limit - std::min(std::max(uncounted, planned) - planned, limit / 4 * 3);
+}
+
 std::uint64_t MemoryBudget::cluster_limit() const {
-  std::uint64_t least = in_.options.memory_limit;
+  std::uint64_t least = usable();
   for (const auto& [id, limit] : limits_) {
     if ((least == 0 || limit < least) && in_.raft.configuration().is_voter(id)) least = limit;
   }
@@ -67,7 +77,7 @@ bool MemoryBudget::reserve_copies(const kv::Operation& operation, Index applied)
 std::uint64_t MemoryBudget::excess() const {
   const std::uint64_t live = in_.machine.store().memory();
   const std::uint64_t all = live + table().history_memory() + table().compacted_memory();
-  return all - std::min(all, own_.store(live));
+  return all - std::min(all, MemoryPlan(usable()).store(live));
 }
 
 bool MemoryBudget::is_tight() const {
@@ -82,11 +92,12 @@ bool MemoryBudget::awaits_freeing() const {
 }
 
 bool MemoryBudget::must_pause() const {
-  return excess() > own_.buffers() && table().compacted_memory() > 0;
+  return excess() > MemoryPlan(usable()).buffers() && table().compacted_memory() > 0;
 }
 
 MemoryUse MemoryBudget::use() const {
   return {.limit = in_.options.memory_limit,
+          .usable = usable(),
           .cluster_limit = cluster_limit(),
           .keys_max = keys_max(),
           .history_max = history_max(),

@@ -25,6 +25,7 @@ class MemoryBudget {
   explicit MemoryBudget(const Inputs& inputs) : in_(inputs) {}
 
   void on_limit(NodeId from, MemoryLimit limit) { limits_[from] = limit.bytes; }
+  void on_fragmentation(std::uint64_t bytes) { fragmentation_ = bytes; }
   // Heartbeats cause enough turns.
   void run_turn(Instant now);
 
@@ -52,11 +53,12 @@ class MemoryBudget {
 
  private:
   const kv::Table& table() const { return in_.machine.store().keys(); }
+  std::uint64_t usable() const;
   std::uint64_t cluster_limit() const;
   std::uint64_t excess() const;
 
   const Inputs in_;
-  const MemoryPlan own_{in_.options.memory_limit};
+  std::uint64_t fragmentation_ = 0;
   std::map<NodeId, std::uint64_t> limits_;  // a member that is down keeps its last one
   std::uint64_t copies_ = 0;                // reserved bytes
   Index copies_until_;                      // the last of their entries

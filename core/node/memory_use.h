@@ -7,7 +7,8 @@ namespace vesper::node {
 
 struct MemoryUse {
   std::uint64_t limit = 0;          // 0: none
-  std::uint64_t cluster_limit = 0;  // the smallest among this node and the voters
+  std::uint64_t usable = 0;         // of that, beside fragmentation and the timers of leases
+  std::uint64_t cluster_limit = 0;  // the least that is usable among this node and the voters
   // By that limit and this node's options.
   std::uint64_t keys_max = 0;
   std::uint64_t history_max = 0;

@@ -115,11 +115,16 @@ struct RaiseVersion {};
 struct DelayLongReads {
   bool is_on = false;
 };
+// So much memory is free, but only for objects of the size of its neighbours. Answered with
+// Cancelled.
+struct ReportFragmentation {
+  std::uint64_t bytes = 0;
+};
 
-using Request =
-    std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
-                 MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
-                 Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion, DelayLongReads>;
+using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
+                             MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream,
+                             CloseStream, Watch, Unwatch, Poll, WantProgress, MoveMember,
+                             RaiseVersion, DelayLongReads, ReportFragmentation>;
 
 // --- Results ---
 

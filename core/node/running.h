@@ -154,6 +154,7 @@ class Running final : private Proposer, private FrameSink {
   void take(RequestId id, const Call& call);
   void take(RequestId id, const Cancel& cancel);
   void take(RequestId id, const DelayLongReads& request);
+  void take(RequestId id, const ReportFragmentation& report);
   void take(RequestId id, const Register& request);
   void take(RequestId id, const MoveLeader& request);
   void take(RequestId id, const MakeSnapshot& request);

@@ -76,6 +76,11 @@ void Running::take(RequestId id, const DelayLongReads& request) {
   answers_.add(id, Cancelled());
 }
 
+void Running::take(RequestId id, const ReportFragmentation& report) {
+  budget_.on_fragmentation(report.bytes);
+  answers_.add(id, Cancelled());
+}
+
 // --- /request: its clients find the leader and retry by themselves ---
 
 void Running::take(RequestId id, const Get& get) {

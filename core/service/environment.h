@@ -28,7 +28,8 @@ struct Config {
   std::uint64_t short_event_bytes = 2048;
   // New passwords also get a bcrypt hash of this cost (core/store/verifier.h); 0: none.
   int bcrypt_cost = 0;
-  ChooseConverter choose_converter;  // optional
+  ChooseConverter choose_converter;                    // optional
+  std::uint64_t (*measure_fragmentation)() = nullptr;  // optional, for node::ReportFragmentation
 };
 
 // The node behind the service.

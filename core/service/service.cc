@@ -96,6 +96,7 @@ void Service::run() {
   node_.run();
   timers_.run();
   limit_results();
+  report_fragmentation();
 }
 
 UnreadResults::Freed Service::freed() const {
@@ -116,6 +117,16 @@ void Service::limit_results() {
   if (delays_reads_ == results_.is_full()) return;
   delays_reads_ = results_.is_full();
   node_.ask(node::DelayLongReads{delays_reads_});
+}
+
+void Service::report_fragmentation() {
+  constexpr Duration kInterval = Duration::milliseconds(250);
+  constexpr std::uint64_t kPrecision = std::uint64_t{4} << 20;
+  const auto measure = context_.config.measure_fragmentation;
+  if (measure == nullptr || timers_.now() < measure_at_ || !context_.replica.store()) return;
+  measure_at_ = timers_.now() + kInterval;
+  const std::uint64_t bytes = measure() / kPrecision * kPrecision;
+  if (std::exchange(fragmentation_, bytes) != bytes) node_.ask(node::ReportFragmentation{bytes});
 }
 
 Instant Service::next_deadline() const {

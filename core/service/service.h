@@ -70,12 +70,15 @@ class Service {
   std::shared_ptr<Handler> find(CallId id) const;
   bool has_caught_up() const;
   void limit_results();
+  void report_fragmentation();
 
   const Duration start_time_;
   const MemoryPlan plan_;
   UnreadResults results_;
   Instant shed_at_;
-  bool delays_reads_ = false;  // as the node was told
+  bool delays_reads_ = false;        // as the node was told
+  std::uint64_t fragmentation_ = 0;  // the same
+  Instant measure_at_;
   Phase phase_ = Phase::kStarting;
   Instant phase_ends_ = Instant::never();  // at the latest
   Index recovered_;                        // the end of the log at the start

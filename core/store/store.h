@@ -66,6 +66,7 @@ class Store {
 
   // --- Leases ---
 
+  std::uint64_t lease_count() const { return static_cast<std::uint64_t>(leases_.size()); }
   std::optional<Lease> lease(LeaseId id) const;
   // Appends the leases after `passed`, and moves it on. True: there are more.
   bool list_leases(Record& passed, Work& work, std::vector<Record>& out) const;

@@ -24,7 +24,8 @@ struct RouterOptions {
   bool takes_internal_names = false;  // as OwnNames::add_internal_names
   std::optional<std::size_t> body_bytes_max;  // of a client's HTTP request; none: each route's own
   SnapshotForm snapshot_form = SnapshotForm::kAutomatic;
-  int bcrypt_cost = 10;  // with kEtcd; from 4 to kv::kBcryptCostMax
+  int bcrypt_cost = 10;                                // with kEtcd; from 4 to kv::kBcryptCostMax
+  std::uint64_t (*measure_fragmentation)() = nullptr;  // as in service::Config
 };
 
 }  // namespace vesper::net

@@ -63,10 +63,11 @@ void append_machine(const Runtime& runtime, std::string& body) {
 
 void append_memory(const MemoryReport& memory, std::string& body) {
   auto out = std::back_inserter(body);
-  fmt::format_to(
-      out,
-      R"(,"history_limit":{},"memory":{{"limit":{},"cluster_limit":{},"resident":{},"accounts":{{)",
-      memory.node.history_max, memory.node.limit, memory.node.cluster_limit, memory.resident);
+  fmt::format_to(out,
+                 R"(,"history_limit":{},"memory":{{"limit":{},"usable":{},"cluster_limit":{},)"
+                 R"("resident":{},"accounts":{{)",
+                 memory.node.history_max, memory.node.limit, memory.node.usable,
+                 memory.node.cluster_limit, memory.resident);
   for (const auto& [name, bytes] : memory.accounts)
     fmt::format_to(out, R"({}"{}":{})", body.ends_with('{') ? "" : ",", name, bytes);
   body += "}}";

@@ -107,6 +107,7 @@ struct RequestText {
     return fmt::format("unwatch {}", end.id);
   }
   std::string operator()(const node::Poll&) const { return "poll"; }
+  std::string operator()(const node::ReportFragmentation&) const { return "report fragmentation"; }
   std::string operator()(const node::DelayLongReads& delay) const {
     return delay.is_on ? "delay long reads" : "resume long reads";
   }

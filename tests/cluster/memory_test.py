@@ -165,7 +165,25 @@ def waiting_replies_keep_no_copy_of_a_long_key(programs):
         check(stalled.read(1), "a client that reads on gets its reply")
 
 
+def fragmentation_lowers_the_limit(programs):
+    if b"libjemalloc" not in pathlib.Path(programs.vesperd).read_bytes():
+        return print("left out: a sanitizer's allocator reports no fragmentation")
+    with started(programs, 1, "--memory-limit", "256", "--history-size", "1") as (cluster, node):
+        client = Client(cluster, node)
+        keys = [b"%05d" % number for number in range(50_001)]
+        for first in range(0, 50_000, 100):
+            puts = [{"request_put": {"key": key, "value": bytes(1000)}} for key in keys[first:first + 100]]
+            client.kv.Txn(pb.TxnRequest(success=puts))
+        for first in range(0, 50_000, 1000):
+            ranges = [{"key": keys[at + 1], "range_end": keys[at + 8]} for at in range(first, first + 1000, 8)]
+            client.kv.Txn(pb.TxnRequest(success=[{"request_delete_range": each} for each in ranges]))
+        wait_until(lambda: cluster.status(node)["store_limit"] < 80 * MIB, "the gaps count")
+        client.kv.DeleteRange(pb.DeleteRangeRequest(**ALL))
+        wait_until(lambda: client.put(b"k") and cluster.status(node)["store_limit"] == 80 * MIB, "the room returns")
+
+
 main([the_limit_comes_from_the_option_or_from_the_system, the_smallest_voter_limits_the_store_and_a_delete_makes_room,
       a_learner_without_room_for_the_history_says_so, data_that_does_not_fit_is_refused_and_stays_unchanged,
       a_follower_refuses_a_snapshot_until_it_fits, waiting_replies_keep_no_copy_of_a_long_key,
+      fragmentation_lowers_the_limit,
       stalled_watchers_keep_only_their_positions, a_stalled_list_does_not_keep_compacted_values], calm=True)
