@@ -123,6 +123,13 @@ kv::Revision Reads::oldest_revision() const {
   return long_.empty() ? INT64_MAX : long_.front().execution.oldest_revision();
 }
 
+void Reads::release_history() {
+  const kv::Revision compacted = in_.machine.store().keys().compacted();
+  if (long_.size() < 2 || long_[1].execution.oldest_revision() >= compacted) return;
+  std::move(long_.begin() + 1, long_.end(), std::back_inserter(ready_));
+  long_.erase(long_.begin() + 1, long_.end());
+}
+
 void Reads::on_restored() {
   for (Read& read : long_) ready_.push_back(std::move(read));
   long_.clear();

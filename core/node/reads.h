@@ -46,6 +46,8 @@ class Reads {
 
   // Does a turn's share of the work. True: there is more.
   bool serve();
+  // Memory is short. Long reads that keep compacted history begin again, except the oldest.
+  void release_history();
   // The store must keep what reads at this revision need.
   kv::Revision oldest_revision() const;
 

@@ -382,11 +382,12 @@ void Running::work_on_store(Instant now) {
   const bool sweeps = machine_.store().keys().is_sweeping();
   const bool hurries = sweeps && (!unapplied_.empty() || watches_.has_streams());
   machine_.sweep(kv::Work(hurries ? options.slice_keys : options.slice_keys / 8 + 1));
+  const bool is_tight = budget_.is_tight();
+  if (is_tight) reads_.release_history();
   const bool has_reads = reads_.serve();
   const bool has_watches = watches_.serve(now, raft_.leader());
   watches_.expire(now);
   const bool has_leases = lease_timers_.serve(now);
-  const bool is_tight = budget_.is_tight();
   if (is_tight) watches_.end_grace();
   kv::Work work(is_tight ? 2 * options.slice_keys : options.slice_keys / 16 + 1);
   const bool has_garbage = machine_.free(oldest_revision(), work);

@@ -27,5 +27,32 @@ TEST_CASE("fragmentation at a voter lowers the limit of all, until it is gone") 
   }
 }
 
+TEST_CASE("puts do not wait for a queue of long reads that keep compacted history") {
+  WorldConfig config{.nodes = 1, .preformed = true};
+  config.node.store.memory_limit = 32'000;
+  config.node.store.slice_keys = 1;
+  config.node.store.slice_pause = Duration::milliseconds(2);
+  World world(config, {});
+  const auto call = [&](const kv::Operation& operation) {
+    std::vector<std::byte> bytes;
+    kv::encode_operation(operation, bytes);
+    world.submit({}, node::Call{as_text(bytes)});
+  };
+  world.start();
+  run(world, 3000);
+  for (int key = 0; key < 25; ++key) call({kv::Put{std::to_string(key)}});
+  run(world, 1000);
+
+  for (int i = 0; i < 200; ++i) call({kv::Range{{kv::kNoEnd, kv::kNoEnd}}});
+  for (int i = 0; i < 10; ++i) {
+    run(world, 100);
+    call({kv::Put{"0", std::string(500, 'v')}});
+  }
+  run(world, 3000);
+
+  CHECK(world.node({}).memory().reads > 0);
+  CHECK(world.node({}).machine()->store().keys().revision() == 1 + 25 + 10);
+}
+
 }  // namespace
 }  // namespace vesper::sim::memory_budget_test
