@@ -8,6 +8,18 @@ namespace {
 
 constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
 
+// World::submit needs one.
+struct DropsAnswers final : Frontend {
+  void on_start() override {}
+  void on_answer(RequestId /*id*/, const node::Answer& /*answer*/) override {}
+  void after_turn() override {}
+  Instant next_deadline() const override { return Instant::never(); }
+  void on_resume() override {}
+  void on_terminate() override {}
+  void on_stop() override {}
+  void on_crash() override {}
+};
+
 void run(World& world, std::int64_t ms) {
   world.run_until(world.now() + Duration::milliseconds(ms));
 }
@@ -15,12 +27,14 @@ void run(World& world, std::int64_t ms) {
 TEST_CASE("fragmentation at a voter lowers the limit of all, until it is gone") {
   WorldConfig config{.nodes = 3, .preformed = true};
   config.node.store.memory_limit = 256 * kMebibyte;
+  DropsAnswers frontend;
   World world(config, {});
+  world.attach({}, frontend);
   world.start();
   run(world, 3000);
 
   for (const auto& [fragmented, keys] : {std::pair(24U, 80U), {124, 30}, {900, 8}, {0, 80}}) {
-    world.submit(NodeId(2), node::ReportFragmentation{fragmented * kMebibyte});
+    world.submit({}, node::ReportFragmentation{fragmented * kMebibyte});
     run(world, 2000);
     for (std::uint32_t id = 0; id < 3; ++id)
       CHECK(world.node(NodeId(id)).memory().keys_max / kMebibyte == std::uint64_t{keys});
@@ -32,7 +46,9 @@ TEST_CASE("puts do not wait for a queue of long reads that keep compacted histor
   config.node.store.memory_limit = 32'000;
   config.node.store.slice_keys = 1;
   config.node.store.slice_pause = Duration::milliseconds(2);
+  DropsAnswers frontend;
   World world(config, {});
+  world.attach({}, frontend);
   const auto call = [&](const kv::Operation& operation) {
     std::vector<std::byte> bytes;
     kv::encode_operation(operation, bytes);
