@@ -175,10 +175,17 @@ class Run {
     }
   }
 
+  // A majority cannot form a cluster, and the missing founder may return before the scenario ends.
+  bool awaits_founder() const {
+    if (scenario_.cluster.preformed || checks_.has_leader() || world_.counts().successes > 0)
+      return false;
+    return world_.now() < Instant() + scenario_.duration && why_not_formed(world_, faults_);
+  }
+
   // Fails the run if an invariant is broken. Returns whether the run has failed.
   bool is_broken() {
     check_pace();
-    checks_.observe(world_, script_.is_disturbing());
+    checks_.observe(world_, script_.is_disturbing() || awaits_founder());
     if (const Violation* violation = checks_.violation()) fail(*violation);
     if (service_.violation()) fail(*service_.violation());
     check_answers();
