@@ -18,6 +18,8 @@ namespace {
 // How long a running node may wait for a slow recording disk: too short for anyone to notice.
 constexpr std::chrono::milliseconds kRecordingPatience{50};
 
+}  // namespace
+
 Result<Random> seeded_by_the_system() {
   std::uint64_t seed = 0;
   ssize_t count = 0;
@@ -30,8 +32,6 @@ Result<Random> seeded_by_the_system() {
   }
   return Random(seed);
 }
-
-}  // namespace
 
 Runtime::Runtime(Options options, EventLoop& loop, Logger& logger)
     : options_(std::move(options)),
@@ -160,6 +160,12 @@ void Runtime::deliver(const SharedBytes& frame) {
   is_fed_ = true;
 }
 
+void Runtime::deliver_any(const std::string& caller, const SharedBytes& frame) {
+  if (!takes_any_call()) return;
+  deliver(frame);
+  if (node_->was_called()) caller_ = caller;
+}
+
 LoopTime Runtime::next_deadline() const {
   if (has_ended_) return kNever;
   // A client's next request may arrive after this round's turn, once the server has sent a reply.
@@ -186,6 +192,7 @@ void Runtime::end_round() {
   taken_.clear();
   if (is_fed_ || deadline_ <= clock_.now()) take_turn();
   service_->run();
+  if (options_.on_ready && service_->is_ready()) std::exchange(options_.on_ready, {})();
   if (node_->stopped() || (service_->is_draining() && service_->may_exit(is_sending_()))) end();
 }
 

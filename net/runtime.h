@@ -38,6 +38,9 @@ class RealClock : public node::Clock {
   }
 };
 
+// Errors: kIo.
+Result<Random> seeded_by_the_system();
+
 class Runtime final : public service::Replica,
                       private node::Network,
                       private node::Clients,
@@ -53,6 +56,8 @@ class Runtime final : public service::Replica,
     RecordFile::Options record;     // no path: nothing is recorded
     std::string sources;            // a hash of the program's sources, for the recording
     NodeTls* client_tls = nullptr;  // if clients have their own. It must outlive the runtime
+    // Called once, on the loop's thread, when a write would first work.
+    std::function<void()> on_ready = {};
   };
   // Adds itself to the loop, then its links. Loop and logger must outlive the runtime.
   Runtime(Options options, EventLoop& loop, Logger& logger);
@@ -107,6 +112,13 @@ class Runtime final : public service::Replica,
   // Stores the address that another node sent about itself. Requires: it is valid.
   void note_sender(NodeId id, const std::string& line);
   void deliver(const SharedBytes& frame);
+  // An empty lone founder takes calls for any id (core/node/forming.h).
+  bool takes_any_call() const {
+    return options_.node.is_lone_founder() && view().phase == node::Phase::kForming;
+  }
+  void deliver_any(const std::string& caller, const SharedBytes& frame);
+  // The peer URL of the cluster that has ended the node by its call. Empty: none has.
+  const std::string& caller() const { return caller_; }
 
  private:
   Status open_node(Random random);
@@ -144,6 +156,7 @@ class Runtime final : public service::Replica,
   std::unique_ptr<node::Node> node_;
   bool is_fed_ = false;  // has new input since the last turn
   bool has_ended_ = false;
+  std::string caller_;
   Instant deadline_ = Instant::never();  // of the next turn
   RequestId last_request_;
   service::Service* service_ = nullptr;

@@ -18,7 +18,7 @@ sim_sources = files(
   'search/explore/catalog.cc', 'search/explore/explorer.cc', 'search/explore/ledger.cc', 'search/explore/machine.cc',
   'search/explore/state.cc', 'search/explore/to_scenario.cc',
   'world/answers.cc', 'world/crowd.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/links.cc',
-  'world/named.cc', 'world/old_frames.cc', 'world/session_client.cc', 'world/tamper.cc', 'world/world.cc', 'world/world_faults.cc',
+  'world/named.cc', 'world/old_frames.cc', 'world/session_client.cc', 'world/starter.cc', 'world/tamper.cc', 'world/world.cc', 'world/world_faults.cc',
   'world/calls.cc', 'world/world_frames.cc', 'world/world_members.cc', 'world/world_nodes.cc', 'world/world_traffic.cc',
   'world/watch_client.cc', 'world/world_frontends.cc', 'search/hunt_service.cc',
 )

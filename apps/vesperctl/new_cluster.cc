@@ -10,17 +10,12 @@
 
 #include "apps/vesperctl/part_file.h"
 #include "apps/vesperctl/progress.h"
-#include "core/base/hash.h"
-#include "core/offline/restoration.h"
 #include "core/snapshot/loader.h"
-#include "core/snapshot/writer.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
 
 namespace {
-
-constexpr std::size_t kPieceBytes = 512 * storage::kSnapshotBlockBytes;
 
 // A random number, but not 0, which means "none".
 Result<std::uint64_t> draw() {
@@ -33,43 +28,19 @@ Result<std::uint64_t> draw() {
   return drawn;
 }
 
-Status make_directory(const std::string& directory, const storage::SnapshotHeader& snapshot,
-                      kv::StateMachine& machine, const storage::Identity& identity,
-                      const raft::Configuration& members, std::uint64_t segment_mib) {
-  auto disk = net::PosixDisk::open({.directory = directory});
-  if (!disk.ok()) return disk.error();
-  const std::string temporary = storage::kSnapshotTemporary;
-  node::SnapshotWriter writer(snapshot, members, machine);
-  const std::uint64_t size = writer.header().file_bytes();
-  std::vector<storage::DiskOp> ops;
-  ops.emplace_back(storage::CreateFile{.name = temporary, .size = size, .is_written = false});
-  std::uint64_t written = 0;
-  Progress progress(fmt::format("writing n{}", identity.node.value()), size);
-  while (!writer.has_all()) {
-    std::vector<std::byte> blocks = writer.take_blocks(machine, kPieceBytes);
-    const std::uint64_t offset = std::exchange(written, written + blocks.size());
-    progress.add(blocks.size());
-    ops.emplace_back(storage::WriteFile{temporary, offset, std::move(blocks)});
-    VESPER_TRY(disk.value()->run(std::exchange(ops, {})));
-  }
-  VESPER_CHECK(written == size);
-  ops.emplace_back(storage::SyncFile{temporary});
-  ops.emplace_back(storage::RenameFile{temporary, storage::snapshot_name(snapshot.last.index)});
-  ops.emplace_back(storage::SyncDirectory{});
-  VESPER_TRY(disk.value()->run(std::exchange(ops, {})));
-  const storage::WalOptions options{.segment_bytes = segment_mib * 1024 * 1024};
-  return disk.value()->run(node::restored_directory(identity, snapshot.last, options));
+storage::WalOptions wal_of(std::uint64_t segment_mib) {
+  return {.segment_bytes = segment_mib * 1024 * 1024};
 }
 
-// Members that were restored to different states must not form one cluster.
-std::uint64_t restored_hash(const VerifiedBackup& backup, kv::Revision revision_gap) {
-  const storage::SnapshotHeader& header = backup.header;
-  std::uint64_t hash = backup.machine.state_hash();
-  for (const std::uint64_t each :
-       {header.cluster.value(), header.last.term.value(), header.last.index.value(),
-        static_cast<std::uint64_t>(revision_gap)})
-    hash = mix64(hash, each);
-  return hash;
+Status carry_out(node::Restoration& restoration, net::PosixDisk& disk) {
+  Progress progress("writing " + name_of(restoration.plan().identity.node),
+                    restoration.snapshot_bytes());
+  for (std::uint64_t told = 0;;) {
+    std::vector<storage::DiskOp> ops = restoration.next_batch();
+    if (ops.empty()) return {};
+    VESPER_TRY(disk.run(std::move(ops)));
+    progress.add(restoration.written_bytes() - std::exchange(told, restoration.written_bytes()));
+  }
 }
 
 Status make_all(const NewCluster& options, const std::string& part, VerifiedBackup& backup,
@@ -89,8 +60,11 @@ Status make_all(const NewCluster& options, const std::string& part, VerifiedBack
   for (std::uint32_t id = 0; id < options.nodes; ++id) {
     identity.node = NodeId(id);
     identity.incarnation = identity.founders[id];
-    VESPER_TRY(make_directory(fmt::format("{}/n{}", part, id), snapshot, backup.machine, identity,
-                              members, options.segment_mib));
+    auto disk = net::PosixDisk::open({.directory = fmt::format("{}/n{}", part, id)});
+    if (!disk.ok()) return disk.error();
+    node::Restoration restoration(backup.machine, snapshot,
+                                  {{.identity = identity}, members, wal_of(options.segment_mib)});
+    VESPER_TRY(carry_out(restoration, *disk.value()));
   }
   return {};
 }
@@ -115,6 +89,39 @@ std::vector<std::filesystem::path> files_in(const std::string& directory, std::e
   return paths;
 }
 
+Status refuse_used(const std::string& directory) {
+  const auto is_leftover = [](const std::filesystem::path& path) {
+    const std::string name = path.filename();
+    return name == "lock" || name.starts_with(std::string(node::kRestoringPlan) + ".");
+  };
+  std::error_code error;
+  const bool is_empty = std::ranges::all_of(files_in(directory, error), is_leftover);
+  if (error && error != std::errc::no_such_file_or_directory)
+    return Error{ErrorCode::kInvalid, directory + ": " + error.message()};
+  if (is_empty) return {};
+  return Error{ErrorCode::kInvalid,
+               directory + " is not empty: move it away, or choose another --data-dir"};
+}
+
+Status restore_into(net::PosixDisk& disk, const NewMember& member,
+                    const std::function<Result<VerifiedBackup>()>& read) {
+  VESPER_TRY(disk.run({storage::CreateFile{node::kRestoringSnapshot}, storage::SyncDirectory{}}));
+  auto backup = read();
+  if (!backup.ok()) return backup.error();
+  const auto incarnation = draw();
+  if (!incarnation.ok()) return incarnation.error();
+  const std::string source = source_text(backup.value());
+  node::Restoration restoration = node::restoration_of_member(
+      backup.value(), member.cluster, member.id, Incarnation(incarnation.value()),
+      member.revision_gap, wal_of(member.segment_mib));
+  VESPER_TRY(carry_out(restoration, disk));
+  const storage::Identity& identity = restoration.plan().identity;
+  fmt::print("cluster {:016x} of {} nodes, from {}\n{}  {}\n", identity.cluster.value(),
+             identity.founders.size(), source, member.cluster.members()[member.id.value()].name,
+             member.directory);
+  return {};
+}
+
 }  // namespace
 
 Result<VerifiedBackup> verified_backup(const storage::FileSource& file, const std::string& name) {
@@ -135,16 +142,6 @@ Status refuse_existing(const std::string& directory) {
   std::error_code error;
   if (!std::filesystem::exists(directory, error)) return {};
   return Error{ErrorCode::kInvalid, directory + " already exists"};
-}
-
-Status refuse_used(const std::string& directory) {
-  std::error_code error;
-  const bool is_empty = files_in(directory, error).empty();
-  if (error && error != std::errc::no_such_file_or_directory)
-    return Error{ErrorCode::kInvalid, directory + ": " + error.message()};
-  if (is_empty) return {};
-  return Error{ErrorCode::kInvalid,
-               directory + " is not empty: move it away, or choose another --data-dir"};
 }
 
 Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
@@ -180,27 +177,19 @@ Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
   return {};
 }
 
-// In place, because the directory may be a mount point. The identity is written last.
-Status make_member(const NewMember& member, VerifiedBackup backup) {
-  const auto incarnation = draw();
-  if (!incarnation.ok()) return incarnation.error();
-  const std::string source = source_text(backup);
-  const storage::Identity identity = member.cluster.restored_identity(
-      member.id, Incarnation(incarnation.value()), restored_hash(backup, member.revision_gap));
-  const auto snapshot =
-      node::restore_state(backup.header, backup.machine, identity, member.revision_gap);
+// In place, because the directory may be a mount point.
+Status make_member(const NewMember& member, const std::function<Result<VerifiedBackup>()>& read) {
   VESPER_TRY(refuse_used(member.directory));
-  Status made = make_directory(member.directory, snapshot, backup.machine, identity,
-                               member.cluster.configuration(), member.segment_mib);
-  if (made.ok()) {
-    fmt::print("cluster {:016x} of {} nodes, from {}\n{}  {}\n", identity.cluster.value(),
-               identity.founders.size(), source, member.cluster.members()[member.id.value()].name,
-               member.directory);
-  } else if (made.error().code != ErrorCode::kMismatch) {  // or the files are another process's
-    std::error_code ignored;
-    for (const auto& file : files_in(member.directory, ignored))
-      std::filesystem::remove(file, ignored);
-  }
+  std::error_code ignored;
+  const bool is_new = !std::filesystem::exists(member.directory, ignored);
+  auto disk = net::PosixDisk::open({.directory = member.directory});
+  if (!disk.ok()) return disk.error();
+  VESPER_TRY(refuse_used(member.directory));  // another process may have had the lock
+  const Status made = restore_into(*disk.value(), member, read);
+  if (made.ok()) return made;
+  for (const auto& file : files_in(member.directory, ignored))
+    std::filesystem::remove(file, ignored);
+  if (is_new) std::filesystem::remove(member.directory, ignored);
   return made;
 }
 

@@ -3,13 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
-#include "core/node/initial_cluster.h"
-#include "core/storage/snapshot_format.h"
-#include "core/store/state_machine.h"
+#include "core/offline/restoration.h"
 
 namespace vesper::ctl {
 
@@ -30,12 +29,7 @@ struct NewMember {
   kv::Revision revision_gap = 0;
 };
 
-struct VerifiedBackup {
-  kv::StateMachine machine;
-  storage::SnapshotHeader header;
-
-  bool is_from_etcd() const { return header.cluster == ClusterId(); }
-};
+using VerifiedBackup = node::Backup;
 
 // Loads and verifies all of it, also if it has format 1. Errors: kCorruption, kMismatch; they begin
 // with the name and contain the place.
@@ -46,12 +40,12 @@ inline Result<VerifiedBackup> verified_backup(const SharedBytes& bytes, const st
 
 // Errors: kInvalid if the path exists.
 Status refuse_existing(const std::string& directory);
-// Errors: kInvalid, unless it is missing, empty, or a new volume.
-Status refuse_used(const std::string& directory);
 
 // Creates directory/n0 and so on, and prints them. Errors: the reason; then nothing is created.
 Status make_cluster(const NewCluster& options, VerifiedBackup backup);
-// The same for one member. After an error, its directory is empty.
-Status make_member(const NewMember& member, VerifiedBackup backup);
+// The same for one member. Its directory must be missing, empty, a new volume, or left by a restore
+// that was interrupted. No node starts in it from before `read` until the restore is complete.
+// After an error it is empty.
+Status make_member(const NewMember& member, const std::function<Result<VerifiedBackup>()>& read);
 
 }  // namespace vesper::ctl

@@ -62,10 +62,7 @@ Status restore_member(const RestoreOptions& options) {
       .id = id.value(),
       .segment_mib = options.cluster.segment_mib,
       .revision_gap = options.cluster.revision_gap.value_or(0)};
-  VESPER_TRY(refuse_used(member.directory));
-  auto backup = read_to_restore(options);
-  if (!backup.ok()) return backup.error();
-  return make_member(member, std::move(backup.value()));
+  return make_member(member, [&] { return read_to_restore(options); });
 }
 
 }  // namespace

@@ -94,6 +94,10 @@ class Dumper final : public storage::LogVisitor {
     return form(R"("record":"log end","last":{})", "the segment begins after entry {}",
                 end.last.value());
   }
+  std::string text_of(const LogRecord::Commit& commit) const {
+    return form(R"("record":"commit","index":{0},"fence":{1})", "commit: entries up to {0}{2}",
+                commit.index.value(), commit.is_fence, commit.is_fence ? ", as a fence" : "");
+  }
   std::string text_of(const raft::Entry& entry) const {
     return form(R"("record":"entry","term":{},"index":{},{})", "entry {}/{}: {}",
                 entry.term().value(), entry.index().value(), content_text(entry));

@@ -89,7 +89,9 @@ bool has_files_of_a_node(const fs::path& directory) {
   std::error_code error;
   for (fs::directory_iterator at(directory, error), end; at != end; at.increment(error)) {
     const std::string name = at->path().filename();
-    if (name == "identity" || (name.starts_with("segment-") && name.ends_with(".log"))) return true;
+    if (name == "identity" || name.starts_with("restoring") ||
+        (name.starts_with("segment-") && name.ends_with(".log")))
+      return true;
   }
   return false;
 }

@@ -12,14 +12,12 @@
 #include <csignal>
 #include <cstring>
 #include <optional>
+#include <variant>
 
 #include "apps/source_id.h"
-#include "apps/vesperctl/api.h"
-#include "apps/vesperd/caller.h"
-#include "apps/vesperd/foreign_directory.h"
-#include "apps/vesperd/join.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/port.h"
+#include "apps/vesperd/start.h"
 #include "apps/vesperd/stop.h"
 #include "core/base/version.h"
 #include "net/api/router.h"
@@ -103,56 +101,6 @@ bool wait_for_stop(int requested, int ended) {
   return wait[0].revents != 0;
 }
 
-// For a node that has no ip list.
-vesper::Result<vesper::Join> find_place(vesper::VesperdOptions& options,
-                                        vesper::net::Logger& logger,
-                                        const std::string& caller = {}) {
-  if (options.is_tls()) VESPER_TRY(vesper::ctl::Api::use_tls(options.tls.files, options.tls.rules));
-  if (options.identity) {
-    VESPER_TRY(vesper::refuse_nested_directory(options.data_directory));
-    auto place = vesper::find_place(
-        {*options.identity, options.join_timeout, options.data_directory, caller}, options.node,
-        logger);
-    if (place.ok()) options.addresses = place.value().addresses;
-    return place;
-  }
-  auto join = vesper::ask_members({.id = options.node.id,
-                                   .ask = options.join,
-                                   .timeout = options.join_timeout,
-                                   .data_directory = options.data_directory},
-                                  logger);
-  if (!join.ok()) return join.error();
-  options.addresses = join.value().addresses;
-  options.node.join_by = join.value().others;
-  return join;
-}
-
-// Replaces the place of a single founder, if its cluster exists already.
-vesper::Status listen_before_founding(const std::vector<vesper::Port>& ports,
-                                      const vesper::net::OwnIdentity& own,
-                                      vesper::VesperdOptions& options, vesper::Join& place,
-                                      vesper::net::Logger& logger) {
-  if (place.founding.empty() || place.addresses.size() > 1) return {};
-  const auto caller = vesper::wait_for_caller(
-      ports, own, std::max(vesper::Duration::seconds(1), options.node.raft.heartbeat_interval * 2));
-  if (!caller.ok()) return caller.error();
-  options.node.listen_intervals = 0;  // it has listened
-  if (caller.value().empty()) return {};
-  auto found = find_place(options, logger, caller.value());
-  if (!found.ok()) return found.error();
-  place = std::move(found.value());
-  return {};
-}
-
-vesper::Status keep_place(const vesper::Join& place, const std::string& directory,
-                          vesper::net::Logger& logger) {
-  VESPER_TRY(vesper::keep_founding(directory, place.founding));
-  const vesper::Status kept = vesper::keep_members(directory, place.record);
-  if (kept.ok() || !place.is_kept) return kept;
-  logger.line(LogLevel::kWarning, kept.error().message + ": keeps the older list of members");
-  return {};
-}
-
 vesper::Result<vesper::net::Secret> secret_for(const std::vector<vesper::Port>& ports,
                                                const vesper::VesperdOptions& options,
                                                vesper::net::Logger& logger) {
@@ -214,35 +162,28 @@ void log_start(const vesper::VesperdOptions& options, vesper::net::Logger& logge
     logger.line(LogLevel::kWarning, "runs without fsync (unsafe): a power failure may lose data");
 }
 
-int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
-  vesper::net::Logger logger(options.identity ? std::nullopt : std::optional(options.node.id),
-                             options.log_level, options.log_format);
-  for (const auto& [level, text] : options.notes) logger.line(level, text);
-  vesper::StopWatcher stop(signals, logger);
-  if (const auto watched = stop.start(); !watched.ok())
-    return cannot_start(watched.error(), logger);
-  const auto usable = vesper::refuse_foreign_directory(options.data_directory, options.node.id);
-  if (!usable.ok()) return cannot_start(usable.error(), logger);
-  std::optional<vesper::Join> place;
-  if (options.addresses.empty()) {
-    auto found = find_place(options, logger);
-    if (!found.ok()) return cannot_start(found.error(), logger);
-    place = std::move(found.value());
-  }
+// With etcd's flags, scripts and systemd take readiness to mean that a write would work.
+void tell_ready(vesper::net::Logger& logger) {
+  logger.line(LogLevel::kInfo, "ready to serve client requests");
+  ::sd_notify(0, "READY=1");
+}
+
+// The exit status; or the peer URL of a cluster that has called this empty node.
+using Ending = std::variant<int, std::string>;
+
+Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::size_t descriptors,
+                vesper::StopWatcher& stop, vesper::net::Logger& logger) {
+  const auto place = vesper::bootstrap(options, caller, logger);
+  if (!place.ok()) return cannot_start(place.error(), logger);
   log_start(options, logger);
   Certificates tls;
-  if (const auto loaded = tls.load(options, place && place->is_kept, logger); !loaded.ok())
+  if (const auto loaded = tls.load(options, place.value().is_member, logger); !loaded.ok())
     return cannot_start(loaded.error(), logger);
   // The ports come first: a process that cannot use them must not write an identity or vote.
   auto ports = vesper::bind_ports(options, logger);
   if (!ports.ok()) return cannot_start(ports.error(), logger);
   const auto secret = secret_for(ports.value(), options, logger);
   if (!secret.ok()) return cannot_start(secret.error(), logger);
-  if (place) {
-    const auto listened = listen_before_founding(
-        ports.value(), {.secret = secret.value(), .tls = tls.peers.get()}, options, *place, logger);
-    if (!listened.ok()) return cannot_start(listened.error(), logger);
-  }
   vesper::net::EventLoop loop;
   vesper::net::Runtime runtime(
       {.node = options.node,
@@ -252,7 +193,11 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
        .disk = {.directory = options.data_directory, .syncs = !options.skips_syncs},
        .record = options.record,
        .sources = std::string(vesper::app::core_source_id()),
-       .client_tls = tls.clients.get()},
+       .client_tls = tls.clients.get(),
+       .on_ready =
+           [&] {
+             if (options.identity) tell_ready(logger);
+           }},
       loop, logger);
   vesper::net::Router router(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
@@ -262,14 +207,16 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
     if (port.is_tls) server.use(has_peers(port.audience) ? *tls.peers : *tls.clients);
   }
   vesper::Status started = runtime.start();
-  // Nobody can reach this node yet, so it cannot join before its list of members is on disk.
-  if (started.ok() && place) started = keep_place(*place, options.data_directory, logger);
   if (started.ok()) started = server.serve();
   if (started.ok()) started = loop.start();
   if (!started.ok()) return cannot_start(started.error(), logger);
   // Not when there is a leader: the first node of a cluster would wait for the others.
-  ::sd_notify(0, "READY=1");
+  if (!options.identity) ::sd_notify(0, "READY=1");
   const bool by_signal = wait_for_stop(stop.requested(), runtime.ended_descriptor());
+  if (!by_signal && !runtime.caller().empty()) {
+    loop.stop();
+    return runtime.caller();
+  }
   ::sd_notify(0, "STOPPING=1");
   if (by_signal) loop.post([&] { router.drain(); });
   std::optional<vesper::Error> failure = runtime.wait_for_end();
@@ -285,6 +232,19 @@ int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   return 0;
 }
 
+int run(const vesper::VesperdOptions& options, std::size_t descriptors, int signals) {
+  vesper::net::Logger logger(options.identity ? std::nullopt : std::optional(options.node.id),
+                             options.log_level, options.log_format);
+  for (const auto& [level, text] : options.notes) logger.line(level, text);
+  vesper::StopWatcher stop(signals, logger);
+  if (const auto watched = stop.start(); !watched.ok())
+    return cannot_start(watched.error(), logger);
+  Ending ending = std::string();
+  while (const auto* caller = std::get_if<std::string>(&ending))
+    ending = run_node(options, *caller, descriptors, stop, logger);
+  return std::get<int>(ending);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -295,5 +255,5 @@ int main(int argc, char** argv) {
   if (!parsed.options) return parsed.exit_status;
   if (!parsed.options->log_file.empty() && !redirect_log(parsed.options->log_file)) return 1;
   const vesper::net::FileDescriptor signals = take_signals();
-  return run(std::move(*parsed.options), raise_descriptor_limit(), signals.get());
+  return run(*parsed.options, raise_descriptor_limit(), signals.get());
 }

@@ -43,6 +43,7 @@ struct VesperdOptions {
   std::optional<node::MemberIdentity> identity;  // instead of an id, `addresses` and `join`
   std::string memory_source;                     // of node.store.memory_limit, for people
   bool skips_syncs = false;
+  bool forces_new_cluster = false;
   std::vector<ListenerOptions> listeners;           // empty: one for all, at this node's address
   std::optional<net::NodeTls::Options> client_tls;  // of the other listeners with https://
   net::LogLevel log_level = net::LogLevel::kInfo;

@@ -35,6 +35,7 @@ enum class Purpose : std::uint32_t {
   kLinkReplay = 20,
   kClientLoss = 21,
   kLife = 22,
+  kPeerAnswer = 23,
 };
 
 // Who a draw is for: a node, a link's two ends, a client. Unused parts stay 0.

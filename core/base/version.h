@@ -6,7 +6,7 @@
 namespace vesper {
 
 // What `--version`, /status and the first record of a recording show.
-inline constexpr const char* kVesperVersion = "0.2.0";
+inline constexpr const char* kVesperVersion = "0.3.0";
 
 // Names a set of commands, frames and file layouts. A cluster uses a set only after its version was
 // raised to it, and so only if every member reads it.
@@ -17,8 +17,10 @@ inline constexpr ClusterVersion kVersion1{1};
 inline constexpr ClusterVersion kVersion2{2};
 // Frames name their version, and the log tells every torn write from damage.
 inline constexpr ClusterVersion kVersion3{3};
+// The log has the commit index, and a restored cluster has a lineage.
+inline constexpr ClusterVersion kVersion4{4};
 // The highest that this program reads.
-inline constexpr ClusterVersion kNewestVersion = kVersion3;
+inline constexpr ClusterVersion kNewestVersion = kVersion4;
 
 // Ends the error for a peer of format 1.
 inline constexpr const char* kWayFromFormat1 =

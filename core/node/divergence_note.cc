@@ -37,7 +37,7 @@ Error refusal_of(std::string_view note) {
 std::vector<storage::DiskOp> write_divergence_note(const std::string& why) {
   const std::string text = std::string(kNoteHead) + std::string(kNoteVersion) + '\n' + why;
   const ByteView note = as_bytes(text);
-  return storage::replace_file(kNoteName, {note.begin(), note.end()});
+  return storage::replace_file(kNoteName, note);
 }
 
 Status refuse_divergence_note(storage::Disk& disk) {

@@ -99,8 +99,8 @@ struct NodeView {
   std::uint64_t checks = 0;
   std::uint64_t differences = 0;
   std::optional<DoubtView> doubt;
-  // The last entry that changes the access rules, in the log as it was at start-up; 0: none.
-  Index found_rule_change;
+  // Whether the store is at least as new as all that this node has ever shown (freshness.h).
+  bool is_current = false;
   bool operator==(const NodeView&) const = default;
 };
 

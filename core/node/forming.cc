@@ -117,6 +117,7 @@ void Forming::form(ClusterId cluster, Form founding, const Formed& how) {
   to_write_->founders = std::move(founding.founders);
   to_write_->founding_version = founding.founding_version;
   to_write_->format = version_;
+  lineage_ = std::move(founding.lineage);
   how_ = how;
 }
 
@@ -127,10 +128,10 @@ void Forming::submit_identity() {
   storage::DiskBatch batch{storage::DiskLane::kLog, ++ticket_, {}};
   if (in_flight_->formed()) {
     batch.ops = storage::Wal::format(*in_flight_, node_->config().wal);
+    if (!lineage_.empty())
+      storage::append(storage::write_lineage(in_flight_->cluster, lineage_), batch.ops);
   }
-  for (storage::DiskOp& op : storage::write_identity(*in_flight_)) {
-    batch.ops.push_back(std::move(op));
-  }
+  storage::append(storage::write_identity(*in_flight_), batch.ops);
   node_->environment().disk.submit(std::move(batch));
 }
 
@@ -166,7 +167,26 @@ void Forming::say_hello(Instant now) {
 
 // --- Frames ---
 
+bool Forming::is_overheard(const Frame& frame) {
+  const NodeConfig& config = node_->config();
+  if (frame.cluster == ClusterId()) return false;
+  // Only a Form has the plain id of a cluster with a lineage.
+  if (config.other_cluster != ClusterId() &&
+      (frame.cluster == config.other_cluster || !std::holds_alternative<Form>(frame.body)))
+    return true;
+  const auto is_formed = [](const auto& identity) { return identity && identity->formed(); };
+  const bool has_decided =
+      node_->identity().formed() || is_formed(to_write_) || is_formed(in_flight_);
+  if (!config.is_lone_founder() || has_decided) return false;
+  was_called_ = true;
+  node_->stop({ErrorCode::kUnavailable,
+               name_of(frame.from) + " calls from an existing cluster, so this empty node looks "
+                                     "for its id there"});
+  return true;
+}
+
 void Forming::on_frame(const Frame& frame) {
+  if (const auto* refusal = std::get_if<Refusal>(&frame.body)) return on_refusal(frame, *refusal);
   if (formation_ && frame.cluster != ClusterId()) on_called(frame);
   if (const auto* hello = std::get_if<Hello>(&frame.body)) return on_hello(frame, *hello);
   version_ = std::min(version_, frame.version);
@@ -223,7 +243,7 @@ void Forming::on_form(const Frame& frame, const Form& form_message) {
   const Incarnation founder =
       is_founder ? form_message.founders[config.id.value()] : identity.incarnation;
   // Members that were restored one by one do not know each other's directories.
-  if (founder == Incarnation() && config.profile.is_named())
+  if (founder == Incarnation() && (config.profile.is_named() || !form_message.lineage.empty()))
     return node_->stop(other_directory(config.id, name_of(frame.from) + " says that "));
   if (founder != Incarnation() && founder != identity.incarnation) {
     return node_->stop(
@@ -237,6 +257,24 @@ void Forming::on_form(const Frame& frame, const Form& form_message) {
   }
   version_ = frame.version;
   form(frame.cluster, form_message, Formed{.told_by = frame.from});
+}
+
+void Forming::on_refusal(const Frame& frame, const Refusal& refusal) {
+  const NodeConfig& config = node_->config();
+  const storage::Identity& identity = node_->identity();
+  if (identity.formed()) return;  // Raft starts in this turn, and the sender will answer again
+  const std::string says = name_of(frame.from) + " says that ";
+  if (refusal.reason == Refusal::Reason::kOtherDirectory) {
+    // It may be a late one, for another directory that used this node's id before.
+    if (refusal.refused == identity.incarnation)
+      return node_->stop(other_directory(config.id, says));
+    return node_->ignore("a refusal of another data directory of this node");
+  }
+  if (!config.profile.is_named()) return node_->stop(removed(config.id, says));
+  // Not kRemoved, after which a supervisor gives up: the next start looks for its id again.
+  node_->stop({ErrorCode::kUnavailable, says + name_of(config.id) +
+                                            " was removed from the cluster. Add a member with "
+                                            "this node's peer URL, and start it again"});
 }
 
 }  // namespace vesper::node

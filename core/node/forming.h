@@ -4,6 +4,8 @@
 // The list does not name members that were added later. If all founders have lost their disks, only
 // those members know of the cluster, and they call the founders (Membership::call_founders). So a
 // founder listens first, and neither forms a cluster nor agrees to one while it is called.
+// A lone founder that is started by name may be such a member under another id, so it takes calls
+// for any id, and then stops to look for its own (core/bootstrap/bootstrap.h).
 #pragma once
 
 #include <optional>
@@ -12,6 +14,7 @@
 #include "core/node/environment.h"
 #include "core/node/wire.h"
 #include "core/storage/identity.h"
+#include "core/storage/lineage.h"
 
 namespace vesper::node {
 
@@ -69,6 +72,9 @@ class Forming {
   // Requires: the directory belongs to no cluster yet; it may have an identity.
   // Errors: kMismatch (the node is to join a cluster, and no member is named).
   Status begin(bool has_identity);
+  // True: the frame of a cluster, for any id, was handled or is to be dropped.
+  bool is_overheard(const Frame& frame);
+  bool was_called() const { return was_called_; }
   void on_frame(const Frame& frame);
   void on_identity_written(const Status& status);
   void run_turn(Instant now);
@@ -87,6 +93,7 @@ class Forming {
   void on_called(const Frame& frame);
   void on_hello(const Frame& frame, const Hello& hello);
   void on_form(const Frame& frame, const Form& form);
+  void on_refusal(const Frame& frame, const Refusal& refusal);
 
   Node* node_;
   std::optional<Formation> formation_;  // not set: the node joins a cluster
@@ -95,6 +102,8 @@ class Forming {
   std::int64_t intervals_to_listen_ = 0;
   std::optional<storage::Identity> to_write_;
   std::optional<storage::Identity> in_flight_;
+  storage::Founders lineage_;  // of the cluster that it joins
+  bool was_called_ = false;
   bool is_stored_ = false;  // the identity is on disk
   std::uint64_t ticket_ = 0;
   std::uint64_t draws_ = 0;

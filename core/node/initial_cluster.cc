@@ -47,6 +47,10 @@ std::uint64_t InitialCluster::digest() const {
   return std::max<std::uint64_t>(hash, 1);
 }
 
+std::uint64_t InitialCluster::token_hash() const {
+  return members_.empty() ? 0 : std::max<std::uint64_t>(hash64(as_bytes(token_)), 1);
+}
+
 Result<NodeId> InitialCluster::id_of(const InitialMember& own) const {
   std::string names;
   for (std::uint32_t id = 0; id < members_.size(); ++id) {
@@ -81,6 +85,10 @@ storage::Identity InitialCluster::restored_identity(NodeId id, Incarnation incar
           .founders = std::vector<Incarnation>(members_.size()),
           .format = kNewestVersion,
           .founding_version = kNewestVersion};
+}
+
+std::string founding_line(std::uint64_t digest) {
+  return fmt::format("{:016x}\n", digest);
 }
 
 }  // namespace vesper::node

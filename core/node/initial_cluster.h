@@ -32,6 +32,8 @@ class InitialCluster {
   const std::string& token() const { return token_; }
   // Of the peer URLs and the token. All founders must agree on it. 0: no members.
   std::uint64_t digest() const;
+  // Of the token alone. 0: no members.
+  std::uint64_t token_hash() const;
   // Errors: kMismatch (no member has this name, or it has other URLs).
   Result<NodeId> id_of(const InitialMember& own) const;
 
@@ -48,6 +50,11 @@ class InitialCluster {
   std::vector<InitialMember> members_;
   std::string token_;
 };
+
+// The file `initial-cluster` of a founder has its digest, as a line of text. Without it, the initial
+// cluster says nothing about ids: those of an ip list follow its lines.
+inline constexpr const char* kFoundingFile = "initial-cluster";
+std::string founding_line(std::uint64_t digest);
 
 enum class ClusterState : std::uint8_t { kNew, kExisting };
 

@@ -18,6 +18,11 @@ Error other_directory(NodeId id, const std::string& says) {
                                     "replace)"};
 }
 
+Error removed(NodeId id, const std::string& says) {
+  return {ErrorCode::kRemoved,
+          says + name_of(id) + " was removed from the cluster; ids are not used again"};
+}
+
 void Membership::look(NodeView& view) const {
   view.is_joint = in_force_.is_joint;
   view.is_voter = in_force_.is_voter;
@@ -35,6 +40,7 @@ void Membership::take(RequestId id, const ListMembers& /*request*/) {
   seen->is_committed = seen->index <= raft.commit();
   seen->last = raft.log().last_index();
   seen->leader = raft.leader();
+  seen->token = publisher_.initial_cluster().token_hash();
   if (const auto* leader = std::get_if<raft::Leader>(&raft.role())) {
     for (const raft::Progress& each : leader->progress) seen->matches.push_back(each.match());
   }
@@ -70,11 +76,43 @@ void Membership::take(RequestId id, const MoveMember& request) {
 
 void Membership::take(RequestId id, const ChangeMembers& request) {
   if (!prepare_change(id, {})) return;
-  await_change(id, in_.raft.change_members(in_.clock.now(), request.change, in_.addresses), {});
+  if (unconfirmed_ && unconfirmed_->request) {
+    return await_change(
+        id, Error{ErrorCode::kUnavailable, "another membership change is in progress"}, {});
+  }
+  const auto planned = in_.raft.plan_change(request.change);
+  planned.ok() ? confirm(request.change, id) : await_change(id, planned.error(), {});
+}
+
+void Membership::confirm(raft::Configuration::Change change, std::optional<RequestId> request) {
+  unconfirmed_ = {std::move(change), request, in_.raft.term(), in_.raft.begin_heartbeat_round(),
+                  in_.clock.now()};
+}
+
+void Membership::begin_confirmed_change(Instant now) {
+  if (!unconfirmed_) return;
+  raft::Raft& raft = in_.raft;
+  const auto& [change, request, term, round, began] = *unconfirmed_;
+  auto planned = raft.plan_change(change);
+  if (raft.term() != term) planned = Error{ErrorCode::kUnavailable, "the leader has changed"};
+  if (planned.ok() && !raft.is_confirmed_by(planned.value(), round)) {
+    if (now - began < in_.request_timeout / 2) return;
+    planned = Error{ErrorCode::kUnavailable,
+                    "the cluster would stop: no majority of the new members has answered in time"};
+  }
+  const auto begun = planned.ok() ? raft.change_members(now, change, in_.addresses)
+                                  : Result<LogPosition>(planned.error());
+  if (request) await_change(*request, begun, {}, began);
+  unconfirmed_.reset();
+}
+
+void Membership::end_requests() {
+  if (unconfirmed_ && unconfirmed_->request) in_.answers.add(*unconfirmed_->request, Rejected());
+  unconfirmed_.reset();
 }
 
 void Membership::await_change(RequestId id, const Result<LogPosition>& begun,
-                              std::optional<NodeId> added) {
+                              std::optional<NodeId> added, std::optional<Instant> arrived) {
   if (!begun.ok()) {
     return in_.answers.add(id,
                            Impossible{.why = begun.error().message,
@@ -83,7 +121,7 @@ void Membership::await_change(RequestId id, const Result<LogPosition>& begun,
   // A request may still wait for a change that this node began in an earlier term as leader.
   if (in_.waiters.has(Pending::kChange)) in_.waiters.end(Pending::kChange, Unknown());
   change_ = {.begins = begun.value(), .added = added};
-  in_.waiters.add(Pending::kChange, id, in_.clock.now() + in_.request_timeout);
+  in_.waiters.add(Pending::kChange, id, arrived.value_or(in_.clock.now()) + in_.request_timeout);
 }
 
 // The change is complete when its final configuration (not joint) is committed.
@@ -102,23 +140,26 @@ void Membership::follow_change() {
 }
 
 void Membership::publish_profiles(Instant now) {
-  if (in_.raft.is_leader() && !in_.waiters.has(Pending::kChange)) publisher_.append(now);
+  if (in_.raft.is_leader() && !in_.waiters.has(Pending::kChange) && !unconfirmed_)
+    publisher_.append(now);
 }
 
 // If Raft refuses, a later turn tries again.
-void Membership::promote_learners(Instant now) {
+void Membership::promote_learners() {
   raft::Raft& raft = in_.raft;
-  if (!raft.is_leader()) return;
+  if (!raft.is_leader() || unconfirmed_) return;
   if (in_.waiters.has(Pending::kChange)) return;  // its answer would wait for this
   for (const raft::Member& member : raft.configuration().members()) {
     if (!member.becomes_voter || member.incarnation == Incarnation()) continue;
-    if (raft.change_members(now, {.promote = {member.id}}, {}).ok()) return;
+    if (raft.plan_change({.promote = {member.id}}).ok())
+      return confirm({.promote = {member.id}}, std::nullopt);
   }
 }
 
 // --- The configuration in force ---
 
 void Membership::follow() {
+  has_known_leader_ |= in_.raft.leader().has_value();
   follow_configuration();
   meet_members();
   follow_change();
@@ -186,7 +227,7 @@ void Membership::stop_if_removed() {
        name_of(id) + " was removed from the cluster; its data directory is not needed any more"});
 }
 
-// The latest members that are certainly committed. After a restart the commit index is unknown. But
+// The latest members that are certainly committed. After a restart the commit index may be low. But
 // the configuration before the latest is committed: a leader appends no new one before that
 // (Raft::may_campaign). It already contains the latest one's voters with their incarnations. So an
 // empty directory that uses a voter's id, and has lost its votes and entries, is recognized.
@@ -216,17 +257,22 @@ bool Membership::is_foreign(const Frame& frame) {
       in_.identity.founders[frame.from.value()] == Incarnation()) {
     refuse(frame, Refusal::Reason::kOtherDirectory);
   }
-  if (!is_foreign && !other_clusters_.empty()) other_clusters_.erase(frame.from);
+  if (!is_foreign && !strangers_.empty()) strangers_.erase(frame.from);
   if (next_call_ != Instant::never() && !is_foreign && is_founder(frame.from)) {
     next_call_ = in_.clock.now() + in_.hello_interval * kCallIntervals;
   }
   return is_foreign;
 }
 
-void Membership::on_hello(const Frame& frame) {
-  const storage::Identity& identity = in_.identity;
-  if (frame.cluster != ClusterId() && frame.cluster != identity.cluster) {
+void Membership::on_hello(const Frame& frame, const Hello& hello) {
+  if (frame.cluster != ClusterId() && frame.cluster != frame_cluster())
     return on_other_cluster(frame);
+  // Members may be rebuilt one by one with a new token, and wait for each other.
+  const std::uint64_t founding = publisher_.initial_cluster().digest();
+  if (hello.initial_cluster != 0 && founding != 0 && hello.initial_cluster != founding &&
+      is_founder(frame.from) && in_.identity.founders[frame.from.value()] != frame.incarnation) {
+    return in_.reporter.ignore(name_of(frame.from) +
+                               " is empty, and has another initial cluster or token");
   }
   const raft::Configuration& members = committed_members();
   const raft::Member* member = members.find(frame.from);
@@ -253,28 +299,78 @@ void Membership::on_publish(const Frame& frame, const Publish& publish) {
   const raft::Member* const member = committed_members().find(frame.from);
   if (member == nullptr || frame.incarnation == Incarnation()) return;
   const bool joins = frame.cluster == ClusterId() && !member->has_joined();
-  if (joins || (frame.cluster == in_.identity.cluster && !is_foreign(frame)))
+  if (joins || (frame.cluster == frame_cluster() && !is_foreign(frame)))
     publisher_.on_publish(frame.from, frame.incarnation, publish.profile);
 }
 
-// The sender and this node belong to different clusters. One such node must not stop a healthy
-// cluster. So this node stops only if most other members belong to another cluster and it knows no
-// leader of its own. (Older reports may come from wrong nodes that are gone by now.)
+// The answer tells the sender who this node is. In a lineage, both may only have to merge theirs.
 void Membership::on_other_cluster(const Frame& frame) {
   if (frame.cluster == ClusterId()) return;
-  const raft::Raft& raft = in_.raft;
-  if (raft.configuration().find(frame.from) != nullptr) {
-    other_clusters_[frame.from] = frame.cluster;
+  if (!lineage_.founders().empty()) return tell_formed(frame.from);
+  if (in_.raft.configuration().find(frame.from) != nullptr) {
+    strangers_.insert(frame.from);
     if (std::holds_alternative<raft::Message>(frame.body)) tell_formed(frame.from);
-    const std::size_t others = other_clusters_.size();
-    const std::size_t all = raft.configuration().members().size();
-    if (2 * others > all - 1 && !raft.leader() && std::holds_alternative<Form>(frame.body)) {
-      return in_.reporter.stop(
-          {ErrorCode::kMismatch,
-           "the data directory belongs to another cluster than most nodes in the list"});
-    }
   }
   in_.reporter.ignore(name_of(frame.from) + " belongs to another cluster");
+}
+
+// A node stops if it was started with the wrong directory. It has not been if it has found a leader
+// of its own, or if it was just restored: the others may be restored after it.
+void Membership::on_form(const Frame& frame, const Form& form) {
+  const Lineage::Kinship kinship = lineage_.on_form(frame, form);
+  if (kinship == Lineage::Kinship::kBehind) tell_formed(frame.from);
+  if (kinship != Lineage::Kinship::kForeign) return;
+  const raft::Raft& raft = in_.raft;
+  const bool is_other_restore = frame.cluster == in_.identity.cluster;
+  const std::string other = is_other_restore ? "another restore of the backup" : "another cluster";
+  if (raft.configuration().find(frame.from) != nullptr) strangers_.insert(frame.from);
+  const bool is_just_restored =
+      !lineage_.founders().empty() && raft.log().last_index() == raft.log().base().index;
+  if (is_just_restored) {
+    return in_.reporter.ignore(name_of(frame.from) + " belongs to " + other +
+                               ": restore it too, or remove this member and add it again");
+  }
+  if (has_known_leader_ || raft.leader() || !is_outnumbered_by(strangers_))
+    return in_.reporter.ignore(name_of(frame.from) + " belongs to " + other);
+  in_.reporter.stop({ErrorCode::kMismatch,
+                     "the data directory belongs to " + other + " than most nodes in the list"});
+}
+
+// Without a lineage, the sender may be a stale member of an earlier restore.
+void Membership::on_refusal(const Frame& frame, const Refusal& refusal) {
+  const raft::Member* const sender = committed_members().find(frame.from);
+  const bool is_stale = sender != nullptr && sender->incarnation != Incarnation() &&
+                        sender->incarnation != frame.incarnation;
+  if (is_stale || refusal.refused != in_.identity.incarnation)
+    return in_.reporter.ignore("a refusal by or of another data directory");
+  const NodeId id = in_.raft.id();
+  const std::string says = name_of(frame.from) + " says that ";
+  if (refusal.reason == Refusal::Reason::kRemoved) return in_.reporter.stop(removed(id, says));
+  refusers_.insert(frame.from);
+  const Error why = other_directory(id, says);
+  is_outnumbered_by(refusers_) ? in_.reporter.stop(why) : in_.reporter.ignore(why.message);
+}
+
+// Whether the other voters are no quorum.
+bool Membership::is_outnumbered_by(const std::set<NodeId>& nodes) const {
+  const raft::Configuration& members = in_.raft.configuration();
+  return !raft::has_quorum(members,
+                           [&](std::size_t i) { return !nodes.contains(members.members()[i].id); });
+}
+
+void Membership::on_lineage_written(const Status& status) {
+  if (const Status written = lineage_.on_written(status); !written.ok())
+    return in_.reporter.stop(written.error());
+  if (status.ok()) next_announcement_ = Instant();
+}
+
+// To the founders: once when it has grown, and again and again while it has no quorum.
+void Membership::announce_lineage(Instant now) {
+  for (const raft::Member& member : in_.raft.configuration().members()) {
+    if (member.id != in_.raft.id() && is_founder(member.id)) tell_formed(member.id);
+  }
+  lineage_.on_announced();
+  next_announcement_ = lineage_.is_open() ? now + in_.hello_interval : Instant::never();
 }
 
 void Membership::refuse(const Frame& frame, Refusal::Reason reason) {
@@ -282,9 +378,12 @@ void Membership::refuse(const Frame& frame, Refusal::Reason reason) {
 }
 
 void Membership::speak(Instant now) {
+  lineage_.run_turn(in_.disk);
+  if (now >= next_announcement_) announce_lineage(now);
   if (!tell_formed_.empty()) {
     for (const NodeId peer : std::exchange(tell_formed_, {})) {
-      in_.peers.send_frame(peer, Form{in_.identity.founders, in_.identity.founding_version});
+      in_.peers.send_frame(
+          peer, Form{in_.identity.founders, in_.identity.founding_version, lineage_.founders()});
     }
   }
   if (!refusals_.empty()) {
@@ -294,6 +393,11 @@ void Membership::speak(Instant now) {
   publisher_.tell_leader(now);
   if (!in_force_.is_voter) say_hello_as_learner(now);
   if (now >= next_call_) call_founders(now);
+}
+
+// An unconfirmed change has the leader's heartbeats.
+Instant Membership::next_deadline() const {
+  return std::min(next_call_, next_announcement_);
 }
 
 bool Membership::is_founder(NodeId id) const {

@@ -114,12 +114,13 @@ void Node::on_message(const SharedBytes& bytes) {
   if (const Status decoded = decode_frame(bytes, frame); !decoded.ok()) {
     return ignore(decoded.error().message);
   }
+  auto* const forming = std::get_if<Forming>(&phase_);
+  if (forming != nullptr && forming->is_overheard(frame)) return;
   if (frame.to != config_.id || frame.from == config_.id) {
     return ignore("a frame from n" + std::to_string(frame.from.value()) + " to n" +
                   std::to_string(frame.to.value()));
   }
   if (!is_of_this_list(frame)) return;
-  if (const auto* refusal = std::get_if<Refusal>(&frame.body)) return on_refusal(frame, *refusal);
   std::visit([&](auto& phase) { phase.on_frame(frame); }, phase_);
 }
 
@@ -136,31 +137,6 @@ bool Node::is_of_this_list(const Frame& frame) {
   ignore(name_of(frame.from) + " has " + std::to_string(hello->cluster_size) +
          " nodes in its list, this node has " + std::to_string(founders));
   return false;
-}
-
-void Node::on_refusal(const Frame& frame, const Refusal& refusal) {
-  if (identity_.formed() && frame.cluster != identity_.cluster) {
-    if (auto* running = std::get_if<Running>(&phase_)) return running->on_other_cluster(frame);
-    if (frame.cluster != ClusterId()) ignore(name_of(frame.from) + " belongs to another cluster");
-    return;
-  }
-  // The refusal may be a late one, for another directory that used this node's id before.
-  if (refusal.reason == Refusal::Reason::kOtherDirectory &&
-      refusal.refused != identity_.incarnation) {
-    return ignore("a refusal of another data directory of this node");
-  }
-  const std::string says = name_of(frame.from) + " says that ";
-  if (refusal.reason == Refusal::Reason::kOtherDirectory) {
-    return stop(other_directory(config_.id, says));
-  }
-  // Not kRemoved, after which a supervisor gives up: the next start looks for its id again.
-  if (config_.profile.is_named() && !identity_.formed()) {
-    return stop({ErrorCode::kUnavailable, says + name_of(config_.id) +
-                                              " was removed from the cluster. Add a member with "
-                                              "this node's peer URL, and start it again"});
-  }
-  stop({ErrorCode::kRemoved,
-        says + name_of(config_.id) + " was removed from the cluster; ids are not used again"});
 }
 
 void Node::on_request(RequestId id, const Request& request) {
@@ -277,7 +253,8 @@ void Node::stop_for_good(const std::string& why) {
 
 void Node::send_frame(NodeId to, FrameBody body) {
   scratch_.clear();
-  encode_frame({.cluster = identity_.cluster,
+  const bool is_plain = running() == nullptr || std::holds_alternative<Form>(body);
+  encode_frame({.cluster = is_plain ? identity_.cluster : running()->frame_cluster(),
                 .incarnation = identity_.incarnation,
                 .from = config_.id,
                 .to = to,

@@ -56,8 +56,12 @@ struct NodeConfig {
   // Of a node that is started by name: what it publishes, and its fellow founders, if it is one.
   raft::Profile profile;
   InitialCluster initial_cluster;
+  // It runs at the URLs of this empty founder, but with another token. Its frames do not count.
+  ClusterId other_cluster;
 
   bool is_joining() const { return cluster_size == 0; }
+  // While it is empty, such a node has nobody to ask whether its cluster exists.
+  bool is_lone_founder() const { return cluster_size == 1 && profile.is_named(); }
 };
 
 struct Versions {
@@ -95,6 +99,9 @@ class Node final : public FrameSink, public Reporter {
   bool stopped() const { return stop_reason_.has_value(); }
   // Why the node stopped; for a disk error, with file and offset. Requires: stopped().
   const Error& stop_reason() const { return *stop_reason_; }
+  // Whether a lone founder has stopped because a cluster has called it. Its owner starts again, and
+  // gives the caller's address to Bootstrap.
+  bool was_called() const { return running() == nullptr && std::get<Forming>(phase_).was_called(); }
   // For checkers, right after open: the log with all its entries in memory. Blocking.
   // Requires: raft(). Errors: as WalReader::scan.
   Result<raft::Log> read_whole_log() const { return running()->read_whole_log(); }
@@ -132,7 +139,6 @@ class Node final : public FrameSink, public Reporter {
   Status start_running();
   void begin_running(Instant now);
   bool is_of_this_list(const Frame& frame);
-  void on_refusal(const Frame& frame, const Refusal& refusal);
 
   const NodeConfig config_;
   Environment environment_;

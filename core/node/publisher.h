@@ -25,6 +25,7 @@ class Publisher {
   };
   explicit Publisher(const Inputs& inputs) : in_(inputs) {}
 
+  const InitialCluster& initial_cluster() const { return in_.initial_cluster; }
   // Whether configurations may have profiles, and several addresses for a member.
   bool is_allowed() const { return in_.machine.version() >= kVersion3; }
   // Requires: if the member has no incarnation yet, it may get this one.

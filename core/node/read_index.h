@@ -26,6 +26,11 @@ class ReadIndex {
     ++follower_reads_;
     return true;
   }
+  // The same without a client: it is not counted.
+  bool ask_for_node(Instant now) {
+    last_ = next_id();
+    return (raft_.is_leader() ? raft_.read_index(last_) : raft_.ask_read_index(now, last_)).ok();
+  }
   void look(NodeView& view) const {
     view.lease_reads = lease_reads_;
     view.follower_reads = follower_reads_;

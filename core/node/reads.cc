@@ -62,6 +62,7 @@ bool Reads::serve() {
     }
   }
   if (waiting_.empty() && !granted_.empty()) granted_.clear();
+  if (!in_.freshness.is_current()) return false;
 
   // A read that waits must not keep compacted history alive.
   if (is_delaying_ && oldest_revision() < in_.machine.store().keys().compacted()) on_restored();

@@ -8,6 +8,7 @@
 #include <functional>
 #include <set>
 
+#include "core/node/freshness.h"
 #include "core/node/ports.h"
 #include "core/node/read_index.h"
 #include "core/node/store_options.h"
@@ -23,6 +24,7 @@ class Reads {
     const Clock& clock;
     kv::StateMachine& machine;
     const Index& applied;
+    const Freshness& freshness;
     ReadIndex& read_index;
     Answers& answers;
   };

@@ -103,7 +103,9 @@ struct ChangeMembers {
 // Lists the members as this node knows them; any node answers.
 struct ListMembers {};
 // Makes a snapshot that includes everything acknowledged before; any node can make one.
-struct MakeSnapshot {};
+struct MakeSnapshot {
+  bool is_local = false;  // needs no quorum, and includes only what this node has applied
+};
 // Reads a part of a snapshot that this node has, from this offset on.
 struct ReadSnapshot {
   Index snapshot;  // the index at which it ends
@@ -120,11 +122,13 @@ struct DelayLongReads {
 struct ReportFragmentation {
   std::uint64_t bytes = 0;
 };
+// The process is about to end: the log records how far the node has applied it.
+struct PrepareStop {};
 
 using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
                              MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream,
                              CloseStream, Watch, Unwatch, Poll, WantProgress, MoveMember,
-                             RaiseVersion, DelayLongReads, ReportFragmentation>;
+                             RaiseVersion, DelayLongReads, ReportFragmentation, PrepareStop>;
 
 // --- Results ---
 
@@ -137,6 +141,7 @@ struct Called {
   Index applied;  // its place in the log: the entry of a write, or the last one before a read
 };
 struct Cancelled {};
+struct ReadyToStop {};
 // In seconds. Both are 0 if there is no such lease.
 struct LeaseTime {
   std::int64_t granted = 0;
@@ -184,6 +189,7 @@ struct MembersView {
   // Leader only: the last entry that each member is known to have, in the configuration's order.
   std::vector<Index> matches;
   std::optional<NodeId> leader;
+  std::uint64_t token = 0;  // InitialCluster::token_hash; 0: this node does not know it
 };
 using MembersListed = std::shared_ptr<const MembersView>;
 // The snapshot will be made, and include all entries up to this one at least.
@@ -227,6 +233,6 @@ struct Impossible {
 using Answer = std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused,
                             Impossible, Got, PutDone, Registered, LeaderMoved, MembersChanged,
                             MembersListed, SnapshotPromised, SnapshotRead, Called, Failed,
-                            Cancelled, LeaseTime, Watching, Polled, VersionRaised>;
+                            Cancelled, LeaseTime, Watching, Polled, VersionRaised, ReadyToStop>;
 
 }  // namespace vesper::node

@@ -48,12 +48,12 @@ Running::Running(Node& node, const NodeConfig& config, const Clock& clock, Store
       applied_(snapshots_.newest().last.index),
       wal_(std::move(stored.log.wal)),
       reader_(node.environment().disk, wal_),
-      found_rule_change_(stored.last_rule_change),
       is_end_unmarked_(stored.log.unmarked_after.has_value()),
       doubt_(std::move(stored.log.doubt)),
       raft_(raft_config(config, node.environment().random, std::move(stored.members)),
             stored.log.hard_state, stored.log.whole(), node.now(), snapshots_.newest(),
             raft_doubt(doubt_), stored.log.unmarked_after),
+      freshness_({raft_, wal_, applied_, read_index_, waiters_}, stored.log.commit),
       members_({.addresses = config.addresses,
                 .is_joining = config.is_joining(),
                 .request_timeout = config.request_timeout,
@@ -62,11 +62,13 @@ Running::Running(Node& node, const NodeConfig& config, const Clock& clock, Store
                 .clock = clock,
                 .raft = raft_,
                 .network = node.environment().network,
+                .disk = node.environment().disk,
                 .peers = node,
                 .reporter = node,
                 .waiters = waiters_,
                 .answers = answers_},
-               {config.profile, config.initial_cluster, node.identity(), machine_, raft_, node}),
+               {config.profile, config.initial_cluster, node.identity(), machine_, raft_, node},
+               std::move(stored.lineage)),
       disk_health_({raft_, wal_, snapshots_, intake_, node}),
       state_check_({config.check_interval, config.scrub_pairs, config.unwritten_bytes_max, raft_,
                     wal_, machine_, applied_, node, node}),
@@ -74,8 +76,8 @@ Running::Running(Node& node, const NodeConfig& config, const Clock& clock, Store
       writes_(
           {config.store, clock, raft_, machine_, applied_, *this, node, node, answers_, budget_},
           node.environment().random),
-      reads_({config.store, config.raft.heartbeat_interval, clock, machine_, applied_, read_index_,
-              answers_}),
+      reads_({config.store, config.raft.heartbeat_interval, clock, machine_, applied_, freshness_,
+              read_index_, answers_}),
       compactor_({config.store, raft_, machine_.store(), applied_, *this, budget_}),
       keep_alives_({config.store, clock, raft_, *this, answers_}, node.environment().random),
       lease_timers_(
@@ -84,6 +86,7 @@ Running::Running(Node& node, const NodeConfig& config, const Clock& clock, Store
       reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
       reported_snapshot_(applied_),
       counts_{.torn_tails = stored.log.torn_tails} {
+  raft_.resume(doubt_ ? Index() : std::min(stored.log.commit.index, raft_.log().last_index()));
   if (is_end_unmarked_) held_.on_write(WriteId(1));  // acknowledgements wait for the last mark
 }
 
@@ -106,14 +109,13 @@ void Running::begin(std::vector<std::string> notes, bool is_doubt_new) {
 // --- Inputs ---
 
 void Running::on_frame(Frame& frame) {
-  if (std::holds_alternative<Hello>(frame.body)) return members_.on_hello(frame);
+  if (const auto* hello = std::get_if<Hello>(&frame.body)) return members_.on_hello(frame, *hello);
   if (const auto* publish = std::get_if<Publish>(&frame.body))
     return members_.on_publish(frame, *publish);
-  const bool is_ours = frame.cluster == node_.identity().cluster;
-  if (std::holds_alternative<Form>(frame.body)) {
-    if (!is_ours) members_.on_other_cluster(frame);
-    return;
-  }
+  if (const auto* form = std::get_if<Form>(&frame.body)) return members_.on_form(frame, *form);
+  const bool is_ours = frame.cluster == frame_cluster();
+  if (const auto* refusal = std::get_if<Refusal>(&frame.body))
+    return is_ours ? members_.on_refusal(frame, *refusal) : members_.on_other_cluster(frame);
   if (wal_.is_cutting()) return;  // a doubt is not durable yet: the sender will try again
   if (!is_ours) return members_.on_other_cluster(frame);
   if (members_.is_foreign(frame)) return;
@@ -153,6 +155,7 @@ void Running::on_disk_done(storage::DiskDone done) {
     if (!status.ok()) node_.stop(status.error());
     return;
   }
+  if (done.batch.ticket == kLineageTicket) return members_.on_lineage_written(done.status);
   if (done.batch.ticket >= storage::kReaderTickets) {
     auto entries = reader_.on_disk_done(done);
     // The next start finds the damage too, and has it repaired.
@@ -174,8 +177,9 @@ void Running::run_turn(Instant now) {
   follow_version(now);
   if (!disk_health_.is_disk_full()) {
     members_.publish_profiles(now);
-    members_.promote_learners(now);
+    members_.promote_learners();
   }
+  members_.begin_confirmed_change(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
   budget_.run_turn(now);
@@ -184,6 +188,7 @@ void Running::run_turn(Instant now) {
   lease_timers_.run_turn(now);
   writes_.send(now);
   reads_.ask(now);
+  freshness_.ask(now);
   const bool keeps_snapshots = !snapshots_.is_idle() || !intake_.is_idle();
   if (keeps_snapshots) keep_snapshots(now);
   send_held(now);
@@ -195,6 +200,7 @@ void Running::run_turn(Instant now) {
     node_.view();  // for the observer
     apply_committed();
   }
+  freshness_.record(now, !ready_.entries.empty());
   // Not earlier: carry_out writes to the log that an installed snapshot replaced it.
   if (keeps_snapshots) wal_.compact(raft_.log().base().index);
   if (intake_.has_whole()) restore();
@@ -236,10 +242,12 @@ void Running::carry_out(Instant now) {
   for (const raft::GrantedRead& read : ready_.reads) {
     lease_timers_.on_granted(read);
     reads_.on_granted(read);
+    freshness_.on_granted(read);
   }
   for (const RequestId read : ready_.lost_reads) {
     lease_timers_.on_lost(read);
     reads_.on_lost(read);
+    freshness_.on_lost(read);
   }
 }
 
@@ -252,8 +260,7 @@ void Running::send_frame(NodeId to, FrameBody body) {
 void Running::send(const NodeView& view, const raft::Message& message, Instant now) {
   node_.environment().observer.on_send(view, message);
   scratch_.clear();
-  encode_raft_frame({node_.identity().cluster, node_.identity().incarnation, format()}, message,
-                    scratch_);
+  encode_raft_frame({frame_cluster(), node_.identity().incarnation, format()}, message, scratch_);
   const Duration delay = pacing_.delay(message, raft_, now);
   if (delay == Duration()) return node_.outbox().send(message.to, scratch_);
   node_.outbox().send_by(now + delay, message.to, scratch_);
@@ -306,7 +313,7 @@ void Running::apply_committed() {
   kv::Work work(slice);
   std::size_t entries = 0;
   for (; entries < limits::kCommittedEntries && !unapplied_.empty(); ++entries) {
-    if (!work.is_left() || waits_for_snapshot() || !apply(unapplied_.front(), work)) break;
+    if (!work.is_left() || waits_for_disk() || !apply(unapplied_.front(), work)) break;
     const ByteView done = unapplied_.front().payload();
     kv::is_call(done) ? work.spend_decoding(done.size()) : work.spend_bytes(done.size());
     unapplied_memory_ -= unapplied_.front().memory();
@@ -394,7 +401,7 @@ void Running::work_on_store(Instant now) {
   const bool resumes = watches_.pause_long_reads(budget_.awaits_freeing());
   next_slice_ = has_garbage || sweeps ? now + kFreeingPause : Instant::never();
   const bool may_apply =
-      !unapplied_.empty() && !waits_for_snapshot() && (machine_.is_busy() || !budget_.must_pause());
+      !unapplied_.empty() && !waits_for_disk() && (machine_.is_busy() || !budget_.must_pause());
   if (has_reads || has_watches || resumes || has_leases || hurries || may_apply ||
       (is_tight && has_garbage))
     next_slice_ = now + options.slice_pause;
@@ -421,7 +428,8 @@ Instant Running::next_deadline() const {
   }
   return std::min({raft_.next_deadline(), waiters_.next_deadline(), disk_health_.next_deadline(),
                    writes_.next_deadline(), reads_.next_deadline(), keep_alives_.next_deadline(),
-                   watches_.next_deadline(), members_.next_deadline(), next_slice_});
+                   watches_.next_deadline(), members_.next_deadline(), freshness_.next_deadline(),
+                   next_slice_});
 }
 
 // --- The view ---
@@ -445,7 +453,6 @@ void Running::look(NodeView& view) const {
   } else if (view.doubt) {
     view.doubt.reset();
   }
-  view.found_rule_change = found_rule_change_;
   view.torn_tails = counts_.torn_tails;
   view.restored = counts_.restored;
   read_index_.look(view);
@@ -466,6 +473,7 @@ MemoryUse Running::memory() const {
 // The fields that change when an entry is applied.
 void Running::look_at_machine(NodeView& view) const {
   view.applied = applied_;
+  view.is_current = freshness_.is_current();
   view.state_hash = machine_.state_hash();
   view.keys = machine_.store().size();
   view.sessions = machine_.sessions().size();

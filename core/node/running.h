@@ -1,8 +1,9 @@
 // A running node: Raft, its log, the state machine, and the turn that connects them. Tasks with
 // their own state have their own classes: Writes, Reads, KeepAlives and Watches (for clients),
 // AutoCompactor and LeaseTimers (what a leader proposes by itself), Membership, DiskHealth (a full
-// or hanging disk), StateCheck (whether the state is correct), HeldMessages (messages that wait for
-// the disk) and Pacing (messages that wait for more). None of them knows Running: see ports.h.
+// or hanging disk), StateCheck (whether the state is correct), Freshness (whether it may be shown),
+// HeldMessages (messages that wait for the disk) and Pacing (messages that wait for more). None of
+// them knows Running: see ports.h.
 #pragma once
 
 #include <algorithm>
@@ -113,7 +114,7 @@ class Running final : private Proposer, private FrameSink {
   // Reports what was found. Requires: called once, before all else.
   void begin(std::vector<std::string> notes, bool is_doubt_new);
   void on_frame(Frame& frame);
-  void on_other_cluster(const Frame& frame) { members_.on_other_cluster(frame); }
+  ClusterId frame_cluster() const { return members_.frame_cluster(); }
   // Tells this node in the next turn that the cluster is formed.
   void tell_formed(NodeId to) { members_.tell_formed(to); }
   void on_request(RequestId id, const Request& request);
@@ -125,6 +126,7 @@ class Running final : private Proposer, private FrameSink {
   void end_calls() {
     expire_calls(Instant::never());
     watches_.reject_polls();
+    members_.end_requests();
   }
   Instant next_deadline() const;
 
@@ -155,6 +157,8 @@ class Running final : private Proposer, private FrameSink {
   void take(RequestId id, const Cancel& cancel);
   void take(RequestId id, const DelayLongReads& request);
   void take(RequestId id, const ReportFragmentation& report);
+  void take(RequestId id, const PrepareStop& request);
+  void take(RequestId id, const OpenStream& request);
   void take(RequestId id, const Register& request);
   void take(RequestId id, const MoveLeader& request);
   void take(RequestId id, const MakeSnapshot& request);
@@ -194,6 +198,9 @@ class Running final : private Proposer, private FrameSink {
   // The next entry waits for the disk, whose completion causes a turn.
   bool waits_for_snapshot() const {
     return intake_.is_reloading() || snapshots_.is_behind(2 * wal_.options().cache_bytes);
+  }
+  bool waits_for_disk() const {
+    return waits_for_snapshot() || !freshness_.may_apply(applied_.next());
   }
   void apply_committed();
   bool apply(const raft::Entry& entry, kv::Work& work);
@@ -237,7 +244,6 @@ class Running final : private Proposer, private FrameSink {
   Instant next_slice_ = Instant::never();  // of work on the store
   storage::Wal wal_;
   storage::WalReader reader_;
-  Index found_rule_change_;
   bool is_end_unmarked_;                 // RecoveredLog::unmarked_after
   std::optional<storage::Doubt> doubt_;  // set until the lost entries are restored
   raft::Raft raft_;
@@ -247,6 +253,7 @@ class Running final : private Proposer, private FrameSink {
   Backlog backlog_;
   ReadIndex read_index_{raft_};
   Waiters waiters_{answers_};
+  Freshness freshness_;
   Membership members_;
   DiskHealth disk_health_;
   StateCheck state_check_;

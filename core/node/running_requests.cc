@@ -81,6 +81,16 @@ void Running::take(RequestId id, const ReportFragmentation& report) {
   answers_.add(id, Cancelled());
 }
 
+void Running::take(RequestId id, const OpenStream& request) {
+  if (!freshness_.is_current()) return answers_.add(id, Rejected());
+  watches_.take(id, request);
+}
+
+void Running::take(RequestId id, const PrepareStop& /*request*/) {
+  if (waiters_.has(Pending::kStop)) return answers_.add(id, Overloaded());
+  waiters_.add(Pending::kStop, id, node_.now() + node_.config().request_timeout);
+}
+
 // --- /request: its clients find the leader and retry by themselves ---
 
 void Running::take(RequestId id, const Get& get) {
@@ -157,7 +167,12 @@ std::optional<Answer> Running::append(ByteView command, Instant now) {
 
 // --- Snapshots for a backup: any node makes them, and continues to serve ---
 
-void Running::take(RequestId id, const MakeSnapshot& /*request*/) {
+void Running::take(RequestId id, const MakeSnapshot& request) {
+  if (request.is_local) {
+    if (!freshness_.is_current()) return answers_.add(id, Rejected());
+    snapshots_.want(applied_);
+    return answers_.add(id, SnapshotPromised{applied_});
+  }
   if (!(raft_.leader() ? has_place(id) : may_serve(id))) return;
   // After any linearizable read, even one that the rules deny, the state is recent enough.
   const auto promise = [this](kv::Execution&, Index applied) {

@@ -34,20 +34,12 @@ class LogSummary final : public storage::LogVisitor {
     const auto* entry = std::get_if<raft::Entry>(&record.content);
     if (entry == nullptr || entry->index() <= snapshot_) return;
     growth_ += growth_by(*entry);
-    end_at(entry->index().previous());
-    const auto call = kv::decode_call(entry->payload());
-    if (call && kv::changes_rules(call->operation)) rule_changes_.push_back(entry->index());
   }
-  void end_at(Index last) {
-    while (last_rule_change() > last) rule_changes_.pop_back();
-  }
-  Index last_rule_change() const { return rule_changes_.empty() ? Index() : rule_changes_.back(); }
   std::uint64_t growth() const { return growth_; }
 
  private:
   Index snapshot_;
   std::uint64_t growth_ = 0;
-  std::vector<Index> rule_changes_;
 };
 
 // Whether no other node can have a copy of the lost entries. The latest members that can be read
@@ -89,6 +81,8 @@ Result<StoredState> read_files(storage::Disk& disk, const storage::Identity& ide
                                const StorageOptions& options, IfDamaged if_damaged) {
   auto known = storage::read_doubt(disk, identity.incarnation);
   if (!known.ok()) return known.error();
+  auto lineage = storage::read_lineage(disk, identity);
+  if (!lineage.ok()) return lineage.error();
   storage::Wal::Suspicion suspicion{.known = std::move(known.value())};
 
   Snapshots snapshots(disk, options.snapshots, options.sessions);
@@ -107,7 +101,6 @@ Result<StoredState> read_files(storage::Disk& disk, const storage::Identity& ide
   LogSummary summary(snapshot.index);
   auto log = read_log(disk, identity, options.wal, snapshot, suspicion, if_damaged, summary);
   if (!log.ok()) return log.error();
-  summary.end_at(log.value().last_index());
   if (is_too_large) {
     const std::uint64_t least = snapshots.recovered_memory();
     return does_not_fit("the store", {least, least + summary.growth()}, options.memory_limit);
@@ -122,8 +115,8 @@ Result<StoredState> read_files(storage::Disk& disk, const storage::Identity& ide
                      .machine = std::move(machine),
                      .members = std::move(members),
                      .log = std::move(log.value()),
-                     .last_rule_change = summary.last_rule_change(),
-                     .log_growth = summary.growth()};
+                     .log_growth = summary.growth(),
+                     .lineage = std::move(lineage.value())};
 }
 
 // Applies the whole log to learn whether the store fits at all times. That uses up `stored`,

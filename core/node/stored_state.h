@@ -3,6 +3,7 @@
 #pragma once
 
 #include "core/snapshot/snapshots.h"
+#include "core/storage/lineage.h"
 #include "core/storage/wal_reader.h"
 
 namespace vesper::node {
@@ -12,8 +13,8 @@ struct StoredState {
   kv::StateMachine machine;     // from the newest snapshot
   raft::Configuration members;  // from the newest snapshot; without one, the founders
   storage::RecoveredLog log;
-  Index last_rule_change;        // in the log after the snapshot; 0: none
   std::uint64_t log_growth = 0;  // about the most that this log adds to the store's memory
+  storage::Founders lineage = {};
 };
 
 // What to do if the disk has lost data, now, or in an earlier run and not repaired yet.

@@ -17,7 +17,8 @@ void Waiters::expire(Instant now) {
   while (!parts_.empty() && parts_.front().second <= now) {
     end_part(parts_.front().first, Rejected());
   }
-  for (const Pending what : {Pending::kTransfer, Pending::kChange, Pending::kRaise}) {
+  for (const Pending what :
+       {Pending::kTransfer, Pending::kChange, Pending::kRaise, Pending::kStop}) {
     if (has(what) && pending_.at(what).second <= now) end(what, Unknown());
   }
 }

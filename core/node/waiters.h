@@ -11,7 +11,7 @@
 namespace vesper::node {
 
 // What an operator's request waits for, after Raft has begun it.
-enum class Pending : std::uint8_t { kTransfer, kChange, kRaise };
+enum class Pending : std::uint8_t { kTransfer, kChange, kRaise, kStop };
 
 class Waiters {
  public:

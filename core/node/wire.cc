@@ -107,8 +107,10 @@ Status decode_body(ByteReader in, ClusterVersion version, Form& form) {
   const std::uint32_t count = in.u32();
   if (count == 0 || count > limits::kNodes) return invalid("a Form with an invalid cluster size");
   for (std::uint32_t i = 0; i < count; ++i) form.founders.emplace_back(in.u64());
-  const bool was_raised = version > kVersion2 && in.remaining() > 0;
+  const bool was_raised = version > kVersion2 && in.remaining() % sizeof(std::uint64_t) != 0;
   form.founding_version = was_raised ? ClusterVersion(in.u32()) : version;
+  const bool has_lineage = version >= kVersion4 && in.remaining() > 0;
+  for (std::uint32_t i = 0; has_lineage && i < count; ++i) form.lineage.emplace_back(in.u64());
   if (!in.ok() || in.remaining() > 0) return invalid("a Form of the wrong length");
   if (was_raised && (form.founding_version < kVersion1 || form.founding_version >= version)) {
     return invalid("a Form with an invalid version");
@@ -284,12 +286,13 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
     start = begin(Kind::kPublish);
     raft::encode_profile(publish->profile, writer);
   } else {
-    const auto& [founders, founding_version] = std::get<Form>(frame.body);
+    const auto& [founders, founding_version, lineage] = std::get<Form>(frame.body);
     VESPER_CHECK(founders.size() <= limits::kNodes);
     start = begin(Kind::kForm);
     writer.u32(static_cast<std::uint32_t>(founders.size()));
     for (const Incarnation founder : founders) writer.u64(founder.value());
     if (founding_version < frame.version) writer.u32(founding_version.value());
+    for (const Incarnation founder : lineage) writer.u64(founder.value());
   }
   end_frame(start, out);
 }

@@ -1,9 +1,9 @@
 // The frames that nodes send to each other, over their connections or the simulator's network.
-//   0  u32 magic "VSP2" or "VSP3": the digit is the format of the sender's data directory
+//   0  u32 magic "VSP2" to "VSP4": the digit is the format of the sender's data directory
 //   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
 //          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 10 MemoryLimit, 11 Publish,
 //          16 Fingerprint; 3 zeros
-//   8  u32 body length                    16  u64 cluster id (0: not formed)
+//   8  u32 body length                    16  u64 cluster id (0: not formed; see lineage.h)
 //  12  u32 CRC-32C of all other bytes     24  u64 sender's incarnation
 //  32  u32 from, 36 u32 to                40  body
 // In a stream, frames directly follow each other. The first 12 bytes of a frame tell its size.
@@ -32,6 +32,8 @@ struct Form {
   std::vector<Incarnation> founders;  // by node id
   // As in storage::Identity. It is sent only if it is below the frame's version.
   ClusterVersion founding_version = kVersion2;
+  // From version 4 on: empty, or as many as `founders` (core/node/lineage.h).
+  std::vector<Incarnation> lineage = {};
 };
 
 // "You are not a member", according to a committed configuration.

@@ -11,12 +11,21 @@
 // All nodes may start with the same state, because no directory of the new cluster has ever voted
 // or acknowledged anything. This is true only for directories that were made together, once. So
 // each restoration draws a new cluster id and new incarnations at random. Members that are restored
-// separately derive the id, and the log records their incarnations (core/node/initial_cluster.h).
+// separately derive the id, and tell two restores apart by their lineage (core/node/lineage.h).
+//
+// A restoration may replace the files of an older cluster, and survives a crash at any point:
+//   1. The new snapshot is written as `restoring.snap`. The old files still count.
+//   2. The plan is written as `restoring`. From now on Bootstrap completes the restoration.
+//   3. The old files go. The snapshot gets its name, and the log and the identity are written.
+//   4. The plan is renamed to `restored`. Bootstrap removes that before the node first runs.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
+#include "core/node/initial_cluster.h"
+#include "core/snapshot/writer.h"
 #include "core/storage/snapshot_format.h"
 #include "core/storage/wal.h"
 #include "core/store/state_machine.h"
@@ -43,10 +52,73 @@ RestoredSnapshot restored_snapshot(const storage::SnapshotHeader& backup, kv::St
                                    const storage::Identity& identity);
 
 // The operations that complete a data directory after the restored snapshot is durable: the log,
-// which begins after the snapshot, then the identity. An incomplete directory has no identity, so
-// no node starts in it.
+// which begins after the snapshot, then the identity.
 std::vector<storage::DiskOp> restored_directory(const storage::Identity& identity,
                                                 LogPosition snapshot,
                                                 const storage::WalOptions& options);
+
+struct Backup {
+  kv::StateMachine machine;
+  storage::SnapshotHeader header;
+
+  bool is_from_etcd() const { return header.cluster == ClusterId(); }
+};
+
+inline constexpr const char* kRestoringSnapshot = "restoring.snap";
+inline constexpr const char* kRestoringPlan = "restoring";
+inline constexpr const char* kRestoredPlan = "restored";
+
+// All that is needed for steps 3 and 4.
+struct RestorationPlan {
+  enum class Kind : std::uint8_t {
+    kNumbered,  // made together with the other members' directories
+    kNamed,     // made without them: it gets a lineage
+    kForced,    // the only member
+  };
+  Kind kind = Kind::kNumbered;
+  storage::Identity identity;
+  LogPosition snapshot;
+  std::uint64_t founding = 0;  // InitialCluster::digest; 0: it has none
+
+  // Step 2.
+  std::vector<storage::DiskOp> write() const;
+  // Steps 3 and 4, in a directory that has these files. They may be repeated.
+  std::vector<storage::DiskOp> carry_out(const std::vector<storage::FileInfo>& files,
+                                         const storage::WalOptions& options) const;
+  // Blocking. Nullopt: there is no such file. Errors: kCorruption, kMismatch, kIo.
+  static Result<std::optional<RestorationPlan>> read(storage::Disk& disk, const std::string& name);
+};
+
+// The four steps, in batches of bounded size.
+class Restoration {
+ public:
+  struct Target {
+    RestorationPlan plan;
+    raft::Configuration members;
+    storage::WalOptions wal;
+    std::vector<storage::FileInfo> old_files = {};
+  };
+  // `end`: from restore_state. The machine must outlive this.
+  Restoration(kv::StateMachine& machine, const storage::SnapshotHeader& end, Target target);
+
+  const RestorationPlan& plan() const { return target_.plan; }
+  std::uint64_t snapshot_bytes() const { return writer_.header().file_bytes(); }
+  std::uint64_t written_bytes() const { return written_; }
+  // Carry out each before asking for the next. Empty: it is complete.
+  std::vector<storage::DiskOp> next_batch();
+
+ private:
+  kv::StateMachine* machine_;
+  Target target_;
+  SnapshotWriter writer_;
+  std::uint64_t written_ = 0;
+  bool is_complete_ = false;
+};
+
+// Of one member without the others. Draw `incarnation` at random. The backup must outlive it.
+Restoration restoration_of_member(Backup& backup, const InitialCluster& cluster, NodeId id,
+                                  Incarnation incarnation, kv::Revision revision_gap,
+                                  const storage::WalOptions& options,
+                                  std::vector<storage::FileInfo> old_files = {});
 
 }  // namespace vesper::node

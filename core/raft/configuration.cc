@@ -67,6 +67,14 @@ Configuration Configuration::of_founders(const std::vector<Incarnation>& incarna
   return configuration;
 }
 
+Configuration Configuration::of_one(Member only, NodeId next_id) {
+  VESPER_CHECK(only.standing == Standing::kVoter && only.id < next_id);
+  Configuration configuration;
+  configuration.members_.push_back(std::move(only));
+  configuration.next_id_ = next_id;
+  return configuration;
+}
+
 const Member* Configuration::search(NodeId id) const {
   const auto at =
       std::lower_bound(members_.begin(), members_.end(), id,

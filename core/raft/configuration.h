@@ -67,6 +67,8 @@ class Configuration {
   Configuration() = default;
   // Voters with these incarnations. Their node ids count from 0.
   static Configuration of_founders(const std::vector<Incarnation>& incarnations);
+  // Requires: it is a voter, and its id is below `next_id`.
+  static Configuration of_one(Member only, NodeId next_id);
 
   // Sorted by id.
   const std::vector<Member>& members() const { return members_; }

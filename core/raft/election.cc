@@ -21,7 +21,7 @@ bool Raft::must_ignore_vote_request(const MessageBody& body) const {
 // Such a server may be needed if it is a voter in the configuration before the latest. That one is
 // committed, because a leader appends a configuration only after the previous one is committed. So
 // a node that is in neither has been removed for good. The configuration at `commit_` does not
-// help: after a restart a node does not know how much of its log is committed.
+// help: after a restart a node may not know how much of its log is committed.
 bool Raft::may_campaign() const {
   if (configuration().is_voter(config_.id)) return true;
   const Index latest = configurations_.latest_index();

@@ -79,13 +79,31 @@ Result<LogPosition> Raft::set_incarnation(Instant now, NodeId learner, Incarnati
 Result<LogPosition> Raft::change_members(Instant now, const Configuration::Change& change,
                                          const std::vector<std::string>& addresses) {
   now_ = std::max(now_, now);
+  auto next = plan_change(change);
+  if (!next.ok()) return next.error();
+  next.value().fill_addresses(addresses);
+  return append_configuration(std::move(next.value()));
+}
+
+Result<Configuration> Raft::plan_change(const Configuration::Change& change) const {
   VESPER_TRY(may_change_members());
   auto next = configuration().with_change(change);
   if (!next.ok()) return next.error();
   VESPER_TRY(may_promote(change.promote));
   VESPER_TRY(can_commit_by(next.value()));
-  next.value().fill_addresses(addresses);
-  return append_configuration(std::move(next.value()));
+  return next;
+}
+
+Round Raft::begin_heartbeat_round() {
+  send_heartbeats();
+  return std::get<Leader>(role_).last_round;
+}
+
+bool Raft::is_confirmed_by(const Configuration& members, Round round) const {
+  return has_quorum(members, [&](std::size_t i) {
+    const NodeId member = members.members()[i].id;
+    return member == id() || progress_of(std::get<Leader>(role_), member)->acked_round >= round;
+  });
 }
 
 void Raft::describe_members(Instant now, Configuration next) {

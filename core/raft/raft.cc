@@ -61,6 +61,13 @@ Raft::Raft(RaftConfig config, HardState hard_state, Log log, Instant now,
   reset_election_deadline();
 }
 
+// The only voter has nobody to wait for.
+void Raft::resume(Index commit) {
+  commit_to(commit);
+  const auto is_own = [this](std::size_t i) { return configuration().members()[i].id == id(); };
+  if (has_quorum(configuration(), is_own)) election_deadline_ = now_;
+}
+
 // --- Time ---
 
 void Raft::tick(Instant now) {

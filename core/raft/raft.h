@@ -126,6 +126,8 @@ class Raft {
 
   // --- Inputs. They change state; only collect returns effects. ---
 
+  // The node starts, and its disk says that the entries up to `commit` are committed.
+  void resume(Index commit);
   // Handles the deadlines that have passed by `now`.
   void tick(Instant now);
   // Handles a message from a peer. Requires: the codec accepted it. A message for another node is
@@ -170,6 +172,13 @@ class Raft {
                                      const std::vector<std::string>& addresses);
   // Errors: kUnavailable.
   Status may_change_members() const;
+  // The configuration that change_members would append. Errors: the same.
+  Result<Configuration> plan_change(const Configuration::Change& change) const;
+  // Sends a round of heartbeats now. Requires: this node is the leader.
+  Round begin_heartbeat_round();
+  // Whether a quorum of `members` has answered this round or a later one. Requires: this node is
+  // the leader and has sent it; all of them are in its configuration.
+  bool is_confirmed_by(const Configuration& members, Round round) const;
   // Requires: may_change_members(); `next` has the same members with the same standings.
   void describe_members(Instant now, Configuration next);
   // Every write up to `write` is on disk, whatever the current term. Advances the durable index,

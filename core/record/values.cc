@@ -154,7 +154,7 @@ template <class Fields, class Config>
 void config_fields(Fields& to, Config& config) {
   auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
          waiting, unwritten, sessions, check_interval, scrub_pairs, hello_interval, form,
-         listen_intervals, profile, initial_cluster] = config;
+         listen_intervals, profile, initial_cluster, other_cluster] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
   auto& [segment_bytes, cache_bytes] = wal;
@@ -176,6 +176,7 @@ void config_fields(Fields& to, Config& config) {
   to.last_field(profile.name);
   to.last_field(profile.client_urls);
   to.last_field(initial_cluster);
+  to.last_field(other_cluster);
 }
 
 template <class Value, class Of>
@@ -208,6 +209,10 @@ void request_fields(auto& to, Is<ChangeMembers> auto& request) {
 void request_fields(auto& to, Is<ReadSnapshot> auto& request) {
   auto& [snapshot, offset] = request;
   fields(to, snapshot, offset);
+}
+void request_fields(auto& to, Is<MakeSnapshot> auto& request) {
+  auto& [is_local] = request;
+  to.last_field(is_local);
 }
 void request_fields(auto& to, Is<KeepAlive> auto& request) {
   auto& [lease, renews] = request;
@@ -341,7 +346,9 @@ struct HashFields {
     }
   }
   void operator()(const MembersListed& answer) const {
-    const auto& [cluster, configuration, index, is_committed, last, matches, leader] = *answer;
+    const auto& [cluster, configuration, index, is_committed, last, matches, leader, token] =
+        *answer;
+    static_cast<void>(token);  // it follows from the node's configuration
     fields(hash, cluster, hash_of_members(configuration), index, is_committed, last);
     for (const Index match : matches) hash.field(match);
     hash.field(leader);
@@ -454,8 +461,8 @@ Seen seen_of(const NodeView& view, Instant deadline) {
                is_end_unmarked, configuration, is_joint, is_voter, members, cluster, incarnation,
                state_hash, keys, sessions, torn_tails, restored, lease_reads, follower_reads,
                disk_full, log_full, snapshot_bytes, log_room, checks, differences, doubt,
-               found_rule_change] = view;
-  static_cast<void>(found_rule_change);  // it follows from the files that were read
+               is_current] = view;
+  static_cast<void>(is_current);  // the answers show it
   return numbers_of(id, phase, role, term, vote, leader, commit, applied, base, last, snapshot,
                     durable, is_end_unmarked, configuration, is_joint, is_voter, members, cluster,
                     incarnation, state_hash, keys, sessions, torn_tails, restored, lease_reads,

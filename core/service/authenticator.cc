@@ -27,11 +27,6 @@ constexpr std::size_t kRemembered = std::size_t{16} * 1024;
 // About as many as scrypt allows. One wrong request counts up to four times.
 constexpr int kMissesASecond = 16;
 
-void Authenticator::start() {
-  const node::NodeView& view = replica_.view();
-  if (view.found_rule_change > view.applied) unapplied_rules_ = view.found_rule_change;
-}
-
 const kv::Users& Authenticator::users() const {
   static const kv::Users kNone;
   const kv::Store* const store = replica_.store();
@@ -138,10 +133,10 @@ const Authenticator::Login* Authenticator::known_login(const Password& given,
 
 std::optional<kv::KeptCaller> Authenticator::admit_now(const Credentials& credentials, Need need) {
   if (need == Need::kNothing) return kv::KeptCaller();
-  if (unapplied_rules_ && replica_.view().applied < *unapplied_rules_) return std::nullopt;
-  unapplied_rules_.reset();
+  const node::NodeView& view = replica_.view();
+  if (view.phase == node::Phase::kRunning && !view.is_current) return std::nullopt;
   // The node does not check an operator's rights again, and entries that wait may change them.
-  if (need == Need::kRoot && replica_.view().applied < replica_.view().commit) return std::nullopt;
+  if (need == Need::kRoot && view.applied < view.commit) return std::nullopt;
   std::optional<kv::KeptCaller> caller = identify(credentials);
   if (caller && refusal(caller->view(), need)) caller.reset();
   return caller;
@@ -151,7 +146,6 @@ std::optional<kv::KeptCaller> Authenticator::admit_now(const Credentials& creden
 
 void Authenticator::admit(const Credentials& credentials, Need need,
                           const Then<kv::KeptCaller>& then) {
-  unapplied_rules_.reset();  // if that entry is not applied now, it was never committed
   const auto judge = [this, need, then](const kv::KeptCaller& caller) {
     const auto why = refusal(caller.view(), need);
     why ? then(error_of(*why)) : then(caller);

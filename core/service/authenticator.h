@@ -30,8 +30,6 @@ class Authenticator {
         scheme_(environment.crypto),
         hashes_(environment.hasher) {}
 
-  // The node has read its data directory.
-  void start();
   void stop() { hashes_.forget_waiters(); }
   void on_hashed(const std::optional<Key>& key) { hashes_.on_hashed(key); }
 
@@ -89,8 +87,6 @@ class Authenticator {
   std::map<std::string, Login, std::less<>> logins_;  // the last good one of each user
   std::map<std::uint64_t, int> misses_;               // wrong passwords in one second, by client
   std::uint64_t missed_at_ = 0;                       // that second
-  // The last change of the rules in the log at the start. The node may have enforced it before.
-  std::optional<Index> unapplied_rules_;
 };
 
 }  // namespace vesper::service

@@ -27,12 +27,15 @@ void Handler::start() {
     await_node(options_.needs_leader);
 }
 
-// A starting node has not lost its leader.
+// A starting node has not lost its leader. Calls that wait only briefly need a leader anyway, and
+// the authenticator does not judge them by old rules.
 void Handler::await_node(bool waits_for_start) {
-  if (waits_for_start && context_.phase == Phase::kStarting)
-    return after(kStartPause, [this] { await_node(true); });
+  const bool needs_store = need_ != Need::kNothing && wait_ == Wait::kThroughElection;
+  if (context_.phase == Phase::kStarting && (waits_for_start || (needs_store && !store())))
+    return after(kStartPause, [this, waits_for_start] { await_node(waits_for_start); });
   if (options_.needs_leader && !view().leader) return finish(no_leader());
-  on_node_ready();
+  if (!needs_store || view().is_current) return on_node_ready();
+  when_current([this] { on_node_ready(); });
 }
 
 void Handler::authenticate() {
@@ -102,9 +105,17 @@ void Handler::cancel_operation() {
   if (operation_) context_.node.ask(node::Cancel{*std::exchange(operation_, std::nullopt)});
 }
 
+void Handler::when_current(Step then) {
+  view().is_current ? then() : after_barrier(local_barrier(), std::move(then));
+}
+
 void Handler::after_read_index(Step then) {
+  after_barrier(read_barrier(wait_), std::move(then));
+}
+
+void Handler::after_barrier(const node::Request& barrier, Step then) {
   if (!count_request(true)) return;
-  ask_any(read_barrier(wait_), [this, then = std::move(then)](const node::Answer& answer) {
+  ask_any(barrier, [this, then = std::move(then)](const node::Answer& answer) {
     count_request(false);
     is_read(answer) ? then() : fail(answer);
   });

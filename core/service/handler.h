@@ -26,6 +26,7 @@ struct Context {
   const Config config;
   const node::StoreOptions store_options;
   const Phase& phase;
+  const Instant& led_at;  // when the node last knew a leader, or has started
   const Replica& replica;
   NodeClient& node;
   Peers& peers;
@@ -117,6 +118,8 @@ class Handler : public std::enable_shared_from_this<Handler> {
   // unless there is `if_over`, which then gets its outcome.
   using Then = std::function<void(const Outcome&)>;
   void execute(const Execute& operation, Then then, Then if_over = {});
+  // Goes on when the node's state is not older than one that it has shown.
+  void when_current(Step then);
   // Goes on when the node has all that was committed before.
   void after_read_index(Step then);
   // The same, if the caller still has what the call needs.
@@ -152,6 +155,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   static constexpr std::size_t kOwnBytes = 4096;
 
   void set_timer(Timers::Timer& timer, Duration pause, Step then);
+  void after_barrier(const node::Request& barrier, Step then);
   void on_deadline();
   void cancel_operation();
   void release(bool is_abandoned);

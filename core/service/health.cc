@@ -55,7 +55,10 @@ class StatusHandler final : public Handler {
   using Handler::Handler;
 
   void run() override {
-    if (store() == nullptr) return finish(no_leader());
+    store() == nullptr ? finish(no_leader()) : when_current([this] { report(); });
+  }
+
+  void report() {
     const node::NodeView& now = view();
     reply(revision(), MemberStatus{database_size(*store()), now.leader, now.term, now.commit,
                                    now.applied, !now.is_voter, database_quota(context_.replica),

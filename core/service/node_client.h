@@ -20,6 +20,12 @@ inline node::Request read_barrier(Wait wait) {
   return node::Call{as_text(kNothing.operation)};
 }
 
+// When this read is done, the node has all that it has shown before its restart.
+inline node::Request local_barrier() {
+  static const Execute kNothing({kv::Range{.keys = {"health", {}}, .serializable = true}});
+  return node::Call{as_text(kNothing.operation)};
+}
+
 class NodeClient {
  public:
   using Then = std::function<void(const node::Answer&)>;

@@ -21,6 +21,7 @@ Service::Service(const Config& config, const node::NodeConfig& node_config,
       context_{config,
                node_config.store,
                phase_,
+               led_at_,
                environment.replica,
                node_,
                environment.peers,
@@ -78,25 +79,28 @@ std::optional<std::string> Service::user_of(const Credentials& credentials) {
 
 void Service::start() {
   phase_ends_ = timers_.now() + start_time_;
-  recovered_ = context_.replica.view().last;
-  authenticator_.start();
+  led_at_ = timers_.now();
 }
 
-bool Service::has_caught_up() const {
+bool Service::is_ready() const {
   const node::NodeView& view = context_.replica.view();
-  if (!view.leader || view.applied < view.commit) return false;
+  if (!view.leader || !view.is_current || view.applied < view.commit) return false;
   // A follower may hear of its leader before it learns the commit index.
-  if (view.applied < std::min(recovered_, view.last)) return false;
   return context_.replica.raft()->log().term_at(view.commit) == view.term;
 }
 
 void Service::run() {
-  if (phase_ == Phase::kStarting && (timers_.now() >= phase_ends_ || has_caught_up()))
+  if (const raft::Raft* raft = context_.replica.raft(); raft && raft->leader())
+    led_at_ = timers_.now();
+  if (phase_ == Phase::kStarting && (timers_.now() >= phase_ends_ || is_ready()))
     phase_ = Phase::kServing;
   node_.run();
   timers_.run();
   limit_results();
   report_fragmentation();
+  if (!is_prepare_due()) return;
+  is_prepared_ = true;
+  node_.ask(node::PrepareStop(), [](const node::Answer&) {});
 }
 
 UnreadResults::Freed Service::freed() const {
@@ -130,7 +134,8 @@ void Service::report_fragmentation() {
 }
 
 Instant Service::next_deadline() const {
-  if (node_.has_due() || delays_reads_ != results_.is_full()) return timers_.now();
+  if (node_.has_due() || delays_reads_ != results_.is_full() || is_prepare_due())
+    return timers_.now();
   return std::min(timers_.next_deadline(), is_draining() ? phase_ends_ : Instant::never());
 }
 
@@ -143,8 +148,13 @@ void Service::drain() {
     node_.ask(node::MoveLeader(), [](const node::Answer&) {});
 }
 
+// Last, because the node applies nothing while it prepares.
+bool Service::is_prepare_due() const {
+  return is_draining() && !is_prepared_ && calls_.empty() && node_.size() == 0;
+}
+
 bool Service::may_exit(bool is_sending) const {
-  const bool is_idle = calls_.empty() && node_.size() == 0 && !is_sending;
+  const bool is_idle = is_prepared_ && calls_.empty() && node_.size() == 0 && !is_sending;
   return is_draining() && (is_idle || timers_.now() >= phase_ends_);
 }
 

@@ -41,6 +41,8 @@ class Service {
   void on_hashed(const std::optional<Key>& key) { authenticator_.on_hashed(key); }
   void run();
   Instant next_deadline() const;
+  // Whether the node knows a leader and has applied what that has committed, so a write would work.
+  bool is_ready() const;
 
   // Begins a graceful stop: ends the long-lived calls, and transfers the leadership.
   void drain();
@@ -68,7 +70,7 @@ class Service {
 
  private:
   std::shared_ptr<Handler> find(CallId id) const;
-  bool has_caught_up() const;
+  bool is_prepare_due() const;
   void limit_results();
   void report_fragmentation();
 
@@ -81,7 +83,8 @@ class Service {
   Instant measure_at_;
   Phase phase_ = Phase::kStarting;
   Instant phase_ends_ = Instant::never();  // at the latest
-  Index recovered_;                        // the end of the log at the start
+  Instant led_at_;
+  bool is_prepared_ = false;  // the node was asked to prepare the stop
   // Handlers use the first two until they are destroyed, and the next two hold handlers.
   Timers timers_;
   Admission admission_;

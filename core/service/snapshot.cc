@@ -20,10 +20,22 @@ class SnapshotHandler final : public Handler {
   void run() override {
     set_long_lived();
     if (!hold(kPlainBuffers)) return finish(too_many_requests());
+    // Without a quorum the operator needs a snapshot most, and gets what this member has.
+    if (context_.timers.now() - context_.led_at >= context_.store_options.call_timeout)
+      return make({.is_local = true});
     // Unlike MakeSnapshot, this waits for a leader.
-    after_rights_check([this] {
-      ask<node::SnapshotPromised>(node::MakeSnapshot(), [this](auto made) { await(made.index); });
+    if (!count_request(true)) return;
+    ask_any(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
+      count_request(false);
+      const bool is_alone = is_any_of<node::Rejected>(answer) && !view().leader;
+      is_read(answer) || is_alone ? make({.is_local = is_alone}) : fail(answer);
     });
+  }
+
+  void make(node::MakeSnapshot request) {
+    if (const auto refusal = authenticator().refusal(caller(), Need::kRoot))
+      return finish(error_of(*refusal));
+    ask<node::SnapshotPromised>(request, [this](auto made) { await(made.index); });
   }
 
   void await(Index wanted) {

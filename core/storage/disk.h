@@ -62,6 +62,10 @@ struct SyncDirectory {};
 using DiskOp =
     std::variant<CreateFile, WriteFile, RenameFile, RemoveFile, SyncFile, SyncDirectory, ReadFile>;
 
+inline void append(std::vector<DiskOp> more, std::vector<DiskOp>& ops) {
+  for (DiskOp& op : more) ops.push_back(std::move(op));
+}
+
 enum class DiskLane : std::uint8_t { kLog = 0, kBackground = 1 };
 
 struct DiskBatch {

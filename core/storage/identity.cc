@@ -17,11 +17,12 @@ namespace {
 // u64 magic, u32 format version, u32 node, u64 incarnation, u64 cluster, u32 founders, u32 founding
 // version (0: the format version), a u64 for each founder, then the CRC-32C of all before it.
 constexpr std::uint64_t kIdentityMagic = 0x54'4e'45'44'49'50'53'56ULL;  // "VSPIDENT"
-constexpr const char* kIdentityFile = "identity";
 
 Error corrupt_identity(const char* what) {
   return {ErrorCode::kCorruption, fmt::format("{} at offset 0: {}", kIdentityFile, what)};
 }
+
+}  // namespace
 
 Result<Identity> decode_identity(ByteView bytes) {
   ByteReader in(bytes);
@@ -55,9 +56,7 @@ Result<Identity> decode_identity(ByteView bytes) {
   return identity;
 }
 
-}  // namespace
-
-std::vector<DiskOp> write_identity(const Identity& identity) {
+std::vector<std::byte> encode_identity(const Identity& identity) {
   VESPER_CHECK(identity.formed() == !identity.founders.empty());
   VESPER_CHECK(identity.incarnation != Incarnation());
   std::vector<std::byte> bytes;
@@ -71,8 +70,11 @@ std::vector<DiskOp> write_identity(const Identity& identity) {
   out.u32(identity.founding_version == identity.format ? 0 : identity.founding_version.value());
   for (const Incarnation founder : identity.founders) out.u64(founder.value());
   out.u32(crc32c(bytes));
+  return bytes;
+}
 
-  return replace_file(kIdentityFile, std::move(bytes));
+std::vector<DiskOp> write_identity(const Identity& identity) {
+  return replace_file(kIdentityFile, encode_identity(identity));
 }
 
 Result<std::optional<Identity>> read_identity(Disk& disk) {

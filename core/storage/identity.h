@@ -11,6 +11,8 @@
 
 namespace vesper::storage {
 
+inline constexpr const char* kIdentityFile = "identity";
+
 struct Identity {
   NodeId node;
   Incarnation incarnation;
@@ -27,6 +29,10 @@ struct Identity {
   bool formed() const { return cluster != ClusterId(); }
   bool operator==(const Identity&) const = default;
 };
+
+// The bytes of the file. Errors: as read_identity.
+std::vector<std::byte> encode_identity(const Identity& identity);
+Result<Identity> decode_identity(ByteView bytes);
 
 // The operations that replace the identity file.
 std::vector<DiskOp> write_identity(const Identity& identity);

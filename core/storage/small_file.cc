@@ -1,6 +1,11 @@
 #include "core/storage/small_file.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
+
+#include "core/base/hash.h"
+#include "core/base/version.h"
 
 namespace vesper::storage {
 
@@ -31,6 +36,36 @@ Result<std::optional<SharedBytes>> read_if_there(Disk& disk, const std::string& 
   auto bytes = disk.read(name);
   if (!bytes.ok()) return bytes.error();
   return std::optional<SharedBytes>(std::move(bytes.value()));
+}
+
+std::vector<std::byte> sealed(std::uint64_t magic, ByteView body) {
+  std::vector<std::byte> bytes;
+  ByteWriter out(bytes);
+  out.u64(magic);
+  out.u32(kVersion4.value());
+  out.bytes(body);
+  out.u32(crc32c(bytes));
+  return bytes;
+}
+
+Result<std::optional<SharedBytes>> read_sealed(Disk& disk, const std::string& name,
+                                               std::uint64_t magic) {
+  auto file = read_if_there(disk, name);
+  if (!file.ok() || !file.value()) return file;
+  const ByteView bytes = file.value()->view();
+  ByteReader in(bytes);
+  const bool has_magic = in.u64() == magic;
+  const ClusterVersion version(in.u32());
+  const std::size_t begin = in.offset();
+  const ByteView body = in.bytes(in.remaining() - std::min(in.remaining(), sizeof(std::uint32_t)));
+  const std::uint32_t sum = crc32c(bytes.first(in.offset()));
+  if (in.u32() != sum || !in.ok() || !has_magic)
+    return Error{ErrorCode::kCorruption, name + " at offset 0: the file does not verify"};
+  if (version != kVersion4) {
+    return Error{ErrorCode::kMismatch, fmt::format("{}: format version {}, this program reads {}",
+                                                   name, version.value(), kVersion4.value())};
+  }
+  return std::optional(file.value()->slice(begin, body.size()));
 }
 
 }  // namespace vesper::storage

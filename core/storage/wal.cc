@@ -20,6 +20,7 @@ constexpr std::size_t kSpareBuffers = 3;
 constexpr std::uint64_t kCutBytes = 4 * 1024 * 1024;
 constexpr std::size_t kTruncationBytes = 8;
 constexpr std::size_t kLogEndBytes = 8;
+constexpr std::size_t kCommitBytes = 8;
 constexpr std::size_t kKindBytes = 1;
 
 void append_record(format::RecordKind kind, ByteWriter& out) {
@@ -124,6 +125,15 @@ void Wal::append(const raft::Ready& ready) {
   VESPER_CHECK(!groups_.empty());
   last_append_ = ready.write;
   groups_.back().last = ready.write;
+}
+
+std::uint64_t Wal::append(LogRecord::Commit commit) {
+  VESPER_CHECK(identity_.format >= kVersion4 && commit.index <= appended_.end);
+  Group& group = open_group(kKindBytes + kCommitBytes);
+  ByteWriter out(group.bytes);
+  append_record(commit.is_fence ? format::RecordKind::kFence : format::RecordKind::kCommit, out);
+  out.u64(commit.index.value());
+  return group.state.commits = ++appended_.commits;
 }
 
 void Wal::put_hard_state() {
@@ -386,6 +396,7 @@ Result<WriteId> Wal::on_disk_done(DiskDone done) {
   }
   if (std::exchange(flight_bytes_, 0) > 0) {
     spans_.back().has_group = true;
+    durable_commits_ = submitted_.commits;
     index_.add(submitted_extent_, options_.read_bytes());
     if (dropping_sequence_ != 0 && dropping_sequence_ < at_.sequence) {
       dropping_sequence_ = 0;

@@ -19,10 +19,10 @@
 //               CRC-32C of the head itself (it protects the length).
 //       body    records: a hard state; a truncation ("drop every entry from this index on"); a
 //               restart ("drop every entry and continue after this position", when a snapshot has
-//               replaced the log); or an entry in the encoding that nodes also send
-//               (core/raft/entry.h). After segment 1, the first group of each segment begins with a
-//               hard state and the index of the log's last entry, so that earlier segments can be
-//               removed and a lost one is noticed.
+//               replaced the log); an entry in the encoding that nodes also send
+//               (core/raft/entry.h); or, from format 4 on, the commit index. After segment 1, the
+//               first group of each segment begins with a hard state and the index of the log's
+//               last entry, so that earlier segments can be removed and a lost one is noticed.
 //       0xff    padding of the last sector. With zeros, one flipped bit could turn a short last
 //               sector into a sector that looks as if it was never written.
 //       mark    separate sectors in the same write and sync: magic, its own CRC-32C, segment
@@ -35,7 +35,7 @@
 // The checksums of heads, bodies, marks and closings start from the incarnation. So the log never
 // accepts old bytes of another data directory.
 //
-// That is layout 2. A directory of format 3 gets groups of layout 3, in which no value can make a
+// That is layout 2. From format 3 on, a directory gets groups of layout 3, where no value can make a
 // torn write look like anything else. The magic of a head or mark names its layout, so the layout
 // can change between any two groups. Sizes are the same, and three things differ:
 //   - For a sector of zeros, or with a single 1 bit, the mark has the content instead of a CRC: 1,
@@ -132,7 +132,13 @@ struct LogRecord {
   struct LogEnd {
     Index last;
   };
-  using Content = std::variant<raft::HardState, Truncation, Restart, LogEnd, raft::Entry>;
+  // The entries up to `index` are committed. A fence also promises that the node applies no later
+  // entry until another Commit is durable (core/node/freshness.h).
+  struct Commit {
+    Index index;
+    bool is_fence = false;
+  };
+  using Content = std::variant<raft::HardState, Truncation, Restart, LogEnd, raft::Entry, Commit>;
   Content content;
 };
 
@@ -187,6 +193,11 @@ class Wal {
   // Buffers the write of this Ready: hard state, truncation, entries. Requires: ready.write is
   // higher than in all earlier calls.
   void append(const raft::Ready& ready);
+  // Buffers the record, and returns its number in this run. Requires: format 4; the entries up to
+  // its index were appended.
+  std::uint64_t append(LogRecord::Commit commit);
+  // The number of the last such record that is durable.
+  std::uint64_t durable_commits() const { return durable_commits_; }
   // Submits the oldest buffered group, unless a batch is in flight or the next segment is needed
   // and not ready. Requests the next segment in advance. After a crash, the first batch repairs the
   // log's end if necessary. Call it once a turn.
@@ -253,7 +264,8 @@ class Wal {
   // The result of all records up to some place in the log.
   struct State {
     raft::HardState hard_state;
-    Index end;  // the log's last entry
+    Index end;                  // the log's last entry
+    std::uint64_t commits = 0;  // records of this run
   };
   // A group that is being filled. Its buffer begins with space for the head.
   struct Group {
@@ -369,6 +381,7 @@ class Wal {
   std::uint64_t next_ticket_ = 0;  // of the batch that creates next_; 0: the disk refused it
   State appended_;                 // after everything appended
   State submitted_;                // after everything submitted
+  std::uint64_t durable_commits_ = 0;
   // The sequence of the last group with a truncation or a restart, until it is durable; else 0.
   std::uint64_t dropping_sequence_ = 0;
   Index compact_to_;  // when that group is durable
@@ -397,6 +410,7 @@ struct RecoveredLog {
   std::optional<Index> unmarked_after;
   std::vector<std::string> notes;  // what recovery repairs, a line each
   raft::Log evicted = {};          // the part between `base` and `entries`
+  LogRecord::Commit commit = {};   // the last one; with a doubt, later ones may be lost
 
   Index last_index() const { return evicted.last_index().plus(entries.size()); }
   raft::Log whole() const {

@@ -14,7 +14,7 @@
 namespace vesper::storage::format {
 
 // The highest version in a header. Version 1 had no kLogEnd records. It can still be read.
-inline constexpr std::uint32_t kVersion = kVersion3.value();
+inline constexpr std::uint32_t kVersion = kNewestVersion.value();
 inline constexpr std::uint64_t kFirstSegment = 1;
 // Two header sectors come before the groups, one closing sector after them.
 inline constexpr std::uint64_t kGroupsBegin = 2 * kSectorBytes;
@@ -136,6 +136,8 @@ enum class RecordKind : std::uint8_t {
   kEntry = 3,
   kRestart = 4,
   kLogEnd = 5,
+  kCommit = 6,
+  kFence = 7,
 };
 void append_hard_state(const raft::HardState& hard_state, ByteWriter& out);
 raft::HardState read_hard_state(ByteReader& in);

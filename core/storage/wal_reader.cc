@@ -40,6 +40,12 @@ Result<LogRecord::Content> take_record(ByteView& body) {
     case format::RecordKind::kLogEnd:
       record = LogRecord::LogEnd{Index(in.u64())};
       break;
+    case format::RecordKind::kCommit:
+      record = LogRecord::Commit{Index(in.u64()), false};
+      break;
+    case format::RecordKind::kFence:
+      record = LogRecord::Commit{Index(in.u64()), true};
+      break;
     case format::RecordKind::kEntry: {
       const ByteView rest = body.subspan(in.offset());
       std::size_t size = raft::Entry::kHeaderBytes;

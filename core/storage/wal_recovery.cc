@@ -399,6 +399,15 @@ Status WalRecovery::apply(const LogRecord::LogEnd& end) {
                            end.last.value(), last_index().value())};
 }
 
+Status WalRecovery::apply(const LogRecord::Commit& commit) {
+  if (commit.index > last_index()) {
+    return Error{ErrorCode::kInvalid, fmt::format("entry {} is committed, but the log ends with {}",
+                                                  commit.index.value(), last_index().value())};
+  }
+  recovered_.commit = commit;
+  return {};
+}
+
 // Makes the log continue from the snapshot. The snapshot was durable before any entry that it
 // covers was dropped.
 Status WalRecovery::join_snapshot() {

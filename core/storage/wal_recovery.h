@@ -81,6 +81,7 @@ class WalRecovery {
   Status apply(const LogRecord::Truncation& truncation);
   Status apply(const LogRecord::Restart& restart);
   Status apply(const LogRecord::LogEnd& end);
+  Status apply(const LogRecord::Commit& commit);
   Status apply(const raft::Entry& entry);
   Status join_snapshot();
   void begin_after(Index begin);

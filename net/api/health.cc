@@ -52,6 +52,7 @@ std::optional<CheckHealth> CheckHealth::parse(std::string_view target) {
   }
   const std::string_view root = path.substr(0, path.find('/', 1));
   if (root != "/livez" && root != "/readyz") return std::nullopt;
+  probe.is_readiness = root == "/readyz";
   probe.is_verbose = has_parameter(target, "verbose");
   for (std::size_t check = kCorruption; check < kChecks; ++check) {
     if (root == "/livez" && check != kLocalRead) continue;
@@ -63,7 +64,7 @@ std::optional<CheckHealth> CheckHealth::parse(std::string_view target) {
   return probe;
 }
 
-// The thread that answers has the store in its memory, so each reply shows that a local read works.
+// The thread that answers has the store in its memory, so each reply shows that the node is alive.
 HttpReply CheckHealth::reply(const service::Replica& node,
                              const std::optional<service::RpcError>& read_error) const {
   std::array<std::string, kChecks> failures;
@@ -72,6 +73,8 @@ HttpReply CheckHealth::reply(const service::Replica& node,
         fmt::format("{} {}", is_json ? "ALARM" : "alarm activated:", kv::describe(each.kind));
   }
   if (read_error) failures[kLinearizableRead] = read_failure(*read_error);
+  if (is_readiness && node.store() != nullptr && !node.view().is_current)
+    failures[kLocalRead] = "the member has not caught up since its restart";
   if (!node.view().is_voter) failures[kVoter] = "not supported for learner";
 
   std::string lines;

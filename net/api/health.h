@@ -36,6 +36,7 @@ struct CheckHealth {
 
   bool is_json = true;  // as /health answers
   bool is_verbose = false;
+  bool is_readiness = false;
   std::bitset<kChecks> checks;
 };
 

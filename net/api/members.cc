@@ -166,6 +166,7 @@ HttpReply ListMembers::reply(const node::Answer& answer, const AddressBook& addr
                   .leader_address = addresses.client_line_of(seen.leader),
                   .last = seen.last.value(),
                   .members = {}};
+  if (seen.token != 0) list.token_hash = fmt::format("{:016x}", seen.token);
   for (const raft::Member& member : seen.configuration.members()) {
     MemberLine line{.id = member.id,
                     .address = addresses.line_of(member),

@@ -204,10 +204,11 @@ std::string Router::user_of(const Credentials& credentials) {
 }
 
 std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) {
-  if (request.audience == Audience::kPeers) {
+  const std::string_view path = path_of(request.target);
+  const bool is_any_call = is_from_peer(path) && runtime_.takes_any_call();
+  if (request.audience == Audience::kPeers && !is_any_call) {
     if (auto refused = peer_access_.admit(request)) return refused;
   }
-  const std::string_view path = path_of(request.target);
   if (request.method == "OPTIONS" && takes_options(path)) return api::text_reply(200, {});
   if (path == "/debug/vars") return variables_reply(request, runtime_.view());
   if (path == "/status") return on_status(request);
@@ -282,6 +283,14 @@ HttpReply Router::on_peer(const HttpRequest& request) {
         426, std::string("only nodes use this path, with the header Upgrade: ") + kPeerProtocol);
     reply.headers = {{"Upgrade", kPeerProtocol}};
     return reply;
+  }
+  if (const auto call = parse_peer_target(request.target); call.ok() && runtime_.takes_any_call()) {
+    OwnIdentity called = runtime_.own();
+    called.id = call.value().to;
+    const auto deliver = [this, at = call.value().at](const SharedBytes& frame) {
+      runtime_.deliver_any(at, frame);
+    };
+    return answer_call(called, request, {.meet = [](const PeerCall&) {}, .deliver = deliver});
   }
   return answer_call(runtime_.own(), request,
                      {.meet = [this](const PeerCall& by) { runtime_.note_sender(by.from, by.at); },

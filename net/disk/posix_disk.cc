@@ -186,7 +186,7 @@ class Executor {
 };
 
 bool is_name_of_data(const std::string& name) {
-  return name == "identity" || name == "doubt" || name == "diverged" ||
+  return name == "identity" || name == "doubt" || name == "diverged" || name == "lineage" ||
          name.starts_with("segment-") || name.starts_with("snapshot-");
 }
 

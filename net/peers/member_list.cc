@@ -167,6 +167,7 @@ std::string to_json(const MemberList& list) {
                  list.index, list.is_committed, list.is_joint, list.next_id,
                  list.leader ? std::to_string(list.leader->value()) : "null");
   append_text_or_null(list.leader_address, json);
+  if (!list.token_hash.empty()) append_json_string(list.token_hash, json += R"(,"token_hash":)");
   fmt::format_to(std::back_inserter(json), R"(,"last":{},"members":[)", list.last);
   for (const MemberLine& member : list.members) {
     if (&member != &list.members.front()) json += ',';
@@ -188,7 +189,7 @@ Result<MemberList> parse_member_list(std::string_view json) {
       !take(from, "index", list.index) || !take(from, "committed", list.is_committed) ||
       !take(from, "joint", list.is_joint) || !take(from, "next", list.next_id) ||
       !take(from, "leader", list.leader) || !take(from, "leader_address", list.leader_address) ||
-      !take(from, "last", list.last)) {
+      !take(from, "last", list.last) || !take(from, "token_hash", list.token_hash)) {
     return invalid_list("a value has the wrong type");
   }
   const auto members = from.FindMember("members");

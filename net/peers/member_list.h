@@ -40,6 +40,8 @@ struct MemberList {
   std::string leader_address;  // for clients; empty: not known
   std::uint64_t last = 0;      // last entry of the answering node
   std::vector<MemberLine> members;
+  // Of --initial-cluster-token, in hexadecimal. Empty: the answering node does not know it.
+  std::string token_hash = {};
 
   const MemberLine* find(NodeId id) const;
   const MemberLine* find_at(std::string_view address) const;

@@ -108,6 +108,7 @@ struct RequestText {
   }
   std::string operator()(const node::Poll&) const { return "poll"; }
   std::string operator()(const node::ReportFragmentation&) const { return "report fragmentation"; }
+  std::string operator()(const node::PrepareStop&) const { return "prepare stop"; }
   std::string operator()(const node::DelayLongReads& delay) const {
     return delay.is_on ? "delay long reads" : "resume long reads";
   }

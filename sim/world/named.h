@@ -2,7 +2,7 @@
 // founder at its peer URLs is started with that founder's command.
 #pragma once
 
-#include "core/node/place.h"
+#include "core/bootstrap/place.h"
 
 namespace vesper::sim {
 

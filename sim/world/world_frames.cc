@@ -144,8 +144,13 @@ void WorldImpl::on_deliver(const Event& event) {
 }
 
 void WorldImpl::hand_frame(Member& member, const Frame& frame) {
+  if (member.starter) return lose(FrameStep::Kind::kNotRunning, member.id, frame);
   tell_frame(FrameStep::Kind::kArrived, member.id, frame);
-  if (!frame.is_corrupt) return member.node->on_message(frame.bytes);
+  if (!frame.is_corrupt) {
+    member.node->on_message(frame.bytes);
+    if (member.node->was_called() && !member.starts.caller) member.starts.caller = frame.from;
+    return;
+  }
   ++counts.corrupted;
   const node::NodeView before = member.node->view();
   const Instant deadline = member.node->next_deadline();

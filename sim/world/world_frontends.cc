@@ -59,7 +59,7 @@ void WorldImpl::crash_frontend(Member& member) {
 
 bool World::terminate(NodeId id, std::optional<Duration> down_for) {
   Member& asked = member(id);
-  if (asked.node == nullptr || asked.has_stopped || asked.frontend == nullptr) return false;
+  if (!asked.node || asked.starter || asked.has_stopped || !asked.frontend) return false;
   tell(ProcessFault{ProcessFault::Kind::kTerminated, id});
   asked.down_for = down_for;
   asked.frontend->on_terminate();

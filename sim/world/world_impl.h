@@ -25,6 +25,7 @@
 #include "sim/world/observers.h"
 #include "sim/world/old_frames.h"
 #include "sim/world/slots.h"
+#include "sim/world/starter.h"
 
 namespace vesper::sim {
 
@@ -168,13 +169,16 @@ class Member final : public node::Network,
   RandomStream turn_delays;
   Duration turn_delay_max;
   std::unique_ptr<node::Node> node;  // nullptr: down
-  Standing standing;                 // after its last turn
+  // Until it is done, `node` is not opened: it rejects requests, and gets no frames.
+  std::unique_ptr<Starter> starter;
+  StartHistory starts;
+  bool forces_new_cluster = false;  // at its next start
+  Standing standing;                // after its last turn
   std::uint32_t life = 0;
   bool is_paused = false;
   bool has_stopped = false;
   bool is_wiped = false;
-  std::optional<storage::Identity> identity;  // of its last life in a cluster
-  Damage damage = Damage::kNone;              // the latest damage to its disk
+  Damage damage = Damage::kNone;  // the latest damage to its disk
   bool is_turn_due = false;
   // It is about to crash in the middle of a turn: nothing that it sends leaves any more.
   bool is_silenced = false;
@@ -205,6 +209,9 @@ class WorldImpl {
   // world_nodes.cc
   void preset_disks();
   void start_node(Member& member);
+  void make_node(Member& member, const node::NodeConfig& node_config);
+  void go_on_starting(Member& member);
+  void hand_completion(Member& member, storage::DiskDone done);
   void crash(Member& member, CrashLoss loss,
              ProcessFault::Kind kind = ProcessFault::Kind::kCrashed);
   void pause(Member& member);
@@ -272,7 +279,6 @@ class WorldImpl {
   void on_operator(const Event& event);
   void start_spares();
   std::string address_for_next(const raft::Configuration& latest) const;
-  void find_place(const Member& starting, node::NodeConfig& node_config) const;
   bool go_on_with_members();
   void ask_as_operator(Member& asked, const node::Request& request);
   void note_members(const Member& seen);

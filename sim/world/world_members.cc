@@ -62,27 +62,6 @@ std::string WorldImpl::address_for_next(const raft::Configuration& latest) const
   return name_of(latest.next_id());
 }
 
-// A spare hears from the leader. A founder hears from nobody, which is the harder case.
-void WorldImpl::find_place(const Member& starting, node::NodeConfig& node_config) const {
-  const bool is_founder = starting.id.value() < config.nodes;
-  const raft::Member* const listed = members_now.find(starting.id);
-  const raft::Urls urls = is_founder ? founder_urls(starting.id)
-                          : listed   ? listed->peer_urls()
-                                     : raft::Urls();
-  const node::MemberIdentity own = identity_of({starting.id, config.nodes, starting.life, urls});
-  const auto answer = is_founder
-                          ? std::nullopt
-                          : std::optional(node::PeerAnswer{members_now.members(), true, true});
-  const auto place =
-      node::choose_place(own, starting.is_wiped ? std::nullopt : starting.identity, answer);
-  node_config.profile = own.profile;
-  // A refused node runs as if it had an older answer: then the cluster must keep it out.
-  if (!place.ok()) return;
-  VESPER_CHECK(place.value().id == starting.id);
-  // A spare keeps join_by, because a fault may have brought back its empty directory.
-  if (is_founder || !starting.identity) node::take_place(own, place.value(), node_config);
-}
-
 // Makes the next request if possible. Returns true if there is nothing more to do.
 bool WorldImpl::go_on_with_members() {
   Member* const leader = leading_member();

@@ -3,7 +3,9 @@
 
 #include <utility>
 
+#include "core/storage/small_file.h"
 #include "core/store/command.h"
+#include "sim/world/named.h"
 #include "sim/world/world_impl.h"
 
 namespace vesper::sim {
@@ -24,6 +26,11 @@ std::vector<raft::Entry> entries_of(const Preset& preset) {
     entries.push_back(raft::Entry::make(position, raft::EntryKind::kCommand, payload));
   }
   return entries;
+}
+
+// Each life has its own seed: a node that restarts must not repeat its earlier random values.
+Random random_of(const WorldConfig& config, const Member& member) {
+  return Random(Random(config.seed).draw({Purpose::kScenario, member.id.value(), 1}, member.life));
 }
 
 }  // namespace
@@ -91,6 +98,7 @@ void Member::finish_in(storage::DiskLane lane, Duration after) {
 }
 
 Instant Member::next_deadline() const {
+  if (starter) return starter->next_deadline();
   return std::min(node->next_deadline(), frontend ? frontend->next_deadline() : Instant::never());
 }
 
@@ -115,6 +123,10 @@ void WorldImpl::preset_disks() {
                                                  preset->second.hard_state,
                                                  entries_of(preset->second)));
     each->disk.preset(storage::write_identity(identity));
+    if (!config.named) continue;
+    const auto digest = identity_of({each->id, config.nodes}).initial_cluster.digest();
+    each->disk.preset(
+        storage::replace_file(node::kFoundingFile, as_bytes(node::founding_line(digest))));
   }
 }
 
@@ -134,19 +146,28 @@ void WorldImpl::start_node(Member& member) {
     node_config.cluster_size = config.nodes;
     // A run begins when the founders have listened for an older cluster, and heard none.
     if (member.life == 1) node_config.listen_intervals = 0;
-  } else {
-    for (const raft::Member& each : members_now.members()) {
-      if (each.id != member.id) node_config.join_by.push_back(each.id);
-    }
   }
-  if (config.named) find_place(member, node_config);
-  // Each life has its own seed: a node that restarts must not repeat its earlier random values.
-  const Random random(
-      Random(config.seed).draw({Purpose::kScenario, member.id.value(), 1}, member.life));
-  member.node = std::make_unique<node::Node>(
-      node_config, node::Environment{member.clock, member, member.disk, member, member, random});
+  make_node(member, node_config);
+  note_standing(member);
   observers.tell<&WorldObserver::on_start>(now, member.id, member.life);
+  member.starter = std::make_unique<Starter>(*this, member, node_config, random_of(config, member));
+  go_on_starting(member);
+}
 
+void WorldImpl::make_node(Member& member, const node::NodeConfig& node_config) {
+  member.node = std::make_unique<node::Node>(
+      node_config, node::Environment{member.clock, member, member.disk, member, member,
+                                     random_of(config, member)});
+}
+
+void WorldImpl::go_on_starting(Member& member) {
+  const std::optional<Result<node::NodeConfig>> started = member.starter->run_turn();
+  note_misdeeds(member);
+  if (!started) return arm_timer(member);
+  member.starter.reset();
+  if (!started->ok()) return note_stop(member, started->error());
+  make_node(member, started->value());
+  ++members_version;
   const Status opened = member.node->open();
   note_misdeeds(member);
   note_standing(member);
@@ -178,7 +199,7 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
   }
   note_misdeeds(member);
   note_roles_changed();
-  if (member.node && member.node->identity().formed()) member.identity = member.node->identity();
+  member.starter.reset();
   member.node.reset();
   member.is_silenced = false;
   ++member.life;  // events for the old life are ignored
@@ -221,7 +242,7 @@ void WorldImpl::feed(Member& member, Member::Input input) {
   if (auto* frame = std::get_if<Member::Frame>(&input)) {
     hand_frame(member, *frame);
   } else if (auto* done = std::get_if<storage::DiskDone>(&input)) {
-    member.node->on_disk_done(std::move(*done));
+    hand_completion(member, std::move(*done));
   } else {
     const auto& request = std::get<Member::Request>(input);
     OpenOperation& operation = crowd.operation(request.slot);
@@ -272,6 +293,7 @@ void WorldImpl::note_standing(Member& member) {
 
 void WorldImpl::take_turn(Member& member) {
   member.node->run_turn();
+  if (member.starter) return go_on_starting(member);
   note_standing(member);
   const Member::Standing& standing = member.standing;
   stir(standing.term.value() << 32 ^ standing.commit.value());
@@ -353,8 +375,13 @@ void WorldImpl::on_disk_done(const Event& event) {
     member.inbox.emplace_back(std::move(done));
     return;
   }
-  member.node->on_disk_done(std::move(done));
+  hand_completion(member, std::move(done));
   after_input(member);
+}
+
+void WorldImpl::hand_completion(Member& member, storage::DiskDone done) {
+  if (member.starter) return member.starter->on_disk_done(done.status);
+  member.node->on_disk_done(std::move(done));
 }
 
 }  // namespace vesper::sim

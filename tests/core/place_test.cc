@@ -1,5 +1,5 @@
 // How a node that is started by name finds its id, and how names and URLs are stored.
-#include "core/node/place.h"
+#include "core/bootstrap/place.h"
 
 #include <doctest/doctest.h>
 

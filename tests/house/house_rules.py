@@ -9,7 +9,7 @@ COLUMNS_MAX = 100
 FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
-CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "record", "service")
+CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "bootstrap", "record", "service")
 NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "peer_vitals.", "vitals.", "disk/", "address/", "tls/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
@@ -20,7 +20,7 @@ ARROWS = {
     "core/storage": ("core/base/", "core/storage/", "core/raft/entry.h", "core/raft/codec.h", "core/raft/message.h",
                      "core/raft/ready.h", "core/raft/log.h"),
     **{f"core/{layer}": tuple(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index(layer) + 1])
-       for layer in ("snapshot", "node", "offline", "record", "service")},
+       for layer in ("snapshot", "node", "offline", "bootstrap", "record", "service")},
     "sim": ("core/", "sim/"),
     **{f"net/{layer[:-1]}": ("core/", *(f"net/{lower}" for lower in NET_LAYERS[:height + 1]))
        for height, layer in enumerate(NET_LAYERS)},

@@ -214,6 +214,7 @@ Status adapt(const Values& values, VesperdOptions& options) {
   VESPER_TRY(adapt_history(values, options.node.store));
   VESPER_TRY(adapt_limits(values, options));
   options.service.snapshot_form = net::SnapshotForm::kEtcd;
+  options.forces_new_cluster = values.is_on("force-new-cluster");
   options.skips_syncs = values.is_on("unsafe-no-fsync");
   return adapt_logging(values, options);
 }

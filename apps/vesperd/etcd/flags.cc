@@ -21,6 +21,7 @@ constexpr Group kGroups[] = {
      "listen-client-http-urls listen-metrics-urls heartbeat-interval=N election-timeout=N "
      "quota-backend-bytes=N max-request-bytes=N max-txn-ops=N auto-compaction-mode "
      "auto-compaction-retention watch-progress-notify-interval=D unsafe-no-fsync=B log-level "
+     "force-new-cluster=B "
      "log-format log-outputs log-output logger debug=B enable-log-rotation=B"},
     {Treatment::kProtects, "",
      "cert-file key-file trusted-ca-file client-cert-auth=B auto-tls=B client-crl-file "
@@ -85,8 +86,6 @@ constexpr Group kGroups[] = {
      "discovery discovery-srv discovery-endpoints discovery-token"},
     {Treatment::kRefused, "the log is always in --data-dir: put that on the disk for the log",
      "wal-dir"},
-    {Treatment::kRefused, "make a new cluster from a surviving member with vesperctl recover",
-     "force-new-cluster=B"},
     {Treatment::kRefused, "there is no v2 proxy: give the clients the URLs of the members",
      "proxy"},
 };

@@ -112,8 +112,10 @@ class SnapshotJudge final : public Judge {
     if (!file_->feed(part->bytes.view()).ok())
       return expect(false, reply, "which does not continue a valid snapshot");
     expect(part->left == part->total - file_->fed(), reply, "with a wrong count of the rest");
-    expect(file_->header().last.index >= opened_.newest, reply,
-           "of a snapshot that lacks acknowledged writes");
+    // A member without a quorum saves what it has.
+    expect(file_->header().last.index >= opened_.newest || has_answer_of<node::Rejected>() ||
+               was_leaderless_,
+           reply, "of a snapshot that lacks acknowledged writes");
     expect(unsent_ == 0, reply, "although its client does not read", "flow-control");
     if (file_->is_complete()) facts_.marks.hit("snapshot saved by a client");
   }
@@ -130,6 +132,7 @@ class SnapshotJudge final : public Judge {
            error.message.find("snapshot") != std::string::npos;
   }
 
+  const bool was_leaderless_ = !facts_.world.view(member_.id).leader;
   std::optional<storage::SnapshotDecoder> file_;
 };
 

@@ -1,4 +1,4 @@
-#include "core/node/place.h"
+#include "core/bootstrap/place.h"
 
 #include <fmt/format.h>
 
@@ -8,6 +8,8 @@
 namespace vesper::node {
 
 namespace {
+
+constexpr std::int64_t kLoneListenIntervals = 10;
 
 bool share_a_url(const raft::Urls& some, const raft::Urls& others) {
   const auto is_same = [](const std::string& a, const std::string& b) {
@@ -26,15 +28,19 @@ bool has_initial_id(const MemberIdentity& own, NodeId id) {
   return initial.ok() && initial.value() == id;
 }
 
+Place joining_as(NodeId id, const PeerAnswer& answer) {
+  Place place{.id = id, .members = answer.members};
+  for (const raft::Member& each : answer.members) {
+    if (each.id != id) place.join_by.push_back(each.id);
+  }
+  return place;
+}
+
 Place place_as(const raft::Member& member, const MemberIdentity& own, const PeerAnswer& answer) {
   // Only a founder votes before its directory knows of the cluster.
   if (member.standing != raft::Standing::kLearner && has_initial_id(own, member.id))
-    return {member.id, true};
-  Place place{member.id};
-  for (const raft::Member& each : answer.members) {
-    if (each.id != member.id) place.join_by.push_back(each.id);
-  }
-  return place;
+    return {.id = member.id, .is_in_initial_cluster = true, .members = answer.members};
+  return joining_as(member.id, answer);
 }
 
 Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
@@ -67,6 +73,32 @@ Result<Place> place_among(const PeerAnswer& answer, const MemberIdentity& own,
 
 }  // namespace
 
+const raft::Member* PeerAnswer::find(NodeId id) const {
+  const auto found = std::ranges::find(members, id, &raft::Member::id);
+  return found == members.end() ? nullptr : &*found;
+}
+
+raft::Urls peers_in(const PeerAnswer& answer, const MemberIdentity& own) {
+  raft::Urls urls;
+  for (const raft::Member& each : answer.members) {
+    if (!each.address.empty() && !share_a_url(each.peer_urls(), own.peer_urls))
+      urls.push_back(each.address);
+  }
+  return urls;
+}
+
+// Unless that cluster waits for this node: `member add` prints no token.
+bool has_other_token(const PeerAnswer& answer, const MemberIdentity& own,
+                     const std::optional<storage::Identity>& stored) {
+  const auto awaits = [&](const raft::Member& each) {
+    return (stored && each.incarnation == stored->incarnation) ||
+           (!each.has_joined() && share_a_url(each.peer_urls(), own.peer_urls));
+  };
+  return own.state == ClusterState::kNew && answer.token != 0 &&
+         answer.token != own.initial_cluster.token_hash() &&
+         std::ranges::none_of(answer.members, awaits);
+}
+
 raft::Urls peers_to_ask(const MemberIdentity& own) {
   raft::Urls urls;
   for (const InitialMember& each : own.initial_cluster.members()) {
@@ -81,7 +113,9 @@ Result<Place> choose_place(const MemberIdentity& own,
                            const std::optional<PeerAnswer>& answer) {
   if (stored && stored->formed()) {
     const bool has_founders = own.initial_cluster.members().size() == stored->founders.size();
-    return Place{stored->node, has_founders && has_initial_id(own, stored->node)};
+    return Place{.id = stored->node,
+                 .is_in_initial_cluster = has_founders && has_initial_id(own, stored->node),
+                 .is_member = true};
   }
   if (answer) return place_among(*answer, own, stored);
   if (own.state == ClusterState::kExisting) {
@@ -100,11 +134,29 @@ void take_place(const MemberIdentity& own, const Place& place, NodeConfig& confi
   config.id = place.id;
   config.profile = own.profile;
   config.join_by = place.join_by;
+  config.other_cluster = place.other_cluster;
   config.initial_cluster = place.is_in_initial_cluster ? own.initial_cluster : InitialCluster();
   config.addresses.clear();
   for (const InitialMember& each : config.initial_cluster.members())
     config.addresses.push_back(each.peer_urls.front());
   config.cluster_size = config.addresses.size();
+  if (!config.is_lone_founder() || config.listen_intervals == 0) return;
+  // Only a call can stop it, and the leader calls with its heartbeats.
+  const std::int64_t heartbeats = 2 * config.raft.heartbeat_interval.nanoseconds() /
+                                  std::max<std::int64_t>(config.hello_interval.nanoseconds(), 1);
+  config.listen_intervals = std::max({config.listen_intervals, kLoneListenIntervals, heartbeats});
+}
+
+Result<Place> place_of_id(NodeId id, const PeerAnswer& answer, const std::string& asked) {
+  if (answer.find(id) != nullptr) return joining_as(id, answer);
+  const std::string add = "vesperctl member add " + asked + " http://<this host>:<port>";
+  if (id < answer.next_id) {
+    return Error{ErrorCode::kRemoved,
+                 name_of(id) + " was removed from the cluster, and ids are never used again. " +
+                     "Get a new id with: " + add};
+  }
+  return Error{ErrorCode::kUnavailable,
+               name_of(id) + " is not a member of the cluster. Get an id with: " + add};
 }
 
 }  // namespace vesper::node

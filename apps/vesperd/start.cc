@@ -1,0 +1,179 @@
+#include "apps/vesperd/start.h"
+
+#include <fmt/core.h>
+
+#include <cstdlib>
+#include <thread>
+
+#include "apps/vesperd/foreign_directory.h"
+#include "core/bootstrap/bootstrap.h"
+#include "net/http/client.h"
+#include "net/peers/member_list.h"
+#include "net/runtime.h"
+
+namespace vesper {
+
+namespace {
+
+constexpr std::chrono::milliseconds kConnectTimeout{500};
+constexpr std::chrono::milliseconds kAnswerTimeout{1000};
+constexpr std::size_t kAnswerBytes = std::size_t{1024} * 1024;
+
+std::uint64_t from_hex(const std::string& digits) {
+  return std::strtoull(digits.c_str(), nullptr, 16);
+}
+
+Result<node::PeerAnswer> answer_in(const Result<net::MemberList>& read) {
+  if (!read.ok()) return read.error();
+  const net::MemberList& list = read.value();
+  const net::MemberLine* const leader = list.leader ? list.find(*list.leader) : nullptr;
+  node::PeerAnswer answer{.is_committed = list.is_committed,
+                          .is_of_leader = list.is_of_leader(),
+                          .cluster = ClusterId(from_hex(list.cluster)),
+                          .next_id = NodeId(static_cast<std::uint32_t>(list.next_id)),
+                          .leader_url = leader != nullptr ? leader->address : list.leader_address,
+                          .token = from_hex(list.token_hash),
+                          .record = net::to_file(net::to_json(list))};
+  for (const net::MemberLine& line : list.members) {
+    answer.members.push_back(
+        {.id = line.id,
+         .standing = line.standing == "learner" ? raft::Standing::kLearner : raft::Standing::kVoter,
+         .incarnation = Incarnation(from_hex(line.incarnation)),
+         .address = line.address,
+         .more_addresses = line.more_addresses});
+  }
+  return answer;
+}
+
+// It does one thing at a time, and blocks for it: the process has nothing else to do yet.
+class Machine final : public storage::Disk, public node::BootstrapPeers, public node::BootstrapLog {
+ public:
+  Machine(net::PosixDisk& disk, net::TlsContext tls, net::Logger& logger)
+      : disk_(disk), tls_(std::move(tls)), logger_(logger) {}
+
+  Result<node::Place> run(node::Bootstrap& bootstrap, const node::Clock& clock) {
+    for (bootstrap.start(); bootstrap.result() == nullptr;) {
+      if (!ops_.empty()) {
+        bootstrap.on_disk_done(disk_.run(std::exchange(ops_, {})));
+      } else if (!url_.empty()) {
+        bootstrap.on_answer(members_at(std::exchange(url_, {})));
+      } else {
+        const Duration left = bootstrap.next_deadline() - clock.now();
+        std::this_thread::sleep_for(std::chrono::nanoseconds(left.nanoseconds()));
+        bootstrap.on_time();
+      }
+    }
+    return *bootstrap.result();
+  }
+
+  Result<std::vector<storage::FileInfo>> list() override { return disk_.list(); }
+  Result<SharedBytes> read(const std::string& name) override { return disk_.read(name); }
+  Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override {
+    return disk_.read_range(name, range);
+  }
+  void submit(storage::DiskBatch batch) override { ops_ = std::move(batch.ops); }
+  void ask(const std::string& url) override { url_ = url; }
+  Result<node::PeerAnswer> read_record(std::string_view record) const override {
+    return answer_in(net::parse_member_file(record));
+  }
+  void inform(const std::string& text) override { logger_.line(net::LogLevel::kInfo, text); }
+  void warn(const std::string& text) override { logger_.line(net::LogLevel::kWarning, text); }
+
+ private:
+  // The message of an error follows the URL.
+  Result<node::PeerAnswer> members_at(const std::string& url) const {
+    const auto failure = [](std::string why) {
+      return Error{ErrorCode::kUnavailable, std::move(why)};
+    };
+    const auto address = net::parse_address(url);
+    if (!address.ok()) return failure("is not an address");
+    const net::HttpClient client(address.value(), tls_.get());
+    client->set_connection_timeout(kConnectTimeout);
+    client->set_read_timeout(kAnswerTimeout);
+    client->set_write_timeout(kAnswerTimeout);
+    const auto ends = std::chrono::steady_clock::now() + kConnectTimeout + kAnswerTimeout;
+    std::string body;
+    const httplib::Result reply = client->Get("/members", [&](const char* data, std::size_t size) {
+      return body.append(data, size).size() < kAnswerBytes &&
+             std::chrono::steady_clock::now() < ends;
+    });
+    if (!reply) return failure(client.problem().empty() ? "does not answer" : client.problem());
+    if (reply->status != 200 || body.starts_with(R"({"code":"fail")"))
+      return failure("is not in a cluster at the moment");
+    auto answer = answer_in(net::parse_member_list(body));
+    return answer.ok() ? answer : failure("gives an " + answer.error().message);
+  }
+
+  net::PosixDisk& disk_;
+  const net::TlsContext tls_;
+  net::Logger& logger_;
+  std::vector<storage::DiskOp> ops_;
+  std::string url_;
+};
+
+Result<node::Place> find_place(const VesperdOptions& options, const std::string& caller,
+                               net::Logger& logger) {
+  VESPER_TRY(refuse_foreign_directory(options.data_directory, options.node.id));
+  if (options.identity) VESPER_TRY(refuse_nested_directory(options.data_directory));
+  Result<net::TlsContext> tls = net::TlsContext();
+  if (options.addresses.empty() && options.is_tls())
+    tls = net::make_context(options.tls.files, options.tls.rules);
+  if (options.addresses.empty() && !options.is_tls()) tls = net::make_context({});
+  if (!tls.ok()) return tls.error();
+  const Result<Random> random = net::seeded_by_the_system();
+  if (!random.ok()) return random.error();
+  const auto disk =
+      net::PosixDisk::open({.directory = options.data_directory, .syncs = !options.skips_syncs});
+  if (!disk.ok()) return disk.error();
+
+  net::RealClock clock;
+  Machine machine(*disk.value(), tls.value(), logger);
+  node::Bootstrap bootstrap({.named = options.identity,
+                             .id = options.node.id,
+                             .join = options.join,
+                             .timeout = Duration::milliseconds(options.join_timeout.count()),
+                             .forces_new_cluster = options.forces_new_cluster,
+                             .caller = caller,
+                             .wal = options.node.wal},
+                            {clock, machine, machine, machine, random.value()});
+  return machine.run(bootstrap, clock);
+}
+
+// They count until the log has others. A stored list may be from before the cluster got TLS.
+Status set_addresses(const node::Place& place, VesperdOptions& options) {
+  const std::string& like = options.identity ? options.identity->peer_urls[0] : options.join[0];
+  const net::AddressBook scheme({}, like.starts_with("https:"));
+  const auto add = [&](NodeId id, const std::string& line) -> Status {
+    auto address = net::parse_address(scheme.spelt(line));
+    if (address.ok()) options.addresses.emplace(id, std::move(address.value()));
+    return address.ok() || options.addresses.contains(id) || id != place.id ? Status()
+                                                                            : address.error();
+  };
+  if (options.identity) VESPER_TRY(add(place.id, std::ranges::min(options.identity->peer_urls)));
+  for (std::uint32_t id = 0; id < options.node.addresses.size(); ++id)
+    VESPER_TRY(add(NodeId(id), options.node.addresses[id]));
+  for (const raft::Member& member : place.members) VESPER_TRY(add(member.id, member.address));
+  return {};
+}
+
+}  // namespace
+
+Result<node::Place> bootstrap(VesperdOptions& options, const std::string& caller,
+                              net::Logger& logger) {
+  auto found = find_place(options, caller, logger);
+  if (!found.ok() || !options.addresses.empty()) return found;
+  const node::Place& place = found.value();
+  options.node.join_by = place.join_by;
+  if (const auto& own = options.identity) {
+    node::take_place(*own, place, options.node);
+    logger.set_node(place.id);
+    const char* const peers = place.members.empty() ? "the initial cluster" : "the running cluster";
+    logger.line(net::LogLevel::kInfo,
+                fmt::format("{} is {}, according to {}", own->profile.name, name_of(place.id),
+                            place.is_member ? "its data directory" : peers));
+  }
+  VESPER_TRY(set_addresses(place, options));
+  return found;
+}
+
+}  // namespace vesper

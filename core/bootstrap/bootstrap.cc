@@ -1,0 +1,244 @@
+#include "core/bootstrap/bootstrap.h"
+
+#include <fmt/core.h>
+
+#include "core/storage/small_file.h"
+
+namespace vesper::node {
+
+namespace {
+
+constexpr Duration kAskingPause = Duration::milliseconds(200);
+// The last answer that counted. With it, a node that has joined starts when no member answers: a
+// new member's log is empty, and with --join it needs its own address before it can get one.
+constexpr const char* kMembersFile = "members";
+
+}  // namespace
+
+// --- The directory ---
+
+void Bootstrap::start() {
+  VESPER_CHECK(step_ == Step::kPreparing && ticket_ == 0);
+  prepare();
+}
+
+void Bootstrap::prepare() {
+  auto batch = preparer_.next_batch();
+  if (!batch.ok()) return finish(batch.error());
+  if (!batch.value().empty()) return submit(std::move(batch.value()));
+  if (!options_.named && options_.join.empty()) return finish(Place{.id = options_.id});
+  if (const Status inspected = inspect(); !inspected.ok()) return finish(inspected.error());
+  if (options_.named && stored_ && stored_->formed()) return restart_by_name();
+
+  gives_up_at_ = environment_.clock.now() + options_.timeout;
+  peers_ = options_.named ? peers_to_ask(*options_.named) : options_.join;
+  if (options_.named && peers_.empty()) {
+    // Nobody calls between `member remove` and `member add`, so an earlier call counts too.
+    if (kept_ && !has_other_token(*kept_, *options_.named, stored_))
+      peers_ = peers_in(*kept_, *options_.named);
+    if (!options_.caller.empty()) peers_ = {options_.caller};
+    is_called_ = !peers_.empty();
+  }
+  if (is_called_) {
+    environment_.log.warn("founds no cluster, because one exists at " + raft::joined(peers_) +
+                          ". To begin a new one, stop its members and empty the data directory");
+  }
+  begin_round();
+}
+
+Status Bootstrap::inspect() {
+  if (options_.named) VESPER_TRY(raft::check_profile(options_.named->profile));
+  auto stored = storage::read_identity(environment_.disk);
+  if (!stored.ok()) return stored.error();
+  stored_ = std::move(stored.value());
+  const auto file = storage::read_if_there(environment_.disk, kMembersFile);
+  if (!file.ok()) return file.error();
+  const std::optional<SharedBytes>& record = file.value();
+  if (!record) return {};
+  auto kept = environment_.peers.read_record(record->text());
+  if (kept.ok()) {
+    kept_ = std::move(kept.value());
+  } else {
+    environment_.log.warn(fmt::format("{}: {}: asks the members again, as at the first start",
+                                      kMembersFile, kept.error().message));
+  }
+  return {};
+}
+
+void Bootstrap::restart_by_name() {
+  const MemberIdentity& own = *options_.named;
+  const auto file = storage::read_if_there(environment_.disk, kFoundingFile);
+  if (!file.ok()) return finish(file.error());
+  Place place = choose_place(own, stored_, std::nullopt).value();
+  if (file.value().value_or(SharedBytes()).text() != founding_line(own.initial_cluster.digest()))
+    place.is_in_initial_cluster = false;
+  if (kept_) place.members = kept_->members;
+  if (stored_->format < kVersion3) {
+    environment_.log.warn(
+        "the other members learn this node's name and client URLs only after vesperctl "
+        "raise-version");
+  }
+  finish(std::move(place));
+}
+
+// --- The peers ---
+
+void Bootstrap::begin_round() {
+  step_ = Step::kAsking;
+  to_ask_.assign(peers_.begin(), peers_.end());
+  why_.clear();
+  // A named node that has once seen its cluster must not found another one.
+  if (!options_.named) answer_.reset();
+  ask_next();
+}
+
+void Bootstrap::ask_next() {
+  if (to_ask_.empty()) return end_round();
+  asked_ = std::move(to_ask_.front());
+  to_ask_.pop_front();
+  environment_.peers.ask(asked_);
+}
+
+void Bootstrap::on_answer(Result<PeerAnswer> answer) {
+  VESPER_CHECK(step_ == Step::kAsking);
+  const bool was_leader_asked = std::exchange(asks_leader_, false);
+  if (!answer.ok()) {
+    if (!was_leader_asked) why_ = asked_ + " " + answer.error().message;
+    return ask_next();
+  }
+  // A node that is behind may not know a new member yet.
+  const std::string& leader = answer.value().leader_url;
+  asks_leader_ = !was_leader_asked && !answer.value().is_of_leader && !leader.empty();
+  if (asks_leader_) to_ask_.push_front(leader);
+  take(std::move(answer.value()));
+  ask_next();
+}
+
+void Bootstrap::take(PeerAnswer answer) {
+  if (!options_.named && kept_ && kept_->cluster != answer.cluster) {
+    why_ = asked_ +
+           " belongs to another cluster than this data directory; to join it, use an "
+           "empty one";
+    return;
+  }
+  // Only founders know the token, so the leader's answer is not enough.
+  if (answer.token == 0 && answer_ && answer_->cluster == answer.cluster)
+    answer.token = answer_->token;
+  const bool needs_token = options_.named && options_.named->state == ClusterState::kNew;
+  if (answer.is_of_leader && (answer.token != 0 || !needs_token)) to_ask_.clear();
+  if (answer.is_of_leader || !has_leaders_answer_) {
+    has_leaders_answer_ = answer.is_of_leader;
+    answer_ = std::move(answer);
+  } else if (answer_ && answer_->cluster == answer.cluster) {
+    answer_->token = answer.token;
+  }
+}
+
+void Bootstrap::end_round() {
+  has_leaders_answer_ = false;
+  keep(options_.named ? choose_by_name() : choose_by_id());
+}
+
+Result<Place> Bootstrap::choose_by_name() {
+  const MemberIdentity& own = *options_.named;
+  if (answer_ && has_other_token(*answer_, own, stored_)) {
+    environment_.log.warn(
+        "the cluster at " + asked_ +
+        " has another token, so this node founds a new one. To join "
+        "that cluster, run `etcdctl member add`, and start this node with what it prints");
+    auto place = choose_place(own, stored_, std::nullopt);
+    if (place.ok()) place.value().other_cluster = answer_->cluster;
+    answer_.reset();
+    return place;
+  }
+  if (!answer_ && is_called_) return Error{ErrorCode::kUnavailable, why_};
+  auto place = choose_place(own, stored_, answer_);
+  const bool is_silent = !answer_ && !place.ok() && place.error().code == ErrorCode::kUnavailable;
+  return is_silent ? Error{ErrorCode::kUnavailable, why_} : place;
+}
+
+Result<Place> Bootstrap::choose_by_id() {
+  const bool is_known = kept_ && kept_->find(options_.id) != nullptr;
+  Result<Place> place = answer_ ? place_of_id(options_.id, *answer_, options_.join.front())
+                                : Error{ErrorCode::kUnavailable, why_};
+  if (!place.ok() && is_known) {
+    // So a removed node starts too, and the members tell it about its removal.
+    environment_.log.warn("no list of members yet: " + place.error().message);
+    environment_.log.inform("starts with the stored list of members");
+    answer_.reset();
+    place = place_of_id(options_.id, *kept_, options_.join.front());
+  }
+  if (place.ok()) place.value().is_member = is_known;
+  if (place.ok() || (answer_ && answer_->is_of_leader && answer_->is_committed)) {
+    is_final_ = true;
+    return place;
+  }
+  return Error{ErrorCode::kUnavailable, place.error().message};
+}
+
+// --- The end of a round ---
+
+void Bootstrap::keep(Result<Place> result) {
+  result_ = std::move(result);
+  step_ = Step::kKeeping;
+  std::vector<storage::DiskOp> ops;
+  // The node refuses the directory of another node, so that must stay as it is.
+  const bool is_own = options_.named || !stored_ || stored_->node == options_.id;
+  if (answer_ && is_own && (result_.ok() || (is_called_ && !kept_))) {
+    kept_ = answer_;
+    ops = storage::replace_file(kMembersFile, as_bytes(answer_->record));
+  } else if (options_.named && result_.ok() && kept_) {
+    kept_.reset();  // the members of a cluster that this founder does not belong to
+    ops = storage::remove_file(kMembersFile);
+  }
+  if (options_.named && result_.ok()) {
+    const std::string line = founding_line(options_.named->initial_cluster.digest());
+    storage::append(result_.value().is_in_initial_cluster
+                        ? storage::replace_file(kFoundingFile, as_bytes(line))
+                        : storage::remove_file(kFoundingFile),
+                    ops);
+  }
+  ops.empty() ? on_disk_done({}) : submit(std::move(ops));
+}
+
+void Bootstrap::submit(std::vector<storage::DiskOp> ops) {
+  environment_.disk.submit({storage::DiskLane::kLog, ++ticket_, std::move(ops)});
+}
+
+void Bootstrap::on_disk_done(const Status& status) {
+  VESPER_CHECK(step_ == Step::kPreparing || step_ == Step::kKeeping);
+  if (step_ == Step::kPreparing) return status.ok() ? prepare() : finish(status.error());
+  if (!status.ok()) {
+    if (!result_.ok() || !result_.value().is_member) return finish(status.error());
+    environment_.log.warn(status.error().message + ": keeps the older list of members");
+  }
+  if (result_.ok() || is_final_ || result_.error().code != ErrorCode::kUnavailable)
+    return finish(result_);
+  pause(result_.error().message);
+}
+
+void Bootstrap::pause(const std::string& why) {
+  if (std::exchange(said_, why) != why) {
+    environment_.log.warn(
+        (options_.named ? "has not found its id yet: " : "no list of members yet: ") + why);
+  }
+  step_ = Step::kPausing;
+  asks_at_ = environment_.clock.now() + kAskingPause;
+  if (asks_at_ < gives_up_at_) return;
+  const char* const what =
+      options_.named ? "join the cluster" : "get a list of members with this node";
+  finish(
+      Error{ErrorCode::kUnavailable, fmt::format("could not {} within {} ms: {}", what,
+                                                 options_.timeout.nanoseconds() / 1'000'000, why)});
+}
+
+void Bootstrap::on_time() {
+  if (environment_.clock.now() >= next_deadline()) begin_round();
+}
+
+void Bootstrap::finish(Result<Place> result) {
+  result_ = std::move(result);
+  step_ = Step::kDone;
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,80 @@
+// Everything that a start decides before there is a Node: whether it restarts a member, founds a
+// cluster, joins one, or takes over a restore. It is a state machine without I/O of its own:
+//
+//   kPreparing   the directory is completed, converted or forced (directory.h)
+//   kAsking      the peers are asked for their members, one after the other (place.h)
+//   kPausing     no answer has decided: it asks again soon, until its time is over
+//   kKeeping     what a later start will need is written to the directory
+//   kDone
+//
+// Answers may be stale or missing, and the process may end at any point. The result only says under
+// which id the node tries: Forming (core/node/forming.h) makes sure that the cluster agrees.
+#pragma once
+
+#include <deque>
+
+#include "core/bootstrap/directory.h"
+
+namespace vesper::node {
+
+class Bootstrap {
+ public:
+  Bootstrap(BootstrapOptions options, BootstrapEnvironment environment)
+      : options_(std::move(options)), environment_(environment) {}
+  Bootstrap(const Bootstrap&) = delete;
+  Bootstrap& operator=(const Bootstrap&) = delete;
+
+  // Each of these may read the disk, which blocks. At most one batch or question is open.
+  void start();
+  void on_disk_done(const Status& status);
+  void on_answer(Result<PeerAnswer> answer);
+  // Call it at next_deadline().
+  void on_time();
+  Instant next_deadline() const { return step_ == Step::kPausing ? asks_at_ : Instant::never(); }
+
+  // Set at the end. Errors: kUnavailable (no answer in time), kRemoved, kMismatch (the operator
+  // must act), and those of the disk.
+  const Result<Place>* result() const { return step_ == Step::kDone ? &result_ : nullptr; }
+
+ private:
+  enum class Step : std::uint8_t { kPreparing, kAsking, kPausing, kKeeping, kDone };
+
+  void prepare();
+  Status inspect();
+  void restart_by_name();
+  void begin_round();
+  void ask_next();
+  void take(PeerAnswer answer);
+  void end_round();
+  Result<Place> choose_by_name();
+  Result<Place> choose_by_id();
+  void pause(const std::string& why);
+  void keep(Result<Place> result);
+  void submit(std::vector<storage::DiskOp> ops);
+  void finish(Result<Place> result);
+
+  const BootstrapOptions options_;
+  BootstrapEnvironment environment_;
+  DirectoryPreparer preparer_{options_, environment_};
+  Step step_ = Step::kPreparing;
+  std::optional<storage::Identity> stored_;
+  std::optional<PeerAnswer> kept_;  // by an earlier start, or by this one
+
+  raft::Urls peers_;
+  bool is_called_ = false;  // they are a cluster that has called this lone founder
+  std::deque<std::string> to_ask_;
+  std::string asked_;
+  bool asks_leader_ = false;          // `asked_` comes from an answer
+  std::optional<PeerAnswer> answer_;  // the leader's if it has answered, or else the latest
+  bool has_leaders_answer_ = false;   // in this round
+  std::string why_;                   // no peer has given a usable answer
+  std::string said_;                  // the last warning
+  Instant asks_at_;
+  Instant gives_up_at_;
+
+  std::uint64_t ticket_ = 0;
+  Result<Place> result_ = Place();
+  bool is_final_ = false;  // although it is kUnavailable
+};
+
+}  // namespace vesper::node

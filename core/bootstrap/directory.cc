@@ -1,0 +1,170 @@
+#include "core/bootstrap/directory.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "core/offline/survivor.h"
+#include "core/storage/small_file.h"
+
+namespace vesper::node {
+
+namespace {
+
+using DiskOps = std::vector<storage::DiskOp>;
+
+// It exists from a start with the flag until one without it. Only the first such start forces.
+constexpr const char* kForcedFile = "forced";
+
+bool is_part_of_restore(const storage::FileInfo& file) {
+  // Release 0.2.0 began with the last two.
+  return file.name == kRestoringSnapshot || file.name == storage::kSnapshotTemporary ||
+         storage::snapshot_of(file.name);
+}
+
+// It keeps its id, and no other member's id is used again.
+raft::Configuration alone_in(const Survivor& survivor, const BootstrapOptions& options) {
+  const raft::Configuration& before = survivor.configuration;
+  const NodeId id = survivor.identity.node;
+  raft::Member own = before.find(id) != nullptr ? *before.find(id) : raft::Member{.id = id};
+  own.standing = raft::Standing::kVoter;
+  own.becomes_voter = false;
+  own.incarnation = survivor.identity.incarnation;
+  if (own.address.empty() && options.named) own.set_peer_urls(options.named->peer_urls);
+  return raft::Configuration::of_one(std::move(own), std::max(before.next_id(), id.next()));
+}
+
+}  // namespace
+
+bool DirectoryPreparer::has(std::string_view name) const {
+  return std::ranges::count(files_, name, &storage::FileInfo::name) > 0;
+}
+
+// Never 0, which means "none".
+std::uint64_t DirectoryPreparer::draw() {
+  return environment_.random.draw({Purpose::kIdentity, limits::kNodeIds}, 0) | 1;
+}
+
+DirectoryPreparer::Batch DirectoryPreparer::begin(Restoration restoration) {
+  return restoration_.emplace(std::move(restoration)).next_batch();
+}
+
+DirectoryPreparer::Batch DirectoryPreparer::next_batch() {
+  if (restoration_) {
+    if (DiskOps ops = restoration_->next_batch(); !ops.empty()) return ops;
+    restoration_.reset();
+    backup_.reset();
+  }
+  auto listed = environment_.disk.list();
+  if (!listed.ok()) return listed.error();
+  files_ = std::move(listed.value());
+
+  if (has(kRestoringPlan)) {
+    const auto plan = RestorationPlan::read(environment_.disk, kRestoringPlan);
+    if (!plan.ok()) return plan.error();
+    if (const auto& found = plan.value()) return found->carry_out(files_, options_.wal);
+  }
+  if (has(storage::kIdentityFile) && has(kRestoringSnapshot))
+    return storage::remove_file(kRestoringSnapshot);
+  if (environment_.foreign != nullptr) {
+    if (!std::exchange(has_converted_, true)) return convert();
+    VESPER_TRY(std::exchange(environment_.foreign, nullptr)->remove());
+  }
+  if (!has(storage::kIdentityFile) && std::ranges::any_of(files_, is_part_of_restore)) {
+    VESPER_TRY(storage::read_identity(environment_.disk));  // a log without it is damage
+    return Error{ErrorCode::kMismatch,
+                 "the data directory has a part of a restore that was interrupted. Run the "
+                 "restore again, or empty the directory to start without the backup"};
+  }
+  if (has(kRestoredPlan)) return adopt();
+  if (options_.forces_new_cluster) return force();
+  return has(kForcedFile) ? storage::remove_file(kForcedFile) : DiskOps();
+}
+
+// An identity is harmless if the node has never run: an earlier conversion was interrupted.
+DirectoryPreparer::Batch DirectoryPreparer::convert() {
+  if (has(storage::kIdentityFile) && !has(kRestoredPlan)) {
+    return Error{ErrorCode::kMismatch,
+                 "the data directory has both the files of a node and a folder `member` that "
+                 "etcdutl has restored. To start from the backup, move all else away; to keep the "
+                 "node's data, move that folder away"};
+  }
+  auto read = environment_.foreign->read();
+  if (!read.ok()) return read.error();
+  auto& [backup, cluster, id] = read.value();
+  environment_.log.inform(fmt::format("converts the restored directory of etcd: {} keys",
+                                      backup.machine.store().size()));
+  backup_ = std::make_unique<Backup>(std::move(backup));
+  return begin(
+      restoration_of_member(*backup_, cluster, id, Incarnation(draw()), 0, options_.wal, files_));
+}
+
+// The directories of `restore --nodes N` differ only in their ids, and have no addresses.
+DirectoryPreparer::Batch DirectoryPreparer::adopt() {
+  const auto read = RestorationPlan::read(environment_.disk, kRestoredPlan);
+  if (!read.ok()) return read.error();
+  RestorationPlan plan = read.value().value_or(RestorationPlan());
+  const std::optional<MemberIdentity>& own = options_.named;
+  const std::size_t founders = plan.identity.founders.size();
+  if (!own || plan.kind != RestorationPlan::Kind::kNumbered || founders == 1 ||
+      plan.founding == own->initial_cluster.digest())
+    return storage::remove_file(kRestoredPlan);
+  if (own->initial_cluster.members().size() != founders) {
+    return Error{
+        ErrorCode::kMismatch,
+        fmt::format("the data directory was restored for {} nodes, but the initial cluster "
+                    "has {}: name all members in --initial-cluster",
+                    founders, own->initial_cluster.members().size())};
+  }
+  const Result<NodeId> id = own->initial_cluster.id_of({own->profile.name, own->peer_urls});
+  if (!id.ok()) return id.error();
+  plan.identity.node = id.value();
+  plan.identity.incarnation = plan.identity.founders[id.value().value()];
+  plan.founding = own->initial_cluster.digest();
+  return plan.write();
+}
+
+DirectoryPreparer::Batch DirectoryPreparer::force() {
+  const bool is_first = !std::exchange(has_judged_force_, true);
+  if (has(kForcedFile)) {
+    if (is_first) {
+      environment_.log.warn(
+          "ignores --force-new-cluster, because the last start had it too: remove the flag. To "
+          "force another cluster, first start once without it");
+    }
+    return DiskOps();
+  }
+  const auto identity = storage::read_identity(environment_.disk);
+  if (!identity.ok()) return identity.error();
+  const auto used = [] { return storage::replace_file(kForcedFile, as_bytes("1\n")); };
+  if (!is_first || !identity.value().value_or(storage::Identity()).formed()) return used();
+
+  auto read = read_survivor(environment_.disk, IfDamaged::kRefuse, LaterEntries::kApply);
+  if (!read.ok() && read.error().code == ErrorCode::kCorruption) {
+    return Error{ErrorCode::kCorruption,
+                 read.error().message +
+                     ". Force the cluster at another member, or use vesperctl "
+                     "recover-with-data-loss --accept-damaged"};
+  }
+  if (!read.ok()) return read.error();
+  Survivor& survivor = read.value();
+  const raft::Configuration members = alone_in(survivor, options_);
+  const std::vector<raft::Member>& before = survivor.configuration.members();
+  if (before.size() == 1 && before.front().id == survivor.identity.node) return used();
+  if (survivor.last == LogPosition())
+    return Error{ErrorCode::kMismatch, "this member has no data to force a new cluster from"};
+
+  RestorationPlan plan{.kind = RestorationPlan::Kind::kForced, .identity = survivor.identity};
+  plan.identity.cluster = ClusterId(draw());
+  plan.identity.format = plan.identity.founding_version = kNewestVersion;
+  environment_.log.warn(fmt::format(
+      "forces a new cluster {:016x} with this member alone, from entry {} of cluster {:016x}. "
+      "Never start the other members on their old directories",
+      plan.identity.cluster.value(), survivor.last.index.value(),
+      survivor.identity.cluster.value()));
+  backup_ = std::make_unique<Backup>(Backup{std::move(survivor.machine), survivor.end()});
+  const auto end = restore_state(backup_->header, backup_->machine, plan.identity, 0);
+  return begin({backup_->machine, end, {plan, members, options_.wal, files_}});
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,47 @@
+// What must happen to a data directory before a node opens it. Each call of next_batch looks at the
+// disk and returns the next step, so that a start after a crash at any point goes on correctly:
+//
+//   - A restoration that has its plan is completed, and one without is undone or refused.
+//   - A backup that another program has restored here is converted.
+//   - A forced new cluster is made from the directory's own state.
+//   - A restored directory that has never run takes its id from the initial cluster.
+//
+// Bootstrap owns this class.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "core/bootstrap/environment.h"
+
+namespace vesper::node {
+
+class DirectoryPreparer {
+ public:
+  // Both must outlive it.
+  DirectoryPreparer(const BootstrapOptions& options, BootstrapEnvironment& environment)
+      : options_(options), environment_(environment) {}
+
+  // Blocking. Empty: the directory is ready. Requires: the last batch is done.
+  // Errors: kMismatch (says what the operator must do), and those of read_survivor.
+  Result<std::vector<storage::DiskOp>> next_batch();
+
+ private:
+  using Batch = Result<std::vector<storage::DiskOp>>;
+  bool has(std::string_view name) const;
+  Batch convert();
+  Batch adopt();
+  Batch force();
+  Batch begin(Restoration restoration);
+  std::uint64_t draw();
+
+  const BootstrapOptions& options_;
+  BootstrapEnvironment& environment_;
+  std::vector<storage::FileInfo> files_;
+  std::unique_ptr<Backup> backup_;  // of the restoration
+  std::optional<Restoration> restoration_;
+  bool has_converted_ = false;
+  bool has_judged_force_ = false;
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,64 @@
+// How a node without an ip list finds its id and its peers. One that is started by name looks in
+// its data directory, among the members of a running cluster, and in the initial cluster, in this
+// order. So the same command founds a cluster, restarts a member, and brings it back after its
+// removal and addition. Pure: Bootstrap reads the directory and asks the peers. A wrong answer is
+// safe, because the id belongs to a directory only after the cluster has agreed (forming.h,
+// membership.h).
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "core/node/initial_cluster.h"
+
+namespace vesper::node {
+
+struct NodeConfig;
+
+// The answer of a peer that is in a cluster.
+struct PeerAnswer {
+  std::vector<raft::Member> members;
+  bool is_committed = false;
+  bool is_of_leader = false;
+  ClusterId cluster = {};
+  NodeId next_id = {};
+  std::string leader_url = {};  // empty: not known
+  std::uint64_t token = 0;      // InitialCluster::token_hash; 0: not known
+  std::string record = {};      // all this, as the content of a file
+
+  const raft::Member* find(NodeId id) const;
+};
+
+struct Place {
+  NodeId id;
+  bool is_in_initial_cluster = false;  // as a founder: then that has the ids of the others too
+  std::vector<NodeId> join_by = {};
+  std::vector<raft::Member> members = {};  // their addresses count until the log has others
+  ClusterId other_cluster = {};            // see NodeConfig
+  bool is_member = false;                  // the directory knows its cluster
+};
+
+// --- By name ---
+
+// Where to ask, unless the directory belongs to a cluster.
+raft::Urls peers_to_ask(const MemberIdentity& own);
+// The peer URLs of the other members in an answer.
+raft::Urls peers_in(const PeerAnswer& answer, const MemberIdentity& own);
+// Whether the node is to found a cluster of its own, although this one answers.
+bool has_other_token(const PeerAnswer& answer, const MemberIdentity& own,
+                     const std::optional<storage::Identity>& stored);
+
+// Errors: kUnavailable (ask again), kMismatch (the operator must act).
+Result<Place> choose_place(const MemberIdentity& own,
+                           const std::optional<storage::Identity>& stored,
+                           const std::optional<PeerAnswer>& answer);
+
+// Sets all in `config` that says who the node is.
+void take_place(const MemberIdentity& own, const Place& place, NodeConfig& config);
+
+// --- By id, with the addresses of some members ---
+
+// `asked` is for the advice in errors. Errors: kRemoved, kUnavailable (it is not added yet).
+Result<Place> place_of_id(NodeId id, const PeerAnswer& answer, const std::string& asked);
+
+}  // namespace vesper::node

@@ -1,0 +1,60 @@
+// Runs Bootstrap for one start of a machine: founders by their ip list or by name, and spares with
+// --join or by name. A peer's answer is its state at the time of the question. It may come late,
+// and it may not come at all.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/bootstrap/bootstrap.h"
+#include "core/node/node.h"
+
+namespace vesper::sim {
+
+class Member;
+class WorldImpl;
+
+// What a machine's next start needs to know of its earlier ones.
+struct StartHistory {
+  raft::Urls peer_urls;
+  std::optional<NodeId> caller;           // see Node::was_called
+  std::vector<node::PeerAnswer> answers;  // the record of each is its position
+};
+
+class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
+ public:
+  // `config`: of the node, as far as it does not depend on its place.
+  Starter(WorldImpl& world, Member& member, node::NodeConfig config, Random random);
+  Starter(const Starter&) = delete;
+  Starter& operator=(const Starter&) = delete;
+
+  void on_disk_done(const Status& status) { bootstrap_->on_disk_done(status); }
+  // Nullopt: it goes on after the disk's next completion, or at next_deadline().
+  std::optional<Result<node::NodeConfig>> run_turn();
+  Instant next_deadline() const;
+
+ private:
+  void begin();
+  Result<node::NodeConfig> outcome(const Result<node::Place>& place) const;
+  raft::Urls urls_of(NodeId machine) const;
+  Result<node::PeerAnswer> answer_of(const Member& peer);
+
+  void ask(const std::string& url) override;
+  Result<node::PeerAnswer> read_record(std::string_view record) const override;
+  void inform(const std::string& text) override;
+  void warn(const std::string& text) override { inform(text); }
+
+  WorldImpl& world_;
+  Member& member_;
+  const node::NodeConfig config_;
+  const Random random_;
+  RandomStream draws_;
+  node::BootstrapOptions options_;
+  std::unique_ptr<node::Bootstrap> bootstrap_;
+  std::int64_t unanswered_ = 0;  // so many more questions are lost
+  std::optional<Result<node::PeerAnswer>> answer_;
+  Instant answer_at_ = Instant::never();
+};
+
+}  // namespace vesper::sim
