@@ -75,8 +75,7 @@ std::string proof_for_change(const Runtime& runtime, std::string_view body) {
 std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
   const std::string_view path = path_of(request.target);
   if (path == "/version" || (path == "/members" && request.method == "GET")) return std::nullopt;
-  if (request.tls != nullptr && request.tls->needs_known_host() &&
-      !has_host_of_member(*request.tls))
+  if (request.tls != nullptr && request.tls->verifies_other() && !has_host_of_member(*request.tls))
     return not_a_member("the caller's certificate is not for the host of any member's peer URL");
   if (path == "/peer") return std::nullopt;  // its handshake proves the secret
   const std::string claim =

@@ -2,8 +2,8 @@
 // other TLS than the clients', or none, so it gives nothing but the list of members to anybody
 // else.
 //
-// A member knows the cluster's secret, if there is one. With verified TLS its certificate also has
-// vesper's unit, or is for the host of a member's peer URL. Router owns this class.
+// A member knows the cluster's secret, if there is one. With verified TLS its certificate is also
+// for the host of a member's peer URL. Router owns this class.
 #pragma once
 
 #include <future>

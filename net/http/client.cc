@@ -13,7 +13,7 @@ HttpClient::HttpClient(const NodeAddress& to, SSL_CTX* tls) {
     // OpenSSL verifies during the handshake. The library's own check would switch that off.
     secure->enable_server_certificate_verification(false);
     copy_context(*tls, *context);
-    expect_host(to.host, *::SSL_CTX_get0_param(context));
+    expect_host(to.host, trust_of(*tls), *::SSL_CTX_get0_param(context));
     SSL_CTX_set_app_data(context, &problem_);
     ::SSL_CTX_set_info_callback(context, [](const SSL* ssl, int where, int value) {
       auto& problem = *static_cast<std::string*>(SSL_CTX_get_app_data(::SSL_get_SSL_CTX(ssl)));

@@ -12,7 +12,7 @@
 
 #include "core/base/limits.h"
 #include "core/store/users.h"
-#include "net/disk/input_file.h"
+#include "net/tls/crl_file.h"
 #include "net/tls/pem_file.h"
 
 namespace vesper::net {
@@ -24,27 +24,17 @@ namespace {
 constexpr long kChainBytes = 8 * 1024;
 constexpr const char* kKeyExchangeGroups = "X25519:P-256:P-384:P-521";
 
-// Kept in a context's store of authorities, which its copies share.
-struct LoadedRules {
-  TlsRules rules;
-  std::vector<std::shared_ptr<X509_CRL>> revocations;
-};
-
+// The rules are kept in a context's store of authorities, which its copies share.
 int rules_index() {
   const auto drop = [](void*, void* rules, CRYPTO_EX_DATA*, int, long, void*) {
-    delete static_cast<LoadedRules*>(rules);
+    delete static_cast<TlsRules*>(rules);
   };
   static const int index = X509_STORE_get_ex_new_index(0, nullptr, nullptr, nullptr, drop);
   return index;
 }
 
-LoadedRules& rules_in(const X509_STORE* store) {
-  return *static_cast<LoadedRules*>(::X509_STORE_get_ex_data(store, rules_index()));
-}
-
-// Or OpenSSL would ask on the terminal for the password of a key.
-int refuse_password(char*, int, int, void*) {
-  return -1;
+const TlsRules& rules_in(const X509_STORE* store) {
+  return *static_cast<TlsRules*>(::X509_STORE_get_ex_data(store, rules_index()));
 }
 
 // Each of these takes one block of a file. False: OpenSSL has an error.
@@ -74,17 +64,6 @@ bool use_certificate(BIO& pem, SSL_CTX& context) {
   return is_used;
 }
 
-bool keep_revocations(X509_CRL* read, SSL_CTX& context) {
-  if (read == nullptr) return false;
-  rules_in(::SSL_CTX_get_cert_store(&context)).revocations.emplace_back(read, ::X509_CRL_free);
-  return true;
-}
-
-bool use_revocations(BIO& pem, SSL_CTX& context) {
-  return keep_revocations(::PEM_read_bio_X509_CRL(&pem, nullptr, refuse_password, nullptr),
-                          context);
-}
-
 struct PemUse {
   const char* label;
   const char* as;  // for the error
@@ -106,26 +85,24 @@ Status use_file(const std::string& file, const PemUse& how, SSL_CTX& context) {
   return {};
 }
 
-Status load_revocations(const std::string& file, SSL_CTX& context) {
-  const auto bytes = read_input_file(file);
-  if (!bytes.ok()) return bytes.error();
-  const auto* der = reinterpret_cast<const unsigned char*>(bytes.value().data());
-  const auto size = static_cast<long>(bytes.value().size());
-  if (keep_revocations(::d2i_X509_CRL(nullptr, &der, size), context)) return {};
-  ::ERR_clear_error();
-  return use_file(file, {"X509 CRL", "a revocation list", use_revocations}, context);
-}
-
 // A full name may end with a dot, but never does in a certificate.
 std::size_t size_without_dot(const std::string& host) {
   return host.size() - (host.size() > 1 && host.ends_with('.') ? 1 : 0);
 }
 
-bool is_for_host(X509* certificate, const std::string& host) {
+// For etcd, a*.example.test is not a wildcard.
+unsigned host_flags(Trust trust) {
+  const unsigned partial = trust == Trust::kUsers ? 0U : X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
+  return X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | partial;
+}
+
+bool is_for_host(X509* certificate, const std::string& host, Trust trust) {
+  // OpenSSL would take .example.test for every host below it, and skip spaces around an address.
+  if (host.starts_with('.') || host.find(' ') != std::string::npos) return false;
   const int fits = ::X509_check_ip_asc(certificate, host.c_str(), 0);
   if (fits >= 0) return fits == 1;  // otherwise it is not an IP address
-  return ::X509_check_host(certificate, host.data(), size_without_dot(host),
-                           X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1;
+  return ::X509_check_host(certificate, host.data(), size_without_dot(host), host_flags(trust),
+                           nullptr) == 1;
 }
 
 std::string common_name_in(const X509* certificate) {
@@ -146,34 +123,38 @@ bool has_both_usages(X509& certificate) {
   return (::X509_get_extended_key_usage(&certificate) & kBoth) == kBoth;
 }
 
+bool has_node_unit(const X509& certificate) {
+  const X509_NAME* const subject = ::X509_get_subject_name(&certificate);
+  for (int at = -1;
+       (at = ::X509_NAME_get_index_by_NID(subject, NID_organizationalUnitName, at)) >= 0;) {
+    const ASN1_STRING* const unit = ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, at));
+    const std::string_view text(reinterpret_cast<const char*>(::ASN1_STRING_get0_data(unit)),
+                                static_cast<std::size_t>(::ASN1_STRING_length(unit)));
+    if (text == kNodeUnit) return true;
+  }
+  return false;
+}
+
 bool is_of_a_node(X509& certificate) {
   return has_node_unit(certificate) && has_both_usages(certificate);
 }
 
 // An error code of OpenSSL. Requires: it has verified the chain.
 int judge_by_rules(const X509_STORE_CTX* check) {
-  const LoadedRules& loaded = rules_in(::X509_STORE_CTX_get0_store(check));
-  STACK_OF(X509)* const chain = ::X509_STORE_CTX_get0_chain(check);
-  for (const auto& list : loaded.revocations) {
-    for (int i = 0; i < sk_X509_num(chain); ++i) {
-      if (::X509_CRL_get0_by_cert(list.get(), nullptr, sk_X509_value(chain, i)) == 1)
-        return X509_V_ERR_CERT_REVOKED;
-    }
-  }
-  const TlsRules& rules = loaded.rules;
+  const TlsRules& rules = rules_in(::X509_STORE_CTX_get0_store(check));
   X509* const other = ::X509_STORE_CTX_get0_cert(check);
   if (rules.trust == Trust::kMembers && !has_both_usages(*other)) return X509_V_ERR_INVALID_PURPOSE;
   if (!rules.common_names.empty() &&
       std::ranges::count(rules.common_names, common_name_in(other)) == 0)
     return X509_V_ERR_CERT_REJECTED;
-  const auto fits = [other](const std::string& host) { return is_for_host(other, host); };
+  const auto fits = [&](const std::string& host) { return is_for_host(other, host, rules.trust); };
   if (!rules.hosts.empty() && std::ranges::none_of(rules.hosts, fits))
     return X509_V_ERR_HOSTNAME_MISMATCH;
-  return X509_V_OK;
+  return rules.crl ? rules.crl->judge(*check) : X509_V_OK;
 }
 
 int verify_other_side(X509_STORE_CTX* check, void*) {
-  if (rules_in(::X509_STORE_CTX_get0_store(check)).rules.trust == Trust::kNobody) return 1;
+  if (rules_in(::X509_STORE_CTX_get0_store(check)).trust == Trust::kNobody) return 1;
   if (::X509_verify_cert(check) != 1) return 0;
   const int verdict = judge_by_rules(check);
   ::X509_STORE_CTX_set_error(check, verdict);
@@ -191,7 +172,7 @@ int number_of(TlsVersion version) {
 }
 
 void set_rules(SSL_CTX& context) {
-  const TlsRules& rules = rules_in(::SSL_CTX_get_cert_store(&context)).rules;
+  const TlsRules& rules = rules_in(::SSL_CTX_get_cert_store(&context));
   VESPER_CHECK(::SSL_CTX_ctrl(&context, SSL_CTRL_SET_GROUPS_LIST, 0,
                               const_cast<char*>(kKeyExchangeGroups)) == 1);
   SSL_CTX_set_min_proto_version(&context, number_of(rules.version_min));
@@ -208,16 +189,43 @@ void set_rules(SSL_CTX& context) {
   ::SSL_CTX_set_cert_verify_callback(&context, verify_other_side, nullptr);
 }
 
-Status load_files(const TlsFiles& files, SSL_CTX& context) {
+TlsContext empty_context() {
+  TlsContext context(::SSL_CTX_new(::TLS_method()), ::SSL_CTX_free);
+  VESPER_CHECK(context != nullptr);
+  return context;
+}
+
+void share_authorities(SSL_CTX& from, SSL_CTX& to) {
+  ::SSL_CTX_set1_cert_store(&to, ::SSL_CTX_get_cert_store(&from));
+  set_rules(to);
+}
+
+void share_certificate(SSL_CTX& from, SSL_CTX& to) {
+  X509* const own = ::SSL_CTX_get0_certificate(&from);
+  if (own == nullptr) return;
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(&from, &chain);
+  VESPER_CHECK(::SSL_CTX_use_cert_and_key(&to, own, ::SSL_CTX_get0_privatekey(&from), chain, 1) ==
+               1);
+}
+
+Status load_authorities(const TlsFiles& files, const TlsRules& rules, SSL_CTX& context) {
+  X509_STORE* const store = ::SSL_CTX_get_cert_store(&context);
+  VESPER_CHECK(::X509_STORE_set_ex_data(store, rules_index(), new TlsRules(rules)) == 1);
+  set_rules(context);
   ::ERR_clear_error();
   if (files.authority.empty()) {
-    if (trust_of(context) != Trust::kNobody) ::SSL_CTX_set_default_verify_paths(&context);
-  } else {
-    // An intermediate in the file is trusted without its root, which may sign for others too.
-    ::X509_STORE_set_flags(::SSL_CTX_get_cert_store(&context), X509_V_FLAG_PARTIAL_CHAIN);
-    VESPER_TRY(use_file(files.authority,
-                        {"CERTIFICATE", "the authority's certificate", use_authority}, context));
+    if (rules.trust != Trust::kNobody) ::SSL_CTX_set_default_verify_paths(&context);
+    return {};
   }
+  // An intermediate in the file is trusted without its root, which may sign for others too.
+  ::X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  return use_file(files.authority, {"CERTIFICATE", "the authority's certificate", use_authority},
+                  context);
+}
+
+Status load_certificate(const TlsFiles& files, SSL_CTX& context) {
+  ::ERR_clear_error();
   if (files.certificate.empty() != files.key.empty())
     return Error{ErrorCode::kInvalid, "a certificate and its key must be given together"};
   if (files.certificate.empty()) return {};
@@ -234,33 +242,39 @@ Status load_files(const TlsFiles& files, SSL_CTX& context) {
 }  // namespace
 
 Result<TlsContext> make_context(const TlsFiles& files, const TlsRules& rules) {
-  TlsContext context(::SSL_CTX_new(::TLS_method()), ::SSL_CTX_free);
-  VESPER_CHECK(context != nullptr);
-  VESPER_CHECK(::X509_STORE_set_ex_data(::SSL_CTX_get_cert_store(context.get()), rules_index(),
-                                        new LoadedRules{rules, {}}) == 1);
-  set_rules(*context);
-  VESPER_TRY(load_files(files, *context));
-  if (!rules.revocation_list.empty()) VESPER_TRY(load_revocations(rules.revocation_list, *context));
+  TlsContext context = empty_context();
+  VESPER_TRY(load_authorities(files, rules, *context));
+  VESPER_TRY(load_certificate(files, *context));
+  if (rules.crl) VESPER_TRY(rules.crl->check());
+  return context;
+}
+
+Result<TlsContext> with_authorities(SSL_CTX& old, const TlsFiles& files) {
+  TlsContext context = empty_context();
+  VESPER_TRY(load_authorities(files, rules_in(::SSL_CTX_get_cert_store(&old)), *context));
+  share_certificate(old, *context);
+  return context;
+}
+
+Result<TlsContext> with_certificate(SSL_CTX& old, const TlsFiles& files) {
+  TlsContext context = empty_context();
+  share_authorities(old, *context);
+  VESPER_TRY(load_certificate(files, *context));
   return context;
 }
 
 void copy_context(SSL_CTX& from, SSL_CTX& to) {
-  ::SSL_CTX_set1_cert_store(&to, ::SSL_CTX_get_cert_store(&from));
-  set_rules(to);
+  share_authorities(from, to);
+  share_certificate(from, to);
   X509* const own = ::SSL_CTX_get0_certificate(&from);
-  if (own == nullptr) return;
-  STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(&from, &chain);
-  VESPER_CHECK(::SSL_CTX_use_cert_and_key(&to, own, ::SSL_CTX_get0_privatekey(&from), chain, 1) ==
-               1);
-  if (trust_of(from) == Trust::kUsers && is_of_a_node(*own))
+  if (own != nullptr && trust_of(from) == Trust::kUsers && is_of_a_node(*own))
     ::SSL_CTX_set_verify(&to, SSL_VERIFY_PEER, accept_only_nodes);
 }
 
 Trust trust_of(const SSL_CTX& context) {
   const X509_STORE* const store = ::SSL_CTX_get_cert_store(&context);
   const bool has_rules = ::X509_STORE_get_ex_data(store, rules_index()) != nullptr;
-  return has_rules ? rules_in(store).rules.trust : Trust::kUsers;
+  return has_rules ? rules_in(store).trust : Trust::kUsers;
 }
 
 void use_self_signed_certificate(SSL_CTX& context) {
@@ -283,22 +297,10 @@ void use_self_signed_certificate(SSL_CTX& context) {
   VESPER_CHECK(::SSL_CTX_use_cert_and_key(&context, made, key.get(), nullptr, 1) == 1);
 }
 
-void expect_host(const std::string& host, X509_VERIFY_PARAM& rules) {
-  ::X509_VERIFY_PARAM_set_hostflags(&rules, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+void expect_host(const std::string& host, Trust trust, X509_VERIFY_PARAM& rules) {
+  ::X509_VERIFY_PARAM_set_hostflags(&rules, host_flags(trust));
   VESPER_CHECK(::X509_VERIFY_PARAM_set1_ip_asc(&rules, host.c_str()) == 1 ||
                ::X509_VERIFY_PARAM_set1_host(&rules, host.data(), size_without_dot(host)) == 1);
-}
-
-bool has_node_unit(const X509& certificate) {
-  const X509_NAME* const subject = ::X509_get_subject_name(&certificate);
-  for (int at = -1;
-       (at = ::X509_NAME_get_index_by_NID(subject, NID_organizationalUnitName, at)) >= 0;) {
-    const ASN1_STRING* const unit = ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, at));
-    const std::string_view text(reinterpret_cast<const char*>(::ASN1_STRING_get0_data(unit)),
-                                static_cast<std::size_t>(::ASN1_STRING_length(unit)));
-    if (text == kNodeUnit) return true;
-  }
-  return false;
 }
 
 Status check_is_node(X509* certificate, const std::string& host, Trust trust) {
@@ -309,13 +311,14 @@ Status check_is_node(X509* certificate, const std::string& host, Trust trust) {
                  "is not a member's: it needs the usages serverAuth and clientAuth"};
   if (trust != Trust::kMembers && !is_of_a_node(*certificate))
     return Error{ErrorCode::kInvalid, "is not a node's: make one with vesperctl certs node"};
-  return is_for_host(certificate, host) ? Status()
-                                        : Error{ErrorCode::kInvalid, "is not for the host " + host};
+  return is_for_host(certificate, host, trust)
+             ? Status()
+             : Error{ErrorCode::kInvalid, "is not for the host " + host};
 }
 
-std::string user_in(X509* certificate) {
-  if (certificate == nullptr) return {};
-  if (is_of_a_node(*certificate)) return std::string(kv::kRoot);
+std::string user_in(X509* certificate, Trust trust) {
+  if (certificate == nullptr || (trust != Trust::kUsers && trust != Trust::kNames)) return {};
+  if (trust == Trust::kUsers && is_of_a_node(*certificate)) return std::string(kv::kRoot);
   return common_name_in(certificate);
 }
 

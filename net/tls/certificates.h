@@ -28,8 +28,11 @@ using TlsContext = std::shared_ptr<SSL_CTX>;
 // Its connections show the certificate, and verify the other side's. Errors: kInvalid, naming the
 // file.
 Result<TlsContext> make_context(const TlsFiles& files, const TlsRules& rules = {});
-// The same for a context that a library has made. If the certificate is a node's, the other side's
-// must be one too.
+// Copies of `old` with one part read again: the authorities, or the certificate and its key.
+Result<TlsContext> with_authorities(SSL_CTX& old, const TlsFiles& files);
+Result<TlsContext> with_certificate(SSL_CTX& old, const TlsFiles& files);
+// Copies it into a context that a library has made. If the certificate is a node's, the other
+// side's must be one too.
 void copy_context(SSL_CTX& from, SSL_CTX& to);
 // That of its rules.
 Trust trust_of(const SSL_CTX& context);
@@ -37,13 +40,12 @@ Trust trust_of(const SSL_CTX& context);
 void use_self_signed_certificate(SSL_CTX& context);
 
 // `host`: a name or an IP address.
-void expect_host(const std::string& host, X509_VERIFY_PARAM& rules);
+void expect_host(const std::string& host, Trust trust, X509_VERIFY_PARAM& rules);
 // Does not check who has signed it. Errors: kInvalid; the text follows "the certificate".
 Status check_is_node(X509* certificate, const std::string& host, Trust trust = Trust::kUsers);
-bool has_node_unit(const X509& certificate);
-// Its common name, if it has exactly one that can be a user's; otherwise empty. A node is root: it
-// can change everything anyway. Does not check who has signed it.
-std::string user_in(X509* certificate);
+// Its common name, if it has exactly one that can be a user's; otherwise empty. With kUsers a node
+// is root: it can change everything anyway. Does not check who has signed it.
+std::string user_in(X509* certificate, Trust trust = Trust::kUsers);
 
 // Takes the calling thread's errors from OpenSSL, and returns the words of the first.
 std::string openssl_error();

@@ -2,7 +2,8 @@
 
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <sys/stat.h>
+
+#include "net/tls/crl_file.h"
 
 namespace vesper::net {
 
@@ -64,7 +65,10 @@ Status check_own_certificate(SSL_CTX& context, const std::string& host, NodeTls:
 
 Status NodeTls::load() {
   versions_ = look_at_files();  // first, so that no change is missed
-  auto made = make_context(options_.files, options_.rules);
+  return use_if_valid(make_context(options_.files, options_.rules));
+}
+
+Status NodeTls::use_if_valid(Result<TlsContext> made) {
   if (!made.ok()) return made.error();
   SSL_CTX& context = *made.value();
   if (options_.files.certificate.empty()) use_self_signed_certificate(context);
@@ -72,36 +76,63 @@ Status NodeTls::load() {
     return Error{ErrorCode::kInvalid,
                  "the certificate " + options_.files.certificate + " " + own.error().message};
   }
+  use(std::move(made.value()));
+  return {};
+}
+
+void NodeTls::use(TlsContext made) {
+  SSL_CTX& context = *made;
   if (!options_.serves_anonymous && options_.rules.trust != Trust::kNobody)
     ::SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   name_authorities(context);
   TlsSession::offer_http(context);
-  context_ = std::move(made.value());
-  return {};
+  context_ = std::move(made);
 }
 
 NodeTls::Versions NodeTls::look_at_files() const {
-  const auto version_of = [](const std::string& file) -> Versions::value_type {
-    struct stat info {};
-    ::stat(file.c_str(), &info);
-    return {static_cast<std::int64_t>(info.st_ino), info.st_ctim.tv_sec, info.st_ctim.tv_nsec};
-  };
   const TlsFiles& files = options_.files;
-  return {version_of(files.authority), version_of(files.certificate), version_of(files.key),
-          version_of(options_.rules.revocation_list)};
+  return {FileVersion::of(files.authority), FileVersion::of(files.certificate),
+          FileVersion::of(files.key)};
 }
 
-// While the files cannot be used, as between the copies of a key and its certificate, the old stay.
+// A removed authority is no longer trusted, even if it has signed this node's certificate.
+Status NodeTls::reload_authorities() {
+  auto made = with_authorities(*context_, options_.files);
+  if (!made.ok()) return made.error();
+  use(std::move(made.value()));
+  return {};
+}
+
+// While a part cannot be used, as between the copies of a key and its certificate, its old stays.
+void NodeTls::reload() {
+  versions_ = look_at_files();
+  const Status authorities = reload_authorities();
+  const Status own = use_if_valid(with_certificate(*context_, options_.files));
+  std::string failure;
+  if (!authorities.ok()) failure = "keeps its old authorities: " + authorities.error().message;
+  if (!authorities.ok() && !own.ok()) failure += "; ";
+  if (!own.ok()) failure += "keeps its old certificates: " + own.error().message;
+  if (failure.empty()) {
+    logger_.line(LogLevel::kInfo, "has read its certificates again");
+  } else if (failure != failure_) {
+    logger_.line(LogLevel::kWarning, failure);
+  }
+  failure_ = std::move(failure);
+}
+
+void NodeTls::report_crl() {
+  const Status usable = options_.rules.crl->check();
+  const std::string failure = usable.ok() ? "" : usable.error().message;
+  if (std::exchange(crl_failure_, failure) == failure) return;
+  if (usable.ok()) return logger_.line(LogLevel::kInfo, "can use its CRL again");
+  logger_.line(LogLevel::kError, "refuses all certificates until the file is replaced: " + failure);
+}
+
 const TlsContext& NodeTls::context() {
+  if (options_.rules.crl) report_crl();
   const auto now = std::chrono::steady_clock::now();
   if (look_at_files() == versions_ && (failure_.empty() || now < retry_at_)) return context_;
-  const Status loaded = load();
-  if (loaded.ok()) {
-    failure_.clear();
-    logger_.line(LogLevel::kInfo, "has read its certificates again");
-  } else if (std::exchange(failure_, loaded.error().message) != loaded.error().message) {
-    logger_.line(LogLevel::kWarning, "keeps its old certificates: " + failure_);
-  }
+  reload();
   retry_at_ = now + kReloadPause;
   return context_;
 }

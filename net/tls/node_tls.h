@@ -1,5 +1,6 @@
 // The certificate of one node, its key and its authorities. It begins the TLS of the node's
-// connections, and first reads the files again if one has changed. Only the loop's thread calls it.
+// connections, and first reads the files again if one has changed. The authorities, the certificate
+// with its key, and the CRL do not wait for one another. Only the loop's thread calls it.
 #pragma once
 
 #include <array>
@@ -9,6 +10,7 @@
 
 #include "net/logger.h"
 #include "net/tls/certificates.h"
+#include "net/tls/file_version.h"
 #include "net/tls/session.h"
 
 namespace vesper::net {
@@ -43,9 +45,14 @@ class NodeTls {
   }
 
  private:
-  // Of each file: its inode and the time of its last change.
-  using Versions = std::array<std::array<std::int64_t, 3>, 4>;
+  using Versions = std::array<FileVersion, 3>;
   Versions look_at_files() const;
+  // Uses it from now on, if the other nodes would accept its certificate.
+  Status use_if_valid(Result<TlsContext> made);
+  void use(TlsContext made);
+  Status reload_authorities();
+  void reload();
+  void report_crl();
 
   const Options options_;
   const std::string host_;
@@ -54,6 +61,7 @@ class NodeTls {
   Ends ends_;
   Versions versions_{};  // at the last attempt to load
   std::string failure_;  // of that attempt
+  std::string crl_failure_;
   std::chrono::steady_clock::time_point retry_at_;
 };
 

@@ -46,7 +46,12 @@ Result<std::vector<PemBlock>> split_pem(const std::string& path,
 Result<std::vector<PemBlock>> read_pem_file(const std::string& path, std::string_view kind) {
   const auto bytes = read_input_file(path);
   if (!bytes.ok()) return bytes.error();
-  const auto lines = decode_lines(path, bytes.value());
+  return parse_pem_file(path, bytes.value(), kind);
+}
+
+Result<std::vector<PemBlock>> parse_pem_file(const std::string& path, std::string_view bytes,
+                                             std::string_view kind) {
+  const auto lines = decode_lines(path, bytes);
   auto blocks = split_pem(path, lines.ok() ? lines.value() : std::vector<TextLine>());
   if (!blocks.ok()) return blocks;
   const std::string label = fmt::format("{}-----\n", kind);

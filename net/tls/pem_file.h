@@ -19,5 +19,13 @@ struct PemBlock {
 // The blocks whose label ends with `kind`, such as "PRIVATE KEY"; at least one. Ignores text
 // between blocks. Errors: kIo, kLimit, kInvalid; all name the file.
 Result<std::vector<PemBlock>> read_pem_file(const std::string& path, std::string_view kind);
+// The same for bytes that were read from `path`.
+Result<std::vector<PemBlock>> parse_pem_file(const std::string& path, std::string_view bytes,
+                                             std::string_view kind);
+
+// For OpenSSL's readers of a block. Or they would ask on the terminal for a password.
+inline int refuse_password(char* /*buffer*/, int /*size*/, int /*is_writing*/, void* /*user*/) {
+  return -1;
+}
 
 }  // namespace vesper::net

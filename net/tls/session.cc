@@ -82,7 +82,7 @@ TlsSession::TlsSession(SSL_CTX& context, const std::string& host, std::string_vi
     : TlsSession(context) {
   SSL* const ssl = ssl_.get();
   ::SSL_set_connect_state(ssl);
-  expect_host(host, *::SSL_get0_param(ssl));
+  expect_host(host, trust(), *::SSL_get0_param(ssl));
   if (char* const name = ::X509_VERIFY_PARAM_get0_host(::SSL_get0_param(ssl), 0))
     ::SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name);
   const std::string list = static_cast<char>(protocol.size()) + std::string(protocol);
@@ -134,11 +134,6 @@ Status TlsSession::check_other_is_node(const std::string& host) const {
   return check_is_node(::SSL_get0_peer_certificate(ssl_.get()), host, trust());
 }
 
-bool TlsSession::needs_known_host() const {
-  const X509* const other = ::SSL_get0_peer_certificate(ssl_.get());
-  return trust() != Trust::kNobody && (other == nullptr || !has_node_unit(*other));
-}
-
 Trust TlsSession::trust() const {
   return trust_of(*::SSL_get_SSL_CTX(ssl_.get()));
 }
@@ -146,7 +141,7 @@ Trust TlsSession::trust() const {
 const std::string& TlsSession::other_user() {
   if (!other_user_) {
     VESPER_CHECK(is_handshake_done_ && ::SSL_get_verify_result(ssl_.get()) == X509_V_OK);
-    other_user_ = trust() == Trust::kUsers ? user_in(::SSL_get0_peer_certificate(ssl_.get())) : "";
+    other_user_ = user_in(::SSL_get0_peer_certificate(ssl_.get()), trust());
   }
   return *other_user_;
 }

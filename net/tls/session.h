@@ -43,8 +43,7 @@ class TlsSession {
   bool is_plain_text() const { return is_plain_text_; }
   // As check_is_node, for the other side.
   Status check_other_is_node(const std::string& host) const;
-  // Whether only its host can tell the other side's certificate from a client's.
-  bool needs_known_host() const;
+  bool verifies_other() const { return trust() != Trust::kNobody; }
   // As user_in, for the other side. Requires: is_established().
   const std::string& other_user();
 

@@ -194,8 +194,9 @@ def certificates_and_the_authority_change_without_a_restart(programs):
         second = shown()
         check(second != first, "the renewed certificate is not used")
 
-        pathlib.Path(old.file).write_text(pathlib.Path(old.file).read_text() + pathlib.Path(new.file).read_text())
         shutil.copy(new.pair("node")[0], old.pair("node")[0])
+        pathlib.Path(old.file).write_text(pathlib.Path(old.file).read_text() + pathlib.Path(new.file).read_text())
+        must([programs.vesperctl, *old.options(new.pair("client")), cluster.addresses[leader], "key", "value"])
         check_equal(shown(), second, "the certificate while its key is missing")
         wait_until(lambda: "keeps its old certificates" in cluster.log(leader), "the log says so")
         shutil.copy(new.pair("node")[1], old.pair("node")[1])

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/store/verifier.h"
+#include "net/tls/crl_file.h"
 
 namespace vesper::etcd_start {
 
@@ -53,8 +54,9 @@ Status read_ciphers(const Values& values, net::TlsRules& rules) {
 
 Result<net::TlsRules> rules_of(const Values& values, const Side& side) {
   net::TlsRules rules{.common_names = split(values.text(side.long_prefix + "cert-allowed-cn")),
-                      .hosts = split(values.text(side.long_prefix + "cert-allowed-hostname")),
-                      .revocation_list = values.text(side.long_prefix + "crl-file")};
+                      .hosts = split(values.text(side.long_prefix + "cert-allowed-hostname"))};
+  if (const std::string crl = side.long_prefix + "crl-file"; values.has(crl))
+    rules.crl = std::make_shared<net::CrlFile>(values.text(crl));
   VESPER_TRY(read_version(values, "tls-min-version", rules.version_min));
   VESPER_TRY(read_version(values, "tls-max-version", rules.version_max));
   VESPER_TRY(read_ciphers(values, rules));
@@ -94,7 +96,7 @@ Result<net::NodeTls::Options> tls_of(const Values& values, const Side& side) {
   Result<net::TlsRules> rules = rules_of(values, side);
   if (!rules.ok()) return rules.error();
   net::Trust& trust = rules.value().trust;
-  trust = values.is_on("client-cert-auth") ? net::Trust::kUsers : net::Trust::kAccess;
+  trust = values.is_on("client-cert-auth") ? net::Trust::kNames : net::Trust::kAccess;
   if (side.is_peer()) trust = net::Trust::kMembers;
   if (verifying.empty()) trust = net::Trust::kNobody;
   return net::NodeTls::Options{
