@@ -11,7 +11,7 @@ namespace {
 struct Group {
   Treatment treatment;
   const char* reason;
-  const char* flags;  // =B: a boolean, =N: a number, =D: a duration
+  const char* flags;  // =B: a boolean, =N: a number, =D: a duration, =L: a list of names
 };
 
 constexpr Group kGroups[] = {
@@ -25,9 +25,9 @@ constexpr Group kGroups[] = {
      "log-format log-outputs log-output logger debug=B enable-log-rotation=B"},
     {Treatment::kProtects, "",
      "cert-file key-file trusted-ca-file client-cert-auth=B auto-tls=B client-crl-file "
-     "client-cert-allowed-hostname client-cert-allowed-cn peer-cert-file peer-key-file "
+     "client-cert-allowed-hostname=L client-cert-allowed-cn=L peer-cert-file peer-key-file "
      "peer-trusted-ca-file peer-client-cert-auth=B peer-auto-tls=B peer-crl-file "
-     "peer-cert-allowed-hostname peer-cert-allowed-cn peer-client-cert-file "
+     "peer-cert-allowed-hostname=L peer-cert-allowed-cn=L peer-client-cert-file "
      "peer-client-key-file cipher-suites tls-min-version tls-max-version host-whitelist "
      "enable-grpc-gateway=B auth-token auth-token-ttl=N bcrypt-cost=N"},
     {Treatment::kIgnored, "vesper has its own log and snapshots",
@@ -97,6 +97,7 @@ std::vector<Flag> flags_of(const Group& group) {
     if (word.ends_with("=B")) type = Type::kBool;
     if (word.ends_with("=N")) type = Type::kNumber;
     if (word.ends_with("=D")) type = Type::kDuration;
+    if (word.ends_with("=L")) type = Type::kNames;
     flags.push_back({word.substr(0, word.find('=')), type, group.treatment, group.reason});
   }
   return flags;
@@ -146,11 +147,21 @@ std::string help_text() {
   return text;
 }
 
+std::vector<std::string> split_exactly(std::string_view text, char separator) {
+  std::vector<std::string> elements(1);
+  for (const char letter : text) {
+    if (letter == separator) {
+      elements.emplace_back();
+    } else {
+      elements.back() += letter;
+    }
+  }
+  return elements;
+}
+
 std::vector<std::string> split(std::string_view text, char separator) {
   std::vector<std::string> elements;
-  while (!text.empty()) {
-    const std::string_view element = text.substr(0, text.find(separator));
-    text.remove_prefix(std::min(element.size() + 1, text.size()));
+  for (const std::string& element : split_exactly(text, separator)) {
     if (!trim_blanks(element).empty()) elements.emplace_back(trim_blanks(element));
   }
   return elements;

@@ -9,7 +9,7 @@
 
 namespace vesper::etcd_start {
 
-enum class Type : std::uint8_t { kText, kBool, kNumber, kDuration };
+enum class Type : std::uint8_t { kText, kBool, kNumber, kDuration, kNames };
 
 enum class Treatment : std::uint8_t {
   kHonoured,
@@ -28,6 +28,8 @@ struct Flag {
 // Also with "experimental-" before the name. Nullptr: etcd has no such flag.
 const Flag* find_flag(std::string_view name);
 std::string help_text();
+// With blank elements, and not trimmed.
+std::vector<std::string> split_exactly(std::string_view text, char separator = ',');
 // Trimmed, and without empty elements.
 std::vector<std::string> split(std::string_view text, char separator = ',');
 

@@ -73,8 +73,10 @@ Status add_variables(const std::vector<std::string>& environment, Values& values
   for (const std::string& entry : environment) {
     const std::string name = entry.substr(0, entry.find('='));
     const std::string text = entry.substr(std::min(name.size() + 1, entry.size()));
-    if (!name.starts_with(kVariablePrefix) || trim_blanks(text).empty()) continue;
+    if (!name.starts_with(kVariablePrefix) || text.empty()) continue;
     const Flag* const flag = flag_of_variable(entry);
+    const bool protects = flag != nullptr && flag->treatment == Treatment::kProtects;
+    if (trim_blanks(text).empty() && !protects) continue;
     if (flag == nullptr) {
       unknown += ' ' + name;
       continue;

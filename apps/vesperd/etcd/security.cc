@@ -53,8 +53,8 @@ Status read_ciphers(const Values& values, net::TlsRules& rules) {
 }
 
 Result<net::TlsRules> rules_of(const Values& values, const Side& side) {
-  net::TlsRules rules{.common_names = split(values.text(side.long_prefix + "cert-allowed-cn")),
-                      .hosts = split(values.text(side.long_prefix + "cert-allowed-hostname"))};
+  net::TlsRules rules{.common_names = values.names(side.long_prefix + "cert-allowed-cn"),
+                      .hosts = values.names(side.long_prefix + "cert-allowed-hostname")};
   if (const std::string crl = side.long_prefix + "crl-file"; values.has(crl))
     rules.crl = std::make_shared<net::CrlFile>(values.text(crl));
   VESPER_TRY(read_version(values, "tls-min-version", rules.version_min));

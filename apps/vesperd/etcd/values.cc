@@ -1,5 +1,7 @@
 #include "apps/vesperd/etcd/values.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
@@ -15,6 +17,10 @@ std::optional<double> parse_decimal(const std::string& text) {
   const double number = std::strtod(text.c_str(), &end);
   if (text.empty() || *end != '\0' || !std::isfinite(number)) return std::nullopt;
   return number;
+}
+
+bool has_control_character(std::string_view text) {
+  return std::ranges::any_of(text, [](unsigned char letter) { return letter < ' '; });
 }
 
 // Those of Go and of YAML 1.1. Empty: none of them.
@@ -57,14 +63,16 @@ std::optional<Duration> parse_duration(std::string_view text) {
 }
 
 Status Values::set(const Flag& flag, std::string_view text, const std::string& place) {
+  if (flag.type == Type::kNames) return set_names(flag, split_exactly(text), place);
   std::string value(trim_blanks(text));
   const auto wrong = [&](const char* cause) {
     return Error{ErrorCode::kInvalid, place + ": " + cause};
   };
+  if (value.empty() && !text.empty() && flag.treatment == Treatment::kProtects)
+    return wrong("is blank; give it a value, or remove it");
   // A list may have several lines, but a single value may not.
-  const auto is_control = [](unsigned char letter) { return letter < ' '; };
   for (const std::string& element : split(value)) {
-    if (std::ranges::any_of(element, is_control) && flag.treatment != Treatment::kIgnored)
+    if (has_control_character(element) && flag.treatment != Treatment::kIgnored)
       return wrong("has a line break or a control character");
   }
   for (const char* const quote : {"“", "”", "„", "‘", "’"}) {
@@ -78,6 +86,25 @@ Status Values::set(const Flag& flag, std::string_view text, const std::string& p
     return wrong("must be a duration with a unit, such as 5s or 1h30m");
   values_.erase(flag.name);
   if (!value.empty()) values_.emplace(flag.name, Value{&flag, value, place});
+  return {};
+}
+
+Status Values::set_names(const Flag& flag, const std::vector<std::string>& names,
+                         const std::string& place) {
+  std::string lines;
+  for (const std::string& name : names) {
+    if (trim_blanks(name).empty()) continue;
+    if (has_control_character(name))
+      return Error{ErrorCode::kInvalid, place + ": has a line break or a control character"};
+    if (trim_blanks(name) != name)
+      warn(fmt::format("{}: the spaces in \"{}\" are part of the name; remove them", place, name));
+    lines.append(lines.empty() ? "" : "\n").append(name);
+  }
+  if (lines.empty()) {
+    return Error{ErrorCode::kInvalid,
+                 place + ": is blank, so nobody could connect; list the names, or remove it"};
+  }
+  values_.insert_or_assign(flag.name, Value{&flag, lines, place});
   return {};
 }
 
@@ -96,6 +123,10 @@ std::int64_t Values::number(const std::string& name, std::int64_t usual) const {
 
 Duration Values::duration(const std::string& name) const {
   return parse_duration(text(name)).value_or(Duration());
+}
+
+std::vector<std::string> Values::names(const std::string& name) const {
+  return has(name) ? split_exactly(text(name), '\n') : std::vector<std::string>();
 }
 
 std::string Values::about(const std::string& name, const std::string& words) const {

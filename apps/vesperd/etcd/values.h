@@ -18,13 +18,17 @@ class Values {
  public:
   struct Value {
     const Flag* flag;
-    std::string text;   // not empty; of a boolean: true or false
+    std::string text;   // not empty; of a boolean: true or false; of names: one a line
     std::string place;  // "--name", "ETCD_NAME" or "FILE:LINE: name"
     bool is_off() const { return text == "false" || text == "off"; }
   };
 
-  // Replaces an earlier value. An empty text only removes that. Errors: kInvalid.
+  // Replaces an earlier value. An empty text only removes that, but is an error for names.
+  // Errors: kInvalid.
   Status set(const Flag& flag, std::string_view text, const std::string& place);
+  // For Type::kNames. They are compared exactly, so none is trimmed. Errors: kInvalid.
+  Status set_names(const Flag& flag, const std::vector<std::string>& names,
+                   const std::string& place);
   void warn(std::string line) { warnings_.push_back(std::move(line)); }
 
   const std::map<std::string, Value>& all() const { return values_; }
@@ -35,6 +39,7 @@ class Values {
   bool is_on(const std::string& name) const { return text(name) == "true"; }
   std::int64_t number(const std::string& name, std::int64_t usual = 0) const;
   Duration duration(const std::string& name) const;
+  std::vector<std::string> names(const std::string& name) const;
   // The words, after the flag's place.
   std::string about(const std::string& name, const std::string& words) const;
   Error error(const std::string& name, const std::string& cause) const {

@@ -45,12 +45,17 @@ bool sounds_protective(const std::string& key) {
                              has);
 }
 
-// Empty for null.
-std::string text_of(const yaml_node_t& scalar) {
+// Nullopt for null.
+std::optional<std::string> exact_text_of(const yaml_node_t& scalar) {
   const auto& data = scalar.data.scalar;
-  const std::string text(reinterpret_cast<const char*>(data.value), data.length);
-  const bool is_null = text == "~" || ascii_lower_case(text) == "null";
-  return is_null && data.style == YAML_PLAIN_SCALAR_STYLE ? "" : std::string(trim_blanks(text));
+  std::string text(reinterpret_cast<const char*>(data.value), data.length);
+  const bool is_null = text.empty() || text == "~" || ascii_lower_case(text) == "null";
+  if (is_null && data.style == YAML_PLAIN_SCALAR_STYLE) return std::nullopt;
+  return text;
+}
+
+std::string text_of(const yaml_node_t& scalar) {
+  return std::string(trim_blanks(exact_text_of(scalar).value_or("")));
 }
 
 std::string name_of_key(const yaml_node_t& key) {
@@ -62,6 +67,23 @@ std::string name_of_key(const yaml_node_t& key) {
 
 bool is_empty(const yaml_node_t& node) {
   return node.type == YAML_SCALAR_NODE && text_of(node).empty();
+}
+
+// As it would be written on the command line.
+std::string flag_text(const Flag& flag, const std::vector<std::string>& elements) {
+  std::string text;
+  for (const std::string& element : elements) text += (text.empty() ? "" : ",") + element;
+  if (flag.type != Type::kDuration) return text;
+  const auto count = parse_number(std::string(trim_blanks(text)));
+  return count ? std::to_string(*count) + "ns" : text;
+}
+
+// A blank protection is often a template's unset variable. Values reports it.
+bool is_unset(const yaml_node_t& value, const Flag* flag) {
+  if (!is_empty(value)) return false;
+  const std::optional<std::string> text = exact_text_of(value);
+  if (!text || flag == nullptr || flag->treatment != Treatment::kProtects) return true;
+  return text->empty() && flag->type != Type::kNames && flag->type != Type::kBool;
 }
 
 class DocumentReader {
@@ -122,18 +144,22 @@ class DocumentReader {
   Status read_pair(const yaml_node_t& key, const yaml_node_t& value, const std::string& section) {
     const std::string name = name_of_key(key);
     if (section.empty() && is_section(name)) return read_mapping(value, name);
-    if (is_empty(value)) return {};
     const Flag* const flag = find_flag(section.empty() ? name : flag_name(section, name));
+    if (is_unset(value, flag)) return {};
     if (flag == nullptr)
       return skip_unknown(key, name, !section.empty() || value.type == YAML_MAPPING_NODE);
     if (flag->name == "config-file") return wrong(key, name + ": a file cannot name another file");
-    Result<std::string> text = value_of(value, name);
-    if (!text.ok()) return text.error();
-    if (flag->type == Type::kDuration) {
-      if (const auto count = parse_number(text.value())) text = std::to_string(*count) + "ns";
-    }
     const std::string earlier = values_.text(flag->name);
-    VESPER_TRY(values_.set(*flag, text.value(), wrong(key, name).message));
+    const auto elements = elements_of(value, name);
+    if (!elements.ok()) return elements.error();
+    // Only under a flag's own name do commas separate names, as on the command line.
+    const bool is_like_flag = section.empty() && value.type == YAML_SCALAR_NODE;
+    const std::string place = wrong(key, name).message;
+    if (flag->type != Type::kNames || is_like_flag) {
+      VESPER_TRY(values_.set(*flag, flag_text(*flag, elements.value()), place));
+    } else if (!elements.value().empty()) {
+      VESPER_TRY(values_.set_names(*flag, elements.value(), place));
+    }
     if (earlier.empty() || earlier == values_.text(flag->name)) return {};
     return wrong(key, name + ": is set twice; remove one of them");
   }
@@ -151,18 +177,20 @@ class DocumentReader {
     return {};
   }
 
-  // A list becomes its elements with commas between them.
-  Result<std::string> value_of(const yaml_node_t& value, const std::string& name) const {
+  // A single value is a list of one.
+  Result<std::vector<std::string>> elements_of(const yaml_node_t& value,
+                                               const std::string& name) const {
     const Error nested = wrong(value, name + ": expected a value, or a short list of values");
-    if (value.type == YAML_SCALAR_NODE) return text_of(value);
+    if (value.type == YAML_SCALAR_NODE) return std::vector{exact_text_of(value).value_or("")};
     if (value.type != YAML_SEQUENCE_NODE) return nested;
-    std::string text;
+    std::vector<std::string> elements;
+    std::size_t bytes = 0;
     const auto& items = value.data.sequence.items;
     for (const int item : std::span(items.start, items.top)) {
-      if (node_at(item).type != YAML_SCALAR_NODE || text.size() > kValueBytesMax) return nested;
-      text += (text.empty() ? "" : ",") + text_of(node_at(item));
+      if (node_at(item).type != YAML_SCALAR_NODE || bytes > kValueBytesMax) return nested;
+      bytes += elements.emplace_back(exact_text_of(node_at(item)).value_or("")).size() + 1;
     }
-    return text;
+    return elements;
   }
 
   const std::string& file_;
