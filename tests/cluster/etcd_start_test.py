@@ -1,7 +1,6 @@
 """Nodes that are started in etcd's way: flags, variables, the YAML file, listeners and certificates."""
 
 import base64
-import datetime
 import http.client
 import json
 import os
@@ -15,8 +14,6 @@ import subprocess
 import h2.config
 import h2.connection
 import h2.events
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
 
 import harness
 from certificates import must
@@ -415,15 +412,6 @@ def probes_and_peers_are_served_when_clients_have_all_connections(programs):
                     "the other ports")
 
 
-def revoke(cluster, name, encoding):
-    folder, now = pathlib.Path(cluster.dir), datetime.datetime(2020, 1, 1)
-    certificate = x509.load_pem_x509_certificate((folder / f"{name}.crt").read_bytes())
-    entry = x509.RevokedCertificateBuilder(certificate.serial_number, now).build()
-    key = serialization.load_pem_private_key((folder / "clients.key").read_bytes(), None)
-    made = x509.CertificateRevocationListBuilder(certificate.issuer, now, now, [], [entry]).sign(key, hashes.SHA256())
-    (folder / "revoked").write_bytes(made.public_bytes(encoding))
-
-
 def the_rules_for_clients_are_kept(programs):
     def served(*contexts):
         return [status_at(cluster.addresses[0], "/version", each) == 200 for each in contexts]
@@ -434,18 +422,13 @@ def the_rules_for_clients_are_kept(programs):
         context.set_ciphers(ciphers)
         return context
     with Deployment(programs, clients="https") as cluster:
-        first, second = cluster.sign("first", "clients"), cluster.sign("second", "clients")
-        revoke(cluster, "first", serialization.Encoding.DER)
+        first = cluster.sign("first", "clients")
         cluster.launch(0, cluster.write(
-            yaml(cluster.place() | {"client-crl-file": "revoked",
-                                    "cipher-suites": "[TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305]"})
+            yaml(cluster.place() | {"cipher-suites": "[TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305]"})
             + "client-transport-security:\n"
             + yaml(cluster.files_of("server", "clients") | {"allowed-hostname": "[127.0.0.1]"}, "  ")))
         cluster.wait_ready(0)
-        check_equal(served(first, second), [False, True], "a revoked certificate")
-        revoke(cluster, "second", serialization.Encoding.PEM)
-        check_equal(served(first, second), [True, False], "a new list")
-        check_equal(served(cluster.sign("far", "clients", host="127.0.0.9")), [False], "another host")
+        check_equal(served(first, cluster.sign("far", "clients", host="127.0.0.9")), [True, False], "the hosts")
         check_equal(served(older("CHACHA20"), older("AESGCM")), [True, False], "the suites")
         shown = run(["openssl", "s_client", "-connect", cluster.addresses[0][8:]], input="").stdout
         check(re.search(r"CA names\nCN ?= ?clients", shown), shown)

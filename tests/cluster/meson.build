@@ -3,14 +3,15 @@ python = find_program('/usr/bin/python3', 'python3')
 alter_snapshot = executable('alter_snapshot', 'alter_snapshot.cc', dependencies: [core])
 faulty_machine = shared_module('faulty_machine', 'faulty_machine.cc')
 # `tests/run` runs these, and `--ci` also under ASan. `--full` runs the second list under TSan.
-over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls', 'users', 'memory']
+over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls', 'users', 'memory',
+                 'admission']
 with_threads = ['document', 'users', 'maintenance']
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
                 'named_members', 'request_limits',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'release_data',
-                'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory']
+                'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])
   test('cluster_' + name, python,
     args: [files(name + '_test.py'),
