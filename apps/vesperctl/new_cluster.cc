@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "apps/vesperctl/part_file.h"
 #include "apps/vesperctl/progress.h"
 #include "core/snapshot/loader.h"
 #include "net/disk/posix_disk.h"
@@ -165,7 +164,7 @@ Status make_cluster(const NewCluster& options, VerifiedBackup backup) {
     std::filesystem::remove_all(part, error);
     return made;
   }
-  if (Status synced = sync_parent(directory); !synced.ok()) {
+  if (Status synced = net::sync_parent(directory); !synced.ok()) {
     std::filesystem::remove_all(directory, error);
     return synced;
   }

@@ -9,6 +9,8 @@
 #include <cstring>
 #include <filesystem>
 
+#include "net/disk/posix_disk.h"
+
 namespace vesper::ctl {
 
 namespace {
@@ -25,13 +27,6 @@ bool is_replaceable(const std::string& name) {
 }
 
 }  // namespace
-
-Status sync_parent(const std::string& path) {
-  const auto parent = std::filesystem::absolute(path).parent_path();
-  const net::FileDescriptor above(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!above.is_open() || ::fsync(above.get()) != 0) return failed("sync", parent.string());
-  return {};
-}
 
 PartFile::~PartFile() {
   if (file_.is_open()) ::unlink(part_.c_str());
@@ -60,7 +55,7 @@ Status PartFile::finish() {
   if (::fsync(file_.get()) != 0) return failed("sync", part_);
   if (::rename(part_.c_str(), name_.c_str()) != 0) return failed("rename", part_);
   file_.close();
-  return sync_parent(name_);
+  return net::sync_parent(name_);
 }
 
 }  // namespace vesper::ctl

@@ -1,5 +1,5 @@
-// A file that is written under a temporary name and renamed when it is complete: a backup, or a
-// node's list of members. Several writers of the same name do not disturb each other; the last one
+// A file that is written under a temporary name and renamed when it is complete, such as a
+// backup. Several writers of the same name do not disturb each other; the last one
 // to finish replaces the file.
 #pragma once
 
@@ -10,9 +10,6 @@
 #include "net/loop/file_descriptor.h"
 
 namespace vesper::ctl {
-
-// Ensures: the name of this file or directory is durable.
-Status sync_parent(const std::string& path);
 
 class PartFile {
  public:

@@ -11,9 +11,9 @@
 #include <cstring>
 #include <filesystem>
 
-#include "apps/vesperctl/part_file.h"
 #include "core/base/text.h"
 #include "net/disk/input_file.h"
+#include "net/disk/posix_disk.h"
 
 namespace vesper {
 
@@ -73,7 +73,7 @@ Result<net::Secret> secret_of_this_machine(const std::string& folder) {
   if (written != static_cast<ssize_t>(secret.size()) || ::fsync(file.get()) != 0) {
     return failed(path);
   }
-  VESPER_TRY(ctl::sync_parent(path));
+  VESPER_TRY(net::sync_parent(path));
   return parsed(secret, path);
 }
 

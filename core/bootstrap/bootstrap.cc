@@ -121,6 +121,11 @@ void Bootstrap::take(PeerAnswer answer) {
            "empty one";
     return;
   }
+  // The initial cluster may be out of date, and this peer may be on its way out.
+  for (const std::string& url : options_.named ? peers_in(answer, *options_.named) : raft::Urls()) {
+    if (std::ranges::count(peers_, url) == 0 && peers_.size() < limits::kNodes)
+      peers_.push_back(url);
+  }
   // Only founders know the token, so the leader's answer is not enough.
   if (answer.token == 0 && answer_ && answer_->cluster == answer.cluster)
     answer.token = answer_->token;

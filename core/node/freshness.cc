@@ -5,7 +5,7 @@ namespace vesper::node {
 namespace {
 
 // A node is idle after so many heartbeat intervals without a new entry.
-constexpr std::int64_t kIdleHeartbeats = 4;
+constexpr std::int64_t kIdleHeartbeats = 6;
 
 }  // namespace
 
@@ -72,11 +72,6 @@ void Freshness::record(Instant now, bool has_entries) {
   }
   if (stops && in_.wal.durable_commits() == last_number_ && !may_fence())
     in_.waiters.end(Pending::kStop, ReadyToStop());
-}
-
-// While a fence is being lifted, the disk causes the next turn.
-Instant Freshness::next_deadline() const {
-  return !fence_ && may_fence() ? idle_at_ : Instant::never();
 }
 
 }  // namespace vesper::node

@@ -40,9 +40,9 @@ class Freshness {
   void on_lost(RequestId read);
 
   // Appends the commit record that is due, and answers Pending::kStop. Call it once a turn, when
-  // the log has all of Raft's entries. `has_entries`: it got some in this turn.
+  // the log has all of Raft's entries. `has_entries`: it got some in this turn. Heartbeats and
+  // election timeouts cause enough turns.
   void record(Instant now, bool has_entries);
-  Instant next_deadline() const;
 
  private:
   bool may_fence() const;

@@ -95,7 +95,10 @@ void Membership::begin_confirmed_change(Instant now) {
   const auto& [change, request, term, round, began] = *unconfirmed_;
   auto planned = raft.plan_change(change);
   if (raft.term() != term) planned = Error{ErrorCode::kUnavailable, "the leader has changed"};
-  if (planned.ok() && !raft.is_confirmed_by(planned.value(), round)) {
+  const auto is_confirmed = [&, since = round](const raft::Configuration& next) {
+    return raft.is_confirmed_by(next.is_joint() ? next.settled() : next, since);
+  };
+  if (planned.ok() && !is_confirmed(planned.value())) {
     if (now - began < in_.request_timeout / 2) return;
     planned = Error{ErrorCode::kUnavailable,
                     "the cluster would stop: no majority of the new members has answered in time"};

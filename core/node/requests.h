@@ -111,8 +111,10 @@ struct ReadSnapshot {
   Index snapshot;  // the index at which it ends
   std::uint64_t offset = 0;
 };
-// Raises the cluster version to the newest, if every member reads it.
-struct RaiseVersion {};
+// Raises the cluster version if every member reads the new one.
+struct RaiseVersion {
+  std::uint64_t to = 0;  // 0: the newest
+};
 // Unread replies have used up their memory, or have room again. Answered with Cancelled.
 struct DelayLongReads {
   bool is_on = false;

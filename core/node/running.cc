@@ -428,8 +428,7 @@ Instant Running::next_deadline() const {
   }
   return std::min({raft_.next_deadline(), waiters_.next_deadline(), disk_health_.next_deadline(),
                    writes_.next_deadline(), reads_.next_deadline(), keep_alives_.next_deadline(),
-                   watches_.next_deadline(), members_.next_deadline(), freshness_.next_deadline(),
-                   next_slice_});
+                   watches_.next_deadline(), members_.next_deadline(), next_slice_});
 }
 
 // --- The view ---
@@ -593,8 +592,7 @@ void Running::stop_contradicted() {
       ", leader of term " + std::to_string(raft_.term().value()) + ", has " + text(found.offered) +
       " in its place: nodes that voted for it had lost acknowledged entries. Nothing was "
       "overwritten; this directory may hold the only copy. Keep it, compare the logs with "
-      "`vesperctl wal dump`, and replace this node. (If you remove the file `diverged`, "
-      "the node starts and takes the leader's entries instead of its own.)");
+      "`vesperctl wal dump`, and replace this node");
 }
 
 }  // namespace vesper::node

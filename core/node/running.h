@@ -266,6 +266,7 @@ class Running final : private Proposer, private FrameSink {
   Watches watches_;
   // Of the data directory, or on its way there: the log stores it before any later entry.
   ClusterVersion format_ = wal_.format_version();
+  ClusterVersion raise_to_;  // of the last request
   std::optional<VersionPoll> version_poll_;
   std::map<NodeId, std::uint64_t> version_requests_;  // polls to answer in the next turn
   Term raise_term_;                    // the last in which this node appended a raise

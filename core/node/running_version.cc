@@ -10,15 +10,17 @@
 
 namespace vesper::node {
 
-void Running::take(RequestId id, const RaiseVersion& /*request*/) {
+void Running::take(RequestId id, const RaiseVersion& request) {
   if (!may_serve(id)) return;
   if (waiters_.has(Pending::kRaise)) return answers_.add(id, Overloaded());
   const NodeConfig& config = node_.config();
   const Instant now = node_.now();
   waiters_.add(Pending::kRaise, id, now + config.request_timeout);
+  const bool is_newest = request.to == 0 || request.to > kNewestVersion.value();
+  raise_to_ = is_newest ? kNewestVersion : ClusterVersion(static_cast<std::uint32_t>(request.to));
   // A node leads a term in only one of its runs, so the id is new even after a restart.
   version_poll_.emplace(VersionPoll::Options{.leader = config.id,
-                                             .wanted = kNewestVersion,
+                                             .wanted = raise_to_,
                                              .id = mix64(raft_.term().value(), id.value()),
                                              .repeat_interval = config.raft.heartbeat_interval,
                                              .deadline = now + config.request_timeout / 2});
@@ -33,19 +35,19 @@ void Running::follow_version(Instant now) {
 }
 
 void Running::run_version_poll(Instant now) {
-  if (!waiters_.has(Pending::kRaise) || format() == kNewestVersion) return version_poll_.reset();
+  if (!waiters_.has(Pending::kRaise) || format() >= raise_to_) return version_poll_.reset();
   const std::vector<NodeId> missing = version_poll_->missing(raft_.configuration());
   if (!raft_.is_leader()) {
     waiters_.end(Pending::kRaise, Rejected());
   } else if (missing.empty()) {
-    raise_format(kNewestVersion);
+    raise_format(raise_to_);
   } else if (version_poll_->is_over(now)) {
     std::string names;
     for (const NodeId id : missing) names += (names.empty() ? "" : ", ") + name_of(id);
     waiters_.end(Pending::kRaise,
                  Impossible{.why = fmt::format("{} did not confirm version {}: start every member "
                                                "with this release, or remove it from the cluster",
-                                               names, kNewestVersion.value())});
+                                               names, raise_to_.value())});
   } else if (const auto request = version_poll_->take_request(now)) {
     for (const NodeId id : missing) node_.send_frame(id, *request);
   }
@@ -79,7 +81,7 @@ void Running::raise_format_for(const std::vector<raft::Entry>& entries) {
 }
 
 void Running::answer_raise() {
-  if (machine_.version() < kNewestVersion || !waiters_.has(Pending::kRaise)) return;
+  if (machine_.version() < raise_to_ || !waiters_.has(Pending::kRaise)) return;
   waiters_.end(Pending::kRaise, VersionRaised{machine_.version()});
 }
 

@@ -214,6 +214,10 @@ void request_fields(auto& to, Is<MakeSnapshot> auto& request) {
   auto& [is_local] = request;
   to.last_field(is_local);
 }
+void request_fields(auto& to, Is<RaiseVersion> auto& request) {
+  auto& [version] = request;
+  to.last_field(version);
+}
 void request_fields(auto& to, Is<KeepAlive> auto& request) {
   auto& [lease, renews] = request;
   fields(to, lease, renews);

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 #include "core/base/bytes.h"
@@ -209,6 +210,13 @@ Status make_directory(const std::string& directory) {
 }
 
 }  // namespace
+
+Status sync_parent(const std::string& path) {
+  const auto parent = std::filesystem::absolute(path).parent_path();
+  const FileDescriptor above(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!above.is_open() || ::fsync(above.get()) != 0) return io_error("sync", parent.string());
+  return {};
+}
 
 Result<std::unique_ptr<PosixDisk>> PosixDisk::open(Options options) {
   while (options.directory.size() > 1 && options.directory.ends_with('/')) {

@@ -73,6 +73,9 @@ class PosixDisk : public storage::Disk {
   std::array<Lane, 2> lanes_;  // by DiskLane
 };
 
+// Ensures: the name of this file or directory is durable.
+Status sync_parent(const std::string& path);
+
 // Reads an open file and marks unreadable sectors (storage::Disk::read). `name` is for the error.
 Result<SharedBytes> read_whole(const FileDescriptor& file, const std::string& name);
 // The same in ranges. Requires: `file` outlives the result.

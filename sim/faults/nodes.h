@@ -147,11 +147,21 @@ struct Transfer {
   bool operator==(const Transfer&) const = default;
 };
 
-struct RaiseVersion : NoKeys {
-  static constexpr ActionWord kWord{"raise-version",
-                                    "an operator asks the leader to raise the cluster version", ""};
+struct RaiseVersion {
+  static constexpr ActionWord kWord{
+      "raise-version", "an operator asks the leader to raise the cluster version", "to = 4"};
+  std::optional<std::uint64_t> to;  // nullopt: one above the version at the start
 
-  bool run(Stage& stage) const { return stage.world.raise_version(); }
+  void keys(auto& visitor) { visitor.may("to", to); }
+  std::optional<RuleProblem> check() const {
+    if (!to || (*to >= kVersion3.value() && *to <= kNewestVersion.value())) return std::nullopt;
+    return RuleProblem{"to",
+                       "expected a version from 3 to " + std::to_string(kNewestVersion.value())};
+  }
+  bool run(Stage& stage) const {
+    return stage.world.raise_version(to.value_or(stage.world.config().version.next().value()));
+  }
+  bool operator==(const RaiseVersion&) const = default;
 };
 
 struct Members : OnNodes {

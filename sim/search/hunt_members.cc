@@ -103,7 +103,7 @@ class Raises : public StepChain {
   using StepChain::StepChain;
 
   void raise() {
-    first<actions::RaiseVersion>();
+    first<actions::RaiseVersion>().to = draws_.between(kVersion3.value(), kNewestVersion.value());
     if (draws_.chance_ppm(500'000)) return;
     auto& crash =
         on_disk<actions::Crash>({.lane = storage::DiskLane::kLog, .nth = draws_.between(1, 25)});
@@ -147,7 +147,7 @@ void draw_hunt_wiped_founders(RandomStream draws, Duration calm_at, Scenario& sc
 
 void draw_hunt_versions(RandomStream draws, FaultWindow window, Scenario& scenario) {
   if (!scenario.cluster.preformed || !draws.chance_ppm(200'000)) return;
-  scenario.cluster.version = kVersion2.value();
+  scenario.cluster.version = draws.between(kVersion2.value(), kVersion3.value());
   Raises raises(draws, scenario);
   draw_chains(draws, window, Duration::seconds(10), raises, std::array{&Raises::raise});
 }

@@ -23,7 +23,7 @@ class Restarts : public StepChain {
     step.nodes = {everybody()};
     step.down_for = ms(draws_.between(1, 300));
     if (scenario_.cluster.version.value() < kNewestVersion.value())
-      then<actions::RaiseVersion>(some_time() * 2);
+      then<actions::RaiseVersion>(some_time() * 2).to = kNewestVersion.value();
   }
 
   // For long enough that its streams must end.

@@ -17,6 +17,7 @@ struct Extent {
   std::string file;
   std::uint64_t offset = 0;
   std::uint64_t bytes = 0;
+  bool has_only_fence = false;
 };
 
 struct Segment {
@@ -45,8 +46,12 @@ Segment read_segment(SimDisk& disk, const std::string& file) {
     const ByteView rest = bytes.view().subspan(at, end - at);
     const auto head = format::decode_head(rest, incarnation);
     if (!head || format::framed_bytes(head->body_bytes) > rest.size()) break;
-    segment.groups.push_back(
-        {.file = file, .offset = at, .bytes = format::kHeadBytes + head->body_bytes});
+    const auto kind = static_cast<format::RecordKind>(rest[format::kHeadBytes]);
+    segment.groups.push_back({.file = file,
+                              .offset = at,
+                              .bytes = format::kHeadBytes + head->body_bytes,
+                              .has_only_fence = kind == format::RecordKind::kFence &&
+                                                head->body_bytes == 1 + sizeof(std::uint64_t)});
     at += format::framed_bytes(head->body_bytes);
   }
   segment.is_sealed = format::decode_closing(bytes.view().subspan(end), incarnation).has_value();
@@ -93,6 +98,9 @@ std::optional<DamagePlace> find_damage(SimDisk& disk, DamagePart part, RandomStr
     case DamagePart::kFirstRecord:
       return within(segments.front().groups.front(), draws);
     case DamagePart::kLastRecord:
+      // A scenario means the last write, also if the node has been idle since.
+      if (auto& groups = segments.back().groups; groups.size() > 1 && groups.back().has_only_fence)
+        groups.pop_back();
       return within(segments.back().groups.back(), draws);
     default:
       break;

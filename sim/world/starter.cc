@@ -34,6 +34,10 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
     options_.caller = urls_of(*caller).front();
   if (world.config.named) {
     options_.named = identity_of({member.id, world.config.nodes, member.life, history.peer_urls});
+    // The old command of a founder is useless when the other founders are gone.
+    const bool has_founder = is_founder(world, world.members_now.members().front().id);
+    const bool is_old = options_.named->state == node::ClusterState::kNew && has_founder;
+    if (!is_founder(world, member.id) && !is_old) use_printed_command();
   } else if (!is_founder(world, member.id)) {
     for (const raft::Member& each : world.members_now.members()) {
       if (each.id != member.id) options_.join.push_back(name_of(each.id));
@@ -51,6 +55,17 @@ void Starter::begin() {
   bootstrap_ = std::make_unique<node::Bootstrap>(
       options_, node::BootstrapEnvironment{member_.clock, member_.disk, peers, log, random_});
   bootstrap_->start();
+}
+
+// What `member add` prints.
+void Starter::use_printed_command() {
+  if (!options_.named) return;
+  std::vector<node::InitialMember> listed;
+  for (const raft::Member& each : world_.members_now.members())
+    listed.push_back({name_of(each.id), urls_of(each.id)});
+  options_.named->state = node::ClusterState::kExisting;
+  if (auto cluster = node::InitialCluster::make(listed, "token"); cluster.ok())
+    options_.named->initial_cluster = std::move(cluster.value());
 }
 
 Instant Starter::next_deadline() const {
@@ -73,13 +88,8 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   // A machine has one id here. A wiped founder whose URLs have passed to a spare is that spare.
   if (is_founder(world_, member_.id) || !options_.named)
     return Error{ErrorCode::kMismatch, "another machine has taken its place"};
-  // A spare has heard nobody, or an old answer. It is started with what `member add` has printed.
-  std::vector<node::InitialMember> listed;
-  for (const raft::Member& each : world_.members_now.members())
-    listed.push_back({name_of(each.id), urls_of(each.id)});
-  options_.named->state = node::ClusterState::kExisting;
-  if (auto cluster = node::InitialCluster::make(listed, "token"); cluster.ok())
-    options_.named->initial_cluster = std::move(cluster.value());
+  // A spare has heard nobody, or an old answer.
+  use_printed_command();
   begin();
   return std::nullopt;
 }

@@ -36,6 +36,7 @@ class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
 
  private:
   void begin();
+  void use_printed_command();
   Result<node::NodeConfig> outcome(const Result<node::Place>& place) const;
   raft::Urls urls_of(NodeId machine) const;
   Result<node::PeerAnswer> answer_of(const Member& peer);

@@ -202,11 +202,11 @@ void World::transfer(NodeId node, std::optional<NodeId> target) {
   WorldImpl::transfer(member, target);
 }
 
-bool World::raise_version() {
+bool World::raise_version(std::uint64_t to) {
   Member* const asked = leading_member();
   if (asked == nullptr) return false;
   tell(ProcessFault{ProcessFault::Kind::kAskedToRaise, asked->id});
-  ask_as_operator(*asked, node::RaiseVersion());
+  ask_as_operator(*asked, node::RaiseVersion{to});
   return true;
 }
 

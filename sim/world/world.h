@@ -128,7 +128,7 @@ class World : private WorldImpl {
   // An operator asks this node to transfer leadership. Meant for a leader that is running.
   void transfer(NodeId node, std::optional<NodeId> target);
   // An operator asks the leader to raise the cluster version. False: there is no leader.
-  bool raise_version();
+  bool raise_version(std::uint64_t to);
   // An operator stops the process gracefully, and starts it again after `down_for`. False: it does
   // not run, or has no frontend.
   bool terminate(NodeId id, std::optional<Duration> down_for);

@@ -170,6 +170,8 @@ TEST_CASE("every frame has its bytes") {
   CHECK(kinds.size() == std::variant_size_v<FrameBody>);
   CHECK(kind_and_body(Form{{Incarnation(5)}, kVersion3}, kVersion3) ==
         packed("03 01000000 0500000000000000"));
+  CHECK(kind_and_body(Form{{Incarnation()}, kVersion4, {Incarnation(6)}}, kVersion4) ==
+        packed("03 01000000 0000000000000000 0600000000000000"));
   CHECK(kind_and_body(Form{{Incarnation(5)}, kVersion1}, kVersion3) ==
         packed("03 01000000 0500000000000000 01000000"));
 }

@@ -20,7 +20,7 @@ using testing::MemoryDisk;
 using Bytes = std::vector<std::byte>;
 
 constexpr std::size_t kVersionOffset = 8;
-constexpr const char* kSays = "format version 4, this program reads 1 to 3";
+constexpr const char* kSays = "format version 5, this program reads 1 to 4";
 
 constexpr const char* kSaysFromTwo = "format version 3, this program reads 1 to 2";
 
@@ -68,10 +68,10 @@ std::vector<Kind> kinds() {
     if (format::segment_of(file)) ready = file;
   }
   return {
-      {"member", NodeId(1), "identity", 4, std::string("identity: ") + kSays, {0}, sum_at_end},
-      {"member", NodeId(1), first, 4, first + ": " + kSays, {0, kSectorBytes}, sum_headers},
-      {"member", NodeId(1), ready, 4, ready + ": " + kSays, {0, kSectorBytes}, sum_headers},
-      {"member", NodeId(1), snapshot, 4, snapshot + " at offset 0: " + kSays, {0}, sum_first_block},
+      {"member", NodeId(1), "identity", 5, std::string("identity: ") + kSays, {0}, sum_at_end},
+      {"member", NodeId(1), first, 5, first + ": " + kSays, {0, kSectorBytes}, sum_headers},
+      {"member", NodeId(1), ready, 5, ready + ": " + kSays, {0, kSectorBytes}, sum_headers},
+      {"member", NodeId(1), snapshot, 5, snapshot + " at offset 0: " + kSays, {0}, sum_first_block},
       {"doubtful", NodeId(2), "doubt", 3, std::string("doubt: ") + kSaysFromTwo, {0}, sum_at_end},
   };
 }
@@ -163,7 +163,7 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
     node::encode_frame(frame, bytes);
     REQUIRE(node::decode_frame(SharedBytes::copy_of(bytes)).ok());
     REQUIRE(as_text(ByteView(bytes).first(4)) == "VSP2");
-    bytes[3] = std::byte{'4'};
+    bytes[3] = std::byte{'5'};
     store_little(bytes.data() + 12,
                  crc32c(ByteView(bytes).subspan(16), crc32c(ByteView(bytes).first(12))));
 
@@ -171,7 +171,7 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
       const auto decoded = node::decode_frame(SharedBytes::copy_of(ByteView(bytes).first(size)));
       REQUIRE_FALSE(decoded.ok());
       CHECK(decoded.error().code == ErrorCode::kMismatch);
-      CHECK(decoded.error().message == "frame: format version 4, this program reads 2 to 3");
+      CHECK(decoded.error().message == "frame: format version 5, this program reads 2 to 4");
     }
   }
 }

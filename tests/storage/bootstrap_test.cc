@@ -1,0 +1,246 @@
+// What a start decides from the directory and from the peers' answers, with crashes in between.
+#include "core/bootstrap/bootstrap.h"
+
+#include <doctest/doctest.h>
+
+#include <map>
+
+#include "core/offline/survivor.h"
+#include "core/store/command.h"
+#include "tests/storage/log_history.h"
+
+namespace vesper::node::bootstrap_test {
+namespace {
+
+using storage::DiskLane;
+using testing::MemoryDisk;
+
+InitialCluster three(const char* token = "t") {
+  return InitialCluster::make({{"a", {"u0"}}, {"b", {"u1"}}, {"c", {"u2"}}}, token).value();
+}
+
+BootstrapOptions as_b(const InitialCluster& cluster = three()) {
+  return {.named = MemberIdentity{{"b", {"client"}}, {"u1"}, cluster},
+          .timeout = Duration::seconds(1),
+          .wal = testing::small_segments()};
+}
+
+class Start final : Clock, BootstrapPeers, BootstrapLog {
+ public:
+  explicit Start(MemoryDisk directory = {}) : disk(std::move(directory)) {}
+
+  // Nullopt: it has crashed after so many operations of the disk.
+  std::optional<Result<Place>> run(const BootstrapOptions& options, int operations = INT32_MAX) {
+    Bootstrap bootstrap(options, {*this, disk, *this, *this, Random(++lives_)});
+    for (bootstrap.start(); bootstrap.result() == nullptr;) {
+      if (disk.has_work(DiskLane::kLog)) {
+        if (operations-- == 0) return std::nullopt;
+        if (const auto done = disk.step(DiskLane::kLog)) bootstrap.on_disk_done(done->status);
+      } else if (!asked_.empty()) {
+        bootstrap.on_answer(read_record(std::exchange(asked_, {})));
+      } else {
+        now_ = bootstrap.next_deadline();
+        bootstrap.on_time();
+      }
+    }
+    return *bootstrap.result();
+  }
+  Result<Place> finish(const BootstrapOptions& options) {
+    return run(options).value_or(Error{ErrorCode::kIo, "crashed"});
+  }
+  Survivor state() {
+    auto read = read_survivor(disk, IfDamaged::kRefuse, LaterEntries::kApply);
+    REQUIRE(read.ok());
+    return std::move(read.value());
+  }
+
+  MemoryDisk disk;
+  std::map<std::string, PeerAnswer, std::less<>> answers;  // by URL
+  std::string warnings;
+
+ private:
+  Instant now() const override { return now_; }
+  void ask(const std::string& url) override { asked_ = url; }
+  Result<PeerAnswer> read_record(std::string_view record) const override {
+    const auto found = answers.find(record);
+    if (found == answers.end()) return Error{ErrorCode::kUnavailable, "does not answer"};
+    PeerAnswer answer = found->second;
+    answer.record = record;
+    return answer;
+  }
+  void inform(const std::string& /*text*/) override {}
+  void warn(const std::string& text) override { warnings += text; }
+
+  Instant now_;
+  std::string asked_;
+  std::uint64_t lives_ = 0;
+};
+
+Backup backup() {
+  Backup made{.header = {.cluster = ClusterId(9), .last = {Term(2), Index(1)}}};
+  std::vector<std::byte> put;
+  kv::encode_put(as_bytes("kept"), as_bytes("1"), put);
+  REQUIRE(made.machine.apply(Index(1), SharedBytes::copy_of(put)).ok());
+  return made;
+}
+
+void submit_all(Restoration restoration, MemoryDisk& disk) {
+  for (auto ops = restoration.next_batch(); !ops.empty(); ops = restoration.next_batch())
+    disk.submit({DiskLane::kLog, 1, std::move(ops)});
+}
+
+// Of b, with all operations still to be done.
+MemoryDisk restoring() {
+  MemoryDisk disk;
+  disk.put(kRestoringSnapshot, {});
+  Backup from = backup();
+  submit_all(
+      restoration_of_member(from, three(), NodeId(1), Incarnation(5), 0, testing::small_segments()),
+      disk);
+  return disk;
+}
+
+MemoryDisk finished(MemoryDisk disk) {
+  while (disk.has_work(DiskLane::kLog)) disk.step(DiskLane::kLog);
+  return disk;
+}
+
+// Keeps nothing that is not synced, all of it, and every second change.
+std::vector<MemoryDisk> after_crashes(const MemoryDisk& disk) {
+  return {disk.after_crash([](std::size_t) { return false; }),
+          disk.after_crash([](std::size_t) { return true; }),
+          disk.after_crash([](std::size_t i) { return i % 2 == 0; }),
+          disk.after_crash([](std::size_t i) { return i % 2 == 1; })};
+}
+
+PeerAnswer leader_of(const raft::Configuration& members, const char* token = "t") {
+  return {.members = members.members(),
+          .is_committed = true,
+          .is_of_leader = true,
+          .cluster = ClusterId(9),
+          .next_id = members.next_id(),
+          .token = three(token).token_hash()};
+}
+
+TEST_CASE("after a crash in a restore, the start is refused or has the whole backup") {
+  int refused = 0;
+  int whole = 0;
+  for (MemoryDisk disk = restoring(); disk.has_work(DiskLane::kLog); disk.step(DiskLane::kLog)) {
+    for (MemoryDisk& left : after_crashes(disk)) {
+      Start start(std::move(left));
+      const Result<Place> place = start.finish(as_b());
+      ++(place.ok() ? whole : refused);
+      CHECK((place.ok() ? start.state().machine.store().size() == 1
+                        : place.error().message.find("interrupted") != std::string::npos));
+    }
+  }
+  CHECK(refused > 0);
+  CHECK(whole > 0);
+}
+
+TEST_CASE("a forced cluster keeps the data and the id, whenever a crash interrupts it") {
+  BootstrapOptions forcing = as_b();
+  forcing.forces_new_cluster = true;
+  const ClusterId old = Start(finished(restoring())).state().identity.cluster;
+  bool is_done = false;
+  for (int operations = 0; !is_done; ++operations) {
+    Start first(finished(restoring()));
+    is_done = first.run(forcing, operations).has_value();
+    for (const MemoryDisk& left : after_crashes(first.disk)) {
+      Start plain(left);
+      REQUIRE(plain.finish(as_b()).ok());
+      CHECK(plain.state().machine.store().size() == 1);
+
+      Start again(left);
+      CHECK(again.finish(forcing).value().id == NodeId(1));
+      const Survivor forced = again.state();
+      CHECK(forced.machine.store().size() == 1);
+      CHECK(forced.identity.cluster != old);
+      CHECK(forced.configuration.members().size() == 1);
+      CHECK(forced.configuration.next_id() == NodeId(3));
+    }
+  }
+}
+
+TEST_CASE("the flag forces nothing if the last start had it too") {
+  BootstrapOptions forcing = as_b();
+  forcing.forces_new_cluster = true;
+  Start start(finished(restoring()));
+  start.disk.put("forced", {});
+
+  REQUIRE(start.finish(forcing).ok());
+  CHECK(start.state().configuration.members().size() == 3);
+  CHECK(start.warnings.starts_with("ignores --force-new-cluster"));
+
+  REQUIRE(start.finish(as_b()).ok());
+  REQUIRE(start.finish(forcing).ok());
+  CHECK(start.state().configuration.members().size() == 1);
+}
+
+TEST_CASE("a directory that was restored with the others takes the id of its name") {
+  const storage::Identity identity{.node = NodeId(2),
+                                   .incarnation = Incarnation(3),
+                                   .cluster = ClusterId(4),
+                                   .founders = {Incarnation(1), Incarnation(2), Incarnation(3)},
+                                   .format = kNewestVersion,
+                                   .founding_version = kNewestVersion};
+  Backup from = backup();
+  MemoryDisk disk;
+  submit_all({from.machine,
+              restore_state(from.header, from.machine, identity),
+              {{.identity = identity},
+               raft::Configuration::of_founders(identity.founders),
+               testing::small_segments()}},
+             disk);
+  Start start(finished(disk));
+
+  const auto alone = InitialCluster::make({{"b", {"u1"}}}, "t").value();
+  CHECK(start.finish(as_b(alone)).error().code == ErrorCode::kMismatch);
+  const Place place = start.finish(as_b()).value();
+
+  CHECK(place.id == NodeId(1));
+  CHECK(place.is_in_initial_cluster);
+  CHECK(start.state().identity.incarnation == Incarnation(2));
+}
+
+TEST_CASE("an empty founder is refused by its cluster, unless it has a new token") {
+  Start start;
+  start.answers["u0"] = leader_of(three().configuration());
+
+  CHECK(start.finish(as_b()).error().code == ErrorCode::kMismatch);
+  const Place place = start.finish(as_b(three("new"))).value();
+
+  CHECK(place.is_in_initial_cluster);
+  CHECK(place.other_cluster == ClusterId(9));
+}
+
+TEST_CASE("a lone founder that was once called founds no cluster, and joins when it is added") {
+  BootstrapOptions lone = as_b(InitialCluster::make({{"b", {"u1"}}}, "t").value());
+  const raft::Configuration without =
+      three().configuration().with_change({.remove = {NodeId(1)}}).value().settled();
+  Start start;
+  start.answers["u0"] = leader_of(without);
+  lone.caller = "u0";
+  CHECK(start.finish(lone).error().code == ErrorCode::kMismatch);
+
+  lone.caller.clear();
+  CHECK(start.finish(lone).error().code == ErrorCode::kMismatch);
+  start.answers["u2"] = leader_of(without.with_learner("u1").value());
+  start.answers["u0"].is_of_leader = false;
+  CHECK(start.finish(lone).value().id == NodeId(3));
+}
+
+TEST_CASE("a node with --join waits to be added, and then starts without an answer") {
+  BootstrapOptions joining{.id = NodeId(3), .join = {"u0"}, .timeout = Duration::seconds(1)};
+  Start start;
+  CHECK(start.finish(joining).error().message.starts_with("could not get a list"));
+
+  start.answers["u0"] = leader_of(three().configuration().with_learner("u3").value());
+  CHECK(start.finish(joining).value().join_by.size() == 3);
+
+  joining.join = {"gone"};
+  CHECK(start.finish(joining).value().is_member);
+}
+
+}  // namespace
+}  // namespace vesper::node::bootstrap_test
