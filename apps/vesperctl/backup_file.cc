@@ -8,13 +8,15 @@
 #include <filesystem>
 
 #include "apps/vesperctl/progress.h"
-#include "net/api/etcd/database_reader.h"
+#include "net/api/etcd/database_loader.h"
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
 
 namespace {
+
+using net::etcd::database::about_file;
 
 storage::FileSource with_progress(const storage::FileSource& file, const std::string& step) {
   const auto progress = std::make_shared<Progress>(step, file.size);
@@ -24,9 +26,10 @@ storage::FileSource with_progress(const storage::FileSource& file, const std::st
           }};
 }
 
-Error about_file(const std::string& path, const Error& why) {
-  const bool is_damage = why.code == ErrorCode::kCorruption || why.code == ErrorCode::kInvalid;
-  return {why.code, path + (is_damage ? " is damaged: " : ": ") + why.message};
+net::etcd::database::Warn warning_about(const std::string& path) {
+  return [path](const std::string& what) {
+    fmt::print(stderr, "vesperctl: warning: {}: {}\n", path, what);
+  };
 }
 
 Result<VerifiedBackup> read_database(const storage::FileSource& source, const BackupFile& file) {
@@ -41,18 +44,16 @@ Result<VerifiedBackup> read_database(const storage::FileSource& source, const Ba
   const Status hashed =
       has_hash ? net::etcd::check_hash(with_progress(source, "verifying")) : Status();
   if (!hashed.ok() && !file.skips_hash) return hashed.error();
-  auto contents = net::etcd::database::read_all(reader.value());
-  if (!contents.ok()) return contents.error();
-  auto& [state, warnings] = contents.value();
-  if (!has_hash) warnings.emplace_back("a member's database may lack the cluster's last writes");
-  if (!hashed.ok()) warnings.push_back(hashed.error().message + ": keys and values may be wrong");
-  for (const std::string& each : warnings)
-    fmt::print(stderr, "vesperctl: warning: {}: {}\n", file.path, each);
-  const storage::SnapshotHeader header = state.head.source;
-  Progress progress("loading", state.records.size(), Progress::Unit::kKeys);
-  auto machine = node::unflatten(std::move(state), [&] { progress.add(1); });
-  if (!machine.ok()) return machine.error();
-  return VerifiedBackup{std::move(machine.value()), header};
+  const auto warn = warning_about(file.path);
+  std::optional<Progress> progress;
+  auto backup = net::etcd::database::load(reader.value(), warn, [&](std::uint64_t records) {
+    if (!progress) progress.emplace("loading", records, Progress::Unit::kKeys);
+    progress->add(1);
+  });
+  if (!backup.ok()) return backup;
+  if (!has_hash) warn("a member's database may lack the cluster's last writes");
+  if (!hashed.ok()) warn(hashed.error().message + ": keys and values may be wrong");
+  return backup;
 }
 
 Result<VerifiedBackup> read_own_form(const storage::FileSource& source, const std::string& path) {
@@ -93,6 +94,15 @@ Result<VerifiedBackup> read_backup(const BackupFile& file) {
     return refusal(" is in use: stop etcd, or use etcdctl snapshot save");
   auto backup = read_database(source.value(), file);
   if (!backup.ok()) return about_file(path, backup.error());
+  return backup;
+}
+
+Result<VerifiedBackup> read_to_restore(const BackupFile& file) {
+  auto backup = read_backup(file);
+  if (!backup.ok()) return backup;
+  const Status usable = net::etcd::database::check_passwords(backup.value().machine.store().users(),
+                                                             warning_about(file.path));
+  if (!usable.ok()) return about_file(file.path, usable.error());
   return backup;
 }
 

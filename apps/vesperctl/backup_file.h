@@ -13,5 +13,7 @@ struct BackupFile {
 
 // Loads and verifies all of it, and prints progress and warnings. Errors name the file.
 Result<VerifiedBackup> read_backup(const BackupFile& file);
+// The same, but refuses a backup whose root could not log in.
+Result<VerifiedBackup> read_to_restore(const BackupFile& file);
 
 }  // namespace vesper::ctl
