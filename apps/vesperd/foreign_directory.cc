@@ -72,7 +72,9 @@ std::string describe_data(const fs::path& path, int level, NodeId node) {
         "Then, at each member: vesperctl restore FILE --data-dir NEW --name NAME --initial-cluster "
         "MEMBERS --initial-advertise-peer-urls URL. "
         "Or start vesper in an empty directory, and copy the keys with: vesperctl import "
-        "ETCD_ADDRESS VESPER_ADDRESS",
+        "ETCD_ADDRESS VESPER_ADDRESS. "
+        "Only a directory that etcdutl snapshot restore has just completed, without --wal-dir, is "
+        "converted, at a start with etcd's flags",
         path.string());
   }
   if (level == 1 && first_bytes(path).starts_with(kSnapshotBegins)) {
@@ -84,8 +86,9 @@ std::string describe_data(const fs::path& path, int level, NodeId node) {
   return {};
 }
 
-// The core reads these, and reports a log without an identity as damage.
-bool has_files_of_a_node(const fs::path& directory) {
+}  // namespace
+
+bool has_files_of_a_node(const std::string& directory) {
   std::error_code error;
   for (fs::directory_iterator at(directory, error), end; at != end; at.increment(error)) {
     const std::string name = at->path().filename();
@@ -95,8 +98,6 @@ bool has_files_of_a_node(const fs::path& directory) {
   }
   return false;
 }
-
-}  // namespace
 
 Status refuse_foreign_directory(const std::string& directory, NodeId node) {
   if (has_files_of_a_node(directory)) return {};

@@ -10,6 +10,9 @@
 
 namespace vesper {
 
+// The core reads these, and reports a log without an identity as damage.
+bool has_files_of_a_node(const std::string& directory);
+
 // A directory that is missing, or already has a node's identity, passes. Errors: kMismatch; it says
 // what to do.
 Status refuse_foreign_directory(const std::string& directory, NodeId node);

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <thread>
 
+#include "apps/vesperd/etcd_restore.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "core/bootstrap/bootstrap.h"
 #include "net/http/client.h"
@@ -111,10 +112,24 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   std::string url_;
 };
 
+// Refuses all data that is not a node's, except a restore of etcdutl. That has named members, so
+// it needs etcd's flags.
+Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& options) {
+  const std::string& directory = options.data_directory;
+  if (options.identity) {
+    auto restored = EtcdRestore::find(directory);
+    if (restored.ok() ? restored.value().has_value() : !has_files_of_a_node(directory))
+      return restored;
+  }
+  VESPER_TRY(refuse_foreign_directory(directory, options.node.id));
+  if (options.identity) VESPER_TRY(refuse_nested_directory(directory));
+  return std::optional<RestoredWal>();
+}
+
 Result<node::Place> find_place(const VesperdOptions& options, const std::string& caller,
                                net::Logger& logger) {
-  VESPER_TRY(refuse_foreign_directory(options.data_directory, options.node.id));
-  if (options.identity) VESPER_TRY(refuse_nested_directory(options.data_directory));
+  const auto restored = inspect_directory(options);
+  if (!restored.ok()) return restored.error();
   Result<net::TlsContext> tls = net::TlsContext();
   if (options.addresses.empty() && options.is_tls())
     tls = net::make_context(options.tls.files, options.tls.rules);
@@ -128,14 +143,19 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
 
   net::RealClock clock;
   Machine machine(*disk.value(), tls.value(), logger);
-  node::Bootstrap bootstrap({.named = options.identity,
-                             .id = options.node.id,
-                             .join = options.join,
-                             .timeout = Duration::milliseconds(options.join_timeout.count()),
-                             .forces_new_cluster = options.forces_new_cluster,
-                             .caller = caller,
-                             .wal = options.node.wal},
-                            {clock, machine, machine, machine, random.value()});
+  EtcdRestore::delete_converted(options.data_directory, machine);
+  std::optional<EtcdRestore> foreign;
+  if (const auto& wal = restored.value())
+    foreign.emplace(options.data_directory, *wal, *disk.value(), machine);
+  node::Bootstrap bootstrap(
+      {.named = options.identity,
+       .id = options.node.id,
+       .join = options.join,
+       .timeout = Duration::milliseconds(options.join_timeout.count()),
+       .forces_new_cluster = options.forces_new_cluster,
+       .caller = caller,
+       .wal = options.node.wal},
+      {clock, machine, machine, machine, random.value(), foreign ? &*foreign : nullptr});
   return machine.run(bootstrap, clock);
 }
 

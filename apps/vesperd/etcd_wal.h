@@ -1,0 +1,30 @@
+// Recognizes the WAL that `etcdutl snapshot restore` writes, in etcd 3.4 to 3.6. For N members it
+// has exactly these records:
+//
+//   the checksum's seed, the metadata, an empty snapshot    as in every first file of a WAL
+//   N entries of term 1, each of which adds a member        as at a member that etcd bootstraps
+//   a hard state of term 1 with a vote, and commit N
+//   a snapshot at entry N
+//
+// etcd itself never votes in term 1: members begin in it, and a campaign raises it. It serves only
+// in a later term, and appends that term to the WAL first.
+#pragma once
+
+#include <optional>
+
+#include "core/node/initial_cluster.h"
+#include "core/storage/disk.h"
+
+namespace vesper {
+
+struct RestoredWal {
+  node::InitialCluster cluster;  // its token is etcd's cluster id
+  NodeId id;
+};
+
+// Blocking. Nullopt: it has other records, so etcd has written to it.
+// Errors: kCorruption (with the offset; also if it ends early), kIo, kMismatch (vesper cannot have
+// such members).
+Result<std::optional<RestoredWal>> read_restored_wal(const storage::FileSource& file);
+
+}  // namespace vesper
