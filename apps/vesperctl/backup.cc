@@ -23,6 +23,8 @@ constexpr std::chrono::milliseconds kPiecePause{50};
 constexpr std::chrono::milliseconds kPieceTimeout{5000};
 // How often a newer snapshot may replace the one that is being fetched.
 constexpr int kRoundsMax = 10;
+// It waits for a quorum for so long, and for two election timeouts: the first vote may be split.
+constexpr std::chrono::seconds kQuorumPatience{2};
 
 // Why the backup failed, and the exit status.
 struct Failed {
@@ -57,11 +59,13 @@ class Backup {
   void made_progress() { until_ = Clock::now() + options_.timeout; }
 
   // Sets `wanted_`, the entry up to which the snapshot will go at least. It contains only entries
-  // that the node knew to be committed, and all writes that were acknowledged before.
+  // that the node knew to be committed. Unless it is local, it has all writes that were
+  // acknowledged before.
   bool ask_for_snapshot() {
     made_progress();
-    while (true) {
-      const Reply reply = api_.send(options_.address, "POST", "/snapshot", "");
+    const char* const path = options_.is_local ? "/snapshot?local" : "/snapshot";
+    for (Clock::time_point refused_since = Clock::now();;) {
+      const Reply reply = api_.send(options_.address, "POST", path, "");
       if (reply.is_success) {
         const std::string index = text_of(reply.body, "index");
         wanted_ = 0;
@@ -75,11 +79,37 @@ class Backup {
       }
       if (const std::string error = text_of(reply.body, "error"); !error.empty()) why = error;
       if (reply.is_denied()) return fails(why);
+      if (reply.status == 200) {
+        status_ = ask_status(options_.address, kPieceTimeout);
+        why = why_refused();
+        // A node that has a leader is catching up, which may take long.
+        if (status_.leader && !status_.is_current) refused_since = Clock::now();
+        if (Clock::now() - refused_since > kQuorumPatience + 2 * status_.election_timeout_max)
+          return fails(why);
+      } else {
+        refused_since = Clock::now();
+      }
       if (!may_go_on(why)) {
         if (reply.delivery == Delivery::kNotSent) failed_.exit_status = kUnreachable;
         return false;
       }
     }
+  }
+
+  std::string why_refused() const {
+    if (status_.phase == "forming") return "the node is not in a cluster yet";
+    if (status_.leader && !status_.is_current) return "the node has not caught up since its start";
+    if (!status_.is_current) {
+      return "the node has restarted without a quorum, and cannot know how far it had applied. Ask "
+             "another member. If the quorum is lost for good, start this one with "
+             "--force-new-cluster, or use vesperctl recover-with-data-loss";
+    }
+    if (options_.is_local) {
+      return "the node makes no local copy: that needs release 0.3.0. Stop it, and use vesperctl "
+             "recover-with-data-loss";
+    }
+    return "the node reaches no quorum, so it may lack acknowledged writes. To copy what it has, "
+           "add --local";
   }
 
   bool wait_for_snapshot() {

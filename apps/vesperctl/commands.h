@@ -126,6 +126,7 @@ struct BackupOptions {
   std::string file;
   std::chrono::milliseconds timeout{60'000};  // without any progress
   bool is_quiet = false;                      // prints no summary
+  bool is_local = false;                      // only what this node has applied; needs no quorum
 };
 // Asks a node for a snapshot that contains all writes acknowledged before, fetches it in pieces and
 // verifies it. The file gets its name, and replaces an existing one, when it is complete and
@@ -138,6 +139,7 @@ struct ExportOptions {
   std::string root_password_file;  // optional
   bool skips_hash = false;
   std::chrono::milliseconds timeout = BackupOptions().timeout;
+  bool is_local = false;
 };
 // Writes a snapshot of etcd.
 int run_export(const ExportOptions& options);

@@ -99,8 +99,8 @@ int run_export(const ExportOptions& options) {
   const bool is_node = Api::is_address(options.source);
   if (is_node) {
     source.path = fmt::format("{}.part-{}", options.file, ::getpid());
-    const int status =
-        run_backup({options.source, source.path, options.timeout, /*is_quiet=*/true});
+    const int status = run_backup(
+        {options.source, source.path, options.timeout, /*is_quiet=*/true, options.is_local});
     if (status != kSuccess) return status;
   }
   const Status exported = export_backup(source, options.file, root_hash.value());

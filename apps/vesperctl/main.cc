@@ -336,6 +336,9 @@ void add_wal(CLI::App& app, Work& work) {
   dump.add_flag("--json", options->as_json, "Print one JSON object per line");
 }
 
+constexpr const char* kLocalHelp =
+    "Copy what this node has applied, also without a quorum. It may lack acknowledged writes";
+
 void add_backup(CLI::App& app, Work& work) {
   const auto options = std::make_shared<BackupOptions>();
   CLI::App& backup =
@@ -346,6 +349,7 @@ void add_backup(CLI::App& app, Work& work) {
       .add_option("FILE", options->file,
                   "File to write. It gets this name only when it is complete and verified")
       ->required();
+  backup.add_flag("--local", options->is_local, kLocalHelp);
   add_timeout(backup, options->timeout, "Give up after this time without progress, in ms");
 }
 
@@ -500,6 +504,7 @@ void add_export(CLI::App& app, Work& work) {
   command.add_option("--root-password-file", options->root_password_file,
                      "File with the password that root gets in etcd");
   command.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
+  command.add_flag("--local", options->is_local, kLocalHelp);
   add_timeout(command, options->timeout,
               "Give up on a node after this time without progress, in ms");
 }

@@ -117,6 +117,8 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
   }
   status.memory = memory_in(find(json, "memory"));
   status.differences = number(json, "differences");
+  status.is_current = !find(json, "current").IsFalse();
+  status.election_timeout_max = std::chrono::milliseconds(number(json, "election_timeout_max_ms"));
   if (json.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
   const rapidjson::Value& nodes = find(json, "nodes");
   for (rapidjson::SizeType i = 0; nodes.IsArray() && i < nodes.Size(); ++i) {

@@ -39,6 +39,8 @@ struct NodeStatus {
   std::uint64_t format = 2;
   std::uint64_t highest_version = 2;
   std::uint64_t differences = 0;
+  bool is_current = true;  // it has all that it had applied before its restart
+  std::chrono::milliseconds election_timeout_max{0};  // older builds do not tell it
 
   struct Machine {
     std::int64_t clock_offset_ms = 0;  // at least so far ahead of this machine's clock

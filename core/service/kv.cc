@@ -17,6 +17,16 @@ class ExecuteHandler final : public HandlerOf<Execute> {
 class AskNodeHandler final : public HandlerOf<node::Request> {
   using HandlerOf::HandlerOf;
 
+  // A local snapshot must work without a quorum. So the rules that it contains judge its caller.
+  void on_node_ready() override {
+    const auto* const snapshot = std::get_if<node::MakeSnapshot>(&request_);
+    if (snapshot == nullptr || !snapshot->is_local || !view().is_current) return authenticate();
+    authenticator().admit(options_.credentials, Need::kRoot, while_open([this](const auto& result) {
+                            const auto* const error = std::get_if<RpcError>(&result);
+                            error != nullptr ? on_refused(*error) : run();
+                          }));
+  }
+
   void run() override {
     if (auto* get = std::get_if<node::Get>(&request_)) get->caller = caller();
     auto* const put = std::get_if<node::Put>(&request_);

@@ -17,12 +17,24 @@ class SnapshotHandler final : public Handler {
   static constexpr Duration kReadInterval = Duration::seconds(2);
   static constexpr Duration kConverterPoll = Duration::milliseconds(1);
 
+  bool has_lost_quorum() const {
+    return context_.timers.now() - context_.led_at >= context_.store_options.call_timeout;
+  }
+
+  // Not kUnavailable: etcd's clients would repeat the call for ever.
+  void start() override {
+    if (store() == nullptr || view().is_current || !has_lost_quorum()) return Handler::start();
+    finish(RpcError{Code::kFailedPrecondition,
+                    "this member has restarted without a quorum, and cannot know how far it had "
+                    "applied. Ask another member. If the quorum is lost for good, start this one "
+                    "with --force-new-cluster, or use vesperctl recover-with-data-loss"});
+  }
+
   void run() override {
     set_long_lived();
     if (!hold(kPlainBuffers)) return finish(too_many_requests());
     // Without a quorum the operator needs a snapshot most, and gets what this member has.
-    if (context_.timers.now() - context_.led_at >= context_.store_options.call_timeout)
-      return make({.is_local = true});
+    if (has_lost_quorum()) return make({.is_local = true});
     // Unlike MakeSnapshot, this waits for a leader.
     if (!count_request(true)) return;
     ask_any(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {

@@ -41,7 +41,7 @@ Begun begin_members(const HttpRequest& request) {
 }
 Begun begin_snapshot(const HttpRequest& request) {
   if (request.method == "GET") return begin_with(ReadSnapshot::parse(request.target));
-  if (request.method == "POST") return Call(MakeSnapshot());
+  if (request.method == "POST") return Call(MakeSnapshot::parse(request.target));
   return method_not_allowed(request.method, "GET, POST");
 }
 

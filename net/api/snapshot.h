@@ -6,7 +6,11 @@
 namespace vesper::net::api {
 
 struct MakeSnapshot {
-  node::Request asked() const { return node::MakeSnapshot(); }
+  bool is_local = false;
+
+  // The query: none, or `local`.
+  static MakeSnapshot parse(std::string_view target) { return {target.ends_with("?local")}; }
+  node::Request asked() const { return node::MakeSnapshot{.is_local = is_local}; }
   HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const;
 };
 

@@ -127,6 +127,8 @@ HttpReply status_reply(const StatusFacts& facts) {
   fmt::format_to(out, R"(,"cluster_version":{},"format":{},"highest_version":{})",
                  versions.cluster ? fmt::to_string(versions.cluster->value()) : "null",
                  versions.format.value(), kNewestVersion.value());
+  fmt::format_to(out, R"(,"current":{},"election_timeout_max_ms":{})", view.is_current,
+                 facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
   append_doubt(view.doubt, reply.body);
   append_machine(facts.runtime, reply.body);
   append_memory(facts.memory, reply.body);
