@@ -49,13 +49,24 @@ Result<node::PeerAnswer> answer_in(const Result<net::MemberList>& read) {
 // It does one thing at a time, and blocks for it: the process has nothing else to do yet.
 class Machine final : public storage::Disk, public node::BootstrapPeers, public node::BootstrapLog {
  public:
-  Machine(net::PosixDisk& disk, net::TlsContext tls, net::Logger& logger)
-      : disk_(disk), tls_(std::move(tls)), logger_(logger) {}
+  Machine(net::PosixDisk::Options directory, net::TlsContext tls, net::Logger& logger)
+      : directory_(std::move(directory)), tls_(std::move(tls)), logger_(logger) {}
+
+  // Creates and locks the directory. A start that fails before it writes leaves none behind.
+  Status open() {
+    if (disk_) return {};
+    auto disk = net::PosixDisk::open(directory_);
+    if (!disk.ok()) return disk.error();
+    disk_ = std::move(disk.value());
+    return {};
+  }
+  net::PosixDisk& disk() { return *disk_; }
 
   Result<node::Place> run(node::Bootstrap& bootstrap, const node::Clock& clock) {
     for (bootstrap.start(); bootstrap.result() == nullptr;) {
       if (!ops_.empty()) {
-        bootstrap.on_disk_done(disk_.run(std::exchange(ops_, {})));
+        VESPER_TRY(open());
+        bootstrap.on_disk_done(disk_->run(std::exchange(ops_, {})));
       } else if (!url_.empty()) {
         bootstrap.on_answer(members_at(std::exchange(url_, {})));
       } else {
@@ -67,10 +78,12 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
     return *bootstrap.result();
   }
 
-  Result<std::vector<storage::FileInfo>> list() override { return disk_.list(); }
-  Result<SharedBytes> read(const std::string& name) override { return disk_.read(name); }
+  Result<std::vector<storage::FileInfo>> list() override {
+    return disk_ ? disk_->list() : std::vector<storage::FileInfo>();
+  }
+  Result<SharedBytes> read(const std::string& name) override { return disk_->read(name); }
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override {
-    return disk_.read_range(name, range);
+    return disk_->read_range(name, range);
   }
   void submit(storage::DiskBatch batch) override { ops_ = std::move(batch.ops); }
   void ask(const std::string& url) override { url_ = url; }
@@ -105,7 +118,8 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
     return answer.ok() ? answer : failure("gives an " + answer.error().message);
   }
 
-  net::PosixDisk& disk_;
+  const net::PosixDisk::Options directory_;
+  std::unique_ptr<net::PosixDisk> disk_;
   const net::TlsContext tls_;
   net::Logger& logger_;
   std::vector<storage::DiskOp> ops_;
@@ -137,16 +151,18 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
   if (!tls.ok()) return tls.error();
   const Result<Random> random = net::seeded_by_the_system();
   if (!random.ok()) return random.error();
-  const auto disk =
-      net::PosixDisk::open({.directory = options.data_directory, .syncs = !options.skips_syncs});
-  if (!disk.ok()) return disk.error();
 
   net::RealClock clock;
-  Machine machine(*disk.value(), tls.value(), logger);
-  EtcdRestore::delete_converted(options.data_directory, machine);
+  Machine machine({.directory = options.data_directory, .syncs = !options.skips_syncs}, tls.value(),
+                  logger);
+  std::error_code error;
+  if (std::filesystem::exists(options.data_directory, error) || error) {
+    VESPER_TRY(machine.open());
+    EtcdRestore::delete_converted(options.data_directory, machine);
+  }
   std::optional<EtcdRestore> foreign;
   if (const auto& wal = restored.value())
-    foreign.emplace(options.data_directory, *wal, *disk.value(), machine);
+    foreign.emplace(options.data_directory, *wal, machine.disk(), machine);
   node::Bootstrap bootstrap(
       {.named = options.identity,
        .id = options.node.id,

@@ -51,8 +51,8 @@ class InitialCluster {
   std::string token_;
 };
 
-// The file `initial-cluster` of a founder has its digest, as a line of text. Without it, the initial
-// cluster says nothing about ids: those of an ip list follow its lines.
+// The file `initial-cluster` of a founder has its digest, as a line of text. Without it, the
+// initial cluster says nothing about ids: those of an ip list follow its lines.
 inline constexpr const char* kFoundingFile = "initial-cluster";
 std::string founding_line(std::uint64_t digest);
 

@@ -318,25 +318,33 @@ void Membership::on_other_cluster(const Frame& frame) {
 }
 
 // A node stops if it was started with the wrong directory. It has not been if it has found a leader
-// of its own, or if it was just restored: the others may be restored after it.
+// of its own. Nor if it was just restored with a new token: the others may be restored after it.
 void Membership::on_form(const Frame& frame, const Form& form) {
   const Lineage::Kinship kinship = lineage_.on_form(frame, form);
   if (kinship == Lineage::Kinship::kBehind) tell_formed(frame.from);
-  if (kinship != Lineage::Kinship::kForeign) return;
+  if (kinship != Lineage::Kinship::kForeign) {
+    strangers_.erase(frame.from);
+    return;
+  }
   const raft::Raft& raft = in_.raft;
   const bool is_other_restore = frame.cluster == in_.identity.cluster;
   const std::string other = is_other_restore ? "another restore of the backup" : "another cluster";
-  if (raft.configuration().find(frame.from) != nullptr) strangers_.insert(frame.from);
   const bool is_just_restored =
       !lineage_.founders().empty() && raft.log().last_index() == raft.log().base().index;
-  if (is_just_restored) {
-    return in_.reporter.ignore(name_of(frame.from) + " belongs to " + other +
-                               ": restore it too, or remove this member and add it again");
+  if (is_just_restored && !is_other_restore) {
+    return in_.reporter.ignore(name_of(frame.from) +
+                               " belongs to another cluster: waits until it is restored too");
   }
+  if (raft.configuration().find(frame.from) != nullptr) strangers_.insert(frame.from);
   if (has_known_leader_ || raft.leader() || !is_outnumbered_by(strangers_))
     return in_.reporter.ignore(name_of(frame.from) + " belongs to " + other);
-  in_.reporter.stop({ErrorCode::kMismatch,
-                     "the data directory belongs to " + other + " than most nodes in the list"});
+  std::string why = "the data directory belongs to " + other + " than most nodes in the list";
+  if (is_other_restore) {
+    why += ", where " + name_of(raft.id()) +
+           " or a peer has another data directory. Remove this member and add it again, or "
+           "restore all members with a new token";
+  }
+  in_.reporter.stop({ErrorCode::kMismatch, why});
 }
 
 // Without a lineage, the sender may be a stale member of an earlier restore.

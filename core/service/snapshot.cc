@@ -18,7 +18,8 @@ class SnapshotHandler final : public Handler {
   static constexpr Duration kConverterPoll = Duration::milliseconds(1);
 
   bool has_lost_quorum() const {
-    return context_.timers.now() - context_.led_at >= context_.store_options.call_timeout;
+    return !view().leader &&
+           context_.timers.now() - context_.led_at >= context_.store_options.call_timeout;
   }
 
   // Not kUnavailable: etcd's clients would repeat the call for ever.

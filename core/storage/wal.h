@@ -35,7 +35,7 @@
 // The checksums of heads, bodies, marks and closings start from the incarnation. So the log never
 // accepts old bytes of another data directory.
 //
-// That is layout 2. From format 3 on, a directory gets groups of layout 3, where no value can make a
+// That is layout 2. Formats 3 and 4 have groups of layout 3, in which no value can make a
 // torn write look like anything else. The magic of a head or mark names its layout, so the layout
 // can change between any two groups. Sizes are the same, and three things differ:
 //   - For a sector of zeros, or with a single 1 bit, the mark has the content instead of a CRC: 1,

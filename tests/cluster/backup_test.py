@@ -189,6 +189,8 @@ def wal_verify_and_dump_show_what_a_directory_holds(programs):
         entries = [record for record in records if record["record"] == "entry"]
         check_equal(entries[-1]["index"], last, "the last entry")
         check_equal((entries[-1]["key"], entries[-1]["value"]), ("key 69", "69"), "its put")
+        check_equal([records[-1].get(key) for key in ("record", "index", "fence")], ["commit", last, True],
+                    "a graceful stop ends the log with a fence")
         check_equal(records[0]["record"], "snapshot", "the snapshot comes first")
         after = {name: os.stat(os.path.join(directory, name)).st_mtime_ns for name in os.listdir(directory)}
         check_equal(after, before, "the directory is unchanged")
@@ -196,7 +198,7 @@ def wal_verify_and_dump_show_what_a_directory_holds(programs):
         # Torn: the mark and the body of the last group are missing. Damaged: a bit before it is flipped.
         segment = entries[-1]["file"]
         copy = os.path.join(cluster.dir, "copy")
-        for name, at, status, says in (("torn", entries[-1]["offset"], 1, "torn"), ("damaged", entries[-9]["offset"], 2, "damaged")):
+        for name, at, status, says in (("torn", records[-1]["offset"], 1, "torn"), ("damaged", entries[-9]["offset"], 2, "damaged")):
             shutil.rmtree(copy, ignore_errors=True)
             shutil.copytree(directory, copy)
             with open(os.path.join(copy, segment), "r+b") as file:

@@ -198,7 +198,7 @@ def a_start_with_an_id_reads_nothing_of_etcd(programs):
 
 def what_cannot_be_honoured_is_refused_by_name(programs):
     with Deployment(programs, clients="https", peers="https") as cluster:
-        for flag in ("--force-new-cluster --wal-dir=w --discovery-srv=a.test --proxy=on --nonsense=1 --cacert=c "
+        for flag in ("--wal-dir=w --discovery-srv=a.test --proxy=on --nonsense=1 --cacert=c "
                      "--client-cert-auth= --election-timeout=1s --election-timeout=01000 --heartbeat-interval=900 "
                      "--initial-cluster=m0 --initial-cluster-state=old --auto-compaction-retention=1d --bcrypt-cost=31 "
                      "--cipher-suites=TLS_RSA_WITH_AES_128_CBC_SHA --cipher-suites=X --tls-min-version=TLS1.0 "

@@ -5,6 +5,7 @@
 #include "core/node/reads.h"
 #include "core/node/watches.h"
 #include "core/node/writes.h"
+#include "tests/storage/memory_disk.h"
 
 namespace vesper::node::node_parts_test {
 namespace {
@@ -149,15 +150,46 @@ TEST_CASE_FIXTURE(Ports, "only the limits of voters go into a call") {
   CHECK(budget.with_limits({.memory_max = 500}).memory_max == 500);
 }
 
-TEST_CASE_FIXTURE(Ports, "while long reads are delayed, short ones go on") {
+// And what Reads needs: an empty log, which has a fence at index 0.
+struct ReadPorts : Ports {
+  storage::Wal empty_log() {
+    const storage::WalOptions small{.segment_bytes = storage::kSegmentBytesMin};
+    const storage::Identity identity{NodeId(0), Incarnation(1), ClusterId(1), {Incarnation(1)}};
+    disk.submit({storage::DiskLane::kLog, 1, storage::Wal::format(identity, small)});
+    while (disk.has_work(storage::DiskLane::kLog)) disk.step(storage::DiskLane::kLog);
+    return std::move(storage::Wal::recover(disk, identity, small).value().wal);
+  }
+
+  testing::MemoryDisk disk;
+  storage::Wal wal = empty_log();
+  Waiters waiters{answers};
+  ReadIndex read_index{raft};
+  Freshness freshness{{raft, wal, applied, read_index, waiters}, {.is_fence = true}};
+};
+
+TEST_CASE_FIXTURE(ReadPorts, "without a fence, a local read waits until a read index is applied") {
+  Freshness crashed({raft, wal, applied, read_index, waiters}, {});
+  Reads reads({options, kTimeout, *this, machine, applied, crashed, read_index, answers});
+  reads.add(RequestId(1), encoded({kv::Range{{"k", {}}}}), kv::Access::kLocalRead, {});
+
+  reads.serve();
+  crashed.on_granted({read_index.next_id(), Index(5)});
+  reads.serve();
+  CHECK(answers.list.empty());
+
+  applied = Index(5);
+  reads.serve();
+  take_answer<Called>(RequestId(1));
+}
+
+TEST_CASE_FIXTURE(ReadPorts, "while long reads are delayed, short ones go on") {
   for (char key = 'a'; key <= 'z'; ++key) {
     std::vector<std::byte> put;
     kv::encode_put(as_bytes(std::string(1, key)), as_bytes("1"), put);
     REQUIRE(machine.begin(applied = applied.next(), SharedBytes::copy_of(put)).ok());
   }
   options.slice_keys = 8;
-  ReadIndex read_index(raft);
-  Reads reads({options, kTimeout, *this, machine, applied, read_index, answers});
+  Reads reads({options, kTimeout, *this, machine, applied, freshness, read_index, answers});
   reads.delay_long_reads(true);
   reads.add(RequestId(1), encoded({kv::Range{{"a", "z"}}}), kv::Access::kLocalRead, {});
   reads.add(RequestId(2), encoded({kv::Range{{"a", "f"}}}), kv::Access::kLocalRead, {});
@@ -168,9 +200,8 @@ TEST_CASE_FIXTURE(Ports, "while long reads are delayed, short ones go on") {
   take_answer<Called>(RequestId(1));
 }
 
-TEST_CASE_FIXTURE(Ports, "a read without retry is rejected, while a call goes on") {
-  ReadIndex read_index(raft);
-  Reads reads({options, kTimeout, *this, machine, applied, read_index, answers});
+TEST_CASE_FIXTURE(ReadPorts, "a read without retry is rejected, while a call goes on") {
+  Reads reads({options, kTimeout, *this, machine, applied, freshness, read_index, answers});
   const kv::Operation range{kv::Range{{"k", {}}}};
   const RequestId first = read_index.next_id();
   reads.add(RequestId(1), encoded(range), kv::Access::kRead, {});

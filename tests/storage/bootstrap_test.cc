@@ -77,7 +77,8 @@ class Start final : Clock, BootstrapPeers, BootstrapLog {
 };
 
 Backup backup() {
-  Backup made{.header = {.cluster = ClusterId(9), .last = {Term(2), Index(1)}}};
+  Backup made{.machine = kv::StateMachine(),
+              .header = {.cluster = ClusterId(9), .last = {Term(2), Index(1)}}};
   std::vector<std::byte> put;
   kv::encode_put(as_bytes("kept"), as_bytes("1"), put);
   REQUIRE(made.machine.apply(Index(1), SharedBytes::copy_of(put)).ok());

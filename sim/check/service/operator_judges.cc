@@ -128,6 +128,8 @@ class SnapshotJudge final : public Judge {
   bool explains(const service::RpcError& error) const override {
     if (error == service::error_of(kv::Failure::kNoSpace))
       return facts_.world.view(member_.id).disk_full;
+    if (error.message.find("restarted without a quorum") != std::string::npos)
+      return was_leaderless_ && !facts_.world.view(member_.id).is_current;
     return has_answer_of<node::SnapshotRead>() &&
            error.message.find("snapshot") != std::string::npos;
   }
