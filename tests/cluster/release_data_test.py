@@ -1,4 +1,4 @@
-"""Data directories that earlier releases wrote open whole, and their clusters can be raised to the newest version.
+"""Data directories and backups of earlier releases open whole, and their clusters can be raised to the newest version.
 
 The archives in release_data/ come from the releases' own programs. For one more release:
     release_data_test.py --record FORMAT FOLDER_OF_ITS_PROGRAMS"""
@@ -8,18 +8,29 @@ import concurrent.futures
 import contextlib
 import json
 import pathlib
+import re
+import socket
 import sys
 import tarfile
 import types
 
 import members
-from harness import CALM, Cluster, ask, check, check_equal, get, main, run, wait_until
+from certificates import must
+from harness import CALM, ETCDCTL, Cluster, ask, binds, check, check_equal, get, main, run, wait_until
+from named_members_test import Pods
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent / "release_data"
 # Without a secret, the numbers of sessions are the same on every machine.
 OPTIONS = ("--insecure", "--segment-size", "1", "--check-interval", "100", *CALM)
 VALUES = ["plain", "", "caf\u00e9 \U0001f600 \"quoted\"\n", 17, None, {"a": [1, "b"]}]
 PAIRS = {f"key {number}": VALUES[number % len(VALUES)] for number in range(12)}
+# These are in the logs of members that were started with etcd's flags, so they cannot be chosen for each run.
+PEER_URLS = [[f"http://127.0.3.{pod + 1}:9380"] for pod in range(3)]
+BACKUPS = ("vesper.backup", "etcd.db")
+
+
+def newest_version(programs):
+    return int(re.search(r"cluster versions \d+ to (\d+)", must([programs.vesperd, "--version"]))[1])
 
 
 def b64(text):
@@ -67,47 +78,123 @@ def write_with_etcds_api(address, number):
     v3(address, "auth/role/delete", role="gone")
 
 
+def make_snapshot(cluster, node):
+    index = cluster.commit()
+    wait_until(lambda: cluster.status(node)["applied"] >= index, "it has applied all")
+    ask(cluster.addresses[node], "POST", "/snapshot")
+    wait_until(lambda: cluster.status(node)["snapshot"] >= index, "a snapshot")
+
+
+def write_in_steps(cluster, version, after_step):
+    """Returns what check_whole expects."""
+    address, clients = cluster.addresses[cluster.wait_leader()], []
+    for step in (1, 2, 3):
+        for key, value in PAIRS.items():
+            if step < 3 or key < "key 5":
+                cluster.put_done(key, step if step == 1 else value)
+        clients.append(ask(address, "POST", "/session").json["payload"]["client"])
+        check_equal(put_once(address, clients[-1], 1, VALUES[2]).code, "success", "a put in a session")
+        if version > 1:
+            write_with_etcds_api(address, step)
+        after_step(step)
+    cluster.put_done("once", "later")
+    return {"clients": clients, "etcd": etcd_state(address) if version > 1 else None}
+
+
+def pack(cluster, version, kind, expected, files=None):
+    """Kills the nodes first. The default for `files` is their directories."""
+    for node in cluster.up():
+        cluster.kill(node)
+    pathlib.Path(cluster.dir, "expected.json").write_text(json.dumps(expected))
+    with tarfile.open(ARCHIVES / f"format-{version}-{kind}.tar.xz", "w:xz") as archive:
+        for name in ["expected.json", *(files or (f"data-{node}" for node in range(len(cluster.addresses))))]:
+            archive.add(pathlib.Path(cluster.dir, name), name)
+
+
+def unpack(cluster, version, kind):
+    with tarfile.open(ARCHIVES / f"format-{version}-{kind}.tar.xz") as archive:
+        archive.extractall(cluster.dir)
+    return json.loads(pathlib.Path(cluster.dir, "expected.json").read_text())
+
+
 def record(programs, version, nodes):
     """Of three nodes, one lacks the last entries and has no snapshot. The others have different snapshots."""
     with Cluster(programs, nodes, spare=1) as cluster:
         leader = cluster.start_all(*(OPTIONS[1:] if version == 1 else OPTIONS), "--trailing-entries", "2")
-        address, others = cluster.addresses[leader], [node for node in range(nodes) if node != leader]
-        clients = []
-        for step in (1, 2, 3):
-            for key, value in PAIRS.items():
-                if step < 3 or key < "key 5":
-                    cluster.put_done(key, step if step == 1 else value)
-            clients.append(ask(address, "POST", "/session").json["payload"]["client"])
-            check_equal(put_once(address, clients[-1], 1, VALUES[2]).code, "success", "a put in a session")
-            if version > 1:
-                write_with_etcds_api(address, step)
+        others = [node for node in range(nodes) if node != leader]
+
+        def after_step(step):
             if step < 3:
-                node = others[0] if others and step == 1 else leader
-                index = cluster.status(leader)["commit"]
-                ask(cluster.addresses[node], "POST", "/snapshot")
-                wait_until(lambda: cluster.status(node)["snapshot"] >= index, "a snapshot")
+                make_snapshot(cluster, others[0] if others and step == 1 else leader)
             if others and step == 1:
                 cluster.kill(others[1])
-        cluster.put_done("once", "later")
-        expected = {"clients": clients, "etcd": etcd_state(address) if version > 1 else None}
-        pathlib.Path(cluster.dir, "expected.json").write_text(json.dumps(expected))
-        for node in cluster.up():
-            cluster.kill(node)
-        with tarfile.open(ARCHIVES / f"format-{version}-of-{nodes}.tar.xz", "w:xz") as archive:
-            for name in ["expected.json", *(f"data-{node}" for node in range(nodes))]:
-                archive.add(pathlib.Path(cluster.dir, name), name)
+        pack(cluster, version, f"of-{nodes}", write_in_steps(cluster, version, after_step))
+
+
+@contextlib.contextmanager
+def named_members(programs):
+    with socket.socket(socket.AF_UNIX) as lock:
+        wait_until(lambda: binds(lock, "\0vesper-test-release-peers"), "no other test uses the peer URLs")
+        with Pods(programs, 3) as pods:
+            pods.peers = PEER_URLS
+            yield pods
+
+
+def start_two_founders_and_a_later_member(pods, nodes, *options):
+    for pod in nodes:
+        pods.start(pod, *OPTIONS, *options, f"--initial-cluster-state={'existing' if pod == 2 else 'new'}",
+                   initial=range(max(2, pod + 1)))
+
+
+def restore_members(pods, file):
+    for pod in range(3):
+        must([pods.programs.vesperctl, "restore", file, "--segment-size", 1, *pods.identity(pod, None)], cwd=pods.dir)
+
+
+def record_joined(programs, version):
+    """With etcd's flags. The third member joins by a snapshot. The backups have the last state."""
+    with named_members(programs) as pods:
+        start_two_founders_and_a_later_member(pods, (0, 1), "--trailing-entries", "2")
+        leader = pods.wait_leader()
+
+        def after_step(step):
+            if step == 1:
+                make_snapshot(pods, leader)
+                pods.member(leader, "add", "pod2", "--learner", "--peer-urls", PEER_URLS[2][0])
+                start_two_founders_and_a_later_member(pods, [2])
+                wait_until(lambda: pods.etcdctl(leader, "member", "promote", "3").returncode == 0, "the promotion")
+                pods.wait_voters(0, 1, 2)
+        expected = write_in_steps(pods, version, after_step)
+        pack(pods, version, "joined", expected)
+        start_two_founders_and_a_later_member(pods, range(3))
+        address = pods.addresses[pods.wait_settled()]
+        must([programs.vesperctl, "backup", address, BACKUPS[0]], cwd=pods.dir)
+        must([*ETCDCTL, "--endpoints", address, "snapshot", "save", BACKUPS[1]], cwd=pods.dir)
+        pack(pods, version, "backups", expected, BACKUPS)
+
+
+def record_restored(programs, version):
+    """First no member has run. Then two have taken a write, and the third has still not run."""
+    with named_members(programs) as pods:
+        expected = unpack(pods, version, "backups")
+        restore_members(pods, BACKUPS[0])
+        pack(pods, version, "restored", expected)
+        for pod in (0, 1):
+            pods.start(pod, *OPTIONS)
+        leader = pods.put_done("after the restore", 1)
+        pack(pods, version, "restored-and-written", expected | {"etcd": etcd_state(pods.addresses[leader])})
 
 
 @contextlib.contextmanager
 def opened(programs, version, nodes):
     with Cluster(programs, nodes, spare=1) as cluster:
-        with tarfile.open(ARCHIVES / f"format-{version}-of-{nodes}.tar.xz") as archive:
-            archive.extractall(cluster.dir)
+        expected = unpack(cluster, version, f"of-{nodes}")
         cluster.start_all(*OPTIONS)
-        yield cluster, json.loads(pathlib.Path(cluster.dir, "expected.json").read_text())
+        yield cluster, expected
 
 
-def check_whole(cluster, expected, version):
+def check_whole(cluster, expected, version=None):
+    """Without a version, the members must only agree on one."""
     address = cluster.addresses[cluster.wait_settled()]
     for key, value in PAIRS.items():
         check_equal(cluster.get_until_answered(key, 30).json["payload"]["value"], value, key)
@@ -119,10 +206,20 @@ def check_whole(cluster, expected, version):
     if expected["etcd"]:
         check_equal(etcd_state(address), expected["etcd"], "keys, history, leases and users")
 
-    def states():
-        views = [cluster.status(node) or {} for node in cluster.up()]
-        return {(view.get("cluster_version"), view.get("format"), view.get("state_hash")) for view in views}
-    wait_until(lambda: [state[:2] for state in states()] == [(version, version)], "equal states")
+    def are_equal():
+        views = [cluster.status(node) or {} for node in cluster.processes]
+        states = {(view.get("cluster_version"), view.get("format"), view.get("state_hash")) for view in views}
+        return [state[:2] for state in states] == [(version or views[0].get("format", 0),) * 2]
+    wait_until(are_equal, "equal states")
+
+
+def check_password(cluster):
+    """It enables authentication, so it comes last."""
+    address = cluster.addresses[cluster.wait_settled()]
+    v3(address, "auth/user/add", name="root", password="root")
+    v3(address, "auth/user/grant", user="root", role="root")
+    v3(address, "auth/enable")
+    check(v3(address, "auth/authenticate", name="user 1", password="secret")["token"], "a login")
 
 
 def add_member(cluster):
@@ -145,31 +242,88 @@ def ctl(cluster, command):
     return run([cluster.programs.vesperctl, command, members.at(cluster)])
 
 
+def raise_version(cluster):
+    newest = newest_version(cluster.programs)
+    check_equal(ctl(cluster, "raise-version").stdout, f"cluster version: {newest}\n", "what the raise prints")
+    return newest
+
+
 def format_1_is_migrated_at_the_start(programs):
+    newest = newest_version(programs)
     for nodes in (1, 3):
         with opened(programs, 1, nodes) as (cluster, expected):
-            check_whole(cluster, expected, 3)
+            check_whole(cluster, expected, newest)
             add_member(cluster)
-            check_whole(cluster, expected, 3)
+            check_whole(cluster, expected, newest)
             restart_from_snapshots(cluster)
-            check_whole(cluster, expected, 3)
+            check_whole(cluster, expected, newest)
             address = cluster.addresses[cluster.wait_leader()]
             check_equal(put_once(address, expected["clients"][0], 2, "a\nb").code, "success", "the session's next put")
             check_equal(v3(address, "kv/range", key=b64("once"))["kvs"][0]["value"], b64("a\nb"), "its value")
 
 
-def format_2_stays_until_it_is_raised(programs):
-    for nodes in (1, 3):
-        with opened(programs, 2, nodes) as (cluster, expected):
-            check_whole(cluster, expected, 2)
-            check("can still go back" in ctl(cluster, "doctor").stdout, "the doctor names the way back")
+def formats_2_and_3_stay_until_they_are_raised(programs):
+    newest = newest_version(programs)
+    for version, nodes in (2, 1), (2, 3), (3, 1), (3, 3):
+        with opened(programs, version, nodes) as (cluster, expected):
+            check_whole(cluster, expected, version)
+            check_equal("can still go back" in ctl(cluster, "doctor").stdout, version < newest,
+                        "whether the doctor names the way back")
             for _ in range(2):
-                check_equal(ctl(cluster, "raise-version").stdout, "cluster version: 3\n", "what the raise prints")
+                raise_version(cluster)
             check("raise-version" not in ctl(cluster, "doctor").stdout, "the doctor still asks for a raise")
             add_member(cluster)
-            check_whole(cluster, expected, 3)
+            check_whole(cluster, expected, newest)
             restart_from_snapshots(cluster)
-            check_whole(cluster, expected, 3)
+            check_whole(cluster, expected, newest)
+            check_password(cluster)
+
+
+def founders_and_a_later_member_restart_with_etcds_flags(programs):
+    for keeps_initial_flags in (True, False):
+        with named_members(programs) as pods:
+            expected = unpack(pods, 3, "joined")
+            for pod in (2, 1, 0):
+                if keeps_initial_flags:
+                    start_two_founders_and_a_later_member(pods, [pod])
+                else:
+                    pods.start(pod, *OPTIONS, has_identity=False)
+                wait_until(lambda: pods.status(pod), "it starts without those that come after it")
+            check_raise_of_named_members(pods, expected)
+
+
+def check_raise_of_named_members(pods, expected):
+    pods.wait_voters(0, 1, 2)
+    check_whole(pods, expected, 3)
+    newest = raise_version(pods)
+    restart_from_snapshots(pods)
+    pods.wait_voters(0, 1, 2)
+    check_whole(pods, expected, newest)
+    check_password(pods)
+
+
+def members_that_were_restored_one_by_one_are_one_cluster(programs):
+    for kind in ("restored", "restored-and-written"):
+        with named_members(programs) as pods:
+            expected = unpack(pods, 3, kind)
+            pods.start_all(*OPTIONS)
+            check_raise_of_named_members(pods, expected)
+
+
+def backups_in_both_forms_are_restored_whole(programs):
+    for file in BACKUPS:
+        with Pods(programs, 3) as pods:
+            expected = unpack(pods, 3, "backups")
+            restore_members(pods, file)
+            pods.start_all(*OPTIONS)
+            check_whole(pods, expected)
+            check_password(pods)
+        with Cluster(programs, 1) as cluster:
+            expected = unpack(cluster, 3, "backups")
+            must([programs.vesperctl, "restore", file, "new", "--nodes", 1, "--bump-revision", 0], cwd=cluster.dir)
+            directory, = (each.parent for each in pathlib.Path(cluster.dir, "new").rglob("identity"))
+            cluster.start(0, *OPTIONS, data_dir=directory)
+            check_whole(cluster, expected)
 
 
 def a_raise_needs_every_member(programs):
@@ -177,7 +331,8 @@ def a_raise_needs_every_member(programs):
         away = cluster.follower_of(cluster.wait_settled())
         cluster.kill(away)
         refused = ctl(cluster, "raise-version")
-        check(refused.returncode == 1 and f"n{away} did not confirm version 3" in refused.stderr, refused)
+        words = f"n{away} did not confirm version {newest_version(programs)}"
+        check(refused.returncode == 1 and words in refused.stderr, refused)
         check_whole(cluster, expected, 2)
 
 
@@ -216,17 +371,24 @@ def a_new_cluster_has_the_newest_version_and_no_plain_session_numbers(programs):
         leader = cluster.start_all(*OPTIONS)
         check_equal(ask(cluster.addresses[leader], "POST", "/session").code, "success", "a registration")
         status = wait_until(lambda: cluster.status(leader), "a status")
-        check_equal((status["cluster_version"], status["format"]), (3, 3), "the versions")
+        check_equal((status["cluster_version"], status["format"]), (newest_version(programs),) * 2, "the versions")
         for guess in range(1, status["last"] + 1):
             check_equal(put_once(cluster.addresses[leader], guess, 1, "x").status, 409, f"a put as client {guess}")
 
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--record"]:
-        release = types.SimpleNamespace(vesperd=pathlib.Path(sys.argv[3], "vesperd").resolve())
+        folder, its_format = pathlib.Path(sys.argv[3]).resolve(), int(sys.argv[2])
+        release = types.SimpleNamespace(vesperd=folder / "vesperd", vesperctl=folder / "vesperctl")
         for size in (1, 3):
-            record(release, int(sys.argv[2]), size)
+            record(release, its_format, size)
+        if its_format > 2:
+            record_joined(release, its_format)
+            record_restored(release, its_format)
     else:
-        main([format_1_is_migrated_at_the_start, format_2_stays_until_it_is_raised, a_raise_needs_every_member,
+        main([format_1_is_migrated_at_the_start, formats_2_and_3_stay_until_they_are_raised,
+              founders_and_a_later_member_restart_with_etcds_flags,
+              members_that_were_restored_one_by_one_are_one_cluster, backups_in_both_forms_are_restored_whole,
+              a_raise_needs_every_member,
               copies_are_bounded_before_the_raise, the_dump_knows_every_command,
               a_new_cluster_has_the_newest_version_and_no_plain_session_numbers])
