@@ -1,4 +1,4 @@
-"""A script that was written for a release keeps working: interfaces/ lists the commands, flags and routes of each."""
+"""A script that was written for a release keeps working: interfaces/ lists what each one offers."""
 
 import json
 import pathlib
@@ -7,7 +7,7 @@ import socket
 
 import grpc
 
-from certificates import must
+from certificates import SecureCluster, must
 from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run
 
 
@@ -30,6 +30,28 @@ def every_command_and_flag_exists(programs):
         check(has_free_text or re.search(rf"Usage: \S*{command} ", text), f"{command} is gone")
         offered = re.findall(r"--[\w-]+" if has_free_text else r"^  (--[\w-]+)", text, re.MULTILINE)
         check_equal(flags - set(offered), set(), f"flags that {command} has lost")
+
+
+def every_flag_of_etcd_is_still_taken(programs):
+    text = must([programs.vesperd, "--name=any", "--help"])
+    taken = " ".join(group for group in text.split("\n\n")[1:] if not group.startswith("Refused")).split()
+    for _, flags in released("etcd"):
+        check_equal(flags - set(taken), set(), "flags that are unknown or refused")
+
+
+def every_metric_exists(programs):
+    with SecureCluster(programs, 1) as cluster:
+        cluster.start_all()
+        cluster.put_done("key", "value")
+        offered = re.findall(r"^# TYPE (\w+)", ask(cluster.addresses[0], "GET", "/metrics").body, re.MULTILINE)
+    for _, names in released("metrics"):
+        check_equal(names - set(offered), set(), "lost metrics")
+
+
+def every_action_of_scenarios_exists(programs):
+    offered = re.findall(r"^[\w-]+", must([programs.vesper_sim, "words"]), re.MULTILINE)
+    for _, names in released("actions"):
+        check_equal(names - set(offered), set(), "lost actions")
 
 
 def every_route_exists(programs):
@@ -107,6 +129,7 @@ def the_matrix_counts_faults_in_hunts_and_merges(programs):
 
 
 if __name__ == "__main__":
-    main([every_command_and_flag_exists, every_route_exists, each_program_tells_its_release_commit_and_formats,
+    main([every_command_and_flag_exists, every_flag_of_etcd_is_still_taken, every_metric_exists,
+          every_action_of_scenarios_exists, every_route_exists, each_program_tells_its_release_commit_and_formats,
           the_first_flags_of_vesperd_take_effect, the_first_flags_of_the_simulator_take_effect,
           the_matrix_counts_faults_in_hunts_and_merges])
