@@ -6,6 +6,10 @@ foreach name : ['case', 'cluster']
     suite: 'sim', timeout: 300, env: property_env)
 endforeach
 
+test('property_release_5c59629',
+  executable('release_5c59629', 'release_5c59629.cc', dependencies: property, override_options: test_code),
+  suite: 'sim', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
+
 # The test itself builds 'examples/lock.cc', from the installed files.
 compiler = cpp.cmd_array() + get_option('cpp_link_args')
 if get_option('b_sanitize') != 'none'

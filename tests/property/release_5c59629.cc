@@ -1,0 +1,144 @@
+// Uses every name of <vesper/property.h> as the release 5c59629 (0.2.0) has it. Users have such
+// programs, so this one must compile and pass without a change.
+#include <vesper/property.h>
+
+#include <sstream>
+#include <type_traits>
+
+using namespace vesper::property;
+
+namespace {
+
+static_assert(std::is_same_v<Time, std::chrono::milliseconds>);
+static_assert(std::is_same_v<Revision, std::int64_t>);
+static_assert(std::is_base_of_v<std::runtime_error, CallError>);
+static_assert(std::is_base_of_v<CallError, Rejected> && std::is_base_of_v<CallError, Unknown>);
+
+Task<std::int64_t> number_at(Client& client, std::string key) {
+  co_return (co_await client.get(key)).number();
+}
+
+Task<> use_keys(Client& client) {
+  const KeyValue given = co_await client.get("given", Read::kLinearizable);
+  RC_ASSERT(given.exists() && given.key == "given" && given.value == "7");
+  RC_ASSERT(given.created == given.modified && given.lease == Lease::kNone);
+  co_await client.put("keys/a", "1");
+  const Revision before = client.revision();
+
+  Txn txn = Txn().if_absent("keys/b").if_value("keys/a", "1").if_unchanged(given);
+  const bool has_held = co_await client.commit(txn.put("keys/b", "2").erase("keys/a"));
+  const std::vector<KeyValue> changes = co_await client.watch("keys/", before, 5s);
+  const std::vector<KeyValue> listed = co_await client.list("keys/");
+  Task<std::int64_t> reading = number_at(client, "keys/b");
+  Task<std::int64_t> moved = std::move(reading);
+  const std::int64_t number = co_await moved;
+  RC_ASSERT(has_held && changes.size() == 2 && listed.size() == 1 && number == 2);
+
+  const bool has_existed = co_await client.erase("keys/b");
+  const KeyValue absent = co_await client.get("absent", Read::kSerializable);
+  const std::vector<KeyValue> none = co_await client.list("absent", Read::kSerializable);
+  RC_ASSERT(has_existed && !absent.exists() && none.empty());
+}
+
+Task<> use_leases(Client& client) {
+  const Lease lease = co_await client.grant(2s);
+  client.keep_alive(lease);
+  co_await client.put("leased/a", "1", lease);
+  const Lock lock = co_await client.lock("lock", lease);
+  const Time began = client.now();
+  co_await client.sleep(3s);
+  const bool is_held = co_await client.commit(Txn().if_held(lock).put("leased/b", "2", lease));
+  RC_ASSERT(is_held && !lock.key.empty() && lock.revision > 0 && client.now() >= began + 3s);
+  co_await client.unlock(lock);
+  co_await client.revoke(lease);
+}
+
+void every_call_works(Simulation& simulation, const Plan<int>& plan) {
+  const Simulation::Condition has_settled = [](const State& state) {
+    int leaders = 0;
+    for (const Node& node : state.nodes())
+      leaders += node.is_up && node.is_leader && node.term > 0 && node.revision == state.revision();
+    return leaders == 1 && state.now() > 0ms && state.list("leased/").empty();
+  };
+  simulation.given("given", "7");
+  simulation.always("the given key stays",
+                    [](const State& state) { return state.get("given").number() == 7; });
+  simulation.eventually("it has settled", has_settled);
+  simulation.set_timeout(30s);
+  int finished = 0;
+  simulation.run(plan, [&](Client& client, int what) -> Task<> {
+    RC_ASSERT(client.id() == what);
+    if (what == 0) co_await use_keys(client);
+    if (what == 1) co_await use_leases(client);
+    ++finished;
+  });
+  RC_ASSERT(finished == 2);
+}
+
+Plan<int> calm_plan() {
+  const Cluster cluster{
+      .nodes = 3, .latency = 1ms, .loss_percent = 0, .snapshot_entries = 0, .seed = 1};
+  const Operation<int> first{.client = 0, .at = 0ms, .what = 0, .fault = std::nullopt};
+  return {.cluster = cluster, .faults = {}, .operations = {first, {1, 10ms, 1}}};
+}
+
+Plan<int> plan_with_every_fault() {
+  Plan<int> plan{{3, 2ms, 1, 10, 2}, {{Fault::kStop, Fault::kAll, 20s, 1s}}, {}};
+  Time at = 0ms;
+  for (const Fault::Kind kind :
+       {Fault::kCrash, Fault::kPause, Fault::kIsolate, Fault::kCutLink, Fault::kClockJump})
+    plan.faults.push_back({.kind = kind, .node = Fault::kLeader, .at = at += 3s, .length = 1s});
+  for (const ClientFault::Kind kind :
+       {ClientFault::kPauseBefore, ClientFault::kPauseAfter, ClientFault::kCrashBefore,
+        ClientFault::kCrashAfter, ClientFault::kLoseRequest, ClientFault::kDelayRequest,
+        ClientFault::kLoseAnswer})
+    plan.operations.push_back({0, 0ms, 1, ClientFault{.kind = kind, .call = 1, .length = 1s}});
+  return plan;
+}
+
+void only_known_outcomes_count(Simulation& simulation, const Plan<int>& plan) {
+  std::size_t begun = 0;
+  std::size_t acknowledged = 0;
+  std::size_t rejected = 0;
+  simulation.eventually("it has each acknowledged put, and no rejected one", [&](const State& at) {
+    return at.list("put/").size() >= acknowledged && at.list("put/").size() <= begun - rejected;
+  });
+  simulation.run(plan, [&](Client& client, int /*what*/) -> Task<> {
+    const std::string key = "put/" + std::to_string(++begun);
+    try {
+      co_await client.put(key, "1");
+      ++acknowledged;
+    } catch (const Rejected&) {
+      ++rejected;
+    } catch (const Unknown&) {
+    }
+  });
+}
+
+void plans_and_transactions_are_printed(Simulation& simulation, const Plan<int>& plan) {
+  std::ostringstream plan_text;
+  std::ostringstream txn_text;
+  plan_text << plan;
+  txn_text << Txn().put("a key", "1") << gen::txn({"a", "b"})(rc::Random(), 10).value();
+  RC_ASSERT(!plan_text.str().empty() && txn_text.str().find("a key") != std::string::npos);
+  only_known_outcomes_count(simulation, plan);
+}
+
+}  // namespace
+
+int main() {
+  const gen::PlanOptions options{.clients_max = 2,
+                                 .operations_max = 4,
+                                 .faults_max = 1,
+                                 .client_fault_percent = 50,
+                                 .clusters = gen::cluster(),
+                                 .faults = gen::fault(),
+                                 .client_faults = gen::client_fault()};
+  const rc::Gen<int> one = rc::gen::just(1);
+  const bool passes =
+      check("every call", rc::gen::just(calm_plan()), every_call_works) &&
+      check("every fault", rc::gen::just(plan_with_every_fault()), only_known_outcomes_count) &&
+      check("the default plans", gen::plan(one), only_known_outcomes_count) &&
+      check("plans with options", gen::plan(one, options), plans_and_transactions_are_printed);
+  return passes ? 0 : 1;
+}
