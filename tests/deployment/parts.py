@@ -9,7 +9,8 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "build-deployment"
 KUBERNETES = "1.34.3"
-RELEASE = "85eb1ab"
+# Those from which a cluster is upgraded one node at a time.
+RELEASES = ("85eb1ab", "5c59629")
 
 
 def must(*command, **options):
@@ -64,12 +65,14 @@ def debian_mirrors():
     return must("apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian").split()
 
 
-@part(f"vesper-{RELEASE}", "build/apps")
-def release(folder):
+def release(commit):
     """From this repository's history."""
-    must(ROOT / "apps/install-packages", "build")
-    must("git", "-C", ROOT, "archive", "--output", folder / "source.tar", RELEASE)
-    must("tar", "xf", "source.tar", cwd=folder)
-    must("meson", "setup", "build", "-Doptimization=0", "-Ddebug=false", "-Dwerror=false", "-Dunity=on",
-         "-Dunity_size=52", cwd=folder)
-    must("ninja", "-C", folder / "build", "apps/vesperd")
+    @part(f"vesper-{commit}", "build/apps")
+    def built(folder):
+        must(ROOT / "apps/install-packages", "build")
+        must("git", "-C", ROOT, "archive", "--output", folder / "source.tar", commit)
+        must("tar", "xf", "source.tar", cwd=folder)
+        must("meson", "setup", "build", "-Doptimization=0", "-Ddebug=false", "-Dwerror=false", "-Dunity=on",
+             "-Dunity_size=52", cwd=folder)
+        must("ninja", "-C", folder / "build", "apps/vesperd")
+    return built

@@ -1,7 +1,8 @@
-"""The steps of apps/UPGRADE.md on a cluster of the last release, while clients write."""
+"""The steps of apps/UPGRADE.md on clusters of earlier releases, while clients write."""
 
 import copy
 import json
+import re
 
 import parts
 from clients import Client, finish, lost
@@ -28,8 +29,9 @@ def restart(cluster, nodes, vesperd, clients):
         wait_for_writes(clients)
 
 
-def a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write(programs):
-    old, new = parts.release() / "vesperd", programs.vesperd
+def upgrade(programs, release):
+    old, new = parts.release(release)() / "vesperd", programs.vesperd
+    newest = int(re.search(r"cluster versions \d+ to (\d+)", must(new, "--version"))[1])
     with Cluster(copy.copy(programs), len(NODES)) as cluster:
         def etcdctl(*words, node=0):
             return json.loads(must(*ETCDCTL, "--endpoints", cluster.addresses[node], "--write-out=json", *words))
@@ -58,12 +60,18 @@ def a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated
         for node in NODES:
             versions = sum(each["version"] for each in etcdctl("get", "--prefix", "client", node=node)["kvs"])
             check_equal(versions, sum(done), f"the writes that n{node} has applied")
+            check_equal(cluster.status(node)["cluster_version"], newest, "the version")
             check_equal(etcdctl("get", "leased", node=node)["kvs"], leased, "the key with a lease")
             check_equal(etcdctl("member", "list", node=node)["members"], members, "the members")
         cluster.terminate(0)
         cluster.programs.vesperd = old
         check_equal(cluster.start(0).wait(PATIENCE), 1, "the status of the old release on a raised directory")
-        print(f"{sum(done)} writes during 12 restarts")
+        print(f"from {release}: {sum(done)} writes during 12 restarts")
+
+
+def a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write(programs):
+    for release in parts.RELEASES:
+        upgrade(programs, release)
 
 
 main([a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write], calm=True)
