@@ -70,18 +70,24 @@ std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
   return least == UINT64_MAX ? std::nullopt : std::optional(least);
 }
 
+ProcessLimit address_limit() {
+  rlimit data{RLIM_INFINITY, RLIM_INFINITY};
+  rlimit all = data;
+  ::getrlimit(RLIMIT_DATA, &data);
+  ::getrlimit(RLIMIT_AS, &all);
+  const std::uint64_t beside_code =
+      std::max<std::uint64_t>(all.rlim_cur, kMappedCodeBytes) - kMappedCodeBytes;
+  if (data.rlim_cur <= beside_code) return {data.rlim_cur, "ulimit -d"};
+  return {beside_code, "ulimit -v"};
+}
+
 ProcessLimit system_memory_limit() {
   ProcessLimit least{static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::getpagesize()),
                      "the machine"};
-  const auto offer = [&](std::uint64_t bytes, const char* source) {
-    if (bytes < least.bytes) least = {bytes, source};
-  };
-  if (const auto bytes = cgroup_memory_limit()) offer(*bytes, "the cgroup");
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_DATA, &limit) == 0) offer(limit.rlim_cur, "ulimit -d");
-  if (::getrlimit(RLIMIT_AS, &limit) == 0)
-    offer(std::max<std::uint64_t>(limit.rlim_cur, kMappedCodeBytes) - kMappedCodeBytes,
-          "ulimit -v");
+  if (const auto bytes = cgroup_memory_limit(); bytes && *bytes < least.bytes)
+    least = {*bytes, "the cgroup"};
+  if (const ProcessLimit addresses = address_limit(); addresses.bytes < least.bytes)
+    least = addresses;
   return least;
 }
 

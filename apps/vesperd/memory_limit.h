@@ -15,7 +15,9 @@ struct ProcessLimit {
 // The smallest limit of this process's cgroup and its ancestors, in version 1 or 2. All paths are
 // read below `root`.
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root = "");
-// The smallest of that, the limits of ulimit -d and -v, and the machine's memory.
+// The smaller of ulimit -d and -v; vast without them.
+ProcessLimit address_limit();
+// The smallest of those two and the machine's memory.
 ProcessLimit system_memory_limit();
 
 }  // namespace vesper

@@ -397,6 +397,20 @@ void warn_of_lowered_sizes(const Settings& settings, VesperdOptions& options) {
     check("--history-size", store.history_memory_max, plan.history(0));
 }
 
+void fit_into_addresses(VesperdOptions& options) {
+  constexpr std::uint64_t kSafeMib = 128;
+  const auto& store = options.node.store;
+  const ProcessLimit limit = address_limit();
+  if (set_address_margin != nullptr)
+    set_address_margin({limit.bytes - store.memory_limit, store.request_bytes_max});
+  if (limit.bytes >> 20 >= kSafeMib) return;
+  options.notes.push_back(
+      {net::LogLevel::kWarning,
+       limit.source + " also counts unused addresses, so large requests may exhaust it and end " +
+           "this node: raise it by " + std::to_string(kSafeMib - (limit.bytes >> 20)) +
+           " MiB, or use a cgroup instead"});
+}
+
 // Finds the limit of memory, and fits the limits of all buffers into it.
 Status complete_memory(const Settings& settings, VesperdOptions& options) {
   constexpr std::uint64_t kLeastMib = 64;
@@ -414,6 +428,7 @@ Status complete_memory(const Settings& settings, VesperdOptions& options) {
   node.store.memory_limit = limit.bytes;
   options.memory_source = limit.source;
   options.service.measure_fragmentation = heap_fragmentation;
+  fit_into_addresses(options);
   warn_of_lowered_sizes(settings, options);
   const std::size_t share = MemoryPlan(limit.bytes).buffers();
   node.raft.uncommitted_bytes_max = std::min(node.raft.uncommitted_bytes_max, share / 2);

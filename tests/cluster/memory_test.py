@@ -2,12 +2,16 @@
 """Nodes with little memory. tests/compare/memory runs them under a real cap, and for longer."""
 
 import base64
+import contextlib
+import copy
 import http.client
 import json
 import pathlib
 import random
 import re
+import shlex
 
+import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 import members
@@ -165,8 +169,12 @@ def waiting_replies_keep_no_copy_of_a_long_key(programs):
         check(stalled.read(1), "a client that reads on gets its reply")
 
 
+def has_jemalloc(programs):
+    return b"libjemalloc" in pathlib.Path(programs.vesperd).read_bytes()
+
+
 def fragmentation_lowers_the_limit(programs):
-    if b"libjemalloc" not in pathlib.Path(programs.vesperd).read_bytes():
+    if not has_jemalloc(programs):
         return print("left out: a sanitizer's allocator reports no fragmentation")
     with started(programs, 1, "--memory-limit", "256", "--history-size", "1") as (cluster, node):
         client = Client(cluster, node)
@@ -182,8 +190,77 @@ def fragmentation_lowers_the_limit(programs):
         wait_until(lambda: client.put(b"k") and cluster.status(node)["store_limit"] == 80 * MIB, "the room returns")
 
 
+@contextlib.contextmanager
+def under_ulimit(programs, resource, mib):
+    """A single node that is not started yet."""
+    with Cluster(copy.copy(programs), 1) as cluster:
+        cluster.programs.vesperd = script = pathlib.Path(cluster.dir, "vesperd")
+        limited = ["prlimit", "--core=0", f"--{resource}={mib * MIB}", programs.vesperd]
+        script.write_text(f'#!/bin/sh\nexec {shlex.join(limited)} "$@"\n')
+        script.chmod(0o700)
+        yield cluster
+
+
+def a_node_restarts_after_a_snapshot_under_a_ulimit(programs):
+    """Then the loop's thread frees log entries before it has allocated anything."""
+    if not has_jemalloc(programs):
+        return print("left out: a sanitizer needs more addresses")
+    for resource, source in ("data", "ulimit -d"), ("as", "ulimit -v"):
+        with under_ulimit(programs, resource, 2048) as cluster:
+            values = fill(Client(cluster, cluster.start_all("--trailing-entries", "5")), 40, 50_000)
+            check(f"as {source} allows" in cluster.log(0), "the source of the limit")
+            make_snapshot(cluster, 0)
+            for _ in range(2):
+                check_equal(cluster.terminate(0), 0, "the exit status")
+                client = Client(cluster, cluster.start_all("--trailing-entries", "5"))
+                check([each.value for each in client.range(**ALL).kvs] == values, "the values")
+
+
+def a_small_ulimit_gets_a_warning(programs):
+    if not has_jemalloc(programs):
+        return print("left out: a sanitizer needs more addresses")
+    for mib in (100, 128):
+        with under_ulimit(programs, "data", mib) as cluster:
+            cluster.start_all()
+            cluster.terminate(0)
+            check_equal(re.findall(r"raise it by (\d+) MiB", cluster.log(0)), ["28"] if mib == 100 else [], "warnings")
+
+
+def fill_until_refused(client, size):
+    """Returns the new keys."""
+    keys = []
+    while True:
+        batch = [b"%07d %06d" % (size, len(keys) + number) for number in range(min(100, 1_000_000 // size))]
+        puts = [{"request_put": {"key": key, "value": bytes(size)}} for key in batch]
+        try:
+            client.kv.Txn(pb.TxnRequest(success=puts), timeout=PATIENCE)
+        except grpc.RpcError as error:
+            check("database space exceeded" in error.details(), error.details())
+            return keys
+        keys += batch
+
+
+def gaps_that_longer_values_cannot_use_do_not_exhaust_a_ulimit(programs):
+    if not has_jemalloc(programs):
+        return print("left out: a sanitizer needs more addresses")
+    for resource, mib in ("data", 256), ("as", 256 + 32):
+        with under_ulimit(programs, resource, mib) as cluster:
+            client = Client(cluster, cluster.start_all())
+            for size in (15_000, 60_000, 250_000, 1_000_000):
+                keys = fill_until_refused(client, size)
+                check(keys, f"the deletes have made no room for values of {size} bytes")
+                for first in range(0, len(keys), 4):
+                    client.kv.DeleteRange(pb.DeleteRangeRequest(key=keys[first] + b"\0",
+                                                                range_end=keys[first:first + 4][-1] + b"\0"))
+                client.kv.Compact(pb.CompactionRequest(revision=client.put(keys[0], b"")))
+            client.kv.DeleteRange(pb.DeleteRangeRequest(**ALL))
+            client.kv.Compact(pb.CompactionRequest(revision=client.put(b"k")))
+            wait_until(lambda: client.put(b"k") and cluster.status(0)["store_limit"] == 80 * MIB, "the room returns")
+
+
 main([the_limit_comes_from_the_option_or_from_the_system, the_smallest_voter_limits_the_store_and_a_delete_makes_room,
       a_learner_without_room_for_the_history_says_so, data_that_does_not_fit_is_refused_and_stays_unchanged,
       a_follower_refuses_a_snapshot_until_it_fits, waiting_replies_keep_no_copy_of_a_long_key,
-      fragmentation_lowers_the_limit,
+      fragmentation_lowers_the_limit, a_node_restarts_after_a_snapshot_under_a_ulimit,
+      gaps_that_longer_values_cannot_use_do_not_exhaust_a_ulimit, a_small_ulimit_gets_a_warning,
       stalled_watchers_keep_only_their_positions, a_stalled_list_does_not_keep_compacted_values], calm=True)
