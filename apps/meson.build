@@ -53,7 +53,8 @@ vesperctl = executable('vesperctl',
   link_whole: [core_lib, net_lib, vesperctl_options], link_with: version,
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 vesperd = executable('vesperd',
-  'vesperd/config_file.cc', 'vesperd/etcd_restore.cc', 'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/port.cc',
+  'vesperd/config_file.cc', 'vesperd/etcd_restore.cc', 'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc',
+  'vesperd/loop_watchdog.cc', 'vesperd/port.cc',
   'vesperd/main.cc', 'vesperd/memory_limit.cc', 'vesperd/secret.cc', 'vesperd/start.cc', 'vesperd/stop.cc',
   link_whole: [core_lib, net_lib, vesperd_options], link_with: [etcd_start, source_id, version],
   dependencies: [allocator, net, httplib, openssl, rapidjson, systemd], install: true)

@@ -2,14 +2,12 @@
 
 #include <fmt/format.h>
 #include <poll.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
-#include <ctime>
 #include <utility>
 
 #include "net/json/json.h"
@@ -114,14 +112,40 @@ std::string escaped_for_log(std::string_view text) {
   return escaped_for_log(ascii);
 }
 
-std::string time_text() {
-  timeval now{};
-  gettimeofday(&now, nullptr);
-  tm parts{};
-  gmtime_r(&now.tv_sec, &parts);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", parts.tm_year + 1900,
-                     parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
-                     now.tv_usec / 1000);
+// All of a line that comes before its message.
+struct LineHead {
+  LogLevel level;
+  std::int64_t node;  // -1: not known
+  Term term;
+  Index index;
+  std::string_view kind;
+  std::chrono::system_clock::time_point time = std::chrono::system_clock::now();
+};
+
+// Without the end of the line. A short one stays on the stack. gmtime_r() would take a lock.
+fmt::memory_buffer format_line(LogFormat format, const LineHead& head, std::string_view message) {
+  const auto day = std::chrono::floor<std::chrono::days>(head.time);
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss clock(std::chrono::floor<std::chrono::milliseconds>(head.time - day));
+  const bool is_json = format == LogFormat::kJson;
+  fmt::memory_buffer line;
+  const fmt::appender out(line);
+  fmt::format_to(out, "{}{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", is_json ? R"({"time":")" : "",
+                 int{date.year()}, unsigned{date.month()}, unsigned{date.day()},
+                 clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
+                 clock.subseconds().count());
+  const fmt::format_int id(head.node);
+  if (is_json) {
+    fmt::format_to(out,
+                   R"(","level":"{}","node":{},"term":{},"index":{},"event":"{}","message":"{}"}})",
+                   level_name(head.level), head.node < 0 ? "null" : id.c_str(), head.term.value(),
+                   head.index.value(), head.kind, message);
+  } else {
+    fmt::format_to(out, " {} n{} term {} index {}: {}", level_name(head.level),
+                   head.node < 0 ? "?" : id.c_str(), head.term.value(), head.index.value(),
+                   message);
+  }
+  return line;
 }
 
 }  // namespace
@@ -169,20 +193,11 @@ void Logger::write_out() {
 void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
                   std::string_view kind) {
   if (level < level_) return;
-  const std::string time = time_text();
-  const std::int64_t id = node_;
-  const auto json_of = [&](LogLevel as, std::string_view event, std::string_view message) {
-    return fmt::format(R"({{"time":"{}","level":"{}","node":{},"term":{},"index":{},)"
-                       R"("event":"{}","message":"{}"}})",
-                       time, level_name(as), id < 0 ? "null" : std::to_string(id), term.value(),
-                       index.value(), event, escaped_for_log(message));
-  };
+  const LineHead head{level, node_, term, index, kind};
   const bool is_json = format_ == LogFormat::kJson;
-  const std::string json = json_of(level, kind, text);
-  const std::string line =
-      is_json ? json
-              : fmt::format("{} {} n{} term {} index {}: {}", time, level_name(level),
-                            id < 0 ? "?" : std::to_string(id), term.value(), index.value(), text);
+  const std::string json =
+      fmt::to_string(format_line(LogFormat::kJson, head, escaped_for_log(text)));
+  const std::string line = is_json ? json : fmt::to_string(format_line(format_, head, text));
   const std::lock_guard lock(queue_->mutex);
   queue_->recent.push_back(json);
   if (queue_->recent.size() > kRecentLines) queue_->recent.pop_front();
@@ -193,10 +208,18 @@ void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
   if (const std::size_t lost = std::exchange(queue_->lost, 0); lost > 0) {
     const std::string gap =
         fmt::format("{} log lines are missing here: nothing read standard error in time", lost);
-    queue_->lines += (is_json ? json_of(LogLevel::kWarning, "lines_missing", gap) : gap) + '\n';
+    const LineHead warning{LogLevel::kWarning, head.node, term, index, "lines_missing", head.time};
+    queue_->lines += (is_json ? fmt::to_string(format_line(format_, warning, gap)) : gap) + '\n';
   }
   queue_->lines += line + '\n';
   queue_->changed.notify_all();
+}
+
+void Logger::write_directly(LogLevel level, std::string_view text) const {
+  if (level < level_) return;
+  fmt::memory_buffer line = format_line(format_, {level, node_, Term(), Index(), "note"}, text);
+  line.push_back('\n');
+  write_whole({line.data(), line.size()});
 }
 
 std::string Logger::recent() const {

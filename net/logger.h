@@ -37,6 +37,9 @@ class Logger {
   void line(LogLevel level, Term term, Index index, std::string_view text,
             std::string_view kind = "note");
   void event(const node::NodeEvent& event);
+  // For a process that may be deadlocked: bypasses the queue, takes no lock and does not allocate.
+  // It may block. Requires: the text has at most 300 bytes, and none that JSON must escape.
+  void write_directly(LogLevel level, std::string_view text) const;
   // The last few lines as a JSON array, oldest first.
   std::string recent() const;
   // Waits until all lines are written, but only for a short time.

@@ -15,6 +15,7 @@
 #include <variant>
 
 #include "apps/source_id.h"
+#include "apps/vesperd/loop_watchdog.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/port.h"
 #include "apps/vesperd/start.h"
@@ -185,6 +186,7 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   const auto secret = secret_for(ports.value(), options, logger);
   if (!secret.ok()) return cannot_start(secret.error(), logger);
   vesper::net::EventLoop loop;
+  const vesper::LoopWatchdog watchdog(loop, logger);
   vesper::net::Runtime runtime(
       {.node = options.node,
        .addresses = options.addresses,

@@ -2,10 +2,11 @@
 
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <sys/time.h>
 
 #include <array>
 #include <cerrno>
-#include <string>
+#include <csignal>
 
 namespace vesper {
 
@@ -20,6 +21,17 @@ void wake(const net::FileDescriptor& event) {
 }
 
 }  // namespace
+
+void exit_at_once(int status, const net::Logger& logger, net::LogLevel level,
+                  std::string_view text) {
+  static std::atomic<int> final_status;
+  final_status = status;
+  std::signal(SIGALRM, [](int) { ::_exit(final_status); });
+  constexpr itimerval kPatienceForLog{.it_value = {.tv_usec = 200'000}};
+  ::setitimer(ITIMER_REAL, &kPatienceForLog, nullptr);
+  logger.write_directly(level, text);
+  ::_exit(status);
+}
 
 StopWatcher::StopWatcher(int signals, net::Logger& logger)
     : signals_(signals),
@@ -59,11 +71,10 @@ void StopWatcher::watch() {
   if (::poll(wait.data(), 1, patience_ms_) != 0) return;
   // As safe as a crash: nothing was acknowledged that is not on disk, and the next start completes
   // any repair.
-  logger_.line(net::LogLevel::kWarning,
-               std::string(by_signal ? "ended by a signal," : "ended") +
-                   " without waiting any longer for the disk or the network");
-  logger_.write_out();
-  ::_exit(exit_status_);
+  exit_at_once(exit_status_, logger_, net::LogLevel::kWarning,
+               by_signal
+                   ? "ended by a signal, without waiting any longer for the disk or the network"
+                   : "ended without waiting any longer for the disk or the network");
 }
 
 }  // namespace vesper

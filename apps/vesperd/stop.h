@@ -11,6 +11,11 @@
 
 namespace vesper {
 
+// Logs a last line and ends the process, also if the allocator or the logger is deadlocked, or
+// nobody reads the log. `text`: as for Logger::write_directly.
+[[noreturn]] void exit_at_once(int status, const net::Logger& logger, net::LogLevel level,
+                               std::string_view text);
+
 class StopWatcher {
  public:
   // Requires: `signals` becomes readable at a signal that all threads block. The logger must

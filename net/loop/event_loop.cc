@@ -95,12 +95,15 @@ void EventLoop::change(int descriptor, std::uint32_t events, Source& source) {
 }
 
 void EventLoop::run() {
+  thread_id_ = ::gettid();
   while (!stop_.load()) {
     wait();
     run_posted();
     for (User* user : users_) user->end_round();
+    ++rounds_;
   }
   for (User* user : users_) user->on_stop();
+  thread_id_ = 0;
 }
 
 void EventLoop::wait() {

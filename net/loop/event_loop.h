@@ -62,6 +62,12 @@ class Reactor {
 
 class EventLoop final : public Reactor {
  public:
+  // For a watchdog.
+  struct Progress {
+    pid_t thread = 0;          // 0: the loop does not run
+    std::uint64_t rounds = 0;  // that have ended
+  };
+
   EventLoop();
   // Calls stop().
   ~EventLoop() override;
@@ -81,6 +87,7 @@ class EventLoop final : public Reactor {
   void post(std::function<void()> task);
   // Starts a round immediately.
   void wake();
+  Progress progress() const { return {thread_id_, rounds_}; }
 
   // --- The loop's thread, or any thread before start() ---
   Status watch(int descriptor, std::uint32_t events, Source& source) override;
@@ -104,6 +111,8 @@ class EventLoop final : public Reactor {
   std::vector<std::function<void()>> posted_;  // guarded by mutex_
   std::vector<std::function<void()>> tasks_;   // of this round
   std::atomic<bool> stop_{false};
+  std::atomic<pid_t> thread_id_{0};
+  std::atomic<std::uint64_t> rounds_{0};
 };
 
 }  // namespace vesper::net

@@ -1,10 +1,12 @@
 // For LD_PRELOAD: gives a process the faults that have a file in the folder $FAULTS.
 #include <dlfcn.h>
+#include <sys/epoll.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cstdlib>
 #include <ctime>
+#include <future>
 #include <string>
 
 namespace {
@@ -24,6 +26,11 @@ extern "C" int fdatasync(int file) {
   if (has("slow-disk")) ::usleep(50'000);
   while (has("stuck-disk")) ::usleep(10'000);
   return real(fdatasync, "fdatasync")(file);
+}
+
+extern "C" int epoll_wait(int epoll, epoll_event* events, int count, int time) {
+  if (has("deadlock")) std::promise<void>().get_future().wait();
+  return real(epoll_wait, "epoll_wait")(epoll, events, count, time);
 }
 
 extern "C" int statvfs(const char* path, struct statvfs* space) noexcept {
