@@ -20,6 +20,8 @@ sim_sources = files(
   'world/answers.cc', 'world/crowd.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/links.cc',
   'world/named.cc', 'world/old_frames.cc', 'world/session_client.cc', 'world/starter.cc', 'world/tamper.cc', 'world/world.cc', 'world/world_faults.cc',
   'world/calls.cc', 'world/world_frames.cc', 'world/world_members.cc', 'world/world_nodes.cc', 'world/world_traffic.cc',
+  'world/world_disasters.cc', 'faults/disasters.cc', 'check/lineages.cc', 'check/quorums.cc',
+  'scenario/disaster_rules.cc', 'scenario/quorum_probe.cc', 'search/hunt_disasters.cc',
   'world/watch_client.cc', 'world/world_frontends.cc', 'search/hunt_service.cc',
 )
 # The page of a picture, as C++.
@@ -35,7 +37,7 @@ sim_clients = static_library('vesper_sim_clients',
   'clients/scripted.cc', 'clients/scripted_calls.cc', 'service/server.cc', 'scenario/service_run.cc',
   include_directories: root, dependencies: [fmt])
 sim_service_checks = static_library('vesper_sim_service_checks',
-  'check/service/checker.cc', 'check/service/compaction.cc', 'check/service/effects.cc',
+  'check/revisions.cc', 'check/service/checker.cc', 'check/service/compaction.cc', 'check/service/effects.cc',
   'check/service/election_judges.cc', 'check/service/identity.cc', 'check/service/judge.cc',
   'check/service/key_judges.cc', 'check/service/lease_judges.cc', 'check/service/locks.cc',
   'check/service/operator_judges.cc', 'check/service/user_judges.cc', 'check/service/watch_judge.cc',

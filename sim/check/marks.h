@@ -138,6 +138,12 @@ inline constexpr const char* kMarkNames[] = {
     "calls probed at a member",
     "entries read from the disk",
     "store reloaded from a snapshot",
+    "directory restored",
+    "restored again, with the same token",
+    "member joined another restore",
+    "new cluster forced",
+    "member of an old lineage returned",
+    "stale member stopped",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 

@@ -254,7 +254,7 @@ void Client::on_end(std::uint64_t id, const service::Ending& ending, Connection:
     return finish(id, ending.error);
   }
   cluster_.marks.hit("call repeated by its library");
-  if (cause == Connection::Cause::kStatus) cluster_.observer.on_retry(open->attempt, ending);
+  if (cause == Connection::Cause::kStatus) cluster_.observer().on_retry(open->attempt, ending);
   after(kCallBackoff,
         [this, id, retry] { retry == Retry::kAfterLogin ? log_in_and_begin(id) : begin(id); });
 }

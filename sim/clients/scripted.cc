@@ -37,6 +37,7 @@ class NamedClients final : public ScriptedClients {
     bool is_established = false;                     // a stream
     WatchStream* stream = nullptr;
     std::uint64_t watcher = 0;
+    std::vector<std::byte> file;  // of a snapshot, so far
 
     bool lacks_something() const {
       return !is_established || expected.error || (expected.events && expected.events != events);
@@ -123,6 +124,10 @@ class NamedClients final : public ScriptedClients {
     const auto found = learned_.leases.find(name);
     return found == learned_.leases.end() ? std::nullopt : std::optional(found->second);
   }
+  std::optional<SharedBytes> backup(const std::string& name) const override {
+    const auto found = learned_.backups.find(name);
+    return found == learned_.backups.end() ? std::nullopt : std::optional(found->second);
+  }
   const std::optional<WrongAnswer>& wrong_answer() const override { return wrong_; }
 
   // --- Verbs ---
@@ -172,6 +177,13 @@ class NamedClients final : public ScriptedClients {
         on_event(step, std::string(std::get<service::CurrentLeader>(reply.body).record.value()));
       };
     }
+    if (action.is<verbs::Snapshot>()) {
+      settings.on_reply = [this, step](const service::Reply& reply) {
+        const ByteView part = std::get<service::SnapshotPart>(reply.body).bytes.view();
+        if (Open* const own = find(step))
+          own->file.insert(own->file.end(), part.begin(), part.end());
+      };
+    }
     Client& client = process_of(step).client;
     open.call =
         client.call(request_of(action, learned_), settings, [this, step](const Response& response) {
@@ -212,6 +224,8 @@ class NamedClients final : public ScriptedClients {
     const actions::ByClient& action = action_of(step);
     const kv::Revision revision = response.reply->revision;
     learned_.revisions[scenario_.steps[step].name] = revision;
+    if (action.is<verbs::Snapshot>())
+      learned_.backups[scenario_.steps[step].name] = SharedBytes::copy_of(find(step)->file);
     if (const auto* grant = std::get_if<verbs::Grant>(&action.verb)) {
       const kv::Granted& granted = *response.part<kv::Granted>();
       learned_.leases[grant->lease] = granted.lease;

@@ -37,6 +37,8 @@ class ScriptedClients {
 
   // Nothing until its grant has succeeded.
   virtual std::optional<kv::LeaseId> lease(const std::string& name) const = 0;
+  // Nothing until the step `snapshot` of this name has succeeded.
+  virtual std::optional<SharedBytes> backup(const std::string& name) const = 0;
   // The first one.
   virtual const std::optional<WrongAnswer>& wrong_answer() const = 0;
 };

@@ -70,6 +70,8 @@ class RequestMaker {
   }
   Request operator()(const verbs::Auth& auth) { return change({kv::SetAuth{auth.enabled}}); }
 
+  Request operator()(const verbs::Snapshot&) { return service::SaveSnapshot(); }
+
   Request operator()(const verbs::Watch&) { VESPER_UNREACHABLE(); }
   Request operator()(const verbs::Local&) { VESPER_UNREACHABLE(); }
 

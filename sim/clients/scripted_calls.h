@@ -15,6 +15,7 @@ struct Learned {
   std::map<std::string, kv::LeaseId> leases;
   std::map<std::pair<std::string, std::string>, Win> wins;  // by client and name
   std::map<std::string, kv::Revision> revisions;
+  std::map<std::string, SharedBytes> backups;
 
   kv::Revision resolve(const std::optional<verbs::Revision>& revision) const;
 };

@@ -101,8 +101,9 @@ std::optional<RuleProblem> check_answer(const actions::ByClient& action) {
     if (action.expects().find(key) == std::string_view::npos) {
       return RuleProblem{
           "expect",
-          fmt::format("the answer to {} has no \"{}\": expected one of error, may_fail, {}",
-                      action.word().name, key, action.expects())};
+          fmt::format("the answer to {} has no \"{}\": expected one of error, may_fail{}{}",
+                      action.word().name, key, action.expects().empty() ? "" : ", ",
+                      action.expects())};
     }
     if (expect.error && key != "events")
       return RuleProblem{"expect", fmt::format("an error has no \"{}\"", key)};

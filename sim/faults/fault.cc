@@ -54,6 +54,10 @@ const char* verb(ProcessFault::Kind kind) {
       return "stop";
     case ProcessFault::Kind::kExited:
       return "exit of";
+    case ProcessFault::Kind::kRestored:
+      return "restore";
+    case ProcessFault::Kind::kForced:
+      return "force a new cluster at";
   }
   VESPER_UNREACHABLE();
 }

@@ -61,6 +61,8 @@ struct ProcessFault {
     kAskedToRaise,  // the cluster version
     kTerminated,    // a graceful stop begins
     kExited,        // and ends
+    kRestored,      // its directory is replaced by one from a backup
+    kForced,        // its next start forces a new cluster
   };
   Kind kind = Kind::kCrashed;
   NodeId node;

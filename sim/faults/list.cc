@@ -163,8 +163,14 @@ bool is_fault(const Action& action) {
          !std::holds_alternative<actions::Get>(action) &&
          !std::holds_alternative<actions::Clients>(action) &&
          !std::holds_alternative<actions::ByClient>(action) &&
+         !std::holds_alternative<actions::Snapshot>(action) &&
          !std::holds_alternative<actions::Calm>(action) &&
          !std::holds_alternative<actions::Note>(action) && !decides_on_messages(action);
+}
+
+bool is_disaster(const Action& action) {
+  return std::holds_alternative<actions::Restore>(action) ||
+         std::holds_alternative<actions::ForceNewCluster>(action);
 }
 
 bool can_end(const Action& action) {
@@ -189,7 +195,7 @@ Fate decide(const Action& action, const RandomStream& draws) {
 }
 
 bool waits_for_state(const Action& action) {
-  return std::holds_alternative<actions::Alter>(action) ||
+  return std::holds_alternative<actions::Alter>(action) || is_disaster(action) ||
          std::holds_alternative<actions::ByClient>(action);
 }
 

@@ -8,6 +8,7 @@
 
 #include "sim/faults/by_client.h"
 #include "sim/faults/clients.h"
+#include "sim/faults/disasters.h"
 #include "sim/faults/disks.h"
 #include "sim/faults/links.h"
 #include "sim/faults/messages.h"
@@ -49,7 +50,8 @@ using Action =
                  actions::DiskRoom, actions::Damage, actions::Alter, actions::DiskStall,
                  actions::DiskError, actions::DiskMend, actions::Clock, actions::Clog,
                  actions::Unclog, actions::Replay, actions::Stray, actions::Slow,
-                 actions::RaiseVersion, actions::Stop, actions::RollingRestart, actions::ByClient>;
+                 actions::RaiseVersion, actions::Stop, actions::RollingRestart, actions::Snapshot,
+                 actions::Restore, actions::ForceNewCluster, actions::ByClient>;
 
 const ActionWord& word_of(const Action& action);
 // One of each action and of each verb of a client, with default values.
@@ -63,6 +65,8 @@ const OnNodes* nodes_of(const Action& action);
 bool decides_on_messages(const Action& action);
 // Whether the action is meant to change the cluster. The run reports it if it changes nothing.
 bool is_fault(const Action& action);
+// Whether it makes a new cluster.
+bool is_disaster(const Action& action);
 // Whether it takes the key `for`.
 bool can_end(const Action& action);
 // nullopt: the action is valid.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "sim/clients/scripted.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -24,6 +26,11 @@ void Stage::end_due_faults() {
     if (is_due) each->second.undo();
     each = is_due ? endings.erase(each) : std::next(each);
   }
+}
+
+std::optional<SharedBytes> Stage::backup(const std::string& name) const {
+  if (backups.contains(name)) return backups.at(name);
+  return clients == nullptr ? std::nullopt : clients->backup(name);
 }
 
 std::vector<NodeId> Stage::all() const {

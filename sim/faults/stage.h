@@ -40,9 +40,13 @@ struct Stage {
   std::map<std::string, NodeId> names;  // given by steps
   bool is_optional = false;             // of the current step
   std::size_t step = 0;                 // its place in the scenario
-  std::optional<Instant> until;         // when its fault ends by itself
+  std::string_view step_name;
+  std::optional<Instant> until;  // when its fault ends by itself
   ScriptedClients* clients = nullptr;
   std::map<OperationId, std::size_t> requests;  // of `put` and `get` without a client: their steps
+  // By step: the rest of an action that takes time. It is called after each event until it is true.
+  std::map<std::size_t, std::function<bool()>> unfinished;
+  std::map<std::string, SharedBytes> backups;  // of `snapshot` without a client, by its name
 
   struct Ending {
     Instant at;
@@ -55,6 +59,8 @@ struct Stage {
   Instant next_ending() const;
   void end_due_faults();
 
+  // Nothing until the step of this name has saved it.
+  std::optional<SharedBytes> backup(const std::string& name) const;
   // Every node that was ever started.
   std::vector<NodeId> all() const;
   std::optional<NodeId> find(const Selector& selector) const;

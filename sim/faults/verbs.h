@@ -383,6 +383,15 @@ struct Auth : Call {
   bool operator==(const Auth&) const = default;
 };
 
+// --- Backups ---
+
+struct Snapshot : Call, NoKeys {
+  static constexpr ActionWord kWord{"snapshot", "saves a backup under the step's name",
+                                    "name = \"backup\""};
+  static constexpr std::string_view kExpects{};
+  bool operator==(const Snapshot&) const = default;
+};
+
 // --- The client's process ---
 
 struct Await : Local {
@@ -410,10 +419,10 @@ struct Crash : Local {
   static constexpr ActionWord kWord{"crash", "loses its calls, watches and keep-alives", ""};
 };
 
-using Verb =
-    std::variant<Put, Get, Delete, Txn, Compact, Watch, Progress, Grant, KeepAlive, TimeToLive,
-                 Revoke, LetExpire, Lock, Unlock, Campaign, Proclaim, Resign, Leader, Observe,
-                 Login, AddUser, SetPassword, DeleteUser, AddRole, DeleteRole, GrantRole,
-                 RevokeRole, Permit, Auth, Await, Cancel, Pause, Resume, Disconnect, Crash>;
+using Verb = std::variant<Put, Get, Delete, Txn, Compact, Watch, Progress, Grant, KeepAlive,
+                          TimeToLive, Revoke, LetExpire, Lock, Unlock, Campaign, Proclaim, Resign,
+                          Leader, Observe, Login, AddUser, SetPassword, DeleteUser, AddRole,
+                          DeleteRole, GrantRole, RevokeRole, Permit, Auth, Snapshot, Await, Cancel,
+                          Pause, Resume, Disconnect, Crash>;
 
 }  // namespace vesper::sim::verbs

@@ -38,6 +38,10 @@ class Picture final : public WorldObserver {
   void on_crash(Instant at, NodeId node) override;
   void on_stopped(Instant at, NodeId node, const Error& reason) override;
   void on_wipe(Instant at, NodeId node) override;
+  void on_directory_restored(Instant at, const storage::Identity& identity,
+                             const StoreContents& /*promised*/) override {
+    on_wipe(at, identity.node);
+  }
   void on_pause(Instant at, NodeId node) override;
   void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override;
   void on_log_submitted(Instant at, const node::NodeView& view, std::uint64_t ticket,

@@ -85,7 +85,10 @@ Checks::Checks(const Scenario& scenario)
       room_(scenario.cluster.machines(),
             std::min(limits::kReserveBytes, scenario.cluster.segment_bytes.value() / 4)),
       progress_(scenario.cluster.machines(), bounds_of(scenario)),
-      budget_(scenario.cluster.machines()) {
+      budget_(scenario.cluster.machines()),
+      revisions_(scenario.cluster.machines(),
+                 {.sessions = scenario.cluster.sessions_max.value(),
+                  .numbers = scenario.cluster.session_numbers_max.value()}) {
   if (may_be_swamped(scenario)) return;
   const bool is_steady = !has_step<actions::Clients>(scenario);
   for (const ClientsSpec& clients : scenario.clients) {
@@ -99,20 +102,46 @@ Checks::Checks(const Scenario& scenario)
 Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
   all.add(memory_);
+  all.add(revisions_);
+  if (has_disaster(scenario_)) all.add_all({&lineages_, &quorums_});
   // Only if it is needed: the model's memory grows with the length of the run.
   if (needs_model(scenario_)) all.add(calls_);
   return all;
 }
 
-void Checks::observe(const World& world, bool disturbed) {
+Observers Checks::of_one_history() {
+  return {&safety_, &reads_, &promotions_, &room_, &history_, &budget_, &memory_, &calls_};
+}
+
+Marks Checks::marks() const {
+  Marks marks = lineages_.marks();
+  marks.add(quorums_.marks());
+  marks.hit("fault budget left", budget_.times_left());
+  return marks;
+}
+
+void Checks::observe_one_cluster(const World& world) {
   if (!is_majority_known_ || members_version_ != world.members_version()) {
     has_majority_ = has_connected_majority(world);
     budget_.observe(world);
     is_majority_known_ = true;
     members_version_ = world.members_version();
   }
-  if (disturbed || !scenario_.at_end.progress) undisturbed_since_ = world.now();
   has_leader_ = world.leader().has_value();
+}
+
+void Checks::observe_quorums(const World& world) {
+  on_clients_end();  // they may ask any cluster
+  quorums_.observe(world.now(), [&](NodeId a, NodeId b) { return world.is_connected(a, b); });
+  has_majority_ = !quorums_.quorums().empty();
+  has_leader_ = has_majority_ && std::ranges::all_of(quorums_.quorums(), [&](const auto& each) {
+                  return quorums_.leader_of(each).has_value();
+                });
+}
+
+void Checks::observe(const World& world, bool disturbed) {
+  world.had_disaster() ? observe_quorums(world) : observe_one_cluster(world);
+  if (disturbed || !scenario_.at_end.progress) undisturbed_since_ = world.now();
   const bool has_alarm = !calls_.model().alarms(calls_.model().now()).empty();
   progress_.observe(world.now(),
                     {.has_majority = has_majority_ && undisturbed_since_ != world.now(),
@@ -125,7 +154,7 @@ void Checks::observe(const World& world, bool disturbed) {
 std::optional<Violation> Checks::at_end(const World& world) const {
   if (auto unnoticed = unnoticed_alteration(world)) return unnoticed;
   // An old keep-alive that is replayed renews its lease, and a swamped leader commits late.
-  if (!world.config().remembers_frames && !may_be_swamped(scenario_)) {
+  if (!world.config().remembers_frames && !may_be_swamped(scenario_) && !world.had_disaster()) {
     if (auto late = calls_.leases().late(std::max(world.last_fault_at(), undisturbed_since_)))
       return late;
   }
@@ -143,7 +172,7 @@ std::optional<Violation> Checks::at_end(const World& world) const {
 // correct state: two nodes that differ cannot tell which of them is wrong.
 std::optional<Violation> Checks::unnoticed_alteration(const World& world) const {
   const Duration interval = scenario_.cluster.check_interval.value();
-  if (interval == Duration()) return std::nullopt;
+  if (interval == Duration() || world.had_disaster()) return std::nullopt;
   const Altered& altered = safety_.applied().altered();
   const Instant late = world.now() - bounds_of(scenario_).elect - interval * 3;
   std::vector<NodeId> sound;

@@ -1,6 +1,7 @@
 // All checks that are on in every run: the safety invariants, the clients' history and its
 // linearizability, progress, and the fault budget. The runner calls this class after each event and
-// at the end.
+// at the end. Most checkers know only one history. At the first disaster they are dismissed, and
+// those of lineages and quorums take over.
 #pragma once
 
 #include <array>
@@ -11,7 +12,9 @@
 #include "sim/check/memory.h"
 #include "sim/check/progress.h"
 #include "sim/check/promotions.h"
+#include "sim/check/quorums.h"
 #include "sim/check/reads.h"
+#include "sim/check/revisions.h"
 #include "sim/check/room.h"
 #include "sim/check/safety.h"
 #include "sim/check/violation.h"
@@ -28,6 +31,8 @@ class Checks final : public WorldObserver {
   explicit Checks(const Scenario& scenario);
 
   Observers observers();
+  // Those of them that know only one history.
+  Observers of_one_history();
   // Checks progress. Call it after each event. `disturbed`: a step still disturbs messages or
   // disks, so no progress is required.
   void observe(const World& world, bool disturbed);
@@ -35,8 +40,9 @@ class Checks final : public WorldObserver {
   void on_clients_end() { is_asked_to_put_ = is_asked_to_get_ = false; }
   // The first invariant broken so far; nullptr if none is.
   const Violation* violation() const {
-    const std::array<const Checker*, 8> checkers = {&safety_,   &reads_,  &promotions_, &room_,
-                                                    &progress_, &budget_, &calls_,      &memory_};
+    const std::array<const Checker*, 11> checkers = {
+        &safety_, &reads_,  &promotions_, &room_,     &progress_, &budget_,
+        &calls_,  &memory_, &revisions_,  &lineages_, &quorums_};
     for (const Checker* const each : checkers) {
       if (each->violation()) return &*each->violation();
     }
@@ -44,6 +50,8 @@ class Checks final : public WorldObserver {
     return nullptr;
   }
   const FaultBudget& budget() const { return budget_; }
+  const QuorumChecker& quorums() const { return quorums_; }
+  Marks marks() const;
   CallChecker& calls() { return calls_; }
   // Checks that need the whole run.
   std::optional<Violation> at_end(const World& world) const;
@@ -62,6 +70,8 @@ class Checks final : public WorldObserver {
   }
 
  private:
+  void observe_one_cluster(const World& world);
+  void observe_quorums(const World& world);
   std::optional<Violation> unnoticed_alteration(const World& world) const;
 
   const Scenario& scenario_;
@@ -74,6 +84,9 @@ class Checks final : public WorldObserver {
   HistoryChecker history_;
   ProgressChecker progress_;
   FaultBudget budget_;
+  RevisionChecker revisions_;
+  LineageChecker lineages_{scenario_.cluster.machines()};
+  QuorumChecker quorums_{scenario_.cluster.machines(), lineages_};
   bool is_majority_known_ = false;
   bool has_majority_ = false;
   bool has_leader_ = false;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sim/scenario/bounds.h"
+#include "sim/scenario/disaster_rules.h"
 #include "sim/scenario/fields.h"
 #include "sim/scenario/reader.h"
 #include "sim/scenario/rules.h"
@@ -264,6 +265,7 @@ class Parser {
     for (const ConditionValue& value : condition.stored_values()) {
       if (value.stored == Stored::kLease) report(reader, rules_.check_lease(key, value.name));
     }
+    report(reader, check_disasters(scenario_, key, condition));
     if (const auto node = condition.highest_node()) check_node(reader, key, *node);
     for (const ConditionValue& value : condition.past_values()) {
       check_step_name(reader, key, value.at);
@@ -335,6 +337,7 @@ class Parser {
     reader.field("optional", step.optional);
     reader.finish(fmt::format(" of the action {}", word));
     report(reader, rules_.check(step));
+    report(reader, check_disasters(scenario_, step));
     names_by(reader, step);
     scenario_.steps.push_back(std::move(step));
   }

@@ -106,7 +106,7 @@ std::optional<RuleProblem> Rules::check_client(const Step& step, const actions::
   clients_.insert(action.client);
   if (clients_.size() > bounds::kNamedClients)
     return RuleProblem{"client", fmt::format("expected at most {} names", bounds::kNamedClients)};
-  if (action.is<verbs::Call>()) calls_.insert(step.name);
+  if (action.is<verbs::Call>() && !action.is<verbs::Snapshot>()) calls_.insert(step.name);
   if (const auto* grant = std::get_if<verbs::Grant>(&action.verb)) leases_.insert(grant->lease);
   if (const auto* lock = std::get_if<verbs::Lock>(&action.verb))
     candidacies_.emplace(action.client, lock->lock);

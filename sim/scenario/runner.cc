@@ -10,6 +10,7 @@
 #include "sim/scenario/checks.h"
 #include "sim/scenario/expectations.h"
 #include "sim/scenario/progress_probe.h"
+#include "sim/scenario/quorum_probe.h"
 #include "sim/scenario/script.h"
 #include "sim/scenario/service_run.h"
 #include "sim/scenario/single_requests.h"
@@ -37,6 +38,7 @@ class Run {
         expectations_(scenario_, script_),
         events_most_(options.events_most) {
     result_.seed = scenario_.seed;
+    world_.dismiss_at_disaster(checks_.of_one_history());
     requests_.follow(script_.requests());
     for (const Condition* condition : conditions_of(scenario_)) {
       for (const ConditionValue& value : condition->stored_values()) {
@@ -67,7 +69,7 @@ class Run {
     result_.counts = world_.counts();
     result_.marks = marker_.marks(world_);
     result_.marks.add(service_.marks());
-    result_.marks.hit("fault budget left", checks_.budget().times_left());
+    result_.marks.add(checks_.marks());
     result_.recovery = recovery_.recovery();
     for (const auto& [step, at] : script_.idle()) {
       result_.idle_steps.push_back(
@@ -177,7 +179,8 @@ class Run {
 
   // A majority cannot form a cluster, and the missing founder may return before the scenario ends.
   bool awaits_founder() const {
-    if (scenario_.cluster.preformed || checks_.has_leader() || world_.counts().successes > 0)
+    if (scenario_.cluster.preformed || checks_.has_leader() || world_.counts().successes > 0 ||
+        world_.had_disaster())
       return false;
     return world_.now() < Instant() + scenario_.duration && why_not_formed(world_, faults_);
   }
@@ -191,7 +194,8 @@ class Run {
     check_answers();
     check_numeric_keys();
     // Only at the moment when the majority is lost, not as long as it is missing.
-    if (std::exchange(had_majority_, checks_.has_majority()) && !had_majority_) {
+    if (std::exchange(had_majority_, checks_.has_majority()) && !had_majority_ &&
+        !world_.had_disaster()) {
       const Blame blame = find_blame(world_, faults_);
       if (!blame.is_proved) {
         fail("progress", "no majority works, and no fault explains it: " + blame.text);
@@ -202,7 +206,7 @@ class Run {
 
   void after_change() {
     if (is_broken()) return;
-    recovery_.observe(world_, checks_.has_leader());
+    recovery_.observe(world_, world_.leader().has_value());
     if (const auto broken = driver_ ? driver_->after_event() : std::nullopt) return fail(*broken);
     script_.run_due(world_.now());
     if (!expectations_.is_any()) return;
@@ -229,16 +233,17 @@ class Run {
     bool is_excused = !scenario_.at_end.progress;
     if (!is_excused) {
       checks_.on_clients_end();
-      Probed probed = probe_progress(world_, probe);
+      Probed probed = world_.had_disaster() ? probe_quorums(world_, checks_.quorums(), probe)
+                                            : probe_progress(world_, probe);
       if (probed.missing) fail("progress", std::move(*probed.missing));
       is_excused = !probed.stuck.empty();
-      if (is_excused && !has_working_leader(world_, faults_))
+      if (is_excused && (world_.had_disaster() || !has_working_leader(world_, faults_)))
         result_.stuck = std::move(probed.stuck);
     }
     if (!failed()) judge_values();
     if (failed()) return;
     if (const auto violation = checks_.at_end(world_)) return fail(*violation);
-    if (is_excused || script_.is_disturbing()) return;
+    if (is_excused || script_.is_disturbing() || world_.had_disaster()) return;
     service_.probe(probe);
     if (service_.violation()) fail(*service_.violation());
   }

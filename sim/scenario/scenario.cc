@@ -106,6 +106,10 @@ std::vector<const Condition*> conditions_of(const Scenario& scenario) {
   return all;
 }
 
+bool has_disaster(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.steps, is_disaster, &Step::action);
+}
+
 Scenario drawn(Scenario scenario, std::uint64_t seed) {
   scenario.seed = seed;
   draw(seed, "cluster", 0, scenario.cluster);

@@ -211,6 +211,8 @@ bool has_step(const Scenario& scenario) {
 
 // Those of its steps, its expectations and its end.
 std::vector<const Condition*> conditions_of(const Scenario& scenario);
+// Whether a step restores a backup or forces a new cluster.
+bool has_disaster(const Scenario& scenario);
 // Whether a link or a step may replay old frames.
 bool replays_frames(const Scenario& scenario);
 // Whether a client of the service may turn authentication on.

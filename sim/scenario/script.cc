@@ -97,6 +97,8 @@ void Script::mark_done(std::size_t step) {
   if (std::holds_alternative<actions::ByClient>(scenario_.steps[step].action) &&
       !stage_.clients->is_done(step))
     return awaited_.push_back(step);
+  const auto rest = stage_.unfinished.find(step);
+  if (rest != stage_.unfinished.end() && !rest->second()) return awaited_.push_back(step);
   ran_[step] = world_.now();
   const std::size_t next = step + 1;
   if (next < scenario_.steps.size() && scenario_.steps[next].trigger != Trigger::kAt) arm(next);
@@ -227,6 +229,10 @@ std::string Script::why_waiting(const Step& step) const {
     return stage_.clients->obstacle(place_of(step)).value_or("its client is busy");
   if (std::holds_alternative<actions::Alter>(step.action))
     return "its node is down, or does not have the key";
+  if (const auto* restore = std::get_if<actions::Restore>(&step.action))
+    return fmt::format("the step \"{}\" has saved no backup", restore->from);
+  if (std::holds_alternative<actions::ForceNewCluster>(step.action))
+    return "its node has no directory of a cluster";
   return "there is no leader";
 }
 
@@ -359,6 +365,7 @@ bool Script::run(const Step& step) {
   }
   stage_.is_optional = step.optional;
   stage_.step = place_of(step);
+  stage_.step_name = step.name;
   stage_.until = step.lasts ? std::optional(world_.now() + step.lasts->value()) : std::nullopt;
   const std::uint64_t faults = world_.counts().faults;
   if (!carry_out(step.action, stage_, nodes)) return false;

@@ -53,7 +53,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   const Step* first_not_run() const;
   // What such a step waits for, with the present values.
   std::string why_not_run(const Step& step) const;
-  // Whether it has begun, and waits for its client.
+  // Whether it has begun, and waits for its client or its node.
   bool is_awaited(const Step& step) const;
   const std::map<OperationId, std::size_t>& requests() const { return stage_.requests; }
   // Steps that ran and should have changed something, but did not.
@@ -113,7 +113,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   std::vector<Idle> idle_;
   std::set<std::pair<Instant, std::size_t>> timed_;  // armed by time
   std::vector<std::size_t> polled_;                  // armed `when` steps and due steps that wait
-  std::vector<std::size_t> awaited_;                 // steps of clients that have begun
+  std::vector<std::size_t> awaited_;                 // steps that have begun, and take time
   struct Triggered {
     std::size_t step = 0;
     NodeId sender;

@@ -49,6 +49,7 @@ enum Concern : std::uint64_t {
   kService = 32,
   kMemory = 40,
   kNamedMembers = 41,
+  kDisasters = 42,
 };
 
 template <std::size_t N>
@@ -296,6 +297,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   quiet.trigger = Trigger::kAfter;
   quiet.action = lossless(scenario);
   scenario.steps.push_back(quiet);
+  draw_hunt_disasters(stream(seed, kDisasters), scenario);
   return scenario;
 }
 

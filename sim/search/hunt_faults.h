@@ -57,6 +57,10 @@ actions::Network lossless(const Scenario& scenario);
 // the time, graceful stops and rolling restarts. Call it last.
 void draw_hunt_service(RandomStream draws, FaultWindow window, Scenario& scenario);
 
+// hunt_disasters.cc: after the end of the run, a backup is restored, often more than once, or a
+// node forces a new cluster. Old members return. Makes the run longer. Call it after all others.
+void draw_hunt_disasters(RandomStream draws, Scenario& scenario);
+
 // hunt_returns.cc: leaders lose leadership and win it again while answers from their first
 // leadership are still in flight; reads at an old leader while its successor is elected.
 void draw_hunt_returns(RandomStream draws, FaultWindow window, Scenario& scenario);

@@ -23,12 +23,15 @@ inline std::string address_of(const raft::Member& member) {
 struct Cluster {
   World& world;
   const ServiceSpec& spec;
-  ServiceObserver& observer;
+  ServiceObserver& rules;
   Marks& marks;
   std::vector<Server*> servers;                       // by the member's id
   std::uint64_t last_id = 0;                          // of calls and attempts
   std::map<std::uint64_t, std::string> client_names;  // by the client's id, for pictures
+  ServiceObserver nobody;
 
+  // The rules know only one history.
+  ServiceObserver& observer() { return world.had_disaster() ? nobody : rules; }
   Server& server(NodeId member) const { return *servers[member.value()]; }
 
   enum class Draws : std::uint8_t { kServer = 100, kCrypto, kClient, kClientFaults };

@@ -24,7 +24,9 @@ class Connection::Responder final : public service::Responder {
     connection_->note(*stream_, " gets ", reply);
     connection_->tell(*stream_, &reply);
     cluster_.world.stir(mix64(size_of(reply), static_cast<std::uint64_t>(reply.revision)));
-    cluster_.observer.on_reply(stream_->attempt, reply);
+    cluster_.world.audience().tell<&WorldObserver::on_reply>(cluster_.world.now(), stream_->attempt,
+                                                             reply);
+    cluster_.observer().on_reply(stream_->attempt, reply);
     stream_->unsent.push_back(reply);
     stream_->unsent_bytes += size_of(reply);
     connection_->flush(*stream_);
@@ -34,7 +36,7 @@ class Connection::Responder final : public service::Responder {
   void end(const service::Ending& ending) override {
     connection_->note(*stream_, " ends with ", ending);
     connection_->tell(*stream_, &ending);
-    cluster_.observer.on_end(stream_->attempt, ending);
+    cluster_.observer().on_end(stream_->attempt, ending);
     stream_->ending = ending;
     if (ending.error) {
       const ClientCall& call = *stream_->attempt.call;
@@ -53,7 +55,7 @@ class Connection::Responder final : public service::Responder {
   }
 
   void on_long_lived() override {
-    cluster_.observer.on_long_lived(stream_->attempt);
+    cluster_.observer().on_long_lived(stream_->attempt);
     connection_->free_slot(*stream_);
   }
 
@@ -171,7 +173,7 @@ void Connection::begin_calls(service::Service& running) {
     stream->has_slot = true;
     cluster_.world.note(member_, [&] { return "opens " + describe(attempt); });
     tell(*stream, CallStep::Opened{attempt});
-    cluster_.observer.on_open(attempt);
+    cluster_.observer().on_open(attempt);
     stream->call = running.open(attempt.call->request, attempt.options,
                                 std::make_unique<Responder>(shared_from_this(), stream));
     pass_on(running, *stream);
@@ -183,13 +185,13 @@ void Connection::pass_on(service::Service& running, Stream& stream) {
   for (const service::Message& message : std::exchange(stream.early, {})) {
     note(stream, " sends ", message);
     tell(stream, &message);
-    cluster_.observer.on_account(stream.attempt, running.memory_of(*stream.call));
-    cluster_.observer.on_message(stream.attempt, message);
+    cluster_.observer().on_account(stream.attempt, running.memory_of(*stream.call));
+    cluster_.observer().on_message(stream.attempt, message);
     running.on_message(*stream.call, message);
   }
   if (!stream.is_half_closed) return;
   note(stream, " is half-closed");
-  cluster_.observer.on_half_close(stream.attempt);
+  cluster_.observer().on_half_close(stream.attempt);
   running.on_half_close(*stream.call);
 }
 
@@ -213,7 +215,7 @@ void Connection::flush(Stream& stream) {
       if (listeners_.contains(id)) Listener(listeners_.at(id)).on_reply(reply);
     });
   }
-  cluster_.observer.on_unsent(stream.attempt, stream.unsent_bytes);
+  cluster_.observer().on_unsent(stream.attempt, stream.unsent_bytes);
   if (!stream.unsent.empty() || !stream.ending) return;
   to_client([this, id, ending = *stream.ending] { end_at_client(id, ending, Cause::kStatus); });
   streams_.erase(id);
@@ -225,7 +227,7 @@ void Connection::drop(service::Service& running, Stream& stream) {
   if (!stream.call || stream.ending) return;
   note(stream, " is cancelled");
   cluster_.marks.hit("call cancelled");
-  cluster_.observer.on_cancel(stream.attempt);
+  cluster_.observer().on_cancel(stream.attempt);
   running.cancel(*stream.call);
   free_slot(stream);
 }

@@ -11,37 +11,37 @@ class ServiceObserver {
   virtual ~ServiceObserver() = default;
 
   // --- A member ---
-  virtual void on_start(NodeId member) = 0;
-  virtual void on_submit(NodeId member, RequestId id, const node::Request& request) = 0;
-  virtual void on_answer(NodeId member, RequestId id, const node::Answer& answer) = 0;
-  virtual void on_relay(NodeId member, const service::Authorization& proof) = 0;
+  virtual void on_start(NodeId /*member*/) {}
+  virtual void on_submit(NodeId /*member*/, RequestId /*id*/, const node::Request& /*request*/) {}
+  virtual void on_answer(NodeId /*member*/, RequestId /*id*/, const node::Answer& /*answer*/) {}
+  virtual void on_relay(NodeId /*member*/, const service::Authorization& /*proof*/) {}
   // Around Service::run, which follows each turn.
-  virtual void before_run(NodeId member) = 0;
-  virtual void after_run(NodeId member, Instant next_deadline) = 0;
-  virtual void on_drain(NodeId member) = 0;
+  virtual void before_run(NodeId /*member*/) {}
+  virtual void after_run(NodeId /*member*/, Instant /*next_deadline*/) {}
+  virtual void on_drain(NodeId /*member*/) {}
   // Comes before Service::stop.
-  virtual void on_stop(NodeId member, bool is_graceful) = 0;
+  virtual void on_stop(NodeId /*member*/, bool /*is_graceful*/) {}
 
   // --- An attempt ---
-  virtual void on_open(const Attempt& attempt) = 0;
-  virtual void on_message(const Attempt& attempt, const service::Message& message) = 0;
-  virtual void on_half_close(const Attempt& attempt) = 0;
-  virtual void on_long_lived(const Attempt& attempt) = 0;
+  virtual void on_open(const Attempt& /*attempt*/) {}
+  virtual void on_message(const Attempt& /*attempt*/, const service::Message& /*message*/) {}
+  virtual void on_half_close(const Attempt& /*attempt*/) {}
+  virtual void on_long_lived(const Attempt& /*attempt*/) {}
   // So many bytes now wait for the client's window.
-  virtual void on_unsent(const Attempt& attempt, std::size_t bytes) = 0;
+  virtual void on_unsent(const Attempt& /*attempt*/, std::size_t /*bytes*/) {}
   // So many bytes of the budget for streams count for it. Told before each message.
-  virtual void on_account(const Attempt& attempt, std::uint64_t bytes) = 0;
-  virtual void on_reply(const Attempt& attempt, const service::Reply& reply) = 0;
-  virtual void on_end(const Attempt& attempt, const service::Ending& ending) = 0;
-  virtual void on_cancel(const Attempt& attempt) = 0;
+  virtual void on_account(const Attempt& /*attempt*/, std::uint64_t /*bytes*/) {}
+  virtual void on_reply(const Attempt& /*attempt*/, const service::Reply& /*reply*/) {}
+  virtual void on_end(const Attempt& /*attempt*/, const service::Ending& /*ending*/) {}
+  virtual void on_cancel(const Attempt& /*attempt*/) {}
 
   // --- A client library ---
   // It repeats the call by itself, because the member has ended this attempt so.
-  virtual void on_retry(const Attempt& attempt, const service::Ending& ending) = 0;
+  virtual void on_retry(const Attempt& /*attempt*/, const service::Ending& /*ending*/) {}
   // It gives a program the events of a watcher that had all up to `after`.
-  virtual void on_watched(const kv::Interest& interest, kv::Revision after,
-                          const std::vector<kv::Event>& events, std::uint64_t call,
-                          node::WatchId watcher) = 0;
+  virtual void on_watched(const kv::Interest& /*interest*/, kv::Revision /*after*/,
+                          const std::vector<kv::Event>& /*events*/, std::uint64_t /*call*/,
+                          node::WatchId /*watcher*/) {}
 };
 
 }  // namespace vesper::sim

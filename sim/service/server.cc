@@ -41,21 +41,21 @@ void Server::on_start() {
   of_node.waiting_requests_max = size(spec.requests_max);
   service_.emplace(config, of_node,
                    service::Environment{world_.clock(id_), *this, crypto_, *this, *this, *this});
-  cluster_.observer.on_start(id_);
+  cluster_.observer().on_start(id_);
   service_->start();
 }
 
 void Server::on_answer(RequestId id, const node::Answer& answer) {
   if (!service_) return;
-  cluster_.observer.on_answer(id_, id, answer);
+  cluster_.observer().on_answer(id_, id, answer);
   service_->on_answer(id, answer);
 }
 
 void Server::after_turn() {
   if (!service_) return;
-  cluster_.observer.before_run(id_);
+  cluster_.observer().before_run(id_);
   service_->run();
-  cluster_.observer.after_run(id_, service_->next_deadline());
+  cluster_.observer().after_run(id_, service_->next_deadline());
   if (!service_->is_draining()) return;
   const auto is_sending = [](const auto& each) { return each->is_sending(); };
   if (!service_->may_exit(std::any_of(connections_.begin(), connections_.end(), is_sending)))
@@ -79,7 +79,7 @@ void Server::on_terminate() {
   post({}, [this](service::Service& running) {
     if (running.is_draining()) return;
     cluster_.marks.hit("graceful stop");
-    cluster_.observer.on_drain(id_);
+    cluster_.observer().on_drain(id_);
     for (const auto& each : connections_) each->go_away();
     running.drain();
   });
@@ -87,7 +87,7 @@ void Server::on_terminate() {
 
 void Server::stop(bool is_graceful) {
   if (!service_) return;
-  cluster_.observer.on_stop(id_, is_graceful);
+  cluster_.observer().on_stop(id_, is_graceful);
   service_->stop();
   on_crash();
 }
@@ -103,7 +103,7 @@ void Server::on_crash() {
 
 RequestId Server::submit(const node::Request& request) {
   const RequestId id = world_.submit(id_, request);
-  cluster_.observer.on_submit(id_, id, request);
+  cluster_.observer().on_submit(id_, id, request);
   return id;
 }
 
@@ -125,8 +125,8 @@ void Server::begin(const std::string& password, const std::string& salt) {
 RequestId Server::relay(NodeId leader, const node::Request& change,
                         const service::Authorization& authorization) {
   const RequestId id = world_.new_request_id();
-  cluster_.observer.on_submit(id_, id, change);
-  cluster_.observer.on_relay(id_, authorization);
+  cluster_.observer().on_submit(id_, id, change);
+  cluster_.observer().on_relay(id_, authorization);
   const auto answer = [this, id, life = life_](const node::Answer& said) {
     if (life == life_) post({}, [this, id, said](service::Service&) { on_answer(id, said); });
   };

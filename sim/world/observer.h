@@ -18,6 +18,10 @@
 #include "sim/world/calls.h"
 #include "sim/world/config.h"
 
+namespace vesper::service {
+struct Reply;
+}
+
 namespace vesper::sim {
 
 using ClientId = StrongId<struct ClientIdTag>;
@@ -68,7 +72,16 @@ struct StoreChange {
   std::vector<kv::Event> events;
 };
 
-struct CallStep;  // sim/service/call.h
+// A store's keys, leases and users, without its history.
+struct StoreContents {
+  kv::Revision revision = 0;
+  std::uint64_t hash = 0;
+  bool operator==(const StoreContents&) const = default;
+};
+
+// Both in sim/service/call.h.
+struct Attempt;
+struct CallStep;
 
 class WorldObserver {
  public:
@@ -83,6 +96,9 @@ class WorldObserver {
   virtual void on_stopped(Instant /*at*/, NodeId /*node*/, const Error& /*reason*/) {}
   // Its disk is empty now; the node is down.
   virtual void on_wipe(Instant /*at*/, NodeId /*node*/) {}
+  // Its disk has a directory from a backup now, which must begin so. The node is down.
+  virtual void on_directory_restored(Instant /*at*/, const storage::Identity& /*identity*/,
+                                     const StoreContents& /*promised*/) {}
   // A fault changed its state in memory.
   virtual void on_altered(Instant /*at*/, NodeId /*node*/) {}
   // The process is suspended, as by SIGSTOP.
@@ -151,6 +167,9 @@ class WorldObserver {
   virtual void on_client_turn(Instant /*at*/, std::optional<std::uint32_t> /*group*/,
                               const ClientTurn& /*turn*/) {}
   virtual void on_call_step(Instant /*at*/, const CallStep& /*step*/) {}
+  // A member's service gives this reply to the transport.
+  virtual void on_reply(Instant /*at*/, const Attempt& /*attempt*/,
+                        const service::Reply& /*reply*/) {}
 
   // --- The store. Only runs that keep a model of it tell this (sim/check/calls.h).
   virtual void on_store_change(Instant /*at*/, const StoreChange& /*change*/) {}

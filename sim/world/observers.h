@@ -27,7 +27,7 @@ using CallsOf =
              &Of::on_clock_stopped, &Of::on_frame, &Of::on_corrupted, &Of::on_invoke, &Of::on_retry,
              &Of::on_register, &Of::on_answer, &Of::on_give_up, &Of::on_try_end, &Of::on_note,
              &Of::on_submitted, &Of::on_client_turn, &Of::on_call_step, &Of::on_store_change,
-             &Of::on_fault, &Of::on_event_end>;
+             &Of::on_directory_restored, &Of::on_reply, &Of::on_fault, &Of::on_event_end>;
 
 // The observers of one call.
 template <auto kCall>
@@ -60,6 +60,9 @@ class Audiences<CallList<kCalls...>> : Audience<kCalls>... {
   void add_those_of(const Audiences& others) {
     (append(Audience<kCalls>::observers, others.Audience<kCalls>::observers), ...);
   }
+  void remove_those_of(const Audiences& others) {
+    (remove(Audience<kCalls>::observers, others.Audience<kCalls>::observers), ...);
+  }
   // `kOwns` are the same calls as members of the observer's class. Their type differs from kCalls
   // if that class, or a class between it and WorldObserver, overrides the call.
   template <auto... kOwns>
@@ -70,6 +73,9 @@ class Audiences<CallList<kCalls...>> : Audience<kCalls>... {
  private:
   using List = std::vector<WorldObserver*>;
   static void append(List& to, const List& from) { to.insert(to.end(), from.begin(), from.end()); }
+  static void remove(List& from, const List& those) {
+    for (WorldObserver* const each : those) std::erase(from, each);
+  }
   template <auto kCall, auto kOwn>
   void add_if_own(WorldObserver& observer) {
     if constexpr (!std::is_same_v<decltype(kCall), decltype(kOwn)>) {
@@ -100,6 +106,8 @@ class Observers : public detail::Audiences<detail::CallsOf<WorldObserver>> {
     }
   }
   void add_all(const Observers& others) { add_those_of(others); }
+  // Not from within a call.
+  void remove_all(const Observers& others) { remove_those_of(others); }
 };
 
 }  // namespace vesper::sim

@@ -141,6 +141,21 @@ class World : private WorldImpl {
   // Kills the process and empties its disk.
   void wipe(NodeId node);
 
+  // --- Disasters ---
+  // An operator asks a running node for a snapshot, and copies its newest one. Nothing: it has
+  // none, or that is damaged.
+  void ask_for_snapshot(NodeId node);
+  std::optional<SharedBytes> newest_snapshot(NodeId node) const;
+  // Kills a founder's process, and gives it a sound disk with a directory from the backup.
+  void restore(NodeId node, const RestoreOrder& order);
+  // Kills the process. Its next start forces a new cluster. False: it has been in no cluster.
+  bool force_new_cluster(NodeId node);
+  // Whether one of these two has happened. Then leader() and members() are those of the cluster id
+  // that the last one has made.
+  bool had_disaster() const { return disasters.count > 0; }
+  // These observers know only one history, so they hear nothing from the first disaster on.
+  void dismiss_at_disaster(const Observers& those) { disasters.of_one_history = those; }
+
   // nullptr: none. The interceptor must outlive its use.
   void intercept(Interceptor* by) { interceptor = by; }
   // The same for disk operations.

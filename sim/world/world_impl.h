@@ -2,7 +2,7 @@
 // World's own functions. world_nodes.cc: starts, turns and crashes of nodes. world_frames.cc:
 // frames between nodes. world_traffic.cc: requests and answers. world_members.cc: the operator who
 // changes the members. world_faults.cc: faults of disks and clocks. world_frontends.cc: the
-// requests of frontends, and graceful stops.
+// requests of frontends, and graceful stops. world_disasters.cc: restores and forced new clusters.
 #pragma once
 
 #include <array>
@@ -18,6 +18,7 @@
 
 #include "sim/world/clock.h"
 #include "sim/world/crowd.h"
+#include "sim/world/disasters.h"
 #include "sim/world/disk.h"
 #include "sim/world/event_queue.h"
 #include "sim/world/frontend.h"
@@ -293,8 +294,14 @@ class WorldImpl {
   void answer_frontend(Member& member, RequestId id, const node::Answer& answer);
   void crash_frontend(Member& member);
 
+  // world_disasters.cc
+  void begin_disaster(const ProcessFault& fault);
+  void follow_cluster(ClusterId cluster, raft::Configuration first_members);
+  void note_forced_cluster(const Member& seen);
+  bool is_in_newest_cluster(const Member& running) const;
+
   const WorldConfig config;
-  const Observers observers;
+  Observers observers;
 
   Instant now;
   // The hash of all events so far.
@@ -353,6 +360,7 @@ class WorldImpl {
   // The latest configuration that any node has known to be committed.
   raft::Configuration members_now;
   Index members_known_to;
+  Disasters disasters;
 };
 
 }  // namespace vesper::sim

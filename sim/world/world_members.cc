@@ -109,7 +109,9 @@ void WorldImpl::ask_as_operator(Member& asked, const node::Request& request) {
 // Updates the committed members if this node knows of newer ones.
 void WorldImpl::note_members(const Member& seen) {
   const Member::Standing& standing = seen.standing;
+  if (disasters.forcing) note_forced_cluster(seen);
   if (standing.configuration == Index() || standing.commit <= members_known_to) return;
+  if (!is_in_newest_cluster(seen)) return;
   members_known_to = standing.commit;
   const raft::Configuration& committed = seen.node->raft()->configurations().at(standing.commit);
   if (committed == members_now) return;
@@ -127,7 +129,7 @@ Member* WorldImpl::find_leading_member() const {
   Member* leader = nullptr;
   for (const auto& each : members) {
     if (each->node == nullptr || each->is_paused || each->has_stopped) continue;
-    if (each->standing.role != node::Role::kLeader) continue;
+    if (each->standing.role != node::Role::kLeader || !is_in_newest_cluster(*each)) continue;
     if (leader == nullptr || each->standing.term > leader->standing.term) leader = each.get();
   }
   return leader;

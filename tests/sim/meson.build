@@ -2,8 +2,9 @@ sim_env = property_env
 sim_env.set('VESPER_SCENARIOS', meson.project_source_root() / 'scenarios')
 
 # The simulator's own parts, its checkers, and the language of scenarios. The longest test starts first.
-names = ['altered', 'blame', 'budget', 'check_damage', 'check_members', 'check_reads', 'check_room', 'check_safety',
-         'check_sessions', 'check_settled', 'check_snapshots', 'coverage', 'disk', 'disk_faults', 'draws',
+names = ['altered', 'blame', 'budget', 'check_damage', 'check_lineages', 'check_members', 'check_reads', 'check_room', 'check_safety',
+         'check_sessions', 'check_settled', 'check_snapshots', 'coverage',
+         'disasters', 'disk', 'disk_faults', 'draws',
          'event_queue', 'explore', 'history', 'history_checker', 'linearizability', 'links', 'memory_budget', 'observers',
          'progress', 'recovery', 'replay', 'scenario_files', 'scenario_language', 'scenario_links',
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'service', 'shrink', 'sparse_bytes',

@@ -379,6 +379,8 @@ TEST_CASE("the example of every action is valid and gives that action") {
     CAPTURE(word.name);
     std::string trigger = decides_on_messages(action) ? "on_message = {}" : "at = \"2s\"";
     if (std::holds_alternative<actions::ByClient>(action)) trigger = "client = 'a'";
+    if (std::holds_alternative<actions::Restore>(action))
+      trigger = "client = 'a'\ndo = 'snapshot'\nname = 'backup'\n[[step]]\n" + trigger;
 
     const auto parsed = parse_scenario(
         fmt::format("{}[[step]]\n{}\ndo = \"{}\"\n{}\n", before, trigger, word.name, word.example),

@@ -1,0 +1,104 @@
+// Checks the safety of a world with several clusters. A lineage is one history: it begins with a
+// leader, and a directory belongs to it when it takes that leader's entries. Two restores of one
+// backup have the same cluster id, so this checker goes by who votes for whom and who takes whose
+// entries, and not by what nodes say about themselves.
+//   lineages-mix          a directory takes entries or votes only within its cluster id, from only
+//                         one directory of each node, and once it has applied an entry, only within
+//                         its lineage
+//   restored-state        a restored directory begins with the backup's contents, and a forced
+//                         cluster with at least the revision that its node had on its disk
+//   election-safety, leader-completeness, state-machine-safety
+//                         as in safety.h, within each lineage
+// A directory that is restored again has lost its votes and entries, and a member that never met
+// the earlier one cannot know that. Such a lineage has forked, and the last three rules excuse it.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "sim/check/marks.h"
+#include "sim/check/violation.h"
+
+namespace vesper::sim {
+
+class LineageChecker final : public Checker {
+ public:
+  using LineageId = StrongId<struct LineageIdTag>;
+  // A node's data directory within one cluster id.
+  struct Directory {
+    NodeId node;
+    ClusterId cluster;
+    Incarnation incarnation;
+    // Of a restored one: 1 for the first restore with its cluster id. A node that is restored
+    // again begins the next.
+    std::uint32_t restore = 0;
+    std::optional<LineageId> lineage;
+    bool has_applied = false;
+    bool is_damaged = false;
+    std::optional<StoreContents> promised;  // until it is first opened
+    kv::Revision durable_revision = 0;
+    std::set<Term> campaigns;
+    std::map<NodeId, Directory*> partners;  // with which it has exchanged votes or entries
+  };
+
+  explicit LineageChecker(std::size_t nodes) : machines_(nodes) {}
+
+  // The one that the node has now; nullptr: it is in no cluster.
+  const Directory* directory_of(NodeId node) const { return machines_[node.value()].directory; }
+  // Nullptr: there has been none.
+  const Directory* find(NodeId node, ClusterId cluster, Incarnation incarnation) const;
+  const Marks& marks() const { return marks_; }
+
+  // A node has started with this state.
+  void on_recovered(Instant at, const node::NodeView& view, const StoreContents& contents);
+
+  void on_directory_restored(Instant at, const storage::Identity& identity,
+                             const StoreContents& promised) override;
+  void on_opened(Instant at, const node::Node& node) override;
+  void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = nullptr; }
+  void on_wipe(Instant /*at*/, NodeId node) override { machines_[node.value()] = {}; }
+  void on_damage(Instant at, NodeId node) override;
+  void on_node_event(Instant at, const node::NodeEvent& event) override;
+  void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override;
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override;
+  void on_restored(Instant at, const node::NodeView& view, LogPosition last,
+                   std::uint64_t state_hash) override;
+
+ private:
+  struct Machine {
+    Directory* directory = nullptr;
+    const node::Node* process = nullptr;
+  };
+  struct Applied {
+    NodeId first;
+    std::uint32_t checksum = 0;
+    std::optional<std::uint64_t> state_hash;
+  };
+  struct Lineage {
+    std::map<Term, const Directory*> leaders;
+    std::map<Index, Applied> applied;
+    std::vector<const Directory*> directories;  // that have ever belonged to it
+  };
+
+  Directory& directory_in(const node::NodeView& view);
+  Directory* addressee(const Directory& sender, const raft::Message& reply);
+  Lineage& lineage_of(const Directory& directory) { return lineages_[*directory.lineage]; }
+  void join(Directory& directory, LineageId lineage);
+  void on_leader(Directory& leader, const node::NodeView& view);
+  void on_reply_of(Directory& sender, const raft::Message& reply);
+  void meet(Directory& one, Directory& other, bool takes_entries);
+  void compare_state(const Directory& directory, Index index, std::uint64_t state_hash);
+  void report_within(const Directory& directory, const char* invariant, const std::string& detail,
+                     Evidence evidence);
+
+  std::deque<Directory> directories_;
+  std::vector<Machine> machines_;
+  std::map<LineageId, Lineage> lineages_;
+  Marks marks_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,62 @@
+// Checks what a member shows of its own state, across its restarts:
+//   revision-goes-back  a read, a new watcher, a progress notice, a status or a saved snapshot has
+//                       no lower revision than a reply in an earlier life of the same directory and
+//                       cluster
+// A directory that a fault has damaged is excused. So is every member once a fault has altered a
+// state, because a snapshot can carry that anywhere.
+#pragma once
+
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "core/snapshot/loader.h"
+#include "sim/check/violation.h"
+
+namespace vesper::sim {
+
+class RevisionChecker final : public Checker {
+ public:
+  RevisionChecker(std::size_t nodes, kv::SessionBounds sessions)
+      : members_(nodes), sessions_(sessions) {}
+
+  // The member runs in this directory and cluster.
+  void on_directory(const node::NodeView& view);
+  // `what` is the kind of reply, for people.
+  void on_shown(Instant at, NodeId member, kv::Revision revision, std::string_view what,
+                const OperationRef& operation);
+
+  void on_start(Instant at, NodeId node, std::uint64_t life) override;
+  void on_opened(Instant /*at*/, const node::Node& node) override { on_directory(node.view()); }
+  void on_node_event(Instant /*at*/, const node::NodeEvent& event) override {
+    if (std::holds_alternative<node::Formed>(event.body)) on_directory(event.view);
+  }
+  void on_damage(Instant /*at*/, NodeId node) override { members_[node.value()].is_damaged = true; }
+  void on_altered(Instant /*at*/, NodeId /*node*/) override { is_any_altered_ = true; }
+  void on_request_answered(Instant at, NodeId node, RequestId request,
+                           const node::Answer& answer) override;
+  void on_reply(Instant at, const Attempt& attempt, const service::Reply& reply) override;
+
+ private:
+  struct Shown {
+    kv::Revision revision = 0;
+    OperationRef operation;
+  };
+  struct Directory {
+    ClusterId cluster;
+    Incarnation incarnation;
+    bool is_damaged = false;
+    Shown highest;
+    Shown before_start;
+    std::map<std::uint64_t, node::SnapshotLoader> saved;  // so far, by attempt
+  };
+
+  void remember(NodeId member, const Shown& shown);
+  void on_snapshot_part(Instant at, const Attempt& attempt, const service::Reply& reply);
+
+  std::vector<Directory> members_;
+  const kv::SessionBounds sessions_;
+  bool is_any_altered_ = false;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,88 @@
+#include "sim/faults/disasters.h"
+
+#include <algorithm>
+
+namespace vesper::sim::actions {
+
+namespace {
+
+// From the end of a process to its next start. Its clients notice meanwhile that it is gone.
+constexpr Duration kOperatorTime = Duration::milliseconds(100);
+// A node without a leader refuses to make a snapshot.
+constexpr Duration kSnapshotRetry = Duration::milliseconds(200);
+
+std::optional<RuleProblem> check_one(const std::vector<Selector>& nodes) {
+  if (nodes.size() == 1 && nodes[0].is_one()) return std::nullopt;
+  return RuleProblem{"node", "expected one node"};
+}
+
+// The step ends with that.
+void start_soon(Stage& stage, const std::vector<NodeId>& nodes) {
+  World& world = stage.world;
+  world.after(kOperatorTime, [] {});  // there may be no other event
+  stage.unfinished[stage.step] = [&world, nodes, due = world.now() + kOperatorTime] {
+    if (world.now() < due) return false;
+    for (const NodeId node : nodes) world.restart(node);
+    return true;
+  };
+}
+
+// Waits for a snapshot with all that the node has applied when it is first asked.
+struct SnapshotSaver {
+  bool operator()() {
+    World& world = stage.world;
+    if (!world.is_up(node) || world.is_paused(node) || world.has_stopped(node)) return false;
+    if (!wanted) wanted = std::max(world.view(node).applied, Index(1));
+    const auto file =
+        world.view(node).snapshot >= *wanted ? world.newest_snapshot(node) : std::nullopt;
+    if (file) {
+      stage.backups[name] = *file;
+    } else if (world.now() >= ask_at) {
+      ask_at = world.now() + kSnapshotRetry;
+      world.ask_for_snapshot(node);
+    }
+    return file.has_value();
+  }
+
+  Stage& stage;
+  NodeId node;
+  std::string name;
+  std::optional<Index> wanted;
+  Instant ask_at;
+};
+
+}  // namespace
+
+std::optional<RuleProblem> Snapshot::check() const {
+  return check_one(nodes);
+}
+
+bool Snapshot::run(Stage& stage, const std::vector<NodeId>& on) const {
+  stage.unfinished[stage.step] = SnapshotSaver{stage, on.front(), std::string(stage.step_name)};
+  return true;
+}
+
+bool Restore::run(Stage& stage, const std::vector<NodeId>& on) const {
+  const std::optional<SharedBytes> backup = stage.backup(from);
+  if (!backup) return false;
+  std::vector<NodeId> founders;
+  for (const NodeId node : on) {
+    stage.world.crash(node);
+    if (node.value() < stage.world.config().nodes) founders.push_back(node);
+  }
+  for (const NodeId node : founders) stage.world.restore(node, {*backup, token, bump_revision});
+  if (start) start_soon(stage, founders);
+  return true;
+}
+
+std::optional<RuleProblem> ForceNewCluster::check() const {
+  return check_one(nodes);
+}
+
+bool ForceNewCluster::run(Stage& stage, const std::vector<NodeId>& on) const {
+  if (!stage.world.force_new_cluster(on.front())) return false;
+  start_soon(stage, on);
+  return true;
+}
+
+}  // namespace vesper::sim::actions

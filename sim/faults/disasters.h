@@ -1,0 +1,44 @@
+// An operator's actions around a disaster: a backup, a restore, a forced new cluster.
+#pragma once
+
+#include "sim/faults/action.h"
+
+namespace vesper::sim::actions {
+
+struct Snapshot : OnNodes {
+  static constexpr ActionWord kWord{"snapshot", "saves a backup of a node under the step's name",
+                                    "node = \"leader\"\nname = \"backup\""};
+
+  std::optional<RuleProblem> check() const;
+  bool run(Stage& stage, const std::vector<NodeId>& on) const;
+};
+
+struct Restore : OnNodes {
+  static constexpr ActionWord kWord{"restore",
+                                    "replaces the directories of founders by ones from a backup",
+                                    "node = \"all\"\nfrom = \"backup\""};
+  std::string from;   // the name of a step `snapshot`
+  std::string token;  // empty: that of the first cluster
+  bool bump_revision = true;
+  bool start = true;
+
+  void keys(auto& visitor) {
+    OnNodes::keys(visitor);
+    visitor.needs("from", from);
+    visitor.may("token", token);
+    visitor.may("bump_revision", bump_revision);
+    visitor.may("start", start);
+  }
+  bool run(Stage& stage, const std::vector<NodeId>& on) const;
+  bool operator==(const Restore&) const = default;
+};
+
+struct ForceNewCluster : OnNodes {
+  static constexpr ActionWord kWord{
+      "force-new-cluster", "a node restarts as the only member of a new cluster", "node = \"n0\""};
+
+  std::optional<RuleProblem> check() const;
+  bool run(Stage& stage, const std::vector<NodeId>& on) const;
+};
+
+}  // namespace vesper::sim::actions

@@ -1,0 +1,70 @@
+#include "sim/scenario/disaster_rules.h"
+
+#include <fmt/format.h>
+
+namespace vesper::sim {
+
+namespace {
+
+constexpr const char* kNoModel =
+    "a condition on keys or leases cannot be used together with restore or force-new-cluster, "
+    "because each cluster has its own: let a named client read them";
+constexpr const char* kNoAlter =
+    "alter cannot be used together with restore or force-new-cluster, because no rule could tell "
+    "its effect from a mix of two clusters: write two scenarios";
+constexpr const char* kNoOperators =
+    "the operators of [service] cannot be used together with restore or force-new-cluster, "
+    "because they know only one cluster: use the step members";
+
+bool saves_backup(const Step& step) {
+  const auto* named = std::get_if<actions::ByClient>(&step.action);
+  return named != nullptr ? named->is<verbs::Snapshot>()
+                          : std::holds_alternative<actions::Snapshot>(step.action);
+}
+
+bool needs_store_model(const Condition* condition) {
+  return !condition->stored_values().empty();
+}
+
+std::optional<RuleProblem> check_restore(const Scenario& before, const actions::Restore& restore) {
+  const auto saves_it = [&](const Step& each) {
+    return saves_backup(each) && each.name == restore.from;
+  };
+  if (std::ranges::none_of(before.steps, saves_it)) {
+    return RuleProblem{"from",
+                       fmt::format("no earlier step snapshot has the name \"{}\"", restore.from)};
+  }
+  const std::uint64_t founders = before.cluster.nodes.low;
+  for (const Selector& node : restore.nodes) {
+    if (node.kind != Selector::Kind::kNode || node.number < founders) continue;
+    return RuleProblem{"node", fmt::format("expected a node below n{}: a spare joins a restored "
+                                           "cluster by the step members",
+                                           founders)};
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<RuleProblem> check_disasters(const Scenario& before, const Step& step) {
+  if (saves_backup(step) && step.name.empty())
+    return RuleProblem{"do", "snapshot needs the key \"name\", by which a restore finds it"};
+  if (std::holds_alternative<actions::Alter>(step.action) && has_disaster(before))
+    return RuleProblem{"do", kNoAlter};
+  if (!is_disaster(step.action)) return std::nullopt;
+  if (has_step<actions::Alter>(before)) return RuleProblem{"do", kNoAlter};
+  if (before.service && before.service->operators.high > 0) return RuleProblem{"do", kNoOperators};
+  if (needs_store_model(&step.when) ||
+      std::ranges::any_of(conditions_of(before), needs_store_model))
+    return RuleProblem{"do", kNoModel};
+  const auto* restore = std::get_if<actions::Restore>(&step.action);
+  return restore == nullptr ? std::nullopt : check_restore(before, *restore);
+}
+
+std::optional<RuleProblem> check_disasters(const Scenario& before, std::string_view key,
+                                           const Condition& condition) {
+  if (!needs_store_model(&condition) || !has_disaster(before)) return std::nullopt;
+  return RuleProblem{key, kNoModel};
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,53 @@
+#include "sim/scenario/quorum_probe.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace vesper::sim {
+
+namespace {
+
+// A new put for each try, because the first may be lost with a leader.
+constexpr Duration kQuorumPutInterval = Duration::seconds(1);
+
+// A member of the quorum that has none of the probe's puts yet.
+std::optional<NodeId> laggard_in(const World& world, const QuorumChecker::Quorum& quorum,
+                                 const FaultLedger& faults) {
+  const auto is_broken = [&](NodeId node) { return has_broken_disk(world, faults, node); };
+  if (std::ranges::any_of(quorum, is_broken)) return std::nullopt;
+  for (const NodeId node : quorum) {
+    if (world.node(node).machine()->store().get(kProbeKey) == nullptr) return node;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Probed probe_quorums(World& world, const QuorumChecker& quorums, const ProgressProbe& probe) {
+  world.set_client_rate(Rate{0});
+  const Instant end = world.now() + probe.bound;
+  Instant put_at = world.now();
+  for (std::uint64_t puts = 0;;) {
+    if (quorums.quorums().empty()) return {.stuck = "no lineage has a connected quorum"};
+    const bool is_due = world.now() >= put_at;
+    if (is_due) put_at = world.now() + kQuorumPutInterval;
+    std::optional<NodeId> waited_for;
+    for (const QuorumChecker::Quorum& quorum : quorums.quorums()) {
+      const std::optional<NodeId> laggard = laggard_in(world, quorum, *probe.faults);
+      if (!laggard) continue;
+      waited_for = laggard;
+      const std::optional<NodeId> leader = quorums.leader_of(quorum);
+      if (is_due && leader)
+        world.put(*leader, kProbeKey, fmt::format("\"{}\"", ++puts), kQuorumPutInterval);
+    }
+    if (!waited_for) return {};
+    if (world.next_at() > end) {
+      return {.missing = fmt::format("{} is in a connected quorum, but has applied no put in {} ms",
+                                     name_of(*waited_for), probe.bound.nanoseconds() / 1'000'000)};
+    }
+    if (!probe.step()) return {};
+  }
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,134 @@
+// Backups, restores and forced new clusters.
+#include <algorithm>
+#include <iterator>
+
+#include "core/offline/restoration.h"
+#include "core/snapshot/loader.h"
+#include "sim/world/named.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// With the number of the disaster, it draws a restored directory's incarnation.
+constexpr DrawKey kRestoredIncarnation{Purpose::kIdentity, limits::kNodes + 1};
+
+node::InitialCluster founders_with(const std::string& token, std::uint32_t count) {
+  node::InitialCluster first = identity_of({.founders = count}).initial_cluster;
+  if (token.empty()) return first;
+  return node::InitialCluster::make(first.members(), token).value();
+}
+
+node::Backup backup_in(const SharedBytes& file, kv::SessionBounds bounds) {
+  storage::SnapshotDecoder head(file.size());
+  VESPER_CHECK(head.feed(file.view()).ok());
+  node::SnapshotLoader loader(file.size(), head.header().cluster, bounds);
+  VESPER_CHECK(loader.feed(file.view()).ok() && loader.finish().ok());
+  return {loader.take_machine(), loader.header()};
+}
+
+}  // namespace
+
+StoreContents contents_of(const kv::Store& store) {
+  StoreContents contents{.revision = store.keys().revision(),
+                         .hash = mix64(store.lease_count(), store.users().state_hash())};
+  for (auto place = store.keys().tree().find({}); place.get() != nullptr; place.advance()) {
+    if (place.get()->is_live()) contents.hash += place.get()->newest().hash();
+  }
+  return contents;
+}
+
+// --- Backups ---
+
+void World::ask_for_snapshot(NodeId node) {
+  ask_as_operator(member(node), node::MakeSnapshot());
+}
+
+std::optional<SharedBytes> World::newest_snapshot(NodeId node) const {
+  const auto file = member(node).disk.look_at(storage::snapshot_name(view(node).snapshot));
+  if (!file.ok()) return std::nullopt;
+  storage::SnapshotDecoder decoder(file.value().size());
+  if (!decoder.feed(file.value().view()).ok()) return std::nullopt;
+  return file.value();
+}
+
+// --- New clusters ---
+
+void WorldImpl::begin_disaster(const ProcessFault& fault) {
+  if (disasters.count++ == 0) observers.remove_all(disasters.of_one_history);
+  ++operator_generation;  // the change of members that was under way is given up
+  note_roles_changed();
+  tell(fault);
+}
+
+void WorldImpl::follow_cluster(ClusterId cluster, raft::Configuration first_members) {
+  disasters.newest = cluster;
+  disasters.forcing.reset();
+  members_now = std::move(first_members);
+  members_known_to = Index();
+  ++members_version;
+  note_roles_changed();
+}
+
+void World::restore(NodeId node, const RestoreOrder& order) {
+  crash(node);
+  mend_disk(node);
+  set_disk_room(node, std::nullopt);
+  begin_disaster({ProcessFault::Kind::kRestored, node});
+
+  const node::InitialCluster founders = founders_with(order.token, config().nodes);
+  const Incarnation incarnation(Random(config().seed).draw(kRestoredIncarnation, disasters.count) |
+                                1);
+  const kv::Revision gap = order.bumps_revision ? node::kRestorationGap : 0;
+  node::Backup backup = backup_in(order.backup, config().node.sessions);
+  StoreContents promised = contents_of(backup.machine.store());
+  promised.revision += gap;
+
+  Member& machine = member(node);
+  machine.disk.wipe();
+  node::Restoration restoration =
+      node::restoration_of_member(backup, founders, node, incarnation, gap, config().node.wal);
+  std::vector<storage::DiskOp> all;
+  for (auto ops = restoration.next_batch(); !ops.empty(); ops = restoration.next_batch())
+    std::ranges::move(ops, std::back_inserter(all));
+  machine.disk.preset(std::move(all));
+  const storage::Identity& identity = restoration.plan().identity;
+  machine.starts.caller.reset();
+  machine.is_wiped = false;
+  machine.forces_new_cluster = false;
+  machine.damage = Member::Damage::kNone;
+
+  if (disasters.newest != identity.cluster || disasters.forcing)
+    follow_cluster(identity.cluster, founders.configuration());
+  observers.tell<&WorldObserver::on_directory_restored>(now(), identity, promised);
+}
+
+bool World::force_new_cluster(NodeId node) {
+  Member& survivor = member(node);
+  const auto stored = storage::read_identity(survivor.disk);
+  note_misdeeds(survivor);
+  if (!stored.ok() || !stored.value() || !stored.value()->formed()) return false;
+  crash(node);
+  begin_disaster({ProcessFault::Kind::kForced, node});
+  survivor.forces_new_cluster = true;
+  disasters.forcing = {node, survivor.life + 1};
+  return true;
+}
+
+// --- The cluster that the world follows ---
+
+// It may be the old one after all: a sole member, for example, has nothing to force.
+void WorldImpl::note_forced_cluster(const Member& seen) {
+  if (seen.id != disasters.forcing->node || seen.node->raft() == nullptr) return;
+  follow_cluster(seen.node->view().cluster, seen.node->raft()->configuration());
+}
+
+bool WorldImpl::is_in_newest_cluster(const Member& running) const {
+  // If a crash has interrupted the forced start, the old cluster counts again.
+  const auto& forcing = disasters.forcing;
+  if (forcing && member(forcing->node).life <= forcing->life) return false;
+  return !disasters.newest || running.node->view().cluster == *disasters.newest;
+}
+
+}  // namespace vesper::sim

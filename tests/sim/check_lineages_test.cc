@@ -1,0 +1,228 @@
+// The rules about restarts and disasters, fed by hand: each can fail, and each allows what correct
+// nodes do.
+#include <doctest/doctest.h>
+
+#include "sim/check/quorums.h"
+#include "sim/check/revisions.h"
+#include "tests/sim/fed_checker.h"
+
+namespace vesper::sim::check_lineages_test {
+namespace {
+
+constexpr ClusterId kRestored(7);
+constexpr StoreContents kBackup{.revision = 10, .hash = 99};
+
+std::string broken(const Checker& checker) {
+  return checker.violation() ? checker.violation()->invariant : "none";
+}
+
+// Three machines, restored from one backup.
+class Machines {
+ public:
+  Machines() {
+    for (std::uint32_t node = 0; node < 3; ++node) restore(node);
+  }
+
+  void restore(std::uint32_t node, ClusterId cluster = kRestored, StoreContents found = kBackup) {
+    const Incarnation incarnation(++incarnations_);
+    crash(node);
+    quorums.on_fault({}, ProcessFault{ProcessFault::Kind::kRestored, NodeId(node)});
+    lineages.on_directory_restored(
+        {}, {.node = NodeId(node), .incarnation = incarnation, .cluster = cluster}, kBackup);
+    views[node] = {.id = NodeId(node), .cluster = cluster, .incarnation = incarnation};
+    lineages.on_recovered({}, views[node], found);
+    quorums.on_configuration({}, views[node], Index(),
+                             raft::Configuration::of_founders(std::vector<Incarnation>(3)));
+  }
+  void crash(std::uint32_t node) { quorums.on_crash({}, NodeId(node)); }
+  void lead(std::uint32_t node, std::uint64_t term) {
+    views[node].role = node::Role::kLeader;
+    views[node].term = Term(term);
+    ready(node, {});
+  }
+  void follow(std::uint32_t node, std::uint32_t leader) {
+    views[node].role = node::Role::kFollower;
+    ready(node, {.send_after_durable = {{.from = NodeId(node),
+                                         .to = NodeId(leader),
+                                         .term = views[leader].term,
+                                         .body = raft::AppendReply{.accepted = true}}}});
+  }
+  void apply(std::uint32_t node, std::string_view value = "1", std::uint64_t state_hash = 5) {
+    views[node].last = Index(1);
+    lineages.on_applied({}, views[node], testing::entry(1, 1, value), {.state_hash = state_hash});
+    ready(node, {});
+  }
+  // The two commit an entry.
+  void work(std::uint32_t leader, std::uint32_t follower, std::string_view value = "1") {
+    lead(leader, 1);
+    follow(follower, leader);
+    apply(leader, value);
+    apply(follower, value);
+  }
+  void observe(bool are_connected = true) {
+    quorums.observe({}, [=](NodeId, NodeId) { return are_connected; });
+  }
+  void stop(std::uint32_t node, ErrorCode code = ErrorCode::kMismatch) {
+    quorums.on_stopped({}, NodeId(node), {code, "a peer says so"});
+  }
+
+  LineageChecker lineages{3};
+  QuorumChecker quorums{3, lineages};
+  std::array<node::NodeView, 3> views;
+
+ private:
+  void ready(std::uint32_t node, const raft::Ready& ready) {
+    lineages.on_ready({}, views[node], ready);
+    quorums.on_ready({}, views[node], ready);
+  }
+
+  std::uint64_t incarnations_ = 0;
+};
+
+TEST_CASE("a revision may not go back across a restart of the same directory") {
+  RevisionChecker checker(1, {});
+  node::NodeView view{.cluster = ClusterId(1), .incarnation = Incarnation(1)};
+  checker.on_directory(view);
+  checker.on_shown({}, view.id, 5, "a read", RequestId(1));
+  kv::Revision shown = 4;
+  std::string expected = "none";
+  SUBCASE("it goes back") {
+    expected = "revision-goes-back";
+  }
+  SUBCASE("it stays") {
+    shown = 5;
+  }
+  SUBCASE("the disk was damaged") {
+    checker.on_damage({}, view.id);
+  }
+  SUBCASE("another directory") {
+    view.incarnation = Incarnation(2);
+  }
+  SUBCASE("another cluster") {
+    view.cluster = ClusterId(2);
+  }
+
+  checker.on_start({}, view.id, 2);
+  checker.on_directory(view);
+  checker.on_request_answered({}, view.id, RequestId(2), node::Watching{shown});
+
+  CHECK(broken(checker) == expected);
+}
+
+TEST_CASE("two restores of one backup may go different ways, but not mix") {
+  Machines all;
+  all.work(0, 2, "first");
+  all.restore(0);
+  all.restore(1);
+  all.work(1, 0, "second");
+  CHECK(broken(all.lineages) == "none");
+
+  all.follow(2, 1);
+
+  CHECK(broken(all.lineages) == "lineages-mix");
+}
+
+TEST_CASE("a directory that has never run may join an earlier restore") {
+  Machines all;
+  all.work(0, 2);
+  all.restore(1);
+
+  all.follow(1, 0);
+  all.apply(1);
+
+  CHECK(broken(all.lineages) == "none");
+}
+
+TEST_CASE("a leader takes no second directory of a node, and none of another cluster") {
+  Machines all;
+  all.work(0, 2);
+  SUBCASE("a second directory") {
+    all.restore(2);
+    all.follow(2, 0);
+  }
+  SUBCASE("another cluster") {
+    all.restore(1, ClusterId(8));
+    all.follow(1, 0);
+  }
+  CHECK(broken(all.lineages) == "lineages-mix");
+}
+
+TEST_CASE("within a lineage, Raft's safety holds") {
+  Machines all;
+  all.work(0, 1);
+  all.follow(2, 0);
+  SUBCASE("another entry") {
+    all.apply(2, "other");
+    CHECK(broken(all.lineages) == "state-machine-safety");
+  }
+  SUBCASE("another state") {
+    all.apply(2, "1", 6);
+    CHECK(broken(all.lineages) == "state-machine-safety");
+  }
+  SUBCASE("two leaders") {
+    all.lead(1, 1);
+    CHECK(broken(all.lineages) == "election-safety");
+  }
+  SUBCASE("a leader without an applied entry") {
+    all.lead(2, 2);
+    CHECK(broken(all.lineages) == "leader-completeness");
+  }
+}
+
+TEST_CASE("a restored directory begins with the backup's contents and the bumped revision") {
+  for (const StoreContents found : {StoreContents{10, 98}, StoreContents{9, 99}}) {
+    Machines all;
+    all.restore(0, kRestored, found);
+    CHECK(broken(all.lineages) == "restored-state");
+  }
+}
+
+TEST_CASE("a member of a quorum does not stop, and a stale one may") {
+  Machines all;
+  all.work(0, 2);
+  all.restore(0);
+  all.restore(1);
+  all.work(1, 0);
+  all.observe();
+  CHECK(all.quorums.quorums() == std::vector<QuorumChecker::Quorum>{{NodeId(0), NodeId(1)}});
+  CHECK(all.quorums.leader_of(all.quorums.quorums().front()) == NodeId(1));
+  bool are_connected = true;
+  std::string expected = "none";
+  SUBCASE("a member of the quorum") {
+    all.stop(0);
+    expected = "quorum-stops";
+  }
+  SUBCASE("one that believes in a removal that its lineage has not made") {
+    all.stop(0, ErrorCode::kRemoved);
+    expected = "quorum-stops";
+  }
+  SUBCASE("the stale one") {
+    all.stop(2);
+  }
+  SUBCASE("one that is cut off") {
+    all.stop(0);
+    are_connected = false;
+  }
+  SUBCASE("one whose disk has failed") {
+    all.quorums.on_disk_error({}, NodeId(0), DiskOperation::kSync);
+    all.stop(0, ErrorCode::kIo);
+  }
+
+  all.observe(are_connected);
+
+  CHECK(broken(all.quorums) == expected);
+}
+
+TEST_CASE("a restored directory that has had no leader waits") {
+  Machines all;
+  all.crash(1);
+  all.crash(2);
+
+  all.stop(0);
+  all.observe();
+
+  CHECK(broken(all.quorums) == "quorum-stops");
+}
+
+}  // namespace
+}  // namespace vesper::sim::check_lineages_test
