@@ -21,6 +21,7 @@ struct BootstrapOptions {
   bool forces_new_cluster = false;
   std::string caller;  // a peer URL, after Node::was_called
   storage::WalOptions wal;
+  kv::SessionBounds sessions;  // those of the node
 };
 
 class BootstrapPeers {

@@ -27,7 +27,8 @@ Status keep_entry(const raft::Entry& entry, Survivor& survivor) {
 
 }  // namespace
 
-Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged, LaterEntries later) {
+Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged, LaterEntries later,
+                               kv::SessionBounds sessions) {
   VESPER_TRY(refuse_divergence_note(disk));
   auto identity = storage::read_identity(disk);
   if (!identity.ok()) return identity.error();
@@ -37,8 +38,8 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged, LaterE
     return Error{ErrorCode::kInvalid, "the node does not belong to a cluster yet"};
   Survivor survivor;
   survivor.identity = std::move(*identity.value());
-  auto stored =
-      read_stored_state(disk, survivor.identity, {.wal = storage::kBoundedCache}, if_damaged);
+  auto stored = read_stored_state(
+      disk, survivor.identity, {.wal = storage::kBoundedCache, .sessions = sessions}, if_damaged);
   if (!stored.ok()) return stored.error();
 
   survivor.machine = std::move(stored.value().machine);

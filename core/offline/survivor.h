@@ -47,7 +47,8 @@ enum class LaterEntries : std::uint8_t { kKeep, kApply };
 // Errors: kCorruption (as read_stored_state), kDiverged (divergence_note.h), kInvalid (the
 // directory belongs to no cluster), kMismatch, kIo.
 Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged,
-                               LaterEntries later = LaterEntries::kKeep);
+                               LaterEntries later = LaterEntries::kKeep,
+                               kv::SessionBounds sessions = {});
 
 // The snapshot file of a node that has applied all these entries.
 SharedBytes snapshot_of_all(Survivor survivor);
