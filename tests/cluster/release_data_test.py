@@ -249,12 +249,12 @@ def raise_version(cluster):
 
 
 def format_1_is_migrated_at_the_start(programs):
-    newest = newest_version(programs)
     for nodes in (1, 3):
         with opened(programs, 1, nodes) as (cluster, expected):
-            check_whole(cluster, expected, newest)
+            check_whole(cluster, expected, 3)
             add_member(cluster)
-            check_whole(cluster, expected, newest)
+            check_whole(cluster, expected, 3)
+            newest = raise_version(cluster)
             restart_from_snapshots(cluster)
             check_whole(cluster, expected, newest)
             address = cluster.addresses[cluster.wait_leader()]
