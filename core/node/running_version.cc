@@ -66,6 +66,7 @@ std::optional<Answer> Running::append_raise(Instant now) {
 
 void Running::raise_format(ClusterVersion to) {
   format_ = to;
+  raise_term_ = {};  // a leader may raise twice in one term
   wal_.raise_format(to);
 }
 
