@@ -75,7 +75,8 @@ class Pictures(unittest.TestCase):
         browser.check_picture(self.tab, page, violation)
 
     def test_shows_the_state_of_each_node_as_the_node_said_it(self):
-        for scenario in ("uncommitted_tail_returns", "snapshot_not_yet_in_log", "members_removed_leader"):
+        for scenario in ("uncommitted_tail_returns", "snapshot_not_yet_in_log", "members_removed_leader",
+                         "restore_stale_member", "forced_cluster_regrows"):
             with self.subTest(scenario):
                 self.check(self.draw(scenario))
 
