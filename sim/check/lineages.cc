@@ -18,6 +18,12 @@ const LineageChecker::Directory* LineageChecker::find(NodeId node, ClusterId clu
   return found == directories_.end() ? nullptr : &*found;
 }
 
+bool LineageChecker::is_restored_again(ClusterId cluster) const {
+  return std::ranges::any_of(directories_, [&](const Directory& each) {
+    return each.cluster == cluster && each.restore > 1;
+  });
+}
+
 LineageChecker::Directory& LineageChecker::directory_in(const node::NodeView& view) {
   Directory*& own = machines_[view.id.value()].directory;
   if (own != nullptr && own->cluster == view.cluster && own->incarnation == view.incarnation)

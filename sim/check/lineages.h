@@ -50,6 +50,8 @@ class LineageChecker final : public Checker {
   const Directory* directory_of(NodeId node) const { return machines_[node.value()].directory; }
   // Nullptr: there has been none.
   const Directory* find(NodeId node, ClusterId cluster, Incarnation incarnation) const;
+  // Whether a node was restored more than once with this cluster id.
+  bool is_restored_again(ClusterId cluster) const;
   const Marks& marks() const { return marks_; }
 
   // A node has started with this state.

@@ -195,7 +195,7 @@ void QuorumChecker::judge_stop(NodeId node, const Error& reason) {
                                    "a quorum: {}",
                                    name_of(node), quorum->size(), reason.message),
                        {.nodes = {node}});
-  } else if (own->restore > 0 && !own->lineage) {
+  } else if (own->restore > 0 && !own->lineage && !lineages_.is_restored_again(own->cluster)) {
     violations_.report(
         "quorum-stops",
         fmt::format("{} was restored, and stops instead of waiting for the others: {}",

@@ -1,7 +1,7 @@
 // Finds the quorums of a world with several clusters, and checks that no other node ends one:
-//   quorum-stops  after the first disaster, no member of a quorum stops itself, and no restored
-//                 directory that has never had a leader; unless its disk had a fault, or its
-//                 lineage has removed it
+//   quorum-stops  after the first disaster, no member of a quorum stops itself; nor does one that
+//                 was restored with a new cluster id and has had no leader. A fault of its disk
+//                 excuses it, and so does its removal from its lineage
 //   explained-stop  with the same excuses, a directory of a cluster starts, also a forced one
 // A quorum is a connected majority of running nodes that belong together: those that have applied
 // entries of one lineage (lineages.h), or those of one restore. A restored directory that has heard

@@ -213,15 +213,21 @@ TEST_CASE("a member of a quorum does not stop, and a stale one may") {
   CHECK(broken(all.quorums) == expected);
 }
 
-TEST_CASE("a restored directory that has had no leader waits") {
+TEST_CASE("a restored directory that has had no leader waits, unless its token was used before") {
   Machines all;
+  std::string expected = "quorum-stops";
+  SUBCASE("the first restore") {}
+  SUBCASE("the second") {
+    all.restore(0);
+    expected = "none";
+  }
   all.crash(1);
   all.crash(2);
 
   all.stop(0);
   all.observe();
 
-  CHECK(broken(all.quorums) == "quorum-stops");
+  CHECK(broken(all.quorums) == expected);
 }
 
 }  // namespace
