@@ -15,6 +15,7 @@ class SnapshotHandler final : public Handler {
   static constexpr std::size_t kConverterBuffers = 4 * limits::kSnapshotChunkBytes;
   // The node keeps a replaced snapshot only while it is read (node::kPartKept).
   static constexpr Duration kReadInterval = Duration::seconds(2);
+  static constexpr Duration kPoll = Duration::milliseconds(20);
   static constexpr Duration kConverterPoll = Duration::milliseconds(1);
 
   bool has_lost_quorum() const {
@@ -34,14 +35,19 @@ class SnapshotHandler final : public Handler {
   void run() override {
     set_long_lived();
     if (!hold(kPlainBuffers)) return finish(too_many_requests());
-    // Without a quorum the operator needs a snapshot most, and gets what this member has.
+    await_leader();
+  }
+
+  // Without a quorum the operator needs a snapshot most, and gets what this member has. A mere
+  // election must not cost it acknowledged writes.
+  void await_leader() {
     if (has_lost_quorum()) return make({.is_local = true});
-    // Unlike MakeSnapshot, this waits for a leader.
+    if (!view().leader) return after(kPoll, [this] { await_leader(); });
     if (!count_request(true)) return;
     ask_any(read_barrier(Wait::kThroughElection), [this](const node::Answer& answer) {
       count_request(false);
-      const bool is_alone = is_any_of<node::Rejected>(answer) && !view().leader;
-      is_read(answer) || is_alone ? make({.is_local = is_alone}) : fail(answer);
+      if (is_read(answer)) return make({});
+      is_any_of<node::Rejected>(answer) && !view().leader ? await_leader() : fail(answer);
     });
   }
 
@@ -54,7 +60,7 @@ class SnapshotHandler final : public Handler {
   void await(Index wanted) {
     if (view().snapshot < wanted) {
       if (view().disk_full) return fail(node::DiskFull());
-      return after(Duration::milliseconds(20), [this, wanted] { await(wanted); });
+      return after(kPoll, [this, wanted] { await(wanted); });
     }
     snapshot_ = view().snapshot;
     total_ = view().snapshot_bytes;

@@ -120,8 +120,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     Life& life = life_of(member);
     const Instant now = facts_.now(member);
     life.uptime = life.uptime + std::min(now - std::exchange(life.last_turn, now), kUptimeStep);
-    if (now - life.led_at.value_or(life.started) >= facts_.config.raft.election_timeout_max * 2)
-      life.lost_uptime = life.uptime;
+    const Duration leaderless = now - life.led_at.value_or(life.started);
+    if (leaderless >= facts_.config.raft.election_timeout_max * 2) life.lost_uptime = life.uptime;
+    if (leaderless >= facts_.config.store.call_timeout) life.alone_uptime = life.uptime;
     if (const raft::Raft* const raft = facts_.world.node(member).raft(); raft && raft->leader()) {
       life.led_at = now;
       life.led_uptime = life.uptime;

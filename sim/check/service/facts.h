@@ -35,9 +35,10 @@ struct MemberFacts {
   // Counts only while it takes turns, so pauses, slowness and jumps make nothing late.
   Duration uptime;
   Instant last_turn;
-  std::optional<Instant> led_at;        // when it last knew a leader
-  Duration led_uptime;                  // the same
-  std::optional<Duration> lost_uptime;  // when it last had been without one for long
+  std::optional<Instant> led_at;         // when it last knew a leader
+  Duration led_uptime;                   // the same
+  std::optional<Duration> lost_uptime;   // when it last had been without one for long
+  std::optional<Duration> alone_uptime;  // the same, for the time of a call
   std::optional<Instant> drained_at;
   bool is_stopping = false;
   Index enforced;  // it has this entry, and has applied it in an earlier life

@@ -112,10 +112,10 @@ class SnapshotJudge final : public Judge {
     if (!file_->feed(part->bytes.view()).ok())
       return expect(false, reply, "which does not continue a valid snapshot");
     expect(part->left == part->total - file_->fed(), reply, "with a wrong count of the rest");
-    // A member without a quorum saves what it has.
-    expect(file_->header().last.index >= opened_.newest || has_answer_of<node::Rejected>() ||
-               was_leaderless_,
-           reply, "of a snapshot that lacks acknowledged writes");
+    // A member without a quorum saves what it has, and goes by the permissions that it knows.
+    is_linearizable_ = !was_alone();
+    expect(file_->header().last.index >= opened_.newest || was_alone(), reply,
+           "of a snapshot that lacks acknowledged writes");
     expect(unsent_ == 0, reply, "although its client does not read", "flow-control");
     if (file_->is_complete()) facts_.marks.hit("snapshot saved by a client");
   }
@@ -129,12 +129,16 @@ class SnapshotJudge final : public Judge {
     if (error == service::error_of(kv::Failure::kNoSpace))
       return facts_.world.view(member_.id).disk_full;
     if (error.message.find("restarted without a quorum") != std::string::npos)
-      return was_leaderless_ && !facts_.world.view(member_.id).is_current;
+      return was_alone() && !facts_.world.view(member_.id).is_current;
     return has_answer_of<node::SnapshotRead>() &&
            error.message.find("snapshot") != std::string::npos;
   }
 
-  const bool was_leaderless_ = !facts_.world.view(member_.id).leader;
+  bool lacks_rights(Index since) const override {
+    return Judge::lacks_rights(was_alone() ? opened_.own : since);
+  }
+  bool was_alone() const { return member_.alone_uptime >= opened_.uptime; }
+
   std::optional<storage::SnapshotDecoder> file_;
 };
 
