@@ -194,7 +194,7 @@ Request any_request(const std::string& key, const std::string& value) {
     case 6:
       return ListMembers();
     case 7:
-      return MakeSnapshot();
+      return MakeSnapshot{.is_local = *rc::gen::arbitrary<bool>()};
     case 8:
       return MoveMember{NodeId(*rc::gen::inRange(0U, 1000U)), value};
     default:
@@ -255,6 +255,8 @@ TEST_CASE("a request is read back unchanged") {
       RC_ASSERT(put->key == key);
       RC_ASSERT(put->value == value);
     }
+    // 0.2.0 recorded MakeSnapshot without its field.
+    if (std::holds_alternative<MakeSnapshot>(request)) bytes.pop_back();
     for (std::size_t cut = 0; cut < bytes.size(); ++cut) {
       RC_ASSERT(!decode_request(ByteView(bytes).first(cut)));
     }

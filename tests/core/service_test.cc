@@ -63,7 +63,7 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   }
 
   Instant time;
-  node::NodeView state;
+  node::NodeView state{.is_current = true};
   std::vector<node::Request> asked;  // only their types count: their views have ended
   Service service{{}, {.waiting_requests_max = 18}, {*this, *this, *this, *this, *this, *this}};
 };
@@ -126,6 +126,9 @@ TEST_CASE("a graceful stop ends streams at once, and waits for a write") {
   CHECK(!lone.service.may_exit(false));
   lone.answer(1, node::Called{std::make_shared<kv::Outcome>()});
   CHECK(write.replies.size() == 1);
+  CHECK(!lone.service.may_exit(false));
+  REQUIRE(is_any_of<node::PrepareStop>(lone.asked.back()));
+  lone.answer(lone.asked.size(), node::ReadyToStop());
   CHECK(lone.service.may_exit(false));
   CHECK(!lone.service.may_exit(true));
 }

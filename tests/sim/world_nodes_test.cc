@@ -119,6 +119,8 @@ TEST_CASE("a leader whose disk hangs refuses puts when too many bytes are unwrit
   run(world, kSecond * 3);
   REQUIRE(world.leader().has_value());
   const NodeId leader = *world.leader();
+  world.put(leader, "k", "0", kSecond);  // lifts the fence of the idle leader
+  run(world, Duration::milliseconds(50));
   const DiskSpec usual = config.disk;
   DiskSpec hung = usual;
   hung.sync.min = hung.sync.mean = kSecond * 3600;

@@ -50,7 +50,7 @@ class Start final : Clock, BootstrapPeers, BootstrapLog {
   }
   Survivor state() {
     auto read = read_survivor(disk, IfDamaged::kRefuse, LaterEntries::kApply);
-    REQUIRE(read.ok());
+    REQUIRE_MESSAGE(read.ok(), read.error().message);
     return std::move(read.value());
   }
 

@@ -105,7 +105,7 @@ Status MemoryDisk::run(const storage::RenameFile& op) {
 }
 
 Status MemoryDisk::run(const storage::RemoveFile& op) {
-  if (find(op.name) == nullptr) return io_error("remove", op.name);
+  if (find(op.name) == nullptr) return {};
   change({.set = std::nullopt, .erase = op.name});
   return {};
 }
