@@ -15,6 +15,7 @@
 #include <variant>
 
 #include "apps/source_id.h"
+#include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/loop_watchdog.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/port.h"
@@ -123,12 +124,10 @@ struct Certificates {
   std::unique_ptr<vesper::net::NodeTls> peers;
   std::unique_ptr<vesper::net::NodeTls> clients;
 
-  vesper::Status load(const vesper::VesperdOptions& options, bool is_member,
+  // `host`: what the certificate for peers must name; empty: anything.
+  vesper::Status load(const vesper::VesperdOptions& options, const std::string& host,
                       vesper::net::Logger& logger) {
     if (options.is_tls()) {
-      std::string host = options.addresses.at(options.node.id).host;
-      // The default. Then the node calls with the URL in its log (AddressBook::caller_line).
-      if (options.identity && is_member && host == "localhost") host.clear();
       peers = std::make_unique<vesper::net::NodeTls>(options.tls, host, logger);
       VESPER_TRY(peers->load());
     }
@@ -137,6 +136,18 @@ struct Certificates {
     return clients->load();
   }
 };
+
+// A first start that must fail leaves no directory behind, and forces no new cluster.
+vesper::Status check_before_writing(const vesper::VesperdOptions& options,
+                                    vesper::net::Logger& logger) {
+  const bool writes =
+      options.forces_new_cluster || !vesper::has_files_of_a_node(options.data_directory);
+  if (!options.identity || !writes) return {};
+  vesper::net::Logger quiet(std::nullopt, LogLevel::kError, options.log_format);
+  VESPER_TRY(Certificates().load(options, "", quiet));
+  const auto ports = vesper::bind_ports(options, logger);
+  return ports.ok() ? vesper::Status() : ports.error();
+}
 
 // 3 tells a supervisor that restarting the node is useless.
 int exit_status_of(const vesper::Error& error) {
@@ -178,7 +189,10 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   if (!place.ok()) return cannot_start(place.error(), logger);
   log_start(options, logger);
   Certificates tls;
-  if (const auto loaded = tls.load(options, place.value().is_member, logger); !loaded.ok())
+  std::string host = options.addresses.at(options.node.id).host;
+  // The default. Then the node calls with the URL in its log (AddressBook::caller_line).
+  if (options.identity && place.value().is_member && host == "localhost") host.clear();
+  if (const auto loaded = tls.load(options, host, logger); !loaded.ok())
     return cannot_start(loaded.error(), logger);
   // The ports come first: a process that cannot use them must not write an identity or vote.
   auto ports = vesper::bind_ports(options, logger);
@@ -241,6 +255,8 @@ int run(const vesper::VesperdOptions& options, std::size_t descriptors, int sign
   vesper::StopWatcher stop(signals, logger);
   if (const auto watched = stop.start(); !watched.ok())
     return cannot_start(watched.error(), logger);
+  if (const auto checked = check_before_writing(options, logger); !checked.ok())
+    return cannot_start(checked.error(), logger);
   Ending ending = std::string();
   while (const auto* caller = std::get_if<std::string>(&ending))
     ending = run_node(options, *caller, descriptors, stop, logger);

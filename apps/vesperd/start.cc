@@ -170,7 +170,8 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
        .timeout = Duration::milliseconds(options.join_timeout.count()),
        .forces_new_cluster = options.forces_new_cluster,
        .caller = caller,
-       .wal = options.node.wal},
+       .wal = options.node.wal,
+       .sessions = options.node.sessions},
       {clock, machine, machine, machine, random.value(), foreign ? &*foreign : nullptr});
   return machine.run(bootstrap, clock);
 }
