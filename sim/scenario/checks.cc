@@ -143,12 +143,14 @@ void Checks::observe(const World& world, bool disturbed) {
   world.had_disaster() ? observe_quorums(world) : observe_one_cluster(world);
   if (disturbed || !scenario_.at_end.progress) undisturbed_since_ = world.now();
   const bool has_alarm = !calls_.model().alarms(calls_.model().now()).empty();
-  progress_.observe(world.now(),
-                    {.has_majority = has_majority_ && undisturbed_since_ != world.now(),
-                     .has_leader = has_leader_,
-                     .last_fault_at = std::max(world.last_fault_at(), undisturbed_since_),
-                     .puts = {world.counts().put_successes, is_asked_to_put_ && !has_alarm},
-                     .gets = {world.counts().get_successes, is_asked_to_get_}});
+  // Clients that repeat their refused puts do not get round to their gets.
+  const bool are_clients_busy = has_alarm && is_asked_to_put_;
+  progress_.observe(
+      world.now(), {.has_majority = has_majority_ && undisturbed_since_ != world.now(),
+                    .has_leader = has_leader_,
+                    .last_fault_at = std::max(world.last_fault_at(), undisturbed_since_),
+                    .puts = {world.counts().put_successes, is_asked_to_put_ && !has_alarm},
+                    .gets = {world.counts().get_successes, is_asked_to_get_ && !are_clients_busy}});
 }
 
 std::optional<Violation> Checks::at_end(const World& world) const {

@@ -11,12 +11,13 @@ namespace {
 // A new put for each try, because the first may be lost with a leader.
 constexpr Duration kQuorumPutInterval = Duration::seconds(1);
 
-// A member of the quorum that has none of the probe's puts yet.
+// A voter of the quorum that has none of the probe's puts yet.
 std::optional<NodeId> laggard_in(const World& world, const QuorumChecker::Quorum& quorum,
                                  const FaultLedger& faults) {
   const auto is_broken = [&](NodeId node) { return has_broken_disk(world, faults, node); };
   if (std::ranges::any_of(quorum, is_broken)) return std::nullopt;
   for (const NodeId node : quorum) {
+    if (!world.view(node).is_voter) continue;  // a new learner may take long to catch up
     if (world.node(node).machine()->store().get(kProbeKey) == nullptr) return node;
   }
   return std::nullopt;

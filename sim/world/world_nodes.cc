@@ -366,7 +366,8 @@ void WorldImpl::on_disk_done(const Event& event) {
     if (read != nullptr && ticket < node::kSnapshotTickets) ++counts.log_reads;
     if (read != nullptr && ticket >= node::kIntakeTickets && read->offset == 0) ++counts.reloads;
   }
-  if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog) {
+  // The bootstrap has tickets of its own.
+  if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog && !member.starter) {
     if (member.damage == Member::Damage::kFound) member.damage = Member::Damage::kNone;
     observers.tell<&WorldObserver::on_log_durable>(now, member.id, ticket);
   }

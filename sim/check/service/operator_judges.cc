@@ -137,7 +137,10 @@ class SnapshotJudge final : public Judge {
   bool lacks_rights(Index since) const override {
     return Judge::lacks_rights(was_alone() ? opened_.own : since);
   }
-  bool was_alone() const { return member_.alone_uptime >= opened_.uptime; }
+  bool was_alone() const {
+    const Duration leaderless = facts_.now(member_.id) - member_.led_at.value_or(member_.started);
+    return leaderless >= facts_.config.store.call_timeout || member_.alone_uptime >= opened_.uptime;
+  }
 
   std::optional<storage::SnapshotDecoder> file_;
 };
