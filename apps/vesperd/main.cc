@@ -124,10 +124,11 @@ struct Certificates {
   std::unique_ptr<vesper::net::NodeTls> peers;
   std::unique_ptr<vesper::net::NodeTls> clients;
 
-  // `host`: what the certificate for peers must name; empty: anything.
-  vesper::Status load(const vesper::VesperdOptions& options, const std::string& host,
+  vesper::Status load(const vesper::VesperdOptions& options, std::string host, bool is_member,
                       vesper::net::Logger& logger) {
     if (options.is_tls()) {
+      // The default. Then the node calls with the URL in its log (AddressBook::caller_line).
+      if (options.identity && is_member && host == "localhost") host.clear();
       peers = std::make_unique<vesper::net::NodeTls>(options.tls, host, logger);
       VESPER_TRY(peers->load());
     }
@@ -140,11 +141,12 @@ struct Certificates {
 // A first start that must fail leaves no directory behind, and forces no new cluster.
 vesper::Status check_before_writing(const vesper::VesperdOptions& options,
                                     vesper::net::Logger& logger) {
-  const bool writes =
-      options.forces_new_cluster || !vesper::has_files_of_a_node(options.data_directory);
-  if (!options.identity || !writes) return {};
+  const bool is_member = vesper::has_files_of_a_node(options.data_directory);
+  if (!options.identity || (is_member && !options.forces_new_cluster)) return {};
+  const auto own = vesper::net::parse_address(std::ranges::min(options.identity->peer_urls));
+  if (!own.ok()) return own.error();
   vesper::net::Logger quiet(std::nullopt, LogLevel::kError, options.log_format);
-  VESPER_TRY(Certificates().load(options, "", quiet));
+  VESPER_TRY(Certificates().load(options, own.value().host, is_member, quiet));
   const auto ports = vesper::bind_ports(options, logger);
   return ports.ok() ? vesper::Status() : ports.error();
 }
@@ -189,10 +191,8 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   if (!place.ok()) return cannot_start(place.error(), logger);
   log_start(options, logger);
   Certificates tls;
-  std::string host = options.addresses.at(options.node.id).host;
-  // The default. Then the node calls with the URL in its log (AddressBook::caller_line).
-  if (options.identity && place.value().is_member && host == "localhost") host.clear();
-  if (const auto loaded = tls.load(options, host, logger); !loaded.ok())
+  const std::string& host = options.addresses.at(options.node.id).host;
+  if (const auto loaded = tls.load(options, host, place.value().is_member, logger); !loaded.ok())
     return cannot_start(loaded.error(), logger);
   // The ports come first: a process that cannot use them must not write an identity or vote.
   auto ports = vesper::bind_ports(options, logger);
