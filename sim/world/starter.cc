@@ -79,6 +79,7 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
     Result<node::PeerAnswer> answer = std::move(*answer_);
     answer_.reset();
     answer_at_ = Instant::never();
+    has_heard_ = has_heard_ || answer.ok();
     bootstrap_->on_answer(std::move(answer));
   }
   bootstrap_->on_time();
@@ -89,6 +90,8 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   // A machine has one id here. A wiped founder whose URLs have passed to a spare is that spare.
   if (is_founder(world_, member_.id) || !options_.named)
     return Error{ErrorCode::kMismatch, "another machine has taken its place"};
+  if (has_heard_ && place->value().members.empty() && place->value().other_cluster == ClusterId())
+    return Error{ErrorCode::kInvalid, "takes a founder's id, although a member has answered"};
   // A spare has heard nobody, or an old answer.
   use_printed_command();
   begin();

@@ -53,6 +53,7 @@ class Starter final : private node::BootstrapPeers, private node::BootstrapLog {
   RandomStream draws_;
   node::BootstrapOptions options_;
   std::unique_ptr<node::Bootstrap> bootstrap_;
+  bool has_heard_ = false;
   std::int64_t unanswered_ = 0;  // so many more questions are lost
   std::optional<Result<node::PeerAnswer>> answer_;
   Instant answer_at_ = Instant::never();
