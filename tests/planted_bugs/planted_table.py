@@ -86,10 +86,8 @@ def markdown(bugs):
 
     return "\n".join([
         "# Planted bugs", "",
-        "Each `.bug` file here is a known bug: what it is, how the simulator must find it, and an old and a new text.",
-        "`tests/planted_bugs/planted_patches.py` describes the format. A bug of another implementation names its report;",
-        "[those that cannot be planted](EQUIVALENT.md) have a page of their own.", "",
-        "`tests/planted_bugs/run [NAME...]` plants them one by one in a copy of the source, and prints which rule found each.",
-        "With `--check --markdown FILE` it writes this page.", "",
+        "Planted bugs test the simulator: each `.bug` file here is a patch that a hunt or a scenario must detect.",
+        "[Plant a bug](../../core/CONTRIBUTING.md#plant-a-bug) shows how to write and run one, and how to generate this page.",
+        "A bug from another implementation names its report. [Some known bugs are not planted](EQUIVALENT.md).", "",
         "| kind | bugs | of other implementations | for the hunt to find | for a scenario to find |", "|---|---|---|---|---|",
         *(row(kind, [bug for bug in bugs if bug.kind == kind]) for kind in planted_patches.KINDS), row("all", bugs), ""])
