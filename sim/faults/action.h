@@ -30,6 +30,14 @@ struct ActionWord {
   std::string_view example;
 };
 
+// A key of a table or an action. Only the generator of scenarios/KEYS.md reads its meaning; other
+// visitors take it as its name.
+struct KeyWord {
+  const char* name;
+  const char* meaning;
+  operator std::string_view() const { return name; }
+};
+
 // The key with the wrong value, and what was expected. Empty key: the whole table.
 struct RuleProblem {
   std::string_view key;
@@ -41,8 +49,8 @@ struct OnNodes {
   std::string as;  // a name for the first node, for later steps and conditions
 
   void keys(auto& visitor) {
-    visitor.needs("node", nodes);
-    visitor.may("as", as);
+    visitor.needs(KeyWord{"node", "the targets"}, nodes);
+    visitor.may(KeyWord{"as", "names the first target for later steps"}, as);
   }
   bool operator==(const OnNodes&) const = default;
 };
@@ -58,9 +66,9 @@ struct OnLinks {
   bool both = false;  // also the opposite direction
 
   void keys(auto& visitor) {
-    visitor.needs("from", from);
-    visitor.needs("to", to);
-    visitor.may("both", both);
+    visitor.needs(KeyWord{"from", "the senders"}, from);
+    visitor.needs(KeyWord{"to", "the receivers"}, to);
+    visitor.may(KeyWord{"both", "also affects the opposite direction"}, both);
   }
   // nullopt: the ends are valid together.
   std::optional<RuleProblem> check_ends() const;

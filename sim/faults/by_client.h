@@ -20,15 +20,15 @@ struct AnswerSpec {
   std::optional<std::vector<std::string>> events;
 
   void keys(auto& visitor) {
-    visitor.may("error", error);
-    visitor.may("may_fail", may_fail);
-    visitor.may("succeeded", succeeded);
-    visitor.may("alive", alive);
-    visitor.may("value", value);
-    visitor.may("values", values);
-    visitor.may("count", count);
-    visitor.may("revision", revision);
-    visitor.may("events", events);
+    visitor.may(KeyWord{"error", "a part of the error message"}, error);
+    visitor.may(KeyWord{"may_fail", "allows any error, or no answer"}, may_fail);
+    visitor.may(KeyWord{"succeeded", "the comparisons were true"}, succeeded);
+    visitor.may(KeyWord{"alive", "the lease exists"}, alive);
+    visitor.may(KeyWord{"value", "the value read"}, value);
+    visitor.may(KeyWord{"values", "the keys and values read"}, values);
+    visitor.may(KeyWord{"count", "the number of keys"}, count);
+    visitor.may(KeyWord{"revision", "the answer's revision"}, revision);
+    visitor.may(KeyWord{"events", "all events, until `cancel` or the end of the run"}, events);
   }
   bool operator==(const AnswerSpec&) const = default;
 };
@@ -63,14 +63,15 @@ struct ByClient {
   std::vector<verbs::Keys> written() const;
 
   void keys(auto& visitor) {
-    visitor.needs("client", client);
+    visitor.needs(KeyWord{"client", "the client's name"}, client);
     std::visit([&](auto& each) { each.keys(visitor); }, verb);
     if (is<verbs::Local>()) return;
-    visitor.may("node", node);
-    if (is<verbs::Call>()) visitor.may("timeout", timeout);
-    visitor.may("needs_leader", needs_leader);
-    visitor.may("wait", wait);
-    visitor.may("expect", expect);
+    visitor.may(KeyWord{"node", "the member to ask"}, node);
+    if (is<verbs::Call>())
+      visitor.may(KeyWord{"timeout", "default: 5 s, but none for `lock` and `campaign`"}, timeout);
+    visitor.may(KeyWord{"needs_leader", "fails if the member has no leader"}, needs_leader);
+    visitor.may(KeyWord{"wait", "the next step waits for the answer"}, wait);
+    visitor.may(KeyWord{"expect", "default: any success"}, expect);
   }
   std::optional<RuleProblem> check() const;
   bool run(Stage& stage) const;

@@ -17,9 +17,9 @@ struct Put : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.needs("key", key);
-    visitor.needs("value", value);
-    visitor.may("sparse", sparse);
+    visitor.needs(KeyWord{"key", "the key"}, key);
+    visitor.needs(KeyWord{"value", "JSON text, different in each put"}, value);
+    visitor.may(KeyWord{"sparse", "appends sectors with a single 1 bit"}, sparse);
   }
   std::optional<RuleProblem> check() const;
   void strike(Stage& stage, NodeId node) const;
@@ -34,8 +34,8 @@ struct Get : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.needs("key", key);
-    visitor.may("at_follower", at_follower);
+    visitor.needs(KeyWord{"key", "the key"}, key);
+    visitor.may(KeyWord{"at_follower", "a follower may answer"}, at_follower);
   }
   std::optional<RuleProblem> check() const { return check_key(key); }
   void strike(Stage& stage, NodeId node) const {
@@ -49,7 +49,7 @@ struct Clients {
                                     "rate = \"50/s\""};
   Range<Rate> rate;
 
-  void keys(auto& visitor) { visitor.needs("rate", rate); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"rate", "the new rate"}, rate); }
   bool run(Stage& stage) const {
     stage.world.set_client_rate(rate.value());
     return true;

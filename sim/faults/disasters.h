@@ -15,7 +15,7 @@ struct Snapshot : OnNodes {
 
 struct Restore : OnNodes {
   static constexpr ActionWord kWord{"restore",
-                                    "replaces the directories of founders by ones from a backup",
+                                    "gives initial members new directories from a backup",
                                     "node = \"all\"\nfrom = \"backup\""};
   std::string from;   // the name of a step `snapshot`
   std::string token;  // empty: that of the first cluster
@@ -24,10 +24,10 @@ struct Restore : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.needs("from", from);
-    visitor.may("token", token);
-    visitor.may("bump_revision", bump_revision);
-    visitor.may("start", start);
+    visitor.needs(KeyWord{"from", "the backup's name"}, from);
+    visitor.may(KeyWord{"token", "cluster token; default: that of the first cluster"}, token);
+    visitor.may(KeyWord{"bump_revision", "raises the revision"}, bump_revision);
+    visitor.may(KeyWord{"start", "starts the nodes afterwards"}, start);
   }
   bool run(Stage& stage, const std::vector<NodeId>& on) const;
   bool operator==(const Restore&) const = default;

@@ -8,7 +8,7 @@
 namespace vesper::sim::actions {
 
 struct FailSync : OnNodes {
-  static constexpr ActionWord kWord{"fail-sync", "the next sync of the log fails",
+  static constexpr ActionWord kWord{"fail-sync", "the next fsync of the WAL fails",
                                     "node = \"leader\""};
 
   void strike(Stage& stage, NodeId node) const {
@@ -27,9 +27,9 @@ struct Disk : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.needs("sync", sync);
-    visitor.may("spikes", spikes);
-    visitor.may("spike", spike);
+    visitor.needs(KeyWord{"sync", "see `[disk]`"}, sync);
+    visitor.may(KeyWord{"spikes", "see `[disk]`"}, spikes);
+    visitor.may(KeyWord{"spike", "see `[disk]`"}, spike);
   }
   std::optional<RuleProblem> check() const {
     if (!spike || spikes) return std::nullopt;
@@ -74,8 +74,8 @@ struct DiskFull : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.may("room", room);
-    visitor.may("in_place", in_place);
+    visitor.may(KeyWord{"room", "free bytes"}, room);
+    visitor.may(KeyWord{"in_place", "overwriting needs space too"}, in_place);
   }
   void strike(Stage& stage, NodeId node) const {
     stage.disturbed.full_disks.insert(node);
@@ -102,7 +102,7 @@ struct DiskStall : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.may("lane", lane);
+    visitor.may(KeyWord{"lane", "which I/O stalls; default: both"}, lane);
   }
   void strike(Stage& stage, NodeId node) const {
     stage.disturbed.stalled_disks.insert(node);
@@ -120,8 +120,8 @@ struct DiskError : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.needs("operation", operation);
-    visitor.may("lasting", lasting);
+    visitor.needs(KeyWord{"operation", "what fails"}, operation);
+    visitor.may(KeyWord{"lasting", "all later ones fail too"}, lasting);
   }
   void strike(Stage& stage, NodeId node) const {
     stage.world.refuse(node, {.operation = operation, .lasts = lasting});
@@ -131,13 +131,16 @@ struct DiskError : OnNodes {
 };
 
 struct Damage : OnNodes {
-  static constexpr ActionWord kWord{"damage", "damages data on a disk",
+  static constexpr ActionWord kWord{"damage", "corrupts data on a disk",
                                     "node = \"n1\"\npart = \"record\""};
   DamagePart part = DamagePart::kRecord;  // no effect if the disk has no such part
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.needs("part", part);
+    visitor.needs(KeyWord{"part",
+                          "the target. With `name` a file disappears, with `old-name` a removed "
+                          "one returns; both need a node that is down"},
+                  part);
   }
   // If a node loses a file before it has recorded earlier damage, its disk may show neither fault.
   // Only steps that are not optional may cause that.

@@ -11,7 +11,7 @@ struct Partition {
                                     "groups = [[\"leader\", \"n1\"], [\"rest\"]]"};
   std::vector<std::vector<Selector>> groups;
 
-  void keys(auto& visitor) { visitor.needs("groups", groups); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"groups", "the sides"}, groups); }
   std::optional<RuleProblem> check() const;
   bool run(Stage& stage) const;
   void undo(Stage& stage) const;
@@ -69,13 +69,13 @@ struct LinkChanges {
   std::optional<Range<Duration>> replay_age;
 
   void keys(auto& visitor) {
-    visitor.may("delay", delay);
-    visitor.may("drop", drop);
-    visitor.may("duplicate", duplicate);
-    visitor.may("burst", burst);
-    visitor.may("corrupt", corrupt);
-    visitor.may("replay", replay);
-    visitor.may("replay_age", replay_age);
+    visitor.may(KeyWord{"delay", "see `[network]`"}, delay);
+    visitor.may(KeyWord{"drop", "see `[network]`"}, drop);
+    visitor.may(KeyWord{"duplicate", "see `[network]`"}, duplicate);
+    visitor.may(KeyWord{"burst", "see `[network]`"}, burst);
+    visitor.may(KeyWord{"corrupt", "see `[network]`"}, corrupt);
+    visitor.may(KeyWord{"replay", "see `[network]`"}, replay);
+    visitor.may(KeyWord{"replay_age", "see `[network]`"}, replay_age);
   }
   std::optional<RuleProblem> check_any(std::string_view action) const;
   LinkSpec applied_to(LinkSpec link) const;

@@ -31,8 +31,8 @@ struct Note : OnNodes {
                                     "node = \"leader\"\nas = \"first\""};
 
   void keys(auto& visitor) {
-    visitor.may("node", nodes);
-    visitor.may("as", as);
+    visitor.may(KeyWord{"node", "the node to name"}, nodes);
+    visitor.may(KeyWord{"as", "names the first target for later steps"}, as);
   }
   std::optional<RuleProblem> check() const;
   void strike(Stage& /*stage*/, NodeId /*node*/) const {}

@@ -32,7 +32,7 @@ struct Delay {
   static constexpr ActionWord kWord{"delay", "a message arrives later", "delay = \"300ms\""};
   DelaySpec delay;
 
-  void keys(auto& visitor) { visitor.needs("delay", delay); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"delay", "the additional latency"}, delay); }
   Fate decide(RandomStream draws) const {
     return {.kind = Fate::Kind::kDelay, .delay = draw_delay(delay, draws)};
   }
@@ -47,8 +47,8 @@ struct Release {
   bool reverse = false;              // in reverse order
 
   void keys(auto& visitor) {
-    visitor.may("nth", nth);
-    visitor.may("reverse", reverse);
+    visitor.may(KeyWord{"nth", "delivers only this one"}, nth);
+    visitor.may(KeyWord{"reverse", "delivers the newest first"}, reverse);
   }
   std::optional<RuleProblem> check() const;
   bool run(Stage& stage) const;
@@ -63,8 +63,8 @@ struct Replay : OnLinks {
 
   void keys(auto& visitor) {
     OnLinks::keys(visitor);
-    visitor.may("type", type);
-    visitor.may("count", count);
+    visitor.may(KeyWord{"type", "a Raft type of `on_message`; default: any"}, type);
+    visitor.may(KeyWord{"count", "messages per link"}, count);
   }
   std::optional<RuleProblem> check() const;
   void strike(Stage& stage, NodeId a, NodeId b) const { stage.world.replay(a, b, type, count); }

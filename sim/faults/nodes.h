@@ -14,8 +14,8 @@ struct Crash : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.may("on_crash", on_crash);
-    visitor.may("mid_turn", mid_turn);
+    visitor.may(KeyWord{"on_crash", "overrides `[disk]`"}, on_crash);
+    visitor.may(KeyWord{"mid_turn", "`sender` crashes directly after `on_message`"}, mid_turn);
   }
   void strike(Stage& stage, NodeId node) const { stage.world.crash(node, on_crash); }
   void undo(Stage& stage, NodeId node) const { stage.world.restart(node); }
@@ -36,7 +36,7 @@ struct Stop : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.may("down_for", down_for);
+    visitor.may(KeyWord{"down_for", "restarts after this time; 0s: never"}, down_for);
   }
   void strike(Stage& stage, NodeId node) const {
     const Duration time = down_for.value();
@@ -53,7 +53,9 @@ struct RollingRestart : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.may("down_for", down_for);
+    visitor.may(KeyWord{"down_for",
+                        "each node's downtime. The next node waits until this one knows a leader"},
+                down_for);
   }
   bool run(Stage& stage, const std::vector<NodeId>& on) const {
     stage.world.restart_in_turn(on, down_for.value());
@@ -84,7 +86,7 @@ struct Slow : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.needs("delay", delay);
+    visitor.needs(KeyWord{"delay", "0s ends the fault"}, delay);
   }
   void strike(Stage& stage, NodeId node) const {
     stage.world.slow_down(node, delay.value());
@@ -112,8 +114,8 @@ struct Alter : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.needs("key", key);
-    visitor.may("value", value);
+    visitor.needs(KeyWord{"key", "the key"}, key);
+    visitor.may(KeyWord{"value", "the new value; default: one bit flips"}, value);
   }
   std::optional<RuleProblem> check() const { return check_key(key); }
   bool run(Stage& stage, const std::vector<NodeId>& on) const {
@@ -131,7 +133,9 @@ struct Transfer {
                                     "to = \"follower[0]\""};
   std::optional<Selector> to;  // nullopt: the leader chooses
 
-  void keys(auto& visitor) { visitor.may("to", to); }
+  void keys(auto& visitor) {
+    visitor.may(KeyWord{"to", "the successor; default: the leader chooses"}, to);
+  }
   // A leader can transfer leadership only to one other node.
   std::optional<RuleProblem> check() const {
     if (!to || (to->is_one() && to->kind != Selector::Kind::kLeader)) return std::nullopt;
@@ -152,7 +156,9 @@ struct RaiseVersion {
       "raise-version", "an operator asks the leader to raise the cluster version", "to = 4"};
   std::optional<std::uint64_t> to;  // nullopt: one above the version at the start
 
-  void keys(auto& visitor) { visitor.may("to", to); }
+  void keys(auto& visitor) {
+    visitor.may(KeyWord{"to", "default: one above the initial version"}, to);
+  }
   std::optional<RuleProblem> check() const {
     if (!to || (*to >= kVersion3.value() && *to <= kNewestVersion.value())) return std::nullopt;
     return RuleProblem{"to",
@@ -170,8 +176,10 @@ struct Members : OnNodes {
   bool leader_promotes = false;
 
   void keys(auto& visitor) {
-    visitor.needs("node", nodes);
-    visitor.may("leader_promotes", leader_promotes);
+    visitor.needs(KeyWord{"node", "the targets"}, nodes);
+    visitor.may(
+        KeyWord{"leader_promotes", "promotes learners unasked, as after `etcdctl member add`"},
+        leader_promotes);
   }
   bool run(Stage& stage, const std::vector<NodeId>& voters) const {
     stage.world.want_members(voters, leader_promotes);
@@ -189,9 +197,9 @@ struct Clock : OnNodes {
 
   void keys(auto& visitor) {
     OnNodes::keys(visitor);
-    visitor.may("jump", jump);
-    visitor.may("drift_ppm", drift_ppm);
-    visitor.may("stands_still", stands_still);
+    visitor.may(KeyWord{"jump", "how far ahead"}, jump);
+    visitor.may(KeyWord{"drift_ppm", "see `[clock]`"}, drift_ppm);
+    visitor.may(KeyWord{"stands_still", "true stops the clock, false resumes it"}, stands_still);
   }
   std::optional<RuleProblem> check() const {
     if (jump.high > Duration() || drift_ppm || stands_still) return std::nullopt;

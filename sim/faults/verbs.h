@@ -51,9 +51,9 @@ struct Keys {
   std::string end;
 
   void keys(auto& visitor) {
-    visitor.needs("key", key);
-    visitor.may("prefix", prefix);
-    visitor.may("end", end);
+    visitor.needs(KeyWord{"key", "the key"}, key);
+    visitor.may(KeyWord{"prefix", "selects all keys with this prefix"}, prefix);
+    visitor.may(KeyWord{"end", "excluded end of a key range"}, end);
   }
   std::optional<RuleProblem> check() const;
   // The two ends, as in kv::KeyRange.
@@ -69,9 +69,9 @@ struct Put : Call {
   std::optional<LeaseName> lease;
 
   void keys(auto& visitor) {
-    visitor.needs("key", key);
-    visitor.needs("value", value);
-    visitor.may("lease", lease);
+    visitor.needs(KeyWord{"key", "the key"}, key);
+    visitor.needs(KeyWord{"value", "the new value"}, value);
+    visitor.may(KeyWord{"lease", "attaches the key to it"}, lease);
   }
   std::optional<RuleProblem> check() const { return check_key(key); }
   bool operator==(const Put&) const = default;
@@ -86,9 +86,9 @@ struct Get : Call, Keys {
 
   void keys(auto& visitor) {
     Keys::keys(visitor);
-    visitor.may("revision", revision);
-    visitor.may("limit", limit);
-    visitor.may("serializable", serializable);
+    visitor.may(KeyWord{"revision", "reads at this revision"}, revision);
+    visitor.may(KeyWord{"limit", "most keys to return; 0: all"}, limit);
+    visitor.may(KeyWord{"serializable", "allows a stale answer"}, serializable);
   }
   bool operator==(const Get&) const = default;
 };
@@ -113,14 +113,17 @@ struct Compare {
   std::optional<WonName> holds;  // without a key
 
   void keys(auto& visitor) {
-    visitor.may("key", key);
-    visitor.may("is", is);
-    visitor.may("value", value);
-    visitor.may("version", version);
-    visitor.may("created", created);
-    visitor.may("modified", modified);
-    visitor.may("lease", lease);
-    visitor.may("holds", holds);
+    visitor.may(KeyWord{"key", "the key"}, key);
+    visitor.may(KeyWord{"is", "the relation"}, is);
+    visitor.may(KeyWord{"value", "compares its value"}, value);
+    visitor.may(KeyWord{"version", "compares its version"}, version);
+    visitor.may(KeyWord{"created", "compares its create revision"}, created);
+    visitor.may(KeyWord{"modified", "compares its mod revision"}, modified);
+    visitor.may(KeyWord{"lease", "compares its lease"}, lease);
+    visitor.may(
+        KeyWord{"holds",
+                "fencing, without `key`: the client holds this lock or leads this election"},
+        holds);
   }
   std::optional<RuleProblem> check() const;
   bool operator==(const Compare&) const = default;
@@ -139,9 +142,9 @@ struct Txn : Call {
   Branch failure;
 
   void keys(auto& visitor) {
-    visitor.may("if", compares);
-    visitor.may("then", success);
-    visitor.may("else", failure);
+    visitor.may(KeyWord{"if", "all must be true"}, compares);
+    visitor.may(KeyWord{"then", "runs on success"}, success);
+    visitor.may(KeyWord{"else", "runs otherwise"}, failure);
   }
   bool operator==(const Txn&) const = default;
 };
@@ -151,7 +154,7 @@ struct Compact : Call {
                                     "revision = 5"};
   Revision revision;
 
-  void keys(auto& visitor) { visitor.needs("revision", revision); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"revision", "the oldest to keep"}, revision); }
   bool operator==(const Compact&) const = default;
 };
 
@@ -162,7 +165,7 @@ struct Watch : Stream, Keys {
 
   void keys(auto& visitor) {
     Keys::keys(visitor);
-    visitor.may("revision", revision);
+    visitor.may(KeyWord{"revision", "where it starts"}, revision);
   }
   bool operator==(const Watch&) const = default;
 };
@@ -181,9 +184,9 @@ struct Grant : Call {
   bool keep_alive = false;
 
   void keys(auto& visitor) {
-    visitor.needs("lease", lease);
-    visitor.needs("ttl", ttl);
-    visitor.may("keep_alive", keep_alive);
+    visitor.needs(KeyWord{"lease", "its name"}, lease);
+    visitor.needs(KeyWord{"ttl", "whole seconds"}, ttl);
+    visitor.may(KeyWord{"keep_alive", "renews it until `let-expire`"}, keep_alive);
   }
   std::optional<RuleProblem> check() const;
   bool operator==(const Grant&) const = default;
@@ -193,7 +196,7 @@ template <class Kind>
 struct OnLease : Kind {
   LeaseName lease;
 
-  void keys(auto& visitor) { visitor.needs("lease", lease); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"lease", "as named by `grant`"}, lease); }
   bool operator==(const OnLease&) const = default;
 };
 
@@ -227,8 +230,8 @@ struct Lock : Call {
   std::optional<LeaseName> lease;
 
   void keys(auto& visitor) {
-    visitor.needs("lock", lock);
-    visitor.may("lease", lease);
+    visitor.needs(KeyWord{"lock", "the lock's name"}, lock);
+    visitor.may(KeyWord{"lease", "default: a new one of 60 s"}, lease);
   }
   bool operator==(const Lock&) const = default;
 };
@@ -237,7 +240,7 @@ struct Unlock : Call {
   static constexpr ActionWord kWord{"unlock", "releases a lock", "lock = \"mutex\""};
   WonName lock;
 
-  void keys(auto& visitor) { visitor.needs("lock", lock); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"lock", "the lock's name"}, lock); }
   bool operator==(const Unlock&) const = default;
 };
 
@@ -249,9 +252,9 @@ struct Campaign : Call {
   std::optional<LeaseName> lease;
 
   void keys(auto& visitor) {
-    visitor.needs("election", election);
-    visitor.needs("value", value);
-    visitor.may("lease", lease);
+    visitor.needs(KeyWord{"election", "the election's name"}, election);
+    visitor.needs(KeyWord{"value", "the new value"}, value);
+    visitor.may(KeyWord{"lease", "the candidate's lease"}, lease);
   }
   bool operator==(const Campaign&) const = default;
 };
@@ -263,8 +266,8 @@ struct Proclaim : Call {
   std::string value;
 
   void keys(auto& visitor) {
-    visitor.needs("election", election);
-    visitor.needs("value", value);
+    visitor.needs(KeyWord{"election", "the election's name"}, election);
+    visitor.needs(KeyWord{"value", "the new value"}, value);
   }
   bool operator==(const Proclaim&) const = default;
 };
@@ -273,7 +276,7 @@ template <class Kind, class Election>
 struct OnElection : Kind {
   Election election;
 
-  void keys(auto& visitor) { visitor.needs("election", election); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"election", "the election's name"}, election); }
   bool operator==(const OnElection&) const = default;
 };
 
@@ -301,8 +304,8 @@ struct WithPassword : Call {
   std::string password;
 
   void keys(auto& visitor) {
-    visitor.needs("user", user);
-    visitor.needs("password", password);
+    visitor.needs(KeyWord{"user", "the user's name"}, user);
+    visitor.needs(KeyWord{"password", "the user's password"}, password);
   }
   bool operator==(const WithPassword&) const = default;
 };
@@ -323,14 +326,14 @@ struct DeleteUser : Call {
   static constexpr ActionWord kWord{"delete-user", "deletes a user", "user = \"ann\""};
   std::string user;
 
-  void keys(auto& visitor) { visitor.needs("user", user); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"user", "the user's name"}, user); }
   bool operator==(const DeleteUser&) const = default;
 };
 
 struct OnRole : Call {
   std::string role;
 
-  void keys(auto& visitor) { visitor.needs("role", role); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"role", "the role's name"}, role); }
   bool operator==(const OnRole&) const = default;
 };
 
@@ -347,7 +350,7 @@ struct OnUsersRole : OnRole {
   std::string user;
 
   void keys(auto& visitor) {
-    visitor.needs("user", user);
+    visitor.needs(KeyWord{"user", "the user's name"}, user);
     OnRole::keys(visitor);
   }
   bool operator==(const OnUsersRole&) const = default;
@@ -363,14 +366,14 @@ struct RevokeRole : OnUsersRole {
 
 struct Permit : OnRole, Keys {
   static constexpr ActionWord kWord{
-      "permit", "sets a role's rights for some keys",
+      "permit", "sets a role's permission for some keys",
       "role = \"app\"\nkey = \"app/\"\nprefix = true\nrights = \"readwrite\""};
   kv::Rights rights = kv::Rights::kNone;
 
   void keys(auto& visitor) {
     OnRole::keys(visitor);
     Keys::keys(visitor);
-    visitor.needs("rights", rights);
+    visitor.needs(KeyWord{"rights", "the permission"}, rights);
   }
   bool operator==(const Permit&) const = default;
 };
@@ -379,7 +382,7 @@ struct Auth : Call {
   static constexpr ActionWord kWord{"auth", "turns authentication on or off", "enabled = true"};
   bool enabled = false;
 
-  void keys(auto& visitor) { visitor.needs("enabled", enabled); }
+  void keys(auto& visitor) { visitor.needs(KeyWord{"enabled", "the new state"}, enabled); }
   bool operator==(const Auth&) const = default;
 };
 

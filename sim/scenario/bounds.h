@@ -25,6 +25,8 @@ inline constexpr std::uint64_t kClients = 10'000;
 // Their ids lie between those of other clients of the service.
 inline constexpr std::size_t kNamedClients = 64;
 inline constexpr Rate kRate{100'000'000};  // 100000/s: one turn every 10 us of virtual time
+// In both directions: every clock still runs at half speed or more.
+inline constexpr std::int64_t kDriftPpm = 500'000;
 
 template <class T>
 struct Bound {

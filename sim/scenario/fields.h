@@ -8,122 +8,165 @@ namespace vesper::sim {
 
 template <class Visitor>
 void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
-  visitor.field("nodes", cluster.nodes);
-  visitor.field("spares", cluster.spares);
-  visitor.field("election_timeout_min", cluster.election_timeout_min);
-  visitor.field("election_timeout_max", cluster.election_timeout_max);
-  visitor.field("heartbeat_interval", cluster.heartbeat_interval);
-  visitor.field("request_timeout", cluster.request_timeout);
-  visitor.field("append_entries_max", cluster.append_entries_max);
-  visitor.field("append_bytes_max", cluster.append_bytes_max);
-  visitor.field("inflight_appends_max", cluster.inflight_appends_max);
-  visitor.field("uncommitted_bytes_max", cluster.uncommitted_bytes_max);
-  visitor.field("segment_bytes", cluster.segment_bytes);
-  visitor.field("sessions_max", cluster.sessions_max);
-  visitor.field("session_numbers_max", cluster.session_numbers_max);
-  visitor.field("snapshot_entries", cluster.snapshot_entries);
-  visitor.field("snapshot_bytes", cluster.snapshot_bytes);
-  visitor.field("trailing_entries", cluster.trailing_entries);
-  visitor.field("log_cache_bytes", cluster.log_cache_bytes);
-  visitor.field("snapshot_chunk_bytes", cluster.snapshot_chunk_bytes);
-  visitor.field("turn_delay_max", cluster.turn_delay_max);
-  visitor.field("lease_reads", cluster.lease_reads);
-  visitor.field("lease_drift_ppm", cluster.lease_drift_ppm);
-  visitor.field("check_interval", cluster.check_interval);
-  visitor.field("scrub_pairs", cluster.scrub_pairs);
-  visitor.field("store_bytes_max", cluster.store.bytes_max);
-  visitor.field("history_bytes_max", cluster.store.history_bytes_max);
-  visitor.field("history_time", cluster.store.history_time);
-  visitor.field("slice_keys", cluster.store.slice_keys);
-  visitor.field("slice_pause", cluster.store.slice_pause);
-  visitor.field("memory_limit", cluster.store.memory_limit);
-  visitor.field("memory_step", cluster.store.memory_step);
-  visitor.field("preformed", cluster.preformed);
-  visitor.field("named", cluster.named);
-  visitor.field("version", cluster.version);
+  visitor.field(KeyWord{"nodes", "initial members"}, cluster.nodes);
+  visitor.field(KeyWord{"spares", "further machines that may join later"}, cluster.spares);
+  visitor.field(KeyWord{"election_timeout_min", "shortest election timeout; above the heartbeat"},
+                cluster.election_timeout_min);
+  visitor.field(KeyWord{"election_timeout_max", "longest election timeout"},
+                cluster.election_timeout_max);
+  visitor.field(KeyWord{"heartbeat_interval", "time between heartbeats"},
+                cluster.heartbeat_interval);
+  visitor.field(KeyWord{"request_timeout", "a node answers within this time"},
+                cluster.request_timeout);
+  visitor.field(KeyWord{"append_entries_max", "entries in one append"}, cluster.append_entries_max);
+  visitor.field(KeyWord{"append_bytes_max", "size of one append"}, cluster.append_bytes_max);
+  visitor.field(KeyWord{"inflight_appends_max", "unanswered appends per follower"},
+                cluster.inflight_appends_max);
+  visitor.field(KeyWord{"uncommitted_bytes_max", "limit of a leader's uncommitted entries"},
+                cluster.uncommitted_bytes_max);
+  visitor.field(KeyWord{"segment_bytes", "size of a WAL segment; a multiple of 4096, not a range"},
+                cluster.segment_bytes);
+  visitor.field(KeyWord{"sessions_max", "client sessions that are kept"}, cluster.sessions_max);
+  visitor.field(KeyWord{"session_numbers_max", "request numbers kept per session"},
+                cluster.session_numbers_max);
+  visitor.field(KeyWord{"snapshot_entries", "entries between snapshots"}, cluster.snapshot_entries);
+  visitor.field(KeyWord{"snapshot_bytes", "bytes of entries between snapshots"},
+                cluster.snapshot_bytes);
+  visitor.field(KeyWord{"trailing_entries", "entries kept after a snapshot"},
+                cluster.trailing_entries);
+  visitor.field(KeyWord{"log_cache_bytes", "Raft log in memory; the rest is only on disk"},
+                cluster.log_cache_bytes);
+  visitor.field(
+      KeyWord{"snapshot_chunk_bytes", "snapshot bytes per message; a multiple of 512, not a range"},
+      cluster.snapshot_chunk_bytes);
+  visitor.field(KeyWord{"turn_delay_max", "how long a node may collect inputs"},
+                cluster.turn_delay_max);
+  visitor.field(KeyWord{"lease_reads", "the leader serves reads by its lease"},
+                cluster.lease_reads);
+  visitor.field(KeyWord{"lease_drift_ppm", "clock drift that this lease tolerates"},
+                cluster.lease_drift_ppm);
+  visitor.field(KeyWord{"check_interval", "time between comparisons of states; 0s: never"},
+                cluster.check_interval);
+  visitor.field(KeyWord{"scrub_pairs", "keys per slice of the memory scrub"}, cluster.scrub_pairs);
+  visitor.field(KeyWord{"store_bytes_max", "quota of the store"}, cluster.store.bytes_max);
+  visitor.field(KeyWord{"history_bytes_max", "larger history is compacted"},
+                cluster.store.history_bytes_max);
+  visitor.field(KeyWord{"history_time", "older history is compacted; 0s: off"},
+                cluster.store.history_time);
+  visitor.field(KeyWord{"slice_keys", "keys per slice of long work"}, cluster.store.slice_keys);
+  visitor.field(KeyWord{"slice_pause", "time between such slices"}, cluster.store.slice_pause);
+  visitor.field(
+      KeyWord{"memory_limit", "limit of n0 in bytes; 0: none. Keys get an eighth of a small limit"},
+      cluster.store.memory_limit);
+  visitor.field(KeyWord{"memory_step", "each further node has this much more"},
+                cluster.store.memory_step);
+  visitor.field(KeyWord{"preformed", "skips the bootstrap, which needs all nodes"},
+                cluster.preformed);
+  visitor.field(
+      KeyWord{"named", "nodes find their ids by peer URL, and publish names and client URLs"},
+      cluster.named);
+  visitor.field(KeyWord{"version", "initial cluster version; an older one implies `preformed`"},
+                cluster.version);
 }
 
 template <class Visitor>
 void visit_fields(Visitor& visitor, DelaySpec& delay) {
-  visitor.field("distribution", delay.distribution);
-  visitor.field("min", delay.min);
-  visitor.field("mean", delay.mean);
-  visitor.field("max", delay.max);
+  visitor.field(KeyWord{"distribution", "how each delay is drawn"}, delay.distribution);
+  visitor.field(KeyWord{"min", "shortest delay"}, delay.min);
+  visitor.field(KeyWord{"mean", "average delay; only for `exponential`"}, delay.mean);
+  visitor.field(KeyWord{"max", "longest delay; only for `uniform`"}, delay.max);
 }
 
 template <class Visitor>
 void visit_fields(Visitor& visitor, BurstSpec& burst) {
-  visitor.field("drop", burst.drop);
-  visitor.field("mean_good", burst.mean_good);
-  visitor.field("mean_bad", burst.mean_bad);
+  visitor.field(KeyWord{"drop", "a message is lost during a burst"}, burst.drop);
+  visitor.field(KeyWord{"mean_good", "average time between bursts"}, burst.mean_good);
+  visitor.field(KeyWord{"mean_bad", "average length of a burst"}, burst.mean_bad);
 }
 
 template <class Visitor>
 void visit_fields(Visitor& visitor, LinkSpec& link) {
-  visitor.field("delay", link.delay);
-  visitor.field("drop", link.drop);
-  visitor.field("duplicate", link.duplicate);
-  visitor.field("burst", link.burst);
-  visitor.field("corrupt", link.corrupt);
-  visitor.field("replay", link.replay);
-  visitor.field("replay_age", link.replay_age);
+  visitor.field(KeyWord{"delay", "latency of each message"}, link.delay);
+  visitor.field(KeyWord{"drop", "a message is lost"}, link.drop);
+  visitor.field(KeyWord{"duplicate", "a message arrives twice"}, link.duplicate);
+  visitor.field(KeyWord{"burst", "periods with many losses"}, link.burst);
+  visitor.field(KeyWord{"corrupt", "a message arrives corrupted"}, link.corrupt);
+  visitor.field(KeyWord{"replay", "an old message arrives again"}, link.replay);
+  visitor.field(KeyWord{"replay_age", "greatest age of that message"}, link.replay_age);
 }
 
 template <class Visitor>
 void visit_fields(Visitor& visitor, DiskSpec& disk) {
-  visitor.field("sync", disk.sync);
-  visitor.field("on_crash", disk.on_crash);
-  visitor.field("spikes", disk.spikes);
-  visitor.field("spike", disk.spike);
+  visitor.field(KeyWord{"sync", "latency of fsync"}, disk.sync);
+  visitor.field(KeyWord{"on_crash", "what a crash does to unsynced data; `tear` keeps a prefix"},
+                disk.on_crash);
+  visitor.field(KeyWord{"spikes", "an operation is slow"}, disk.spikes);
+  visitor.field(KeyWord{"spike", "its additional latency"}, disk.spike);
 }
 
 template <class Visitor>
 void visit_fields(Visitor& visitor, ClockSpec& clock) {
-  visitor.field("drift_ppm", clock.drift_ppm);
-  visitor.field("offset", clock.offset);
+  visitor.field(KeyWord{"drift_ppm", "how much faster the clock runs"}, clock.drift_ppm);
+  visitor.field(KeyWord{"offset", "how far it is ahead"}, clock.offset);
 }
 
 template <class Visitor>
 void visit_fields(Visitor& visitor, ClientsSpec& clients) {
-  visitor.field("count", clients.count);
-  visitor.field("keys", clients.keys);
-  visitor.field("rate", clients.rate);
-  visitor.field("put", clients.put);
-  visitor.field("value_bytes", clients.value_bytes);
-  visitor.field("timeout", clients.timeout);
-  visitor.field("stray", clients.stray);
-  visitor.field("calls", clients.calls);
-  visitor.field("keepers", clients.keepers);
-  visitor.field("watchers", clients.watchers);
-  visitor.field("users", clients.users);
-  visitor.field("sessions", clients.sessions);
-  visitor.field("twice", clients.twice);
-  visitor.field("follower_reads", clients.follower_reads);
-  visitor.field("lose_requests", clients.lose_requests);
-  visitor.field("lose_answers", clients.lose_answers);
-  visitor.field("delay", clients.delay);
-  visitor.field("only", clients.only);
+  visitor.field(KeyWord{"count", "clients in the group"}, clients.count);
+  visitor.field(KeyWord{"keys", "keys that they share"}, clients.keys);
+  visitor.field(KeyWord{"rate", "operations of the whole group"}, clients.rate);
+  visitor.field(KeyWord{"put", "an operation is a write"}, clients.put);
+  visitor.field(KeyWord{"value_bytes", "smallest value; with `calls`, the largest"},
+                clients.value_bytes);
+  visitor.field(KeyWord{"timeout", "how long a client waits"}, clients.timeout);
+  visitor.field(KeyWord{"stray", "a request goes to a random node"}, clients.stray);
+  visitor.field(KeyWord{"calls", "they send all operations of the store to any node"},
+                clients.calls);
+  visitor.field(KeyWord{"keepers", "they renew the leases of another group with `calls`"},
+                clients.keepers);
+  visitor.field(KeyWord{"watchers", "they watch the keys of another group with `calls`"},
+                clients.watchers);
+  visitor.field(
+      KeyWord{"users", "with `calls`: they change users and roles; every client has a user"},
+      clients.users);
+  visitor.field(KeyWord{"sessions", "they retry puts idempotently"}, clients.sessions);
+  visitor.field(KeyWord{"twice", "with `sessions`: an attempt is sent twice"}, clients.twice);
+  visitor.field(KeyWord{"follower_reads", "a follower may answer a get"}, clients.follower_reads);
+  visitor.field(KeyWord{"lose_requests", "a request is lost"}, clients.lose_requests);
+  visitor.field(KeyWord{"lose_answers", "an answer is lost"}, clients.lose_answers);
+  visitor.field(KeyWord{"delay", "latency to the nodes; default: as `[network]`"}, clients.delay);
+  visitor.field(KeyWord{"only", "the only turns that they take"}, clients.only);
 }
 
 template <class Visitor>
 void visit_fields(Visitor& visitor, ServiceSpec& spec) {
-  visitor.field("writers", spec.writers);
-  visitor.field("watchers", spec.watchers);
-  visitor.field("lease_holders", spec.lease_holders);
-  visitor.field("candidates", spec.candidates);
-  visitor.field("operators", spec.operators);
-  visitor.field("compact_every", spec.compact_every);
-  visitor.field("users", spec.users);
-  visitor.field("think_time", spec.think_time);
-  visitor.field("fault_every", spec.fault_every);
-  visitor.field("token_seconds", spec.token_seconds);
-  visitor.field("requests_max", spec.requests_max);
-  visitor.field("stream_bytes", spec.stream_bytes);
-  visitor.field("message_bytes", spec.message_bytes);
-  visitor.field("keep_alive_window", spec.keep_alive_window);
-  visitor.field("window_bytes", spec.window_bytes);
-  visitor.field("call_slots", spec.call_slots);
-  visitor.field("only", spec.only);
+  visitor.field(KeyWord{"writers", "clients that use keys"}, spec.writers);
+  visitor.field(KeyWord{"watchers", "clients that watch"}, spec.watchers);
+  visitor.field(KeyWord{"lease_holders", "clients that use leases"}, spec.lease_holders);
+  visitor.field(
+      KeyWord{"candidates", "clients that lock, campaign, observe and make guarded writes"},
+      spec.candidates);
+  visitor.field(KeyWord{"operators",
+                        "clients for maintenance, snapshots, alarms and membership. They add the "
+                        "`spares`, unless a step `members` exists"},
+                spec.operators);
+  visitor.field(KeyWord{"compact_every", "a client compacts this often, like Kubernetes"},
+                spec.compact_every);
+  visitor.field(KeyWord{"users", "clients log in, while passwords and permissions keep changing"},
+                spec.users);
+  visitor.field(KeyWord{"think_time", "a client's average time between turns"}, spec.think_time);
+  visitor.field(
+      KeyWord{"fault_every", "average time between its pauses, disconnects and crashes; 0s: none"},
+      spec.fault_every);
+  visitor.field(KeyWord{"token_seconds", "lifetime of an unused token"}, spec.token_seconds);
+  visitor.field(KeyWord{"requests_max", "waiting requests per member"}, spec.requests_max);
+  visitor.field(KeyWord{"stream_bytes", "memory for a member's streams"}, spec.stream_bytes);
+  visitor.field(KeyWord{"message_bytes", "size of a watch message"}, spec.message_bytes);
+  visitor.field(KeyWord{"keep_alive_window", "waiting keep-alives per stream"},
+                spec.keep_alive_window);
+  visitor.field(KeyWord{"window_bytes", "a stream's flow-control window"}, spec.window_bytes);
+  visitor.field(KeyWord{"call_slots", "concurrent RPCs per connection"}, spec.call_slots);
+  visitor.field(KeyWord{"only", "the only turns that they take"}, spec.only);
 }
 
 }  // namespace vesper::sim

@@ -24,79 +24,81 @@ std::int64_t count_leases(const kv::Store& store) {
 }
 
 constexpr Field kFields[] = {
-    {"term", [](const View& of) -> Value { return of.term.value(); }},
-    {"commit", [](const View& of) -> Value { return of.commit.value(); }},
-    {"applied", [](const View& of) -> Value { return of.applied.value(); }},
-    {"last", [](const View& of) -> Value { return of.last.value(); }},
-    {"durable", [](const View& of) -> Value { return of.durable.value(); }},
-    {"keys", [](const View& of) -> Value { return of.keys; }},
-    {"role", [](const View& of) -> Value { return static_cast<std::uint64_t>(of.role); }},
-    {"hash", [](const View& of) -> Value { return of.state_hash; }},
-    // The node that it follows.
-    {"leader", [](const View& of) { return id_value(of.leader); }},
-    {"vote", [](const View& of) { return id_value(of.vote); }},
-    // The only field of a node that is down; then it is 0.
-    {"up", [](const View&) -> Value { return 1; }},
-    // Torn tails of its log that it removed when it started.
-    {"torn", [](const View& of) -> Value { return of.torn_tails; }},
-    // Client sessions that it keeps.
-    {"sessions", [](const View& of) -> Value { return of.sessions; }},
-    // Its log in memory begins after this index.
-    {"base", [](const View& of) -> Value { return of.base.value(); }},
-    // The last index in its newest durable snapshot.
-    {"snapshot", [](const View& of) -> Value { return of.snapshot.value(); }},
-    // Snapshots from leaders that it installed since it started.
-    {"restored", [](const View& of) -> Value { return of.restored; }},
-    // Reads that it answered by lease since it started, and those for which it asked its leader.
-    {"leased", [](const View& of) -> Value { return of.lease_reads; }},
-    {"relayed", [](const View& of) -> Value { return of.follower_reads; }},
-    // 1 while its disk refuses more space, else 0.
-    {"full", [](const View& of) -> Value { return of.disk_full; }},
-    // Bytes of log that it can write without more space.
-    {"room", [](const View& of) -> Value { return of.log_room; }},
-    // The index of the configuration in force, how many members this has, whether the node is a
-    // voter in it, and whether it is joint.
-    {"configuration", [](const View& of) -> Value { return of.configuration.value(); }},
-    {"members", [](const View& of) -> Value { return of.members; }},
-    {"voting", [](const View& of) -> Value { return of.is_voter; }},
-    {"joint", [](const View& of) -> Value { return of.is_joint; }},
-    // Comparisons of states since it started: in which a majority agreed with it, and states of
-    // other nodes that differed from its own.
-    {"checks", [](const View& of) -> Value { return of.checks; }},
-    {"differences", [](const View& of) -> Value { return of.differences; }},
-    // 1 while its log is damaged and not yet repaired, else 0.
-    {"doubt", [](const View& of) -> Value { return of.doubt.has_value(); }},
-    {"revision", nullptr, [](const kv::Store& of) { return of.keys().revision(); }},
-    {"compacted", nullptr, [](const kv::Store& of) { return of.keys().compacted(); }},
-    {"leases", nullptr, count_leases},
+    {"term", "its current term", [](const View& of) -> Value { return of.term.value(); }},
+    {"commit", "its commit index", [](const View& of) -> Value { return of.commit.value(); }},
+    {"applied", "its applied index", [](const View& of) -> Value { return of.applied.value(); }},
+    {"last", "its last index", [](const View& of) -> Value { return of.last.value(); }},
+    {"durable", "its last index on disk",
+     [](const View& of) -> Value { return of.durable.value(); }},
+    {"keys", "keys in its store", [](const View& of) -> Value { return of.keys; }},
+    {"role", "`follower`, `pre-candidate`, `candidate` or `leader`",
+     [](const View& of) -> Value { return static_cast<std::uint64_t>(of.role); }},
+    {"hash", "the hash of its state", [](const View& of) -> Value { return of.state_hash; }},
+    {"leader", "the node that it follows", [](const View& of) { return id_value(of.leader); }},
+    {"vote", "the node that it voted for", [](const View& of) { return id_value(of.vote); }},
+    {"up", "1 if it runs. A node that is down has no other field",
+     [](const View&) -> Value { return 1; }},
+    {"torn", "torn WAL tails removed at its start",
+     [](const View& of) -> Value { return of.torn_tails; }},
+    {"sessions", "client sessions that it keeps",
+     [](const View& of) -> Value { return of.sessions; }},
+    {"base", "its Raft log begins after this index",
+     [](const View& of) -> Value { return of.base.value(); }},
+    {"snapshot", "the index of its newest durable snapshot",
+     [](const View& of) -> Value { return of.snapshot.value(); }},
+    {"restored", "snapshots received since its start",
+     [](const View& of) -> Value { return of.restored; }},
+    {"leased", "reads served by lease since its start",
+     [](const View& of) -> Value { return of.lease_reads; }},
+    {"relayed", "follower reads since its start",
+     [](const View& of) -> Value { return of.follower_reads; }},
+    {"full", "1 while its disk is full", [](const View& of) -> Value { return of.disk_full; }},
+    {"room", "bytes that its WAL can write without more space",
+     [](const View& of) -> Value { return of.log_room; }},
+    {"configuration", "the index of its current configuration",
+     [](const View& of) -> Value { return of.configuration.value(); }},
+    {"members", "members in that configuration",
+     [](const View& of) -> Value { return of.members; }},
+    {"voting", "1 if it is a voter", [](const View& of) -> Value { return of.is_voter; }},
+    {"joint", "1 during joint consensus", [](const View& of) -> Value { return of.is_joint; }},
+    {"checks", "state comparisons since its start in which a quorum agreed",
+     [](const View& of) -> Value { return of.checks; }},
+    {"differences", "differing states seen since its start",
+     [](const View& of) -> Value { return of.differences; }},
+    {"doubt", "1 while its corrupt WAL awaits repair",
+     [](const View& of) -> Value { return of.doubt.has_value(); }},
+    {"revision", "its store's revision", nullptr,
+     [](const kv::Store& of) { return of.keys().revision(); }},
+    {"compacted", "its compacted revision", nullptr,
+     [](const kv::Store& of) { return of.keys().compacted(); }},
+    {"leases", "leases in its store", nullptr, count_leases},
 };
 
 constexpr Counter kCounters[] = {
-    {"leaders"},  // nodes that lead, in any term
-    {"running"},  // nodes that are up
-    {"version"},  // the lowest cluster version that a running node has applied
-    {"operations", &WorldCounts::answered},
-    {"successes", &WorldCounts::successes},
-    {"calls", &WorldCounts::calls},
-    {"keep_alives", &WorldCounts::keep_alives},
-    {"watched", &WorldCounts::watched},
-    {"served", &WorldCounts::served},
-    {"denied", &WorldCounts::denied},
-    {"faults", &WorldCounts::faults},
-    {"redirects", &WorldCounts::redirects},  // answers that name another node
-    {"unknown", &WorldCounts::unknown},      // puts whose result the node did not know in time
-    // Operations that a running node had not answered when the client stopped waiting.
-    {"overdue", &WorldCounts::overdue},
-    {"transfers", &WorldCounts::transfers},  // of leadership, after which another node led
-    {"retries", &WorldCounts::retries},      // of puts, by clients with sessions
-    {"repeated", &WorldCounts::repeated},    // attempts of a put that had already taken effect
-    {"refused", &WorldCounts::refused},      // attempts that their session refused
-    {"follower_reads", &WorldCounts::follower_reads},  // successful gets that any node may answer
-    {"changes", &WorldCounts::changes},                // completed changes of the members
-    {"doubts", &WorldCounts::doubts},                  // starts of a node with a damaged log
-    {"repairs", &WorldCounts::repairs},                // of such logs
-    {"corrupted", &WorldCounts::corrupted},  // frames that reached a node with changed bytes
-    {"replayed", &WorldCounts::replayed},    // old frames that arrived again
+    {"leaders", "nodes that lead, in any term"},
+    {"running", "nodes that are up"},
+    {"version", "the lowest cluster version that a running node has applied"},
+    {"operations", "answered requests", &WorldCounts::answered},
+    {"successes", "successful gets and puts", &WorldCounts::successes},
+    {"calls", "operations that the store ran or refused", &WorldCounts::calls},
+    {"keep_alives", "renewals that found their lease", &WorldCounts::keep_alives},
+    {"watched", "events that watchers received", &WorldCounts::watched},
+    {"served", "successful RPCs of the service", &WorldCounts::served},
+    {"denied", "operations and watchers that RBAC refused", &WorldCounts::denied},
+    {"faults", "injected faults and their ends", &WorldCounts::faults},
+    {"redirects", "answers that name another node", &WorldCounts::redirects},
+    {"unknown", "puts with an unknown outcome", &WorldCounts::unknown},
+    {"overdue", "requests that timed out at a running node", &WorldCounts::overdue},
+    {"transfers", "completed leadership transfers", &WorldCounts::transfers},
+    {"retries", "retried puts in sessions", &WorldCounts::retries},
+    {"repeated", "retries of a put that had taken effect", &WorldCounts::repeated},
+    {"refused", "attempts that their session refused", &WorldCounts::refused},
+    {"follower_reads", "successful gets that any node could answer", &WorldCounts::follower_reads},
+    {"changes", "completed membership changes", &WorldCounts::changes},
+    {"doubts", "starts with a corrupt WAL", &WorldCounts::doubts},
+    {"repairs", "repairs of such a WAL", &WorldCounts::repairs},
+    {"corrupted", "messages that arrived corrupted", &WorldCounts::corrupted},
+    {"replayed", "old messages that arrived again", &WorldCounts::replayed},
 };
 
 template <class Quantity, std::size_t N>

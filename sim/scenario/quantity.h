@@ -14,6 +14,7 @@ namespace vesper::sim {
 
 struct Field {
   std::string_view name;
+  std::string_view meaning;  // for scenarios/KEYS.md
   // Of a node that runs. Nothing if undefined.
   std::optional<std::uint64_t> (*value)(const node::NodeView& view);
   // Instead of `value`.
@@ -22,6 +23,7 @@ struct Field {
 
 struct Counter {
   std::string_view name;
+  std::string_view meaning;                     // for scenarios/KEYS.md
   std::uint64_t WorldCounts::*count = nullptr;  // nullptr: it is computed from the nodes
 };
 

@@ -126,8 +126,8 @@ void TableReader::read(const toml::node& node, std::string_view key, Rate& out) 
 
 void TableReader::read(const toml::node& node, std::string_view key, Drift& out) {
   const auto value = node.value_exact<std::int64_t>();
-  if (!value || *value < -500'000 || *value > 500'000) {
-    return wanted(node, key, "parts in a million from -500000 to 500000");
+  if (!value || *value < -bounds::kDriftPpm || *value > bounds::kDriftPpm) {
+    return wanted(node, key, fmt::format("parts in a million from -{0} to {0}", bounds::kDriftPpm));
   }
   out.ppm = *value;
 }

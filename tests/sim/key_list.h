@@ -1,0 +1,122 @@
+// A visitor of the scenario parser's keys that puts the type, the limits and the default of each
+// into words. A key without a KeyWord, or with a new type, does not compile.
+#pragma once
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "sim/scenario/bounds.h"
+#include "sim/scenario/text.h"
+
+namespace vesper::sim::key_list {
+
+inline std::string words(std::span<const std::string_view> all) {
+  return fmt::format("`{}`", fmt::join(all, "`, `"));
+}
+
+struct Value {
+  std::string type;
+  std::string usual;  // the default, as in a file; empty: none
+  bool operator==(const Value&) const = default;
+};
+
+struct Key {
+  std::string name;
+  std::string meaning;
+  Value value;
+  bool is_required = false;
+  bool operator==(const Key&) const = default;
+
+  std::string head() const {
+    if (is_required) return fmt::format("**`{}`** ({})", name, value.type);
+    return fmt::format("`{}{}{}` ({})", name, value.usual.empty() ? "" : "=", value.usual,
+                       value.type);
+  }
+};
+
+struct KeyList {
+  using Name = std::string_view;
+
+  Name table;  // as in bounds.h
+  std::vector<Key> keys;
+
+  void add(KeyWord word, Value said, bool is_required = false) {
+    keys.push_back({word.name, word.meaning ? word.meaning : "", std::move(said), is_required});
+  }
+  void needs(KeyWord word, const auto& member) { add(word, value(word, member), true); }
+  void may(KeyWord word, const auto& member) { add(word, value(word, member)); }
+  void field(KeyWord word, const auto& member) { may(word, member); }
+
+  static std::string quote(std::string_view text) { return fmt::format("\"{}\"", text); }
+
+  Value value(Name key, std::uint64_t usual) const {
+    const auto* bound = bounds::find(bounds::kNumbers, table, key);
+    return {bound ? fmt::format("{}..{}", bound->least, bound->most) : "number",
+            std::to_string(usual)};
+  }
+  Value value(Name key, Duration usual) const {
+    const auto* bound = bounds::find(bounds::kDurations, table, key);
+    const bool is_any = bound->least == Duration() && bound->most == bounds::kDay;
+    return {
+        is_any ? "duration" : format_duration(bound->least) + ".." + format_duration(bound->most),
+        quote(format_duration(usual))};
+  }
+  Value value(Name, Rate usual) const {
+    return {"0/s.." + format_rate(bounds::kRate), quote(format_rate(usual))};
+  }
+  Value value(Name, Drift usual) const {
+    return {fmt::format("-{0}..{0}", bounds::kDriftPpm), std::to_string(usual.ppm)};
+  }
+  Value value(Name key, const DelaySpec& usual) const {
+    const std::string min = value(key, usual.min).usual;
+    if (usual.distribution == Distribution::kConstant) return {"delay", min};
+    const bool has_max = usual.distribution == Distribution::kUniform;
+    return {"delay",
+            fmt::format("{{ distribution={}, min={}, {}={} }}",
+                        value(key, usual.distribution).usual, min, has_max ? "max" : "mean",
+                        value(key, has_max ? usual.max : usual.mean).usual)};
+  }
+  Value value(Name, bool usual) const { return {"boolean", usual ? "true" : "false"}; }
+  Value value(Name, Parts usual) const { return {"probability", format_parts(usual)}; }
+  Value value(Name, const std::string& usual) const {
+    return {"text", usual.empty() ? "" : quote(usual)};
+  }
+  Value value(Name, const Span&) const { return {R"(duration, or `"3 election timeouts"`)"}; }
+  Value value(Name, const BurstSpec&) const { return {"burst"}; }
+  Value value(Name, const ClientTurns&) const { return {"turns"}; }
+  Value value(Name, const Condition&) const { return {"condition"}; }
+  Value value(Name, const Selector&) const { return {"node"}; }
+  Value value(Name, const std::vector<Selector>&) const { return {"nodes"}; }
+  Value value(Name, const std::vector<std::vector<Selector>>&) const {
+    return {R"(such as `[["n0", "n1"], ["rest"]]`)"};
+  }
+  Value value(Name, const std::vector<FrameSpan>&) const {
+    return {R"(such as `["3", "5..8", "12.."]`)"};
+  }
+  Value value(Name, const std::vector<std::uint64_t>&) const { return {"list of numbers"}; }
+  Value value(Name, const std::vector<std::string>&) const { return {"list of texts"}; }
+  Value value(Name, const std::map<std::string, std::string>&) const {
+    return {R"(such as `{ x = "1" }`)"};
+  }
+  Value value(Name, const verbs::Name&) const { return {"text"}; }
+  Value value(Name, const verbs::Revision&) const { return {"revision"}; }
+  Value value(Name, const std::vector<verbs::Compare>&) const { return {"comparisons"}; }
+  Value value(Name, const verbs::Branch&) const { return {"operations"}; }
+  Value value(Name, const AnswerSpec&) const { return {"answer"}; }
+
+  template <class Enum, class = std::enable_if_t<std::is_enum_v<Enum>>>
+  Value value(Name, Enum usual) const {
+    return {words(kNames<Enum>), quote(name_in_file(usual))};
+  }
+  template <class T>
+  Value value(Name key, const std::optional<T>& usual) const {
+    return usual ? value(key, *usual) : Value{value(key, T()).type};
+  }
+  template <class T>
+  Value value(Name key, const Range<T>& usual) const {
+    const Value one = value(key, usual.value());
+    return {"~" + one.type, one.usual};
+  }
+};
+
+}  // namespace vesper::sim::key_list

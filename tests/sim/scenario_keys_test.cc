@@ -1,0 +1,346 @@
+// Generates scenarios/KEYS.md from the parser's declarations of keys, and fails if it is stale.
+// The keys that the parser reads one by one are listed here. So that no list can drift, the keys of
+// each table are compared with those that the parser offers when it refuses an unknown one.
+#include <doctest/doctest.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <set>
+#include <sstream>
+
+#include "sim/scenario/fields.h"
+#include "sim/scenario/parser.h"
+#include "tests/sim/key_list.h"
+
+namespace vesper::sim::scenario_keys_test {
+namespace {
+
+using key_list::Key;
+using key_list::KeyList;
+using Names = std::set<std::string>;
+
+constexpr char kRegenerate[] = "VESPER_WRITE_KEYS=1 meson test -C BUILD_DIR sim_scenario_keys";
+constexpr char kIntroduction[] = R"(# Scenario keys
+
+<!-- Generated from the code by: {} -->
+
+This page lists the words of [the scenario language](README.md). Each entry has the form
+`key=default` (type or limits): meaning. Required keys are **bold**. Where the type has a `~`, you
+may also give a range `[low, high]`, from which each seed draws once.
+
+| type | examples |
+|---|---|
+| duration | `"150ms"`, `"2s"`, `"5m"`; at most {} |
+| probability | `0.05`; from 0 to 1 |
+| [node, nodes](README.md#select-nodes) | `"n0"`, `["leader", "n1"]` |
+| [condition](README.md#conditions) | `"leader.commit >= 20"` |
+| revision | `5`, `"STEP"` (the revision in the answer to this earlier step), `"STEP + 1"` |
+| operations | `[{{ do = "put", key = "x", value = "2" }}]`; also `get` and `delete` |
+| delay, burst, turns, comparisons, answer | see [inline tables](#inline-tables) |
+)";
+
+std::vector<std::string> split(std::string names) {
+  std::erase(names, ',');
+  std::istringstream in(names);
+  return {std::istream_iterator<std::string>(in), {}};
+}
+
+// The keys that the parser offers instead of the key `zz` in this text.
+Names offered(const std::string& text) {
+  const auto parsed = parse_scenario("version = 1\nname = 'a'\n" + text, "probe");
+  REQUIRE(!parsed.ok());
+  const std::string& message = parsed.error().message;
+  REQUIRE_MESSAGE(message.find("unknown key \"zz\"") != std::string::npos, message);
+  const auto names = split(message.substr(message.rfind("one of ") + 7));
+  return {names.begin(), names.end()};
+}
+
+class Page {
+ public:
+  std::string text = fmt::format(kIntroduction, kRegenerate, format_duration(bounds::kDay));
+
+  void heading(std::string_view lines) { text += fmt::format("\n{}\n\n", lines); }
+
+  void item(const std::string& head, std::string_view meaning, const std::string& indent = "") {
+    REQUIRE_MESSAGE(!meaning.empty(), (head + " has no meaning: add one to its declaration"));
+    std::string line = fmt::format("{}- {}: {}", indent, head, meaning);
+    while (line.size() > 120) {
+      const std::size_t space = line.rfind(' ', 120);
+      text += line.substr(0, space) + '\n';
+      line = indent + ' ' + line.substr(space);
+    }
+    text += line + '\n';
+  }
+
+  // `accepted`: the parser's keys. `listed`: those that the page has in another place.
+  void table(std::string_view title, const KeyList& list, const Names& accepted,
+             Names listed = {}) {
+    heading(title);
+    for (const Key& key : list.keys) {
+      item(key.head(), key.meaning);
+      listed.insert(key.name);
+    }
+    CHECK_MESSAGE(
+        fmt::to_string(fmt::join(listed, " ")) == fmt::to_string(fmt::join(accepted, " ")),
+        (std::string(title) + ": this generator and the parser have different keys"));
+  }
+};
+
+KeyList fields_of(std::string_view table, auto spec, const Names& required = {}) {
+  KeyList list{table};
+  visit_fields(list, spec);
+  for (Key& key : list.keys) key.is_required = required.contains(key.name);
+  return list;
+}
+
+KeyList keys_of(std::string_view table, auto spec) {
+  KeyList list{table};
+  spec.keys(list);
+  return list;
+}
+
+void add_world(Page& page) {
+  const Scenario usual;
+  KeyList top{"scenario"};
+  top.add({"version", "version of the language"}, {"1"}, true);
+  top.needs({"name", "a title"}, usual.name);
+  top.may({"description", "what happens, and what is expected"}, usual.description);
+  top.may({"seed", "decides everything random"}, usual.seed);
+  top.may({"duration", "simulated time before the final checks"}, usual.duration);
+  top.may({"seed_dependent", "the scenario needs this seed"}, usual.seed_dependent);
+  top.may({"written_by", "the simulator version that wrote the file"}, usual.written_by);
+  page.table("## Top level", top, offered("zz = 1"),
+             {"cluster", "network", "link", "disk", "clock", "clients", "service", "preset", "step",
+              "expect", "final"});
+
+  const auto add = [&](const std::string& table, const char* note, const auto& spec) {
+    page.table("## `" + table + "`" + note, fields_of(table, spec), offered(table + "\nzz = 1"));
+  };
+  add("[cluster]", "", usual.cluster);
+  add("[network]", "", usual.network);
+  KeyList link{"[[link]]"};
+  link.add({"from", "the sender"}, {"n0, n1, ..."}, true);
+  link.add({"to", "the receiver"}, {"n0, n1, ..."}, true);
+  link.may({"lose", "numbers of lost messages, from 1"}, LinkOverride().lose);
+  page.table("## `[[link]]`\n\nThis table overrides any key of `[network]` for one direction.",
+             link, offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
+  add("[disk]", "\n\n`[disk.n0]` overrides it for one node.", usual.disk);
+  add("[clock]", "\n\n`[clock.n0]` overrides it for one node.", usual.clock);
+  add("[[clients]]", "", ClientsSpec());
+  add("[service]", "", ServiceSpec());
+
+  KeyList preset{"[[preset]]"};
+  preset.add({"node", "the node that starts with this state"}, {"n0, n1, ..."}, true);
+  preset.may({"term", "its term"}, PresetSpec().term);
+  preset.add({"vote", "its vote"}, {"n0, n1, ..."});
+  preset.may({"entries_terms", "the term of each entry in its Raft log"},
+             PresetSpec().entries_terms);
+  page.table("## `[[preset]]`", preset, offered("preset = [{node = 'n0', vote = 'n0', zz = 1}]"));
+}
+
+void add_expectations(Page& page) {
+  const Expectation usual;
+  KeyList expect{"[[expect]]"};
+  expect.may({"always", "true after every event"}, usual.that);
+  expect.may({"never", "false after every event"}, usual.that);
+  expect.may({"eventually", "true at some moment"}, usual.that);
+  expect.may({"within", "the deadline for `that`"}, usual.within);
+  expect.may({"that", "true at some moment before it"}, usual.that);
+  expect.may({"after", "applies from the step with this name"}, usual.after);
+  expect.may({"until", "applies until the step with this name"}, usual.until);
+  Names accepted = offered("expect = [{within = '1s', that = 'leader exists', zz = 1}]");
+  for (const std::string_view kind : kNames<Expectation::Kind>) accepted.emplace(kind);
+  page.table("## `[[expect]]`\n\nGive exactly one of the first four keys.", expect, accepted);
+
+  const FinalSpec end;
+  KeyList last{"[final]"};
+  last.may({"value", "every running node has these values at the end"}, end.values);
+  last.may({"that", "true at the end"}, end.that);
+  last.may({"linearizable", "checks linearizability"}, end.linearizable);
+  last.may({"progress", "checks that a connected quorum serves and agrees"}, end.progress);
+  page.table("## `[final]`", last, offered("final.zz = 1"));
+}
+
+void add_step(Page& page) {
+  const Step usual;
+  KeyList step{"[[step]]"};
+  step.add({"at", "runs at this time"}, {step.value("at", usual.time).type});
+  step.add({"after", "runs this long after the previous step"},
+           {step.value("after", usual.time).type});
+  step.may({"when", "runs as soon as this is true"}, usual.when);
+  step.add({"on_message", "runs when this message is sent"}, {"table"});
+  step.add({"on_disk", "runs at this disk operation"}, {"table"});
+  step.add({"do", "the action"}, {"text"}, true);
+  step.may({"name", "lets others refer to the step"}, usual.name);
+  step.may({"for", "ends the fault after this time"}, usual.lasts);
+  step.may({"optional", "the step need not happen"}, usual.optional);
+  Names accepted = offered("step = [{at = '1s', do = 'pause', node = 'n0', zz = 1}]");
+  for (const std::string_view trigger : kNames<Trigger>) accepted.emplace(trigger);
+  page.table("## `[[step]]`\n\nThe first five keys are [triggers](README.md#steps).", step,
+             accepted, {"node", "as"});
+
+  KeyList message{"[[step]].on_message"};
+  message.add({"type", "default: any except the last three, which are not Raft's"},
+              {key_list::words(kMessageTypes) + ", " + key_list::words(kCallFrameTypes)});
+  message.may({"from", "its sender"}, usual.message.from);
+  message.may({"to", "its receiver"}, usual.message.to);
+  message.may({"nth", "which match triggers the step"}, usual.message.nth);
+  message.may({"count", "messages to hold, drop, duplicate or delay"}, usual.message.count);
+  page.table("### `on_message`", message, offered("[[step]]\non_message.zz = 1"));
+
+  KeyList disk{"[[step]].on_disk"};
+  disk.may({"node", "the disk's owner"}, usual.disk.node);
+  disk.add({"op", "the operation"}, {key_list::words(kDiskOps)});
+  disk.may({"lane", "I/O of the WAL, or other I/O"}, usual.disk.lane);
+  disk.may({"nth", "which match triggers the step"}, usual.disk.nth);
+  disk.may({"after", "crashes after the operation, not before"}, usual.disk.after);
+  page.table("### `on_disk`", disk, offered("[[step]]\non_disk.zz = 1"));
+}
+
+std::vector<Key> keys_of(const Action& action) {
+  return std::visit([](const auto& each) { return keys_of("[[step]]", each).keys; }, action);
+}
+
+std::ptrdiff_t uses(const std::vector<Key>& all, const Key& key) {
+  return std::count(all.begin(), all.end(), key);
+}
+
+// Several actions have it, and no other key of this name is as frequent.
+bool is_shared(const std::vector<Key>& all, const Key& key) {
+  return uses(all, key) > 1 && std::none_of(all.begin(), all.end(), [&](const Key& other) {
+           return other.name == key.name && other != key && uses(all, other) >= uses(all, key);
+         });
+}
+
+// Leaves out the `common` keys. `all` has the keys of the whole section.
+void add_action(Page& page, const Action& action, const std::vector<Key>& all,
+                const std::vector<Key>& common) {
+  std::vector<Key> own = keys_of(action);
+  for (const Key& key : common) std::erase(own, key);
+  std::vector<std::string> shared;
+  for (const Key& key : own) {
+    if (is_shared(all, key)) shared.push_back(key.name);
+  }
+  if (decides_on_messages(action)) shared.emplace_back("needs on_message");
+  if (can_end(action)) shared.emplace_back("for");
+  std::string head = fmt::format("`{}`", word_of(action).name);
+  if (!shared.empty()) head += fmt::format(" ({})", fmt::join(shared, ", "));
+  const auto* named = std::get_if<actions::ByClient>(&action);
+  if (named != nullptr && !named->expects().empty()) head += fmt::format(" [{}]", named->expects());
+  page.item(head, word_of(action).effect);
+  for (const Key& key : own) {
+    if (!is_shared(all, key)) page.item(key.head(), key.meaning, "  ");
+  }
+}
+
+// Lists the shared keys of the actions of named clients, or of the others. Returns all their keys.
+std::vector<Key> add_shared_keys(Page& page, bool of_clients) {
+  std::vector<Key> all;
+  for (const Action& action : all_actions()) {
+    if (std::holds_alternative<actions::ByClient>(action) != of_clients) continue;
+    for (const Key& key : keys_of(action)) all.push_back(key);
+  }
+  Names listed;
+  for (const Key& key : all) {
+    if (is_shared(all, key) && listed.insert(key.name).second) page.item(key.head(), key.meaning);
+  }
+  return all;
+}
+
+template <class Kind>
+void add_verbs(Page& page, std::string_view title, const std::vector<Key>& all) {
+  std::vector<const Action*> list;
+  for (const Action& action : all_actions()) {
+    const auto* named = std::get_if<actions::ByClient>(&action);
+    if (named != nullptr && named->is<Kind>()) list.push_back(&action);
+  }
+  std::vector<Key> common = keys_of(*list.at(0));
+  for (const Action* action : list)
+    std::erase_if(common, [&](const Key& key) { return uses(keys_of(*action), key) == 0; });
+  std::vector<std::string_view> names;
+  for (const Key& key : common) names.push_back(key.name);
+  page.heading(fmt::format("### {}\n\nEach takes {}.", title, key_list::words(names)));
+  for (const Action* action : list) add_action(page, *action, all, common);
+}
+
+void add_all_actions(Page& page) {
+  page.heading("## Actions\n\nSeveral actions share these keys:");
+  std::vector<Key> all = add_shared_keys(page, false);
+  page.heading("Each action has its shared keys in parentheses, and its own keys below it.");
+  std::map<std::string_view, const Action*> by_name;
+  for (const Action& each : all_actions()) {
+    if (!std::holds_alternative<actions::ByClient>(each))
+      by_name.emplace(word_of(each).name, &each);
+  }
+  for (const auto& each : by_name) add_action(page, *each.second, all, {});
+
+  page.heading(
+      "## Actions of named clients\n\nSquare brackets show what `expect` can check, besides "
+      "errors. These keys are shared:");
+  all = add_shared_keys(page, true);
+  add_verbs<verbs::Call>(page, "Requests", all);
+  add_verbs<verbs::Stream>(page, "Streams", all);
+  add_verbs<verbs::Local>(page, "Actions without an answer", all);
+}
+
+void add_inline_tables(Page& page) {
+  page.table("## Inline tables\n\nA **delay** is a constant duration, or a table with these keys:",
+             fields_of("[network].delay", DelaySpec(), {"distribution"}),
+             offered("network.delay = {distribution = 'constant', zz = 1}"));
+  const Names burst =
+      offered("network.burst = {drop = 1, mean_good = '1s', mean_bad = '1s', zz = 1}");
+  page.table("A **burst** has these keys:", fields_of("[network].burst", BurstSpec(), burst),
+             burst);
+
+  const ClientTurn usual;
+  KeyList turn{"[service].only"};
+  turn.needs({"client", "the client's number"}, usual.client);
+  turn.needs({"at", "when; in ascending order"}, usual.at);
+  turn.needs({"draw", "which of its random numbers choose the operation"}, usual.draw);
+  turn.may({"calls", "only in `[service]`: which RPCs of the turn are made, from 1; default: all"},
+           usual.calls);
+  page.table(
+      "Each item in a list of [**turns**](README.md#single-turns-of-random-clients) has these "
+      "keys:",
+      turn, offered("service.only = [{client = 0, at = '1s', draw = 0, zz = 1}]"));
+
+  const std::string txn = "[[step]]\nclient = 'a'\ndo = 'txn'\n";
+  page.table(
+      "Each item in a list of **comparisons** tests one thing, as in `{ key = \"x\", is = \"<\", "
+      "version = 3 }`:",
+      keys_of("[[step]].if", verbs::Compare()), offered(txn + "if = [{zz = 1}]"));
+  page.table("An **answer** has these keys:", keys_of("[[step]].expect", AnswerSpec()),
+             offered(txn + "expect.zz = 1"));
+}
+
+void add_quantities(Page& page) {
+  page.heading("## Quantities\n\nA condition reads a field of a node as `n0.term` or `term(n0)`:");
+  for (const std::string& name : split(field_names()))
+    page.item('`' + name + '`', find_field(name)->meaning);
+  page.heading("It reads a counter of the whole run by its name:");
+  for (const std::string& name : split(counter_names()))
+    page.item('`' + name + '`', find_counter(name)->meaning);
+}
+
+TEST_CASE("scenarios/KEYS.md describes every key that the parser accepts") {
+  Page page;
+  add_world(page);
+  add_expectations(page);
+  add_step(page);
+  add_all_actions(page);
+  add_inline_tables(page);
+  add_quantities(page);
+
+  const char* folder = std::getenv("VESPER_SCENARIOS");
+  REQUIRE_MESSAGE(folder != nullptr, "VESPER_SCENARIOS names the folder of scenarios");
+  const std::string path = std::string(folder) + "/KEYS.md";
+  if (std::getenv("VESPER_WRITE_KEYS") != nullptr) std::ofstream(path) << page.text;
+  std::ostringstream saved;
+  saved << std::ifstream(path).rdbuf();
+  if (saved.str() != page.text) FAIL(fmt::format("{} is stale. Run: {}", path, kRegenerate));
+}
+
+}  // namespace
+}  // namespace vesper::sim::scenario_keys_test
