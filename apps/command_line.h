@@ -1,11 +1,17 @@
-// Checks that all three programs add to CLI11. It would read 0100 as 64, an empty number as 0, and
-// `--flag=`, which an unset variable leaves, as true.
+// What all three programs add to CLI11: the layout of --help, messages that name a mistyped word,
+// and stricter values. CLI11 would read 0100 as 64, an empty number as 0, and `--flag=`, which an
+// unset variable leaves, as true.
 #pragma once
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <iostream>
+#include <set>
 #include <string>
 #include <vector>
+
+#include "apps/help.h"
+#include "apps/spelling.h"
 
 namespace vesper::app {
 
@@ -35,6 +41,99 @@ inline void refuse_ambiguous_values(CLI::App& app, const std::vector<std::string
     }
   }
   for (CLI::App* const command : app.get_subcommands({})) refuse_ambiguous_values(*command, words);
+}
+
+// Lists these options, or these commands, under one title in --help.
+inline void group(CLI::App& app, const char* title, std::initializer_list<const char*> names) {
+  for (const char* const name : names) {
+    if (name[0] == '-') {
+      app.get_option(name)->group(title);
+    } else {
+      app.get_subcommand(name)->group(title);
+    }
+  }
+}
+
+// The innermost command that was parsed, also after an error.
+inline CLI::App& chosen_command(CLI::App& app) {
+  return app.get_subcommands().empty() ? app : chosen_command(*app.get_subcommands().front());
+}
+
+inline std::string full_name(const CLI::App& command) {
+  const CLI::App* const parent = command.get_parent();
+  return (parent == nullptr ? "" : full_name(*parent) + ' ') + command.get_name();
+}
+
+inline HelpItem help_item(const CLI::App& command, const CLI::Option& option) {
+  HelpItem item{.group = option.get_positional() ? "Arguments" : option.get_group(),
+                .name = option.get_name(option.get_positional(), option.nonpositional()),
+                .text = option.get_description()};
+  if (option.get_expected_min() > 0) item.type = option.get_type_name();
+  if (option.get_required() && option.nonpositional()) item.notes.emplace_back("required");
+  if (!item.type.empty() && !option.get_default_str().empty())
+    item.notes.push_back("default: " + option.get_default_str());
+  const auto add_note = [&](const char* verb, const std::set<CLI::Option*>& others) {
+    std::string note;
+    for (const CLI::Option* const each : command.get_options()) {  // the set has no stable order
+      if (std::find(others.begin(), others.end(), each) != others.end())
+        note += (note.empty() ? verb : ", ") + each->get_name();
+    }
+    if (!note.empty()) item.notes.push_back(note);
+  };
+  add_note("needs ", option.get_needs());
+  add_note("excludes ", option.get_excludes());
+  return item;
+}
+
+inline Help help_of(const CLI::App& command) {
+  Help help{.description = command.get_description(),
+            .usage = full_name(command) + " [OPTIONS]",
+            .footer = command.get_footer()};
+  for (const CLI::Option* const option : command.get_options()) {
+    help.items.push_back(help_item(command, *option));
+    if (option->get_positional()) help.usage += ' ' + CLI::Formatter().make_option_usage(option);
+  }
+  for (const CLI::App* const each : command.get_subcommands({}))
+    help.items.push_back({each->get_group(), each->get_name(), each->get_description()});
+  if (command.get_require_subcommand_min() > 0) help.usage += " COMMAND";
+  return help;
+}
+
+// Names the first unknown command or option among the parsed words. Empty: there is none.
+inline std::string find_mistyped(const CLI::App& command, const MisplacedOptions& misplaced) {
+  std::vector<std::string> options;
+  for (const CLI::Option* const each : command.get_options()) {
+    if (each->nonpositional()) options.push_back(each->get_name());
+  }
+  for (const std::string& word : command.remaining()) {
+    if (word == "--") break;
+    if (looks_like_option(word)) return unknown_option(word, options, misplaced);
+    if (command.get_require_subcommand_min() == 0) continue;
+    std::vector<std::string> known;
+    for (const CLI::App* const each : command.get_subcommands({}))
+      known.push_back(each->get_name());
+    known.insert(known.end(), options.begin(), options.end());  // for "help" and "version"
+    return "unknown command '" + escape_typed(word) + "'" + suggestion(word, known);
+  }
+  const std::vector<CLI::App*> inner = command.get_subcommands();
+  return inner.empty() ? "" : find_mistyped(*inner.front(), misplaced);
+}
+
+// Prints the help, the version or the error that ended the parsing. Returns the exit status, 0 or
+// 2. A mistyped word replaces CLI11's error, which is usually only its consequence.
+inline int report_parsing(CLI::App& app, const CLI::ParseError& error,
+                          const MisplacedOptions& misplaced = {}) {
+  const CLI::App& command = chosen_command(app);
+  const std::string mistyped = find_mistyped(app, misplaced);
+  if (error.get_exit_code() == 0) {
+    const bool is_help = error.get_name() == "CallForHelp";
+    std::cout << (is_help ? lay_out(help_of(command)) : error.what() + std::string("\n"));
+    if (!mistyped.empty()) std::cerr << app.get_name() << ": " << mistyped << '\n';
+    return 0;
+  }
+  std::cerr << app.get_name() << ": " << (mistyped.empty() ? escape_typed(error.what()) : mistyped)
+            << "\nSee " << full_name(app.remaining_size() > 0 ? app : command) << " --help.\n";
+  return 2;
 }
 
 }  // namespace vesper::app

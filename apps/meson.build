@@ -9,6 +9,7 @@ version = static_library('version', include_directories: root,
 # Optimising CLI11 takes long, and it runs only once. So the files that include it are libraries without optimisation.
 # They are linked last: of several copies of an inline function the linker takes the first.
 run_once = ['optimization=0']
+usage = static_library('usage', 'help.cc', 'spelling.cc', dependencies: core, override_options: run_once)
 sim_options = static_library('sim_options', 'vesper-sim/explore.cc', 'vesper-sim/main.cc',
   dependencies: [sim, cli11, rapidjson], override_options: run_once)
 vesperctl_options = static_library('vesperctl_options', 'vesperctl/main.cc',
@@ -17,7 +18,7 @@ vesperd_options = static_library('vesperd_options', 'vesperd/options.cc', 'vespe
   dependencies: [net, cli11], override_options: run_once)
 etcd_start = static_library('etcd_start', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/flags.cc',
   'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc',
-  dependencies: [net, openssl, rapidjson, yaml], override_options: run_once)
+  dependencies: [net, openssl, rapidjson, yaml], link_with: usage, override_options: run_once)
 
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.
 # Sanitizers bring their own allocator.
@@ -36,7 +37,7 @@ vesper_sim = executable('vesper-sim',
   'vesper-sim/result.cc', 'vesper-sim/run.cc', 'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc',
   'vesper-sim/shrink.cc', 'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc',
   'vesper-sim/words.cc',
-  link_whole: [core_lib, sim_lib, sim_options], link_with: [source_id, version],
+  link_whole: [core_lib, sim_lib, sim_options], link_with: [source_id, usage, version],
   include_directories: root, dependencies: [sim_allocator, sim, rapidjson], install: true)
 # playground/build compiles it to WebAssembly. This build only checks that it still fits the simulator.
 static_library('playground', 'playground/simulator.cc', dependencies: [sim, rapidjson])
@@ -49,14 +50,14 @@ vesperctl = executable('vesperctl',
   'vesperctl/backup_file.cc', 'vesperctl/export.cc', 'vesperctl/restore.cc',
   'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc',
   'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
-  'vesperctl/import_users.cc',
-  link_whole: [core_lib, net_lib, vesperctl_options], link_with: version,
+  'vesperctl/import_users.cc', 'vesperctl/endpoints.cc',
+  link_whole: [core_lib, net_lib, vesperctl_options], link_with: [usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 vesperd = executable('vesperd',
   'vesperd/config_file.cc', 'vesperd/etcd_restore.cc', 'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc',
   'vesperd/loop_watchdog.cc', 'vesperd/port.cc',
   'vesperd/main.cc', 'vesperd/memory_limit.cc', 'vesperd/secret.cc', 'vesperd/start.cc', 'vesperd/stop.cc',
-  link_whole: [core_lib, net_lib, vesperd_options], link_with: [etcd_start, source_id, version],
+  link_whole: [core_lib, net_lib, vesperd_options], link_with: [etcd_start, source_id, usage, version],
   dependencies: [allocator, net, httplib, openssl, rapidjson, systemd], install: true)
 subdir('property')
 subdir('packaging')

@@ -8,17 +8,22 @@ import sys
 
 SUMMARIES = {"vesperd": "one node of a replicated key-value store", "vesperctl": "use and operate a vesper cluster",
              "vesper-sim": "run vesper clusters in a deterministic simulator"}
-SECTION = re.compile(r"^(Positionals|Options|Subcommands):\n((?:  .*\n)+)", re.MULTILINE)
-# The text is in the same line after two spaces, or in the next one.
-ITEM = re.compile(r"^  (\S.*?)(?:(?: {2,}|\n {4,})(.*))?$", re.MULTILINE)
+SECTION = re.compile(r"^([A-Z][\w ,-]*):\n((?:  .*\n)+)", re.MULTILINE)
+# The text begins in the same line after two spaces, or in the next one, and continues in indented lines.
+ITEM = re.compile(r"^  (\S+(?: \S+)*)(.*(?:\n {4,}.*)*)", re.MULTILINE)
+
+
+def subcommands(sections):
+    return [name for title, items in sections.items() if title.endswith("commands") for name, _ in items]
 
 
 def commands(program, words=()):
     """Yields the words of each command, the free text of its help, and its items by section."""
     text = subprocess.run([program, *words, "--help"], check=True, capture_output=True, text=True).stdout
-    sections = {title: ITEM.findall(items) for title, items in SECTION.findall(text)}
-    yield words, SECTION.sub("", text).replace(program, pathlib.Path(program).name).strip(), sections
-    for name, _ in sections.get("Subcommands", []):
+    sections = {title: [(item, " ".join(what.split())) for item, what in ITEM.findall(items)]
+                for title, items in SECTION.findall(text)}
+    yield words, SECTION.sub("", text).strip(), sections
+    for name in subcommands(sections):
         yield from commands(program, (*words, name))
 
 
@@ -30,18 +35,19 @@ def page(name, version, found):
     lines = [f'.TH {name.upper()} 1 "" "vesper {version}"', ".SH NAME", f"{name} \\- {SUMMARIES[name]}"]
     for words, text, sections in found:
         lines.append(f".SH {' '.join(words).upper() or 'DESCRIPTION'}")
-        for paragraph in re.split(r"\n\n+|\n(?=Usage:)", text):
+        for paragraph in re.split(r"\n\n+", text):
             is_table = "  " in paragraph
             lines += [".PP", ".nf" if is_table else ".fi", roff(paragraph), ".fi"]
-        for item, what in (each for items in sections.values() for each in items if not each[0].startswith("-h,")):
-            lines += [".TP", ".B " + roff(item), roff(what)]
+        for title, items in sections.items():
+            entries = [f".TP\n.B {roff(item)}\n{roff(what)}" for item, what in items if not item.startswith("-h,")]
+            lines += [f".SS {title}", *entries] if entries else []
     return "\n".join([*lines, ".SH SEE ALSO", ", ".join(f"{other}(1)" for other in SUMMARIES if other != name), ""])
 
 
 def completion(name, found):
     def offers(sections):
-        options = [option for item, _ in sections.get("Options", []) for option in re.findall(r"--[\w-]+", item.split()[0])]
-        return " ".join([each for each, _ in sections.get("Subcommands", [])] + options)
+        options = re.findall(r"--[\w-]+", " ".join(item for items in sections.values() for item, _ in items))
+        return " ".join(subcommands(sections) + options)
     table = "".join(f"    ['{' '.join([name, *words])}']='{offers(sections)}'\n" for words, _, sections in found)
     function = "_" + name.replace("-", "_")
     return f"""{function}() {{

@@ -121,6 +121,7 @@ void add_explore(CLI::App& app, std::function<int()>& work) {
   CLI::App* added = app.add_subcommand(
       "explore", "Visits every state that a small cluster can reach within these limits");
   explore::Bounds& bounds = command->bounds;
+  added->option_defaults()->group("Bounds");
   added->add_option("--nodes", bounds.nodes, "Number of nodes")
       ->capture_default_str()
       ->check(CLI::Range(1U, explore::kNodesMax));
@@ -136,7 +137,8 @@ void add_explore(CLI::App& app, std::function<int()>& work) {
   add_bound("--duplicates", bounds.duplicates, "Maximum number of messages that arrive twice");
   add_bound("--heartbeats", bounds.heartbeats, "Maximum number of heartbeat rounds");
   add_bound("--step-downs", bounds.step_downs,
-            "Maximum number of leaders that step down because they hear no majority");
+            "Maximum number of leaders that step down because they hear no quorum");
+  added->option_defaults()->group("Model");
   add_choice(*added, "--order", "ORDER", bounds.order,
              {{"any", explore::Order::kAny}, {"link", explore::Order::kLink}}, "link",
              "any: messages can overtake each other; link: each link keeps their order");
@@ -146,7 +148,7 @@ void add_explore(CLI::App& app, std::function<int()>& work) {
               {"messages", explore::PreVotes::kMessages}},
              "free",
              "free: elections begin as if pre-votes were granted, which covers every order of "
-             "pre-votes; at-once: elections begin only if a majority would grant pre-votes at that "
+             "pre-votes; at-once: elections begin only if a quorum would grant pre-votes at that "
              "moment; messages: pre-votes are explored like other messages");
   add_choice(*added, "--disks", "DISKS", bounds.disks,
              {{"slow", explore::Disks::kSlow}, {"prompt", explore::Disks::kPrompt}}, "slow",
@@ -156,6 +158,7 @@ void add_explore(CLI::App& app, std::function<int()>& work) {
                    "Maximum number of entries in one AppendRequest")
       ->capture_default_str()
       ->check(CLI::PositiveNumber);
+  added->option_defaults()->group("Search");
   added->add_flag_callback(
       "--no-symmetry", [command] { command->bounds.symmetry = false; },
       "Also visits states that differ only in the names of the nodes");
@@ -166,12 +169,14 @@ void add_explore(CLI::App& app, std::function<int()>& work) {
       "--dfs", [command] { command->strategy = explore::Strategy::kDepthFirst; },
       "Searches depth first. Default: breadth first, so that a violation has the fewest steps");
   added->add_option("--out", command->file, "File to which the scenario of a violation is written");
-  added->add_option("--time-limit", command->seconds_max, "In seconds")->capture_default_str();
-  added->add_option("--memory-limit", command->megabytes_max, "In MB")->capture_default_str();
+  added->add_option("--time-limit", command->seconds_max, "Stops after this time, in seconds")
+      ->capture_default_str();
+  added->add_option("--memory-limit", command->megabytes_max, "Stops at this much memory, in MiB")
+      ->capture_default_str();
   added->footer(
       "Explores elections, replication and restarts of bare Raft with its disk, with one input per "
       "turn and any timing. Does not explore snapshots, reads, leases, membership changes, "
-      "leadership transfers, damage, and several inputs in one turn.");
+      "leadership transfers, corruption, and several inputs in one turn.");
   added->callback([command, &work] { work = [command] { return explore_command(*command); }; });
 }
 

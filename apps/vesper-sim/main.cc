@@ -48,6 +48,7 @@ void add_run(CLI::App& app, Work& work) {
                  "Writes a picture of the run to this file, a page for a browser");
   add_junit(run, command->junit_file);
   run.add_flag("--json", command->json, "Prints the last line as JSON");
+  group(run, "Output", {"--trace", "--html", "--junit", "--json"});
   run.callback([command, &work] { work = [command] { return run_command(*command); }; });
 }
 
@@ -87,6 +88,9 @@ void add_hunt(CLI::App& app, Work& work) {
                   "only if all pass")
       ->excludes(&shard);
   add_junit(hunt, command->junit_file).excludes(&shard);
+  group(hunt, "Search", {"--seeds", "--minutes", "--jobs", "--stop-at-first", "--known-failures"});
+  group(hunt, "Output", {"--json", "--matrix", "--write-failures", "--shrink", "--junit"});
+  group(hunt, "Sharding", {"--shard", "--out"});
   hunt.callback([command, &work] { work = [command] { return hunt_command(*command); }; });
 }
 
@@ -104,6 +108,7 @@ void add_merge(CLI::App& app, Work& work) {
   merge.add_flag("--shrink", command->shrink,
                  "Also writes a smaller scenario that fails in the same way, for each failed seed");
   add_jobs(merge, command->jobs, "Number of processes that --shrink runs at the same time");
+  group(merge, "Output", {"--json", "--matrix", "--write-failures", "--shrink"});
   merge.callback([command, &work] { work = [command] { return merge_command(*command); }; });
 }
 
@@ -111,7 +116,7 @@ void add_shrink(CLI::App& app, Work& work) {
   auto command = std::make_shared<ShrinkCommand>();
   CLI::App& shrink = *app.add_subcommand(
       "shrink",
-      "Makes a failing scenario small, and writes it to a file that breaks the same rule");
+      "Makes a failing scenario small, and writes it to a file that violates the same invariant");
   shrink.add_option("SCENARIO", command->scenario,
                     "Scenario file, or its name in the folder scenarios. Without it: the random "
                     "scenario that hunt draws for --seed");
@@ -174,7 +179,7 @@ void add_replay(CLI::App& app, Work& work) {
   auto command = std::make_shared<ReplayCommand>();
   CLI::App& replay = *app.add_subcommand(
       "replay", "Replays the inputs that vesperd --record wrote, and compares every output");
-  replay.add_option("FILE", command->recording)->required();
+  replay.add_option("FILE", command->recording, "The recording")->required();
   replay.add_flag("--trace", command->trace, "Prints each input and output, one per line");
   replay.add_option("--html", command->picture_file,
                     "Writes a picture of what the node did to this file, a page for a browser");
@@ -183,6 +188,8 @@ void add_replay(CLI::App& app, Work& work) {
   replay.add_option("--until-turn", command->until_turn, "Stops after this turn")->excludes(&until);
   replay.add_flag("--unfinished", command->unfinished,
                   "Also replays the inputs of the last turn, during which the process ended");
+  group(replay, "Output", {"--trace", "--html"});
+  group(replay, "Where to stop", {"--until", "--until-turn", "--unfinished"});
   replay.callback([command, &work] { work = [command] { return replay_command(*command); }; });
 }
 
@@ -202,8 +209,9 @@ void add_words(CLI::App& app, Work& work) {
 
 int run_main(int argc, char** argv) {
   CLI::App app(
-      "Runs whole clusters in virtual time, and checks Raft's rules after every event. Exit "
-      "status: 0 passed, 1 a violation, 2 bad input.");
+      "Runs clusters in a deterministic simulation, and checks invariants after every event.\n"
+      "Exit status: 0 passed, 1 a violation, 2 bad input.",
+      "vesper-sim");
   app.set_version_flag("--version", version_text("vesper-sim"));
   app.require_subcommand(1);
   Work work;
@@ -211,11 +219,14 @@ int run_main(int argc, char** argv) {
                          add_trail, add_bench, add_replay, add_check, add_words}) {
     add(app, work);
   }
+  group(app, "Simulation commands", {"run", "hunt", "merge", "shrink", "explore", "words"});
+  group(app, "Self-test commands", {"verify", "trail", "bench"});
+  group(app, "Recording commands", {"replay", "check"});
   try {
     refuse_ambiguous_values(app, {argv, argv + argc});
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kExitPassed : kExitBadInput;
+    return report_parsing(app, error);
   }
   return work();
 }

@@ -104,6 +104,10 @@ const net::TlsContext& Api::tls() {
   return of_the_system;
 }
 
+bool Api::has_tls_files() {
+  return tls_of_process != nullptr;
+}
+
 void Api::use_password(std::string_view login) {
   authorization_of_process = "Basic ";
   net::append_base64(login, authorization_of_process);

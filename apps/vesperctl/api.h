@@ -46,6 +46,7 @@ class Api {
   // kInvalid. A connection that fails because of TLS says why on standard error, once.
   static Status use_tls(const net::TlsFiles& files, const net::TlsRules& rules = {});
   static const net::TlsContext& tls();
+  static bool has_tls_files();
   // The same for a password, as NAME:PASSWORD. It goes to every address.
   static void use_password(std::string_view login);
   // The header that has it; empty: there is none.

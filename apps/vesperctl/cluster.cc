@@ -57,6 +57,7 @@ class Cluster {
  private:
   Status prepare();
   Status choose();
+  Status check_ports() const;
   bool start(std::uint64_t id);
   [[noreturn]] void become_node(std::uint64_t id, pid_t parent) const;
   std::string directory_of(std::uint64_t id) const {
@@ -88,9 +89,22 @@ Status Cluster::prepare() {
   auto addresses = net::read_ip_list(list_);
   if (!addresses.ok()) return addresses.error();
   addresses_ = std::move(addresses.value());
+  VESPER_TRY(check_ports());
   VESPER_TRY(check_free(addresses_));
   fmt::print("{} holds a cluster of {} nodes: starting it again\n", options_.directory,
              addresses_.size());
+  return {};
+}
+
+// The members have stored their addresses, so an existing cluster cannot get other ports.
+Status Cluster::check_ports() const {
+  for (std::size_t id = 0; options_.requires_port && id < addresses_.size(); ++id) {
+    if (addresses_[id].port == options_.base_port + id) continue;
+    return Error{ErrorCode::kInvalid,
+                 fmt::format("{} holds a cluster in which n{} has port {}, not {}: omit --port, or "
+                             "choose another --dir",
+                             options_.directory, id, addresses_[id].port, options_.base_port + id)};
+  }
   return {};
 }
 
@@ -271,8 +285,10 @@ int fail(const std::string& what) {
 
 int run_cluster(const ClusterOptions& options) {
   if (options.base_port + options.nodes > 65536) {
-    fmt::print(stderr, "vesperctl: {} ports, starting with {}, would go beyond 65535\n",
-               options.nodes, options.base_port);
+    fmt::print(
+        stderr,
+        "vesperctl: {} ports, starting with {}, would go beyond 65535: choose a lower --port\n",
+        options.nodes, options.base_port);
     return kBadUsage;
   }
   return Cluster(options).run();

@@ -115,6 +115,7 @@ struct ClusterOptions {
   std::uint64_t nodes = 5;
   std::string directory;
   std::uint16_t base_port = 0;  // 0: free ports, chosen now
+  bool requires_port = false;   // refuses an existing cluster that has other ports
   std::string program;          // vesperd's path
 };
 // Runs local vesperd processes until SIGINT or SIGTERM. Reports when one ends, and never restarts

@@ -10,8 +10,8 @@
 namespace vesper::ctl {
 
 inline constexpr const char* kCredentialsUsage =
-    "With TLS or users, put these before all other words, or into the environment:\n"
-    "--cacert FILE  VESPERCTL_CACERT  the authority's certificate\n"
+    "With TLS or RBAC, put these before all other words, or into the environment:\n"
+    "--cacert FILE  VESPERCTL_CACERT  the CA's certificate\n"
     "--cert FILE    VESPERCTL_CERT    your certificate, from vesperctl certs client\n"
     "--key FILE     VESPERCTL_KEY     its key\n"
     "--user NAME    VESPERCTL_USER    NAME:PASSWORD; with only NAME, it asks for the password";

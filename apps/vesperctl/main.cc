@@ -17,6 +17,7 @@
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/credentials.h"
+#include "apps/vesperctl/endpoints.h"
 #include "apps/vesperctl/request.h"
 #include "apps/vesperctl/status.h"
 #include "apps/vesperctl/words.h"
@@ -26,6 +27,7 @@
 namespace {
 
 using namespace vesper::ctl;
+using vesper::app::group;
 namespace net = vesper::net;
 
 std::string check_address(const std::string& text) {
@@ -90,6 +92,8 @@ void add_keys(CLI::App& app, Work& work) {
   get.add_option("--limit", range->limit, "Print at most this many keys");
   get.add_flag("--keys-only", range->keys_only, "Print no values");
   get.add_flag("--count-only", range->count_only, "Print only the number of keys");
+  group(get, "Range options",
+        {"--prefix", "--json", "--rev", "--limit", "--keys-only", "--count-only"});
   app.add_subcommand("put", "Put one key");  // only for --help: run_get_or_put handles it
   add_store_command(app, work, "del", "Delete keys, and print how many", run_delete,
                     std::make_shared<KeysOptions>());
@@ -107,6 +111,7 @@ void add_keys(CLI::App& app, Work& work) {
       ->allow_extra_args(false);
   txn.add_option("--else", lines->failure, "Otherwise; then the exit status is 1")
       ->allow_extra_args(false);
+  group(txn, "Transaction", {"--if", "--then", "--else"});
   txn.footer(
       "Each option can be repeated. Without them, the standard input has the three lists,\n"
       "one item per line, with an empty line after each list, as for etcdctl txn.");
@@ -146,7 +151,7 @@ void add_lease(CLI::App& app, Work& work) {
         .add_option_function<std::string>(action == kGrant ? "--id" : "ID", set_id,
                                           "The lease, in hexadecimal")
         ->required(action != kGrant);
-    if (action == kGrant) command.add_option("SECONDS", options->seconds, "To live")->required();
+    if (action == kGrant) command.add_option("SECONDS", options->seconds, "The TTL")->required();
     if (action == kKeepAlive) command.add_flag("--once", options->once, "Renew it once, and end");
     if (action != kPut) return;
     command.add_option("KEY", options->key, "The key")->required();
@@ -170,8 +175,9 @@ void add_status(CLI::App& app, Work& work) {
 
 void add_doctor(CLI::App& app, Work& work) {
   const auto options = std::make_shared<DoctorOptions>();
-  add_command(app, work, "doctor", "Say what is wrong and what to do. Exit status 0: nothing is",
-              run_doctor, options)
+  add_command(app, work, "doctor",
+              "Say what is wrong and what to do. Exit status 0: nothing is wrong", run_doctor,
+              options)
       .add_option("PLACE", options->place,
                   "Any node, as http://host:port, or the data directory of a stopped node")
       ->transform(tidied)
@@ -292,10 +298,14 @@ void add_bench(CLI::App& app, Work& work) {
       ->check(CLI::Range(0.1, 86400.0))
       ->capture_default_str();
   bench.add_flag("--sessions", options->sessions,
-                 "Each client registers a session and repeats a put until its outcome is known");
+                 "Each client registers a session and retries a put until its outcome is known");
   bench.add_flag("--json", options->json, "Print one JSON object instead of text");
   bench.add_option("--history", options->history_file,
                    "Write every operation to this file, for vesper-sim check");
+  group(
+      bench, "Workload",
+      {"--clients", "--seconds", "--op", "--value-size", "--keys", "--fill-seconds", "--sessions"});
+  group(bench, "Output", {"--json", "--history"});
 }
 
 void add_cluster(CLI::App& app, Work& work) {
@@ -310,12 +320,23 @@ void add_cluster(CLI::App& app, Work& work) {
       .add_option("--dir", options->directory,
                   "Folder for the data directories, the logs and the ip list")
       ->required();
+  const auto set_port = [options](std::int64_t port) {
+    options->base_port = static_cast<std::uint16_t>(port);
+    options->requires_port = port != 0;
+  };
+  cluster
+      .add_option_function<std::int64_t>(
+          "--port", set_port,
+          "Node i listens on port N+i. Without it, or with 0, a new cluster gets free ports and an "
+          "existing one keeps its ports")
+      ->check(CLI::Range(0, 65535));
   cluster
       .add_option("--base-port", options->base_port,
-                  "Port of the first node; the other nodes use the next ones. 0: choose free ports")
-      ->capture_default_str();
-  cluster.add_option("--vesperd", options->program, "Path of the program vesperd")
-      ->capture_default_str();
+                  "Like --port, but ignored if --dir already holds a cluster")
+      ->excludes("--port");
+  cluster.add_option("--vesperd", options->program,
+                     "Path of the program vesperd (default: beside vesperctl)");
+  group(cluster, "Ports", {"--port", "--base-port"});
 }
 
 void add_wal(CLI::App& app, Work& work) {
@@ -325,10 +346,10 @@ void add_wal(CLI::App& app, Work& work) {
   CLI::App& verify = add_command(
       wal, work, "verify",
       "Check all files. Exit status: 0 if all are intact, 1 if only the last write is torn (by a "
-      "crash), 2 for damage, or if the directory is empty or in use",
+      "crash), 2 for corruption, or if the directory is empty or in use",
       run_wal_verify, options);
   CLI::App& dump = add_command(
-      wal, work, "dump", "Print every record up to the first damage. Exit status as for verify",
+      wal, work, "dump", "Print every record up to the first corruption. Exit status as for verify",
       run_wal_dump, options);
   for (CLI::App* command : {&verify, &dump}) {
     command->add_option("DIR", options->directory, "The data directory")->required();
@@ -377,14 +398,15 @@ void add_import(CLI::App& app, Work& work) {
   command.add_option("--etcd-cert", tls.certificate, "As etcdctl's --cert");
   command.add_option("--etcd-key", tls.key, "As etcdctl's --key");
   command.add_option("--etcd-user", options->source_user, "As etcdctl's --user");
+  group(command, "Access to etcd", {"--etcd-cacert", "--etcd-cert", "--etcd-key", "--etcd-user"});
   command.add_flag("--users", options->copies_users,
                    "Also copy users, roles and permissions, but no passwords");
   const auto set_quiet = [options](int ms) { options->until_quiet.emplace(ms); };
   command
       .add_option_function<int>("--until-quiet", set_quiet,
-                                "Finish without Ctrl-C, when etcd has not changed for so many ms")
+                                "Finish without Ctrl-C, when etcd has not changed for this many ms")
       ->check(CLI::Range(0, 86'400'000));
-  add_timeout(command, options->timeout, "Give up if a cluster does not serve for so many ms");
+  add_timeout(command, options->timeout, "Give up if a cluster does not serve for this many ms");
 }
 
 void add_certs(CLI::App& app, Work& work) {
@@ -394,7 +416,7 @@ void add_certs(CLI::App& app, Work& work) {
   const auto add = [&](CertsOptions::Kind kind, const char* name, int days, const char* help) {
     const auto options = std::make_shared<CertsOptions>(CertsOptions{.kind = kind, .days = days});
     CLI::App& command = add_command(certs, work, name, help, run_certs, options);
-    command.add_option("DIR", options->directory, "The authority's folder")->required();
+    command.add_option("DIR", options->directory, "The CA's folder")->required();
     command.add_option("--days", options->days, "How long the certificate is valid")
         ->check(CLI::Range(1, 36'500))
         ->capture_default_str();
@@ -407,7 +429,7 @@ void add_certs(CLI::App& app, Work& work) {
         ->required();
   };
   add(kAuthority, "authority", 3650,
-      "Make the authority that signs for one cluster: DIR/ca.crt and DIR/ca.key");
+      "Make the CA that signs for one cluster: DIR/ca.crt and DIR/ca.key");
   add(kNode, "node", 730, "Make the certificate and the key of a node");
   add(kClient, "client", 730, "Make the certificate and the key of a client");
 }
@@ -425,7 +447,7 @@ void add_new_cluster(CLI::App& command, const char* directory, NewCluster& clust
       ->capture_default_str();
   command
       .add_option("--segment-size", cluster.segment_mib,
-                  "Size of the first log file of each node, in MiB")
+                  "Size of the first WAL segment of each node, in MiB")
       ->check(CLI::Range(1, 1024))
       ->capture_default_str();
 }
@@ -454,7 +476,7 @@ void add_restored_member(CLI::App& restore, RestoreOptions::Member& member) {
     };
     restore.add_option_function<std::string>(name, say, std::string("Ignored: ") + why);
   };
-  ignore("--wal-dir", "the log is in the data directory");
+  ignore("--wal-dir", "the WAL is in the data directory");
   ignore("--initial-memory-map-size", "no file is mapped");
 }
 
@@ -471,7 +493,9 @@ void add_restore(CLI::App& app, Work& work) {
   add_new_cluster(restore, "DIR", cluster);
   CLI::Option* const directory = restore.get_option("DIR")->required(false);
   restore.get_option("--nodes")->needs(directory);
+  restore.option_defaults()->group("One member, as with etcdutl");
   add_restored_member(restore, options->member);
+  restore.option_defaults()->group("Options");
   restore.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
   CLI::Option* const bump =
       restore
@@ -483,6 +507,7 @@ void add_restore(CLI::App& app, Work& work) {
   restore.add_flag("--mark-compacted")
       ->description("Optional: --bump-revision always compacts")
       ->needs(bump);
+  group(restore, "Revisions", {"--bump-revision", "--mark-compacted"});
   restore.parse_complete_callback([&cluster, directory] {
     if (directory->count() > 0 && cluster.directory.empty())
       throw CLI::ValidationError("DIR", "is empty");
@@ -513,54 +538,169 @@ void add_recover(CLI::App& app, Work& work) {
   const auto options = std::make_shared<RecoverOptions>();
   CLI::App& recover = add_command(
       app, work, "recover-with-data-loss",
-      "Make a new cluster from the remaining nodes of a cluster that has lost its majority "
+      "Make a new cluster from the remaining nodes of a cluster that has lost its quorum "
       "forever. Writes that only the lost nodes had are gone, even if they were acknowledged. "
       "Stop all old nodes first, and never start one again, not even a lost node that is found "
-      "later: with a majority, the old cluster would serve beside the new one",
+      "later: with a quorum, the old cluster would serve beside the new one",
       run_recover, options);
   recover
       .add_option("DIR", options->survivors,
                   "The data directories of all remaining nodes. They are not changed")
       ->required();
   add_new_cluster(recover, "--into", options->cluster);
-  recover.add_flag("--accept-damaged", options->accepts_damaged,
-                   "Use a damaged directory up to the damage, instead of refusing it. More writes "
-                   "may be lost");
+  recover.add_flag(
+      "--accept-damaged", options->accepts_damaged,
+      "Use a corrupt directory up to the corruption, instead of refusing it. More writes "
+      "may be lost");
 }
 
-int run_get_or_put(const std::vector<std::string>& words) {
-  if (is_request_help(words)) {
-    fmt::print("{}\n{}\n", kRequestUsage, kCredentialsUsage);
-    return kSuccess;
-  }
-  const auto options = parse_request(words);
-  if (options.ok()) return run_request(options.value());
-  fmt::print(stderr, "vesperctl: {}\n\n{}", options.error().message, kRequestUsage);
-  return kBadUsage;
-}
-
-int run_subcommand(const std::vector<std::string>& words) {
-  CLI::App app(
+void add_commands(CLI::App& app, Work& work) {
+  app.name("vesperctl");
+  app.description(
       "Reads and writes keys of a vesper cluster, and operates it.\n\n"
       "vesperctl ADDRESS KEY          gets a key\n"
       "vesperctl ADDRESS KEY VALUE    puts a key\n\n"
       "Exit status: 0 success, 1 failed or the key does not exist, 2 wrong usage,\n"
-      "3 no node could be reached, or none answered",
-      "vesperctl");
+      "3 no node could be reached, or none answered");
   app.set_version_flag("--version", vesper::app::version_text("vesperctl"));
-  app.footer(kCredentialsUsage);
   app.require_subcommand(1);
-  Work work = [] { return kBadUsage; };
   for (const auto add : {add_keys, add_watch, add_lease, add_status, add_doctor, add_move_leader,
                          add_member, add_bench, add_cluster, add_wal, add_backup, add_import,
                          add_certs, add_restore, add_export, add_recover, add_raise_version}) {
     add(app, work);
   }
+  group(app, "Key-value commands", {"get", "put", "del", "txn", "compact", "watch", "lease"});
+  group(
+      app, "Cluster commands",
+      {"status", "doctor", "move-leader", "member", "bench", "cluster", "certs", "raise-version"});
+  group(app, "Backup and recovery commands",
+        {"wal", "backup", "import", "restore", "export", "recover-with-data-loss"});
+}
+
+int refuse_usage(const std::string& why) {
+  fail(why);
+  return kBadUsage;
+}
+
+std::string connection_help() {
+  return std::string(kEndpointsUsage) + "\n\n" + kCredentialsUsage;
+}
+
+int print_request_help(const std::string& command) {
+  vesper::app::Help help{
+      .description = kRequestRules, .usage = kRequestUsage, .footer = connection_help()};
+  help.items.push_back({"Options",
+                        "--timeout",
+                        "How long to retry, for example during an election, in ms",
+                        "N",
+                        {"default: " + std::to_string(RequestOptions().timeout.count())}});
+  if (command == "get") {
+    CLI::App app;
+    Work unused;
+    add_keys(app, unused);
+    for (const auto& item : vesper::app::help_of(*app.get_subcommand("get")).items) {
+      if (item.group == "Range options") help.items.push_back(item);
+    }
+    help.items.push_back({"Options", "--follower",
+                          "Allow the node to answer even if it is a follower. It first asks the "
+                          "leader for the read index, so the read is still linearizable"});
+  }
+  fmt::print("{}", lay_out(help));
+  return kSuccess;
+}
+
+int run_get_or_put(const std::vector<std::string>& words) {
+  if (is_request_help(words)) return print_request_help(words[0]);
+  auto options = parse_request(words);
+  if (!options.ok()) return refuse_usage(options.error().message + "\n\nUsage: " + kRequestUsage);
+  if (options.value().address.empty()) {
+    const auto endpoints = read_endpoints();
+    if (!endpoints.ok()) return refuse_usage(endpoints.error().message);
+    options.value().address = choose_endpoint(endpoints.value());
+  }
+  return run_request(options.value());
+}
+
+// The argument that the environment can supply, or nullptr.
+CLI::Option* address_argument(CLI::App& command) {
+  for (const char* const name : {"ADDRESS", "PLACE", "SOURCE"}) {
+    if (CLI::Option* const found = command.get_option_no_throw(name)) return found;
+  }
+  return nullptr;
+}
+
+// Whether the arguments of a command that failed to parse leave room for an address, and have none.
+bool omits_address(CLI::App& command) {
+  const CLI::Option* const address = address_argument(command);
+  if (address == nullptr) return false;
+  if (address->count() == 0) return true;
+  bool has_room = false;
+  for (const CLI::Option* const each : command.get_options()) {
+    if (each->get_positional()) has_room = each->count() == 0 || each->get_expected_max() > 1;
+  }
+  // The only argument of member add is NEW_ADDRESS.
+  return has_room && (command.get_name() == "add" || !looks_like_address(address->results()[0]));
+}
+
+int report(CLI::App& app, const CLI::ParseError& error) {
+  app.footer(connection_help());
+  if (CLI::Option* const address = address_argument(vesper::app::chosen_command(app)))
+    address->required(false)->default_str("from VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS");
+  return vesper::app::report_parsing(app, error, misplaced_options());
+}
+
+// Parses the words as if the command had no address argument, and fills it from the environment.
+int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) {
+  const auto endpoints = read_endpoints();
+  if (!endpoints.ok())
+    return refuse_usage(endpoints.error().message +
+                        "\nUsage: " + vesper::app::help_of(failed).usage);
+  CLI::App app;
+  Work work;
+  add_commands(app, work);
+  const CLI::App& parent = *failed.get_parent();
+  CLI::App& outer = parent.get_parent() == nullptr ? app : *app.get_subcommand(parent.get_name());
+  CLI::App& command = *outer.get_subcommand(failed.get_name());
+  // An argument that already has its value takes none of the words.
+  CLI::Option& address = *address_argument(command);
+  const bool takes_all = command.get_name() == "import";
+  const std::vector<std::string>& all = endpoints.value().addresses;
+  std::string value = all.front();
+  for (std::size_t i = 1; takes_all && i < all.size(); ++i) value += ',' + all[i];
+  address.add_result(value);
   try {
     vesper::app::refuse_ambiguous_values(app, words);
     app.parse(std::vector(words.rbegin(), words.rend()));
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kSuccess : kBadUsage;
+    return report(app, error);
+  }
+  if (command.get_name() == "export") {
+    // In `export BACKUP`, the user may have forgotten FILE. The backup must not be overwritten.
+    const std::string& file = command.get_option("FILE")->results()[0];
+    if (std::error_code ignored; std::filesystem::exists(file, ignored))
+      return refuse_usage("'" + vesper::app::escape_typed(file) +
+                          "' exists, so it could be SOURCE or FILE: give both");
+  }
+  if (!takes_all) {
+    address.clear();
+    address.add_result(choose_endpoint(endpoints.value()))->run_callback();
+  }
+  return work();
+}
+
+int run_subcommand(const std::vector<std::string>& words) {
+  CLI::App app;
+  Work work = [] { return kBadUsage; };
+  add_commands(app, work);
+  try {
+    vesper::app::refuse_ambiguous_values(app, words);
+    app.parse(std::vector(words.rbegin(), words.rend()));
+  } catch (const CLI::ParseError& error) {
+    // Only an incomplete command line uses the environment, so a valid one keeps its meaning.
+    CLI::App& command = vesper::app::chosen_command(app);
+    const bool is_incomplete = error.get_exit_code() != 0 && omits_address(command) &&
+                               vesper::app::find_mistyped(app, {}).empty();
+    return is_incomplete ? run_with_endpoints(words, command) : report(app, error);
   }
   return work();
 }
@@ -570,9 +710,7 @@ int run_subcommand(const std::vector<std::string>& words) {
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // writing to a node that has ended is an error to report
   std::vector<std::string> words(argv + 1, argv + argc);
-  if (const vesper::Status used = take_credentials(words); !used.ok()) {
-    fail(used.error().message);
-    return kBadUsage;
-  }
+  if (const vesper::Status used = take_credentials(words); !used.ok())
+    return refuse_usage(used.error().message);
   return is_request(words) ? run_get_or_put(words) : run_subcommand(words);
 }

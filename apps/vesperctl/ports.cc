@@ -24,7 +24,8 @@ Result<std::vector<net::NodeAddress>> choose_addresses(std::uint64_t count,
     for (std::uint64_t i = 0; i < count; ++i) {
       addresses.push_back(local_address(static_cast<std::uint16_t>(base_port + i)));
     }
-    VESPER_TRY(check_free(addresses));
+    if (const Status checked = check_free(addresses); !checked.ok())
+      return Error{ErrorCode::kIo, checked.error().message + "; choose another --port, or omit it"};
     return addresses;
   }
   const unsigned begin = std::random_device{}() % kPorts;

@@ -1,6 +1,7 @@
 #include "apps/vesperctl/words.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 #include "apps/vesperctl/api.h"
@@ -36,7 +37,7 @@ Status read_timeout(std::string_view digits, RequestOptions& options) {
   const auto read = std::from_chars(digits.data(), end, ms);
   if (read.ec != std::errc() || read.ptr != end || ms > kTimeoutMsMax) {
     return invalid("--timeout takes whole milliseconds from 0 to " + std::to_string(kTimeoutMsMax) +
-                   ", not '" + std::string(digits) + "'");
+                   ", not '" + app::escape_typed(digits) + "'");
   }
   options.timeout = std::chrono::milliseconds(ms);
   return {};
@@ -81,13 +82,55 @@ Status check_text(const char* name, const std::string& text) {
   return {};
 }
 
+constexpr std::array kRangeOptions{"--prefix",    "--rev",        "--limit",
+                                   "--keys-only", "--count-only", "--json"};
+
 bool is_range_option(const std::string& word) {
-  const std::string name = word.substr(0, word.find('='));
-  return name == "--prefix" || name == "--rev" || name == "--limit" || name == "--keys-only" ||
-         name == "--count-only" || name == "--json";
+  return std::count(kRangeOptions.begin(), kRangeOptions.end(), word.substr(0, word.find('='))) > 0;
+}
+
+Error unknown_request_option(const std::string& word, Form form) {
+  std::vector<std::string> known{std::string(kTimeout), "--help", "-h"};
+  if (form == Form::kGet) known.insert(known.end(), kRangeOptions.begin(), kRangeOptions.end());
+  return invalid(app::unknown_option(word, known, misplaced_options()));
+}
+
+Status read_address(const std::string& word, RequestOptions& options) {
+  const auto address = net::parse_address(net::tidy_address(word));
+  if (!address.ok()) return invalid("ADDRESS " + app::escape_typed(address.error().message));
+  options.address = address.value().line;
+  return {};
+}
+
+// Explains why there are more words than KEY and VALUE.
+Error excess_words(Words words, Form form, RequestOptions options) {
+  const auto option = std::find_if(words.begin(), words.end(), app::looks_like_option);
+  if (option != words.end()) return unknown_request_option(*option, form);
+  if (options.address.empty() && words[0].find(':') != std::string::npos)
+    return read_address(words[0], options).error();
+  if (words.size() == 2) return invalid("get takes no VALUE");
+  return invalid("'" + app::escape_typed(words[2]) + "' is an unexpected argument");
 }
 
 }  // namespace
+
+const app::MisplacedOptions& misplaced_options() {
+  constexpr const char* kFirst = "must come before all other words";
+  static const app::MisplacedOptions kOptions{
+      {"--cacert", kFirst},
+      {"--cert", kFirst},
+      {"--key", kFirst},
+      {"--user", kFirst},
+      {"--follower", "works only directly after get, and without range options"},
+      {"--endpoints",
+       "is a flag of etcdctl: give ADDRESS after the command, or set VESPER_ENDPOINTS"}};
+  return kOptions;
+}
+
+bool looks_like_address(const std::string& word) {
+  const std::string address = net::tidy_address(word);
+  return address.starts_with("http://") || address.starts_with("https://");
+}
 
 bool is_request(Words words) {
   if (words.empty()) return false;
@@ -108,20 +151,23 @@ Result<RequestOptions> parse_request(Words words) {
   const Form form = form_of(words);
   if (form != Form::kAny) words = words.subspan(1);
   VESPER_TRY(take_leading(words, form, options));
-  if (words.empty()) return invalid("ADDRESS is missing");
-  const auto address = net::parse_address(net::tidy_address(words[0]));
-  if (!address.ok()) return invalid("ADDRESS " + address.error().message);
-  options.address = address.value().line;
-  words = words.subspan(1);
+  if (words.empty())
+    return invalid(form == Form::kAny ? "ADDRESS is missing: give it as http://host:port"
+                                      : "KEY is missing");
+  if (app::looks_like_option(words[0])) return unknown_request_option(words[0], form);
+  // Without get or put, the address is required: a mistyped command must not become a KEY.
+  if (form == Form::kAny || looks_like_address(words[0])) {
+    VESPER_TRY(read_address(words[0], options));
+    words = words.subspan(1);
+  }
 
   VESPER_TRY(take_trailing(words, form, options));
-  if (words.empty()) return invalid("KEY is missing");
+  if (words.empty()) return invalid("KEY is missing after ADDRESS");
+  if (words.size() > (form == Form::kGet ? 1U : 2U)) return excess_words(words, form, options);
   options.key = words[0];
   if (options.key.empty()) return invalid("KEY is empty");
   VESPER_TRY(check_text("KEY", options.key));
   if (words.size() == 1 && form == Form::kPut) return invalid("VALUE is missing");
-  if (words.size() == 2 && form == Form::kGet) return invalid("get takes no VALUE");
-  if (words.size() > 2) return invalid("'" + words[2] + "' is an unexpected argument");
   if (words.size() == 2) {
     options.value = words[1];
     VESPER_TRY(check_text("VALUE", *options.value));

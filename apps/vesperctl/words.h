@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 
+#include "apps/spelling.h"
 #include "apps/vesperctl/request.h"
 #include "core/base/result.h"
 
@@ -14,20 +15,22 @@ namespace vesper::ctl {
 enum class Form { kAny, kGet, kPut };  // kAny: a put if there is a VALUE
 
 inline constexpr const char* kRequestUsage =
-    "usage: vesperctl ADDRESS KEY [VALUE] [--timeout N]\n"
-    "       vesperctl get [--follower] ADDRESS KEY [--timeout N]\n"
-    "       vesperctl get ADDRESS KEY [--prefix] [--rev N] [--limit N] [--keys-only]\n"
-    "                                 [--count-only] [--json]\n"
-    "       vesperctl put ADDRESS KEY VALUE [--timeout N]\n"
-    "\n"
+    "vesperctl ADDRESS KEY [VALUE] [--timeout N]\n"
+    "       vesperctl get [--follower] [ADDRESS] KEY [--timeout N]\n"
+    "       vesperctl get [ADDRESS] KEY [RANGE OPTIONS] [--timeout N]\n"
+    "       vesperctl put [ADDRESS] KEY VALUE [--timeout N]";
+
+inline constexpr const char* kRequestRules =
     "ADDRESS is any node, as http://host:port. KEY and VALUE may be any UTF-8 text; VALUE is\n"
     "stored as a JSON string. Except after get, a single word after KEY is always the VALUE,\n"
-    "even if it looks like an option.\n"
-    "--follower   Allow the node at ADDRESS to answer even if it is a follower. It first asks\n"
-    "             the leader how far it must have applied the log, so that the answer is as up\n"
-    "             to date as the leader's.\n"
-    "--timeout N  Retry, for example during an election, for at most N ms (default 5000).\n"
-    "For the other options, see vesperctl get --prefix --help.\n";
+    "even if it looks like an option. A KEY that looks like an option, or begins with http://\n"
+    "or https://, needs ADDRESS before it.";
+
+const app::MisplacedOptions& misplaced_options();
+
+// Whether it begins with http:// or https://. As the first argument, such a word is never a key or
+// a file: `put ADDRESS KEY` must stay an error, and not write to the cluster of the environment.
+bool looks_like_address(const std::string& word);
 
 // Whether these words, without the program's name, are a get or a put of this form.
 bool is_request(std::span<const std::string> words);
@@ -35,7 +38,8 @@ bool is_request(std::span<const std::string> words);
 // Whether the words ask for the usage: exactly `ADDRESS --help`, `get --help`, and so on.
 bool is_request_help(std::span<const std::string> words);
 
-// Requires: is_request(words). Errors: kInvalid, saying what is missing, wrong or too much.
+// Requires: is_request(words). The address is empty if it was omitted after get or put.
+// Errors: kInvalid, saying what is missing, wrong or too much.
 Result<RequestOptions> parse_request(std::span<const std::string> words);
 
 }  // namespace vesper::ctl

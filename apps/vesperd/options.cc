@@ -95,13 +95,14 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
       "How long to keep retrying if no member answers, in ms");
   app.add_option(
       "--data-dir", options.data_directory,
-      "Folder for the log and the snapshots (default: vesper-data-<id> in the current folder)");
+      "Folder for the WAL and the snapshots (default: vesper-data-<id> in the current folder)");
   app.add_option("--bind", options.bind_host,
                  "Address to listen on (default: the host in this node's address)");
-  app.add_option("--secret-file", options.secret.file,
-                 "File with the secret that all nodes of the cluster share: only who knows it "
-                 "can be a member. Not needed for nodes that only this machine can reach (default: "
-                 "the variable VESPER_SECRET_FILE)");
+  app.add_option(
+      "--secret-file", options.secret.file,
+      "File with the secret that all nodes of the cluster share: only a node that knows it "
+      "can be a member. Not needed for nodes that only this machine can reach (default: "
+      "the variable VESPER_SECRET_FILE)");
   app.add_flag("--insecure", options.secret.is_insecure,
                "Start without a secret. Whoever reaches the port can then take over the cluster");
   app.add_option("--host-name", options.service.names,
@@ -109,16 +110,17 @@ void add_cluster_options(CLI::App& app, RawOptions& raw, VesperdOptions& options
                  "for example that of a load balancer. Without TLS, requests for any other host "
                  "are refused")
       ->delimiter(',');
-  app.add_flag("--form", options.node.form,
-               "Start a new cluster without waiting until every node of the list is up and has an "
-               "empty data directory. Dangerous: if a node of the list was part of a cluster "
-               "before and lost its disk, acknowledged writes may be lost. If two nodes use this "
-               "option, there are two clusters");
+  app.add_flag(
+      "--form", options.node.form,
+      "Bootstrap a new cluster without waiting until every node of the list is up and has an "
+      "empty data directory. Dangerous: if a node of the list was part of a cluster "
+      "before and lost its disk, acknowledged writes may be lost. If two nodes use this "
+      "option, there are two clusters");
 }
 
 void add_tls_options(CLI::App& app, net::NodeTls::Options& tls) {
   app.add_option("--cacert", tls.files.authority,
-                 "Certificates of the authorities that sign for nodes and clients");
+                 "Certificates of the CAs that sign for nodes and clients");
   app.add_option("--key", tls.files.key, "The key of --cert");
   app.add_option(
       "--cert", tls.files.certificate,
@@ -127,21 +129,22 @@ void add_tls_options(CLI::App& app, net::NodeTls::Options& tls) {
       "change");
   app.add_flag(
       "--anonymous-clients", tls.serves_anonymous,
-      "With TLS, also serve clients that have no certificate. Enable users first, or whoever "
+      "With TLS, also serve clients that have no certificate. Enable RBAC first, or whoever "
       "reaches the port can read, write and change the members");
 }
 
 void add_log_options(CLI::App& app, node::NodeConfig& node) {
-  add_mib(app, "--segment-size", 16, 1024, node.wal.segment_bytes, "Size of a log file, in MiB");
+  add_mib(app, "--segment-size", 16, 1024, node.wal.segment_bytes, "Size of a WAL segment, in MiB");
   add_mib(app, "--snapshot-size", limits::kSnapshotBytesDue / (1024 * 1024), 1024 * 1024,
           node.snapshots.bytes,
-          "Write a snapshot each time the log has grown by this size, in MiB");
+          "Write a snapshot each time the Raft log has grown by this size, in MiB");
   app.add_option("--snapshot-entries", node.snapshots.entries, "... or by this many entries")
       ->check(CLI::Range(1, 1'000'000'000))
       ->capture_default_str();
-  app.add_option("--trailing-entries", node.snapshots.trailing_entries,
-                 "After a snapshot, keep this many recent entries in the log, for slightly lagging "
-                 "followers")
+  app.add_option(
+         "--trailing-entries", node.snapshots.trailing_entries,
+         "After a snapshot, keep this many recent entries in the Raft log, for slightly lagging "
+         "followers")
       ->check(CLI::Range(0, 1'000'000'000))
       ->capture_default_str();
 }
@@ -198,7 +201,7 @@ void add_timing_options(CLI::App& app, node::NodeConfig& node) {
       app, "--check-interval", 10'000, CLI::Range(0, 86'400'000),
       [&](std::int64_t ms) { node.check_interval = Duration::milliseconds(ms); },
       "Time between two comparisons of the states of all nodes, in ms; 0: never. A node stops if "
-      "its state differs from that of a majority");
+      "its state differs from that of a quorum");
   app.add_flag("--lease-reads", node.raft.lease_reads,
                "The leader answers reads without asking the other nodes while it has a lease. This "
                "relies on the clocks: if one is faster or slower than --clock-drift allows, a read "
@@ -236,7 +239,7 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
                  "line overrides them")
       ->configurable(false);
   app.add_flag("--no-fsync", options.skips_syncs,
-               "Do not wait for the disk. Only for tests: a power failure may lose acknowledged "
+               "Do not fsync. Only for tests: a power failure may lose acknowledged "
                "writes and votes");
   app.add_option("--max-body", options.service.body_bytes_max,
                  "Maximum size of the body of an HTTP request, in bytes; a longer one gets 413. "
@@ -286,6 +289,33 @@ void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) 
                  "Stop recording when the file has this size, in GiB")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
+}
+
+void group_options(CLI::App& command) {
+  app::group(command, "Cluster", {"--join", "--join-timeout", "--form", "--bind", "--host-name"});
+  app::group(command, "Storage",
+             {"--data-dir", "--segment-size", "--snapshot-size", "--snapshot-entries",
+              "--trailing-entries", "--snapshot-form", "--no-fsync"});
+  app::group(command, "Security",
+             {"--secret-file", "--insecure", "--cacert", "--key", "--cert", "--anonymous-clients",
+              "--token-time"});
+  app::group(command, "Memory and compaction",
+             {"--memory-limit", "--max-store-size", "--history-size", "--history-time"});
+  app::group(command, "Requests",
+             {"--max-request-bytes", "--max-txn-ops", "--call-timeout", "--request-timeout",
+              "--max-body", "--idle-timeout", "--max-connections", "--max-requests"});
+  app::group(command, "Raft",
+             {"--election-timeout-min", "--election-timeout-max", "--heartbeat", "--check-interval",
+              "--lease-reads", "--clock-drift"});
+  app::group(command, "Logging and recording",
+             {"--log-level", "--log-format", "--record", "--record-size"});
+}
+
+app::MisplacedOptions flags_of_etcd() {
+  app::MisplacedOptions flags;
+  for (const std::string& name : etcd_start::flag_names())
+    flags[name] = "is a flag of etcd, and cannot be combined with an id or --config";
+  return flags;
 }
 
 Status check_scheme(const net::NodeAddress& address, const VesperdOptions& options) {
@@ -491,9 +521,10 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
         option->get_expected_min() == 0 ? etcd_start::Type::kBool : etcd_start::Type::kText;
   }
   // etcd's flags say where the node is, how it is reached, and how its cluster begins.
-  for (const char* const name : {"id", "ip-list-file", "join", "form", "config", "bind",
-                                 "host-name", "cacert", "cert", "key", "anonymous-clients"})
-    invocation.own_options.erase(name);
+  invocation.excluded_options = {
+      "id",        "ip-list-file", "join", "form", "config",           "bind",
+      "host-name", "cacert",       "cert", "key",  "anonymous-clients"};
+  for (const std::string& name : invocation.excluded_options) invocation.own_options.erase(name);
   return invocation;
 }
 
@@ -534,10 +565,12 @@ ParsedVesperdOptions parse_as_etcd(CLI::App& app, const etcd_start::Invocation& 
 ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   CLI::App app{
       "vesperd: one node of a replicated key-value store.\n"
-      "Exit status: 0 after SIGTERM or SIGINT, 1 if the node must not run (damage, a failed sync,\n"
-      "a data directory or port that it cannot use), 2 for wrong options or a wrong ip list, 3 if\n"
-      "it was removed from the cluster, 4 if its event loop was stuck.\n"
-      "Without an id, it takes the flags, variables and file of etcd instead: see ETCD_FLAGS.md."};
+      "Without an id, it takes the flags, variables and file of etcd instead: see "
+      "ETCD_FLAGS.md.\n\n"
+      "Exit status: 0 after SIGTERM or SIGINT, 1 if the node must not run (corruption, a failed "
+      "fsync, a data directory or port that it cannot use), 2 for wrong options or a wrong ip "
+      "list, 3 if it was removed from the cluster, 4 if its event loop was stuck.",
+      "vesperd"};
   RawOptions raw;
   VesperdOptions options;
   app.set_version_flag("--version", app::version_text("vesperd"));
@@ -548,6 +581,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
   add_timing_options(app, options.node);
   add_logging_options(app, options);
   add_other_options(app, raw, options);
+  group_options(app);
   try {
     const etcd_start::Invocation invocation = invocation_of(app, argc, argv);
     if (etcd_start::is_meant_for_etcd(invocation))
@@ -555,7 +589,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
     app::refuse_ambiguous_values(app, {argv, argv + argc});
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return {std::nullopt, app.exit(error) == 0 ? 0 : 2};
+    return {std::nullopt, app::report_parsing(app, error, flags_of_etcd())};
   }
   return outcome_of(complete(app, raw, options), options);
 }

@@ -111,7 +111,7 @@ def a_majority_is_enough_and_less_is_not(programs):
 
 def by_default_a_node_answers_before_the_documents_client_gives_up(programs):
     """The simulator checks that a node keeps this timeout."""
-    default = re.search(r"--request-timeout .*=(\d+)", run([programs.vesperd, "--help"]).stdout)[1]
+    default = re.search(r"--request-timeout [^)]*default: (\d+)", run([programs.vesperd, "--help"]).stdout)[1]
     check(int(default) < 1000, f"the client waits for one second, a node for {default} ms")
 
 

@@ -85,7 +85,7 @@ CASES = [
     (["explore", "--terms", "1", "--order", "any", "--dfs"], 0, "PASS explore: the space is exhausted"),
     (["explore", "--time-limit", "0"], 0, "PASS explore: NOT exhausted, stopped by its time limit"),
     (["explore", "--memory-limit", "0"], 0, "PASS explore: NOT exhausted, stopped by its memory limit"),
-    (["explore", "--help"], 0, "--order ORDER:any or link=link"),
+    (["explore", "--help"], 0, "(any or link; default: link)"),
     (["explore", "--nodes", "6"], 2, "--nodes: Value 6 not in range 1 to 5"),
     (["explore", "--terms", "61"], 2, "--terms: Value 61 not in range 0 to 60"),
     (["explore", "--order", "all"], 2, "--order: "),

@@ -30,7 +30,7 @@ constexpr Group kGroups[] = {
      "peer-cert-allowed-hostname=L peer-cert-allowed-cn=L peer-client-cert-file "
      "peer-client-key-file cipher-suites tls-min-version tls-max-version host-whitelist "
      "enable-grpc-gateway=B auth-token auth-token-ttl=N bcrypt-cost=N"},
-    {Treatment::kIgnored, "vesper has its own log and snapshots",
+    {Treatment::kIgnored, "vesper has its own WAL and snapshots",
      "snapshot-count=N max-snapshots=N max-wals=N snapshot-catchup-entries=N "
      "snapshot-catch-up-entries=N"},
     {Treatment::kIgnored, "it tunes etcd's database",
@@ -49,7 +49,7 @@ constexpr Group kGroups[] = {
     {Treatment::kIgnored, "vesper always uses pre-vote, and checks each change of the members",
      "pre-vote=B initial-election-tick-advance=B strict-reconfig-check=B max-learners=N"},
     {Treatment::kIgnored,
-     "vesper limits each client's connections, calls and memory, and ends dead connections",
+     "vesper limits each client's connections, requests and memory, and ends dead connections",
      "max-concurrent-streams=N grpc-keepalive-min-time=D grpc-keepalive-interval=D "
      "grpc-keepalive-timeout=D raft-read-timeout=D raft-write-timeout=D"},
     {Treatment::kIgnored, "a port is never shared, and is free again at once",
@@ -58,7 +58,7 @@ constexpr Group kGroups[] = {
     {Treatment::kIgnored,
      "a member's certificate is compared with its peer URL, not with its source address",
      "peer-skip-client-san-verification=B"},
-    {Treatment::kIgnored, "the node never calls its own client port",
+    {Treatment::kIgnored, "the node never dials its own client port",
      "client-cert-file client-key-file"},
     {Treatment::kIgnored, "a self-signed key lasts only until the process ends",
      "self-signed-cert-validity=N"},
@@ -84,7 +84,7 @@ constexpr Group kGroups[] = {
      "snapshot=B v=B vv=B"},
     {Treatment::kRefused, "there is no discovery: list the members in --initial-cluster",
      "discovery discovery-srv discovery-endpoints discovery-token"},
-    {Treatment::kRefused, "the log is always in --data-dir: put that on the disk for the log",
+    {Treatment::kRefused, "the WAL is always in --data-dir: put that on the disk for the WAL",
      "wal-dir"},
     {Treatment::kRefused, "there is no v2 proxy: give the clients the URLs of the members",
      "proxy"},
@@ -128,6 +128,12 @@ const Flag* find_flag(std::string_view name) {
     if (flag.name == name) return &flag;
   }
   return nullptr;
+}
+
+std::vector<std::string> flag_names() {
+  std::vector<std::string> names;
+  for (const Flag& flag : all_flags()) names.push_back("--" + flag.name);
+  return names;
 }
 
 std::string help_text() {

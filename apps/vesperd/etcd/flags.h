@@ -27,6 +27,8 @@ struct Flag {
 
 // Also with "experimental-" before the name. Nullptr: etcd has no such flag.
 const Flag* find_flag(std::string_view name);
+// With their dashes.
+std::vector<std::string> flag_names();
 std::string help_text();
 // With blank elements, and not trimmed.
 std::vector<std::string> split_exactly(std::string_view text, char separator = ',');

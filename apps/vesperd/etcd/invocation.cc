@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "apps/spelling.h"
 #include "apps/vesperd/etcd/yaml_file.h"
 #include "core/base/text.h"
 #include "net/disk/input_file.h"
@@ -27,6 +28,17 @@ const Flag* flag_of_variable(const std::string& entry) {
   return find_flag(name);
 }
 
+std::string unknown_flag(const std::string& name, const Invocation& invocation) {
+  if (std::ranges::count(invocation.excluded_options, name) > 0)
+    return "--" + name + ": is not a flag of etcd, and cannot be combined with its flags";
+  std::vector<std::string> known = flag_names();
+  if (name.starts_with("exp")) {
+    for (std::string& each : known) each.insert(2, "experimental-");
+  }
+  for (const auto& [own, type] : invocation.own_options) known.push_back("--" + own);
+  return app::unknown_option("--" + name, known, {});
+}
+
 Result<Input> read_words(const Invocation& invocation) {
   Input input;
   const std::vector<std::string>& words = invocation.words;
@@ -39,13 +51,12 @@ Result<Input> read_words(const Invocation& invocation) {
     if (word == "grpc-proxy" || word == "gateway")
       return Error{ErrorCode::kInvalid, word + ": vesper has no proxy; use that of etcd"};
     if (name.empty())
-      return Error{ErrorCode::kInvalid,
-                   word + ": is not a flag; a boolean is written as --flag=true"};
+      return Error{ErrorCode::kInvalid, app::escape_typed(word) +
+                                            ": is not a flag; a boolean is written as --flag=true"};
     const std::string place = "--" + name;
     const Flag* const flag = find_flag(name);
     if (flag == nullptr && !invocation.own_options.contains(name))
-      return Error{ErrorCode::kInvalid,
-                   place + ": is not a flag of etcd, and cannot stand beside them"};
+      return Error{ErrorCode::kInvalid, unknown_flag(name, invocation)};
     const bool is_bool = (flag ? flag->type : invocation.own_options.at(name)) == Type::kBool;
     std::string value = "true";
     if (const std::size_t equals = word.find('='); equals != std::string::npos) {

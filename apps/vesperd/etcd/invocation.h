@@ -12,6 +12,7 @@ struct Invocation {
   std::vector<std::string> environment;  // NAME=VALUE
   // The options of vesperd that may stand beside etcd's; kBool or kText.
   std::map<std::string, Type> own_options;
+  std::vector<std::string> excluded_options;  // the others
 };
 
 // Never true for a valid start with an id or --config, unless the program is named etcd.

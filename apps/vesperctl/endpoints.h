@@ -1,0 +1,28 @@
+// Supplies the address from VESPER_ENDPOINTS or ETCDCTL_ENDPOINTS. The variables are read only if
+// the command line has no address, so a bad value cannot break a command that does not need it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+
+namespace vesper::ctl {
+
+inline constexpr const char* kEndpointsUsage =
+    "After a command, you can omit ADDRESS if VESPER_ENDPOINTS, or else ETCDCTL_ENDPOINTS, lists\n"
+    "members, separated by commas. vesperctl uses the first member that knows a leader.";
+
+struct Endpoints {
+  std::string variable;
+  std::vector<std::string> addresses;  // valid, and at least one
+};
+
+// Errors: kInvalid, which names the variable with a bad value, or says how to give an address.
+Result<Endpoints> read_endpoints();
+
+// The first that knows a leader, else the first that answers, else the first. It chooses before the
+// command sends anything, because not every request is safe to retry at another member.
+std::string choose_endpoint(const Endpoints& endpoints);
+
+}  // namespace vesper::ctl
