@@ -391,6 +391,8 @@ def main(tests, calm=False):
     parser.add_argument("names", nargs="*", help="only these tests")
     programs = parser.parse_args(namespace=argparse.Namespace(calm=calm))
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended by a signal"))  # runs the cleanup code
+    for variable in ("VESPER_ENDPOINTS", "ETCDCTL_ENDPOINTS"):  # no test may reach the user's own cluster
+        os.environ.pop(variable, None)
     by_name = {test.__name__: test for test in tests}
     passed = failed = 0
     for name in [*(programs.names or by_name)] * programs.runs:

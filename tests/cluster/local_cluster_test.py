@@ -161,7 +161,27 @@ def comments_and_blank_lines_of_its_list_are_skipped(programs):
         check_equal(len(again.pids), 3, f"three nodes: {again.said()}")
 
 
+def fixed_ports_are_used_or_refused(programs):
+    with Cluster(programs, nodes=1) as place:
+        ports = free_ports(12)
+        port = next(each for each in ports if {each + 1, each + 2} <= set(ports))
+        folder = os.path.join(place.dir, "local")
+        with socket.create_server(("127.0.0.1", port + 2)):
+            said = refused(programs, folder, "--port", port)
+        check(f":{port + 2}: Address already in use; choose another --port" in said, said)
+        for beyond in (65532, 65536, -1):
+            done = run([programs.vesperctl, "cluster", "--dir", folder, "--port", beyond])
+            check(done.returncode == 2 and "65535" in done.stderr, done)
+        for options in (("--port", port), ("--port", port), ("--base-port", port + 1)):
+            local = RunCluster(place, folder, *options)
+            check_equal(local.addresses, [f"http://127.0.0.1:{port + node}" for node in range(3)], local.said())
+            end_of_cluster(local.process, signal.SIGTERM)
+        said = refused(programs, folder, "--port", port + 1)
+        check(f"n0 has port {port}, not {port + 1}" in said, said)
+
+
 main([
+    fixed_ports_are_used_or_refused,
     cluster_runs_until_it_is_told_to_end,
     cluster_says_when_a_node_dies_and_restarts_none,
     a_cluster_that_cannot_be_ends_at_once_and_leaves_no_list,

@@ -1,0 +1,148 @@
+"""Mistyped words, the layout of --help, and vesperctl's address from the environment."""
+
+import os
+import pathlib
+import re
+import shlex
+import socket
+import tempfile
+
+from certificates import SecureCluster, must
+from harness import Cluster, check, check_equal, get, main, run, wait_until
+from help_texts import help_as_etcd, help_texts, listed_flags
+
+
+def expect(programs, line, status, text, cwd=None, **variables):
+    name, *words = shlex.split(line)
+    done = run([getattr(programs, name.replace("-", "_")), *words], env={**os.environ, **variables}, cwd=cwd, input="")
+    check(done.returncode == status and text in done.stderr + (done.stdout if status < 2 else ""),
+          f"expected status {status} and {text!r} with {variables}: {done}")
+
+
+def a_mistyped_word_is_named_with_the_nearest_one(programs):
+    for line, meant in [
+        ("vesperctl <stauts>", "status"), ("vesperctl <recover> dir --into new", "recover-with-data-loss"),
+        ("vesperctl member <ad>", "add"), ("vesperctl <memebr> status", "member"), ("vesperctl <help>", "--help"),
+        ("vesperctl <delete> key", "del"), ("vesperctl <STATUS>", "status"), ("vesperctl <dance>", None),
+        ("vesperctl <--usr>=root:secret status", "--user"), ("vesperctl member list <--timout> 5", "--timeout"),
+        ("vesperctl get key <--prefx>", "--prefix"), ("vesperctl get <--folower> key", "--follower"),
+        ("vesperctl put key value <--timout> 5", "--timeout"), ("vesperctl restore <--data-dri>", "--data-dir"),
+        ("vesper-sim <hnut>", "hunt"), ("vesper-sim replay <--trcae>", "--trace"), ("vesper-sim run <-x>", None),
+        ("vesperd <--data-dri> dir", "--data-dir"), ("vesperd 0 list <-data-dir> dir", "--data-dir"),
+        ("vesperd <--nmae> a", "--name"), ("vesperd --name a <--initial_cluster>=b", "--initial-cluster"),
+        ("vesperd --name a <--memory-limt>", "--memory-limit"),
+        ("vesperd --name a <--experimental-max-lerners>", "--experimental-max-learners"),
+    ]:
+        before, typed, after = re.split("[<>]", line)
+        text = f"unknown {'option' if typed[0] == '-' else 'command'} '{typed}'"
+        expect(programs, before + typed + after, 2, text + (f"; did you mean '{meant}'?\n" if meant else "\n"))
+
+
+def a_misplaced_option_is_not_called_unknown(programs):
+    for line, text in [("vesperctl status --cacert file", "--cacert must come before"),
+                       ("vesperctl --endpoints=a status", "set VESPER_ENDPOINTS"),
+                       ("vesperctl get key --follower", "directly after get"),
+                       ("vesperd 0 list --name a", "--name is a flag of etcd"),
+                       ("vesperd --name a --form", "--form: is not a flag of etcd")]:
+        expect(programs, line, 2, text)
+
+
+def typed_text_is_escaped(programs):
+    for line in ("vesperctl ", "vesperctl http", "vesperctl put k v ", "vesperctl get k --timeout=", "vesperd --a",
+                 "vesperd --name a --b", "vesperd --name a ", "vesper-sim ", "vesper-sim run --seed "):
+        expect(programs, line + "'\x1b[2J\udcff'", 2, r"\x1b[2J\xff")
+
+
+def help_is_grouped_and_fits_100_columns(programs):
+    texts = {**help_texts(programs), "etcd": help_as_etcd(programs)}
+    check("vesperctl member add" in texts and "vesper-sim hunt" in texts, list(texts))
+    for command, text in texts.items():
+        check_equal([line for line in text.splitlines() if len(line) > 100], [], f"long lines of {command}")
+        for group in text.split("\n\n"):
+            check(len(re.findall(r"^  \S", group, re.MULTILINE)) <= 10, f"{command} needs more groups: {group}")
+
+
+def manual_pages_and_completions_have_all_of_the_help(programs):
+    script = pathlib.Path(__file__).resolve().parents[2] / "apps/packaging/from_help.py"
+    with tempfile.TemporaryDirectory() as folder:
+        for program in map(pathlib.Path, (programs.vesperd, programs.vesperctl, programs.vesper_sim)):
+            must([script, program, "1", f"{folder}/{program.name}.1", f"{folder}/{program.name}.bash"])
+        for command, text in help_texts(programs).items():
+            name, *words = command.split()
+            page = " ".join(re.sub(r"\\&?", "", pathlib.Path(folder, name + ".1").read_text()).split())
+            for line in text.splitlines():
+                check(line.startswith("  -h,") or " ".join(line.rstrip(":").split()) in page, f"{command}: {line}")
+            offers = must(["bash", "-c", f". {folder}/{name}.bash; COMP_WORDS=({command} --); "
+                           f"COMP_CWORD={len(words) + 1}; _{name.replace('-', '_')}; echo ${{COMPREPLY[*]}}"])
+            check_equal(set(offers.split()) - {"--help"}, listed_flags(text), f"completions of {command}")
+
+
+def every_command_takes_its_address_from_the_environment(programs):
+    with Cluster(programs, 1, spare=2) as cluster:
+        cluster.start_all()
+        at, (new, down) = cluster.addresses[0], cluster.spare
+        for line, status, text in [
+            ("put user:1 one", 0, "success"), ("get user:1", 0, "one"), ("get --follower user:1", 0, "one"),
+            ("get --prefix user", 0, "one"), ("get user --prefix", 0, "one"),
+            ("watch --rev 1 user:1 --count 1", 0, "one"), ("txn --then 'get user:1'", 0, "one"),
+            (f"put status {new}", 0, "success"), ("del status", 0, "1"), ("del -- -k", 0, "0"), ("compact 2", 0, ""),
+            ("lease grant 600 --id ab", 0, "ab"), (f"lease put ab {new} v", 0, ""), ("lease show ab", 0, new),
+            ("lease keep-alive --once ab", 0, ""), ("lease list", 0, "ab"), ("lease revoke ab", 0, ""),
+            ("status", 0, at), ("move-leader 0", 1, "already"), ("raise-version", 0, ""), ("backup saved", 0, "saved"),
+            ("export exported", 0, "exported"), ("export saved", 2, "give both"), ("export saved exported", 0, ""),
+            (f"member add {new}", 0, "--join"), ("member list", 0, new), ("doctor", 1, new),
+            ("member promote 0", 0, ""), ("member remove 1", 0, ""), (f"member replace 9 {new}", 1, ""),
+            (f"import {at}", 1, "one cluster"), ("bench --clients 1 --seconds 0.5", 0, ""),
+            ("del", 2, "KEY is required"),
+        ]:
+            expect(programs, "vesperctl " + line, status, text, cluster.dir, VESPER_ENDPOINTS=f"{down},{at}")
+
+
+def endpoints_are_read_as_people_write_them(programs):
+    with Cluster(programs, 1, spare=1) as cluster, Cluster(programs, 3) as leaderless, \
+            socket.create_server(("127.0.0.1", 0)) as silent:
+        cluster.start_all()
+        leaderless.start(0)
+        wait_until(lambda: leaderless.status(0), "it answers")
+        cluster.put_done("key", "found")
+        at, down = cluster.addresses[0], cluster.spare[0]
+        for value in (at[7:], at[7:] + "/", f" {down} , {at.upper()}/,\r\n", f"{down} {at}",
+                      f"127.0.0.1:{silent.getsockname()[1]},{at}", f"{leaderless.addresses[0]},{at}"):
+            expect(programs, "vesperctl get key", 0, "found", VESPER_ENDPOINTS=value, ETCDCTL_ENDPOINTS="bad")
+        expect(programs, "vesperctl get key", 0, "found", VESPER_ENDPOINTS=" ", ETCDCTL_ENDPOINTS=at)
+        expect(programs, "vesperctl status", 1, "n0", VESPER_ENDPOINTS=f"{down},{leaderless.addresses[0]}")
+        expect(programs, "vesperctl status", 3, "no member in VESPER_ENDPOINTS", VESPER_ENDPOINTS=f"{down},{down}")
+        for line in ("vesperctl status", "vesperctl get key", "vesperctl member remove 1"):
+            expect(programs, line, 2, "http://host:port, or set VESPER_ENDPOINTS")
+            for name in ("VESPER_ENDPOINTS", "ETCDCTL_ENDPOINTS"):
+                expect(programs, line, 2, name + r': "http://\x1b"', **{name: at + ",\x1b"})
+
+
+def an_endpoint_without_a_scheme_uses_the_given_certificates(programs):
+    with SecureCluster(programs, 1) as cluster:
+        cluster.start_all()
+        at = cluster.addresses[0]
+        expect(programs, f"vesperctl {shlex.join(cluster.client)} status", 0, at, VESPER_ENDPOINTS=at[8:])
+
+
+def the_environment_overrides_no_address_and_makes_no_mistake_a_put(programs):
+    with Cluster(programs, 1) as given, Cluster(programs, 1) as other:
+        given.start_all()
+        other.start_all()
+        at, elsewhere = given.addresses[0], other.addresses[0]
+        for value in (elsewhere, "bad"):
+            for line in (f"{at} k v", f"put {at} {elsewhere} v", f"get {at} {elsewhere}", f"status {at}", "del -h"):
+                expect(programs, "vesperctl " + line, 0, "", VESPER_ENDPOINTS=value)
+        check_equal(get(at, elsewhere).code, "success", "a key that looks like an address")
+        for line in (f"stauts {at}", "gte key", "httpd value", "--timeout 900 key value", f"put {at} key", "put '' key",
+                     f"put {at[7:]} key value", "put --timout=5 key", f"del {at}", f"backup {at}", f"export {at}"):
+            expect(programs, "vesperctl " + line, 2, "", other.dir, VESPER_ENDPOINTS=elsewhere)
+        check_equal(must([programs.vesperctl, "get", elsewhere, "", "--prefix", "--count-only"]), "0\n", "keys")
+
+
+if __name__ == "__main__":
+    main([a_mistyped_word_is_named_with_the_nearest_one, a_misplaced_option_is_not_called_unknown,
+          typed_text_is_escaped, help_is_grouped_and_fits_100_columns,
+          manual_pages_and_completions_have_all_of_the_help, every_command_takes_its_address_from_the_environment,
+          endpoints_are_read_as_people_write_them, an_endpoint_without_a_scheme_uses_the_given_certificates,
+          the_environment_overrides_no_address_and_makes_no_mistake_a_put], calm=True)
