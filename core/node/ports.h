@@ -11,7 +11,7 @@ namespace vesper::node {
 struct Answers {
   std::vector<std::pair<RequestId, Answer>> list;
 
-  void add(RequestId request, Answer answer) { list.emplace_back(request, std::move(answer)); }
+  void add(RequestId request, Answer answer);
 };
 
 // Requires: this node is the leader.
@@ -21,12 +21,7 @@ class Proposer {
   // Appends the command to the log, or returns why not.
   virtual std::optional<Answer> propose(ByteView command, Instant now) = 0;
   // True: it will be committed, or this node's term as the leader ends.
-  bool propose_own(const kv::Operation& operation, Instant now) {
-    std::vector<std::byte> bytes, command;
-    kv::encode_operation(operation, bytes);
-    kv::encode_call({.operation = bytes}, command);
-    return !propose(command, now);
-  }
+  bool propose_own(const kv::Operation& operation, Instant now);
 };
 
 class FrameSink {

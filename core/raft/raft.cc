@@ -289,4 +289,19 @@ void Raft::check_ready(const Ready& ready) const {
   VESPER_CHECK(durable() <= log_.last_index());
 }
 
+void Ready::clear() {
+  write = WriteId();
+  hard_state.reset();
+  restart_after.reset();
+  truncate_from.reset();
+  entries.clear();
+  send_now.clear();
+  send_after_durable.clear();
+  committed.clear();
+  chunks_wanted.clear();
+  chunks_received.clear();
+  reads.clear();
+  lost_reads.clear();
+}
+
 }  // namespace vesper::raft

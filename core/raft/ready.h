@@ -76,20 +76,7 @@ struct Ready {
   std::vector<GrantedRead> reads;
   std::vector<RequestId> lost_reads;
 
-  void clear() {
-    write = WriteId();
-    hard_state.reset();
-    restart_after.reset();
-    truncate_from.reset();
-    entries.clear();
-    send_now.clear();
-    send_after_durable.clear();
-    committed.clear();
-    chunks_wanted.clear();
-    chunks_received.clear();
-    reads.clear();
-    lost_reads.clear();
-  }
+  void clear();
 };
 
 }  // namespace vesper::raft

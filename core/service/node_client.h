@@ -14,17 +14,10 @@ namespace vesper::service {
 enum class Wait : std::uint8_t { kBriefly, kThroughElection };
 
 // When this read is done, the node has all that was committed before. The rules may deny it.
-inline node::Request read_barrier(Wait wait) {
-  static const Execute kNothing({kv::Transaction()});
-  if (wait == Wait::kBriefly) return node::Get{.key = "health", .at_follower = true};
-  return node::Call{as_text(kNothing.operation)};
-}
+node::Request read_barrier(Wait wait);
 
 // When this read is done, the node has all that it has shown before its restart.
-inline node::Request local_barrier() {
-  static const Execute kNothing({kv::Range{.keys = {"health", {}}, .serializable = true}});
-  return node::Call{as_text(kNothing.operation)};
-}
+node::Request local_barrier();
 
 class NodeClient {
  public:
@@ -39,26 +32,15 @@ class NodeClient {
     if (then) expect(id, std::move(then));
     return id;
   }
-  void expect(RequestId id, Then then) {
-    waiting_.emplace_hint(waiting_.end(), id, std::move(then));
-  }
+  void expect(RequestId id, Then then);
 
-  void on_answer(RequestId id, const node::Answer& answer) {
-    if (auto found = waiting_.extract(id)) due_.emplace_back(std::move(found.mapped()), answer);
-  }
+  void on_answer(RequestId id, const node::Answer& answer);
   bool has_due() const { return !due_.empty(); }
-  void run() {
-    for (const auto& [then, answer] : due_) then(answer);
-    due_.clear();
-  }
+  void run();
 
   std::size_t size() const { return waiting_.size() + due_.size(); }
   bool has_stopped() const { return has_stopped_; }
-  void stop() {
-    has_stopped_ = true;
-    waiting_.clear();
-    due_.clear();
-  }
+  void stop();
 
  private:
   Replica& replica_;

@@ -62,9 +62,7 @@ struct SyncDirectory {};
 using DiskOp =
     std::variant<CreateFile, WriteFile, RenameFile, RemoveFile, SyncFile, SyncDirectory, ReadFile>;
 
-inline void append(std::vector<DiskOp> more, std::vector<DiskOp>& ops) {
-  for (DiskOp& op : more) ops.push_back(std::move(op));
-}
+void append(std::vector<DiskOp> more, std::vector<DiskOp>& ops);
 
 enum class DiskLane : std::uint8_t { kLog = 0, kBackground = 1 };
 

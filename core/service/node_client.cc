@@ -1,0 +1,35 @@
+#include "core/service/node_client.h"
+
+namespace vesper::service {
+
+node::Request read_barrier(Wait wait) {
+  static const Execute kNothing({kv::Transaction()});
+  if (wait == Wait::kBriefly) return node::Get{.key = "health", .at_follower = true};
+  return node::Call{as_text(kNothing.operation)};
+}
+
+node::Request local_barrier() {
+  static const Execute kNothing({kv::Range{.keys = {"health", {}}, .serializable = true}});
+  return node::Call{as_text(kNothing.operation)};
+}
+
+void NodeClient::expect(RequestId id, Then then) {
+  waiting_.emplace_hint(waiting_.end(), id, std::move(then));
+}
+
+void NodeClient::on_answer(RequestId id, const node::Answer& answer) {
+  if (auto found = waiting_.extract(id)) due_.emplace_back(std::move(found.mapped()), answer);
+}
+
+void NodeClient::run() {
+  for (const auto& [then, answer] : due_) then(answer);
+  due_.clear();
+}
+
+void NodeClient::stop() {
+  has_stopped_ = true;
+  waiting_.clear();
+  due_.clear();
+}
+
+}  // namespace vesper::service
