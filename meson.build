@@ -26,6 +26,10 @@ if cpp.get_id() == 'gcc' and get_option('optimization') == '3'
                         language: 'cpp')
 endif
 
+# Code that runs once for a command or a scenario compiles in less than half the time without optimisation. It must be
+# linked after the optimised code: of several copies of an inline function, the linker takes the first.
+cold = ['optimization=0']
+
 root = include_directories('.')
 threads = dependency('threads')
 fmt = dependency('fmt')

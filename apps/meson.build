@@ -6,19 +6,7 @@ source_id = static_library('source_id', include_directories: root,
 version = static_library('version', include_directories: root,
   sources: vcs_tag(input: 'version.cc.in', output: 'version.cc', fallback: 'unknown',
     command: ['git', '--git-dir', meson.project_source_root() / '.git', 'rev-parse', '--short=12', 'HEAD']))
-# Optimising CLI11 takes long, and it runs only once. So the files that include it are libraries without optimisation.
-# They are linked last: of several copies of an inline function the linker takes the first.
-run_once = ['optimization=0']
-usage = static_library('usage', 'help.cc', 'spelling.cc', dependencies: core, override_options: run_once)
-sim_options = static_library('sim_options', 'vesper-sim/explore.cc', 'vesper-sim/main.cc',
-  dependencies: [sim, cli11, rapidjson], override_options: run_once)
-vesperctl_options = static_library('vesperctl_options', 'vesperctl/main.cc',
-  dependencies: [net, cli11], override_options: run_once)
-vesperd_options = static_library('vesperd_options', 'vesperd/options.cc', 'vesperd/settings.cc',
-  dependencies: [net, cli11], override_options: run_once)
-etcd_start = static_library('etcd_start', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/flags.cc',
-  'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc',
-  dependencies: [net, openssl, rapidjson, yaml], link_with: usage, override_options: run_once)
+usage = static_library('usage', 'help.cc', 'spelling.cc', dependencies: core, override_options: cold)
 
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.
 # Sanitizers bring their own allocator.
@@ -30,34 +18,45 @@ if get_option('b_sanitize') == 'none'
   sim_allocator = declare_dependency(sources: 'vesper-sim/allocator.cc', dependencies: jemalloc)
 endif
 
+sim_commands = static_library('sim_commands',
+  'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/explore.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
+  'vesper-sim/junit.cc', 'vesper-sim/main.cc', 'vesper-sim/matrix.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc',
+  'vesper-sim/plan.cc', 'vesper-sim/replay.cc', 'vesper-sim/report.cc', 'vesper-sim/result.cc', 'vesper-sim/run.cc',
+  'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc', 'vesper-sim/shrink.cc', 'vesper-sim/trail.cc',
+  'vesper-sim/verify.cc', 'vesper-sim/watch.cc', 'vesper-sim/words.cc',
+  dependencies: [sim, cli11, rapidjson], override_options: cold)
 vesper_sim = executable('vesper-sim',
-  'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
-  'vesper-sim/junit.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc', 'vesper-sim/plan.cc',
-  'vesper-sim/matrix.cc', 'vesper-sim/replay.cc', 'vesper-sim/report.cc',
-  'vesper-sim/result.cc', 'vesper-sim/run.cc', 'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc',
-  'vesper-sim/shrink.cc', 'vesper-sim/trail.cc', 'vesper-sim/verify.cc', 'vesper-sim/watch.cc',
-  'vesper-sim/words.cc',
-  link_whole: [core_lib, sim_lib, sim_options], link_with: [source_id, usage, version],
-  include_directories: root, dependencies: [sim_allocator, sim, rapidjson], install: true)
-# playground/build compiles it to WebAssembly. This build only checks that it still fits the simulator.
-static_library('playground', 'playground/simulator.cc', dependencies: [sim, rapidjson])
+  link_whole: [core_lib, service_lib, sim_libs, sim_commands], link_with: [source_id, usage, version],
+  dependencies: [sim_allocator, sim], install: true)
+
+vesperctl_commands = static_library('vesperctl_commands',
+  'vesperctl/backup.cc', 'vesperctl/certs.cc', 'vesperctl/cluster.cc', 'vesperctl/credentials.cc',
+  'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc', 'vesperctl/endpoints.cc',
+  'vesperctl/import_leases.cc', 'vesperctl/import_users.cc', 'vesperctl/keys.cc', 'vesperctl/main.cc',
+  'vesperctl/member.cc', 'vesperctl/move_leader.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc',
+  'vesperctl/ports.cc', 'vesperctl/raise_version.cc', 'vesperctl/recover.cc', 'vesperctl/restore.cc',
+  'vesperctl/status.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
+  dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
+# These files run for each request or key, so they are optimised.
 vesperctl = executable('vesperctl',
-  'vesperctl/api.cc', 'vesperctl/backup.cc', 'vesperctl/bench.cc', 'vesperctl/cluster.cc',
-  'vesperctl/cluster_client.cc', 'vesperctl/member.cc', 'vesperctl/move_leader.cc',
-  'vesperctl/new_cluster.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc', 'vesperctl/ports.cc',
-  'vesperctl/recover.cc', 'vesperctl/request.cc', 'vesperctl/status.cc', 'vesperctl/wal.cc',
-  'vesperctl/keys.cc', 'vesperctl/raise_version.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
-  'vesperctl/backup_file.cc', 'vesperctl/export.cc', 'vesperctl/restore.cc',
-  'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc',
-  'vesperctl/certs.cc', 'vesperctl/credentials.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/import_leases.cc',
-  'vesperctl/import_users.cc', 'vesperctl/endpoints.cc',
-  link_whole: [core_lib, net_lib, vesperctl_options], link_with: [usage, version],
+  'vesperctl/api.cc', 'vesperctl/backup_file.cc', 'vesperctl/bench.cc', 'vesperctl/cluster_client.cc',
+  'vesperctl/export.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/new_cluster.cc',
+  'vesperctl/request.cc', 'vesperctl/wal.cc',
+  link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
+
+vesperd_start = static_library('vesperd_start',
+  'vesperd/config_file.cc', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/flags.cc', 'vesperd/etcd/invocation.cc',
+  'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc', 'vesperd/etcd_restore.cc',
+  'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/loop_watchdog.cc', 'vesperd/main.cc',
+  'vesperd/memory_limit.cc', 'vesperd/options.cc', 'vesperd/port.cc', 'vesperd/secret.cc', 'vesperd/settings.cc',
+  'vesperd/start.cc', 'vesperd/stop.cc',
+  dependencies: [net, cli11, httplib, openssl, rapidjson, systemd, yaml], override_options: cold)
 vesperd = executable('vesperd',
-  'vesperd/config_file.cc', 'vesperd/etcd_restore.cc', 'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc',
-  'vesperd/loop_watchdog.cc', 'vesperd/port.cc',
-  'vesperd/main.cc', 'vesperd/memory_limit.cc', 'vesperd/secret.cc', 'vesperd/start.cc', 'vesperd/stop.cc',
-  link_whole: [core_lib, net_lib, vesperd_options], link_with: [etcd_start, source_id, usage, version],
-  dependencies: [allocator, net, httplib, openssl, rapidjson, systemd], install: true)
+  link_whole: [core_lib, service_lib, net_lib, vesperd_start], link_with: [source_id, usage, version],
+  dependencies: [allocator, net], install: true)
+
+# playground/build compiles it to WebAssembly. A test program includes it, to check that it still fits the simulator.
+playground_source = files('playground/simulator.cc')
 subdir('property')
 subdir('packaging')

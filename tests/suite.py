@@ -25,8 +25,8 @@ COMPARED_SEEDS = "1..100"
 PLANTED = ("two_grants_in_one_term", "reply_before_sync", "local_read_without_round", "peers_in_hash_order")
 UNIT_SUITES = ("core", "raft", "storage", "sim", "net")
 PROGRAMS = ("vesperd", "vesperctl", "vesper-sim")
-# Most of a file's time goes into its headers, so several files are compiled as one. As in planted_runs.py.
-UNITY = ("-Dunity=on", "-Dunity_size=52")
+# Most of a file's time goes into its headers, so several files are compiled as one. As in apps/build.
+UNITY = ("-Dunity=on", "-Dunity_size=128")
 # -g1 gives line numbers in reports.
 SANITIZED = ("-Doptimization=1", "-Db_lundef=false", "-Dcpp_args=-g1", *UNITY)
 # Every so many bit flips, and variants of a scenario.
@@ -94,7 +94,7 @@ class Build:
 
     def make(self, jobs):
         return self.configure() and run(self.command(jobs), f"{self.name}: build", self.environment,
-                                        progress=r"\[\d+/\d+\] (Compiling|Linking target)")
+                                        progress=r" *(\[\d+/\d+\] |still )[Cc]ompil")
 
     def program(self, name):
         return self.folder / "apps" / name
@@ -133,6 +133,24 @@ class Build:
     def counts(self):
         log = (self.folder / "meson-logs" / "testlog.txt").read_text(errors="replace")
         return re.findall(r"^counts: ([^:]+): (\d+)(.*)$", log, re.MULTILINE)
+
+
+class SharedBuild(Build):
+    """The build that apps/quickstart uses too. apps/build configures it, so neither command compiles anything again."""
+
+    def __init__(self, is_strict, environment):
+        super().__init__("quickstart", [], environment={**environment, **({"CXX": ""} if is_strict else {})})
+        self.name = "main"
+        self.options = ["--werror"] * is_strict
+
+    def configure(self):
+        """Scripts for earlier releases look for the programs in build-test."""
+        if not os.path.lexists(ROOT / "build-test"):
+            (ROOT / "build-test").symlink_to(self.folder.name)
+        return True
+
+    def command(self, jobs):
+        return [ROOT / "apps" / "build", *self.options, f"-j{jobs}"]
 
 
 def say(is_good, text, began):
@@ -283,7 +301,7 @@ def beyond_usual(build, arguments, report):
     jobs, is_full = arguments.jobs, arguments.full
     step(report, run([ROOT / "tests" / "lint", build.folder], "linters"))
     hunt(build, LONG_HUNT_SEEDS, jobs, report)
-    others = [Build("gcc", UNITY, PROGRAMS, compiler="g++")]  # as apps/quickstart builds
+    others = [Build("gcc", UNITY, PROGRAMS, compiler="g++")]  # as the Debian package is built
     if is_full:
         others += [Build("o0", ["-Doptimization=0", *UNITY], compiler="g++"),
                    Build("o3", ["-Doptimization=3", *UNITY], ["vesper-sim"], compiler="g++"),
@@ -297,9 +315,9 @@ def beyond_usual(build, arguments, report):
 
 
 def left_out(arguments):
-    parts = [(arguments.quick, "--ci or --quick: the other cluster tests"),
+    parts = [(arguments.quick, "--ci or --cluster: the other cluster tests"),
              (arguments.engines, "--ci or --engines: hunts with GNU parallel and Slurm, and import from etcd"),
-             (arguments.ci, "--ci: linters, a second compiler, real clusters under ASan and UBSan"),
+             (arguments.ci, "--ci: warnings as errors, linters, a second compiler, real clusters under ASan and UBSan"),
              (arguments.full, "--full: every bit flip and variant of a scenario, unit tests under ASan, TSan, other "
                               "optimisation levels, planted bugs, tests/deployment/run"),
              (arguments.each_file, "--each-file: the search for missing includes"),
@@ -313,7 +331,7 @@ def parsed_arguments():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ci", action="store_true", help="what CI runs")
     parser.add_argument("--full", action="store_true", help="the highest level")
-    parser.add_argument("--quick", action="store_true", help="one build, with all cluster tests")
+    parser.add_argument("--cluster", "--quick", dest="quick", action="store_true", help="also all other cluster tests")
     parser.add_argument("--engines", action="store_true", help="also the tests that start GNU parallel, Slurm and etcd")
     parser.add_argument("--each-file", action="store_true", help="also compile each file alone, to find missing includes")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="compilers and tests that run at once")
@@ -331,7 +349,7 @@ def main():
     if subprocess.run([ROOT / "apps" / "install-packages", *groups], check=False).returncode != 0:
         return 1
 
-    build = Build("test", ["-Doptimization=1", *UNITY], environment={} if arguments.full else SAMPLED)
+    build = SharedBuild(arguments.ci, {} if arguments.full else SAMPLED)
     if not step(report, build.make(arguments.jobs)):
         report.add("no test has run, because the usual build failed")
     else:

@@ -1,12 +1,15 @@
 # The library for property tests (sim/PROPERTIES.md). It is one archive with all of vesper that it needs.
 rapidcheck = cpp.find_library('rapidcheck', has_headers: 'rapidcheck.h')
 property_lib = static_library('vesper_property', property_sources, 'check.cc', 'replay.cc',
-  link_whole: [core_lib, service_lib, sim_lib, source_id],
+  link_whole: [core_lib, service_lib, sim_libs, source_id],
   include_directories: root, dependencies: [fmt, rapidjson], install: true)
 install_headers(property_header, subdir: 'vesper')
+# The `uninstalled` values let a program use the library in the build folder.
 import('pkgconfig').generate(name: 'vesper-property',
   description: 'Property tests against a simulated vesper cluster',
-  libraries: ['-L${libdir}', '-lvesper_property', '-lrapidcheck'], requires: [fmt, isal, xxhash, tomlplusplus])
+  libraries: ['-L${archives}', '-lvesper_property', '-lrapidcheck'], requires: [fmt, isal, xxhash, tomlplusplus],
+  extra_cflags: '-I${headers}', variables: {'headers': '${includedir}', 'archives': '${libdir}'},
+  uninstalled_variables: {'headers': '${srcdir}/sim/property', 'archives': '${prefix}/apps/property'})
 # All that `meson install --no-rebuild --tags devel` needs.
 alias_target('property', property_lib)
 

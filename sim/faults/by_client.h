@@ -1,6 +1,7 @@
 // The action of a step with `client = "NAME"`: a verb (verbs.h), and the answer that it must get.
 #pragma once
 
+#include <array>
 #include <map>
 
 #include "sim/faults/verbs.h"
@@ -53,7 +54,9 @@ struct ByClient {
 
   template <class Kind>
   bool is() const {
-    return std::visit([]<class Each>(const Each&) { return std::is_base_of_v<Kind, Each>; }, verb);
+    return []<class... Each>(const std::variant<Each...>& one) {
+      return std::array{std::is_base_of_v<Kind, Each>...}[one.index()];
+    }(verb);
   }
   const ActionWord& word() const;
   // The keys of `expect` beside error and may_fail: "count, revision".

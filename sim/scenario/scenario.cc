@@ -144,4 +144,12 @@ Scenario drawn(Scenario scenario, std::uint64_t seed) {
   return scenario;
 }
 
+Step::Step() : action(actions::Note()) {}
+Step::Step(const Step&) = default;
+Step::Step(Step&&) noexcept = default;
+Step& Step::operator=(const Step&) = default;
+Step& Step::operator=(Step&&) noexcept = default;
+Step::~Step() = default;
+bool Step::operator==(const Step&) const = default;
+
 }  // namespace vesper::sim

@@ -128,19 +128,27 @@ struct MessageMatch {
 // matches no node. An `on_message` step names the ends of the message "sender" and "receiver", also
 // for later steps. An `on_disk` step crashes the node, "writer", exactly at that operation.
 struct Step {
+  // Not inline: each of these instantiates a function for every action.
+  Step();
+  Step(const Step&);
+  Step(Step&&) noexcept;
+  Step& operator=(const Step&);
+  Step& operator=(Step&&) noexcept;
+  ~Step();
+  bool operator==(const Step&) const;
+
   std::string name;  // for expectations and conditions
   Trigger trigger = Trigger::kAt;
   Range<Duration> time;  // kAt, kAfter
   Condition when;        // kWhen
   MessageMatch message;  // kOnMessage
   DiskMatch disk;        // kOnDisk
-  Action action = actions::Note();
+  Action action;         // default: a Note
   // The run does not fail if this step never runs.
   bool optional = false;
   // `for`: the fault ends by itself after this time.
   std::optional<Range<Duration>> lasts;
   Line line;
-  bool operator==(const Step&) const = default;
 };
 
 // Whether the step crashes the sender of a message in the middle of its turn.

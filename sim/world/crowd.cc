@@ -326,4 +326,18 @@ void Crowd::learn(Client& client, const OpenOperation& operation, const node::An
   }
 }
 
+node::Request OpenOperation::request() const {
+  switch (kind) {
+    case OperationKind::kGet:
+      return node::Get{.key = key, .at_follower = at_follower, .caller = caller};
+    case OperationKind::kPut:
+      return node::Put{.key = key, .value = value, .once = once, .caller = caller};
+    case OperationKind::kCall:
+      return other ? *other : node::Call{as_text(call->encoded), call->caller};
+    case OperationKind::kRegister:
+      return node::Register{OwnerId(owner)};
+  }
+  VESPER_UNREACHABLE();
+}
+
 }  // namespace vesper::sim

@@ -46,19 +46,7 @@ struct OpenOperation {
   node::Answer answer;        // on its way to the client
 
   // The request for the node. It holds views into this operation.
-  node::Request request() const {
-    switch (kind) {
-      case OperationKind::kGet:
-        return node::Get{.key = key, .at_follower = at_follower, .caller = caller};
-      case OperationKind::kPut:
-        return node::Put{.key = key, .value = value, .once = once, .caller = caller};
-      case OperationKind::kCall:
-        return other ? *other : node::Call{as_text(call->encoded), call->caller};
-      case OperationKind::kRegister:
-        return node::Register{OwnerId(owner)};
-    }
-    VESPER_UNREACHABLE();
-  }
+  node::Request request() const;
 };
 
 class Crowd {

@@ -119,7 +119,7 @@ class SimDisk final : public storage::Disk {
     std::vector<DiskOperation> errors;
     std::uint64_t spikes = 0;
   };
-  Misdeeds take_misdeeds() { return std::exchange(misdeeds_, {}); }
+  Misdeeds take_misdeeds();
 
  private:
   struct File {

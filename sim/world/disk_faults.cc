@@ -210,4 +210,8 @@ void SimDisk::bring_back(const std::string& name) {
   std::erase_if(removed_, is_it);
 }
 
+SimDisk::Misdeeds SimDisk::take_misdeeds() {
+  return std::exchange(misdeeds_, {});
+}
+
 }  // namespace vesper::sim

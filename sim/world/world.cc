@@ -9,6 +9,8 @@ namespace vesper::sim {
 
 // --- The event loop ---
 
+WorldImpl::~WorldImpl() = default;
+
 WorldImpl::WorldImpl(WorldConfig world_config, Observers world_observers)
     : config(std::move(world_config)),
       observers(std::move(world_observers)),

@@ -198,6 +198,7 @@ class Member final : public node::Network,
 class WorldImpl {
  public:
   WorldImpl(WorldConfig config, Observers observers);
+  ~WorldImpl();
 
   // world.cc
   void start();

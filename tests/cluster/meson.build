@@ -1,6 +1,6 @@
 # Real clusters of processes on 127.0.0.1. Some need Debian's Python packages when they run, but the build does not.
 python = find_program('/usr/bin/python3', 'python3')
-alter_snapshot = executable('alter_snapshot', 'alter_snapshot.cc', dependencies: [core])
+alter_snapshot = executable('alter_snapshot', 'alter_snapshot.cc', dependencies: [core], override_options: cold)
 faulty_machine = shared_module('faulty_machine', 'faulty_machine.cc')
 # `tests/run` runs these, and `--ci` also under ASan. `--full` runs the second list under TSan.
 over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls', 'users', 'memory',

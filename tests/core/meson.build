@@ -1,7 +1,7 @@
 # doctest's main, compiled once for all test programs that use it, and the seed of their property tests.
 test_main = declare_dependency(
   link_with: static_library('vesper_test_main', 'test_main.cc',
-    include_directories: root, dependencies: [rapidcheck]),
+    include_directories: root, dependencies: [rapidcheck], override_options: cold),
   include_directories: root, dependencies: [rapidcheck])
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
@@ -11,7 +11,7 @@ sources = ['../../apps/vesperd/memory_limit.cc', '../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-cases = static_library('core_cases', sources, dependencies: [core, test_main], override_options: test_code)
+cases = static_library('core_cases', sources, dependencies: [core, test_main], override_options: cold)
 core_test = executable('core_test', link_whole: [core_lib, cases], dependencies: [core, test_main])
 foreach name : names
   test('core_' + name, core_test, args: '--source-file=*/' + name + '_test.cc',
@@ -19,5 +19,5 @@ foreach name : names
 endforeach
 
 # A program of its own, because it replaces operator new.
-test('core_wire', executable('wire_test', 'wire_test.cc', dependencies: [core, test_main], override_options: test_code),
+test('core_wire', executable('wire_test', 'wire_test.cc', dependencies: [core, test_main], override_options: cold),
   suite: 'core', timeout: 60, env: property_env)

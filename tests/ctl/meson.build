@@ -2,5 +2,5 @@
 ctl_test = executable('ctl_test',
   'data_directory_test.cc', 'new_cluster_test.cc', 'part_file_test.cc', 'system_calls.cc',
   '../../apps/vesperctl/new_cluster.cc', '../../apps/vesperctl/part_file.cc',
-  dependencies: [net, test_main], override_options: test_code + ['unity=off'])
+  dependencies: [net, test_main], override_options: cold)
 test('ctl', ctl_test, suite: 'net', timeout: 60)

@@ -1,9 +1,11 @@
 # tests/fuzz/run builds the fuzzer. This build only checks that it still fits the code.
-static_library('fuzz_parsers', 'parsers.cc', dependencies: [net, rapidjson], override_options: test_code)
+static_library('fuzz_parsers', 'parsers.cc', dependencies: [net, rapidjson], override_options: cold)
 
 targets_test = executable('targets_test',
   'configuration_target.cc', 'database_target.cc', 'grpc_target.cc', 'http_target.cc', 'messages_target.cc', 'targets_test.cc',
   'http2_target.cc', 'websocket_target.cc',
-  '../../apps/vesperd/config_file.cc', link_with: etcd_start,
-  dependencies: [net, rapidjson, test_main], override_options: test_code)
+  '../../apps/vesperd/config_file.cc', '../../apps/vesperd/etcd/adapter.cc', '../../apps/vesperd/etcd/flags.cc',
+  '../../apps/vesperd/etcd/invocation.cc', '../../apps/vesperd/etcd/security.cc', '../../apps/vesperd/etcd/values.cc',
+  '../../apps/vesperd/etcd/yaml_file.cc',
+  link_with: usage, dependencies: [net, openssl, rapidjson, test_main, yaml], override_options: cold)
 test('net_parsers', targets_test, suite: 'net', timeout: 120, env: property_env)

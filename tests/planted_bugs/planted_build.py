@@ -62,7 +62,7 @@ class Builder:
         return float(must(command, f"compiling {source}", cwd=OBJECTS).cpu)
 
     def link(self, core: list[Path]) -> float:
-        instead = {"apps/vesper-sim": [PROGRAM], "core/libvesper_core.a": core}
+        instead = {"apps/vesper-sim": [PROGRAM], "core/libvesper_core.a": core, "core/libvesper_service.a": []}
         command = [each for word in self.linker for each in map(str, instead.get(word, [word]))]
         return float(must(command, "linking", cwd=self.build).cpu)
 

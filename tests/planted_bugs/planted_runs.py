@@ -16,8 +16,8 @@ import browser
 
 WORK = ROOT / "build-planted"
 COPY = WORK / "source"
-# As in tests/suite.py, and at the same depth, so that ccache has the objects.
-UNITY = ("-Dunity=on", "-Dunity_size=52", "-Doptimization=1", "-Db_staticpic=false", "-Dwerror=true")
+# As in apps/build, and at the same depth, so that ccache has the objects.
+UNITY = ("-Dunity=on", "-Dunity_size=128", "-Db_staticpic=false")
 BUILD = COPY / "build"
 PROGRAM = WORK / "vesper-sim"
 FOLDERS = ("core", "sim", "net", "apps", "tests", "scenarios")

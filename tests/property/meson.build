@@ -1,5 +1,5 @@
 cases = static_library('property_cases', 'case_test.cc', 'cluster_test.cc',
-  dependencies: [property, test_main], override_options: test_code)
+  dependencies: [property, test_main], override_options: cold)
 property_test = executable('property_test', link_whole: [property_lib, cases], dependencies: [property, test_main])
 foreach name : ['case', 'cluster']
   test('property_' + name, property_test, args: '--source-file=*/' + name + '_test.cc',
@@ -7,7 +7,7 @@ foreach name : ['case', 'cluster']
 endforeach
 
 test('property_release_5c59629',
-  executable('release_5c59629', 'release_5c59629.cc', dependencies: property, override_options: test_code),
+  executable('release_5c59629', 'release_5c59629.cc', dependencies: property, override_options: cold),
   suite: 'sim', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
 
 # The test itself builds 'examples/lock.cc', from the installed files.
@@ -20,8 +20,8 @@ if get_option('b_coverage')
 endif
 test('property_examples', find_program('python3'),
   args: [files('examples_test.py'), '--build', meson.project_build_root(),
-    '--queue', executable('queue_example', 'examples/queue.cc', dependencies: property, override_options: test_code),
+    '--queue', executable('queue_example', 'examples/queue.cc', dependencies: property, override_options: cold),
     '--transfers',
-    executable('transfers_example', 'examples/transfers.cc', dependencies: property, override_options: test_code),
+    executable('transfers_example', 'examples/transfers.cc', dependencies: property, override_options: cold),
     '--', compiler],
   depends: property_lib, suite: 'sim', timeout: 300)

@@ -6,15 +6,6 @@
 
 namespace vesper::raft::testing {
 
-namespace {
-
-bool holds(const std::vector<Entry>& log, LogPosition position) {
-  const std::uint64_t at = position.index.value();
-  return at >= 1 && at <= log.size() && log[at - 1].position() == position;
-}
-
-}  // namespace
-
 // A message may be sent only after everything that it promises is on disk.
 void ClusterModel::check_sent(std::uint32_t id, const Message& message) {
   const Node& node = nodes_[id];

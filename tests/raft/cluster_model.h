@@ -204,4 +204,9 @@ class ClusterModel {
   std::map<Index, LogPosition> acknowledged_;
 };
 
+inline bool holds(const std::vector<Entry>& log, LogPosition position) {
+  const std::uint64_t at = position.index.value();
+  return at >= 1 && at <= log.size() && log[at - 1].position() == position;
+}
+
 }  // namespace vesper::raft::testing

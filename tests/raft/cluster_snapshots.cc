@@ -20,11 +20,6 @@ std::byte byte_at(const SnapshotId& snapshot, std::uint64_t offset) {
   return static_cast<std::byte>((snapshot.checksum * 7 + offset) & 0xff);
 }
 
-bool holds(const std::vector<Entry>& log, LogPosition position) {
-  const std::uint64_t at = position.index.value();
-  return at <= log.size() && log[at - 1].position() == position;
-}
-
 }  // namespace
 
 void ClusterModel::compact(std::uint32_t id, std::uint64_t keep) {

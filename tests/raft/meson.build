@@ -6,7 +6,7 @@ sources = ['bench.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-cases = static_library('raft_cases', sources, dependencies: [core, test_main], override_options: test_code)
+cases = static_library('raft_cases', sources, dependencies: [core, test_main], override_options: cold)
 raft_test = executable('raft_test', link_whole: [core_lib, cases], dependencies: [core, test_main])
 foreach name : names
   test('raft_' + name, raft_test, args: '--source-file=*/' + name + '_test.cc',
@@ -17,5 +17,5 @@ endforeach
 test('raft_cluster',
   executable('cluster_property_test',
     'cluster_property_test.cc', 'cluster_model.cc', 'cluster_snapshots.cc', 'cluster_checks.cc',
-    dependencies: [core, test_main], override_options: ['unity=off']),
+    dependencies: [core, test_main]),
   suite: 'raft', timeout: 60, env: property_env, priority: 1)

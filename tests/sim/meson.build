@@ -8,22 +8,18 @@ names = ['altered', 'blame', 'budget', 'check_damage', 'check_lineages', 'check_
          'event_queue', 'explore', 'history', 'history_checker', 'linearizability', 'links', 'memory_budget', 'observers',
          'progress', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'service', 'shrink', 'sparse_bytes',
-         'store', 'turns', 'witnesses', 'world', 'world_nodes']
-sources = ['../storage/memory_disk.cc']
+         'scenario_hunt', 'store', 'turns', 'witnesses', 'world', 'world_nodes']
+sources = [playground_source, '../../apps/vesper-sim/jobs.cc', '../../apps/vesper-sim/result.cc',
+           '../../apps/vesper-sim/watch.cc', '../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-cases = static_library('sim_cases', sources, dependencies: [sim, test_main, rapidjson], override_options: test_code)
-sim_test = executable('sim_test', link_whole: [core_lib, sim_lib, cases], dependencies: [sim, test_main, rapidjson])
+cases = static_library('sim_cases', sources, dependencies: [sim, test_main, rapidjson], override_options: cold)
+sim_test = executable('sim_test', link_whole: [core_lib, service_lib, sim_libs, cases], dependencies: [sim, test_main, rapidjson])
 foreach name : names
   test('sim_' + name, sim_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'sim', timeout: 300, env: sim_env, priority: name == 'scenario_files' ? 2 : 0)
 endforeach
-
-test('sim_scenario_hunt',
-  executable('scenario_hunt_test', 'scenario_hunt_test.cc', '../../apps/vesper-sim/jobs.cc',
-    '../../apps/vesper-sim/result.cc', '../../apps/vesper-sim/watch.cc', dependencies: [sim, rapidjson]),
-  suite: 'sim', timeout: 300)
 
 # The command line of vesper-sim.
 test('sim_command', find_program('python3'),

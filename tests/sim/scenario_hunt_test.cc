@@ -1,6 +1,5 @@
 // The random search: it draws valid scenarios with enough faults and load, and its results do not
 // depend on the number of processes.
-#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include <doctest/doctest.h>
 
 #include <map>
@@ -14,7 +13,7 @@
 #include "sim/scenario/serializer.h"
 #include "sim/search/hunt.h"
 
-namespace vesper::sim {
+namespace vesper::sim::scenario_hunt_test {
 namespace {
 
 constexpr std::uint64_t kSeeds = 60;
@@ -150,4 +149,4 @@ TEST_CASE("a run that aborts is one failed run, and the others continue") {
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::scenario_hunt_test

@@ -2,7 +2,7 @@ storage_testing = declare_dependency(
   link_with: static_library('vesper_storage_testing',
     'fixture.cc', 'log_history.cc', 'memory_disk.cc', 'sample_log.cc', 'still_world.cc',
     cpp_args: '-DVESPER_FIXTURES="' + meson.current_source_dir() / 'fixtures' / 'format-2' + '"',
-    include_directories: root, dependencies: [core], override_options: ['unity=off']),
+    include_directories: root, dependencies: [core]),
   dependencies: [core, test_main])
 
 names = ['data_directory', 'fixture', 'identity', 'restoration', 'snapshot_format', 'snapshots', 'versions', 'wal',
@@ -12,7 +12,7 @@ sources = []
 foreach name : names
   sources += name + '_test.cc'
 endforeach
-cases = static_library('storage_cases', sources, dependencies: storage_testing, override_options: test_code)
+cases = static_library('storage_cases', sources, dependencies: storage_testing, override_options: cold)
 storage_test = executable('storage_test', link_whole: [core_lib, cases], dependencies: storage_testing)
 foreach name : names
   test('storage_' + name, storage_test, args: '--source-file=*/' + name + '_test.cc',
@@ -27,4 +27,4 @@ foreach name : ['wal_cut', 'wal_flip', 'wal_random', 'wal_reader', 'wal_repair',
     suite: 'storage', timeout: 600, env: format_3_env)
 endforeach
 
-executable('make_fixture', 'make_fixture.cc', dependencies: storage_testing)
+executable('make_fixture', 'make_fixture.cc', dependencies: storage_testing, override_options: cold)
