@@ -89,6 +89,10 @@ class Shell:
             self.lines.put(line.rstrip("\n"))
 
     def with_real_numbers(self, text):
+        if first := re.search(r"vesperctl cluster .*--port (\d+)", text):
+            free = set(free_ports(20))
+            real = min(port for port in free if free.issuperset(range(port, port + 5)))
+            self.replaced.update({str(int(first[1]) + node): str(real + node) for node in range(5)})
         for port in re.findall(r"127\.0\.0\.1:(\d+)", text):
             if port not in self.replaced:
                 self.replaced[port] = str(free_ports(1)[0])

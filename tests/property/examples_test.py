@@ -40,6 +40,17 @@ def build_lock(arguments):
          *shlex.split(flags), "-o", "lock"])
 
 
+def follow_readme(arguments):
+    """Runs the README's commands, which use the library in the build folder. Meson has built it already."""
+    block = re.search(r"```sh\napps/build property\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+    if any(word.startswith(("-fsanitize", "--coverage")) for word in arguments.compiler):
+        block = block.replace("\nc++ ", f"\n{shlex.join(arguments.compiler)} ")
+    pathlib.Path("build-quickstart").symlink_to(arguments.build)
+    pathlib.Path("tests").symlink_to(ROOT / "tests")
+    output = run(block, RC_PARAMS="seed=1")
+    assert "violation=always" in line_of(output, "FAIL") and "cases=100" in line_of(output, "PASS"), output
+
+
 def check_example(program, fix, violation, seeds=(1,)):
     for seed in seeds:
         output = run([program], 1, RC_PARAMS=f"seed={seed}")
@@ -80,6 +91,7 @@ def main():
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
+        follow_readme(arguments)
         build_lock(arguments)
         check_example("./lock", "--fenced", "always", seeds=(2, 3))
         check_example(arguments.queue, "--idempotent", "assertion")
