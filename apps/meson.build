@@ -27,6 +27,8 @@ sim_commands = static_library('sim_commands',
   dependencies: [sim, cli11, rapidjson], override_options: cold)
 vesper_sim = executable('vesper-sim',
   link_whole: [core_lib, service_lib, sim_libs, sim_commands], link_with: [source_id, usage, version],
+  # Otherwise libfmt and libstdc++ would call unoptimised copies of their own templates.
+  link_args: '-Wl,--exclude-libs=libvesper_sim_cold.a:libsim_commands.a',
   dependencies: [sim_allocator, sim], install: true)
 
 vesperctl_commands = static_library('vesperctl_commands',
