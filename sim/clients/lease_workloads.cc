@@ -102,7 +102,9 @@ class CandidateWorkload final : public Workload {
   void on_locked(const std::string& key, kv::Revision at) {
     execute({kv::Range{.keys = {key, {}}, .revision = at}}, [this, key](const Response& response) {
       const auto* found = response.part<kv::Ranged>();
-      found ? hold(key, found->records.at(0).fields().created) : release(key, 0);
+      // After a restore, this revision may belong to another history, which lacks the key.
+      if (found == nullptr || found->records.empty()) return release(key, 0);
+      hold(key, found->records.front().fields().created);
     });
   }
 

@@ -34,6 +34,10 @@ std::map<std::size_t, RunResult> run_in(std::size_t processes, std::size_t items
   return results;
 }
 
+TEST_CASE("a client whose lock a second restore has undone goes on") {
+  CHECK(run_seed(520136375821).passed);
+}
+
 TEST_CASE("a drawn scenario has no ranges, and is the same after it is written and read back") {
   std::set<std::uint64_t> sizes;
   std::set<std::size_t> actions;
