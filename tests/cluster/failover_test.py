@@ -204,19 +204,25 @@ int fdatasync(int fd) { return slowly("fdatasync", fd); }
 """
 
 
-# A disk whose first sync hangs, and whose other syncs fail, while that file exists.
+# While that file exists, the sync of a snapshot hangs. All later syncs fail.
 DYING_DISK = r"""
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-static int has_hung;
+static _Atomic int has_hung;
 int fdatasync(int fd) {
-  if (access(getenv("VESPER_TEST_SLOW_DISK"), F_OK) != 0) return (int)syscall(SYS_fdatasync, fd);
-  if (!__sync_lock_test_and_set(&has_hung, 1)) {
+  char link[32], path[4096] = "";
+  snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+  if (readlink(link, path, sizeof path - 1) > 0 && strstr(path, "/snapshot") &&
+      access(getenv("VESPER_TEST_SLOW_DISK"), F_OK) == 0) {
+    has_hung = 1;
     while (truncate(getenv("VESPER_TEST_SLOW_DISK"), 1) == 0) pause();
   }
+  if (!has_hung) return (int)syscall(SYS_fdatasync, fd);
   errno = EIO;
   return -1;
 }
