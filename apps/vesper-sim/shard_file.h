@@ -16,7 +16,7 @@
 //   scenarios         empty: random ones; the hash is of the scenario's content
 //   runs              number of runs in this shard
 //   at, event         time in ns and event number of the run's end, or of its violation
-//   marks             sim/check/marks.h: their names; in a run, how often each was reached
+//   marks             sim/world/marks.h: their names; in a run, how often each was reached
 //   recovery          sim/check/recovery.h: hundredths of election timeouts for each step, or null
 //   wall              seconds that the shard has taken so far, in all processes that ran it
 //   crc               CRC-32C of the line up to `,"crc"`

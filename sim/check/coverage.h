@@ -1,11 +1,11 @@
-// Counts which marks (sim/check/marks.h) the runs of a search reached, and which marks no run
+// Counts which marks (sim/world/marks.h) the runs of a search reached, and which marks no run
 // reached. vesper-sim hunt adds the marks of each run and prints the report.
 #pragma once
 
 #include <array>
 #include <string>
 
-#include "sim/check/marks.h"
+#include "sim/world/marks.h"
 
 namespace vesper::sim {
 

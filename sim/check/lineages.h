@@ -19,8 +19,8 @@
 #include <set>
 #include <vector>
 
-#include "sim/check/marks.h"
 #include "sim/check/violation.h"
+#include "sim/world/marks.h"
 
 namespace vesper::sim {
 

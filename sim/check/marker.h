@@ -1,4 +1,4 @@
-// Records which marks (sim/check/marks.h) a run reaches. It is an observer of the runner, not a
+// Records which marks (sim/world/marks.h) a run reaches. It is an observer of the runner, not a
 // checker.
 #pragma once
 
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/check/marks.h"
+#include "sim/world/marks.h"
 #include "sim/world/observer.h"
 
 namespace vesper::sim {

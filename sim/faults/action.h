@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "sim/faults/stage.h"
-#include "sim/scenario/values.h"
+#include "sim/faults/values.h"
 
 namespace vesper::sim {
 

@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "sim/clients/scripted.h"
-#include "sim/scenario/text.h"
+#include "sim/faults/scripted.h"
 
 namespace vesper::sim {
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "core/base/limits.h"
-#include "sim/scenario/progress_probe.h"
 
 namespace vesper::sim {
 

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <set>
 
-#include "sim/scenario/text.h"
-
 namespace vesper::sim {
 
 std::optional<RuleProblem> OnLinks::check_ends() const {

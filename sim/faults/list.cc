@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "sim/clients/scripted.h"
+#include "sim/faults/scripted.h"
 
 namespace vesper::sim {
 

@@ -1,7 +1,5 @@
 #include "sim/faults/messages.h"
 
-#include "sim/scenario/text.h"
-
 namespace vesper::sim::actions {
 
 std::optional<RuleProblem> Release::check() const {

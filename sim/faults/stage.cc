@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "sim/clients/scripted.h"
+#include "sim/faults/scripted.h"
 
 namespace vesper::sim {
 

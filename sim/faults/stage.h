@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/scenario/values.h"
+#include "sim/faults/values.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {

@@ -1,5 +1,5 @@
 // What a named client can do in a step. Like an action (action.h), each verb has kWord, keys and
-// perhaps check. kExpects lists the keys of `expect` that fit its answer. sim/clients/scripted.h
+// perhaps check. kExpects lists the keys of `expect` that fit its answer. sim/faults/scripted.h
 // carries the verbs out.
 #pragma once
 

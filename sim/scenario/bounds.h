@@ -10,7 +10,7 @@
 #include "core/base/limits.h"
 #include "core/base/time.h"
 #include "core/base/version.h"
-#include "sim/scenario/values.h"
+#include "sim/faults/values.h"
 
 namespace vesper::sim::bounds {
 

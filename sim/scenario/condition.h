@@ -27,8 +27,8 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "sim/faults/values.h"
 #include "sim/scenario/quantity.h"
-#include "sim/scenario/values.h"
 
 namespace vesper::sim {
 

@@ -9,13 +9,11 @@
 #include <string>
 #include <string_view>
 
+#include "sim/faults/values.h"
 #include "sim/scenario/blame.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {
-
-// Reserved for the probe: no scenario may put it.
-inline constexpr std::string_view kProbeKey = "progress";
 
 struct ProgressProbe {
   // Runs one event. Returns false if a check failed and the run is over.

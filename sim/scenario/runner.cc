@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "sim/check/marker.h"
-#include "sim/clients/scripted.h"
+#include "sim/faults/scripted.h"
 #include "sim/scenario/blame.h"
 #include "sim/scenario/checks.h"
 #include "sim/scenario/expectations.h"

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "sim/check/marks.h"
 #include "sim/check/recovery.h"
 #include "sim/check/violation.h"
 #include "sim/scenario/driver.h"
 #include "sim/scenario/scenario.h"
+#include "sim/world/marks.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {

@@ -12,8 +12,8 @@
 
 #include "core/base/limits.h"
 #include "sim/faults/list.h"
+#include "sim/faults/values.h"
 #include "sim/scenario/condition.h"
-#include "sim/scenario/values.h"
 #include "sim/service/spec.h"
 
 namespace vesper::sim {

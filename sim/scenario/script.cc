@@ -6,7 +6,7 @@
 #include <charconv>
 
 #include "sim/check/store_model.h"
-#include "sim/clients/scripted.h"
+#include "sim/faults/scripted.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {

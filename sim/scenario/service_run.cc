@@ -4,9 +4,9 @@
 
 #include "sim/check/service/checker.h"
 #include "sim/clients/probe.h"
-#include "sim/clients/scripted.h"
 #include "sim/clients/workloads.h"
 #include "sim/scenario/budget.h"
+#include "sim/scenario/named_clients.h"
 #include "sim/service/server.h"
 
 namespace vesper::sim {
@@ -39,7 +39,7 @@ ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& call
     world.attach(NodeId(id), server);
   }
   if (has_step<actions::ByClient>(scenario))
-    parts_->named = ScriptedClients::make(scenario, parts_->cluster);
+    parts_->named = make_named_clients(scenario, parts_->cluster);
 }
 
 ServiceRun::~ServiceRun() = default;

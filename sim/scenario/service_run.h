@@ -4,9 +4,9 @@
 #include <memory>
 
 #include "sim/check/calls.h"
-#include "sim/check/marks.h"
 #include "sim/scenario/progress_probe.h"
 #include "sim/scenario/scenario.h"
+#include "sim/world/marks.h"
 
 namespace vesper::sim {
 

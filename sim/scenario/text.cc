@@ -19,9 +19,6 @@ Error expected(std::string_view what, std::string_view text) {
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
 }
-bool is_letter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
 
 // Removes a decimal number from the front of `text`. Its unit is 1/scale, a power of ten.
 std::optional<std::int64_t> take_decimal(std::string_view& text, std::int64_t scale) {
@@ -55,21 +52,6 @@ struct DurationUnit {
 };
 constexpr std::array<DurationUnit, 5> kUnits = {
     {{"m", 60'000'000'000}, {"s", 1'000'000'000}, {"ms", 1'000'000}, {"us", 1'000}, {"ns", 1}}};
-
-constexpr std::array<std::pair<std::string_view, Selector::Kind>, 6> kGroupSelectors = {
-    {{"leader", Selector::Kind::kLeader},
-     {"all", Selector::Kind::kAll},
-     {"up", Selector::Kind::kUp},
-     {"down", Selector::Kind::kDown},
-     {"followers", Selector::Kind::kFollowers},
-     {"rest", Selector::Kind::kRest}}};
-
-std::optional<Selector::Kind> find_group(std::string_view text) {
-  for (const auto& [name, kind] : kGroupSelectors) {
-    if (text == name) return kind;
-  }
-  return std::nullopt;
-}
 
 // A number of a frame is below a billion, which is more than any run sends.
 constexpr std::size_t kFrameDigits = 9;
@@ -190,14 +172,6 @@ std::optional<std::uint32_t> parse_node(std::string_view text) {
   return parse_number(text.substr(1), 4);
 }
 
-bool is_name(std::string_view text) {
-  if (text.empty() || text.size() > 40 || !is_letter(text[0])) return false;
-  for (const char c : text) {
-    if (!is_letter(c) && !is_digit(c) && c != '-' && c != '_') return false;
-  }
-  return true;
-}
-
 bool is_free_name(std::string_view text) {
   return is_name(text) && !parse_node(text) && !find_group(text) && !is_condition_word(text);
 }
@@ -235,34 +209,6 @@ Result<Selector> parse_selector(std::string_view text) {
   return expected(
       "a node: n0, leader, follower[0], followers, all, up, down, rest or a name given by `as`",
       text);
-}
-
-std::string format_selector(const Selector& selector) {
-  switch (selector.kind) {
-    case Selector::Kind::kNode:
-      return fmt::format("n{}", selector.number);
-    case Selector::Kind::kFollower:
-      return fmt::format("follower[{}]", selector.number);
-    case Selector::Kind::kName:
-      return selector.name;
-    default:
-      break;
-  }
-  for (const auto& [name, kind] : kGroupSelectors) {
-    if (selector.kind == kind) return std::string(name);
-  }
-  VESPER_UNREACHABLE();
-}
-
-std::optional<std::size_t> find_word(std::span<const std::string_view> words,
-                                     std::string_view word) {
-  const auto found = std::find(words.begin(), words.end(), word);
-  if (found == words.end()) return std::nullopt;
-  return static_cast<std::size_t>(found - words.begin());
-}
-
-std::string one_of(std::span<const std::string_view> words) {
-  return fmt::format("one of {}", fmt::join(words, ", "));
 }
 
 }  // namespace vesper::sim

@@ -29,10 +29,6 @@ std::string format_rate(Rate rate);
 std::string format_parts(Parts parts);
 
 Result<Selector> parse_selector(std::string_view text);
-std::string format_selector(const Selector& selector);
-bool is_name(std::string_view text);
-inline constexpr std::string_view kNameExpected =
-    "expected a name: a letter, then at most 39 letters, digits, '-' or '_'";
 // Whether a step may give this name to a node: it is not a word of the language.
 bool is_free_name(std::string_view text);
 // "n3" gives 3.
@@ -77,22 +73,11 @@ constexpr std::string_view name_in_file(Enum value) {
   return kNames<Enum>[static_cast<std::size_t>(value)];
 }
 
-// Words for which there is no type: the messages, and in the order of storage::DiskOp the
-// operations of a disk.
-inline constexpr std::string_view kMessageTypes[] = {
-    "PreVoteRequest", "PreVoteReply",     "VoteRequest",    "VoteReply",  "AppendRequest",
-    "AppendReply",    "HeartbeatRequest", "HeartbeatReply", "TimeoutNow", "SnapshotRequest",
-    "SnapshotReply",  "ReadIndexRequest", "ReadIndexReply"};
 // What a follower and its leader exchange for calls of clients.
 inline constexpr std::string_view kCallFrameTypes[] = {"Forward", "LeaseRequest", "LeaseReply"};
+// The operations of a disk, in the order of storage::DiskOp.
 inline constexpr std::string_view kDiskOps[] = {"create", "write",          "rename", "remove",
                                                 "sync",   "sync-directory", "read"};
 static_assert(std::size(kDiskOps) == std::variant_size_v<storage::DiskOp>);
-
-// The place of the word in the list; nullopt: it is not in the list.
-std::optional<std::size_t> find_word(std::span<const std::string_view> words,
-                                     std::string_view word);
-// "one of a, b, c"
-std::string one_of(std::span<const std::string_view> words);
 
 }  // namespace vesper::sim

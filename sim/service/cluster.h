@@ -1,9 +1,9 @@
 // The servers of a world, and what they share with their clients.
 #pragma once
 
-#include "sim/check/marks.h"
 #include "sim/service/observer.h"
 #include "sim/service/spec.h"
+#include "sim/world/marks.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {

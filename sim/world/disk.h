@@ -19,8 +19,8 @@
 
 #include "core/base/random.h"
 #include "core/storage/disk.h"
-#include "sim/faults/fault.h"
 #include "sim/world/config.h"
+#include "sim/world/fault.h"
 #include "sim/world/sparse_bytes.h"
 
 namespace vesper::sim {

@@ -14,9 +14,9 @@
 #include "core/node/node.h"
 #include "core/node/wire.h"
 #include "core/raft/ready.h"
-#include "sim/faults/fault.h"
 #include "sim/world/calls.h"
 #include "sim/world/config.h"
+#include "sim/world/fault.h"
 
 namespace vesper::service {
 struct Reply;

@@ -10,6 +10,7 @@ FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
 CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "bootstrap", "record", "service")
+SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "picture", "replay", "search", "property")
 NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "peer_vitals.", "vitals.", "disk/", "address/", "tls/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
@@ -21,7 +22,8 @@ ARROWS = {
                      "core/raft/ready.h", "core/raft/log.h"),
     **{f"core/{layer}": tuple(f"core/{lower}/" for lower in CORE_LAYERS[:CORE_LAYERS.index(layer) + 1])
        for layer in ("snapshot", "node", "offline", "bootstrap", "record", "service")},
-    "sim": ("core/", "sim/"),
+    **{f"sim/{layer}": ("core/", *(f"sim/{lower}/" for lower in SIM_LAYERS[:height + 1]))
+       for height, layer in enumerate(SIM_LAYERS)},
     **{f"net/{layer[:-1]}": ("core/", *(f"net/{lower}" for lower in NET_LAYERS[:height + 1]))
        for height, layer in enumerate(NET_LAYERS)},
     "apps": ("core/", "apps/", "sim/", "net/"),

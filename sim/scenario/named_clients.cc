@@ -1,10 +1,10 @@
-#include "sim/clients/scripted.h"
+#include "sim/scenario/named_clients.h"
 
 #include <fmt/core.h>
 
 #include "sim/clients/lease_keeper.h"
-#include "sim/clients/scripted_calls.h"
 #include "sim/clients/watch_stream.h"
+#include "sim/scenario/scripted_calls.h"
 #include "sim/scenario/serializer.h"
 
 namespace vesper::sim {
@@ -293,7 +293,7 @@ class NamedClients final : public ScriptedClients {
 
 }  // namespace
 
-std::unique_ptr<ScriptedClients> ScriptedClients::make(const Scenario& scenario, Cluster& cluster) {
+std::unique_ptr<ScriptedClients> make_named_clients(const Scenario& scenario, Cluster& cluster) {
   return std::make_unique<NamedClients>(scenario, cluster);
 }
 

@@ -1,4 +1,4 @@
-#include "sim/clients/scripted_calls.h"
+#include "sim/scenario/scripted_calls.h"
 
 #include <deque>
 

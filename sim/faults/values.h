@@ -1,8 +1,9 @@
-// Selectors such as "leader" or "follower[0]", and time spans. text.h has their text forms, and
-// those of the values in sim/world/config.h.
+// The values in steps: selectors such as "leader" or "follower[0]", time spans, names and words.
+// sim/scenario/text.h parses them.
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 #include "core/base/time.h"
@@ -40,5 +41,26 @@ struct Span {
   std::int64_t election_timeouts = 0;
   bool operator==(const Span&) const = default;
 };
+
+// The kind that a word such as "all" stands for.
+std::optional<Selector::Kind> find_group(std::string_view text);
+std::string format_selector(const Selector& selector);
+bool is_name(std::string_view text);
+inline constexpr std::string_view kNameExpected =
+    "expected a name: a letter, then at most 39 letters, digits, '-' or '_'";
+
+inline constexpr std::string_view kMessageTypes[] = {
+    "PreVoteRequest", "PreVoteReply",     "VoteRequest",    "VoteReply",  "AppendRequest",
+    "AppendReply",    "HeartbeatRequest", "HeartbeatReply", "TimeoutNow", "SnapshotRequest",
+    "SnapshotReply",  "ReadIndexRequest", "ReadIndexReply"};
+
+// The place of the word in the list; nullopt: it is not in the list.
+std::optional<std::size_t> find_word(std::span<const std::string_view> words,
+                                     std::string_view word);
+// "one of a, b, c"
+std::string one_of(std::span<const std::string_view> words);
+
+// Reserved for the probe at the end of a run: no scenario may put it.
+inline constexpr std::string_view kProbeKey = "progress";
 
 }  // namespace vesper::sim

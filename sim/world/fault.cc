@@ -1,4 +1,4 @@
-#include "sim/faults/fault.h"
+#include "sim/world/fault.h"
 
 #include <fmt/format.h>
 

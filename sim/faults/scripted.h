@@ -3,13 +3,12 @@
 // its place in the scenario.
 #pragma once
 
-#include <memory>
+#include <optional>
+#include <string>
 
-#include "sim/scenario/scenario.h"
+#include "core/node/requests.h"
 
 namespace vesper::sim {
-
-struct Cluster;
 
 struct WrongAnswer {
   std::size_t step = 0;
@@ -20,8 +19,6 @@ struct WrongAnswer {
 
 class ScriptedClients {
  public:
-  // Both must outlive the result.
-  static std::unique_ptr<ScriptedClients> make(const Scenario& scenario, Cluster& cluster);
   virtual ~ScriptedClients() = default;
 
   // Why the step cannot begin yet.

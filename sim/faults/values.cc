@@ -1,0 +1,69 @@
+#include "sim/faults/values.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+namespace vesper::sim {
+
+namespace {
+
+constexpr std::array<std::pair<std::string_view, Selector::Kind>, 6> kGroupSelectors = {
+    {{"leader", Selector::Kind::kLeader},
+     {"all", Selector::Kind::kAll},
+     {"up", Selector::Kind::kUp},
+     {"down", Selector::Kind::kDown},
+     {"followers", Selector::Kind::kFollowers},
+     {"rest", Selector::Kind::kRest}}};
+
+bool is_letter(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+}
+
+}  // namespace
+
+std::optional<Selector::Kind> find_group(std::string_view text) {
+  for (const auto& [name, kind] : kGroupSelectors) {
+    if (text == name) return kind;
+  }
+  return std::nullopt;
+}
+
+bool is_name(std::string_view text) {
+  if (text.empty() || text.size() > 40 || !is_letter(text[0])) return false;
+  for (const char c : text) {
+    if (!is_letter(c) && (c < '0' || c > '9') && c != '-' && c != '_') return false;
+  }
+  return true;
+}
+
+std::string format_selector(const Selector& selector) {
+  switch (selector.kind) {
+    case Selector::Kind::kNode:
+      return fmt::format("n{}", selector.number);
+    case Selector::Kind::kFollower:
+      return fmt::format("follower[{}]", selector.number);
+    case Selector::Kind::kName:
+      return selector.name;
+    default:
+      break;
+  }
+  for (const auto& [name, kind] : kGroupSelectors) {
+    if (selector.kind == kind) return std::string(name);
+  }
+  VESPER_UNREACHABLE();
+}
+
+std::optional<std::size_t> find_word(std::span<const std::string_view> words,
+                                     std::string_view word) {
+  const auto found = std::find(words.begin(), words.end(), word);
+  if (found == words.end()) return std::nullopt;
+  return static_cast<std::size_t>(found - words.begin());
+}
+
+std::string one_of(std::span<const std::string_view> words) {
+  return fmt::format("one of {}", fmt::join(words, ", "));
+}
+
+}  // namespace vesper::sim
