@@ -39,7 +39,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 39> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 41> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
@@ -62,6 +62,8 @@ inline constexpr std::array<Bound<std::uint64_t>, 39> kNumbers = {{
     {"[cluster]", "slice_keys", 1, kBillion},
     {"[cluster]", "memory_limit", 0, 1'000 * kBillion},
     {"[cluster]", "memory_step", 0, 1'000 * kBillion},
+    {"[cluster]", "memory_swing", 0, 1'000 * kBillion},
+    {"[cluster]", "old_nodes", 0, limits::kNodes},
     {"[cluster]", "store_bytes_max", 1, 1'000 * kBillion},
     // 1'000'000 is a clock that stands still, and no lease can allow for that.
     {"[cluster]", "lease_drift_ppm", 0, 999'999},

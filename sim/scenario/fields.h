@@ -60,6 +60,8 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
       cluster.store.memory_limit);
   visitor.field(KeyWord{"memory_step", "each further node has this much more"},
                 cluster.store.memory_step);
+  visitor.field(KeyWord{"memory_swing", "a node has this much more after every second start"},
+                cluster.store.memory_swing);
   visitor.field(KeyWord{"preformed", "skips the bootstrap, which needs all nodes"},
                 cluster.preformed);
   visitor.field(
@@ -67,6 +69,10 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
       cluster.named);
   visitor.field(KeyWord{"version", "initial cluster version; an older one implies `preformed`"},
                 cluster.version);
+  visitor.field(KeyWord{"old_nodes", "so many initial members, from n0 on, read no later version"},
+                cluster.old_nodes);
+  visitor.field(KeyWord{"upgrade_at", "from this time on, a restart upgrades them; 0s: never"},
+                cluster.upgrade_at);
 }
 
 template <class Visitor>

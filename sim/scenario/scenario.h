@@ -28,6 +28,7 @@ struct StoreSpec {
   // That of n0; 0: no node has one. Each further node has `memory_step` more.
   Range<std::uint64_t> memory_limit = 0;
   Range<std::uint64_t> memory_step = 0;
+  Range<std::uint64_t> memory_swing = 0;
   bool operator==(const StoreSpec&) const = default;
 };
 
@@ -67,6 +68,8 @@ struct ClusterSpec {
   bool preformed = false;
   // The cluster version at the start. An older one than the newest implies `preformed`.
   Range<std::uint64_t> version = kNewestVersion.value();
+  Range<std::uint64_t> old_nodes = 0;
+  Range<Duration> upgrade_at;
   // Nodes and spares.
   std::size_t machines() const { return nodes.value() + spares.value(); }
   bool operator==(const ClusterSpec&) const = default;

@@ -76,6 +76,10 @@ WorldConfig world_config_of(const Scenario& scenario) {
   config.spares = static_cast<std::uint32_t>(scenario.cluster.spares.value());
   config.node = node_config_of(scenario.cluster);
   config.memory_step = scenario.cluster.store.memory_step.value();
+  config.memory_swing = scenario.cluster.store.memory_swing.value();
+  config.old_nodes = scenario.cluster.old_nodes.value();
+  const Duration upgrade = scenario.cluster.upgrade_at.value();
+  config.upgrade_at = upgrade == Duration() ? Instant::never() : Instant() + upgrade;
   config.turn_delay_max = scenario.cluster.turn_delay_max.value();
   config.preformed = scenario.cluster.preformed;
   config.named = scenario.cluster.named;

@@ -249,6 +249,11 @@ struct WorldConfig {
   std::map<NodeId, Preset> presets;
   // If nodes have a limit of memory, each has so much more than the one before it.
   std::uint64_t memory_step = 0;
+  // And so much more after every second start.
+  std::uint64_t memory_swing = 0;
+  // The first so many founders announce `version` as their highest, if they start before the time.
+  std::uint64_t old_nodes = 0;
+  Instant upgrade_at;
   // Nodes are started by name, and find their ids (sim/world/named.h).
   bool named = false;
 };

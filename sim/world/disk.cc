@@ -59,7 +59,7 @@ void SimDisk::set_room(std::optional<Room> room) {
 
 // --- As the node sees it ---
 
-Result<std::vector<storage::FileInfo>> SimDisk::list() {
+std::vector<storage::FileInfo> SimDisk::files() const {
   std::vector<storage::FileInfo> files;
   for (const auto& [name, file] : names_) files.push_back({name, files_.at(file).bytes.size()});
   return files;

@@ -43,7 +43,7 @@ class SimDisk final : public storage::Disk {
   SimDisk(const Options& options, DiskSchedule& schedule);
 
   // --- For the node ---
-  Result<std::vector<storage::FileInfo>> list() override;
+  Result<std::vector<storage::FileInfo>> list() override { return files(); }
   Result<SharedBytes> read(const std::string& name) override;
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override;
   void submit(storage::DiskBatch batch) override;
@@ -65,6 +65,9 @@ class SimDisk final : public storage::Disk {
   // Reads a file for a tool or a fault, not for the node: injected errors do not apply.
   Result<SharedBytes> look_at(const std::string& name,
                               storage::FileRange range = {0, SIZE_MAX}) const;
+  std::vector<storage::FileInfo> files() const;
+  bool is_idle() const { return lanes_[0].batches.empty() && lanes_[1].batches.empty(); }
+  bool is_idle(storage::DiskLane of) const { return lanes_[index(of)].batches.empty(); }
   void set_config(const DiskSpec& config) { config_ = config; }
   const DiskSpec& config() const { return config_; }
   // Random stream for the place of damage. Crashes have their own.

@@ -82,6 +82,7 @@ struct StoreContents {
 // Both in sim/service/call.h.
 struct Attempt;
 struct CallStep;
+class SimDisk;
 
 class WorldObserver {
  public:
@@ -121,6 +122,8 @@ class WorldObserver {
   virtual void on_configuration(Instant /*at*/, const node::NodeView& /*view*/, Index /*index*/,
                                 const raft::Configuration& /*configuration*/) {}
   virtual void on_node_event(Instant /*at*/, const node::NodeEvent& /*event*/) {}
+  // A turn is over, and the node goes on. Its service has not run yet.
+  virtual void on_turn_end(Instant /*at*/, const node::Node& /*node*/, const SimDisk& /*disk*/) {}
   // A request was handed to the node; the node answered it, even if its client no longer waits. The
   // id is the one that the node uses.
   virtual void on_request_taken(Instant /*at*/, NodeId /*node*/, RequestId /*request*/) {}

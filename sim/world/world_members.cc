@@ -102,6 +102,7 @@ bool WorldImpl::go_on_with_members() {
 void WorldImpl::ask_as_operator(Member& asked, const node::Request& request) {
   const RequestId id(kOfOperator | ++operator_requests);
   observers.tell<&WorldObserver::on_request_taken>(now, asked.id, id);
+  observers.tell<&WorldObserver::on_submitted>(now, asked.id, id, request, OperationId());
   asked.node->on_request(id, request);
   after_input(asked);
 }

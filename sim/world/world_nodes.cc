@@ -141,7 +141,8 @@ void WorldImpl::start_node(Member& member) {
   node::NodeConfig node_config = config.node;
   node_config.id = member.id;
   if (config.node.store.memory_limit != 0)
-    node_config.store.memory_limit += config.memory_step * member.id.value();
+    node_config.store.memory_limit +=
+        config.memory_step * member.id.value() + config.memory_swing * (member.life / 2 % 2);
   if (member.id.value() < config.nodes) {
     node_config.cluster_size = config.nodes;
     // A run begins when the founders have listened for an older cluster, and heard none.
@@ -304,6 +305,8 @@ void WorldImpl::take_turn(Member& member) {
     if (!member.has_stopped) note_stop(member, member.node->stop_reason());
     return;
   }
+  if (!member.is_silenced)
+    observers.tell<&WorldObserver::on_turn_end>(now, *member.node, member.disk);
   if (member.frontend != nullptr && !member.is_silenced) member.frontend->after_turn();
   arm_timer(member);
 }
