@@ -5,11 +5,14 @@
 
 #include <cstddef>
 
+#include "core/base/check.h"
+
 namespace vesper {
 
 class Budget {
  public:
   explicit Budget(std::size_t bound) : bound_(bound), free_(bound) {}
+  ~Budget() { VESPER_CHECK(used() == 0); }
   Budget(const Budget&) = delete;
   Budget& operator=(const Budget&) = delete;
 
@@ -49,6 +52,8 @@ class Budget {
     // The same, but the share may also shrink, which always succeeds.
     bool resize(std::size_t amount) {
       if (amount > amount_) return grow_to(amount);
+      VESPER_CHECK(amount_ <= budget_.used());
+      VESPER_CHECK(amount_ <= account_->used);
       budget_.free_ += amount_ - amount;
       account_->used -= amount_ - amount;
       amount_ = amount;
@@ -59,6 +64,7 @@ class Budget {
     void give_back() { resize(0); }
     // From now on it counts for another client, even beyond that client's share.
     void move_to(Account& account) {
+      VESPER_CHECK(amount_ <= account_->used);
       account_->used -= amount_;
       account_ = &account;
       account_->used += amount_;

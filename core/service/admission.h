@@ -19,6 +19,7 @@ class Admission {
 
  public:
   Admission(std::size_t requests, std::size_t bytes) : requests_(requests), bytes_(bytes) {}
+  ~Admission() { VESPER_CHECK(clients_.empty()); }
 
   // What one call uses. It counts until the work is done, even if its client has left.
   class Ticket {
@@ -27,7 +28,10 @@ class Admission {
       Clients& all;
       Clients::iterator own;
       ~Entry() {
-        if (--own->second.tickets == 0) all.erase(own);
+        if (--own->second.tickets > 0) return;
+        VESPER_CHECK(own->second.requests.used == 0);
+        VESPER_CHECK(own->second.bytes.used == 0);
+        all.erase(own);
       }
     } entry_;
 

@@ -45,6 +45,7 @@ class ElectionHandler : public HandlerOf<Asked> {
 
   // Waits until one of the watchers has an event, and ends them.
   void await(const std::vector<kv::Interest>& interests, kv::Revision from) {
+    VESPER_CHECK(watchers_ == 0);
     this->set_long_lived();
     this->outlive_password();
     for (const kv::Interest& each : interests)

@@ -85,9 +85,11 @@ void Handler::tell(const node::Request& request) {
 
 void Handler::execute(const Execute& operation, Then then, Then if_over) {
   if (!count_request(true)) return;
+  VESPER_CHECK(!operation_);
   const bool is_cancellable = !if_over;
   auto go_on = [this, self = shared_from_this(), before = effect_, then = std::move(then),
                 if_over = std::move(if_over)](const node::Answer& answer) {
+    VESPER_CHECK(ticket_.requests.amount() == 1);
     operation_.reset();
     if (effect_of(answer) == Effect::kNone) set_effect(before);
     const auto* done = std::get_if<node::Called>(&answer);
@@ -131,12 +133,14 @@ void Handler::after_rights_check(Step then) {
 void Handler::set_timer(Timers::Timer& timer, Duration pause, Step then) {
   if (is_over_) return;
   timer.set(pause, [this, then = std::move(then)] {
+    VESPER_CHECK(!is_over_);
     const auto self = shared_from_this();
     then();
   });
 }
 
 void Handler::after(Duration pause, Step then) {
+  VESPER_CHECK(!next_step_.is_pending());
   set_timer(next_step_, pause, std::move(then));
 }
 
@@ -157,7 +161,10 @@ RequestId Handler::stream() {
 // --- Replies, and the end ---
 
 void Handler::send(kv::Revision at, ReplyBody body) {
-  if (!is_over_) responder_->send({at, std::move(body)});
+  if (is_over_) return;
+  VESPER_CHECK(is_long_lived_ || !has_replied_);
+  has_replied_ = true;
+  responder_->send({at, std::move(body)});
 }
 
 void Handler::reply(kv::Revision at, ReplyBody body) {
@@ -166,11 +173,14 @@ void Handler::reply(kv::Revision at, ReplyBody body) {
 }
 
 void Handler::fail(const node::Answer& answer) {
+  const bool is_failure = effect_of(answer) == Effect::kNone || is_any_of<node::Unknown>(answer);
+  VESPER_CHECK(is_failure);
   if (!is_overdue_ || is_read(answer)) return finish(why_not(answer, view().leader.has_value()));
   if (effect_ == Effect::kNone) finish(deadline_exceeded());  // otherwise after its grace
 }
 
 void Handler::on_deadline() {
+  VESPER_CHECK(!is_over_);
   const auto self = shared_from_this();
   if (effect_ == Effect::kNone) return finish(deadline_exceeded());
   is_overdue_ = true;
@@ -189,6 +199,8 @@ void Handler::on_stop() {
 
 void Handler::finish(std::optional<RpcError> error) {
   if (is_over_) return;
+  VESPER_CHECK(error || has_replied_ || is_long_lived_);
+  VESPER_CHECK(error || !operation_);
   release(error.has_value());
   responder_->end({std::move(error), effect_});
 }
@@ -198,6 +210,7 @@ void Handler::cancel() {
 }
 
 void Handler::release(bool is_abandoned) {
+  VESPER_CHECK(!is_over_);
   is_over_ = true;
   deadline_.cancel();
   next_step_.cancel();

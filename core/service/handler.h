@@ -141,10 +141,12 @@ class Handler : public std::enable_shared_from_this<Handler> {
 
   // --- Replies ---
   std::size_t unsent() const { return is_over_ ? 0 : responder_->unsent(); }
+  // Only a long-lived call may have several replies, or succeed without one.
   void send(kv::Revision at, ReplyBody body);
   // Sends the last reply.
   void reply(kv::Revision at, ReplyBody body = Done());
   void finish(std::optional<RpcError> error = {});
+  // Requires: the answer is a reason for a failure, and not a result.
   virtual void fail(const node::Answer& answer);
   bool is_over() const { return is_over_; }
 
@@ -173,6 +175,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   std::optional<RequestId> stream_;
   Effect effect_ = Effect::kNone;
   bool is_long_lived_ = false;
+  bool has_replied_ = false;
   bool is_overdue_ = false;
   bool is_over_ = false;
 };

@@ -29,12 +29,15 @@ class HashQueue {
   }
 
   void on_hashed(const std::optional<Key>& key) {
+    VESPER_CHECK(!turns_.empty());
     const std::uint64_t client = turns_.front();
     turns_.pop_front();
     std::deque<Key>& queue = queues_.at(client);
     const auto job = jobs_.extract(queue.front());
     queue.pop_front();
     queue.empty() ? void(queues_.erase(client)) : turns_.push_back(client);
+    VESPER_CHECK(turns_.size() == queues_.size());
+    VESPER_CHECK(turns_.empty() == jobs_.empty());
     if (!jobs_.empty()) begin_next();
     for (const Then& then : job.mapped().waiting) then(key);
   }

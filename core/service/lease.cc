@@ -44,6 +44,7 @@ class KeepAliveHandler final : public StreamHandler {
 
   void go_on() {
     if (!authenticator().users().is_enabled() && !is_confirming_) confirmed_ = waiting_.size();
+    VESPER_CHECK(confirmed_ <= waiting_.size());
     const std::size_t window = context_.config.keep_alive_window;
     for (; confirmed_ > 0 && asked_ < window; waiting_.pop_front(), --confirmed_) {
       const kv::LeaseId id = waiting_.front();
@@ -57,10 +58,12 @@ class KeepAliveHandler final : public StreamHandler {
       ++asked_;
       ask<node::LeaseTime>(node::KeepAlive{id}, [this, id](node::LeaseTime time) {
         send(revision(), LeaseRenewed{id, time.granted});
+        VESPER_CHECK(asked_ > 0);
         --asked_;
         go_on();
       });
     }
+    VESPER_CHECK(asked_ <= window);
     const bool is_stuck = asked_ == 0 && confirmed_ > 0;
     if (is_stuck || !has_room(asked_)) return finish(too_many_requests());
     if (confirmed_ < waiting_.size()) return confirm();
@@ -71,6 +74,7 @@ class KeepAliveHandler final : public StreamHandler {
   void confirm() {
     if (std::exchange(is_confirming_, true)) return;
     after_rights_check([this, count = waiting_.size() - confirmed_] {
+      VESPER_CHECK(is_confirming_);
       is_confirming_ = false;
       confirmed_ += count;
       go_on();

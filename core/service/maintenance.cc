@@ -54,7 +54,8 @@ class MoveLeaderHandler final : public HandlerOf<MoveLeader> {
       set_effect(effect_of(answer));
       if (is_any_of<node::Impossible>(answer)) return refuse("bad leader transferee");
       const auto* moved = std::get_if<node::LeaderMoved>(&answer);
-      moved != nullptr && moved->leader == request_.to ? reply(revision()) : fail(answer);
+      if (moved == nullptr) return fail(answer);
+      moved->leader == request_.to ? reply(revision()) : fail(node::Unknown());
     });
   }
 

@@ -14,7 +14,10 @@ node::Request local_barrier() {
 }
 
 void NodeClient::expect(RequestId id, Then then) {
+  VESPER_CHECK(!has_stopped_);
+  const std::size_t before = waiting_.size();
   waiting_.emplace_hint(waiting_.end(), id, std::move(then));
+  VESPER_CHECK(waiting_.size() > before);  // the id is new
 }
 
 void NodeClient::on_answer(RequestId id, const node::Answer& answer) {
@@ -22,7 +25,11 @@ void NodeClient::on_answer(RequestId id, const node::Answer& answer) {
 }
 
 void NodeClient::run() {
-  for (const auto& [then, answer] : due_) then(answer);
+  const std::size_t count = due_.size();
+  for (const auto& [then, answer] : due_) {
+    then(answer);
+    VESPER_CHECK(due_.size() == count);  // the node answers only in its own turn
+  }
   due_.clear();
 }
 

@@ -37,7 +37,7 @@ Service::Service(const Config& config, const node::NodeConfig& node_config,
 CallId Service::open(Request request, CallOptions options, std::unique_ptr<Responder> responder) {
   const CallId id = last_call_ = last_call_.next();
   Opening opening{context_, std::move(options), std::move(responder),
-                  [this, id] { calls_.erase(id); }};
+                  [this, id] { VESPER_CHECK(calls_.erase(id) == 1); }};
   const SharedHandler handler = std::visit(
       [&](auto&& each) {
         return handler_for(std::move(opening), std::forward<decltype(each)>(each));
@@ -162,6 +162,7 @@ void Service::stop() {
   node_.stop();
   authenticator_.stop();
   for (const auto& [id, handler] : std::map(calls_)) handler->on_stop();
+  VESPER_CHECK(usage() == Usage());
 }
 
 }  // namespace vesper::service

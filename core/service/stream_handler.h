@@ -18,6 +18,7 @@ class StreamHandler : public Handler {
     hold(0) ? await_node(true) : finish(too_many_requests());
   }
   void on_message(const Message& message) final {
+    VESPER_CHECK(state_ == State::kWaiting || queue_.empty());
     if (state_ == State::kTaking) return take(message);
     if (enqueue(queue_.end(), message) && state_ == State::kUnused) log_in();
   }
@@ -33,10 +34,12 @@ class StreamHandler : public Handler {
   virtual void on_last_message() {}
 
   void run() final {
+    VESPER_CHECK(state_ == State::kWaiting);
     for (state_ = State::kTaking; state_ == State::kTaking && !queue_.empty() && !is_over();) {
       const Message next = std::move(queue_.front());
       queue_.pop_front();
       queued_.bytes.resize(queued_bytes_ -= memory_of(next));
+      VESPER_CHECK(queue_.empty() == (queued_bytes_ == 0));
       take(next);
       is_taken_again_ = false;
     }
@@ -45,6 +48,8 @@ class StreamHandler : public Handler {
 
   // From within take: takes the message again when the node has all that was committed before.
   void take_again(const Message& message) {
+    VESPER_CHECK(state_ == State::kTaking);
+    VESPER_CHECK(!is_taken_again_);
     enqueue(queue_.begin(), message);
     state_ = State::kWaiting;
     after_read_index([this] {
@@ -64,6 +69,7 @@ class StreamHandler : public Handler {
   }
 
   void on_node_ready() final {
+    VESPER_CHECK(state_ == State::kWaiting);
     if (options_.needs_leader) follow_leader();
     if (!queue_.empty()) return log_in();
     state_ = State::kUnused;

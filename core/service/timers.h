@@ -13,6 +13,7 @@ class Timers {
 
  public:
   explicit Timers(const node::Clock& clock) : clock_(clock) {}
+  ~Timers() { VESPER_CHECK(pending_.empty()); }
 
   // Its destructor cancels it. The Timers must outlive it.
   class Timer {
@@ -28,6 +29,7 @@ class Timers {
       place_ = {all_.now() + after, ++all_.serials_};
       all_.pending_.emplace(*place_, std::move(then));
     }
+    bool is_pending() const { return place_ && all_.pending_.contains(*place_); }
     void cancel() {
       if (place_) all_.pending_.erase(*std::exchange(place_, std::nullopt));
     }

@@ -21,13 +21,16 @@ UnreadEvents::UnreadEvents(const kv::Table& table, std::shared_ptr<const kv::Int
   while (cache_->bytes + bytes_ > cache_->bytes_max) cache_->users.front()->leave_cache();
   cached_.assign(events.begin(), events.end());
   cache_->bytes += bytes_;
+  VESPER_CHECK(cache_->bytes <= cache_->bytes_max);
   in_cache_ = cache_->users.insert(cache_->users.end(), this);
 }
 
 void UnreadEvents::leave_cache() {
   if (std::exchange(cached_, {}).empty()) return;
+  VESPER_CHECK(bytes_ <= cache_->bytes);
   cache_->bytes -= bytes_;
   cache_->users.erase(in_cache_);
+  VESPER_CHECK(!cache_->users.empty() || cache_->bytes == 0);
 }
 
 bool UnreadEvents::is_lost() const {
@@ -41,6 +44,7 @@ bool UnreadEvents::is_lost() const {
 }
 
 void UnreadEvents::read(Position& from, const std::function<bool(const kv::Event&)>& take) const {
+  VESPER_CHECK(!is_lost());
   const auto offer = [&](const std::vector<kv::Event>& events) {
     while (from.skipped < events.size() && take(events[from.skipped])) ++from.skipped;
   };

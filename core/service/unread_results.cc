@@ -11,6 +11,7 @@ UnreadResults::Result::Result(UnreadResults& all, const Freed& freed)
     : all_(all), place_(all.results_.insert(all.results_.end(), this)), freed_(freed) {}
 
 void UnreadResults::Result::on_progress(std::uint64_t own, std::uint64_t shared) {
+  VESPER_CHECK(place_);  // it was not dropped
   if (!all_.is_full()) all_.had_room_at_ = all_.clock_.now();
   all_.own_ += own - std::exchange(own_, own);
   shared_ = shared;
@@ -19,7 +20,9 @@ void UnreadResults::Result::on_progress(std::uint64_t own, std::uint64_t shared)
 
 void UnreadResults::Result::leave() {
   if (place_) all_.results_.erase(*std::exchange(place_, std::nullopt));
+  VESPER_CHECK(own_ <= all_.own_);
   all_.own_ -= std::exchange(own_, 0);
+  VESPER_CHECK(!all_.empty() || all_.own_ == 0);
 }
 
 // An upper bound. Results keep alive no more than their records, and together no more than the

@@ -130,8 +130,10 @@ class WatchHandler final : public StreamHandler {
   }
 
   void forget(node::WatchId id) {
+    VESPER_CHECK(watchers_.contains(id));
     hold(memory_ -= watchers_.extract(id).mapped().memory);
     is_quiet_.erase(id);
+    VESPER_CHECK(watchers_.empty() == (memory_ == 0));
   }
 
   // --- From the node ---
@@ -140,6 +142,7 @@ class WatchHandler final : public StreamHandler {
     if (unsent() > context_.config.unsent_bytes) return when_written([this] { poll(); });
     if (std::exchange(is_polling_, true)) return;
     ask<node::Polled>(node::Poll{stream()}, [this](const node::Polled& news) {
+      VESPER_CHECK(is_polling_);
       is_polling_ = false;
       if (!news->deliveries.empty()) use_token();
       for (const node::Delivery& delivery : news->deliveries) deliver(news, delivery);
