@@ -1,6 +1,6 @@
 // A node leaves this note in its data directory when it must not start there again. Either it was
 // outvoted in a comparison of states (consistency.cc), so its snapshots may be wrong; or a leader
-// contradicted what it had committed (running.cc). No cluster can be recovered from it.
+// contradicted what it had committed (replication.cc). No cluster can be recovered from it.
 #pragma once
 
 #include <string>

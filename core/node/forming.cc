@@ -55,6 +55,7 @@ Status Forming::begin(bool has_identity) {
   const NodeConfig& config = node_->config();
   next_hello_ = node_->now();
   is_stored_ = has_identity;
+  version_ = config.highest_version;
   if (!has_identity) {
     node_->identity() = {.node = config.id, .incarnation = Incarnation(draw_identity())};
     to_write_ = node_->identity();

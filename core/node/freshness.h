@@ -7,7 +7,7 @@
 //     it stops, and applies no later entry until a plain commit record is durable. That record goes
 //     with the next entries, so it costs no sync of its own.
 //
-// Running owns this class.
+// Replication owns this class.
 #pragma once
 
 #include <optional>

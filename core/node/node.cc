@@ -1,6 +1,7 @@
 #include "core/node/node.h"
 
 #include "core/node/divergence_note.h"
+#include "core/node/running.h"
 
 namespace vesper::node {
 
@@ -54,10 +55,12 @@ const char* role_name(Role role) {
 // --- Start ---
 
 Node::Node(NodeConfig config, Environment environment)
-    : config_(std::move(config)), environment_(environment), phase_(Forming(*this)) {
+    : config_(std::move(config)), environment_(environment) {
   VESPER_CHECK(config_.cluster_size <= limits::kNodes);
   VESPER_CHECK(config_.is_joining() || config_.id.value() < config_.cluster_size);
 }
+
+Node::~Node() = default;
 
 Status Node::open() {
   VESPER_TRY(refuse_divergence_note(environment_.disk));
@@ -72,7 +75,7 @@ Status Node::open() {
     identity_ = std::move(*stored.value());
     VESPER_TRY(check_identity());
   }
-  if (!identity_.formed()) return std::get<Forming>(phase_).begin(has_identity);
+  if (!identity_.formed()) return forming_.begin(has_identity);
   VESPER_TRY(start_running());
   if (config_.id.value() < identity_.founders.size())
     VESPER_TRY(check_founders_known(config_, raft()->configuration()));
@@ -101,8 +104,8 @@ Status Node::start_running() {
   if (!stored.ok()) return stored.error();
   std::vector<std::string> notes = std::move(stored.value().log.notes);
   const bool is_doubt_new = stored.value().log.is_doubt_new;
-  phase_.emplace<Running>(*this, config_, environment_.clock, std::move(stored.value()))
-      .begin(std::move(notes), is_doubt_new);
+  running_ = std::make_unique<Running>(*this, std::move(stored.value()));
+  running_->replication().begin(std::move(notes), is_doubt_new);
   return {};
 }
 
@@ -114,14 +117,13 @@ void Node::on_message(const SharedBytes& bytes) {
   if (const Status decoded = decode_frame(bytes, frame); !decoded.ok()) {
     return ignore(decoded.error().message);
   }
-  auto* const forming = std::get_if<Forming>(&phase_);
-  if (forming != nullptr && forming->is_overheard(frame)) return;
+  if (!running_ && forming_.is_overheard(frame)) return;
   if (frame.to != config_.id || frame.from == config_.id) {
     return ignore("a frame from n" + std::to_string(frame.from.value()) + " to n" +
                   std::to_string(frame.to.value()));
   }
   if (!is_of_this_list(frame)) return;
-  std::visit([&](auto& phase) { phase.on_frame(frame); }, phase_);
+  running_ ? running_->on_frame(frame) : forming_.on_frame(frame);
 }
 
 // False: the frame is invalid, or its sender has another ip list. It was ignored.
@@ -140,17 +142,16 @@ bool Node::is_of_this_list(const Frame& frame) {
 }
 
 void Node::on_request(RequestId id, const Request& request) {
-  auto* const running = std::get_if<Running>(&phase_);
-  if (running == nullptr || stopped()) return answers_.add(id, Rejected());
-  running->on_request(id, request);
+  if (!running_ || stopped()) return answers_.add(id, Rejected());
+  running_->on_request(id, request);
 }
 
 void Node::on_disk_done(storage::DiskDone done) {
   if (stopped()) return;
-  if (auto* running = std::get_if<Running>(&phase_)) {
-    running->on_disk_done(std::move(done));
+  if (running_) {
+    running_->replication().on_disk_done(std::move(done));
   } else {
-    std::get<Forming>(phase_).on_identity_written(done.status);
+    forming_.on_identity_written(done.status);
   }
 }
 
@@ -159,17 +160,20 @@ void Node::on_disk_done(storage::DiskDone done) {
 void Node::run_turn() {
   const Instant now = environment_.clock.now();
   if (!stopped()) {
-    if (auto* running = std::get_if<Running>(&phase_)) {
-      running->run_turn(now);
-      if (!stopped()) running->check_state(now);
+    if (running_) {
+      running_->run_turn(now);
+      if (!stopped()) running_->replication().check_state(now);
     } else if (identity_.formed()) {
       begin_running(now);
     } else {
-      std::get<Forming>(phase_).run_turn(now);
+      forming_.run_turn(now);
     }
   }
   // The node may have stopped in this turn, and this may be its last one.
-  if (stopped() && running()) std::get<Running>(phase_).end_calls();
+  if (stopped() && running_) {
+    running_->replication().end_requests();
+    running_->driver().end_requests();
+  }
   outbox_.end_turn(stopped() ? Instant::never() : now);
   // Clients must not call back, so the list does not change in this loop.
   for (const auto& [request, answer] : answers_.list) environment_.clients.answer(request, answer);
@@ -178,45 +182,61 @@ void Node::run_turn() {
 
 // This is still start-up: reading the empty log may block.
 void Node::begin_running(Instant now) {
-  const Formed how = std::get<Forming>(phase_).how();
+  const Formed how = forming_.how();
   if (const Status started = start_running(); !started.ok()) return stop(started.error());
   emit(how);
   // The other founders may not know yet that the cluster is formed.
-  auto& running = std::get<Running>(phase_);
   for (std::uint32_t i = 0; i < config_.cluster_size; ++i) {
-    if (NodeId(i) != config_.id) running.tell_formed(NodeId(i));
+    if (NodeId(i) != config_.id) running_->replication().tell_formed(NodeId(i));
   }
-  running.run_turn(now);
+  running_->run_turn(now);
 }
 
 Instant Node::next_deadline() const {
   if (stopped()) return Instant::never();
-  const Instant own = std::visit([](const auto& phase) { return phase.next_deadline(); }, phase_);
+  const Instant own = running_ ? running_->next_deadline() : forming_.next_deadline();
   return std::min(own, outbox_.next_deadline());
 }
 
 // --- View, events and frames ---
 
 const NodeView& Node::view() const {
-  const Running* const running = this->running();
-  if (running == nullptr) view_ = {};
+  if (!running_) view_ = {};
   view_.id = config_.id;
-  view_.phase = stopped()            ? Phase::kStopped
-                : running == nullptr ? Phase::kForming
-                                     : Phase::kRunning;
+  view_.phase = stopped() ? Phase::kStopped : !running_ ? Phase::kForming : Phase::kRunning;
   view_.cluster = identity_.cluster;
   view_.incarnation = identity_.incarnation;
-  if (running != nullptr) running->look(view_);
+  if (running_) running_->replication().look(view_);
   return view_;
 }
 
+const raft::Raft* Node::raft() const {
+  return running_ ? &running_->replication().raft() : nullptr;
+}
+
+const kv::StateMachine* Node::machine() const {
+  return running_ ? &running_->machine() : nullptr;
+}
+
+Result<raft::Log> Node::read_whole_log() const {
+  return running_->replication().read_whole_log();
+}
+
+NodeCounts Node::counts() const {
+  return running_ ? running_->driver().counts() : NodeCounts();
+}
+
 Versions Node::versions() const {
-  if (running() == nullptr) return {.format = std::get<Forming>(phase_).version()};
-  return {.cluster = machine()->version(), .format = running()->format()};
+  if (!running_) return {.format = forming_.version()};
+  return {.cluster = machine()->version(), .format = running_->replication().format()};
 }
 
 MemoryUse Node::memory() const {
-  if (running() != nullptr) return running()->memory();
+  if (running_) {
+    MemoryUse use = running_->driver().memory();
+    running_->replication().add_memory(use);
+    return use;
+  }
   const std::uint64_t limit = config_.store.memory_limit;
   return {limit, limit, std::min(config_.store.memory_max, MemoryPlan(limit).keys())};
 }
@@ -253,8 +273,8 @@ void Node::stop_for_good(const std::string& why) {
 
 void Node::send_frame(NodeId to, FrameBody body) {
   scratch_.clear();
-  const bool is_plain = running() == nullptr || std::holds_alternative<Form>(body);
-  encode_frame({.cluster = is_plain ? identity_.cluster : running()->frame_cluster(),
+  const bool is_plain = !running_ || std::holds_alternative<Form>(body);
+  encode_frame({.cluster = is_plain ? identity_.cluster : running_->replication().frame_cluster(),
                 .incarnation = identity_.incarnation,
                 .from = config_.id,
                 .to = to,

@@ -8,16 +8,21 @@
 // comes after. A stopped node keeps its last phase, so that its state can still be inspected.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
-#include <variant>
 #include <vector>
 
+#include "core/base/memory_plan.h"
+#include "core/node/counts.h"
 #include "core/node/forming.h"
 #include "core/node/initial_cluster.h"
+#include "core/node/memory_use.h"
 #include "core/node/outbox.h"
-#include "core/node/running.h"
+#include "core/node/ports.h"
 #include "core/node/store_options.h"
+#include "core/snapshot/snapshots.h"
+#include "core/storage/wal.h"
 
 namespace vesper::node {
 
@@ -58,6 +63,9 @@ struct NodeConfig {
   InitialCluster initial_cluster;
   // It runs at the URLs of this empty founder, but with another token. Its frames do not count.
   ClusterId other_cluster;
+  // What it announces as the highest version that it reads. With a lower one, it bootstraps and
+  // answers a raise as an older release does.
+  ClusterVersion highest_version = kNewestVersion;
 
   bool is_joining() const { return cluster_size == 0; }
   // While it is empty, such a node has nobody to ask whether its cluster exists.
@@ -71,9 +79,12 @@ struct Versions {
 
 Role role_of(const raft::Raft& raft);
 
+class Running;
+
 class Node final : public FrameSink, public Reporter {
  public:
   Node(NodeConfig config, Environment environment);
+  ~Node() override;
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
@@ -101,18 +112,16 @@ class Node final : public FrameSink, public Reporter {
   const Error& stop_reason() const { return *stop_reason_; }
   // Whether a lone founder has stopped because a cluster has called it. Its owner starts again, and
   // gives the caller's address to Bootstrap.
-  bool was_called() const { return running() == nullptr && std::get<Forming>(phase_).was_called(); }
+  bool was_called() const { return !running_ && forming_.was_called(); }
   // For checkers, right after open: the log with all its entries in memory. Blocking.
   // Requires: raft(). Errors: as WalReader::scan.
-  Result<raft::Log> read_whole_log() const { return running()->read_whole_log(); }
+  Result<raft::Log> read_whole_log() const;
   // For tests and checkers, between turns. Null until the cluster is formed.
-  const raft::Raft* raft() const { return running() == nullptr ? nullptr : &running()->raft(); }
-  const kv::StateMachine* machine() const {
-    return running() == nullptr ? nullptr : &running()->machine();
-  }
+  const raft::Raft* raft() const;
+  const kv::StateMachine* machine() const;
   Versions versions() const;
   MemoryUse memory() const;
-  NodeCounts counts() const { return running() == nullptr ? NodeCounts() : running()->counts(); }
+  NodeCounts counts() const;
 
   // --- For Forming and Running ---
 
@@ -130,11 +139,10 @@ class Node final : public FrameSink, public Reporter {
   void ignore(std::string why) override;
   void stop(Error error) override;
   void stop_for_good(const std::string& why) override;
-  // For all frames except Raft messages, which are too many to copy (Running::send).
+  // For all frames except Raft messages, which are too many to copy (Replication::send).
   void send_frame(NodeId to, FrameBody body) override;
 
  private:
-  const Running* running() const { return std::get_if<Running>(&phase_); }
   Status check_identity() const;
   Status start_running();
   void begin_running(Instant now);
@@ -150,7 +158,8 @@ class Node final : public FrameSink, public Reporter {
   std::uint64_t ignored_ = 0;
   std::vector<std::byte> scratch_;
   mutable NodeView view_;  // kept, because observers get it with every call
-  std::variant<Forming, Running> phase_;
+  Forming forming_{*this};
+  std::unique_ptr<Running> running_;  // once the cluster is formed
 };
 
 }  // namespace vesper::node

@@ -1,6 +1,6 @@
 // Decides which messages of a busy leader may wait for later ones. A follower pays for each wake-up
 // and each sync, however few entries it gets, so fewer and larger deliveries leave time for more
-// writes. To Raft this is a slower network, and safety does not depend on it. Running owns it.
+// writes. To Raft this is a slower network, and safety does not depend on it. Replication owns it.
 #pragma once
 
 #include <map>

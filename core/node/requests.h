@@ -237,4 +237,9 @@ using Answer = std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, 
                             MembersListed, SnapshotPromised, SnapshotRead, Called, Failed,
                             Cancelled, LeaseTime, Watching, Polled, VersionRaised, ReadyToStop>;
 
+template <class... Kinds>
+bool is_any_of(const auto& variant) {
+  return (std::holds_alternative<Kinds>(variant) || ...);
+}
+
 }  // namespace vesper::node

@@ -1,5 +1,5 @@
-// The requests of operators that wait for Raft or for the disk. All have the same timeout. Running
-// owns this class.
+// The requests of operators that wait for Raft or for the disk. All have the same timeout.
+// Replication owns this class.
 #pragma once
 
 #include <deque>

@@ -52,12 +52,12 @@ struct Fingerprint {
   std::uint64_t state_hash = 0;
 };
 
-// "Append this command to the log", to the leader (core/node/writes.h).
+// "Append this command to the log", to the leader (core/node/driver/writes.h).
 struct Forward {
   SharedBytes command;
 };
 
-// Keep-alives, to the leader (core/node/keep_alives.h).
+// Keep-alives, to the leader (core/node/driver/keep_alives.h).
 struct LeaseRequest {
   std::uint64_t batch = 0;
   std::vector<KeepAlive> questions;
@@ -76,7 +76,7 @@ struct VersionReply {
   ClusterVersion highest;
 };
 
-// "My process may use so much memory", from version 3 on (core/node/memory_budget.h).
+// "My process may use so much memory", from version 3 on (core/node/driver/memory_budget.h).
 struct MemoryLimit {
   std::uint64_t bytes = 0;  // not 0
 };

@@ -51,7 +51,7 @@ class Writer {
     field(cluster.members());
     field(cluster.token());
   }
-  void last_field(const auto& value) { field(value); }
+  void field(ClusterVersion version) { out_.u8(static_cast<std::uint8_t>(version.value())); }
 
  private:
   void number(std::uint64_t value) { out_.varint(value); }
@@ -120,10 +120,9 @@ class Reader {
     is_good_ = is_good_ && made.ok();
     if (made.ok()) cluster = std::move(made.value());
   }
-  // Recordings of an earlier release end before it: then it is 0.
-  void last_field(auto& value) {
-    value = {};
-    if (in_.remaining() > 0) field(value);
+  void field(ClusterVersion& version) {
+    version = ClusterVersion(in_.u8());
+    is_good_ = is_good_ && version >= kVersion2 && version <= kNewestVersion;
   }
 
   bool is_good() const { return is_good_ && in_.ok(); }
@@ -154,7 +153,7 @@ template <class Fields, class Config>
 void config_fields(Fields& to, Config& config) {
   auto& [id, cluster_size, addresses, join_by, raft, wal, snapshots, store, request_timeout,
          waiting, unwritten, sessions, check_interval, scrub_pairs, hello_interval, form,
-         listen_intervals, profile, initial_cluster, other_cluster] = config;
+         listen_intervals, profile, initial_cluster, other_cluster, highest_version] = config;
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
   auto& [segment_bytes, cache_bytes] = wal;
@@ -166,17 +165,9 @@ void config_fields(Fields& to, Config& config) {
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);
-  to.last_field(listen_intervals);
-  to.last_field(memory_limit);
-  to.last_field(cache_bytes);
-  to.last_field(request_bytes);
-  to.last_field(operations);
-  to.last_field(history_revisions);
-  to.last_field(progress_interval);
-  to.last_field(profile.name);
-  to.last_field(profile.client_urls);
-  to.last_field(initial_cluster);
-  to.last_field(other_cluster);
+  fields(to, listen_intervals, memory_limit, cache_bytes, request_bytes, operations,
+         history_revisions, progress_interval);
+  fields(to, profile.name, profile.client_urls, initial_cluster, other_cluster, highest_version);
 }
 
 template <class Value, class Of>
@@ -209,14 +200,6 @@ void request_fields(auto& to, Is<ChangeMembers> auto& request) {
 void request_fields(auto& to, Is<ReadSnapshot> auto& request) {
   auto& [snapshot, offset] = request;
   fields(to, snapshot, offset);
-}
-void request_fields(auto& to, Is<MakeSnapshot> auto& request) {
-  auto& [is_local] = request;
-  to.last_field(is_local);
-}
-void request_fields(auto& to, Is<RaiseVersion> auto& request) {
-  auto& [version] = request;
-  to.last_field(version);
 }
 void request_fields(auto& to, Is<KeepAlive> auto& request) {
   auto& [lease, renews] = request;
@@ -384,10 +367,6 @@ Result<NodeConfig> decode_config(ByteView bytes) {
   NodeConfig config;
   Reader take(bytes);
   config_fields(take, config);
-  if (config.store.request_bytes_max == 0) {  // in an earlier release, the limits were fixed
-    config.store.request_bytes_max = limits::kRequestBytes;
-    config.store.transaction_operations_max = limits::kTransactionOperations;
-  }
   if (take.is_done() && may_be_started(config)) return config;
   return Error{ErrorCode::kInvalid, "the node's configuration is invalid"};
 }

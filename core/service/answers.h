@@ -9,10 +9,7 @@ namespace vesper::service {
 RpcError error_of(kv::Failure failure);
 RpcError why_not(const node::Answer& answer, bool has_leader);
 
-template <class... Kinds>
-bool is_any_of(const auto& variant) {
-  return (std::holds_alternative<Kinds>(variant) || ...);
-}
+using node::is_any_of;
 
 // Of a write with this answer.
 inline Effect effect_of(const node::Answer& answer) {

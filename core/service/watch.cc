@@ -1,5 +1,5 @@
-// A stream of watchers. The node decides what each watcher gets (core/node/watches.h). The handler
-// keeps the client's ids and options, and polls only as fast as the client reads.
+// A stream of watchers. The node decides what each watcher gets (core/node/driver/watches.h). The
+// handler keeps the client's ids and options, and polls only as fast as the client reads.
 #include <fmt/format.h>
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // Receives a snapshot from the leader, piece by piece. Each piece is verified and written to a new
-// file. Running owns this class, passes it what Raft received, and replaces its own state machine
-// when the snapshot is durable and loaded.
+// file. Replication owns this class, passes it what Raft received, and replaces its own state
+// machine when the snapshot is durable and loaded.
 //
 // A node has no memory for two stores. If its own is nearly empty, the pieces are loaded as they
 // arrive. Otherwise it keeps serving from its store until the file is durable. Then it **reloads**:

@@ -99,7 +99,6 @@ class Snapshots {
     SharedBytes bytes;
   };
   // Parts that were read and verified, and not taken yet.
-  bool has_parts() const { return !parts_read_.empty(); }
   std::vector<Part> take_parts() { return std::exchange(parts_read_, {}); }
 
   // Whether the disk had no room for the last snapshot.

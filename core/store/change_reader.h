@@ -1,6 +1,6 @@
 // Reads the changes of some keys, in the order in which they were made, in as many turns as it
 // needs. It walks the table's list of changes while that is the shorter way. Over the changes of
-// other keys it jumps, by the versions of its own. Watches (core/node/watches.h) owns it.
+// other keys it jumps, by the versions of its own. Watches (core/node/driver/watches.h) owns it.
 #pragma once
 
 #include "core/store/operation.h"

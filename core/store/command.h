@@ -52,7 +52,7 @@ struct Origin {
   RequestId request;         // finds the request in a recording or a simulation
 };
 struct CallCommand {
-  std::optional<Origin> origin;  // none: the leader's own (core/node/auto_compactor.h)
+  std::optional<Origin> origin;  // none: the leader's own (core/node/driver/auto_compactor.h)
   std::uint64_t memory_max = 0;  // it is in the log, so that all nodes decide the same
   ByteView operation;
   Caller caller;                                       // counts only with an origin

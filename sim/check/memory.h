@@ -1,4 +1,4 @@
-// Checks the nodes' budgets (core/node/memory_budget.h).
+// Checks the nodes' budgets (core/node/driver/memory_budget.h).
 //   memory-limit    an entry carries no higher limits than the leader's, or those of a voter
 //                   that it has heard; and no lower one for the keys than that of the smallest node
 //   memory-account  the accounts of a store cover all records that it holds

@@ -1,10 +1,10 @@
 // The parts of a node that serve clients, each without a node.
 #include <doctest/doctest.h>
 
-#include "core/node/auto_compactor.h"
-#include "core/node/reads.h"
-#include "core/node/watches.h"
-#include "core/node/writes.h"
+#include "core/node/driver/auto_compactor.h"
+#include "core/node/driver/reads.h"
+#include "core/node/driver/watches.h"
+#include "core/node/driver/writes.h"
 #include "tests/storage/memory_disk.h"
 
 namespace vesper::node::node_parts_test {

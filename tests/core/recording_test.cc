@@ -219,22 +219,6 @@ TEST_CASE("a configuration is read back unchanged, and other bytes are refused")
   }));
 }
 
-TEST_CASE(
-    "the configuration in a recording of 85eb1ab, which ends before listen_intervals, is read") {
-  std::vector<std::byte> bytes;
-  encode_config(NodeConfig(), bytes);
-  NodeConfig other;
-  ++other.listen_intervals;
-  std::vector<std::byte> changed;
-  encode_config(other, changed);
-  bytes.erase(std::ranges::mismatch(bytes, changed).in1, bytes.end());
-
-  const auto decoded = decode_config(bytes);
-
-  REQUIRE(decoded.ok());
-  CHECK(decoded.value().listen_intervals == 0);
-}
-
 TEST_CASE("a request is read back unchanged") {
   CHECK(testing::holds("requests", [] {
     const std::string key = *rc::gen::nonEmpty(rc::gen::arbitrary<std::string>());

@@ -142,7 +142,7 @@ class Turn {
     }
   }
 
-  // As HeldMessages::hold (core/node/running.h).
+  // As HeldMessages::hold (core/node/held_messages.h).
   void hold(raft::Message message) {
     if (machine().writes.empty() || bounds_.lies.acknowledges_all) return send(message);
     std::vector<raft::Message>& held = machine().writes.back().messages;
@@ -167,7 +167,7 @@ class Turn {
     machine().writes.erase(machine().writes.begin());
     for (std::size_t i = 0; i < write.records(); ++i) write_record(write, i);
     raft().persisted(machine().now, write.id);
-    // As Running::send_held: messages of a term that the node has left are not sent.
+    // As Replication::send_held: messages of a term that the node has left are not sent.
     for (const raft::Message& message : write.messages) {
       if (message.term == raft().term()) send(message);
     }

@@ -1,6 +1,6 @@
 // One node in an exploration: the production Raft, the contents of its disk, and its unfinished
 // writes with the messages that wait for them. A value: each input makes a new one. step() drives
-// Raft as core/node/running.cc does, one turn per input, and checks what is visible at one node.
+// Raft as node::Replication does, one turn per input, and checks what is visible at one node.
 // Catalog stores the machines and the results, so that each is computed only once.
 //
 // There is no time here: timers fire when the exploration says so. Before each input, the node's

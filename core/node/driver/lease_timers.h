@@ -1,5 +1,5 @@
 // The leader counts the time of the store's leases, on its own clock, and proposes their ends. A
-// new leader gives each lease its full time again. Running owns this class.
+// new leader gives each lease its full time again. StoreDriver owns it.
 //
 // A renewal is answered like a linearizable read. So every end that an earlier leader proposed is
 // applied or will never be, and every later leader begins to count after the client has asked.

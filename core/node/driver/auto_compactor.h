@@ -1,11 +1,11 @@
 // A leader compacts history that is too old or too large. Only its clock decides, and the other
-// nodes learn the result from the log. Running owns this class.
+// nodes learn the result from the log. StoreDriver owns it.
 #pragma once
 
 #include <deque>
 #include <optional>
 
-#include "core/node/memory_budget.h"
+#include "core/node/driver/memory_budget.h"
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
 #include "core/raft/raft.h"

@@ -1,6 +1,6 @@
 // The KeepAlive requests of one node's clients, from their arrival to their answer. Only the leader
 // counts the time of leases (lease_timers.h), so they go to it: one batch at a time, again after a
-// loss or an election. Nothing is written to the log. Running owns this class.
+// loss or an election. Nothing is written to the log. StoreDriver owns it.
 #pragma once
 
 #include <deque>

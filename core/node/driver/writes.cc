@@ -1,4 +1,4 @@
-#include "core/node/writes.h"
+#include "core/node/driver/writes.h"
 
 namespace vesper::node {
 

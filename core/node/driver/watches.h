@@ -1,7 +1,7 @@
 // The watchers of one node. A watcher has a position, never a queue. It is either idle, and then a
 // change of its keys wakes it, or behind, and then it reads the history when its client polls. So a
 // client that does not read costs nothing, and a write costs nothing for watchers of other keys.
-// Running owns this class.
+// StoreDriver owns it.
 #pragma once
 
 #include <deque>
@@ -9,9 +9,9 @@
 #include <set>
 
 #include "core/node/counts.h"
+#include "core/node/driver/watch_index.h"
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
-#include "core/node/watch_index.h"
 #include "core/store/store.h"
 
 namespace vesper::node {

@@ -1,7 +1,7 @@
 // The requests that read the store, from their arrival to their answer, on a leader or a
 // follower. Calls that arrive in one turn share one read index. If Raft loses that read, the node
 // asks again. A read that needs more than a small slice of work continues in later turns, at the
-// revision at which it began. Running owns this class.
+// revision at which it began. StoreDriver owns it.
 #pragma once
 
 #include <deque>

@@ -1,4 +1,4 @@
-#include "core/node/lease_timers.h"
+#include "core/node/driver/lease_timers.h"
 
 namespace vesper::node {
 

@@ -1,4 +1,4 @@
-#include "core/node/keep_alives.h"
+#include "core/node/driver/keep_alives.h"
 
 namespace vesper::node {
 

@@ -1,13 +1,13 @@
 // The requests that change the store, from their arrival to their answer. The node sends a call to
 // the leader, which may be the node itself, and answers when it applies the entry. It sends a write
 // again if the leader changes or nothing happens; core/store/origins.h makes that safe. So a client
-// sees an election only as a delay. Running owns this class.
+// sees an election only as a delay. StoreDriver owns it.
 #pragma once
 
 #include <deque>
 #include <map>
 
-#include "core/node/memory_budget.h"
+#include "core/node/driver/memory_budget.h"
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
 #include "core/raft/raft.h"

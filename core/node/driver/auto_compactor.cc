@@ -1,4 +1,4 @@
-#include "core/node/auto_compactor.h"
+#include "core/node/driver/auto_compactor.h"
 
 namespace vesper::node {
 

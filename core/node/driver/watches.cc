@@ -1,4 +1,4 @@
-#include "core/node/watches.h"
+#include "core/node/driver/watches.h"
 
 #include "core/store/rights.h"
 

@@ -1,4 +1,4 @@
-#include "core/node/memory_budget.h"
+#include "core/node/driver/memory_budget.h"
 
 #include "core/store/cost.h"
 

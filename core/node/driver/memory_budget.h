@@ -1,6 +1,6 @@
 // Keeps the store within the memory of every voter. Members tell each other their limits. A leader
 // compacts by the smallest, and writes what follows from it into each call. A node's own memory
-// decides only when it takes or applies a write, never the result. Running owns this class.
+// decides only when it takes or applies a write, never the result. StoreDriver owns it.
 #pragma once
 
 #include <map>

@@ -1,7 +1,7 @@
-#include "core/node/reads.h"
+#include "core/node/driver/reads.h"
 
 #include "core/base/memory_plan.h"
-#include "core/node/writes.h"
+#include "core/node/driver/writes.h"
 
 namespace vesper::node {
 

@@ -1,0 +1,36 @@
+#include "core/node/appender.h"
+
+namespace vesper::node {
+
+Duration Appender::longest_wait(Instant now) {
+  // Proposals of an earlier term may no longer be in the log.
+  if (in_.raft.term() != term_) waiting_.clear();
+  term_ = in_.raft.term();
+  while (!waiting_.empty() && waiting_.front().last <= in_.raft.commit()) waiting_.pop_front();
+  return waiting_.empty() ? Duration() : now - waiting_.front().since;
+}
+
+std::optional<Answer> Appender::append(ByteView command, Instant now) {
+  // A new proposal would wait at least as long. With a longer queue, the leader would commit all
+  // proposals and answer none in time, and the clients' retries would keep the queue full.
+  const Duration wait = longest_wait(now);
+  // The others may commit without this node's disk, so Raft's own limit is not enough here.
+  const bool is_behind = in_.wal.pending_bytes() > in_.unwritten_bytes_max ||
+                         in_.raft.commit() > in_.applied.plus(limits::kWaitingRequests);
+  if (is_behind || wait > in_.request_timeout * 3 / 4) return Overloaded();
+  if (!in_.wal.has_room(storage::Wal::Use::kClientWrite, command.size())) {
+    return in_.disk_health.refuse_write();
+  }
+  const auto position = in_.raft.propose(command);
+  if (!position.ok()) {
+    // A leader that is handing over answers as if there were no leader. The client retries at once
+    // and finds the next one.
+    return position.error().code == ErrorCode::kLimit ? Answer(Overloaded()) : Answer(Rejected());
+  }
+  in_.wal.promise(command.size());
+  if (waiting_.empty() || waiting_.back().since != now) waiting_.push_back({.since = now});
+  waiting_.back().last = position.value().index;
+  return std::nullopt;
+}
+
+}  // namespace vesper::node

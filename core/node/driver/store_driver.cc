@@ -1,0 +1,338 @@
+#include "core/node/driver/store_driver.h"
+
+namespace vesper::node {
+
+namespace {
+
+// An idle node frees compacted history at leisure, and so it sweeps if nobody waits for that.
+constexpr Duration kFreeingPause = Duration::milliseconds(1);
+
+// Requires: the operation is a range of one key.
+Answer answer_to_get(kv::Execution& execution, Index applied) {
+  if (const auto failure = execution.failure()) return Failed{*failure, applied};
+  const kv::Outcome outcome = execution.take_outcome();
+  const std::vector<kv::Record>& found = std::get<kv::Ranged>(outcome.parts.front()).records;
+  if (found.empty()) return Got();
+  return Got{found.front().shared_value(), found.front().form() == kv::Form::kJson};
+}
+
+bool needs_memory(const kv::Command& command) {
+  const auto* call = std::get_if<kv::DecodedCall>(&command);
+  return call ? kv::has_put(call->operation) : std::holds_alternative<kv::PutCommand>(command);
+}
+
+}  // namespace
+
+StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replication)
+    : node_(node),
+      replication_(replication),
+      machine_(state.machine),
+      applied_(state.applied),
+      budget_({options_, raft_, machine_, node}),
+      writes_({options_, clock_, raft_, machine_, applied_, *this, node, node, answers_, budget_},
+              node.environment().random),
+      reads_({options_, raft_.config().heartbeat_interval, clock_, machine_, applied_,
+              replication.freshness(), replication.read_index(), answers_}),
+      compactor_({options_, raft_, machine_.store(), applied_, *this, budget_}),
+      keep_alives_({options_, clock_, raft_, *this, answers_}, node.environment().random),
+      lease_timers_({options_, clock_, raft_, machine_.store(), applied_, replication.read_index(),
+                     *this, *this}),
+      watches_(
+          {options_, raft_.config().election_timeout_max, clock_, machine_.store(), answers_}) {}
+
+// --- Frames ---
+
+bool StoreDriver::on_frame(NodeId from, FrameBody& body) {
+  if (const auto* forward = std::get_if<Forward>(&body)) {
+    writes_.on_forward(from, forward->command.view());
+  } else if (auto* request = std::get_if<LeaseRequest>(&body)) {
+    lease_timers_.on_request(from, std::move(*request));
+  } else if (const auto* reply = std::get_if<LeaseReply>(&body)) {
+    keep_alives_.on_reply(*reply);
+  } else if (const auto* limit = std::get_if<MemoryLimit>(&body)) {
+    budget_.on_limit(from, *limit);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void StoreDriver::send_frame(NodeId to, FrameBody body) {
+  if (to != raft_.id()) return node_.send_frame(to, std::move(body));
+  on_frame(to, body);
+}
+
+// --- Calls ---
+
+void StoreDriver::take(RequestId id, const Call& call) {
+  const ByteView bytes = as_bytes(call.operation);
+  kv::Operation operation;
+  // Members of version 2 read no more than the defaults.
+  const RequestLimits most = options_.request_limits().within(
+      machine_.version() >= kVersion3 ? RequestLimits::widest() : RequestLimits());
+  std::optional<kv::Failure> failure = kv::decode_operation(bytes, operation, most);
+  if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
+  if (!failure) failure = budget_.early_refusal(operation);
+  if (failure) return answers_.add(id, Failed{*failure, applied_});
+  if (std::holds_alternative<kv::SetAlarm>(operation.what) && machine_.version() < kVersion3)
+    return answers_.add(id,
+                        Impossible{"alarms need cluster version 3: run vesperctl raise-version"});
+  const kv::Access access = kv::access_of(operation);
+  if (access == kv::Access::kWrite) return writes_.add(id, bytes, call.caller);
+  // In version 1 a revision does not name a state, so every read waits for a leader.
+  const bool has_revisions = machine_.version() > kVersion1;
+  reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller);
+}
+
+void StoreDriver::take(RequestId id, const Cancel& cancel) {
+  writes_.cancel(cancel.call);
+  reads_.cancel(cancel.call);
+  answers_.add(id, Cancelled());
+}
+
+void StoreDriver::take(RequestId id, const DelayLongReads& request) {
+  reads_.delay_long_reads(request.is_on);
+  answers_.add(id, Cancelled());
+}
+
+void StoreDriver::take(RequestId id, const ReportFragmentation& report) {
+  budget_.on_fragmentation(report.bytes);
+  answers_.add(id, Cancelled());
+}
+
+void StoreDriver::take(RequestId id, const OpenStream& request) {
+  if (!replication_.freshness().is_current()) return answers_.add(id, Rejected());
+  watches_.take(id, request);
+}
+
+void StoreDriver::take(RequestId id, const MakeSnapshot& request) {
+  if (request.is_local) {
+    if (!replication_.freshness().is_current()) return answers_.add(id, Rejected());
+    replication_.want_snapshot(applied_);
+    return answers_.add(id, SnapshotPromised{applied_});
+  }
+  // After any linearizable read, even one that the rules deny, the state is recent enough.
+  const auto promise = [this](kv::Execution&, Index applied) {
+    replication_.want_snapshot(applied);
+    return SnapshotPromised{applied};
+  };
+  reads_.add_without_retry(id, {kv::Transaction()}, {}, node_.config().request_timeout, promise);
+}
+
+// --- /request: its clients find the leader and retry by themselves ---
+
+void StoreDriver::take(RequestId id, const Get& get) {
+  VESPER_CHECK(!get.key.empty() && get.key.size() <= limits::kKeyBytes);
+  reads_.add_without_retry(id, {kv::Range{{get.key, {}}}}, get.caller,
+                           node_.config().request_timeout, answer_to_get);
+}
+
+void StoreDriver::take(RequestId id, const Put& put) {
+  VESPER_CHECK(!put.key.empty() && put.key.size() <= limits::kKeyBytes);
+  VESPER_CHECK(put.value.size() <= limits::kValueBytes);
+  const kv::Store& store = machine_.store();
+  // The command does not carry the quota, so the leader checks it. It does not wait for a sweep:
+  // how much can overtake one is bounded.
+  const auto growth = [&] { return store.growth(put.key, put.value.size()); };
+  if (store.check_quota(budget_.keys_max(), 1, growth) == kv::Quota::kExceeded) {
+    return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
+  }
+  scratch_.clear();
+  kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once,
+                 put.is_json ? kv::Form::kJson : kv::Form::kText,
+                 store.users().for_log(put.caller));
+  writes_.add_without_retry(id, scratch_, node_.config().request_timeout,
+                            [](Index) -> Answer { return PutDone(); });
+}
+
+void StoreDriver::take(RequestId id, const Register& request) {
+  scratch_.clear();
+  kv::encode_register(scratch_, request.owner);
+  const auto success = [](Index entry) -> Answer { return Registered{SessionId(entry.value())}; };
+  writes_.add_without_retry(id, scratch_, node_.config().request_timeout, success);
+}
+
+// --- Proposing ---
+
+// The leader's own commands go first: they make room for those of clients.
+void StoreDriver::decide(Instant now) {
+  budget_.run_turn(now);
+  compactor_.run_turn(now);
+  keep_alives_.send(now);
+  lease_timers_.run_turn(now);
+  writes_.send(now);
+  reads_.ask(now);
+}
+
+std::optional<Answer> StoreDriver::propose(ByteView command, Instant now) {
+  // Once committed, it would stop every member.
+  const Result<kv::Command> decoded = kv::decode_command(command);
+  if (!decoded.ok()) return Failed{kv::Failure::kMalformed, applied_};
+  // A leader compacts only what it has applied, so its followers must not get far ahead of that.
+  const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
+                    (room_to_apply() == 0 || !raft_.has_more_committed());
+  if ((lags || budget_.is_tight()) && needs_memory(decoded.value())) return Overloaded();
+  const auto* call = std::get_if<kv::DecodedCall>(&decoded.value());
+  if (call != nullptr && !budget_.reserve_copies(call->operation, applied_)) return Overloaded();
+  return replication_.append(command, now);
+}
+
+// --- Applying ---
+
+void StoreDriver::apply(raft::Ready* ready) {
+  if (ready == nullptr) {
+    if (unapplied_.empty()) return;
+    node_.view();  // for the observer
+    return apply_slice();
+  }
+  for (raft::Entry& entry : ready->committed)
+    unapplied_memory_ += unapplied_.emplace_back(std::move(entry)).memory();
+  apply_slice();
+  for (const raft::GrantedRead& read : ready->reads) {
+    lease_timers_.on_granted(read);
+    reads_.on_granted(read);
+  }
+  for (const RequestId read : ready->lost_reads) {
+    lease_timers_.on_lost(read);
+    reads_.on_lost(read);
+  }
+}
+
+void StoreDriver::apply_slice() {
+  const std::uint64_t slice = options_.slice_keys;
+  kv::Work work(slice);
+  std::size_t entries = 0;
+  for (; entries < limits::kCommittedEntries && !unapplied_.empty(); ++entries) {
+    if (!work.is_left() || replication_.waits_for_disk() || !apply(unapplied_.front(), work)) break;
+    const ByteView done = unapplied_.front().payload();
+    kv::is_call(done) ? work.spend_decoding(done.size()) : work.spend_bytes(done.size());
+    unapplied_memory_ -= unapplied_.front().memory();
+    unapplied_.pop_front();
+  }
+  // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
+  kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
+  machine_.free(oldest_revision(), freeing);
+  // The leader keeps the store within the memory of the voters, and this node may be none.
+  const std::uint64_t limit = options_.memory_limit;
+  const kv::Table& table = machine_.store().keys();
+  const std::uint64_t held =
+      machine_.store().memory() + table.history_memory() - table.tombstone_memory();
+  if (held > store_room(limit))
+    replication_.stop_after_turn(does_not_fit("the store", {held, held}, limit));
+}
+
+// False: not done. The work is used up, it waits for a sweep or for memory, or it is unreadable.
+bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
+  VESPER_CHECK(entry.index() == applied_.next());
+  const auto& [origin, lease, compacts] = machine_.last_call();
+  if (!machine_.is_busy() && !machine_.is_settled() &&
+      (replication_.is_snapshot_postponed() || !machine_.may_begin(entry.payload()))) {
+    return false;
+  }
+  if (!machine_.is_busy() && budget_.must_pause()) return false;
+  kv::Verdict verdict = kv::Verdict::kNone;
+  if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
+    const auto begun = machine_.begin(entry.index(), entry.shared_payload());
+    if (!begun.ok()) {
+      replication_.stop_after_turn(unreadable_entry(entry, begun.error()));
+      return false;
+    }
+    verdict = begun.value();
+    if (origin) writes_.on_judged(*origin, verdict);
+  }
+  if (machine_.is_busy()) {
+    const bool is_awaited = origin && writes_.awaits(*origin);
+    if (!is_awaited) machine_.execution().drop_outcome();
+    machine_.go_on(work);
+    if (machine_.is_busy()) return false;
+    verdict = kv::Verdict::kApplied;
+    if (is_awaited) writes_.on_done(answer_of(machine_.execution(), entry.index()));
+    if (lease != 0) lease_timers_.on_lease(lease);
+    if (origin && compacts) {
+      const auto failure = machine_.execution().failure();
+      if (!failure || failure == kv::Failure::kCompacted)
+        compactor_.on_client_compaction(node_.now());
+    }
+  }
+  applied_ = entry.index();
+  replication_.on_applied(entry, verdict);
+  writes_.on_applied(entry.position(), verdict);
+  return true;
+}
+
+void StoreDriver::follow(Replication::StoreChange change) {
+  if (change == Replication::StoreChange::kNone) return;
+  reads_.on_restored();
+  if (change == Replication::StoreChange::kFreed) return;
+  unapplied_.clear();
+  unapplied_memory_ = 0;
+  writes_.on_restored();
+}
+
+// --- Serving ---
+
+void StoreDriver::serve(Instant now) {
+  expire(now);
+  next_slice_ = Instant::never();
+  if (replication_.is_reloading()) return watches_.expire(now);
+  // Watchers wait for the sweep, and the history is freed only after its readers have passed it.
+  const Urgency urgency = std::max({sweep(), answer_clients(now), free_history()});
+  const bool may_apply = !unapplied_.empty() && !replication_.waits_for_disk() &&
+                         (machine_.is_busy() || !budget_.must_pause());
+  if (urgency == Urgency::kLeisure) next_slice_ = now + kFreeingPause;
+  if (urgency == Urgency::kAtOnce || may_apply) next_slice_ = now + options_.slice_pause;
+}
+
+// One more turn follows the end of a sweep, for a snapshot that has waited.
+StoreDriver::Urgency StoreDriver::sweep() {
+  if (!machine_.store().keys().is_sweeping()) return Urgency::kNone;
+  const bool is_awaited = !unapplied_.empty() || watches_.has_streams();
+  machine_.sweep(kv::Work(is_awaited ? options_.slice_keys : options_.slice_keys / 8 + 1));
+  return is_awaited ? Urgency::kAtOnce : Urgency::kLeisure;
+}
+
+StoreDriver::Urgency StoreDriver::answer_clients(Instant now) {
+  if (budget_.is_tight()) reads_.release_history();
+  const bool has_reads = reads_.serve();
+  const bool has_watches = watches_.serve(now, raft_.leader());
+  watches_.expire(now);
+  const bool has_leases = lease_timers_.serve(now);
+  return has_reads || has_watches || has_leases ? Urgency::kAtOnce : Urgency::kNone;
+}
+
+StoreDriver::Urgency StoreDriver::free_history() {
+  const bool is_tight = budget_.is_tight();
+  if (is_tight) watches_.end_grace();
+  kv::Work work(is_tight ? 2 * options_.slice_keys : options_.slice_keys / 16 + 1);
+  const bool has_garbage = machine_.free(oldest_revision(), work);
+  const bool resumes = watches_.pause_long_reads(budget_.awaits_freeing());
+  if (resumes || (is_tight && has_garbage)) return Urgency::kAtOnce;
+  return has_garbage ? Urgency::kLeisure : Urgency::kNone;
+}
+
+void StoreDriver::expire(Instant now) {
+  writes_.expire(now);
+  reads_.expire(now);
+  keep_alives_.expire(now);
+}
+
+void StoreDriver::end_requests() {
+  expire(Instant::never());
+  watches_.reject_polls();
+}
+
+Instant StoreDriver::next_deadline() const {
+  if (raft_.has_more_committed() && room_to_apply() > 0) return node_.now();
+  return std::min({writes_.next_deadline(), reads_.next_deadline(), keep_alives_.next_deadline(),
+                   watches_.next_deadline(), next_slice_});
+}
+
+// Entries that are also in the log's cache count twice.
+MemoryUse StoreDriver::memory() const {
+  MemoryUse use = budget_.use();
+  use.log = unapplied_memory_;
+  use.reads = reads_.memory();
+  return use;
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,95 @@
+// The half of a running node that serves the store's clients. It applies committed entries, and
+// owns what waits for them: reads, writes, watches and leases. All its work is done in slices, so
+// that no request delays a heartbeat.
+#pragma once
+
+#include "core/node/driver/auto_compactor.h"
+#include "core/node/driver/keep_alives.h"
+#include "core/node/driver/lease_timers.h"
+#include "core/node/driver/reads.h"
+#include "core/node/driver/watches.h"
+#include "core/node/driver/writes.h"
+#include "core/node/replication.h"
+
+namespace vesper::node {
+
+class StoreDriver final : private Proposer, private FrameSink {
+ public:
+  StoreDriver(Node& node, AppliedState& state, Replication& replication);
+  StoreDriver(const StoreDriver&) = delete;
+  StoreDriver& operator=(const StoreDriver&) = delete;
+
+  // --- Inputs. Running has admitted them ---
+
+  // False: the frame is not about the store.
+  bool on_frame(NodeId from, FrameBody& body);
+  void take(RequestId id, const Get& get);
+  void take(RequestId id, const Put& put);
+  void take(RequestId id, const Call& call);
+  void take(RequestId id, const Cancel& cancel);
+  void take(RequestId id, const DelayLongReads& request);
+  void take(RequestId id, const ReportFragmentation& report);
+  void take(RequestId id, const Register& request);
+  void take(RequestId id, const MakeSnapshot& request);
+  void take(RequestId id, const OpenStream& request);
+  void take(RequestId id, const KeepAlive& request) { keep_alives_.add(id, request); }
+  void take(RequestId id, const auto& for_stream) { watches_.take(id, for_stream); }
+
+  // --- The phases of a turn ---
+
+  void decide(Instant now);
+  // How much more Raft may hand out as committed.
+  std::size_t room_to_apply() const {
+    return limits::kUnappliedBytes - std::min(limits::kUnappliedBytes, unapplied_memory_);
+  }
+  // Takes the committed entries and the read indexes of this turn's Ready, if there is one.
+  void apply(raft::Ready* ready);
+  void follow(Replication::StoreChange change);
+  void serve(Instant now);
+  Instant next_deadline() const;
+  // The node has stopped.
+  void end_requests();
+
+  std::size_t waiting_requests() const { return writes_.size() + reads_.size(); }
+  MemoryUse memory() const;
+  NodeCounts counts() const { return {watches_.counts(), writes_.failed()}; }
+
+ private:
+  std::optional<Answer> propose(ByteView command, Instant now) override;
+  // For keep-alives, which a leader also sends to itself.
+  void send_frame(NodeId to, FrameBody body) override;
+
+  void apply_slice();
+  bool apply(const raft::Entry& entry, kv::Work& work);
+  void expire(Instant now);
+  // The slices of `serve`. Each returns how soon it needs another turn.
+  enum class Urgency : std::uint8_t { kNone, kLeisure, kAtOnce };
+  Urgency sweep();
+  Urgency answer_clients(Instant now);
+  Urgency free_history();
+  kv::Revision oldest_revision() const {
+    return std::min(reads_.oldest_revision(), watches_.oldest_revision());
+  }
+
+  Node& node_;
+  const StoreOptions& options_ = node_.config().store;
+  const Clock& clock_ = node_.environment().clock;
+  Answers& answers_ = node_.answers();
+  Replication& replication_;
+  raft::Raft& raft_ = replication_.raft();
+  kv::StateMachine& machine_;
+  Index& applied_;
+  std::deque<raft::Entry> unapplied_;  // committed; the first may be in progress
+  std::size_t unapplied_memory_ = 0;
+  Instant next_slice_ = Instant::never();  // of work on the store
+  MemoryBudget budget_;
+  Writes writes_;
+  Reads reads_;
+  AutoCompactor compactor_;
+  KeepAlives keep_alives_;
+  LeaseTimers lease_timers_;
+  Watches watches_;
+  std::vector<std::byte> scratch_;
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,50 @@
+// Messages that may be sent only after a write is durable (Ready::send_after_durable).
+#pragma once
+
+#include <algorithm>
+#include <deque>
+
+#include "core/raft/ready.h"
+
+namespace vesper::node {
+
+class HeldMessages {
+ public:
+  // Messages held from now on wait for this write.
+  void on_write(WriteId write) { last_write_ = write; }
+  void on_durable(WriteId write) { durable_ = write; }
+
+  // A leader that repeats its requests while this node's disk hangs gets one reply, not a queue.
+  void hold(raft::Message message) {
+    if (!held_.empty() && held_.back().write == last_write_ &&
+        held_.back().message.to == message.to && held_.back().message.term == message.term) {
+      auto* before = std::get_if<raft::AppendReply>(&held_.back().message.body);
+      const auto* reply = std::get_if<raft::AppendReply>(&message.body);
+      if (before != nullptr && reply != nullptr && before->accepted && reply->accepted) {
+        before->match = std::max(before->match, reply->match);
+        return;
+      }
+    }
+    held_.push_back({last_write_, std::move(message)});
+  }
+
+  // Whether a message may be sent now.
+  bool has_due() const { return !held_.empty() && held_.front().write <= durable_; }
+  // Requires: has_due().
+  raft::Message take() {
+    raft::Message message = std::move(held_.front().message);
+    held_.pop_front();
+    return message;
+  }
+
+ private:
+  struct Held {
+    WriteId write;
+    raft::Message message;
+  };
+  WriteId last_write_;
+  WriteId durable_;
+  std::deque<Held> held_;  // oldest first
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,505 @@
+#include "core/node/replication.h"
+
+namespace vesper::node {
+
+namespace {
+
+raft::RaftConfig raft_config(const NodeConfig& config, const Random& random,
+                             raft::Configuration members) {
+  raft::RaftConfig result = config.raft;
+  result.id = config.id;
+  result.random = random;
+  result.configuration = std::move(members);
+  return result;
+}
+
+std::optional<raft::Doubt> raft_doubt(const std::optional<storage::Doubt>& doubt) {
+  if (!doubt) return std::nullopt;
+  return raft::Doubt{doubt->hard_state.term, doubt->may_lack_votes};
+}
+
+bool extends_log(const raft::Message& message) {
+  return std::holds_alternative<raft::AppendRequest>(message.body) ||
+         std::holds_alternative<raft::SnapshotRequest>(message.body);
+}
+
+}  // namespace
+
+Role role_of(const raft::Raft& raft) {
+  if (raft.is_leader()) return Role::kLeader;
+  const auto* candidate = std::get_if<raft::Candidate>(&raft.role());
+  if (candidate == nullptr) return Role::kFollower;
+  return candidate->pre_vote ? Role::kPreCandidate : Role::kCandidate;
+}
+
+// --- Start ---
+
+Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
+    : node_(node),
+      config_(node.config()),
+      state_(state),
+      snapshots_(std::move(stored.snapshots)),
+      intake_(node.environment().disk, config_.sessions, config_.store.memory_limit),
+      wal_(std::move(stored.log.wal)),
+      reader_(node.environment().disk, wal_),
+      is_end_unmarked_(stored.log.unmarked_after.has_value()),
+      doubt_(std::move(stored.log.doubt)),
+      raft_(raft_config(config_, node.environment().random, std::move(stored.members)),
+            stored.log.hard_state, stored.log.whole(), node.now(), snapshots_.newest(),
+            raft_doubt(doubt_), stored.log.unmarked_after),
+      freshness_({raft_, wal_, state_.applied, read_index_, waiters_}, stored.log.commit),
+      members_(
+          {.addresses = config_.addresses,
+           .is_joining = config_.is_joining(),
+           .request_timeout = config_.request_timeout,
+           .hello_interval = config_.hello_interval,
+           .identity = node.identity(),
+           .clock = node.environment().clock,
+           .raft = raft_,
+           .network = node.environment().network,
+           .disk = node.environment().disk,
+           .peers = node,
+           .reporter = node,
+           .waiters = waiters_,
+           .answers = node_.answers()},
+          {config_.profile, config_.initial_cluster, node.identity(), state_.machine, raft_, node},
+          std::move(stored.lineage)),
+      disk_health_({raft_, wal_, snapshots_, intake_, node}),
+      state_check_({config_.check_interval, config_.scrub_pairs, config_.unwritten_bytes_max, raft_,
+                    wal_, state_.machine, state_.applied, node, node}),
+      appender_({config_.request_timeout, config_.unwritten_bytes_max, raft_, wal_, state_.applied,
+                 disk_health_}),
+      upgrade_({config_.highest_version, config_.request_timeout, raft_, wal_, state_.machine,
+                appender_, node, waiters_}),
+      reported_{.role = Role::kFollower, .term = raft_.term(), .leader = {}},
+      reported_snapshot_(state_.applied),
+      counts_{.torn_tails = stored.log.torn_tails} {
+  raft_.resume(doubt_ ? Index() : std::min(stored.log.commit.index, raft_.log().last_index()));
+  if (is_end_unmarked_) held_.on_write(WriteId(1));  // acknowledgements wait for the last mark
+}
+
+void Replication::begin(std::vector<std::string> notes, bool is_doubt_new) {
+  if (format() == kVersion1) {
+    // The other files stay as they are, so a crash leaves a whole directory of either format.
+    upgrade_.raise_format(kVersion3);
+    notes.emplace_back("the data directory is migrated from format 1 to format 3");
+  }
+  upgrade_.raise_format_for({});
+  const raft::Log& log = raft_.log();
+  node_.emit(Recovered{.entries = log.last_index().value() - log.base().index.value(),
+                       .term = raft_.term(),
+                       .snapshot = state_.applied,
+                       .notes = std::move(notes)});
+  if (doubt_) node_.emit(InDoubt{*doubt_, is_doubt_new});
+  members_.follow();
+}
+
+// --- Inputs ---
+
+bool Replication::admits(const Frame& frame) {
+  const bool is_ours = frame.cluster == frame_cluster();
+  if (const auto* hello = std::get_if<Hello>(&frame.body)) {
+    members_.on_hello(frame, *hello);
+  } else if (const auto* publish = std::get_if<Publish>(&frame.body)) {
+    members_.on_publish(frame, *publish);
+  } else if (const auto* form = std::get_if<Form>(&frame.body)) {
+    members_.on_form(frame, *form);
+  } else if (const auto* refusal = std::get_if<Refusal>(&frame.body)) {
+    is_ours ? members_.on_refusal(frame, *refusal) : members_.on_other_cluster(frame);
+  } else if (!wal_.is_cutting()) {  // or a doubt is not durable yet: the sender will try again
+    if (is_ours) return !members_.is_foreign(frame);
+    members_.on_other_cluster(frame);
+  }
+  return false;
+}
+
+void Replication::on_frame(Frame& frame) {
+  if (const auto* fingerprint = std::get_if<Fingerprint>(&frame.body))
+    return state_check_.on_fingerprint(frame.from, *fingerprint);
+  if (const auto* request = std::get_if<VersionRequest>(&frame.body))
+    return upgrade_.on_request(frame.from, *request);
+  if (const auto* reply = std::get_if<VersionReply>(&frame.body))
+    return upgrade_.on_reply(frame.from, *reply);
+  auto& message = std::get<raft::Message>(frame.body);
+  if (intake_.is_reloading() && extends_log(message)) return;  // see reload
+  if (!wal_.is_limited() || disk_health_.takes(message)) raft_.step(node_.now(), message);
+  if (raft_.contradiction()) stop_contradicted();
+  if (raft_.doubt()) follow_doubt();  // recorded before the next message is answered
+}
+
+void Replication::on_disk_done(storage::DiskDone done) {
+  if (done.batch.lane == storage::DiskLane::kBackground) disk_health_.end_background_wait();
+  if (done.batch.ticket >= kSnapshotTickets) {
+    const Status status = done.batch.ticket >= kIntakeTickets
+                              ? intake_.on_disk_done(done, node_.now(), raft_)
+                              : snapshots_.on_disk_done(std::move(done), node_.now(), raft_);
+    if (!status.ok()) node_.stop(status.error());
+    return;
+  }
+  if (done.batch.ticket == kLineageTicket) return members_.on_lineage_written(done.status);
+  if (done.batch.ticket >= storage::kReaderTickets) {
+    auto entries = reader_.on_disk_done(done);
+    // The next start finds the damage too, and has it repaired.
+    if (!entries.ok()) return node_.stop(entries.error());
+    return raft_.entries_read(std::move(entries.value()));
+  }
+  const auto durable = wal_.on_disk_done(std::move(done));
+  if (!durable.ok()) return node_.stop(durable.error());
+  if (durable.value() == WriteId()) return;
+  held_.on_durable(durable.value());
+  is_end_unmarked_ = false;
+  raft_.persisted(node_.now(), durable.value());
+}
+
+// --- The requests of operators ---
+
+void Replication::take(RequestId id, const PrepareStop& /*request*/) {
+  if (waiters_.has(Pending::kStop)) return node_.answers().add(id, Overloaded());
+  waiters_.add(Pending::kStop, id, node_.now() + config_.request_timeout);
+}
+
+void Replication::take(RequestId id, const RaiseVersion& request) {
+  if (waiters_.has(Pending::kRaise)) return node_.answers().add(id, Overloaded());
+  upgrade_.take(id, request, node_.now());
+}
+
+void Replication::take(RequestId id, const ReadSnapshot& request) {
+  const Instant now = node_.now();
+  if (!snapshots_.read_part(id, request.snapshot, request.offset, now)) {
+    return node_.answers().add(id, SnapshotRead());
+  }
+  waiters_.add_part(id, now + config_.request_timeout);
+}
+
+// It waits until another node leads, or until the transfer has timed out.
+void Replication::take(RequestId id, const MoveLeader& request) {
+  const Instant now = node_.now();
+  // A request may still wait for an earlier transfer, if this node was elected again since.
+  if (waiters_.has(Pending::kTransfer) && !raft_.transfer_target())
+    waiters_.end(Pending::kTransfer, Unknown());
+  if (const Status begun = raft_.transfer(now, request.to); !begun.ok()) {
+    return node_.answers().add(id, Impossible{.why = begun.error().message});
+  }
+  waiters_.add(Pending::kTransfer, id, now + config_.request_timeout);
+  node_.emit(HandsOver{*raft_.transfer_target()});
+}
+
+void Replication::follow_transfer() {
+  if (raft_.transfer_target()) return;
+  if (raft_.is_leader()) {
+    // A TimeoutNow may still arrive, so the result is unknown.
+    node_.emit(HandOverFailed());
+    return waiters_.end(Pending::kTransfer, Unknown());
+  }
+  if (const auto leader = raft_.leader()) waiters_.end(Pending::kTransfer, LeaderMoved{*leader});
+}
+
+void Replication::end_requests() {
+  waiters_.expire(Instant::never());
+  members_.end_requests();
+}
+
+// --- The turn ---
+
+void Replication::decide(Instant now) {
+  raft_.tick(now);
+  upgrade_.run_turn(now);
+  if (!disk_health_.is_disk_full()) {
+    members_.publish_profiles(now);
+    members_.promote_learners();
+  }
+  members_.begin_confirmed_change(now);
+  if (waiters_.has(Pending::kTransfer)) follow_transfer();
+  disk_health_.run_turn(now);
+}
+
+std::optional<Answer> Replication::append(ByteView command, Instant now) {
+  if (auto refusal = upgrade_.append_raise(now)) return refusal;
+  return appender_.append(command, now);
+}
+
+// Follows the contract of core/raft/ready.h. Raft does not change until the committed entries are
+// applied, so all calls to the observer share one view. Only applying an entry updates it. (The
+// log's room may be outdated, but only operators read it.)
+raft::Ready* Replication::replicate(Instant now, std::size_t committed_bytes) {
+  freshness_.ask(now);
+  keeps_snapshots_ = !snapshots_.is_idle() || !intake_.is_idle();
+  if (keeps_snapshots_) keep_snapshots(now);
+  send_held(now);
+  if (!raft_.collect(ready_, committed_bytes)) return nullptr;
+  const NodeView& view = node_.view();
+  node_.environment().observer.on_ready(view, ready_);
+  if (ready_.write != WriteId()) {
+    upgrade_.raise_format_for(ready_.entries);
+    wal_.append(ready_);
+    held_.on_write(ready_.write);
+  }
+  for (const raft::Message& message : ready_.send_now) send(view, message, now);
+  for (raft::Message& message : ready_.send_after_durable) held_.hold(std::move(message));
+  send_held(now);
+  return &ready_;
+}
+
+void Replication::send(const NodeView& view, const raft::Message& message, Instant now) {
+  node_.environment().observer.on_send(view, message);
+  scratch_.clear();
+  encode_raft_frame({frame_cluster(), node_.identity().incarnation, format()}, message, scratch_);
+  const Duration delay = pacing_.delay(message, raft_, now);
+  if (delay == Duration()) return node_.outbox().send(message.to, scratch_);
+  node_.outbox().send_by(now + delay, message.to, scratch_);
+}
+
+void Replication::send_held(Instant now) {
+  if (!held_.has_due()) return;
+  const NodeView& view = node_.view();
+  while (held_.has_due()) {
+    const raft::Message message = held_.take();
+    // A message of an earlier term is dropped: nobody counts it any more. As after any loss, its
+    // receiver asks again.
+    if (message.term == raft_.term()) send(view, message, now);
+  }
+}
+
+void Replication::on_applied(const raft::Entry& entry, kv::Verdict verdict) {
+  state_check_.on_applied(entry);
+  snapshots_.on_applied(entry, raft_, state_.machine);
+  NodeView& view = node_.last_view();
+  look_at_machine(view);
+  const auto hash = state_.machine.is_settled() ? std::optional(view.state_hash) : std::nullopt;
+  node_.environment().observer.on_applied(view, entry, {verdict, hash});
+}
+
+Replication::StoreChange Replication::transfer_snapshots(Instant now) {
+  for (const raft::ChunkWanted& wanted : ready_.chunks_wanted) snapshots_.read(wanted);
+  for (const raft::ChunkReceived& chunk : ready_.chunks_received) take_chunk(chunk);
+  // The commit record must describe the log that the WAL has, not one that a snapshot replaces.
+  for (const raft::GrantedRead& read : ready_.reads) freshness_.on_granted(read);
+  for (const RequestId read : ready_.lost_reads) freshness_.on_lost(read);
+  freshness_.record(now, !ready_.entries.empty());
+  // Not earlier: replicate writes to the log that an installed snapshot replaced it.
+  if (keeps_snapshots_) wal_.compact(raft_.log().base().index);
+  StoreChange change = intake_.has_whole() ? restore() : StoreChange::kNone;
+  if (const auto unloaded = intake_.unloaded()) change = std::max(change, reload(*unloaded));
+  return change;
+}
+
+void Replication::persist(Instant now) {
+  members_.follow();
+  if (doubt_ || raft_.doubt()) follow_doubt();
+  flush_log(now);
+  evict_entries(now);
+  for (Snapshots::Part& part : snapshots_.take_parts())
+    waiters_.end_part(part.request, SnapshotRead{std::move(part.bytes)});
+  upgrade_.answer_raise();
+  waiters_.expire(now);
+}
+
+void Replication::flush_log(Instant now) {
+  wal_.flush();
+  const auto& flight = wal_.in_flight();
+  if (!flight) return disk_health_.on_log_at_rest(now);
+  if (flight->ticket == observed_ticket_) return;
+  observed_ticket_ = flight->ticket;
+  disk_health_.on_log_moved(now);
+  node_.environment().observer.on_log_submitted(node_.view(), flight->ticket, flight->last);
+}
+
+void Replication::evict_entries(Instant now) {
+  for (const LogPosition needed : raft_.evict(wal_.options().cache_bytes)) reader_.request(needed);
+  if (reader_.is_reading() || waits_for_snapshot()) return disk_health_.on_background_wait(now);
+  disk_health_.end_background_wait();
+}
+
+void Replication::conclude(Instant now) {
+  members_.speak(now);
+  pacing_.end_turn(raft_, now);
+  report_role();
+  if (fatal_) return node_.stop(*fatal_);
+  members_.stop_if_removed();
+}
+
+void Replication::report_role() {
+  const Reported current{role_of(raft_), raft_.term(), raft_.leader()};
+  if (current == reported_) return;
+  reported_ = current;
+  node_.emit(RoleChanged());
+}
+
+Instant Replication::next_deadline() const {
+  const bool cuts_log = !intake_.is_reloading() && snapshots_.has_more(raft_);
+  if (cuts_log || intake_.has_more()) return node_.now();
+  return std::min({raft_.next_deadline(), waiters_.next_deadline(), disk_health_.next_deadline(),
+                   members_.next_deadline()});
+}
+
+// --- The view ---
+
+void Replication::look(NodeView& view) const {
+  view.role = role_of(raft_);
+  view.term = raft_.term();
+  view.vote = raft_.hard_state().vote;
+  view.leader = raft_.leader();
+  view.commit = raft_.commit();
+  view.base = raft_.log().base().index;
+  view.last = raft_.log().last_index();
+  view.snapshot = snapshots_.newest().last.index;
+  view.snapshot_bytes = snapshots_.newest().bytes;
+  view.durable = raft_.durable();
+  view.is_end_unmarked = is_end_unmarked_;
+  view.configuration = raft_.configurations().latest_index();
+  members_.look(view);
+  if (doubt_) {
+    view.doubt = DoubtView{doubt_->hard_state.term, doubt_->first, doubt_->last, doubt_->where};
+  } else if (view.doubt) {
+    view.doubt.reset();
+  }
+  view.torn_tails = counts_.torn_tails;
+  view.restored = counts_.restored;
+  read_index_.look(view);
+  view.disk_full = disk_health_.is_disk_full();
+  view.log_full = wal_.is_full();
+  view.log_room = wal_.room();
+  look_at_machine(view);
+}
+
+// The fields that change when an entry is applied.
+void Replication::look_at_machine(NodeView& view) const {
+  view.applied = state_.applied;
+  view.is_current = freshness_.is_current();
+  view.state_hash = state_.machine.state_hash();
+  view.keys = state_.machine.store().size();
+  view.sessions = state_.machine.sessions().size();
+  state_check_.look(view);
+}
+
+void Replication::add_memory(MemoryUse& use) const {
+  use.log += raft_.log().memory() + wal_.pending_bytes() + reader_.memory();
+  use.snapshots = snapshots_.memory() + intake_.memory();
+}
+
+Result<raft::Log> Replication::read_whole_log() const {
+  raft::Log whole(raft_.log().base(), {});
+  const auto keep = [&whole](const raft::Entry& entry) {
+    whole.append(entry);
+    return true;
+  };
+  VESPER_TRY(reader_.scan(raft_.log(), whole.base().index, keep));
+  return whole;
+}
+
+// --- Snapshots: this node's own, and the leader's, which arrives in pieces ---
+
+void Replication::keep_snapshots(Instant now) {
+  const Index before = snapshots_.newest().last.index;
+  if (!intake_.is_reloading()) snapshots_.turn(now, raft_, state_.machine, wal_.index());
+  intake_.give_up(state_.applied);
+  intake_.turn();
+  if (reported_snapshot_ == before) return;
+  reported_snapshot_ = before;
+  node_.emit(HasSnapshot{before});
+}
+
+void Replication::take_chunk(const raft::ChunkReceived& chunk) {
+  using Load = SnapshotIntake::Load;
+  const kv::Store& store = state_.machine.store();
+  const bool stays_small =
+      raft_.log().evicted() <= state_.applied &&
+      store.memory() + store.keys().history_memory() <= wal_.options().cache_bytes;
+  const Status taken =
+      intake_.take(chunk, node_.identity().cluster, stays_small ? Load::kAtOnce : Load::kFromFile);
+  if (taken.ok()) return;
+  if (taken.error().code == ErrorCode::kLimit) {
+    fatal_ = taken.error();
+    return;
+  }
+  raft_.chunk_refused(chunk.snapshot);
+  node_.ignore("a piece of the snapshot up to entry " +
+               std::to_string(chunk.snapshot.last.index.value()) + ": " + taken.error().message);
+}
+
+// Gives up the store, so Raft must accept the snapshot later. It will: the log lacks a committed
+// entry and takes no entries meanwhile, so this node can neither commit that far nor be elected.
+Replication::StoreChange Replication::reload(const raft::SnapshotId& id) {
+  if (raft_.log().contains(id.last) || id.last.index <= raft_.commit() || raft_.is_leader()) {
+    raft_.chunk_refused(id);
+    snapshots_.discard(id);
+    intake_.skip_unloaded();
+    return StoreChange::kNone;
+  }
+  intake_.reload(state_.machine.take_records());
+  return StoreChange::kFreed;
+}
+
+// Called right after a Ready was carried out, as Raft::restore requires.
+Replication::StoreChange Replication::restore() {
+  const bool has_store = !intake_.is_reloading();
+  SnapshotIntake::Whole whole = intake_.take_whole();
+  if (!raft_.restore(node_.now(), whole.id, whole.configuration)) {
+    VESPER_CHECK(has_store);
+    snapshots_.discard(whole.id);
+    intake_.retire(std::move(whole.machine));
+    return StoreChange::kNone;
+  }
+  intake_.retire(std::exchange(state_.machine, std::move(whole.machine)));
+  state_.applied = whole.id.last.index;
+  ++counts_.restored;
+  snapshots_.on_installed(whole.id, whole.log_bytes);
+  members_.on_restored(state_.applied);
+  node_.environment().observer.on_restored(node_.view(), whole.id.last,
+                                           state_.machine.state_hash());
+  return StoreChange::kReplaced;
+}
+
+// --- Doubt: the disk has lost a part of the log. Raft keeps the node from deciding anything ---
+
+// The leader's messages show that this node's disk lost entries. If the node stops before the doubt
+// is durable, they will show it again after the restart.
+void Replication::begin_doubt() {
+  const Index last = raft_.log().last_index();
+  storage::Doubt doubt{
+      .hard_state = {.term = *raft_.doubt(), .vote = std::nullopt},
+      .first = last.next(),
+      .last = raft_.forgotten(),
+      .where = "the log ends with entry " + std::to_string(last.value()) +
+               ", and this node had acknowledged entries up to " +
+               std::to_string(raft_.forgotten().value()) +
+               ": its disk lost what it said was synced, or its data directory is an older copy",
+      .cut = {},
+      .may_lack_votes = true};
+  if (doubt_) {
+    doubt.first = std::min(doubt.first, doubt_->first);
+    doubt.last = std::max(doubt.last, doubt_->last);
+  }
+  doubt_ = std::move(doubt);
+  wal_.begin_doubt(*doubt_);
+  node_.emit(InDoubt{*doubt_, true});
+}
+
+void Replication::follow_doubt() {
+  if (raft_.doubt()) {
+    if (!doubt_ || doubt_->hard_state.term < *raft_.doubt()) begin_doubt();
+    return;
+  }
+  // The lost entries are restored and durable: the next start need not know of the doubt.
+  doubt_.reset();
+  wal_.end_doubt();
+  node_.emit(DoubtOver{raft_.commit()});
+}
+
+// This node's entry may be the last copy of an acknowledged write. After a restart the node would
+// not know that the entry is committed, and would let the leader replace it.
+void Replication::stop_contradicted() {
+  const raft::Raft::Contradiction& found = *raft_.contradiction();
+  const auto text = [](LogPosition position) {
+    return "entry " + std::to_string(position.index.value()) + " of term " +
+           std::to_string(position.term.value());
+  };
+  node_.stop_for_good(
+      text(found.committed) + " is committed here, and n" + std::to_string(found.leader.value()) +
+      ", leader of term " + std::to_string(raft_.term().value()) + ", has " + text(found.offered) +
+      " in its place: nodes that voted for it had lost acknowledged entries. Nothing was "
+      "overwritten; this directory may hold the only copy. Keep it, compare the logs with "
+      "`vesperctl wal dump`, and replace this node");
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,156 @@
+// The half of a running node that keeps the Raft log equal on all members: Raft, the WAL,
+// snapshots, membership and the cluster version. It knows nothing of the store's clients. Running
+// calls the phases of a turn, and says why they have their order.
+#pragma once
+
+#include "core/node/consistency.h"
+#include "core/node/freshness.h"
+#include "core/node/held_messages.h"
+#include "core/node/membership.h"
+#include "core/node/node.h"
+#include "core/node/pacing.h"
+#include "core/node/stored_state.h"
+#include "core/node/upgrade.h"
+
+namespace vesper::node {
+
+// The store's driver advances it entry by entry. Replication saves it, and replaces it with a
+// leader's snapshot.
+struct AppliedState {
+  kv::StateMachine machine;
+  Index applied;
+};
+
+class Replication {
+ public:
+  // Takes from `stored` all but its state machine.
+  Replication(Node& node, AppliedState& state, StoredState& stored);
+  Replication(const Replication&) = delete;
+  Replication& operator=(const Replication&) = delete;
+
+  // Reports what was found. Requires: called once, before all else.
+  void begin(std::vector<std::string> notes, bool is_doubt_new);
+
+  // --- Inputs. Running has admitted the requests ---
+
+  // Handles the frames of strangers, and those about membership. True: it is none of them.
+  bool admits(const Frame& frame);
+  void on_frame(Frame& frame);
+  void on_disk_done(storage::DiskDone done);
+  void take(RequestId id, const PrepareStop& request);
+  void take(RequestId id, const MoveLeader& request);
+  void take(RequestId id, const ReadSnapshot& request);
+  void take(RequestId id, const RaiseVersion& request);
+  void take(RequestId id, const ListMembers& request) { members_.take(id, request); }
+  void take(RequestId id, const AddMember& request) { members_.take(id, request); }
+  void take(RequestId id, const MoveMember& request) { members_.take(id, request); }
+  void take(RequestId id, const ChangeMembers& request) { members_.take(id, request); }
+
+  // --- The phases of a turn ---
+
+  void decide(Instant now);
+  // Collects one Ready with about so many committed bytes, and writes and sends what it has.
+  // Null: Raft has no work.
+  raft::Ready* replicate(Instant now, std::size_t committed_bytes);
+  enum class StoreChange : std::uint8_t { kNone, kFreed, kReplaced };
+  StoreChange transfer_snapshots(Instant now);
+  void persist(Instant now);
+  void conclude(Instant now);
+  void check_state(Instant now) { state_check_.run_turn(now); }
+  Instant next_deadline() const;
+  // The node has stopped.
+  void end_requests();
+
+  // --- For the store's driver ---
+
+  raft::Raft& raft() { return raft_; }
+  ReadIndex& read_index() { return read_index_; }
+  const Freshness& freshness() const { return freshness_; }
+  // As Appender::append.
+  std::optional<Answer> append(ByteView command, Instant now);
+  // The next entry waits for the disk, whose completion causes a turn.
+  bool waits_for_disk() const {
+    return waits_for_snapshot() || !freshness_.may_apply(state_.applied.next());
+  }
+  // The store was freed to make room for the leader's snapshot.
+  bool is_reloading() const { return intake_.is_reloading(); }
+  bool is_snapshot_postponed() const { return snapshots_.is_postponed(); }
+  void want_snapshot(Index at_least) { snapshots_.want(at_least); }
+  void on_applied(const raft::Entry& entry, kv::Verdict verdict);
+  void stop_after_turn(Error error) { fatal_ = std::move(error); }
+
+  // --- For Node ---
+
+  const raft::Raft& raft() const { return raft_; }
+  ClusterId frame_cluster() const { return members_.frame_cluster(); }
+  // Tells this node in the next turn that the cluster is formed.
+  void tell_formed(NodeId to) { members_.tell_formed(to); }
+  ClusterVersion format() const { return upgrade_.format(); }
+  std::size_t waiting_requests() const { return waiters_.size(); }
+  void look(NodeView& view) const;
+  void add_memory(MemoryUse& use) const;
+  Result<raft::Log> read_whole_log() const;
+
+ private:
+  void send(const NodeView& view, const raft::Message& message, Instant now);
+  void send_held(Instant now);
+  void flush_log(Instant now);
+  void evict_entries(Instant now);
+  void follow_transfer();
+  void report_role();
+  void look_at_machine(NodeView& view) const;
+  bool waits_for_snapshot() const {
+    return intake_.is_reloading() || snapshots_.is_behind(2 * wal_.options().cache_bytes);
+  }
+  void keep_snapshots(Instant now);
+  void take_chunk(const raft::ChunkReceived& chunk);
+  StoreChange reload(const raft::SnapshotId& id);
+  StoreChange restore();
+  void follow_doubt();
+  void begin_doubt();
+  void stop_contradicted();
+
+  // What the observer was last told: only changes are reported.
+  struct Reported {
+    Role role = Role::kFollower;
+    Term term;
+    std::optional<NodeId> leader;
+    bool operator==(const Reported&) const = default;
+  };
+  // Counted since start-up, for the view.
+  struct Counts {
+    std::uint64_t torn_tails = 0;  // cut at start-up
+    std::uint64_t restored = 0;    // snapshots installed
+  };
+
+  Node& node_;
+  const NodeConfig& config_;
+  AppliedState& state_;
+  Snapshots snapshots_;
+  SnapshotIntake intake_;
+  bool keeps_snapshots_ = false;  // in this turn
+  storage::Wal wal_;
+  storage::WalReader reader_;
+  bool is_end_unmarked_;                 // RecoveredLog::unmarked_after
+  std::optional<storage::Doubt> doubt_;  // set until the lost entries are restored
+  raft::Raft raft_;
+  raft::Ready ready_;
+  HeldMessages held_;
+  Pacing pacing_;
+  ReadIndex read_index_{raft_};
+  Waiters waiters_{node_.answers()};
+  Freshness freshness_;
+  Membership members_;
+  DiskHealth disk_health_;
+  StateCheck state_check_;
+  Appender appender_;
+  Upgrade upgrade_;
+  std::optional<Error> fatal_;         // this turn is the last
+  std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer
+  Reported reported_;
+  Index reported_snapshot_;
+  Counts counts_;
+  std::vector<std::byte> scratch_;
+};
+
+}  // namespace vesper::node
