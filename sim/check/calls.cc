@@ -4,32 +4,28 @@
 
 namespace vesper::sim {
 
-void CallChecker::on_call_taken(Instant /*at*/, RequestId request, OperationId id,
-                                const SharedCall& call) {
-  taken_.emplace(request, Taken{.request = request, .id = id, .call = call, .newest = last()});
-}
-
-void CallChecker::on_other_taken(Instant at, const node::Node& node, RequestId id,
-                                 const node::Request& request) {
-  if (const auto* asked = std::get_if<node::KeepAlive>(&request)) {
-    return leases_.on_taken(at, id, *asked, last());
+void CallChecker::on_submitted(Instant at, NodeId /*node*/, RequestId id,
+                               const node::Request& request, OperationId /*operation*/) {
+  if (const auto* call = std::get_if<node::Call>(&request)) {
+    submitted_ = copy_call(call->operation, call->caller);
+    // A list has no single place in the log.
+    if (submitted_ && !is_any_of<kv::List>(submitted_->operation.what))
+      taken_.emplace(id, Taken{.request = id, .call = submitted_, .newest = last()});
+  } else if (const auto* asked = std::get_if<node::KeepAlive>(&request)) {
+    leases_.on_taken(at, id, *asked, last());
+  } else if (const auto* get = std::get_if<node::Get>(&request)) {
+    if (model_.now().rules > 0 || !get->caller.user.empty())
+      gets_[id] = {std::string(get->key), kv::KeptCaller::of(get->caller)};
   }
-  const node::NodeView& view = node.view();
-  applied_[view.id] = view.applied;
-  if (const auto* get = std::get_if<node::Get>(&request))
-    gets_[id] = {std::string(get->key), kv::KeptCaller::of(get->caller)};
-  watches_.on_taken(id, request, state_of(view.id));
 }
 
 void CallChecker::report(const char* invariant, NodeId node, const Taken& taken,
                          const std::string& what, const Witnesses& others) {
   Evidence evidence{.nodes = {node},
                     .witnesses = Witnesses{{taken.request, "gets a wrong answer"}} + others};
-  const std::string name =
-      taken.id == OperationId() ? "" : fmt::format("operation {}, ", taken.id.value());
   if (taken.entry != Index()) evidence.entries = {taken.entry};
   violations_.report(invariant,
-                     fmt::format("{}{}{}: {} {}", name, kv::describe(taken.call->operation),
+                     fmt::format("{}{}: {} {}", kv::describe(taken.call->operation),
                                  kv::describe(taken.call->caller), name_of(node), what),
                      std::move(evidence));
 }
@@ -145,7 +141,6 @@ void CallChecker::on_request_answered(Instant at, NodeId node, RequestId request
                                       const node::Answer& answer) {
   violations_.set_now(at);
   leases_.on_answer(at, node, request, answer);
-  if (!altered_.is_altered(node)) watches_.on_answer(node, request, answer, state_of(node));
   if (const auto get = gets_.extract(request)) {
     const bool is_denied = std::holds_alternative<node::Failed>(answer);
     const auto& [key, caller] = get.mapped();

@@ -6,13 +6,13 @@
 //   exactly-once    a write takes effect at most once, and only if a client sent it
 //   rights          GET and PUT /request are denied exactly if the model's rules deny them
 //   lost-write, rejected-write  as in applied.h
-// leases.h and watches.h list more.
+// leases.h lists more.
 #pragma once
 
 #include "sim/check/altered.h"
+#include "sim/check/evidence.h"
 #include "sim/check/leases.h"
-#include "sim/check/watches.h"
-#include "sim/world/calls.h"
+#include "sim/service/call.h"
 #include "sim/world/observers.h"
 
 namespace vesper::sim {
@@ -29,13 +29,9 @@ class ModelListener {
 
 class CallChecker final : public Checker {
  public:
-  // `fastest`: the highest drift of a clock, at least 0. `altered` must outlive
-  // this. `is_prompt`: see WatchChecker.
-  CallChecker(const Altered& altered, std::uint64_t memory_max, Drift fastest, bool is_prompt)
-      : altered_(altered),
-        memory_max_(memory_max),
-        leases_(fastest, violations_),
-        watches_(model_, violations_, is_prompt) {}
+  // `fastest`: the highest drift of a clock, at least 0. `altered` must outlive this.
+  CallChecker(const Altered& altered, std::uint64_t memory_max, Drift fastest)
+      : altered_(altered), memory_max_(memory_max), leases_(fastest, violations_) {}
 
   const LeaseChecker& leases() const { return leases_; }
   const StoreModel& model() const { return model_; }
@@ -45,15 +41,18 @@ class CallChecker final : public Checker {
   StoreModel::Moment state_after(Index entry) const {
     return moments_[static_cast<std::size_t>(std::min(entry, last()).value())];
   }
+  // The last node::Call that any node has taken.
+  const SharedCall& submitted() const { return submitted_; }
   // It must outlive the last event.
   void set_listener(ModelListener& listener) { listener_ = &listener; }
   // They hear of each change of the model.
   void set_audience(const Observers& audience) { audience_ = audience; }
 
-  void on_call_taken(Instant at, RequestId request, OperationId id,
-                     const SharedCall& call) override;
-  void on_other_taken(Instant at, const node::Node& node, RequestId id,
-                      const node::Request& request) override;
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_opened(Instant /*at*/, const node::Node& node) override {
+    applied_[node.view().id] = node.view().applied;
+  }
   void on_clock_jumped(Instant /*at*/, Duration by) override { leases_.on_clock_jumped(by); }
   void on_restored(Instant, const node::NodeView& view, LogPosition last, std::uint64_t) override {
     applied_[view.id] = last.index;
@@ -66,7 +65,6 @@ class CallChecker final : public Checker {
  private:
   struct Taken {
     RequestId request;
-    OperationId id;
     SharedCall call;
     Index newest;  // the last entry that any node had applied at that time
     Index entry;   // of a write that has taken effect
@@ -97,7 +95,7 @@ class CallChecker final : public Checker {
   std::map<NodeId, Index> applied_;
   Term term_;  // of the last entry
   LeaseChecker leases_;
-  WatchChecker watches_;
+  SharedCall submitted_;
 };
 
 }  // namespace vesper::sim

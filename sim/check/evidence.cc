@@ -82,4 +82,14 @@ Witnesses deciding_rule(const StoreModel& model, const kv::Operation& operation,
       at, [&](StoreModel::Moment then) { return !model.refusal(operation, caller, then); });
 }
 
+bool are_same_events(const std::vector<kv::Event>& got, const std::vector<kv::Event>& wanted,
+                     kv::Revision compacted) {
+  const auto is_same = [&](const kv::Event& one, const kv::Event& other) {
+    if (one.record.hash() != other.record.hash()) return false;
+    if (!one.previous) return !other.previous || one.record.revision() <= compacted;
+    return other.previous && one.previous.hash() == other.previous.hash();
+  };
+  return std::equal(got.begin(), got.end(), wanted.begin(), wanted.end(), is_same);
+}
+
 }  // namespace vesper::sim

@@ -22,4 +22,8 @@ Witnesses deciding_rule(StoreModel::Moment at,
 Witnesses deciding_rule(const StoreModel& model, const kv::Operation& operation, kv::Caller caller,
                         StoreModel::Moment at);
 
+// An event may lack a previous value that is compacted.
+bool are_same_events(const std::vector<kv::Event>& got, const std::vector<kv::Event>& wanted,
+                     kv::Revision compacted);
+
 }  // namespace vesper::sim

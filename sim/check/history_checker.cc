@@ -58,7 +58,7 @@ void HistoryChecker::end(Instant at, OperationId id, const node::Answer* answer)
     if (const SharedBytes* value = value_of(*answer)) operation.value = std::string(value->text());
   }
   recorded.is_open = false;
-  if (operation.kind != OperationKind::kCall) witness_.add(operation);
+  witness_.add(operation);
   while (!operations_.empty() && !operations_.front().is_open) {
     operations_.pop_front();
     ++first_open_;
@@ -79,7 +79,7 @@ void HistoryChecker::judge() {
 Linearizability HistoryChecker::judged() const {
   Witness whole = witness_;
   for (const Recorded& each : operations_) {
-    if (each.is_open && each.operation.kind != OperationKind::kCall) whole.add(each.operation);
+    if (each.is_open) whole.add(each.operation);
   }
   return whole.judged();
 }

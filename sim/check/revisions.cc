@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "sim/service/call.h"
-#include "sim/world/world_impl.h"
 
 namespace vesper::sim {
 
@@ -53,18 +52,6 @@ void RevisionChecker::on_shown(Instant at, NodeId member, kv::Revision revision,
                      {.nodes = {member},
                       .witnesses = {{operation, "gets the older state"},
                                     {earlier.operation, "got the newer one"}}});
-}
-
-void RevisionChecker::on_request_answered(Instant at, NodeId node, RequestId request,
-                                          const node::Answer& answer) {
-  if ((request.value() & kOfFrontend) != 0) return;  // see on_reply
-  if (const auto* called = std::get_if<node::Called>(&answer)) {
-    on_shown(at, node, called->outcome->revision, "the answer to a call", request);
-  } else if (const auto* watching = std::get_if<node::Watching>(&answer)) {
-    on_shown(at, node, watching->revision, "a stream of watchers", request);
-  } else if (const auto* news = std::get_if<node::Polled>(&answer)) {
-    if ((*news)->progress != 0) on_shown(at, node, (*news)->progress, "a progress notice", request);
-  }
 }
 
 void RevisionChecker::on_reply(Instant at, const Attempt& attempt, const service::Reply& reply) {

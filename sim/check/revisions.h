@@ -33,8 +33,6 @@ class RevisionChecker final : public Checker {
   }
   void on_damage(Instant /*at*/, NodeId node) override { members_[node.value()].is_damaged = true; }
   void on_altered(Instant /*at*/, NodeId /*node*/) override { is_any_altered_ = true; }
-  void on_request_answered(Instant at, NodeId node, RequestId request,
-                           const node::Answer& answer) override;
   void on_reply(Instant at, const Attempt& attempt, const service::Reply& reply) override;
 
  private:

@@ -127,13 +127,14 @@ void Client::stop_reading(std::uint64_t id, Duration time) {
   after(time, [this, id] { read(id); });
 }
 
-void Client::finish(std::uint64_t id, std::optional<service::RpcError> error) {
+void Client::finish(std::uint64_t id, std::optional<service::RpcError> error,
+                    std::optional<service::Effect> effect) {
   const auto found = calls_.extract(id);
   if (!found) return;
   Open& open = found.mapped();
   tell(id, CallStep::Finished{error});
   if (open.connection) open.connection->cancel(open.attempt.id);
-  if (open.then) open.then({std::move(error), std::move(open.reply)});
+  if (open.then) open.then({std::move(error), std::move(open.reply), effect});
 }
 
 // --- Logins ---
@@ -187,6 +188,7 @@ bool Client::connect(Open& open) {
       return false;
     }
     connection = cluster_.server(member).accept();
+    connection->set_delay(options_.delay);
   }
   open.connection = connection;
   return true;
@@ -251,7 +253,8 @@ void Client::on_end(std::uint64_t id, const service::Ending& ending, Connection:
   const Retry retry = open->reply ? Retry::kNo : retry_after(*ending.error, asked);
   if (retry == Retry::kNo || (retry == Retry::kAfterLogin && !must_log_in_) ||
       ++open->attempts == kCallAttempts) {
-    return finish(id, ending.error);
+    if (cause != Connection::Cause::kStatus) return finish(id, ending.error);
+    return finish(id, ending.error, ending.effect);
   }
   cluster_.marks.hit("call repeated by its library");
   if (cause == Connection::Cause::kStatus) cluster_.observer().on_retry(open->attempt, ending);

@@ -20,6 +20,7 @@ struct ClientOptions {
   bool spreads_calls = false;
   // Its own timer for a deadline fires so late.
   Duration timer_lag;
+  std::optional<DelaySpec> delay;  // of its connections; none: the usual one
 };
 
 struct CallSettings {
@@ -34,6 +35,8 @@ struct CallSettings {
 struct Response {
   std::optional<service::RpcError> error;
   std::optional<service::Reply> reply;  // the last one
+  // If a member has sent the error. For the counters: a real client does not learn it.
+  std::optional<service::Effect> effect;
 
   // Nullptr: the call has failed.
   template <class Wanted>
@@ -73,6 +76,8 @@ class Client {
   }
   // It is this token's user from now on, and logs in again when the token is refused.
   void log_in(const service::Token& token, const std::string& password);
+  // Its next attempts show the certificate of this user; empty: none.
+  void act_as(std::string_view user) { options_.user = user; }
   // Calls go to this member while the client can connect to it.
   void prefer(NodeId member) { member_ = member; }
   RandomStream& draws() { return draws_; }
@@ -113,7 +118,8 @@ class Client {
   void on_reply(std::uint64_t id, const service::Reply& reply);
   void read(std::uint64_t id);
   void on_end(std::uint64_t id, const service::Ending& ending, Connection::Cause cause);
-  void finish(std::uint64_t id, std::optional<service::RpcError> error);
+  void finish(std::uint64_t id, std::optional<service::RpcError> error,
+              std::optional<service::Effect> effect = {});
 
   Cluster& cluster_;
   const std::uint64_t id_;

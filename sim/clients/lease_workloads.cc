@@ -1,4 +1,5 @@
 // Programs that hold leases, take locks and run for election.
+#include "sim/clients/calls.h"
 #include "sim/clients/lease_keeper.h"
 #include "sim/clients/workload.h"
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "core/base/limits.h"
+#include "sim/clients/crowd.h"
 
 namespace vesper::sim {
 
@@ -21,7 +22,7 @@ bool starts_with_digit(std::string_view text) {
   return !text.empty() && text[0] >= '0' && text[0] <= '9';
 }
 
-// Whether a crowd (sim/world/crowd.cc) may write this: a key like "k3", a value like
+// Whether a crowd (sim/clients/crowd.cc) may write this: a key like "k3", a value like
 // "\"c0.17...\"".
 bool is_of_a_crowd(std::string_view key, std::string_view value) {
   return key.starts_with('k') && starts_with_digit(key.substr(1)) && value.starts_with("\"c") &&
@@ -50,7 +51,16 @@ std::optional<RuleProblem> Put::check() const {
 void Put::strike(Stage& stage, NodeId node) const {
   std::string tail(sparse ? kSparseBytes : 0, '\0');
   for (std::size_t at = 0; at < tail.size(); at += storage::kSectorBytes) tail[at] = ' ';
-  stage.requests[stage.world.put(node, key, value + tail, kTimeout)] = stage.step;
+  stage.requests[stage.crowd.put(node, key, value + tail, kTimeout)] = stage.step;
+}
+
+void Get::strike(Stage& stage, NodeId node) const {
+  stage.requests[stage.crowd.get(node, key, kTimeout, at_follower)] = stage.step;
+}
+
+bool Clients::run(Stage& stage) const {
+  stage.crowd.set_rate(rate.value());
+  return true;
 }
 
 }  // namespace actions

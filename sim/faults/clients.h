@@ -38,9 +38,7 @@ struct Get : OnNodes {
     visitor.may(KeyWord{"at_follower", "a follower may answer"}, at_follower);
   }
   std::optional<RuleProblem> check() const { return check_key(key); }
-  void strike(Stage& stage, NodeId node) const {
-    stage.requests[stage.world.get(node, key, kTimeout, at_follower)] = stage.step;
-  }
+  void strike(Stage& stage, NodeId node) const;
   bool operator==(const Get&) const = default;
 };
 
@@ -50,10 +48,7 @@ struct Clients {
   Range<Rate> rate;
 
   void keys(auto& visitor) { visitor.needs(KeyWord{"rate", "the new rate"}, rate); }
-  bool run(Stage& stage) const {
-    stage.world.set_client_rate(rate.value());
-    return true;
-  }
+  bool run(Stage& stage) const;
   bool operator==(const Clients&) const = default;
 };
 

@@ -39,7 +39,7 @@ struct SnapshotSaver {
       stage.backups[name] = *file;
     } else if (world.now() >= ask_at) {
       ask_at = world.now() + kSnapshotRetry;
-      world.ask_for_snapshot(node);
+      world.ask(node, node::MakeSnapshot());
     }
     return file.has_value();
   }

@@ -69,7 +69,7 @@ bool Calm::run(Stage& stage) const {
   world.set_network(calm.network);
   for (const auto& [ends, link] : calm.links) world.set_link(ends.first, ends.second, link);
   world.release_held();
-  world.restart_in_turn({}, {});
+  stage.admin.restart_in_turn({}, {});
   stage.disturbed = {};
   stage.endings.clear();
   if (stage.clients != nullptr) stage.clients->resume_all();

@@ -58,7 +58,7 @@ struct RollingRestart : OnNodes {
                 down_for);
   }
   bool run(Stage& stage, const std::vector<NodeId>& on) const {
-    stage.world.restart_in_turn(on, down_for.value());
+    stage.admin.restart_in_turn(on, down_for.value());
     return true;
   }
   bool operator==(const RollingRestart&) const = default;
@@ -145,7 +145,7 @@ struct Transfer {
     const std::optional<NodeId> leader = stage.world.leader();
     const std::optional<NodeId> target = to ? stage.find(*to) : std::nullopt;
     if (!leader || to.has_value() != target.has_value()) return false;
-    stage.world.transfer(*leader, target);
+    stage.admin.transfer(*leader, target);
     return true;
   }
   bool operator==(const Transfer&) const = default;
@@ -165,7 +165,7 @@ struct RaiseVersion {
                        "expected a version from 3 to " + std::to_string(kNewestVersion.value())};
   }
   bool run(Stage& stage) const {
-    return stage.world.raise_version(to.value_or(stage.world.config().version.next().value()));
+    return stage.admin.raise_version(to.value_or(stage.world.config().version.next().value()));
   }
   bool operator==(const RaiseVersion&) const = default;
 };
@@ -182,7 +182,7 @@ struct Members : OnNodes {
         leader_promotes);
   }
   bool run(Stage& stage, const std::vector<NodeId>& voters) const {
-    stage.world.want_members(voters, leader_promotes);
+    stage.admin.want_members(voters, leader_promotes);
     return true;
   }
   bool operator==(const Members&) const = default;

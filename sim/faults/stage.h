@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/clients/operator.h"
 #include "sim/faults/values.h"
 #include "sim/world/world.h"
 
@@ -32,10 +33,13 @@ struct Disturbances {
   }
 };
 
+class Crowd;
 class ScriptedClients;
 
 struct Stage {
   World& world;
+  Crowd& crowd;
+  Operator admin{world};
   Disturbances disturbed;
   std::map<std::string, NodeId> names;  // given by steps
   bool is_optional = false;             // of the current step

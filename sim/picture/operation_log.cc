@@ -182,39 +182,8 @@ void OperationLog::on_submitted(Instant at, NodeId node, RequestId id, const nod
   if (is_of_service && is_any_of<node::Put>(request)) service_put_ = logged;
   if (is_call) return;
   logged->caller = caller_in(request);
-  follow_stream(at, node, id, request);
-}
-
-void OperationLog::follow_stream(Instant at, NodeId node, RequestId id,
-                                 const node::Request& request) {
-  if (const auto* poll = std::get_if<node::Poll>(&request)) {
-    polls_[id] = poll->stream;
-  } else if (const auto* watch = std::get_if<node::Watch>(&request)) {
-    end_watcher(at, watch->stream, watch->id, "replaced");
-    streams_[watch->stream].node = node;
-    streams_[watch->stream].watchers[watch->id] = named(id);
-  } else if (const auto* unwatch = std::get_if<node::Unwatch>(&request)) {
-    end_watcher(at, unwatch->stream, unwatch->id, "cancelled");
-  } else if (const auto* close = std::get_if<node::CloseStream>(&request)) {
-    end_stream(at, close->stream);
-  }
-}
-
-void OperationLog::end_watcher(Instant at, RequestId stream, node::WatchId id,
-                               const std::string& why) {
-  if (const auto watcher = streams_[stream].watchers.extract(id))
-    end(at, *watcher.mapped(), Outcome::kDone, why);
-}
-
-void OperationLog::end_stream(Instant at, RequestId stream) {
-  for (const auto& [id, watcher] : std::exchange(streams_[stream].watchers, {}))
-    end(at, *watcher, Outcome::kDone, "its stream has ended");
-}
-
-void OperationLog::on_crash(Instant at, NodeId node) {
-  for (const auto& [id, stream] : streams_) {
-    if (stream.node == node) end_stream(at, id);
-  }
+  // The replies of a call describe its watchers.
+  if (logged->asked.topic == Topic::kWatcher) logged->asked.topic = Topic::kOther;
 }
 
 void OperationLog::on_request_answered(Instant at, NodeId node, RequestId id,
@@ -227,17 +196,6 @@ void OperationLog::on_request_answered(Instant at, NodeId node, RequestId id,
     end(at, *logged, outcome_in(answer), in_brief(answer));
   } else {
     logged->answer = in_brief(answer);
-  }
-  const auto poll = polls_.extract(id);
-  if (!poll) return;
-  const auto* news = std::get_if<node::Polled>(&answer);
-  if (news == nullptr) return end_stream(at, poll.mapped());
-  const auto& watchers = streams_[poll.mapped()].watchers;
-  for (const node::Delivery& each : (*news)->deliveries) {
-    if (watchers.contains(each.id))
-      watchers.at(each.id)->notes.emplace_back(stamp(at), in_brief(each));
-    if (each.compacted != 0 || each.refusal)
-      end_watcher(at, poll.mapped(), each.id, in_brief(each));
   }
 }
 

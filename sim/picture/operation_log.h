@@ -87,18 +87,12 @@ class OperationLog final : public WorldObserver {
                     OperationId operation) override;
   void on_request_answered(Instant at, NodeId node, RequestId id,
                            const node::Answer& answer) override;
-  void on_crash(Instant at, NodeId node) override;
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                   const node::Applied& applied) override;
   void on_store_change(Instant at, const StoreChange& change) override;
   void on_event_end(Instant /*at*/, std::uint64_t event) override { event_ = event; }
 
  private:
-  struct NodeStream {
-    NodeId node;
-    std::map<node::WatchId, Logged*> watchers;  // except those that a call's replies describe
-  };
-
   Stamp stamp(Instant at) const { return {at, event_ + 1}; }
   Logged* named(const OperationRef& name) const {
     return own_or<OperationRef, Logged*>(names_, name, nullptr);
@@ -109,9 +103,6 @@ class OperationLog final : public WorldObserver {
   void on_stream_reply(Instant at, Logged& stream, const CallStep& step);
   // The only open call at this node that asks the same.
   Logged* served_by(NodeId node, const Summary& asked) const;
-  void follow_stream(Instant at, NodeId node, RequestId id, const node::Request& request);
-  void end_watcher(Instant at, RequestId stream, node::WatchId id, const std::string& why);
-  void end_stream(Instant at, RequestId stream);
 
   const std::uint64_t begin_;
   std::uint64_t event_ = 0;  // the last one that is over
@@ -123,8 +114,6 @@ class OperationLog final : public WorldObserver {
   Index applied_;
   // Of each open call: itself, or the watchers and keep-alives that have had no reply yet.
   std::map<std::uint64_t, std::vector<Logged*>> unanswered_;
-  std::map<RequestId, NodeStream> streams_;
-  std::map<RequestId, RequestId> polls_;  // to their streams
   std::vector<Change> changes_;
   std::deque<Lifetime> lifetimes_;
   std::map<kv::LeaseId, Lifetime*> leases_;

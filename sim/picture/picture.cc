@@ -270,7 +270,6 @@ void Picture::on_opened(Instant at, const node::Node& node) {
 
 void Picture::on_crash(Instant at, NodeId node) {
   seen(node) = {};
-  log_.on_crash(at, node);
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kCrashed));
 }
 

@@ -128,23 +128,8 @@ std::string in_brief(const kv::Event& event) {
   return (event.record.is_tombstone() ? "delete " : "put ") + quoted_key(event.record.key());
 }
 
-std::string in_brief(const node::Delivery& delivery) {
-  if (delivery.refusal) return kv::describe(*delivery.refusal);
-  if (delivery.compacted != 0) return fmt::format("compacted up to r{}", delivery.compacted);
-  return events_in_brief(delivery.events, delivery.until);
-}
-
 std::string in_brief(const node::Answer& answer) {
   if (is_any_of<node::Unknown>(answer)) return "outcome unknown";
-  if (const auto* watching = std::get_if<node::Watching>(&answer))
-    return fmt::format("done at r{}", watching->revision);
-  if (const auto* news = std::get_if<node::Polled>(&answer)) {
-    std::vector<std::string> all;
-    for (const node::Delivery& each : (*news)->deliveries) all.push_back(in_brief(each));
-    if ((*news)->progress != 0)
-      all.push_back(fmt::format("nothing else up to r{}", (*news)->progress));
-    return all.empty() ? "nothing" : shortened(fmt::to_string(fmt::join(all, "; ")), kSummaryBytes);
-  }
   std::string text = shortened(describe(answer), kSummaryBytes);
   if (text.ends_with(' ')) text.pop_back();
   return text;
@@ -162,7 +147,7 @@ std::string in_brief(const service::Reply& reply) {
   if (const auto* news = std::get_if<WatchEvents>(body))
     return (news->is_fragment ? "a fragment " : "") + events_in_brief(news->events, reply.revision);
   if (const auto* ended = std::get_if<WatchEnded>(body)) {
-    if (ended->compacted != 0) return in_brief(node::Delivery{.compacted = ended->compacted});
+    if (ended->compacted != 0) return fmt::format("compacted up to r{}", ended->compacted);
     return ended->reason.empty() ? "cancelled" : ended->reason;
   }
   if (const auto* leader = std::get_if<CurrentLeader>(body))

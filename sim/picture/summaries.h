@@ -15,7 +15,6 @@ std::string caller_in(const node::Request& request);
 std::string caller_in(const Attempt& attempt);
 
 std::string in_brief(const kv::Event& event);
-std::string in_brief(const node::Delivery& delivery);
 std::string in_brief(const node::Answer& answer);
 std::string in_brief(const service::Reply& reply);
 

@@ -62,13 +62,10 @@ Drift fastest_clock_of(const Scenario& scenario) {
 }
 
 bool needs_model(const Scenario& scenario) {
-  for (const ClientsSpec& clients : scenario.clients) {
-    if (clients.uses_store()) return true;
-  }
   for (const Condition* condition : conditions_of(scenario)) {
     if (!condition->stored_values().empty()) return true;
   }
-  return scenario.service || has_step<actions::ByClient>(scenario);
+  return has_service_clients(scenario);
 }
 
 }  // namespace
@@ -78,8 +75,7 @@ Checks::Checks(const Scenario& scenario)
       safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
               scenario.cluster.sessions_max.value()),
       calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
-             fastest_clock_of(scenario),
-             scenario.cluster.store.slice_keys.value() >= limits::kSliceKeys),
+             fastest_clock_of(scenario)),
       reads_(scenario.cluster.machines(), scenario.cluster.lease_reads),
       promotions_(scenario.cluster.machines(), promotion_gap_of(scenario)),
       room_(scenario.cluster.machines(),

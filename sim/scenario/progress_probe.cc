@@ -61,10 +61,10 @@ std::optional<std::string> disagreement(const World& world, const FaultLedger& f
 
 }  // namespace
 
-Probed probe_progress(World& world, const ProgressProbe& probe) {
-  world.set_client_rate(Rate{0});
+Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
+  crowd.set_rate(Rate{0});
   // Clients retry open operations until they get an answer. With losses, that could take forever.
-  world.end_client_losses();
+  crowd.end_losses();
   if (!has_connected_majority(world)) {
     const Blame blame = find_blame(world, *probe.faults);
     if (!probe.must_work && blame.is_proved) return {.missing = {}, .stuck = blame.text};
@@ -84,16 +84,16 @@ Probed probe_progress(World& world, const ProgressProbe& probe) {
     const std::optional<NodeId> leader = world.leader();
     if (!leader) {
       missing = "no leader";
-    } else if (world.open_operations() > 0) {
+    } else if (crowd.open() > 0) {
       missing = "an operation has no answer";
     } else if (asked == 0 || world.counts().put_successes == puts) {
       missing = "no put succeeds";
       puts = world.counts().put_successes;
-      world.put(*leader, kProbeKey, fmt::format("\"{}\"", ++asked), probe.bound);
+      crowd.put(*leader, kProbeKey, fmt::format("\"{}\"", ++asked), probe.bound);
     } else if (!found || world.counts().found == *found) {
       missing = "no get finds what was put";
       found = world.counts().found;
-      world.get(*leader, kProbeKey, probe.bound);
+      crowd.get(*leader, kProbeKey, probe.bound);
     } else {
       const std::optional<std::string> differs = disagreement(world, *probe.faults, *leader);
       if (!differs) return {};

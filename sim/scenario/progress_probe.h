@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "sim/clients/crowd.h"
 #include "sim/faults/values.h"
 #include "sim/scenario/blame.h"
 #include "sim/world/world.h"
@@ -34,6 +35,6 @@ struct Probed {
 
 // Stops the clients first and lets their operations end. If another check fails meanwhile, nothing
 // is reported as missing.
-Probed probe_progress(World& world, const ProgressProbe& probe);
+Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe);
 
 }  // namespace vesper::sim

@@ -25,8 +25,9 @@ std::optional<NodeId> laggard_in(const World& world, const QuorumChecker::Quorum
 
 }  // namespace
 
-Probed probe_quorums(World& world, const QuorumChecker& quorums, const ProgressProbe& probe) {
-  world.set_client_rate(Rate{0});
+Probed probe_quorums(World& world, Crowd& crowd, const QuorumChecker& quorums,
+                     const ProgressProbe& probe) {
+  crowd.set_rate(Rate{0});
   const Instant end = world.now() + probe.bound;
   Instant put_at = world.now();
   for (std::uint64_t puts = 0;;) {
@@ -40,7 +41,7 @@ Probed probe_quorums(World& world, const QuorumChecker& quorums, const ProgressP
       waited_for = laggard;
       const std::optional<NodeId> leader = quorums.leader_of(quorum);
       if (is_due && leader)
-        world.put(*leader, kProbeKey, fmt::format("\"{}\"", ++puts), kQuorumPutInterval);
+        crowd.put(*leader, kProbeKey, fmt::format("\"{}\"", ++puts), kQuorumPutInterval);
     }
     if (!waited_for) return {};
     if (world.next_at() > end) {

@@ -8,6 +8,7 @@
 namespace vesper::sim {
 
 // Of `probe`, it uses `step`, `bound` and `faults`. `step` must keep `quorums` up to date.
-Probed probe_quorums(World& world, const QuorumChecker& quorums, const ProgressProbe& probe);
+Probed probe_quorums(World& world, Crowd& crowd, const QuorumChecker& quorums,
+                     const ProgressProbe& probe);
 
 }  // namespace vesper::sim

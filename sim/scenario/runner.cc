@@ -34,7 +34,8 @@ class Run {
         recovery_(scenario_.cluster.election_timeout_max.value()),
         world_(world_config_of(scenario_), all_observers(options)),
         service_(scenario_, world_, checks_.calls()),
-        script_(scenario_, world_, named_, &checks_.calls().model()),
+        crowd_(world_, service_.cluster()),
+        script_(scenario_, world_, crowd_, named_, &checks_.calls().model()),
         expectations_(scenario_, script_),
         events_most_(options.events_most) {
     result_.seed = scenario_.seed;
@@ -46,7 +47,7 @@ class Run {
       }
     }
     if (options.make_driver)
-      driver_ = options.make_driver(service_.cluster(), checks_.calls().model());
+      driver_ = options.make_driver(*service_.cluster(), checks_.calls().model());
   }
 
   RunResult run() {
@@ -220,7 +221,7 @@ class Run {
     if (auto failed = expectations_.check_end(world_.now())) return fail(std::move(*failed));
     script_.stop_crashing();
     service_.stop_clients();
-    world_.restart_in_turn({}, {});
+    crowd_.stop_store_clients();
     const auto take_event = [&] {
       world_.step();
       service_.disarm_alarms();
@@ -233,8 +234,9 @@ class Run {
     bool is_excused = !scenario_.at_end.progress;
     if (!is_excused) {
       checks_.on_clients_end();
-      Probed probed = world_.had_disaster() ? probe_quorums(world_, checks_.quorums(), probe)
-                                            : probe_progress(world_, probe);
+      Probed probed = world_.had_disaster()
+                          ? probe_quorums(world_, crowd_, checks_.quorums(), probe)
+                          : probe_progress(world_, crowd_, probe);
       if (probed.missing) fail("progress", std::move(*probed.missing));
       is_excused = !probed.stuck.empty();
       if (is_excused && (world_.had_disaster() || !has_working_leader(world_, faults_)))
@@ -304,6 +306,7 @@ class Run {
   World world_;
   ServiceRun service_;
   ScriptedClients* const named_ = service_.named_clients();
+  Crowd crowd_;
   Script script_;
   Expectations expectations_;
   const std::uint64_t events_most_;

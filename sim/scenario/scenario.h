@@ -226,6 +226,8 @@ std::vector<const Condition*> conditions_of(const Scenario& scenario);
 bool has_disaster(const Scenario& scenario);
 // Whether a link or a step may replay old frames.
 bool replays_frames(const Scenario& scenario);
+// Whether any client sends RPCs, if only the probe at the end.
+bool has_service_clients(const Scenario& scenario);
 // Whether a client of the service may turn authentication on.
 bool has_users(const Scenario& scenario);
 

@@ -51,12 +51,12 @@ std::optional<std::uint64_t> whole_number_in(std::string_view text) {
 
 }  // namespace
 
-Script::Script(const Scenario& scenario, World& world, ScriptedClients* clients,
+Script::Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedClients* clients,
                const StoreModel* model)
     : scenario_(scenario),
       world_(world),
       model_(model),
-      stage_{.world = world, .clients = clients},
+      stage_{.world = world, .crowd = crowd, .clients = clients},
       loses_frames_(std::any_of(scenario.links.begin(), scenario.links.end(),
                                 [](const LinkOverride& link) { return !link.lose.empty(); })),
       ran_(scenario.steps.size()) {
@@ -387,6 +387,7 @@ void Script::give_up_optional() {
 }
 
 void Script::stop_crashing() {
+  stage_.admin.restart_in_turn({}, {});
   std::erase_if(rules_, [&](const Rule& rule) {
     const Step& step = scenario_.steps[rule.step];
     return step.trigger == Trigger::kOnDisk || is_mid_turn(step);

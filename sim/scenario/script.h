@@ -22,7 +22,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
  public:
   // Requires: the scenario is drawn; all outlive the script. Only steps of named clients need
   // `clients`, and only conditions on keys and leases need `model`.
-  Script(const Scenario& scenario, World& world, ScriptedClients* clients = nullptr,
+  Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedClients* clients = nullptr,
          const StoreModel* model = nullptr);
 
   // Arms the first steps. Call it once, after the world's start.
@@ -40,7 +40,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   }
 
   // No more steps will run, but the world goes on. Removes the rules that would stop a node in the
-  // middle of an operation, because no step could complete the crash.
+  // middle of an operation, because no step could complete the crash. Ends a rolling restart.
   void stop_crashing();
 
   // Whether steps or lost frames still disturb messages, disks or clocks.

@@ -29,8 +29,8 @@ struct ServiceRun::Parts {
 };
 
 ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& calls) {
-  if (!scenario.service && !has_step<actions::ByClient>(scenario) &&
-      !has_step<actions::Stop>(scenario) && !has_step<actions::RollingRestart>(scenario))
+  if (!has_service_clients(scenario) && !has_step<actions::Stop>(scenario) &&
+      !has_step<actions::RollingRestart>(scenario))
     return;
   parts_ = std::make_unique<Parts>(scenario, world, calls, violations_, marks_);
   for (std::uint32_t id = 0; id < world.config().all_nodes(); ++id) {
@@ -44,8 +44,8 @@ ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& call
 
 ServiceRun::~ServiceRun() = default;
 
-Cluster& ServiceRun::cluster() {
-  return parts_->cluster;
+Cluster* ServiceRun::cluster() {
+  return parts_ ? &parts_->cluster : nullptr;
 }
 
 ScriptedClients* ServiceRun::named_clients() const {

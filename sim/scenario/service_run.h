@@ -28,8 +28,8 @@ class ServiceRun {
   // For a cluster that works: calls succeed at each member, and leave nothing behind.
   void probe(const ProgressProbe& how);
 
-  // Requires: the scenario has a service.
-  Cluster& cluster();
+  // Nullptr: nothing in the scenario uses the service.
+  Cluster* cluster();
   const std::optional<Violation>& violation() const { return violations_.first(); }
   const Marks& marks() const { return marks_; }
 

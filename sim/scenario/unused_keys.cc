@@ -22,8 +22,7 @@ class UnusedKeyFinder {
     table_ = "service";
     if (scenario_.service && !scenario_.service->has_clients())
       add({"think_time", "fault_every"}, "without random clients, such as writers");
-    if (!has_users(scenario_) && !any_group(&ClientsSpec::users))
-      add({"token_seconds"}, "without users");
+    if (!has_users(scenario_)) add({"token_seconds"}, "without users");
     for (std::size_t i = 0; i < scenario_.steps.size(); ++i) {
       table_ = fmt::format("step[{}]", i);
       in_step(scenario_.steps[i]);

@@ -61,8 +61,14 @@ bool replays_frames(const Scenario& scenario) {
          });
 }
 
+bool has_service_clients(const Scenario& scenario) {
+  return scenario.service || has_step<actions::ByClient>(scenario) ||
+         std::ranges::any_of(scenario.clients, &ClientsSpec::uses_store);
+}
+
 bool has_users(const Scenario& scenario) {
-  return (scenario.service && scenario.service->users) ||
+  return std::ranges::any_of(scenario.clients, &ClientsSpec::users) ||
+         (scenario.service && scenario.service->users) ||
          std::any_of(scenario.steps.begin(), scenario.steps.end(), [](const Step& step) {
            const auto* action = std::get_if<actions::ByClient>(&step.action);
            return action != nullptr && action->is<verbs::Auth>();

@@ -64,7 +64,6 @@ void draw_service_limits(RandomStream& draws, ServiceSpec& spec, StoreSpec& stor
   if (draws.chance_ppm(150'000)) spec.stream_bytes = draws.between(24, 64) * 1024;
   spec.message_bytes = draws.between(250, 1000);
   spec.keep_alive_window = draws.between(1, 8);
-  spec.window_bytes = draws.between(50, 600);
   spec.call_slots = draws.between(1, 3);
   if (draws.chance_ppm(400'000)) return;
   // Then the age of the history limits it before its size does.
@@ -76,6 +75,7 @@ void draw_service_limits(RandomStream& draws, ServiceSpec& spec, StoreSpec& stor
 
 void draw_hunt_service(RandomStream draws, FaultWindow window, Scenario& scenario) {
   ServiceSpec& spec = scenario.service.emplace();
+  spec.window_bytes = draws.between(50, 600);  // so that watchers fall behind
   // No model says what a node with altered memory replies.
   if (!draws.chance_ppm(360'000) || has_step<actions::Alter>(scenario)) return;
   ClusterSpec& cluster = scenario.cluster;

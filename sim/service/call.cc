@@ -45,6 +45,15 @@ constexpr auto kSubject = [](const auto& each) {
 
 }  // namespace
 
+SharedCall copy_call(std::string_view operation, kv::Caller caller) {
+  const auto call = std::make_shared<DrawnCall>();
+  const ByteView bytes = as_bytes(operation);
+  call->encoded.assign(bytes.begin(), bytes.end());
+  call->caller = {call->texts.emplace_front(caller.user), caller.password};
+  if (kv::decode_operation(call->encoded, call->operation)) return nullptr;
+  return kv::has_duplicate_key(call->operation) ? nullptr : call;
+}
+
 std::size_t size_of(const service::Reply& reply) {
   std::size_t size = 16;
   if (const auto* part = std::get_if<service::SnapshotPart>(&reply.body))

@@ -1,13 +1,26 @@
 // A client's call, and its attempts at the members.
 #pragma once
 
+#include <forward_list>
+
 #include "core/service/answers.h"
 #include "core/service/replies.h"
-#include "sim/world/calls.h"
 
 namespace vesper::sim {
 
 using service::is_any_of;
+
+// An operation on the store and its caller, with the bytes that they view.
+struct DrawnCall {
+  std::forward_list<std::string> texts;  // `operation` has views into them
+  kv::Operation operation;
+  std::vector<std::byte> encoded;
+  kv::Caller caller;
+};
+using SharedCall = std::shared_ptr<const DrawnCall>;
+
+// Nullptr: the operation fails in every state.
+SharedCall copy_call(std::string_view operation, kv::Caller caller);
 
 struct ClientCall {
   std::uint64_t id = 0;

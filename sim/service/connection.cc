@@ -1,6 +1,7 @@
 #include "sim/service/connection.h"
 
 #include "sim/service/server.h"
+#include "sim/world/draws.h"
 
 namespace vesper::sim {
 
@@ -48,7 +49,7 @@ class Connection::Responder final : public service::Responder {
           service::without_retry_signal(*ending.error, ending.effect, is_retried_like_read);
       cluster_.world.stir(static_cast<std::uint64_t>(ending.error->code));
     } else {
-      cluster_.world.count_served();
+      ++cluster_.world.counts().served;
     }
     connection_->free_slot(*stream_);
     connection_->flush(*stream_);
@@ -77,8 +78,9 @@ Connection::Connection(Cluster& cluster, NodeId member, std::uint64_t seed)
 
 Duration Connection::delay(Instant& last_arrival) {
   const Duration most = Duration::milliseconds(draws_.below(50) == 0 ? 60 : 2);
-  last_arrival = std::max(last_arrival,
-                          cluster_.world.now() + draws_.between(Duration::microseconds(50), most));
+  const Duration drawn =
+      delay_ ? draw_delay(*delay_, draws_) : draws_.between(Duration::microseconds(50), most);
+  last_arrival = std::max(last_arrival, cluster_.world.now() + drawn);
   return last_arrival - cluster_.world.now();
 }
 

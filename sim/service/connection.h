@@ -22,6 +22,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     // Ending::effect is for the checks: a real client does not learn it.
     std::function<void(const service::Ending&, Cause)> on_end;
   };
+  // Instead of the usual delay, in each direction.
+  void set_delay(const std::optional<DelaySpec>& delay) { delay_ = delay; }
   bool takes_calls() const { return takes_calls_; }
   // Requires: takes_calls().
   void open(const Attempt& attempt, Listener listener);
@@ -74,6 +76,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Cluster& cluster_;
   const NodeId member_;
   RandomStream draws_;
+  std::optional<DelaySpec> delay_;
   Instant at_server_;  // when the last thing arrives
   Instant at_client_;
 

@@ -34,13 +34,20 @@ class SimCrypto final : public service::Cryptography {
   RandomStream draws_;
 };
 
+// A salt begins with the cost of the slow hash.
+inline constexpr std::string_view kFixedSalt = "\x0fsixteen of bytes";
+
 // A verifier is the salt, and the digest of the password's slow hash.
+inline std::string verifier_for(std::string_view password, std::string_view salt = kFixedSalt) {
+  const service::Key key = keyed_hash(salt, password);
+  const service::Key sum = keyed_hash({}, {key.data(), key.size()});
+  return std::string(salt).append(sum.data(), sum.size());
+}
+
 inline bool is_password_of(std::string_view password, std::string_view verifier) {
   if (verifier.size() < sizeof(service::Key)) return false;
-  const service::Key key =
-      keyed_hash(verifier.substr(0, verifier.size() - sizeof(service::Key)), password);
-  const service::Key sum = keyed_hash({}, {key.data(), key.size()});
-  return verifier.ends_with(std::string_view(sum.data(), sum.size()));
+  return verifier ==
+         verifier_for(password, verifier.substr(0, verifier.size() - sizeof(service::Key)));
 }
 
 }  // namespace vesper::sim

@@ -182,10 +182,10 @@ struct ClientsSpec {
   Range<Duration> timeout = Duration::seconds(2);
   // How often a client asks a random node instead of the node that it believes to be the leader.
   Range<Parts> stray = Parts{50'000};
-  // Instead of gets and puts, the clients send any operation to any node (calls.h). `put` is the
-  // share that may write, and `value_bytes` is a maximum.
+  // Instead of gets and puts, the clients send any operation to any member's service
+  // (sim/clients/store_clients.h). `put` is the share that may write; `value_bytes` is a maximum.
   bool calls = false;
-  // Instead, they keep alive the leases of such a group, or watch its keys (watch_client.h).
+  // Instead, they keep alive the leases of such a group, or watch its keys.
   bool keepers = false;
   bool watchers = false;
   // With `calls`: some of them change users and roles, and all clients of the world have a user.
@@ -241,7 +241,7 @@ struct WorldConfig {
   std::map<NodeId, DiskSpec> disks;
   std::map<NodeId, ClockSpec> clocks;
   std::vector<ClientsSpec> clients;
-  bool has_users = false;  // as with ClientsSpec::users: other clients enable the access rules
+  bool has_users = false;  // some client may enable the access rules
   // Whether the cluster is formed before it starts (presets imply this) or forms itself.
   bool preformed = false;
   // At the start. An older one than the newest implies `preformed`.

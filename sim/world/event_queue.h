@@ -23,7 +23,6 @@ enum class EventKind : std::uint8_t {
   kGiveUp,         // what: an operation
   kClientTick,     // what: a client
   kClientRetry,    // what: a client; generation: the operation's id
-  kOperator,       // generation: counts the changes of the wanted members
   kTask,           // what: counts the tasks of World::after; generation: its slot
 };
 

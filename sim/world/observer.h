@@ -14,7 +14,6 @@
 #include "core/node/node.h"
 #include "core/node/wire.h"
 #include "core/raft/ready.h"
-#include "sim/world/calls.h"
 #include "sim/world/config.h"
 #include "sim/world/fault.h"
 
@@ -39,7 +38,7 @@ struct Operation {
   std::string_view key;
   std::string_view value;  // kPut
   std::optional<kv::IdempotencyKey> once;
-  const node::Request* call = nullptr;  // kCall
+  const node::Request* call = nullptr;  // kCall, which only the replay of a recording has
 };
 
 // One step of a frame's way from node to node.
@@ -130,11 +129,6 @@ class WorldObserver {
   // The same with its content. `operation` is 0 if the member's service asks.
   virtual void on_submitted(Instant /*at*/, NodeId /*node*/, RequestId /*id*/,
                             const node::Request& /*request*/, OperationId /*operation*/) {}
-  virtual void on_call_taken(Instant /*at*/, RequestId /*request*/, OperationId /*id*/,
-                             const SharedCall& /*call*/) {}
-  // A keep-alive, a request for a stream, or a get in a world with users.
-  virtual void on_other_taken(Instant /*at*/, const node::Node& /*node*/, RequestId /*id*/,
-                              const node::Request& /*request*/) {}
   virtual void on_request_answered(Instant /*at*/, NodeId /*node*/, RequestId /*request*/,
                                    const node::Answer& /*answer*/) {}
 

@@ -22,13 +22,12 @@ using CallsOf =
     CallList<&Of::on_start, &Of::on_opened, &Of::on_crash, &Of::on_stopped, &Of::on_wipe,
              &Of::on_altered, &Of::on_pause, &Of::on_ready, &Of::on_send, &Of::on_log_submitted,
              &Of::on_log_durable, &Of::on_applied, &Of::on_restored, &Of::on_configuration,
-             &Of::on_node_event, &Of::on_request_taken, &Of::on_call_taken, &Of::on_other_taken,
-             &Of::on_request_answered, &Of::on_damage, &Of::on_disk_error, &Of::on_clock_jumped,
-             &Of::on_clock_stopped, &Of::on_frame, &Of::on_corrupted, &Of::on_invoke, &Of::on_retry,
-             &Of::on_register, &Of::on_answer, &Of::on_give_up, &Of::on_try_end, &Of::on_note,
-             &Of::on_submitted, &Of::on_client_turn, &Of::on_call_step, &Of::on_store_change,
-             &Of::on_directory_restored, &Of::on_reply, &Of::on_fault, &Of::on_event_end,
-             &Of::on_turn_end>;
+             &Of::on_node_event, &Of::on_request_taken, &Of::on_request_answered, &Of::on_damage,
+             &Of::on_disk_error, &Of::on_clock_jumped, &Of::on_clock_stopped, &Of::on_frame,
+             &Of::on_corrupted, &Of::on_invoke, &Of::on_retry, &Of::on_register, &Of::on_answer,
+             &Of::on_give_up, &Of::on_try_end, &Of::on_note, &Of::on_submitted, &Of::on_client_turn,
+             &Of::on_call_step, &Of::on_store_change, &Of::on_directory_restored, &Of::on_reply,
+             &Of::on_fault, &Of::on_event_end, &Of::on_turn_end>;
 
 // The observers of one call.
 template <auto kCall>

@@ -15,7 +15,6 @@ WorldImpl::WorldImpl(WorldConfig world_config, Observers world_observers)
     : config(std::move(world_config)),
       observers(std::move(world_observers)),
       links(config),
-      crowd(config),
       old_frames(config.seed),
       members_now(raft::Configuration::of_founders(std::vector<Incarnation>(config.nodes))) {
   hash = mix64(0, config.seed);
@@ -30,7 +29,7 @@ void WorldImpl::start() {
   if (config.preformed || !config.presets.empty() || config.version < kNewestVersion)
     preset_disks();
   for (std::uint32_t id = 0; id < config.nodes; ++id) start_node(*members[id]);
-  for (std::uint32_t client = 0; client < crowd.size(); ++client) tick_client_in(client);
+  if (direct_clients != nullptr) direct_clients->on_start();
 }
 
 void WorldImpl::step() {
@@ -55,22 +54,11 @@ void WorldImpl::step() {
       on_disk_done(event);
       break;
     case EventKind::kRequestArrive:
-      on_request_arrive(event);
-      break;
     case EventKind::kAnswerArrive:
-      on_answer_arrive(event);
-      break;
     case EventKind::kGiveUp:
-      on_give_up(event);
-      break;
     case EventKind::kClientTick:
-      on_client_tick(event);
-      break;
     case EventKind::kClientRetry:
-      on_client_retry(event);
-      break;
-    case EventKind::kOperator:
-      on_operator(event);
+      direct_clients->on_event(event);
       break;
     case EventKind::kTask:
       tasks.take(event.generation)();
@@ -97,6 +85,12 @@ void WorldImpl::tell(const Fault& fault) {
 void World::run_until(Instant at) {
   while (next_at() <= at) step();
   advance_to(at);
+}
+
+void World::after(Duration delay, std::function<void()> task) {
+  const std::uint32_t slot = tasks.put(std::move(task));
+  queue.push(
+      {.at = now() + delay, .what = ++last_task, .generation = slot, .kind = EventKind::kTask});
 }
 
 void World::heal() {
@@ -153,10 +147,10 @@ void World::crash(NodeId node, std::optional<CrashLoss> loss) {
     WorldImpl::crash(member, loss.value_or(member.disk.config().on_crash));
 }
 
-void World::restart(NodeId node) {
+void World::restart(NodeId node, ProcessFault::Kind kind) {
   Member& member = WorldImpl::member(node);
   if (member.node != nullptr) return;
-  tell(ProcessFault{ProcessFault::Kind::kRestarted, node});
+  tell(ProcessFault{kind, node});
   start_node(member);
 }
 
@@ -195,21 +189,6 @@ void World::set_disk_room(NodeId node, std::optional<SimDisk::Room> room) {
   disk.set_room(room);
   if (!room) return tell(DiskFault{DiskFault::Kind::kHasRoom, node});
   tell(DiskFilled{.node = node, .bytes = room->bytes, .is_in_place = room->is_in_place});
-}
-
-void World::transfer(NodeId node, std::optional<NodeId> target) {
-  Member& member = WorldImpl::member(node);
-  if (member.node == nullptr || member.is_paused || member.has_stopped) return;
-  tell(TransferAsked{.node = node, .to = target});
-  WorldImpl::transfer(member, target);
-}
-
-bool World::raise_version(std::uint64_t to) {
-  Member* const asked = leading_member();
-  if (asked == nullptr) return false;
-  tell(ProcessFault{ProcessFault::Kind::kAskedToRaise, asked->id});
-  ask_as_operator(*asked, node::RaiseVersion{to});
-  return true;
 }
 
 void World::wipe(NodeId node) {
@@ -256,25 +235,6 @@ bool World::alter(NodeId node, std::string_view key, std::optional<std::string_v
   tell(ProcessFault{ProcessFault::Kind::kAltered, node});
   observers.tell<&WorldObserver::on_altered>(WorldImpl::now, node);
   return true;
-}
-
-OperationId World::put(NodeId node, std::string_view key, std::string_view value,
-                       Duration timeout) {
-  return invoke(crowd.single_operation(node, OperationKind::kPut, key, value), timeout);
-}
-
-OperationId World::get(NodeId node, std::string_view key, Duration timeout, bool at_follower) {
-  const std::uint32_t slot = crowd.single_operation(node, OperationKind::kGet, key, {});
-  crowd.operation(slot).at_follower = at_follower;
-  return invoke(slot, timeout);
-}
-
-void World::set_client_rate(Rate rate) {
-  crowd.set_rate(rate);
-  ++tick_generation;
-  for (std::uint32_t client = 0; client < crowd.size(); ++client) {
-    tick_client_in(client);
-  }
 }
 
 std::vector<raft::Configuration> World::configurations_in_force() const {

@@ -1,5 +1,5 @@
-// A simulated cluster in virtual time: nodes with their clocks, disks and network, and their
-// clients. The caller injects faults between events. One event queue, ordered by time and then by
+// A simulated cluster in virtual time: nodes with their clocks, disks and network. Clients attach
+// to it. The caller injects faults between events. One event queue, ordered by time and then by
 // order of creation, drives everything. Nothing is computed between events, so idle time costs
 // nothing. World owns all parts and tells its observers what happens. The same configuration and
 // the same calls produce the same events, and the same hash, on every machine: each random draw is
@@ -80,7 +80,7 @@ class World : private WorldImpl {
   // says. Does nothing if the node is down.
   void crash(NodeId node, std::optional<CrashLoss> loss = std::nullopt);
   // Starts a node that is down.
-  void restart(NodeId node);
+  void restart(NodeId node, ProcessFault::Kind kind = ProcessFault::Kind::kRestarted);
   // Like SIGSTOP and SIGCONT. Frames, requests and disk completions wait while the node is paused.
   // As with full socket buffers, frames and requests above a limit are lost.
   void pause(NodeId node);
@@ -125,26 +125,14 @@ class World : private WorldImpl {
   // running or does not have the key.
   bool alter(NodeId node, std::string_view key, std::optional<std::string_view> value);
 
-  // An operator asks this node to transfer leadership. Meant for a leader that is running.
-  void transfer(NodeId node, std::optional<NodeId> target);
-  // An operator asks the leader to raise the cluster version. False: there is no leader.
-  bool raise_version(std::uint64_t to);
   // An operator stops the process gracefully, and starts it again after `down_for`. False: it does
   // not run, or has no frontend.
   bool terminate(NodeId id, std::optional<Duration> down_for);
-  // The same for each node, when the one before knows a leader again. Replaces an earlier list.
-  void restart_in_turn(std::vector<NodeId> nodes, Duration down_for);
-
-  // An operator changes the cluster's voters to these, step by step: it adds, starts and promotes
-  // new machines, and removes others. It gives up after 20 s.
-  using WorldImpl::want_members;
   // Kills the process and empties its disk.
   void wipe(NodeId node);
 
   // --- Disasters ---
-  // An operator asks a running node for a snapshot, and copies its newest one. Nothing: it has
-  // none, or that is damaged.
-  void ask_for_snapshot(NodeId node);
+  // A copy of a running node's newest snapshot. Nothing: it has none, or that is damaged.
   std::optional<SharedBytes> newest_snapshot(NodeId node) const;
   // Kills a founder's process, and gives it a sound disk with a directory from the backup.
   void restore(NodeId node, const RestoreOrder& order);
@@ -153,6 +141,7 @@ class World : private WorldImpl {
   // Whether one of these two has happened. Then leader() and members() are those of the cluster id
   // that the last one has made.
   bool had_disaster() const { return disasters.count > 0; }
+  std::uint64_t disaster_count() const { return disasters.count; }
   // These observers know only one history, so they hear nothing from the first disaster on.
   void dismiss_at_disaster(const Observers& those) { disasters.of_one_history = those; }
 
@@ -170,29 +159,33 @@ class World : private WorldImpl {
   void release_held(const Release& release);
   std::uint64_t held() const { return WorldImpl::held.size(); }
 
-  // --- Clients ---
-  // One operation of a separate client, which waits `timeout` and does not retry.
-  OperationId put(NodeId node, std::string_view key, std::string_view value, Duration timeout);
-  // at_follower: the node may answer even as a follower.
-  OperationId get(NodeId node, std::string_view key, Duration timeout, bool at_follower = false);
-  // Changes the rate of every crowd; 0 stops the clients.
-  void set_client_rate(Rate rate);
-  // From now on no request and no answer of a client is lost.
-  void end_client_losses() { crowd.end_losses(); }
-  // Operations that were invoked and neither answered nor given up.
-  std::uint64_t open_operations() const { return crowd.open(); }
+  // --- For clients without a frontend ---
+  // Call it before start. They must outlive the last event.
+  void attach(DirectClients& clients) { direct_clients = &clients; }
+  // Cheaper than `after`. Requires: the event is of a kind that belongs to clients.
+  void schedule(const Event& event) { queue.push(event); }
+  // A request arrives at a running process. `take` runs when the process reads it; a turn follows.
+  void receive(NodeId at, std::function<void()> take);
+  void hand_request(NodeId to, RequestId id, const node::Request& request, OperationId operation);
+  OperationId new_operation() { return last_operation = last_operation.next(); }
+  ClientId new_client() { return ClientId(next_client++); }
+  // An operator's request reaches a running node at once, and is not part of the clients' history.
+  void ask(NodeId to, const node::Request& request,
+           std::function<void(const node::Answer&)> then = {});
+  // Counts an operator's action as a fault.
+  using WorldImpl::tell;
 
   // --- For frontends ---
   // Call it before start. The frontend must outlive the last event.
   void attach(NodeId id, Frontend& frontend) { member(id).frontend = &frontend; }
   // Gives the request to a running node, between its turns. Another turn follows.
   RequestId submit(NodeId to, const node::Request& request);
-  RequestId new_request_id() { return RequestId(kOfFrontend | ++frontend_requests); }
+  RequestId new_request_id();
   void wake(NodeId id) { plan_turn(member(id)); }
   // Ends a graceful stop, between turns.
   void exit(NodeId id);
   const node::Clock& clock(NodeId id) const { return member(id).clock; }
-  void count_served() { ++WorldImpl::counts.served; }
+  WorldCounts& counts() { return WorldImpl::counts; }
   // Adds to the hash of the run.
   using WorldImpl::stir;
   const Observers& audience() const { return observers; }
@@ -220,6 +213,8 @@ class World : private WorldImpl {
   bool is_wiped(NodeId node) const { return member(node).is_wiped; }
   // Whether the node was ever started. A spare starts after the cluster has given it its id.
   bool has_begun(NodeId node) const { return member(node).life > 0; }
+  // Increases with each start and each crash.
+  std::uint32_t life_of(NodeId node) const { return member(node).life; }
   // The latest configuration that any node has known to be committed.
   const raft::Configuration& members() const { return members_now; }
   // members(), and later configurations that are in force on nodes that are up.
@@ -236,9 +231,6 @@ class World : private WorldImpl {
     const Member* const leader = leading_member();
     return leader == nullptr ? std::nullopt : std::optional(leader->id);
   }
-
- private:
-  void roll_on();
 };
 
 }  // namespace vesper::sim

@@ -41,10 +41,6 @@ StoreContents contents_of(const kv::Store& store) {
 
 // --- Backups ---
 
-void World::ask_for_snapshot(NodeId node) {
-  ask_as_operator(member(node), node::MakeSnapshot());
-}
-
 std::optional<SharedBytes> World::newest_snapshot(NodeId node) const {
   const auto file = member(node).disk.look_at(storage::snapshot_name(view(node).snapshot));
   if (!file.ok()) return std::nullopt;
@@ -57,7 +53,6 @@ std::optional<SharedBytes> World::newest_snapshot(NodeId node) const {
 
 void WorldImpl::begin_disaster(const ProcessFault& fault) {
   if (disasters.count++ == 0) observers.remove_all(disasters.of_one_history);
-  ++operator_generation;  // the change of members that was under way is given up
   note_roles_changed();
   tell(fault);
 }

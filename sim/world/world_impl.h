@@ -1,8 +1,7 @@
 // The parts of World and how they work together. Only World uses it. world.cc: the event loop and
 // World's own functions. world_nodes.cc: starts, turns and crashes of nodes. world_frames.cc:
-// frames between nodes. world_traffic.cc: requests and answers. world_members.cc: the operator who
-// changes the members. world_faults.cc: faults of disks and clocks. world_frontends.cc: the
-// requests of frontends, and graceful stops. world_disasters.cc: restores and forced new clusters.
+// frames between nodes. world_requests.cc: requests, answers and graceful stops. world_faults.cc:
+// faults of disks and clocks. world_disasters.cc: restores and forced new clusters.
 #pragma once
 
 #include <array>
@@ -17,7 +16,6 @@
 #include <vector>
 
 #include "sim/world/clock.h"
-#include "sim/world/crowd.h"
 #include "sim/world/disasters.h"
 #include "sim/world/disk.h"
 #include "sim/world/event_queue.h"
@@ -108,11 +106,6 @@ class DiskWatcher {
   virtual DiskStop on_disk_op(NodeId node, storage::DiskLane lane, const storage::DiskOp& op) = 0;
 };
 
-// This bit is set in the id of an operator's request.
-inline constexpr std::uint64_t kOfOperator = std::uint64_t{1} << 63;
-// And this one in that of a frontend.
-inline constexpr std::uint64_t kOfFrontend = std::uint64_t{1} << 62;
-
 class WorldImpl;
 
 // One machine of the cluster: a node's process, and everything that outlives the process. It is the
@@ -147,10 +140,7 @@ class Member final : public node::Network,
     std::uint64_t number = 0;  // FrameStep::number
     bool is_corrupt = false;
   };
-  struct Request {
-    std::uint32_t slot = 0;
-    std::uint32_t generation = 0;
-  };
+  using Request = std::function<void()>;  // see World::receive
   using Input = std::variant<Frame, Request, storage::DiskDone>;
   // The part of a node's state that the world reads after every turn.
   struct Standing {
@@ -234,6 +224,15 @@ class WorldImpl {
   void feed(Member& member, Member::Input input);
   // What waits for a paused process is lost if it ends.
   void lose_inbox(Member& member);
+  bool put_in_inbox(Member& member, Member::Input input);
+  void count_verdict(Index index, kv::Verdict verdict);
+  void note_members(const Member& seen);
+  Member* leading_member() const;
+  Member* find_leading_member() const;
+  void note_roles_changed() {
+    leader_now.reset();
+    ++roles_version;
+  }
 
   // world_frames.cc
   using Frame = Member::Frame;
@@ -255,44 +254,8 @@ class WorldImpl {
   void tell_heard_frame(FrameStep::Kind kind, NodeId to, const Frame& frame);
   void lose(FrameStep::Kind why, NodeId to, const Frame& frame);
 
-  // world_traffic.cc
-  void tick_client_in(std::uint32_t client);
-  void on_client_tick(const Event& event);
-  void on_client_retry(const Event& event);
-  OperationId invoke(std::uint32_t slot, Duration timeout);
-  void send_request(std::uint32_t slot, Duration timeout);
-  void send_retry(std::uint32_t slot);
-  void send_second_try(std::uint32_t client);
-  void end_request(std::uint32_t slot, const node::Answer* answer);
-  void end_try(const OpenOperation& operation, const Crowd::Closed& closed);
-  void on_request_arrive(const Event& event);
-  void transfer(Member& member, std::optional<NodeId> target);
-  void answer(RequestId request, const node::Answer& answer);
-  void send_answer(std::uint32_t slot);
-  void on_answer_arrive(const Event& event);
-  void count_answer(const OpenOperation& operation, const node::Answer& answer);
-  void count_verdict(Index index, kv::Verdict verdict);
-  void on_give_up(const Event& event);
-  void reset_connections(NodeId node);
-  bool put_in_inbox(Member& member, Member::Input input);
-
-  // world_members.cc
-  void want_members(std::vector<NodeId> voters, bool leader_promotes = false);
-  void on_operator(const Event& event);
-  void start_spares();
-  std::string address_for_next(const raft::Configuration& latest) const;
-  bool go_on_with_members();
-  void ask_as_operator(Member& asked, const node::Request& request);
-  void note_members(const Member& seen);
-  Member* leading_member() const;
-  Member* find_leading_member() const;
-  void note_roles_changed() {
-    leader_now.reset();
-    ++roles_version;
-  }
-
-  // world_frontends.cc
-  void answer_frontend(Member& member, RequestId id, const node::Answer& answer);
+  // world_requests.cc
+  void answer(Member& member, RequestId id, const node::Answer& answer);
   void crash_frontend(Member& member);
 
   // world_disasters.cc
@@ -319,8 +282,6 @@ class WorldImpl {
   Index counted_verdicts;  // the last entry whose verdict was counted
   bool is_started = false;
   Links links;
-  Crowd crowd;
-  std::uint32_t tick_generation = 0;
   std::vector<std::unique_ptr<Member>> members;
 
   Slots<Frame> in_flight;
@@ -338,24 +299,14 @@ class WorldImpl {
 
   Slots<std::function<void()>> tasks;
   std::uint32_t last_task = 0;
-  std::uint64_t frontend_requests = 0;
-  struct Rolling {
-    std::vector<NodeId> nodes;  // that have yet to come back
-    Duration down_for;
-    std::uint32_t life = 0;  // not 0: the first was told to stop in this life
-  };
-  Rolling rolling;
 
+  DirectClients* direct_clients = nullptr;
+  std::uint64_t frontend_requests = 0;
   std::uint64_t operator_requests = 0;
-  std::map<RequestId, NodeId> transfer_targets;  // of those that have no answer yet
-  // The voters that the operator wants, and when it gives up.
-  struct Wanted {
-    std::vector<NodeId> voters;
-    Instant until;
-    bool leader_promotes = false;  // the new members; otherwise the operator does
-  };
-  Wanted wanted;
-  std::uint32_t operator_generation = 0;
+  std::map<RequestId, std::function<void(const node::Answer&)>> awaited;  // see World::ask
+  OperationId last_operation;
+  std::uint64_t next_client = 0;
+
   // The cached leader, for this roles_version.
   mutable std::optional<Member*> leader_now;
   // The latest configuration that any node has known to be committed.

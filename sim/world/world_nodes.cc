@@ -13,6 +13,8 @@ namespace vesper::sim {
 namespace {
 
 constexpr DrawKey kClusterIdentity{Purpose::kIdentity, limits::kNodes};
+// The frames and requests that can wait for a paused process, as in socket buffers. More are lost.
+constexpr std::size_t kInboxTraffic = 4096;
 
 std::vector<raft::Entry> entries_of(const Preset& preset) {
   std::vector<raft::Entry> entries;
@@ -55,8 +57,7 @@ void Member::send(NodeId to, ByteView frame) {
 void Member::answer(RequestId request, const node::Answer& answer) {
   if (is_silenced) return;
   world_.observers.tell<&WorldObserver::on_request_answered>(world_.now, id, request, answer);
-  if ((request.value() & kOfFrontend) != 0) return world_.answer_frontend(*this, request, answer);
-  world_.answer(request, answer);
+  world_.answer(*this, request, answer);
 }
 void Member::on_ready(const node::NodeView& seen, const raft::Ready& ready) {
   world_.observers.tell<&WorldObserver::on_ready>(world_.now, seen, ready);
@@ -188,7 +189,7 @@ void WorldImpl::note_stop(Member& member, const Error& reason) {
   member.has_stopped = true;
   stir(static_cast<std::uint64_t>(reason.code));
   if (member.frontend != nullptr && !member.is_silenced) member.frontend->on_stop();
-  reset_connections(member.id);
+  if (direct_clients != nullptr) direct_clients->on_disconnect(member.id);
   observers.tell<&WorldObserver::on_stopped>(now, member.id, reason);
 }
 
@@ -208,7 +209,7 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
   member.has_stopped = false;
   lose_inbox(member);
   ++members_version;
-  reset_connections(member.id);
+  if (direct_clients != nullptr) direct_clients->on_disconnect(member.id);
   observers.tell<&WorldObserver::on_crash>(now, member.id);
 }
 
@@ -229,6 +230,13 @@ void WorldImpl::resume(Member& member) {
   if (!member.has_stopped) take_turn(member);
 }
 
+bool WorldImpl::put_in_inbox(Member& member, Member::Input input) {
+  if (member.inbox_traffic >= kInboxTraffic) return false;
+  ++member.inbox_traffic;
+  member.inbox.push_back(std::move(input));
+  return true;
+}
+
 void WorldImpl::lose_inbox(Member& member) {
   member.inbox_traffic = 0;
   for (const Member::Input& input : std::exchange(member.inbox, {})) {
@@ -245,21 +253,7 @@ void WorldImpl::feed(Member& member, Member::Input input) {
   } else if (auto* done = std::get_if<storage::DiskDone>(&input)) {
     hand_completion(member, std::move(*done));
   } else {
-    const auto& request = std::get<Member::Request>(input);
-    OpenOperation& operation = crowd.operation(request.slot);
-    if (!operation.is_open || operation.generation != request.generation) return;
-    operation.is_at_node = true;
-    const RequestId id = Crowd::request_id(request.slot, request.generation);
-    observers.tell<&WorldObserver::on_request_taken>(now, member.id, id);
-    if (operation.call) {
-      observers.tell<&WorldObserver::on_call_taken>(now, id, operation.id, operation.call);
-    }
-    if (operation.other || (operation.kind == OperationKind::kGet && crowd.has_users())) {
-      observers.tell<&WorldObserver::on_other_taken>(now, *member.node, id, operation.request());
-    }
-    const node::Request asked = operation.request();
-    observers.tell<&WorldObserver::on_submitted>(now, member.id, id, asked, operation.id);
-    member.node->on_request(id, asked);
+    std::get<Member::Request>(input)();
   }
 }
 
@@ -386,6 +380,45 @@ void WorldImpl::on_disk_done(const Event& event) {
 void WorldImpl::hand_completion(Member& member, storage::DiskDone done) {
   if (member.starter) return member.starter->on_disk_done(done.status);
   member.node->on_disk_done(std::move(done));
+}
+
+// --- What the world knows of the cluster ---
+
+void WorldImpl::count_verdict(Index index, kv::Verdict verdict) {
+  // Every node applies each entry, and again after a restart. Count only the first time.
+  if (index <= counted_verdicts) return;
+  counted_verdicts = index;
+  if (verdict == kv::Verdict::kRepeated) ++counts.repeated;
+  if (kv::is_refusal(verdict)) ++counts.refused;
+}
+
+// Updates the committed members if this node knows of newer ones.
+void WorldImpl::note_members(const Member& seen) {
+  const Member::Standing& standing = seen.standing;
+  if (disasters.forcing) note_forced_cluster(seen);
+  if (standing.configuration == Index() || standing.commit <= members_known_to) return;
+  if (!is_in_newest_cluster(seen)) return;
+  members_known_to = standing.commit;
+  const raft::Configuration& committed = seen.node->raft()->configurations().at(standing.commit);
+  if (committed == members_now) return;
+  members_now = committed;
+  ++members_version;
+}
+
+// Cached, because callers ask after every event and the leader seldom changes.
+Member* WorldImpl::leading_member() const {
+  if (!leader_now) leader_now = find_leading_member();
+  return *leader_now;
+}
+
+Member* WorldImpl::find_leading_member() const {
+  Member* leader = nullptr;
+  for (const auto& each : members) {
+    if (each->node == nullptr || each->is_paused || each->has_stopped) continue;
+    if (each->standing.role != node::Role::kLeader || !is_in_newest_cluster(*each)) continue;
+    if (leader == nullptr || each->standing.term > leader->standing.term) leader = each.get();
+  }
+  return leader;
 }
 
 }  // namespace vesper::sim

@@ -14,6 +14,7 @@ namespace {
 struct Bench {
   FaultLedger faults{3};
   World world;
+  Crowd crowd{world};
 
   Bench() : world(three_nodes(), {&faults}) {
     world.start();

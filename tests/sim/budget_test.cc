@@ -14,6 +14,7 @@ namespace {
 struct Bench {
   FaultBudget budget{3};
   World world;
+  Crowd crowd{world};
 
   Bench() : world(three_nodes(), {&budget}) {
     world.start();

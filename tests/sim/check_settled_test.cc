@@ -306,6 +306,7 @@ TEST_CASE("the memory of the checkers does not grow with the run") {
   SafetyChecker safety(3);
   HistoryChecker history;
   World world(config, {&safety, &history});
+  Crowd crowd(world);
   world.start();
   const auto most_until = [&](Duration end) {
     std::uint64_t most = 0;

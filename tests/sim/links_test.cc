@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/node/wire.h"
+#include "sim/clients/crowd.h"
 #include "sim/world/old_frames.h"
 #include "sim/world/tamper.h"
 #include "sim/world/world.h"
@@ -273,6 +274,7 @@ TEST_CASE("a client whose answers are all lost gives up, but its puts take effec
   config.clients.push_back({.count = 2, .keys = 1, .put = Parts{1'000'000}, .timeout = ms(300)});
   config.clients.front().lose_answers = Parts{1'000'000};
   World world(config, {});
+  Crowd crowd(world);
   world.start();
   world.run_until(Instant() + kSecond * 10);
   CHECK(world.counts().answered == 0);
@@ -287,6 +289,7 @@ TEST_CASE("a client whose requests are all lost changes nothing") {
   config.clients.push_back({.count = 2, .keys = 1, .put = Parts{1'000'000}, .timeout = ms(300)});
   config.clients.front().lose_requests = Parts{1'000'000};
   World world(config, {});
+  Crowd crowd(world);
   world.start();
   world.run_until(Instant() + kSecond * 10);
   CHECK(world.counts().answered == 0);

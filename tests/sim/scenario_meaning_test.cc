@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/clients/crowd.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/runner.h"
 #include "sim/scenario/script.h"
@@ -23,7 +24,8 @@ Scenario scenario_of(const std::string& body) {
 std::vector<Duration> delays_of(const std::string& body, std::uint64_t seed) {
   const Scenario scenario = drawn(scenario_of(body), seed);
   World world(world_config_of(scenario), {});
-  Script script(scenario, world);
+  Crowd crowd(world);
+  Script script(scenario, world, crowd);
   script.start();
   node::Frame frame;
   frame.from = NodeId(0);

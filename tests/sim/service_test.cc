@@ -31,7 +31,7 @@ struct Single {
 
   Violations violations;
   Altered altered{1, violations};
-  CallChecker calls{altered, 0, {}, true};
+  CallChecker calls{altered, 0, {}};
   World world{{.nodes = 1, .preformed = true}, {&calls}};
   const ServiceSpec spec{.window_bytes = 100, .call_slots = 1};
   Marks marks;

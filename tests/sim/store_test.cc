@@ -4,7 +4,7 @@
 
 #include "core/store/state_machine.h"
 #include "sim/check/store_model.h"
-#include "sim/world/calls.h"
+#include "sim/clients/calls.h"
 
 namespace vesper::sim::store_test {
 namespace {

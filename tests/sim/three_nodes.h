@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "sim/clients/crowd.h"
 #include "sim/scenario/parser.h"
 #include "sim/scenario/runner.h"
 

@@ -60,7 +60,7 @@ TEST_CASE("a file that lists all turns has the same operations at the same times
 
 TEST_CASE("shrinking leaves only the operations that a failure needs") {
   const char* tables = "[[clients]]\ncount = 3\nrate = '30/s'\ncalls = true";
-  SUBCASE("of a node's clients") {}
+  SUBCASE("of a group of clients") {}
   SUBCASE("of the service's clients") {
     tables = "[service]\nwriters = 3\nthink_time = '100ms'";
   }

@@ -30,7 +30,7 @@ struct Observed {
   }
   void take(RequestId id, const node::Request& request) {
     log.on_submitted(world.now(), {}, id, request, {});
-    calls.on_other_taken(world.now(), world.node({}), id, request);
+    calls.on_submitted(world.now(), {}, id, request, {});
   }
   Lines named_by(const std::optional<Violation>& violation) const {
     Lines lines;
@@ -41,7 +41,7 @@ struct Observed {
 
   Violations violations;
   Altered altered{1, violations};
-  CallChecker calls{altered, 0, {}, true};
+  CallChecker calls{altered, 0, {}};
   OperationLog log{0};
   World world{{.nodes = 1, .preformed = true}, {&calls, &log}};
   const ServiceSpec spec{};

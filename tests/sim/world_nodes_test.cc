@@ -5,6 +5,8 @@
 #include <map>
 #include <vector>
 
+#include "sim/clients/crowd.h"
+#include "sim/clients/operator.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim::world_nodes_test {
@@ -58,6 +60,7 @@ TEST_CASE("a client that knows no leader asks one node after another") {
   WorldConfig config = config_of(1, 5);
   config.clients.push_back({.put = Parts{1'000'000}, .stray = Parts{0}, .sessions = true});
   World world(config, {&asked});
+  Crowd crowd(world);
   world.start();
   run(world, kSecond * 4);
   for (std::uint32_t id = 0; id < config.nodes; ++id) world.crash(NodeId(id));
@@ -115,11 +118,12 @@ TEST_CASE("a leader whose disk hangs refuses puts when too many bytes are unwrit
   config.preformed = true;
   config.node.unwritten_bytes_max = 4 * 1024;
   World world(config, {&answers});
+  Crowd crowd(world);
   world.start();
   run(world, kSecond * 3);
   REQUIRE(world.leader().has_value());
   const NodeId leader = *world.leader();
-  world.put(leader, "k", "0", kSecond);  // lifts the fence of the idle leader
+  crowd.put(leader, "k", "0", kSecond);  // lifts the fence of the idle leader
   run(world, Duration::milliseconds(50));
   const DiskSpec usual = config.disk;
   DiskSpec hung = usual;
@@ -127,7 +131,7 @@ TEST_CASE("a leader whose disk hangs refuses puts when too many bytes are unwrit
   world.set_disk(leader, hung);
 
   for (int i = 0; i < 200; ++i) {
-    world.put(leader, "k", "\"" + std::to_string(i) + std::string(100, '.') + '"', kSecond);
+    crowd.put(leader, "k", "\"" + std::to_string(i) + std::string(100, '.') + '"', kSecond);
     run(world, Duration::milliseconds(10));
   }
 
@@ -144,12 +148,14 @@ std::uint64_t remove_leader(std::uint64_t seed, std::uint64_t damage_after,
   config.preformed = true;
   config.node.check_interval = kSecond;
   World world(config, {&observer});
+  Crowd crowd(world);
   world.start();
   run(world, kSecond * 3);
   const NodeId leader = world.leader().value();
-  world.put(leader, "k", "\"v\"", kSecond);
+  crowd.put(leader, "k", "\"v\"", kSecond);
   run(world, kSecond);
-  world.want_members({NodeId(1 - leader.value())});
+  Operator admin(world);
+  admin.want_members({NodeId(1 - leader.value())});
   std::uint64_t events = 0;
   while (!world.has_stopped(leader)) {
     if (events == damage_after) REQUIRE(world.alter(leader, "k", std::nullopt));

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/clients/crowd.h"
 #include "sim/world/clock.h"
 #include "sim/world/links.h"
 #include "tests/core/properties.h"
@@ -59,6 +60,7 @@ WorldConfig config_of(std::uint64_t seed) {
 struct Cluster {
   Told told;
   World world;
+  Crowd crowd{world};
 
   explicit Cluster(const WorldConfig& config = config_of(1)) : world(config, {&told}) {
     world.start();
@@ -71,13 +73,13 @@ struct Cluster {
   }
   static NodeId after(NodeId node) { return NodeId((node.value() + 1) % 3); }
   bool put(NodeId node, std::string_view value) {
-    const OperationId id = world.put(node, "k", value, kSecond);
+    const OperationId id = crowd.put(node, "k", value, kSecond);
     run(kSecond);
     const auto found = told.answers.find(id.value());
     return found != told.answers.end() && std::holds_alternative<node::PutDone>(found->second);
   }
   std::string get(NodeId node) {
-    const OperationId id = world.get(node, "k", kSecond);
+    const OperationId id = crowd.get(node, "k", kSecond);
     run(kSecond);
     const auto found = told.answers.find(id.value());
     const SharedBytes* value = found == told.answers.end() ? nullptr : value_of(found->second);

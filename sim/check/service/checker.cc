@@ -84,8 +84,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void on_submit(NodeId member, RequestId id, const node::Request& request) override {
     Life& life = life_of(member);
     const auto* call = std::get_if<node::Call>(&request);
-    life.waiting.emplace(id, Exchange{++life.submitted, request,
-                                      call ? copy_call(call->operation, call->caller) : nullptr});
+    life.waiting.emplace(
+        id, Exchange{++life.submitted, request, call ? facts_.calls.submitted() : nullptr});
     if (is_any_of<node::OpenStream>(request)) life.streams.insert(id);
     if (const auto* close = std::get_if<node::CloseStream>(&request))
       life.streams.erase(close->stream);

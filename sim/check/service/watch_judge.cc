@@ -1,6 +1,7 @@
 // A stream of watchers, as its client sees it.
 //   watch-stream  requests are answered in order; each watcher gets the model's changes once, and
-//                 may continue after any revision that it hears; it ends only for a true reason
+//                 may continue after any revision that it hears; it ends only for a true reason,
+//                 and always if it began at a compacted revision; progress is the member's revision
 //   watch-size    a message is within the limit, unless it cannot be split
 //   watch-stalls  a client that reads gets its replies, events and notices in time
 //   watch-quiet   a watcher hears a newer revision before its last one is as old as the history
@@ -69,6 +70,7 @@ class WatchJudge final : public Judge {
   }
 
   void on_message(const service::Message& message) override {
+    reached_ = facts_.state_of(member_.id).revision;
     if (unconfirmed_.empty() && !progress_asked_at_) answered_at_ = member_.uptime;
     if (const auto* create = std::get_if<service::CreateWatch>(&message)) {
       if (unconfirmed_.empty()) unconfirmed_since_ = member_.uptime;
@@ -101,6 +103,8 @@ class WatchJudge final : public Judge {
       if (Watcher* const watcher = find(news->id, reply)) on_events(*watcher, *news, reply);
     } else if (const auto* progress = std::get_if<service::WatchProgress>(&reply.body)) {
       facts_.marks.hit("progress notice");
+      require(reached_ <= reply.revision && reply.revision <= facts_.state_of(member_.id).revision,
+              reply, "which is not the member's revision");
       if (progress->id == service::kAllWatchers) {
         progress_asked_at_.reset();
         for (auto& [id, watcher] : watchers_) {
@@ -134,6 +138,8 @@ class WatchJudge final : public Judge {
             "but has asked for another id");
     require(reply.revision >= facts_.calls.state_after(watcher.asked.own).revision, reply,
             "which is older than the request");
+    require(reply.revision <= facts_.state_of(member_.id).revision, reply,
+            "which the member has not reached");
     const bool has_replayed =
         member_.led_at && reply.revision >= facts_.calls.state_after(member_.enforced).revision;
     require(has_replayed || facts_.now(member_.id) - member_.started >=
@@ -160,10 +166,12 @@ class WatchJudge final : public Judge {
   bool may_end(const Watcher& watcher, const service::WatchEnded& ended) const {
     const Moment state = facts_.state_of(member_.id);
     if (ended.compacted != 0)
-      return watcher.next < state.compacted && ended.compacted == state.compacted;
+      return watcher.next < state.compacted &&
+             ended.compacted == std::max<kv::Revision>(state.compacted, 1);
     if (ended.reason.empty()) return cancelled_.contains(ended.id);
     // The second: it began before the rules were enabled.
-    return !identity_.user_may(watcher.read(), state) ||
+    const auto due = facts_.model.refusal(watcher.read(), {identity_.user()}, state);
+    return (due && ended.reason.ends_with(service::error_of(*due).message)) ||
            (ended.reason.ends_with("user name is empty") && may_be_unknown(opened_.own));
   }
 
@@ -181,9 +189,6 @@ class WatchJudge final : public Judge {
       blind_reads_ = unsent_ > facts_.spec.window_bytes.value() ? blind_reads_ + 1 : 0;
       expect(blind_reads_ <= 2, reply, "although its client does not read", "flow-control");
     }
-    if (!identity_.user_may(watcher.read(), facts_.state_of(member_.id)))
-      report("access", fmt::format("gets {}, which its user may not read", describe(reply)),
-             identity_.witnesses(watcher.read()));
     if (!identity_.may_have_expired() && identity_.is_proved_since(opened_.own))
       identity_.on_used(wall_seconds(facts_.world, member_.id));
     watcher.fragments.insert(watcher.fragments.end(), news.events.begin(), news.events.end());
@@ -193,6 +198,11 @@ class WatchJudge final : public Judge {
   // The client now believes that the watcher has all its events up to the reply's revision.
   void advance(Watcher& watcher, const service::Reply& reply) {
     const Moment state = facts_.state_of(member_.id);
+    if (!identity_.user_may(watcher.read(), state))
+      report("access", fmt::format("gets {}, which its user may not read", describe(reply)),
+             identity_.witnesses(watcher.read()));
+    require(watcher.next >= facts_.calls.state_after(watcher.asked.own).compacted, reply,
+            "but has begun at a compacted revision");
     const std::vector<kv::Event> due = owed(watcher, reply.revision);
     const std::vector<kv::Event> got = std::exchange(watcher.fragments, {});
     if (!are_same_events(got, due, state.compacted) || reply.revision < watcher.next - 1 ||
@@ -219,12 +229,16 @@ class WatchJudge final : public Judge {
     };
     if (!unconfirmed_.empty() && is_late(unconfirmed_since_))
       report("watch-stalls", "gets no reply for a new watcher");
+    const kv::Revision revision = reached_ = facts_.state_of(member_.id).revision;
     if (!facts_.is_prompt()) return;
-    const kv::Revision revision = facts_.state_of(member_.id).revision;
     for (const auto& [id, watcher] : watchers_) {
       if (watcher.next > revision + 1) ahead_at_ = member_.uptime;
     }
-    if (progress_asked_at_ && is_late(std::max(*progress_asked_at_, ahead_at_)))
+    // A request may be queued behind a login or a new watcher. Otherwise it takes a few turns.
+    const bool may_be_queued = watchers_.empty() || !unconfirmed_.empty();
+    if (progress_asked_at_ &&
+        waited(std::max({*progress_asked_at_, ahead_at_, answered_at_})) >
+            (may_be_queued ? facts_.time_for(3) : Duration::milliseconds(400)))
       report("watch-stalls", "is not told the progress");
     for (auto& [id, watcher] : watchers_) {
       judged_.part = id;
@@ -264,6 +278,7 @@ class WatchJudge final : public Judge {
   Duration answered_at_;
   Duration unconfirmed_since_;
   Duration ahead_at_;  // when a watcher last began in the future, which holds back all progress
+  kv::Revision reached_ = 0;  // by the member, before its current turn
   node::Polled last_read_;
   int blind_reads_ = 0;  // in a row
 };

@@ -1,9 +1,10 @@
-// The clients of a simulated world. A crowd is a group of clients with one configuration. Each
-// client has one operation at a time. It learns the leader from redirects, and asks the next node
-// after a failure. With a session it retries a put as the same operation
-// (sim/world/session_client.h); without one it never retries. Each random draw is keyed by client,
-// operation and purpose, so that changing one crowd, or the outcome of one operation, does not
-// change other draws. World transports requests and answers; Crowd decides what the clients do.
+// The clients of [[clients]]. A crowd is a group of clients with one configuration, which take turns
+// at its rate. Those with `calls`, `keepers` or `watchers` use the service (store_clients.h).
+// The others put and get directly at the nodes, which costs few events. Such a client has one
+// operation at a time. It learns the leader from redirects, and asks the next node after a failure.
+// With a session it retries a put as the same operation (session_client.h); without one it never
+// retries. Each random draw is keyed by client, operation and purpose, so that changing one crowd,
+// or the outcome of one operation, does not change other draws.
 #pragma once
 
 #include <cstdint>
@@ -11,12 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "core/base/random.h"
-#include "core/node/environment.h"
-#include "sim/world/config.h"
-#include "sim/world/observer.h"
-#include "sim/world/session_client.h"
-#include "sim/world/watch_client.h"
+#include "sim/clients/session_client.h"
+#include "sim/clients/store_clients.h"
+#include "sim/world/world.h"
 
 namespace vesper::sim {
 
@@ -30,9 +28,7 @@ struct OpenOperation {
   std::string key;
   std::string value;
   std::optional<kv::IdempotencyKey> once;
-  SharedCall call;
-  kv::Caller caller;                   // of a get or a put
-  std::optional<node::Request> other;  // instead: a keep-alive, or a request for a stream
+  kv::Caller caller;  // of a get or a put
   std::uint32_t generation = 0;
   // The key of its random draws: its client, and how many requests that client made before.
   std::uint64_t drawn_for = 0;
@@ -49,22 +45,31 @@ struct OpenOperation {
   node::Request request() const;
 };
 
-class Crowd {
+class Crowd final : private DirectClients {
  public:
-  explicit Crowd(const WorldConfig& config);
+  // It must outlive the world's last event. Only clients of the service need `cluster`. Requires:
+  // the world has not started.
+  explicit Crowd(World& world, Cluster* cluster = nullptr);
 
-  // --- Clients ---
-  std::size_t size() const { return clients_.size(); }
-  bool has_users() const { return has_users_; }
-  bool is_idle(std::uint32_t client) const { return !clients_[client].is_waiting; }
+  // One operation of a separate client, which waits `timeout` and does not retry.
+  OperationId put(NodeId node, std::string_view key, std::string_view value, Duration timeout);
+  // at_follower: the node may answer even as a follower.
+  OperationId get(NodeId node, std::string_view key, Duration timeout, bool at_follower = false);
+  // Changes the rate of every crowd; 0 stops the clients.
+  void set_rate(Rate rate);
+  // From now on no request and no answer is lost.
+  void end_losses() { may_lose_ = false; }
+  // They vanish in the middle of their work.
+  void stop_store_clients();
+  // Puts and gets that were invoked and neither answered nor given up.
+  std::uint64_t open() const { return open_ + pausing_; }
+
+ private:
+  // --- What the clients decide: crowd.cc ---
   // The time until the client's next turn; kNever if the rate of its crowd is 0.
   Duration next_gap(std::uint32_t client, Instant now);
   // That time has passed.
   ClientTurn begin_turn(std::uint32_t client, Instant now);
-  std::uint32_t group_of(std::uint32_t client) const { return clients_[client].crowd; }
-  void set_rate(Rate rate) {
-    for (ClientsSpec& crowd : crowds_) crowd.rate = rate;
-  }
   // Begins the client's next operation, or its registration. Returns the slot. Requires: the client
   // is idle. Ensures: it waits for an answer.
   std::uint32_t next_operation(std::uint32_t client);
@@ -79,19 +84,9 @@ class Crowd {
   enum class Way : std::uint8_t { kThere, kBack };
   Duration way(const OpenOperation& operation, Way way) const;
   bool is_lost(const OpenOperation& operation, Way way) const;
-  // From now on no request and no answer is lost.
-  void end_losses() { may_lose_ = false; }
-
-  // --- Operations ---
   // One operation by a client that makes no other.
   std::uint32_t single_operation(NodeId node, OperationKind kind, std::string_view key,
                                  std::string_view value);
-  // For an operation that reaches its node through a frontend.
-  OperationId new_operation() { return OperationId(next_id_++); }
-  ClientId new_client() { return ClientId(next_single_++); }
-  OpenOperation& operation(std::uint32_t slot) { return operations_[slot]; }
-  std::size_t slots() const { return operations_.size(); }
-  std::uint64_t open() const { return open_ + pausing_; }
   struct Closed {
     // The operation is over. `told` is its answer; nullopt: the client stopped waiting.
     bool is_over = false;
@@ -103,14 +98,8 @@ class Crowd {
   // client learns from the answer which node to ask next.
   Closed close(std::uint32_t slot, const node::Answer* answer);
 
-  // The id that the node uses for the request.
-  static RequestId request_id(std::uint32_t slot, std::uint32_t generation) {
-    return RequestId(static_cast<std::uint64_t>(generation) << 32 | slot);
-  }
-
   static constexpr Duration kNever = Duration::nanoseconds(INT64_MAX);
 
- private:
   struct Client {
     std::uint32_t crowd = 0;
     std::uint64_t drawn_for = 0;
@@ -119,9 +108,9 @@ class Crowd {
     std::uint64_t operations = 0;
     std::uint64_t puts = 0;
     bool is_waiting = false;
-    SessionClient session;  // used in a crowd with sessions
-    WatchClient watch;      // used in a crowd of watchers
-    ClientTurns listed;     // those left of ClientsSpec::only, the next one last
+    SessionClient session;                  // used in a crowd with sessions
+    std::unique_ptr<StoreClient> of_store;  // takes the turns, if the crowd uses the service
+    ClientTurns listed;                     // those left of ClientsSpec::only, the next one last
   };
   // The purpose of a random draw for one operation. Each purpose has its own stream.
   enum class Concern : std::uint8_t { kWhat, kThere, kBack };
@@ -139,21 +128,44 @@ class Crowd {
   Closed close_try(Client& client, std::uint32_t slot, const node::Answer* answer);
   std::string next_value(std::uint32_t client);
 
+  // --- How requests and answers travel: crowd_traffic.cc ---
+  void on_start() override;
+  void on_event(const Event& event) override;
+  void on_answer(RequestId id, const node::Answer& answer) override;
+  void on_disconnect(NodeId node) override;
+  void tick_client_in(std::uint32_t client);
+  void on_client_tick(const Event& event);
+  void on_client_retry(const Event& event);
+  OperationId invoke(std::uint32_t slot, Duration timeout);
+  void schedule(EventKind kind, std::uint32_t slot, Duration delay);
+  // Whether this use of the slot is still in progress.
+  bool is_open(std::uint32_t slot, std::uint64_t generation) const;
+  void send_request(std::uint32_t slot, Duration timeout);
+  void send_retry(std::uint32_t slot);
+  void send_second_try(std::uint32_t client);
+  void on_request_arrive(std::uint32_t slot);
+  void send_answer(std::uint32_t slot);
+  void on_answer_arrive(std::uint32_t slot);
+  void end_request(std::uint32_t slot, const node::Answer* answer);
+  void end_try(const OpenOperation& operation, const Closed& closed);
+  void count_answer(const OpenOperation& operation, const node::Answer& answer);
+
+  World& world_;
+  WorldCounts& counts_ = world_.counts();
+  const Observers& observers_ = world_.audience();
   Random random_;
   DelaySpec delay_;
   std::uint32_t nodes_;
   std::vector<ClientsSpec> crowds_;
+  StoreKnowledge known_;
   std::vector<Client> clients_;
   std::vector<OpenOperation> operations_;
   std::vector<std::uint32_t> free_slots_;
-  std::uint64_t next_id_ = 1;
-  std::uint64_t next_single_;
   std::uint64_t singles_ = 0;
   std::uint64_t open_ = 0;
   std::uint64_t pausing_ = 0;  // puts that wait for their next attempt
-  kv::Revision revision_ = 1;  // the newest in any answer
-  bool has_users_ = false;
-  std::uint64_t set_up_ = 0;  // as in CallMix
+  std::uint32_t tick_generation_ = 0;
+  const bool has_users_;
   bool may_lose_ = true;
 };
 

@@ -1,10 +1,11 @@
-#include "sim/world/crowd.h"
+#include "sim/clients/crowd.h"
 
 #include <algorithm>
 #include <iterator>
 #include <string>
 #include <utility>
 
+#include "sim/clients/calls.h"
 #include "sim/world/answers.h"
 #include "sim/world/draws.h"
 
@@ -19,28 +20,37 @@ constexpr std::uint32_t kClientsAtOneAddress = 3;
 
 }  // namespace
 
-Crowd::Crowd(const WorldConfig& config)
-    : random_(config.seed),
-      delay_(config.network.delay),
-      nodes_(config.all_nodes()),
-      crowds_(config.clients),
-      has_users_(config.has_users) {
+Crowd::Crowd(World& world, Cluster* cluster)
+    : world_(world),
+      random_(world.config().seed),
+      delay_(world.config().network.delay),
+      nodes_(world.config().all_nodes()),
+      crowds_(world.config().clients),
+      has_users_(world.config().has_users) {
   for (std::uint32_t crowd = 0; crowd < crowds_.size(); ++crowd) {
     VESPER_CHECK(crowds_[crowd].keys.value() > 0);
-    has_users_ = has_users_ || crowds_[crowd].users;
     for (std::uint64_t i = 0; i < crowds_[crowd].count.value(); ++i) {
       // Keyed by crowd and position, so that adding crowds or clients does not change the others.
       const std::uint64_t drawn_for = (std::uint64_t{crowd} + 1) << 32 | i;
       RandomStream gaps(random_, {Purpose::kClient, drawn_for, kGaps});
       const NodeId leader(static_cast<std::uint32_t>(gaps.below(nodes_)));
       clients_.push_back({.crowd = crowd, .drawn_for = drawn_for, .gaps = gaps, .leader = leader});
+      const ClientId id = world.new_client();
+      if (crowds_[crowd].uses_store())
+        clients_.back().of_store = make_store_client(*cluster, id, crowds_[crowd], known_);
       if (const auto& only = crowds_[crowd].only) {
         std::copy_if(only->rbegin(), only->rend(), std::back_inserter(clients_.back().listed),
                      [i](const ClientTurn& turn) { return turn.client == i; });
       }
     }
   }
-  next_single_ = clients_.size();
+  world.attach(*this);
+}
+
+void Crowd::stop_store_clients() {
+  for (const Client& client : clients_) {
+    if (client.of_store) client.of_store->stop();
+  }
 }
 
 RandomStream Crowd::draws(std::uint64_t drawn_for, std::uint64_t number, Concern concern) const {
@@ -102,36 +112,14 @@ std::uint32_t Crowd::next_operation(std::uint32_t client_index) {
 
   const std::uint32_t slot = open_request(client_index);
   OpenOperation& operation = operations_[slot];
-  if (crowd.sessions && !crowd.uses_store() && !client.session.is_registered()) {
+  if (crowd.sessions && !client.session.is_registered()) {
     operation.kind = OperationKind::kRegister;
     operation.owner = client_index / kClientsAtOneAddress;  // 0: not known
     if (has_users_) operation.owner = kv::owner_of(kv::kRoot).value();
     return slot;
   }
-  operation.id = OperationId(next_id_++);
+  operation.id = world_.new_operation();
   RandomStream what = draws(operation.drawn_for, operation.number, Concern::kWhat);
-  if (crowd.uses_store()) {
-    operation.kind = OperationKind::kCall;
-    operation.node = NodeId(static_cast<std::uint32_t>(what.below(nodes_)));
-    const CallMix mix{crowd.keys.value(),
-                      crowd.put.value().per_million,
-                      crowd.value_bytes.value(),
-                      revision_,
-                      has_users_,
-                      set_up_};
-    if (crowd.watchers) {
-      operation.other = client.watch.next(what, mix, nodes_);
-      operation.node = client.watch.node();
-    } else if (crowd.keepers) {
-      // In phases, so that leases that were kept alive expire too.
-      const std::uint64_t lease = 1 + what.below(kLeaseIds);
-      operation.other = node::KeepAlive{static_cast<kv::LeaseId>(lease),
-                                        (operation.number / 24 + lease) % 3 != 0};
-    } else {
-      operation.call = draw_call(what, mix);
-    }
-    return slot;
-  }
   operation.key = "k" + std::to_string(what.below(crowd.keys.value()));
   const bool is_put = what.chance_ppm(crowd.put.value().per_million);
   operation.kind = is_put ? OperationKind::kPut : OperationKind::kGet;
@@ -230,9 +218,9 @@ std::string Crowd::next_value(std::uint32_t client_index) {
 
 std::uint32_t Crowd::single_operation(NodeId node, OperationKind kind, std::string_view key,
                                       std::string_view value) {
-  const std::uint32_t slot = open_slot(ClientId(next_single_++));
+  const std::uint32_t slot = open_slot(world_.new_client());
   OpenOperation& operation = operations_[slot];
-  operation.id = OperationId(next_id_++);
+  operation.id = world_.new_operation();
   operation.drawn_for = 0;
   operation.number = singles_++;
   operation.node = node;
@@ -293,9 +281,6 @@ Crowd::Closed Crowd::close(std::uint32_t slot, const node::Answer* answer) {
 
   Client& client = clients_[operation.client.value()];
   learn(client, operation, answer);
-  if (crowds_[client.crowd].watchers) {
-    client.watch.on_end(request_id(slot, operation.generation - 1), *operation.other, answer);
-  }
   if (operation.once) return close_try(client, slot, answer);
   client.is_waiting = false;
   if (operation.kind == OperationKind::kRegister) {
@@ -307,13 +292,7 @@ Crowd::Closed Crowd::close(std::uint32_t slot, const node::Answer* answer) {
 }
 
 void Crowd::learn(Client& client, const OpenOperation& operation, const node::Answer* answer) {
-  if (const auto* called = std::get_if<node::Called>(answer)) {
-    revision_ = std::max(revision_, called->outcome->revision);
-  }
   const bool has_failed = answer != nullptr && std::holds_alternative<node::Failed>(*answer);
-  if (operation.call && (has_failed || std::get_if<node::Called>(answer) != nullptr)) {
-    set_up_ = std::max(set_up_, operation.call->set_up);
-  }
   if (operation.at_follower) return;  // the answer does not tell who the leader is
   const bool is_served =
       answer != nullptr && (is_done(*answer) || std::holds_alternative<node::PutRefused>(*answer));
@@ -327,17 +306,10 @@ void Crowd::learn(Client& client, const OpenOperation& operation, const node::An
 }
 
 node::Request OpenOperation::request() const {
-  switch (kind) {
-    case OperationKind::kGet:
-      return node::Get{.key = key, .at_follower = at_follower, .caller = caller};
-    case OperationKind::kPut:
-      return node::Put{.key = key, .value = value, .once = once, .caller = caller};
-    case OperationKind::kCall:
-      return other ? *other : node::Call{as_text(call->encoded), call->caller};
-    case OperationKind::kRegister:
-      return node::Register{OwnerId(owner)};
-  }
-  VESPER_UNREACHABLE();
+  if (kind == OperationKind::kRegister) return node::Register{OwnerId(owner)};
+  if (kind == OperationKind::kGet)
+    return node::Get{.key = key, .at_follower = at_follower, .caller = caller};
+  return node::Put{.key = key, .value = value, .once = once, .caller = caller};
 }
 
 }  // namespace vesper::sim

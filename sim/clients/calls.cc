@@ -1,8 +1,9 @@
-#include "sim/world/calls.h"
+#include "sim/clients/calls.h"
 
 #include <algorithm>
 
 #include "core/store/users.h"
+#include "sim/service/crypto.h"
 
 namespace vesper::sim {
 
@@ -12,12 +13,16 @@ constexpr int kNesting = 3;
 constexpr std::uint64_t kLongestValue = 4096;  // so that the largest transaction is still valid
 constexpr std::string_view kUserNames[] = {"ann", "ann", "bob", kv::kRoot};
 constexpr std::string_view kRoleNames[] = {"a", "a", "b", "b", kv::kRoot};
-constexpr std::string_view kVerifiers[] = {"old", "old", "new"};
+const std::string kOldVerifier = verifier_for("old");
+const std::string kNewVerifier = verifier_for("new");
+const std::string_view kVerifiers[] = {kOldVerifier, kOldVerifier, kNewVerifier};
 // Random changes alone would seldom come so far.
-const kv::ChangeRules kSetUp[] = {
-    {kv::SetUser{kv::kRoot, "old"}}, {kv::Assign{kv::kRoot, kv::kRoot}},
-    {kv::SetUser{"ann", "old"}},     {kv::AddRole{"a"}},
-    {kv::Assign{"ann", "a"}},        {kv::SetAuth{true}}};
+const kv::ChangeRules kSetUp[] = {{kv::SetUser{kv::kRoot, kOldVerifier}},
+                                  {kv::Assign{kv::kRoot, kv::kRoot}},
+                                  {kv::SetUser{"ann", kOldVerifier}},
+                                  {kv::AddRole{"a"}},
+                                  {kv::Assign{"ann", "a"}},
+                                  {kv::SetAuth{true}}};
 
 template <std::size_t kCount>
 std::string_view any_text(RandomStream& draws, const std::string_view (&texts)[kCount]) {
@@ -40,11 +45,6 @@ class CallDrawer {
   kv::Operation any() {
     if (mix_.has_users) {
       call_.caller = draw_caller(draws_);
-      if (mix_.set_up < std::size(kSetUp) && !one_in(4)) {
-        call_.set_up = mix_.set_up + 1;
-        call_.caller = {kv::kRoot};
-        return {kSetUp[mix_.set_up]};
-      }
       if (one_in(5)) return {change_of_rules()};
     }
     if (!draws_.chance_ppm(mix_.writes_ppm)) return operation({}, kNesting);
@@ -178,20 +178,19 @@ std::string call_key(std::uint64_t number) {
   return key;
 }
 
+const kv::ChangeRules* set_up_step(std::size_t number) {
+  return number < std::size(kSetUp) ? &kSetUp[number] : nullptr;
+}
+
+std::string password_of(kv::Caller caller) {
+  return caller.password == kv::password_id(kOldVerifier) ? "old" : "new";
+}
+
 kv::Caller draw_caller(RandomStream& draws) {
   if (draws.below(4) == 0) return {kv::kRoot};
   if (draws.below(16) == 0) return {};
   const std::string_view user = any_text(draws, kUserNames);
   return {user, draws.below(2) == 0 ? 0 : kv::password_id(any_text(draws, kVerifiers))};
-}
-
-SharedCall copy_call(std::string_view operation, kv::Caller caller) {
-  const auto call = std::make_shared<DrawnCall>();
-  const ByteView bytes = as_bytes(operation);
-  call->encoded.assign(bytes.begin(), bytes.end());
-  call->caller = {call->texts.emplace_front(caller.user), caller.password};
-  if (kv::decode_operation(call->encoded, call->operation)) return nullptr;
-  return kv::has_duplicate_key(call->operation) ? nullptr : call;
 }
 
 SharedCall draw_call(RandomStream& draws, const CallMix& mix) {

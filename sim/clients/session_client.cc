@@ -1,4 +1,4 @@
-#include "sim/world/session_client.h"
+#include "sim/clients/session_client.h"
 
 #include <algorithm>
 #include <utility>

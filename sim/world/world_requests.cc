@@ -1,0 +1,99 @@
+// Requests to the nodes and their answers, and the graceful stops of frontends.
+#include <utility>
+
+#include "sim/world/answers.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+// This bit is set in the id of an operator's request.
+constexpr std::uint64_t kOfOperator = std::uint64_t{1} << 63;
+// And this one in that of a frontend.
+constexpr std::uint64_t kOfFrontend = std::uint64_t{1} << 62;
+
+// --- Requests ---
+
+void World::receive(NodeId at, std::function<void()> take) {
+  Member& asked = member(at);
+  if (asked.is_paused) return void(put_in_inbox(asked, std::move(take)));
+  take();
+  after_input(asked);
+}
+
+void World::hand_request(NodeId to, RequestId id, const node::Request& request,
+                         OperationId operation) {
+  observers.tell<&WorldObserver::on_request_taken>(now(), to, id);
+  observers.tell<&WorldObserver::on_submitted>(now(), to, id, request, operation);
+  member(to).node->on_request(id, request);
+}
+
+void World::ask(NodeId to, const node::Request& request,
+                std::function<void(const node::Answer&)> then) {
+  const RequestId id(kOfOperator | ++operator_requests);
+  if (then) awaited.emplace(id, std::move(then));
+  hand_request(to, id, request, OperationId());
+  after_input(member(to));
+}
+
+RequestId World::new_request_id() {
+  return RequestId(kOfFrontend | ++frontend_requests);
+}
+
+RequestId World::submit(NodeId to, const node::Request& request) {
+  const RequestId id = new_request_id();
+  hand_request(to, id, request, OperationId());
+  if (const auto* write = std::get_if<node::Put>(&request)) {
+    const Operation told{new_operation(), new_client(), to,         OperationKind::kPut,
+                         write->key,      write->value, write->once};
+    member(to).frontend_puts.emplace(id, told.id);
+    observers.tell<&WorldObserver::on_invoke>(now(), told);
+  } else if (std::holds_alternative<node::Register>(request)) {
+    observers.tell<&WorldObserver::on_register>(now(), new_client(), to);
+  }
+  wake(to);
+  return id;
+}
+
+void WorldImpl::answer(Member& member, RequestId id, const node::Answer& answer) {
+  if ((id.value() & kOfOperator) != 0) {
+    stir(number_of(answer));
+    if (const auto then = awaited.extract(id)) then.mapped()(answer);
+    return;
+  }
+  if ((id.value() & kOfFrontend) == 0) return direct_clients->on_answer(id, answer);
+  if (const auto put = member.frontend_puts.extract(id)) {
+    observers.tell<&WorldObserver::on_answer>(now, put.mapped(), answer);
+    observers.tell<&WorldObserver::on_try_end>(now, put.mapped());
+  }
+  member.frontend->on_answer(id, answer);
+}
+
+void WorldImpl::crash_frontend(Member& member) {
+  for (const auto& [request, put] : std::exchange(member.frontend_puts, {})) {
+    observers.tell<&WorldObserver::on_give_up>(now, put);
+    observers.tell<&WorldObserver::on_try_end>(now, put);
+  }
+  if (member.frontend != nullptr) member.frontend->on_crash();
+}
+
+// --- Graceful stops ---
+
+bool World::terminate(NodeId id, std::optional<Duration> down_for) {
+  Member& asked = member(id);
+  if (!asked.node || asked.starter || asked.has_stopped || !asked.frontend) return false;
+  tell(ProcessFault{ProcessFault::Kind::kTerminated, id});
+  asked.down_for = down_for;
+  asked.frontend->on_terminate();
+  return true;
+}
+
+void World::exit(NodeId id) {
+  Member& leaving = member(id);
+  WorldImpl::crash(leaving, CrashLoss::kKeep, ProcessFault::Kind::kExited);
+  if (!leaving.down_for) return;
+  after(*leaving.down_for, [this, id, life = leaving.life] {
+    if (member(id).life == life && !is_wiped(id)) restart(id);
+  });
+}
+
+}  // namespace vesper::sim
