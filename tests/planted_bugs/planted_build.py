@@ -37,16 +37,29 @@ def is_stale(output: Path, source: str) -> bool:
                                       for each in inputs_of(source))
 
 
+class Linker:
+    """Links vesper-sim as an ordinary build does, but with another core."""
+
+    def __init__(self, build: Path, program: Path) -> None:
+        self.build, self.program = build, program
+        commands = must(["ninja", "-C", build, "-t", "commands", "apps/vesper-sim"], "reading the build").output
+        self.words = shlex.split(commands.splitlines()[-1])
+        self.compiler = self.words[0]
+
+    def link(self, core: list[Path], *flags: str) -> float:
+        instead = {"apps/vesper-sim": [self.program], "core/libvesper_core.a": core, "core/libvesper_service.a": []}
+        command = [each for word in self.words for each in map(str, instead.get(word, [word]))]
+        return float(must([*command, *flags], "linking", cwd=self.build).cpu)
+
+
 class Builder:
     def __init__(self, build: Path) -> None:
         """Ensures: PROGRAM has no bug."""
-        self.build = build
-        commands = must(["ninja", "-C", build, "-t", "commands", "apps/vesper-sim"], "reading the build").output
-        self.linker = shlex.split(commands.splitlines()[-1])
+        self.linker = Linker(build, PROGRAM)
         self.sources = sorted(path.relative_to(COPY).as_posix() for path in (COPY / "core").rglob("*.cc"))
         shutil.rmtree(CHANGED, ignore_errors=True)
         OBJECTS.mkdir(exist_ok=True)
-        early = ["-fpch-instantiate-templates"] if "clang" in self.linker[0] else []
+        early = ["-fpch-instantiate-templates"] if "clang" in self.linker.compiler else []
         for level in (0, 1):
             header = OBJECTS / f"O{level}.h"
             header.write_text(PRECOMPILED)
@@ -55,16 +68,11 @@ class Builder:
         with concurrent.futures.ThreadPoolExecutor(int(planted_runs.JOBS)) as pool:
             list(pool.map(lambda source: self.compile(["-O1", "-include", "O1.h"], COPY / source, object_of(source)),
                           stale))
-        self.link([object_of(source) for source in self.sources])
+        self.linker.link([object_of(source) for source in self.sources])
 
     def compile(self, flags: list[str], source: Path, output: Path) -> float:
-        command = [self.linker[0], "-std=c++20", f"-I{CHANGED}", f"-I{COPY}", *flags, "-c", source, "-o", output]
+        command = [self.linker.compiler, "-std=c++20", f"-I{CHANGED}", f"-I{COPY}", *flags, "-c", source, "-o", output]
         return float(must(command, f"compiling {source}", cwd=OBJECTS).cpu)
-
-    def link(self, core: list[Path]) -> float:
-        instead = {"apps/vesper-sim": [PROGRAM], "core/libvesper_core.a": core, "core/libvesper_service.a": []}
-        command = [each for word in self.linker for each in map(str, instead.get(word, [word]))]
-        return float(must(command, "linking", cwd=self.build).cpu)
 
     def plant(self, planted: planted_patches.Planted) -> float:
         """Returns the CPU seconds that it took."""
@@ -80,5 +88,5 @@ class Builder:
         level = 1 if planted.seeds > SHORT_SEARCH else 0
         # The linker takes the first copy of an inline function: the changed one, or else an optimised one.
         if any(file.endswith(".h") for file in texts):
-            return self.compile([f"-O{level}"], unit, output) + self.link([output, *kept])
-        return self.compile([f"-O{level}", "-include", f"O{level}.h"], unit, output) + self.link([*kept, output])
+            return self.compile([f"-O{level}"], unit, output) + self.linker.link([output, *kept])
+        return self.compile([f"-O{level}", "-include", f"O{level}.h"], unit, output) + self.linker.link([*kept, output])
