@@ -1,5 +1,5 @@
-// All limits of the core, and what happens when one is reached. If a user can change a limit, this
-// is its default, and RaftConfig, NodeConfig or WalOptions has the actual value.
+// All limits of the core, and what happens when one is reached. If a user or the simulator can
+// change a limit, this is its default, and NodeConfig has the actual value.
 #pragma once
 
 #include <cstddef>
@@ -107,10 +107,9 @@ inline constexpr std::uint64_t kSnapshotBytesDue = 64 * 1024 * 1024;
 inline constexpr std::uint64_t kTrailingEntries = 20'000;
 inline constexpr std::uint64_t kTrailingBytes = 16 * 1024 * 1024;
 inline constexpr std::uint64_t kSendingLogFactor = 4;
-// Snapshot work in one turn, so that no turn takes long: entries removed from the log, pairs freed
-// from a replaced store, bytes written to a snapshot. The rest follows in later turns.
-inline constexpr std::size_t kCompactedEntriesATurn = 4096;
-inline constexpr std::size_t kDiscardedPairsATurn = 4096;
+// Snapshot work in one turn, so that no turn takes long: entries removed from the log or pairs
+// freed from a replaced store, and bytes written to a snapshot. The rest follows in later turns.
+inline constexpr std::size_t kSnapshotSlice = 4096;
 inline constexpr std::size_t kSnapshotBytesATurn = 256 * 1024;
 // Log space reserved for a full disk, at most a quarter of a segment. Client writes are refused
 // (507) before they use it; term, vote and replicated entries may use it (wal_space.cc).

@@ -33,6 +33,16 @@ struct StoreOptions {
   std::uint64_t history_revisions = 0;
   // Between two notices to a quiet watcher that wants them. Zero: about call_timeout.
   Duration progress_interval;
+
+  // Only the simulator changes the rest. None may be 0.
+  // For history_revisions. A watcher that reconnects needs time, however few are to be kept.
+  Duration revision_count_interval = Duration::seconds(300);
+  std::size_t unapplied_bytes_max = limits::kUnappliedBytes;
+  std::size_t waiting_write_bytes_max = limits::kWaitingWriteBytes;
+  std::size_t forwarded_bytes_max = limits::kInflightBytes;
+  std::size_t waiting_keep_alives_max = limits::kWaitingKeepAlives;
+  std::size_t lease_batch = limits::kLeaseBatch;
+  std::size_t long_reads_max = limits::kLongReads;
 };
 
 }  // namespace vesper::node

@@ -46,6 +46,7 @@ struct RaftConfig {
   std::size_t inflight_appends_max = limits::kInflightAppends;
   std::size_t uncommitted_bytes_max = limits::kUncommittedBytes;
   std::size_t waiting_reads_max = limits::kWaitingReads;
+  std::size_t barred_messages_max = limits::kBarredMessages;
 
   // For the election timeouts and the first read batch. Use a new seed for every start of the node.
   Random random{0};
@@ -280,7 +281,7 @@ class Raft {
   bool barrier_is_up() const { return durability_.barrier_is_up(); }
   template <class Body>
   void send_now(NodeId to, Term term, Body body) {
-    if (now_messages_.size() >= limits::kBarredMessages) make_room_behind_barrier();
+    if (now_messages_.size() >= config_.barred_messages_max) make_room_behind_barrier();
     put_message(now_messages_, to, term, std::move(body));
   }
   template <class Body>

@@ -140,13 +140,13 @@ void fields(auto& to, auto&&... values) {
 template <class Fields, class Config>
 void raft_fields(Fields& to, Config& config) {
   auto& [id, configuration, timeout_min, timeout_max, heartbeat, lease_reads, drift, entries, bytes,
-         inflight, uncommitted, reads, random] = config;
+         inflight, uncommitted, reads, barred, random] = config;
   // The node sets these three itself.
   static_cast<void>(id);
   static_cast<void>(configuration);
   static_cast<void>(random);
   fields(to, timeout_min, timeout_max, heartbeat, lease_reads, drift, entries, bytes, inflight,
-         uncommitted, reads);
+         uncommitted, reads, barred);
 }
 
 template <class Fields, class Config>
@@ -157,16 +157,20 @@ void config_fields(Fields& to, Config& config) {
   fields(to, id, cluster_size, addresses, join_by);
   raft_fields(to, raft);
   auto& [segment_bytes, cache_bytes] = wal;
-  auto& [entries, bytes, trailing_entries, trailing_bytes, chunk_bytes] = snapshots;
+  auto& [entries, bytes, trailing_entries, trailing_bytes, chunk_bytes, io_blocks, sync_bytes,
+         slice] = snapshots;
   auto& [sessions_max, numbers_max] = sessions;
-  fields(to, segment_bytes, entries, bytes, trailing_entries, trailing_bytes, chunk_bytes);
+  fields(to, segment_bytes, entries, bytes, trailing_entries, trailing_bytes, chunk_bytes,
+         io_blocks, sync_bytes, slice);
   auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause, memory_limit,
-         request_bytes, operations, history_revisions, progress_interval] = store;
+         request_bytes, operations, history_revisions, progress_interval, count_interval, unapplied,
+         writes, forwarded, keep_alives, lease_batch, long_reads] = store;
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);
   fields(to, listen_intervals, memory_limit, cache_bytes, request_bytes, operations,
          history_revisions, progress_interval);
+  fields(to, count_interval, unapplied, writes, forwarded, keep_alives, lease_batch, long_reads);
   fields(to, profile.name, profile.client_urls, initial_cluster, other_cluster, highest_version);
 }
 
@@ -253,7 +257,9 @@ bool may_be_started(const NodeConfig& config) {
          Duration() < raft.heartbeat_interval &&
          raft.heartbeat_interval < raft.election_timeout_min &&
          raft.election_timeout_min < raft.election_timeout_max && config.scrub_pairs > 0 &&
-         config.store.slice_keys > 0 && config.sessions.sessions > 0 && config.sessions.numbers > 0;
+         config.store.slice_keys > 0 && config.store.long_reads_max > 0 &&
+         raft.barred_messages_max > 0 && config.sessions.sessions > 0 &&
+         config.sessions.numbers > 0;
 }
 
 // --- Hashes ---

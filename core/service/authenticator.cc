@@ -22,8 +22,6 @@ Password significant_part(Password given, std::string_view verifier) {
 
 }  // namespace
 
-// Of tokens, and of logins. Those that are forgotten are proved again when they come.
-constexpr std::size_t kRemembered = std::size_t{16} * 1024;
 // About as many as scrypt allows. One wrong request counts up to four times.
 constexpr int kMissesASecond = 16;
 
@@ -61,7 +59,7 @@ const Authenticator::KnownToken* Authenticator::use(const Token& token) {
   if (place == tokens_.end()) {
     const std::string_view verifier = verifier_of(token.user);
     if (token.expires <= now || !scheme_.is_genuine(token, verifier)) return nullptr;
-    if (tokens_.size() >= kRemembered) forget_unused_tokens();
+    if (tokens_.size() >= remembered_max_) forget_unused_tokens();
     const KnownToken proved{{token.user, kv::password_id(verifier)}, token.expires};
     place = tokens_.emplace(name, proved).first;
   }
@@ -193,7 +191,7 @@ void Authenticator::log_in_by_key(const Password& given, std::uint64_t client,
     // The same password may have been set again meanwhile, with a new salt.
     if (PasswordScheme::salt_of(verifier) != salt) return log_in(given, client, then);
     if (!scheme_.is_verified(*key, verifier)) return then(wrong_password());
-    if (logins_.size() >= kRemembered) logins_.clear();
+    if (logins_.size() >= remembered_max_) logins_.clear();
     then(logins_[given.user] = {fingerprint, *key, verifier});
   });
 }

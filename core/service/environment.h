@@ -28,6 +28,8 @@ struct Config {
   std::uint64_t short_event_bytes = 2048;
   // New passwords also get a bcrypt hash of this cost (core/store/verifier.h); 0: none.
   int bcrypt_cost = 0;
+  // Of tokens, and of logins; at least 4. Those that are forgotten are proved again when they come.
+  std::size_t remembered_max = std::size_t{16} * 1024;
   ChooseConverter choose_converter;                    // optional
   std::uint64_t (*measure_fragmentation)() = nullptr;  // optional, for node::ReportFragmentation
 };

@@ -13,7 +13,6 @@ constexpr std::int64_t kLeastLeaseSeconds = 2;  // as in etcd
 // A question about a lease counts so much that the clients' budget is used up before the node's
 // limit is reached: the budget is fair, and the limit is not.
 const std::size_t kAskedBytes = Config().stream_bytes / limits::kWaitingKeepAlives;
-constexpr std::size_t kSortSteps = 512;  // in one turn
 
 Records listed_in(const std::shared_ptr<kv::Outcome>& outcome) {
   return {outcome, &std::get<kv::Ranged>(outcome->parts.front()).records};
@@ -133,7 +132,8 @@ class ListLeasesHandler final : public Handler {
       return std::pair(lease.seconds, lease.serial);
     };
     const std::size_t steps = 2 * all.size();
-    for (const std::size_t end = std::min(steps, step + kSortSteps); step < end; ++step) {
+    kv::Work work(context_.store_options.slice_keys);
+    for (; step < steps && work.is_left(); ++step, work.spend(2)) {
       if (step < all.size()) {
         std::ranges::push_heap(std::span(all).first(step + 1), {}, order);
       } else {

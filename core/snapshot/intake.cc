@@ -56,7 +56,7 @@ void SnapshotIntake::write(const raft::ChunkReceived& chunk) {
                                       std::vector<std::byte>(bytes.begin(), bytes.end())});
   incoming.unsynced += bytes.size();
   const bool is_last = incoming.loader.is_complete();
-  if (is_last || incoming.unsynced >= kSnapshotSyncBytes) {
+  if (is_last || incoming.unsynced >= options_.sync_bytes) {
     incoming.unsynced = 0;
     ops.emplace_back(storage::SyncFile{storage::kIncomingTemporary});
   }
@@ -149,7 +149,7 @@ void SnapshotIntake::read_next() {
   const Incoming& first = complete_.front().incoming;
   if (first.loader.is_complete()) return;
   const auto range =
-      storage::FileRange{first.loader.fed(), limits::kSnapshotChunkBytes}.within(first.id.bytes);
+      storage::FileRange{first.loader.fed(), options_.io_bytes()}.within(first.id.bytes);
   storage::DiskBatch batch{storage::DiskLane::kBackground, ++last_ticket_, {}};
   batch.ops.emplace_back(storage::ReadFile{storage::snapshot_name(first.id.last.index),
                                            range.offset, std::vector<std::byte>(range.size)});
@@ -188,7 +188,7 @@ void SnapshotIntake::remove_temporary() {
 
 void SnapshotIntake::turn() {
   if (std::exchange(has_leftover_, false)) remove_temporary();
-  if (!retired_.empty() && !retired_.back().discard(kv::Work(limits::kDiscardedPairsATurn))) {
+  if (!retired_.empty() && !retired_.back().discard(kv::Work(options_.slice))) {
     retired_.pop_back();
   }
   if (is_reloading_ && retired_.empty() && !read_ticket_) read_next();

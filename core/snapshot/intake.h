@@ -21,8 +21,9 @@ namespace vesper::node {
 
 class SnapshotIntake {
  public:
-  SnapshotIntake(storage::Disk& disk, kv::SessionBounds sessions, std::uint64_t memory_limit = 0)
-      : disk_(&disk), sessions_(sessions), memory_limit_(memory_limit) {}
+  SnapshotIntake(storage::Disk& disk, const SnapshotOptions& options, kv::SessionBounds sessions,
+                 std::uint64_t memory_limit)
+      : disk_(&disk), options_(options), sessions_(sessions), memory_limit_(memory_limit) {}
 
   enum class Load : std::uint8_t { kAtOnce, kFromFile };
   // `how` counts for the first piece.
@@ -95,6 +96,7 @@ class SnapshotIntake {
   void on_refused(std::uint64_t ticket, raft::Raft& raft);
 
   storage::Disk* disk_;
+  SnapshotOptions options_;
   kv::SessionBounds sessions_;
   std::uint64_t memory_limit_;
   std::optional<std::uint64_t> read_ticket_;  // of the read in flight

@@ -94,7 +94,7 @@ void Snapshots::go_on(const raft::Raft& raft, kv::StateMachine& machine) {
   Making& making = *making_;
   std::vector<storage::DiskOp> ops;
   if (!making.writer.has_all()) {
-    std::vector<std::byte> blocks = making.writer.take_blocks(machine, limits::kSnapshotBytesATurn);
+    std::vector<std::byte> blocks = making.writer.take_blocks(machine, options_.io_bytes());
     const std::uint64_t offset = making.written;
     making.written += blocks.size();
     making.unsynced += blocks.size();
@@ -112,7 +112,7 @@ void Snapshots::go_on(const raft::Raft& raft, kv::StateMachine& machine) {
                                            storage::snapshot_name(making.header().last.index)});
       ops.emplace_back(storage::SyncDirectory{});
     }
-  } else if (making.unsynced >= kSnapshotSyncBytes) {
+  } else if (making.unsynced >= options_.sync_bytes) {
     making.unsynced = 0;
     ops.emplace_back(storage::SyncFile{storage::kSnapshotTemporary});
   }
@@ -233,7 +233,7 @@ bool Snapshots::read_part(RequestId request, Index last, std::uint64_t offset, I
     return true;
   }
   begin_read({.snapshot = file->id, .part = offset, .requests = {request}}, offset,
-             limits::kSnapshotChunkBytes);
+             options_.io_bytes());
   return true;
 }
 
@@ -259,18 +259,9 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
   if (files_.empty()) return;
   // Raft may not know the newest snapshot yet; its entries are durable, as compact requires.
   if (!trail_) trail_ = trail_of(newest().last.index, log);
-  const Index step = raft.log().evicted().plus(limits::kCompactedEntriesATurn);
+  const Index step = raft.log().evicted().plus(options_.slice);
   raft.compact(newest(), std::min(cut(raft), step));
   remove_unused(now, raft);
-}
-
-void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine) {
-  storage::WalIndex sizes;
-  const raft::Log& log = raft.log();
-  for (Index at = log.evicted().next();
-       !trail_ && at <= newest().last.index && at <= log.last_index(); at = at.next())
-    sizes.add({.range = {0, 1}, .first = at, .entry_bytes = log.at(at).record().size()}, 0);
-  turn(now, raft, machine, sizes);
 }
 
 // Of the entries in this snapshot, those after the returned index stay in the log.

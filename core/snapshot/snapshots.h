@@ -37,14 +37,20 @@ struct SnapshotOptions {
   // The size of the pieces sent to a follower. Requires: a multiple of
   // storage::kSnapshotBlockBytes, at most limits::kSnapshotChunkBytes.
   std::uint64_t chunk_bytes = limits::kSnapshotChunkBytes;
+
+  // Only the simulator changes the rest. None may be 0.
+  // Blocks in one write of a snapshot, and in one read for a client or a reload.
+  std::size_t io_blocks = limits::kSnapshotBytesATurn / storage::kSnapshotBlockBytes;
+  // A snapshot is synced each time this much was written. Small syncs delay the log's syncs less.
+  std::uint64_t sync_bytes = 4 * 1024 * 1024;
+  std::size_t slice = limits::kSnapshotSlice;
+
+  std::size_t io_bytes() const { return io_blocks * storage::kSnapshotBlockBytes; }
 };
 
 // A ticket shows whose completion it is: the log counts from 1, the other two from these values.
 inline constexpr std::uint64_t kSnapshotTickets = std::uint64_t{1} << 62;
 inline constexpr std::uint64_t kIntakeTickets = std::uint64_t{1} << 63;
-
-// A snapshot is synced each time this much was written. Small syncs delay the log's syncs less.
-inline constexpr std::uint64_t kSnapshotSyncBytes = 4 * 1024 * 1024;
 
 // How long a snapshot stays after an operator has read a part of it, so that the next can be read.
 inline constexpr Duration kPartKept = Duration::seconds(10);
@@ -109,8 +115,6 @@ class Snapshots {
   // Does a turn's share of the work: writes the next piece of a snapshot, drops entries that the
   // newest one includes, removes files that are no longer needed.
   void turn(Instant now, raft::Raft& raft, kv::StateMachine& machine, const storage::WalIndex& log);
-  // The same for a log that is all in memory.
-  void turn(Instant now, raft::Raft& raft, kv::StateMachine& machine);
   // Whether applying must wait for the snapshot in progress (limits::kSnapshotLead).
   bool is_behind(std::uint64_t slack) const {
     return making_ && !making_->writer.has_all() &&

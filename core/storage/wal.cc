@@ -16,8 +16,6 @@ constexpr std::size_t kGroupBodyBytes = 1024 * 1024;
 constexpr std::uint64_t kLargeGroupBytes = 64 * 1024;
 // Buffers kept for reuse: the batch in flight, the group that is being filled, and one more.
 constexpr std::size_t kSpareBuffers = 3;
-// The zeros in one batch that cuts a damaged log.
-constexpr std::uint64_t kCutBytes = 4 * 1024 * 1024;
 constexpr std::size_t kTruncationBytes = 8;
 constexpr std::size_t kLogEndBytes = 8;
 constexpr std::size_t kCommitBytes = 8;
@@ -282,7 +280,8 @@ void Wal::submit_repair() {
 
 void Wal::submit_cut() {
   std::vector<DiskOp> ops;
-  for (std::uint64_t room = kCutBytes; room > 0 && !doubt_.cut.empty();) {
+  // The zeros of one batch take at most 4 MiB, and less beside a small cache.
+  for (std::uint64_t room = 4 * options_.read_bytes(); room > 0 && !doubt_.cut.empty();) {
     if (auto* const zeros = std::get_if<Zeros>(&doubt_.cut.front())) {
       const auto size = static_cast<std::size_t>(std::min(room, zeros->end - zeros->begin));
       ops.emplace_back(WriteFile{zeros->name, zeros->begin, std::vector<std::byte>(size)});

@@ -39,7 +39,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 41> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 44> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
@@ -60,6 +60,7 @@ inline constexpr std::array<Bound<std::uint64_t>, 41> kNumbers = {{
     {"[cluster]", "snapshot_chunk_bytes", 512, limits::kSnapshotChunkBytes},
     {"[cluster]", "scrub_pairs", 1, kBillion},
     {"[cluster]", "slice_keys", 1, kBillion},
+    {"[cluster]", "history_revisions", 0, kBillion},
     {"[cluster]", "memory_limit", 0, 1'000 * kBillion},
     {"[cluster]", "memory_step", 0, 1'000 * kBillion},
     {"[cluster]", "memory_swing", 0, 1'000 * kBillion},
@@ -72,6 +73,8 @@ inline constexpr std::array<Bound<std::uint64_t>, 41> kNumbers = {{
     {"[[clients]]", "keys", 1, 1'000'000},
     {"[[clients]]", "value_bytes", 0, limits::kValueBytes},
     {"[service]", "token_seconds", 2, kBillion},
+    {"[service]", "tokens_max", 4, kBillion},
+    {"[service]", "short_event_bytes", 0, kBillion},
     // The calls at the end of a run need so much.
     {"[service]", "requests_max", 3, limits::kWaitingRequests},
     {"[service]", "stream_bytes", 24 * 1024, kBillion},

@@ -7,6 +7,29 @@
 namespace vesper::sim {
 
 template <class Visitor>
+void visit_store_fields(Visitor& visitor, StoreSpec& store) {
+  visitor.field(KeyWord{"store_bytes_max", "quota of the store"}, store.bytes_max);
+  visitor.field(KeyWord{"history_bytes_max", "larger history is compacted"},
+                store.history_bytes_max);
+  visitor.field(KeyWord{"history_time", "older history is compacted; 0s: off"}, store.history_time);
+  visitor.field(KeyWord{"slice_keys", "keys per slice of long work"}, store.slice_keys);
+  visitor.field(KeyWord{"slice_pause", "time between such slices"}, store.slice_pause);
+  visitor.field(
+      KeyWord{"memory_limit", "limit of n0 in bytes; 0: none. Keys get an eighth of a small limit"},
+      store.memory_limit);
+  visitor.field(KeyWord{"memory_step", "each further node has this much more"}, store.memory_step);
+  visitor.field(KeyWord{"memory_swing", "a node has this much more after every second start"},
+                store.memory_swing);
+  visitor.field(KeyWord{"history_revisions", "revisions that compaction keeps; 0: any number"},
+                store.history_revisions);
+  visitor.field(KeyWord{"revision_count_interval", "time between such compactions"},
+                store.revision_count_interval);
+  visitor.field(
+      KeyWord{"progress_interval", "time between a watcher's progress notifications; 0s: default"},
+      store.progress_interval);
+}
+
+template <class Visitor>
 void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
   visitor.field(KeyWord{"nodes", "initial members"}, cluster.nodes);
   visitor.field(KeyWord{"spares", "further machines that may join later"}, cluster.spares);
@@ -48,20 +71,7 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
   visitor.field(KeyWord{"check_interval", "time between comparisons of states; 0s: never"},
                 cluster.check_interval);
   visitor.field(KeyWord{"scrub_pairs", "keys per slice of the memory scrub"}, cluster.scrub_pairs);
-  visitor.field(KeyWord{"store_bytes_max", "quota of the store"}, cluster.store.bytes_max);
-  visitor.field(KeyWord{"history_bytes_max", "larger history is compacted"},
-                cluster.store.history_bytes_max);
-  visitor.field(KeyWord{"history_time", "older history is compacted; 0s: off"},
-                cluster.store.history_time);
-  visitor.field(KeyWord{"slice_keys", "keys per slice of long work"}, cluster.store.slice_keys);
-  visitor.field(KeyWord{"slice_pause", "time between such slices"}, cluster.store.slice_pause);
-  visitor.field(
-      KeyWord{"memory_limit", "limit of n0 in bytes; 0: none. Keys get an eighth of a small limit"},
-      cluster.store.memory_limit);
-  visitor.field(KeyWord{"memory_step", "each further node has this much more"},
-                cluster.store.memory_step);
-  visitor.field(KeyWord{"memory_swing", "a node has this much more after every second start"},
-                cluster.store.memory_swing);
+  visit_store_fields(visitor, cluster.store);
   visitor.field(KeyWord{"preformed", "skips the bootstrap, which needs all nodes"},
                 cluster.preformed);
   visitor.field(
@@ -73,6 +83,8 @@ void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
                 cluster.old_nodes);
   visitor.field(KeyWord{"upgrade_at", "from this time on, a restart upgrades them; 0s: never"},
                 cluster.upgrade_at);
+  for (std::size_t i = 0; i < cluster.knobs.size(); ++i)
+    visitor.field(all_knobs()[i].key, cluster.knobs[i]);
 }
 
 template <class Visitor>
@@ -165,6 +177,16 @@ void visit_fields(Visitor& visitor, ServiceSpec& spec) {
       KeyWord{"fault_every", "average time between its pauses, disconnects and crashes; 0s: none"},
       spec.fault_every);
   visitor.field(KeyWord{"token_seconds", "lifetime of an unused token"}, spec.token_seconds);
+  visitor.field(KeyWord{"renews_tokens", "each use of a token restarts its lifetime"},
+                spec.renews_tokens);
+  visitor.field(KeyWord{"tokens_max", "tokens and logins that a member remembers"},
+                spec.tokens_max);
+  visitor.field(KeyWord{"bcrypt", "passwords also get a bcrypt hash, or are set as one"},
+                spec.bcrypt);
+  visitor.field(KeyWord{"converts_snapshots", "saved snapshots pass through a converter"},
+                spec.converts_snapshots);
+  visitor.field(KeyWord{"short_event_bytes", "larger unread events are kept as a position"},
+                spec.short_event_bytes);
   visitor.field(KeyWord{"requests_max", "waiting requests per member"}, spec.requests_max);
   visitor.field(KeyWord{"stream_bytes", "memory for a member's streams"}, spec.stream_bytes);
   visitor.field(KeyWord{"message_bytes", "size of a watch message"}, spec.message_bytes);

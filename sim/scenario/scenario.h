@@ -14,6 +14,7 @@
 #include "sim/faults/list.h"
 #include "sim/faults/values.h"
 #include "sim/scenario/condition.h"
+#include "sim/scenario/knobs.h"
 #include "sim/service/spec.h"
 
 namespace vesper::sim {
@@ -29,6 +30,9 @@ struct StoreSpec {
   Range<std::uint64_t> memory_limit = 0;
   Range<std::uint64_t> memory_step = 0;
   Range<std::uint64_t> memory_swing = 0;
+  Range<std::uint64_t> history_revisions = 0;
+  Range<Duration> revision_count_interval = node::StoreOptions().revision_count_interval;
+  Range<Duration> progress_interval;
   bool operator==(const StoreSpec&) const = default;
 };
 
@@ -76,6 +80,8 @@ struct ClusterSpec {
   // Nodes are started by name, and find their ids (sim/world/named.h).
   bool named = false;
   Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
+  // In the order of all_knobs(); 0: the real size.
+  std::vector<Range<std::uint64_t>> knobs = std::vector<Range<std::uint64_t>>(all_knobs().size());
 };
 
 // [[link]]: settings of one direction. The others have the drawn values of [network].

@@ -51,8 +51,8 @@ inline constexpr std::string_view kNames<CrashLoss>[] = {"keep", "lose-all", "lo
                                                          "tear", "lose-sector"};
 template <>
 inline constexpr std::string_view kNames<DamagePart>[] = {
-    "record", "first-record", "last-record", "segment",           "snapshot",
-    "sector", "name",         "old-name",    "misdirected-write", "lost-write"};
+    "record", "first-record", "last-record",       "segment",    "snapshot", "sector",
+    "name",   "old-name",     "misdirected-write", "lost-write", "framing",  "small-file"};
 template <>
 inline constexpr auto kNames<DiskOperation> = kDiskOperationNames;
 template <>

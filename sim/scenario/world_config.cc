@@ -32,9 +32,15 @@ node::NodeConfig node_config_of(const ClusterSpec& cluster) {
                   .call_timeout = config.request_timeout,
                   .slice_keys = cluster.store.slice_keys.value(),
                   .slice_pause = cluster.store.slice_pause.value(),
-                  .memory_limit = cluster.store.memory_limit.value()};
+                  .memory_limit = cluster.store.memory_limit.value(),
+                  .history_revisions = cluster.store.history_revisions.value(),
+                  .progress_interval = cluster.store.progress_interval.value(),
+                  .revision_count_interval = cluster.store.revision_count_interval.value()};
   config.sessions = {.sessions = cluster.sessions_max.value(),
                      .numbers = cluster.session_numbers_max.value()};
+  for (std::size_t i = 0; i < cluster.knobs.size(); ++i) {
+    if (cluster.knobs[i].value() != 0) all_knobs()[i].shrink(config, cluster.knobs[i].value());
+  }
   return config;
 }
 

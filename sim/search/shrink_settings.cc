@@ -126,10 +126,12 @@ void add_service_parts(std::vector<Simplification>& all) {
   }
   add("the compactor", [](Spec& spec) { spec.compact_every = Duration(); });
   add("logins", [](Spec& spec) { spec.users = false; });
+  for (const auto flag : {&Spec::renews_tokens, &Spec::bcrypt, &Spec::converts_snapshots})
+    add("a setting of the service", [flag](Spec& spec) { spec.*flag = Spec().*flag; });
   add("faults of clients", [](Spec& spec) { spec.fault_every = Duration(); });
-  for (const auto limit :
-       {&Spec::token_seconds, &Spec::requests_max, &Spec::stream_bytes, &Spec::message_bytes,
-        &Spec::keep_alive_window, &Spec::window_bytes, &Spec::call_slots}) {
+  for (const auto limit : {&Spec::token_seconds, &Spec::requests_max, &Spec::stream_bytes,
+                           &Spec::message_bytes, &Spec::keep_alive_window, &Spec::window_bytes,
+                           &Spec::call_slots, &Spec::tokens_max, &Spec::short_event_bytes}) {
     add("a limit of the service", [limit](Spec& spec) { spec.*limit = Spec().*limit; });
   }
 }
@@ -193,7 +195,10 @@ std::vector<Simplification> less_load(const Scenario& scenario) {
 }
 
 std::vector<Simplification> usual_settings() {
-  return kUsualSettings;
+  std::vector<Simplification> all = kUsualSettings;
+  for (std::size_t i = 0; i < all_knobs().size(); ++i)
+    all.push_back({all_knobs()[i].key.name, [i](Scenario& s) { s.cluster.knobs[i] = 0; }});
+  return all;
 }
 
 }  // namespace vesper::sim

@@ -22,6 +22,11 @@ struct ServiceSpec {
   Range<Duration> fault_every = Duration::seconds(10);
 
   Range<std::uint64_t> token_seconds = 24 * 3600;
+  bool renews_tokens = true;
+  Range<std::uint64_t> tokens_max = 16 * 1024;
+  bool bcrypt = false;
+  bool converts_snapshots = false;
+  Range<std::uint64_t> short_event_bytes = 0;
   Range<std::uint64_t> requests_max = limits::kWaitingRequests;
   Range<std::uint64_t> stream_bytes = 256 * 1024 * 1024;
   Range<std::uint64_t> message_bytes = 1536 * 1024;

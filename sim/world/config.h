@@ -122,6 +122,8 @@ enum class DamagePart : std::uint8_t {
   kOldName,      // a removed segment or snapshot comes back; only while the node is down
   kMisdirected,  // the next write of a record goes to a wrong place, but reports success
   kLostWrite,    // the next write of a record, or one sector of it, is lost, but reports success
+  kFraming,      // one bit of a segment's header or closing, or of the mark after a group
+  kSmallFile,    // one bit of a file that is neither a segment nor a snapshot
 };
 
 // Disk operations that can fail with an injected error.

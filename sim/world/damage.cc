@@ -85,10 +85,45 @@ std::optional<DamagePlace> find_in_snapshot(SimDisk& disk, RandomStream& draws) 
   return within({.file = *newest, .offset = 0, .bytes = bytes}, draws);
 }
 
+// Also in the empty segment that waits to be used.
+std::vector<Extent> framings(SimDisk& disk) {
+  constexpr std::uint64_t kFieldBytes = 64;
+  std::vector<Extent> all;
+  for (const std::string& name : names(disk)) {
+    if (!format::segment_of(name)) continue;
+    all.push_back({name, 0, kFieldBytes});
+    const Segment segment = read_segment(disk, name);
+    if (segment.is_sealed)
+      all.push_back({name, format::groups_end(disk.look_at(name).value().size()), kFieldBytes / 2});
+    if (segment.groups.empty()) continue;
+    const Extent& last = segment.groups.back();
+    const std::uint64_t end = last.offset + format::framed_bytes(last.bytes - format::kHeadBytes);
+    all.push_back({name, end - storage::kSectorBytes, kFieldBytes});
+  }
+  return all;
+}
+
+std::vector<Extent> small_files(SimDisk& disk) {
+  std::vector<Extent> all;
+  for (const std::string& name : names(disk)) {
+    if (format::segment_of(name) || storage::snapshot_of(name)) continue;
+    if (const std::size_t bytes = disk.look_at(name).value().size())
+      all.push_back({name, 0, bytes});
+  }
+  return all;
+}
+
+std::optional<DamagePlace> within_any(const std::vector<Extent>& all, RandomStream& draws) {
+  if (all.empty()) return std::nullopt;
+  return within(all[draws.below(all.size())], draws);
+}
+
 }  // namespace
 
 std::optional<DamagePlace> find_damage(SimDisk& disk, DamagePart part, RandomStream& draws) {
   if (part == DamagePart::kSnapshot) return find_in_snapshot(disk, draws);
+  if (part == DamagePart::kFraming) return within_any(framings(disk), draws);
+  if (part == DamagePart::kSmallFile) return within_any(small_files(disk), draws);
   std::vector<Segment> segments = read_segments(disk);
   if (part == DamagePart::kSegment) {
     std::erase_if(segments, [](const Segment& segment) { return !segment.is_sealed; });

@@ -40,7 +40,9 @@ def items_of(function: dict[str, Any], file: str, source: list[str]) -> Iterator
     line, column = function["regions"][0][:2]
     yield Item(file, line, "functions", column, "never called: " + source[line - 1].strip()), function["count"]
     macros = {region[6]: region[:4] for region in function["regions"] if region[5] == 0 and region[6] != 0}
-    for *span, if_true, if_false, macro, _, _ in function["branches"]:
+    # Clang sometimes counts all of `a && b` besides its parts, so only the shortest span at each place stays.
+    branches = {(*each[:2], each[6]): each for each in sorted(function["branches"], reverse=True)}
+    for *span, if_true, if_false, macro, _, _ in branches.values():
         if macro != 0 and macro not in macros:
             continue
         line, column, last_line, end = macros.get(macro, span)

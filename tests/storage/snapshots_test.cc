@@ -59,7 +59,7 @@ class Maker {
 
   // Runs a turn, then one operation of the disk. False: there was none.
   bool step() {
-    snapshots_.turn(Instant(), raft_, machine_);
+    snapshots_.turn(Instant(), raft_, machine_, {});
     if (!disk_.has_work(DiskLane::kBackground)) return false;
     if (auto done = disk_.step(DiskLane::kBackground)) {
       REQUIRE(snapshots_.on_disk_done(std::move(*done), Instant(), raft_).ok());

@@ -4,8 +4,6 @@ namespace vesper::node {
 
 // Compactions that are further apart are not regular.
 constexpr Duration kCompactionIntervalMax = Duration::seconds(25 * 3600);
-// A watcher that reconnects needs time, however few revisions are to be kept.
-constexpr Duration kRevisionCountInterval = Duration::seconds(300);
 
 // On every node, like note_revision. The client may miss one of its turns.
 void AutoCompactor::on_client_compaction(Instant now) {
@@ -42,7 +40,7 @@ void AutoCompactor::compact(Instant now) {
   const std::uint64_t most = in_.budget.history_max();
   kv::Revision to = now < suspended_until_ ? 0 : old_revision_;
   const auto kept = static_cast<kv::Revision>(in_.options.history_revisions);
-  if (kept != 0 && now - leading_->counted_at >= kRevisionCountInterval) {
+  if (kept != 0 && now - leading_->counted_at >= in_.options.revision_count_interval) {
     leading_->counted_at = now;
     if (keys.revision() > kept) to = std::max(to, keys.revision() - kept);
   }

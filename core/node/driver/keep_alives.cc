@@ -6,7 +6,7 @@ KeepAlives::KeepAlives(const Inputs& inputs, const Random& random)
     : in_(inputs), batch_(random.draw({Purpose::kLife}, 1)) {}
 
 void KeepAlives::add(RequestId request, KeepAlive asked) {
-  if (waiting_.size() >= limits::kWaitingKeepAlives) {
+  if (waiting_.size() >= in_.options.waiting_keep_alives_max) {
     return in_.answers.add(request, Overloaded());
   }
   const Instant now = in_.clock.now();
@@ -24,7 +24,7 @@ void KeepAlives::send(Instant now) {
   if (sent_ == 0) {
     ++batch_;
     questions_.clear();
-    sent_ = std::min(waiting_.size(), limits::kLeaseBatch);
+    sent_ = std::min(waiting_.size(), in_.options.lease_batch);
     for (std::size_t i = 0; i < sent_; ++i) questions_.push_back(waiting_[i].asked);
   }
   in_.peers.send_frame(*leader.second, LeaseRequest{batch_, questions_});
@@ -36,7 +36,7 @@ void KeepAlives::on_reply(const LeaseReply& reply) {
   for (const auto& time : std::span(reply.times).last(std::exchange(sent_, 0))) {
     if (time) {
       in_.answers.add(waiting_.front().request, *time);
-    } else if (undecided.size() == limits::kLeaseBatch / 2) {  // live leases need the other half
+    } else if (undecided.size() == in_.options.lease_batch / 2) {  // live leases need the rest
       in_.answers.add(waiting_.front().request, Unknown());
     } else {
       undecided.push_back(waiting_.front());

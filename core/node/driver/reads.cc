@@ -100,7 +100,7 @@ std::optional<std::size_t> Reads::next_long_read() {
   if ((++turns_ % 2 == 0 || is_delaying_) && first_new != long_.end() && !is_full)
     return static_cast<std::size_t>(first_new - long_.begin());
   if (is_delaying_) return std::nullopt;
-  return is_full ? 0 : turns_ / 2 % std::min(long_.size(), limits::kLongReads);
+  return is_full ? 0 : turns_ / 2 % std::min(long_.size(), in_.options.long_reads_max);
 }
 
 void Reads::begin(Read read, kv::Work& work) {

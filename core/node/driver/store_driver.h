@@ -40,7 +40,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   void decide(Instant now);
   // How much more Raft may hand out as committed.
   std::size_t room_to_apply() const {
-    return limits::kUnappliedBytes - std::min(limits::kUnappliedBytes, unapplied_memory_);
+    return options_.unapplied_bytes_max - std::min(options_.unapplied_bytes_max, unapplied_memory_);
   }
   // Takes the committed entries and the read indexes of this turn's Ready, if there is one.
   void apply(raft::Ready* ready);

@@ -12,7 +12,7 @@ Writes::Writes(const Inputs& inputs, const Random& random)
     : in_(inputs), self_(in_.raft.id()), life_(random.draw({Purpose::kLife}, 0)) {}
 
 void Writes::add(RequestId request, ByteView operation, kv::Caller caller) {
-  if (bytes_ > limits::kWaitingWriteBytes) return in_.answers.add(request, Overloaded());
+  if (bytes_ > in_.options.waiting_write_bytes_max) return in_.answers.add(request, Overloaded());
   const Instant deadline = in_.clock.now() + in_.options.call_timeout;
   queue_.push_back(
       {request, SharedBytes::copy_of(operation), deadline, kv::KeptCaller::of(caller)});
@@ -71,7 +71,7 @@ void Writes::give_up(std::size_t place) {
 // --- To the leader ---
 
 bool Writes::may_send() const {
-  return leader_.second && sent_ < queue_.size() && sent_bytes_ < limits::kInflightBytes;
+  return leader_.second && sent_ < queue_.size() && sent_bytes_ < in_.options.forwarded_bytes_max;
 }
 
 void Writes::send(Instant now) {
