@@ -36,25 +36,25 @@ void NodeFaults::begin(const Fault& fault) {
 }
 
 const char* NodeFaults::strike(Fault::Kind kind, NodeId node, Duration length) {
-  const auto halt = [&](Duration time, void (sim::World::*end)(NodeId)) {
+  const auto halt = [&](Duration time) {
     if (!halted_.insert(node).second) return false;
-    after(time, [this, node, end] {
-      (world_.*end)(node);
+    after(time, [this, node, kind] {
+      kind == Fault::kPause ? world_.resume(node) : world_.restart(node);
       halted_.erase(node);
     });
     return true;
   };
   switch (kind) {
     case Fault::kCrash:
-      if (!halt(length, &sim::World::restart)) return nullptr;
+      if (!halt(length)) return nullptr;
       world_.crash(node);
       return "crashes, and is down for";
     case Fault::kStop:
-      if (!halt(length + kStopTime, &sim::World::restart)) return nullptr;
+      if (!halt(length + kStopTime)) return nullptr;
       world_.terminate(node, length);
       return "stops, and is down for";
     case Fault::kPause:
-      if (!halt(length, &sim::World::resume)) return nullptr;
+      if (!halt(length)) return nullptr;
       world_.pause(node);
       return "pauses for";
     case Fault::kIsolate:
