@@ -1,14 +1,10 @@
 #include "apps/vesper-sim/jobs.h"
 
-#include <fmt/format.h>
 #include <poll.h>
-#include <signal.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <cstdio>
-#include <iterator>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,45 +15,21 @@ namespace vesper::app {
 
 namespace {
 
-// For a worker's signal handler: one worker per process, one run at a time.
-int worker_pipe = -1;
-std::size_t worker_item = 0;
-LastEvent* worker_last = nullptr;
-
-std::string line_of(std::size_t item, const sim::RunResult& result) {
-  return fmt::format("{{\"item\":{},{}}}\n", item, members_of(result));
+std::string line_of(const sim::RunResult& result) {
+  JsonObject json;
+  add_result(result, json);
+  return json.finish() + '\n';
 }
 
-// Reports a run that did not end. Makes no string: see ReportEnd.
-void report_end(const Ended& why) {
-  fmt::memory_buffer line;
-  fmt::format_to(std::back_inserter(line),
-                 "{{\"item\":{},\"at\":{},\"event\":{},\"ended\":\"{}\",\"detail\":\"{}\"}}\n",
-                 worker_item, worker_last->at().nanoseconds(), worker_last->event(), why.violation,
-                 why.detail);
-  write_all(worker_pipe, std::string_view(line.data(), line.size()));
-  _exit(3);
-}
-
-std::pair<std::size_t, sim::RunResult> result_in(std::string_view line) {
+sim::RunResult result_in(std::string_view line) {
   JsonMembers in(line);
-  const std::size_t item = in.number("item");
-  sim::RunResult result;
-  if (in.has("ended")) {
-    result.violation = in.text("ended");
-    result.detail = in.text("detail");
-    result.at = Instant::from_nanoseconds(static_cast<std::int64_t>(in.number("at")));
-    result.event = in.number("event");
-    result.counts.events = result.event;
-  } else {
-    result = read_result(in);
-  }
+  sim::RunResult result = read_result(in);
   VESPER_CHECK(in.error().empty());
-  return {item, std::move(result)};
+  return result;
 }
 
 struct Worker {
-  pid_t pid = 0;
+  std::unique_ptr<WatchedProcess> process;
   int pipe = -1;
   std::size_t next = 0;  // the item that it runs now
   std::string buffer;
@@ -75,11 +47,7 @@ class Pool {
     for (const auto& [item, result] : results_) {
       if (!stopped_) stopped_ = !take_(item, result);
     }
-    for (const Worker& worker : workers_) {
-      kill(worker.pid, SIGKILL);
-      close(worker.pipe);
-      waitpid(worker.pid, nullptr, 0);
-    }
+    for (const Worker& worker : workers_) close(worker.pipe);
   }
 
  private:
@@ -87,31 +55,25 @@ class Pool {
   void start(std::size_t first) {
     int ends[2];
     if (pipe(ends) != 0) return;
-    std::fflush(nullptr);
-    const pid_t pid = fork();
-    if (pid == 0) {
+    auto process = std::make_unique<WatchedProcess>([&](WatchedProcess::Shared& shared) {
       close(ends[0]);
-      work(ends[1], first);
-    }
+      work(ends[1], first, shared.last);
+      return 0;
+    });
     close(ends[1]);
-    if (pid < 0) {
+    if (!process->has_started()) {
       close(ends[0]);
       return;
     }
-    workers_.push_back({.pid = pid, .pipe = ends[0], .next = first, .buffer = {}});
+    workers_.push_back({.process = std::move(process), .pipe = ends[0], .next = first});
   }
 
-  [[noreturn]] void work(int pipe, std::size_t first) {
-    LastEvent last;
-    worker_pipe = pipe;
-    worker_last = &last;
-    watch_run(last, report_end);
+  void work(int pipe, std::size_t first, LastEvent& last) {
     for (std::size_t item = first; item < options_.items; item += options_.processes) {
-      worker_item = item;
-      last.begin();
-      if (!write_all(pipe, line_of(item, run_(item, last)))) _exit(4);
+      const std::string line = line_of(run_(item, last));
+      last.begin();  // once the line is written, the parent blames the next item
+      if (!write_all(pipe, line)) return;
     }
-    _exit(0);
   }
 
   void turn() {
@@ -136,31 +98,21 @@ class Pool {
     if (count <= 0) return ended(index);
     worker.buffer.append(bytes, static_cast<std::size_t>(count));
     for (std::size_t end; (end = worker.buffer.find('\n')) != std::string::npos;) {
-      auto [item, result] = result_in(std::string_view(worker.buffer).substr(0, end));
+      deliver(worker.next, result_in(std::string_view(worker.buffer).substr(0, end)));
       worker.buffer.erase(0, end + 1);
-      worker.next = item + options_.processes;
-      deliver(item, std::move(result));
+      worker.next += options_.processes;
     }
   }
 
-  // A worker that ends early has reported the run that ended it, or was killed during that run.
+  // A worker that ends early has failed in its current run. Another one takes over the rest.
   void ended(std::size_t index) {
-    const Worker worker = workers_[index];
+    const Worker worker = std::move(workers_[index]);
     workers_.erase(workers_.begin() + static_cast<std::ptrdiff_t>(index));
     close(worker.pipe);
-    int status = 0;
-    waitpid(worker.pid, &status, 0);
-    std::size_t next = worker.next;
-    const bool reported =
-        WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 3);
-    if (!reported && next < options_.items) {
-      sim::RunResult result;
-      result.violation = "crash";
-      result.detail = fmt::format("the process ended with status {:#x}", status);
-      deliver(next, std::move(result));
-      next += options_.processes;
-    }
-    go_on_from(next);
+    worker.process->wait();
+    if (worker.next >= options_.items) return;
+    deliver(worker.next, worker.process->failure());
+    go_on_from(worker.next + options_.processes);
   }
 
   void deliver(std::size_t item, sim::RunResult result) {

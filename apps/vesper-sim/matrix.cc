@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <span>
 
+#include "core/base/json_object.h"
+
 namespace vesper::app {
 
 namespace {
@@ -90,14 +92,14 @@ std::string FaultMatrix::report() const {
 }
 
 std::string FaultMatrix::json() const {
-  std::string faults;
+  JsonObject json({.is_spaced = true});
+  json.object("faults");
   for (const Row& row : rows_) {
-    faults += fmt::format(R"({}"{}": {{"times": {}, "runs": {}, "masked": {}, "repaired": {}, )"
-                          R"("refused": {}, "stopped": {}, "failed": {}}})",
-                          faults.empty() ? "" : ", ", sim::kMarkNames[row.fault.place()], row.times,
-                          row.runs, row.masked, row.repaired, row.refused, row.stopped, row.failed);
+    json.object(sim::kMarkNames[row.fault.place()]).add("times", row.times).add("runs", row.runs);
+    json.add("masked", row.masked).add("repaired", row.repaired).add("refused", row.refused);
+    json.add("stopped", row.stopped).add("failed", row.failed).end();
   }
-  return R"({"faults": {)" + faults + "}}";
+  return json.finish();
 }
 
 }  // namespace vesper::app

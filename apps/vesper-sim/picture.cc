@@ -29,7 +29,7 @@ constexpr int kEndedAgain = 2;
 
 bool ended_its_process(const sim::RunResult& result) {
   return result.violation == kAborted.violation || result.violation == kHangs.violation ||
-         result.violation == "crash";
+         result.violation == kCrash;
 }
 
 bool write_json(const std::string& file, const std::string& json) {

@@ -11,7 +11,6 @@
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/picture.h"
-#include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/shrink.h"
 #include "core/base/hash.h"
 
@@ -150,15 +149,15 @@ std::string HuntReport::stuck_report() const {
   return text;
 }
 
-std::string HuntReport::details_json() const {
-  std::vector<std::string> stuck;
+void HuntReport::add_details(JsonObject& json) const {
+  json.add("recovery", RawJson{recoveries_.json()});
+  json.object("stuck").add("runs", stuck_).array("first");
   for (const auto& [run, why] : stuck_runs_) {
-    stuck.push_back(fmt::format(R"({{"scenario": {}, "seed": {}, "why": {}}})",
-                                json_text(plan_.name_of(run)), plan_.seed_of(run), json_text(why)));
+    json.object().add("scenario", plan_.name_of(run)).add("seed", plan_.seed_of(run));
+    json.add("why", why).end();
   }
-  return fmt::format(R"("recovery": {}, "stuck": {{"runs": {}, "first": [{}]}}, "coverage": {}{})",
-                     recoveries_.json(), stuck_, fmt::join(stuck, ", "), coverage_.json(),
-                     options_.matrix ? R"(, "matrix": )" + matrix_.json() : "");
+  json.end().end().add("coverage", RawJson{coverage_.json()});
+  if (options_.matrix) json.add("matrix", RawJson{matrix_.json()});
 }
 
 std::string HuntReport::last_line(double wall) const {
@@ -171,16 +170,18 @@ std::string HuntReport::last_line(double wall) const {
                                 ? fmt::format("{}..{}", plan_.seed_of(0), plan_.seed_of(runs_ - 1))
                                 : std::string();
   if (options_.json) {
-    std::vector<std::uint64_t> seeds;
-    for (const std::size_t run : failed_runs_) seeds.push_back(plan_.seed_of(run));
-    return fmt::format(
-        "{{\"seeds\": {}{}, \"failures\": {}, \"failed_seeds\": [{}], \"events\": {}, "
-        "\"events_per_second\": {:.0f}, "
-        "\"simulated_mean\": {:.1f}, \"faults_mean\": {:.1f}, \"operations_mean\": {:.1f}, "
-        "\"wall\": {:.1f}, \"hash\": \"{:016x}\", {}}}",
-        runs_, range.empty() ? range : fmt::format(", \"range\": \"{}\"", range), failures_,
-        fmt::join(seeds, ", "), events_, rate, simulated, faults, operations, wall, hash_,
-        details_json());
+    JsonObject json({.is_spaced = true});
+    json.add("seeds", runs_);
+    if (!range.empty()) json.add("range", range);
+    json.add("failures", failures_).array("failed_seeds");
+    for (const std::size_t run : failed_runs_) json.element(plan_.seed_of(run));
+    json.end().add("events", events_).add("events_per_second", with_decimals(rate, 0));
+    json.add("simulated_mean", with_decimals(simulated, 1));
+    json.add("faults_mean", with_decimals(faults, 1));
+    json.add("operations_mean", with_decimals(operations, 1));
+    json.add("wall", with_decimals(wall, 1)).add("hash", hash_digits(hash_));
+    add_details(json);
+    return json.finish();
   }
   return fmt::format(
       "seeds={}{} failures={} events={} events/s={:.0f} wall={:.1f}s mean: simulated={:.1f}s "

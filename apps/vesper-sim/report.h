@@ -12,6 +12,7 @@
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/matrix.h"
 #include "apps/vesper-sim/plan.h"
+#include "core/base/json_object.h"
 #include "sim/check/coverage.h"
 #include "sim/check/recovery.h"
 #include "sim/scenario/runner.h"
@@ -67,7 +68,7 @@ class HuntReport {
   std::string last_line(double wall) const;
   std::string rate_report() const;
   std::string stuck_report() const;
-  std::string details_json() const;
+  void add_details(JsonObject& json) const;
   void write_failure(std::size_t run, const sim::RunResult& result) const;
   void shrink_failed() const;
 

@@ -2,11 +2,8 @@
 
 #include <fmt/format.h>
 #include <rapidjson/error/en.h>
-#include <rapidjson/stringbuffer.h>
-#include <rapidjson/writer.h>
 
 #include <charconv>
-#include <vector>
 
 namespace vesper::app {
 
@@ -79,31 +76,19 @@ void JsonMembers::fail(const char* name, std::string_view what) {
   if (error_.empty()) error_ = fmt::format("\"{}\" must be {}", name, what);
 }
 
-std::string json_text(std::string_view text) {
-  rapidjson::StringBuffer buffer;
-  rapidjson::Writer(buffer).String(text.data(), static_cast<rapidjson::SizeType>(text.size()));
-  return {buffer.GetString(), buffer.GetSize()};
-}
-
 // --- Results ---
 
-std::string members_of(const sim::RunResult& result) {
-  std::vector<std::string> recovery;
-  for (const auto& after : result.recovery.after) {
-    recovery.push_back(after ? std::to_string(*after) : "null");
-  }
-  std::string text = fmt::format(
-      "\"seed\":{},\"passed\":{},\"at\":{},\"event\":{},\"events\":{},\"faults\":{},"
-      "\"operations\":{},\"deliveries\":{},\"hash\":\"{:016x}\",\"marks\":[{}],\"recovery\":[{}]",
-      result.seed, result.passed, result.at.nanoseconds(), result.event, result.counts.events,
-      result.counts.faults, result.counts.operations, result.counts.deliveries, result.hash,
-      fmt::join(result.marks.times(), ","), fmt::join(recovery, ","));
-  if (!result.stuck.empty()) text += fmt::format(",\"stuck\":{}", json_text(result.stuck));
-  if (result.passed) return text;
-  if (!result.witnesses.empty()) text += ",\"witnesses\":" + json_text(result.witnesses);
-  return text + fmt::format(",\"violation\":{},\"detail\":{},\"found\":{}",
-                            json_text(result.violation), json_text(result.detail),
-                            json_text(result.found));
+void add_result(const sim::RunResult& result, JsonObject& json) {
+  const sim::WorldCounts& counts = result.counts;
+  json.add("seed", result.seed).add("passed", result.passed).add("at", result.at.nanoseconds());
+  json.add("event", result.event).add("events", counts.events).add("faults", counts.faults);
+  json.add("operations", counts.operations).add("deliveries", counts.deliveries);
+  json.add("hash", hash_digits(result.hash));
+  json.add("marks", result.marks.times()).add("recovery", result.recovery.after);
+  if (!result.stuck.empty()) json.add("stuck", result.stuck);
+  if (result.passed) return;
+  if (!result.witnesses.empty()) json.add("witnesses", result.witnesses);
+  json.add("violation", result.violation).add("detail", result.detail).add("found", result.found);
 }
 
 sim::RunResult read_result(JsonMembers& in) {

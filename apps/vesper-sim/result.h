@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/json_object.h"
 #include "sim/scenario/runner.h"
 
 namespace vesper::app {
@@ -45,11 +46,7 @@ class JsonMembers {
   std::string error_;
 };
 
-// A string in JSON, with its quotes.
-std::string json_text(std::string_view text);
-
-// "\"seed\":1,\"passed\":true,..."
-std::string members_of(const sim::RunResult& result);
+void add_result(const sim::RunResult& result, JsonObject& json);
 sim::RunResult read_result(JsonMembers& in);
 
 }  // namespace vesper::app

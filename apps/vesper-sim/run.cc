@@ -1,9 +1,5 @@
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <signal.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -13,7 +9,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <new>
 #include <sstream>
 
 #include "apps/source_id.h"
@@ -21,7 +16,7 @@
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/picture.h"
-#include "apps/vesper-sim/result.h"
+#include "core/base/json_object.h"
 #include "core/base/text.h"
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/bounds.h"
@@ -109,9 +104,9 @@ void print_warnings(const std::string& file, const sim::Scenario& scenario) {
   const std::string& writer = scenario.written_by;
   if (writer.empty() || writer == kVesperVersion || writer == own_version()) return;
   fmt::print(stderr,
-             "{}: warning: written by version {}, and this is {}. The seed may give another run "
-             "now, so try more: vesper-sim hunt {} --seeds 1..100\n",
-             file, json_text(writer), json_text(own_version()), file);
+             "{}: warning: written by version {:?}, and this is {:?}. The seed may give another "
+             "run now, so try more: vesper-sim hunt {} --seeds 1..100\n",
+             file, writer, own_version(), file);
 }
 
 // For a run that fails on a line of its own file.
@@ -149,18 +144,17 @@ struct Form {
 };
 
 void print_json(const std::string& scenario, const sim::RunResult& result, double wall) {
-  const std::string at = seconds_text(result.at);
-  fmt::print(
-      "{{\"result\": \"{}\", \"scenario\": {}, \"seed\": {}, \"stuck\": {}, "
-      "\"violation\": {}, \"detail\": {}, \"found\": {}, \"line\": {}, "
-      "\"at\": {}, \"event\": {}, \"events\": {}, \"faults\": {}, \"operations\": {}, "
-      "\"simulated\": {}, \"wall\": {:.3f}, \"hash\": \"{:016x}\"}}\n",
-      result.passed ? "PASS" : "FAIL", json_text(scenario), result.seed,
-      result.stuck.empty() ? "null" : json_text(result.stuck),
-      result.passed ? "null" : json_text(result.violation), json_text(result.detail),
-      json_text(result.found), result.line == 0 ? "null" : std::to_string(result.line), at,
-      result.event, result.counts.events, result.counts.faults, result.counts.operations, at, wall,
-      result.hash);
+  const RawJson at{seconds_text(result.at)};
+  JsonObject json({.is_spaced = true});
+  json.add("result", result.passed ? "PASS" : "FAIL").add("scenario", scenario);
+  json.add("seed", result.seed).add("stuck", null_if_empty(result.stuck));
+  json.add("violation", null_if_empty(result.violation));
+  json.add("detail", result.detail).add("found", result.found);
+  json.add("line", result.line == 0 ? std::nullopt : std::optional(result.line));
+  json.add("at", at).add("event", result.event).add("events", result.counts.events);
+  json.add("faults", result.counts.faults).add("operations", result.counts.operations);
+  json.add("simulated", at).add("wall", with_decimals(wall, 3));
+  fmt::print("{}\n", json.add("hash", hash_digits(result.hash)).finish());
 }
 
 void print_result(const Form& form, const sim::RunResult& result, double wall) {
@@ -181,18 +175,8 @@ int cannot_write(const std::string& file) {
   return kExitBadInput;
 }
 
-// Exit statuses of a process whose run did not reach its end.
-constexpr int kExitAborted = 3;
-constexpr int kExitHangs = 4;
-
-// What the process of a run tells its parent.
-struct Shared {
-  LastEvent last;
-  std::array<char, 4000> failure{};  // ends with a zero
-};
-
-int run_here(const sim::Scenario& scenario, const Form& form, Shared& shared, std::uint64_t seed,
-             const std::string& trace_file) {
+int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Shared& shared,
+             std::uint64_t seed, const std::string& trace_file) {
   sim::RunOptions options{.seed = seed, .observers = {&shared.last}};
   std::optional<TraceFile> file;
   std::optional<sim::Trace> trace;
@@ -202,16 +186,12 @@ int run_here(const sim::Scenario& scenario, const Form& form, Shared& shared, st
     options.observers.add(trace.emplace(*file));
   }
   const double start = wall_seconds();
-  watch_run(shared.last, [](const Ended& why) {
-    _exit(why.violation == kHangs.violation ? kExitHangs : kExitAborted);
-  });
   const sim::RunResult result = sim::run_with_witnesses(scenario, options, {&shared.last});
-  unwatch_run();
   if (result.line != 0 && !form.json) print_hint(scenario, result);
   print_result(form, result, wall_seconds() - start);
   if (!result.passed) {
     const std::string failure = fail_line(form.scenario, result);
-    failure.copy(shared.failure.data(), shared.failure.size() - 1);
+    shared.set_message(failure);
     if (file) file->write(failure + '\n');
   }
   if (file && !file->is_good()) return cannot_write(trace_file);
@@ -222,33 +202,19 @@ int run_here(const sim::Scenario& scenario, const Form& form, Shared& shared, st
 // `result` becomes what write_picture needs, and `failure` the text of a violation.
 int run_apart(const sim::Scenario& scenario, const Form& form, const std::string& trace_file,
               sim::RunResult& result, std::string& failure) {
-  void* const memory =
-      mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  VESPER_CHECK(memory != MAP_FAILED);
-  Shared& shared = *new (memory) Shared;
   const double start = wall_seconds();
-  std::fflush(nullptr);
-  const pid_t pid = fork();
-  VESPER_CHECK(pid >= 0);
-  if (pid == 0) {
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    const int status = run_here(scenario, form, shared, result.seed, trace_file);
-    std::fflush(nullptr);
-    _exit(status);
+  const std::uint64_t seed = result.seed;
+  WatchedProcess process([&](WatchedProcess::Shared& shared) {
+    return run_here(scenario, form, shared, seed, trace_file);
+  });
+  if (const std::optional<int> status = process.wait()) {
+    result.at = process.shared().last.at();
+    result.event = process.shared().last.event();
+    failure = process.shared().message.data();
+    return *status;
   }
-  int status = 0;
-  waitpid(pid, &status, 0);
-  const int exit = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-  result.at = shared.last.at();
-  result.event = shared.last.event();
-  failure = shared.failure.data();
-  if (exit >= 0 && exit < kExitAborted) return exit;
-  const Ended why = exit == kExitAborted ? kAborted
-                    : exit == kExitHangs
-                        ? kHangs
-                        : Ended{.violation = "crash", .detail = "a signal ended the process"};
-  result.violation = why.violation;
-  result.detail = why.detail;
+  result = process.failure();
+  result.seed = seed;
   failure = fail_line(form.scenario, result);
   print_result(form, result, wall_seconds() - start);
   return kExitViolation;
@@ -284,9 +250,8 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone, J
 
 void print_total(std::size_t passed, const std::vector<std::string>& failed, bool json) {
   if (json) {
-    std::vector<std::string> names;
-    for (const std::string& name : failed) names.push_back(json_text(name));
-    fmt::print("{{\"passed\": {}, \"failed\": [{}]}}\n", passed, fmt::join(names, ", "));
+    JsonObject total({.is_spaced = true});
+    fmt::print("{}\n", total.add("passed", passed).add("failed", failed).finish());
   } else {
     fmt::print("scenarios: {} passed, {} failed{}{}\n", passed, failed.size(),
                failed.empty() ? "" : ": ", fmt::join(failed, ", "));

@@ -20,9 +20,9 @@ constexpr std::uint64_t kFormat = 3;
 constexpr std::size_t kCrcBytes = 18;
 
 // Adds the checksum, which completes the line.
-std::string sealed(std::string line) {
-  const std::uint32_t crc = crc32c(as_bytes(line));
-  return std::move(line) + fmt::format(",\"crc\":\"{:08x}\"}}\n", crc);
+std::string sealed(JsonObject& line) {
+  const std::uint32_t crc = crc32c(as_bytes(line.text_so_far()));
+  return line.add("crc", fmt::format("{:08x}", crc)).finish() + '\n';
 }
 
 bool is_sealed(std::string_view line) {
@@ -100,32 +100,28 @@ std::optional<std::string> difference(const ShardHeader& found, const ShardHeade
 // --- Writing lines ---
 
 std::string header_line(const ShardHeader& header) {
-  std::vector<std::string> scenarios;
-  for (const NamedScenario& scenario : header.scenarios) {
-    scenarios.push_back(fmt::format("{{\"name\":{},\"hash\":\"{:016x}\"}}",
-                                    json_text(scenario.name), scenario.hash));
-  }
-  std::vector<std::string> marks;
-  for (const char* name : sim::kMarkNames) marks.push_back(json_text(name));
-  return sealed(fmt::format(
-      "{{\"vesper-sim shard\":{},\"program\":{},\"source\":{},\"seeds\":\"{}\",\"scenarios\":[{}],"
-      "\"shard\":{},\"shards\":{},\"runs\":{},\"marks\":[{}]",
-      kFormat, json_text(header.program), json_text(header.source), seeds_text(header.seeds),
-      fmt::join(scenarios, ","), header.shard.index, header.shard.count,
-      header.whole().part(header.shard).size(), fmt::join(marks, ",")));
+  JsonObject json;
+  json.add("vesper-sim shard", kFormat).add("program", header.program).add("source", header.source);
+  json.add("seeds", seeds_text(header.seeds)).array("scenarios");
+  for (const NamedScenario& scenario : header.scenarios)
+    json.object().add("name", scenario.name).add("hash", hash_digits(scenario.hash)).end();
+  json.end().add("shard", header.shard.index).add("shards", header.shard.count);
+  json.add("runs", header.whole().part(header.shard).size()).add("marks", sim::kMarkNames);
+  return sealed(json);
 }
 
 std::string run_line(const HuntPlan& part, std::size_t run, const sim::RunResult& result,
                      double wall) {
-  const std::string replay =
-      result.passed ? "" : fmt::format(",\"replay\":{}", json_text(part.replay_of(run)));
-  return sealed(
-      fmt::format("{{\"run\":{},{}{},\"wall\":{:.3f}", run, members_of(result), replay, wall));
+  JsonObject json;
+  add_result(result, json.add("run", run));
+  if (!result.passed) json.add("replay", part.replay_of(run));
+  return sealed(json.add("wall", with_decimals(wall, 3)));
 }
 
 std::string end_line(const ShardEnd& end) {
-  return sealed(fmt::format("{{\"end\":true,\"runs\":{},\"failures\":{},\"hash\":\"{:016x}\"",
-                            end.runs, end.failures, end.hash));
+  JsonObject json;
+  json.add("end", true).add("runs", end.runs).add("failures", end.failures);
+  return sealed(json.add("hash", hash_digits(end.hash)));
 }
 
 // --- Reading lines ---

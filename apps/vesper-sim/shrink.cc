@@ -31,6 +31,7 @@ bool is_own_rule(const sim::RunResult& result) {
 }
 bool is_same(const sim::RunResult& a, const sim::RunResult& b) {
   if (a.violation == "answer" && a.found != b.found) return false;
+  if (a.violation == kCrash && a.detail != b.detail) return false;
   return a.violation == b.violation && (!is_own_rule(a) || a.detail == b.detail);
 }
 

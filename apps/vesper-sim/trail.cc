@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include <cstdio>
-#include <iterator>
 #include <memory>
 
 #include "apps/vesper-sim/commands.h"
@@ -52,13 +51,15 @@ std::vector<std::unique_ptr<char[]>> scatter_heap(std::uint64_t draw) {
   return blocks;
 }
 
-// verify compares this line too: the other run must end in the same way.
-void print_end(const Ended& why) {
-  fmt::memory_buffer line;
-  fmt::format_to(std::back_inserter(line), "{}FAIL violation={}: {}\n", kTrailEnds, why.violation,
-                 why.detail);
-  write_all(STDOUT_FILENO, std::string_view(line.data(), line.size()));
-  _exit(kExitViolation);
+int write_trail(const sim::Scenario& scenario, std::uint64_t seed, LastEvent& last) {
+  TrailWriter writer;
+  sim::Trail trail(writer);
+  const sim::RunResult result =
+      sim::run_scenario(scenario, {.seed = seed, .observers = {&trail, &last}});
+  writer.add(fmt::format("{}{} events={} hash={:016x}\n", kTrailEnds,
+                         result.passed ? "PASS" : "FAIL", result.counts.events, result.hash));
+  writer.flush();
+  return result.passed ? kExitPassed : kExitViolation;
 }
 
 }  // namespace
@@ -71,18 +72,15 @@ int trail_command(const TrailCommand& command) {
     return kExitBadInput;
   }
   const sim::Scenario& scenario = loaded.value();
-  TrailWriter writer;
-  sim::Trail trail(writer);
-  const std::uint64_t seed = command.seed.value_or(scenario.seed);
-  LastEvent last;
-  watch_run(last, print_end);
-  const sim::RunResult result =
-      sim::run_scenario(scenario, {.seed = seed, .observers = {&trail, &last}});
-  unwatch_run();
-  writer.add(fmt::format("{}{} events={} hash={:016x}\n", kTrailEnds,
-                         result.passed ? "PASS" : "FAIL", result.counts.events, result.hash));
-  writer.flush();
-  return result.passed ? kExitPassed : kExitViolation;
+  WatchedProcess process([&](WatchedProcess::Shared& shared) {
+    return write_trail(scenario, command.seed.value_or(scenario.seed), shared.last);
+  });
+  if (const std::optional<int> status = process.wait()) return *status;
+  // verify compares this line too: the other run must end in the same way.
+  const sim::RunResult failure = process.failure();
+  fmt::print("{}FAIL violation={}: {}, after event {}\n", kTrailEnds, failure.violation,
+             failure.detail, failure.event);
+  return kExitViolation;
 }
 
 }  // namespace vesper::app

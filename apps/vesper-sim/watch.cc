@@ -1,7 +1,17 @@
 #include "apps/vesper-sim/watch.h"
 
+#include <fmt/format.h>
 #include <signal.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/time.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstring>
+#include <exception>
+#include <new>
 
 namespace vesper::app {
 
@@ -30,6 +40,30 @@ void tick_each(time_t seconds) {
   setitimer(ITIMER_PROF, &timer, nullptr);
 }
 
+// Requires: an exception is being handled. The text lives as long as that.
+const char* text_of_exception() {
+  try {
+    throw;
+  } catch (const std::exception& error) {
+    return error.what();
+  } catch (...) {
+    return "not a std::exception";
+  }
+}
+
+std::string describe_end(int wait_status) {
+  if (WIFEXITED(wait_status)) {
+    return fmt::format("the process exited with status {}; a sanitizer may have printed why",
+                       WEXITSTATUS(wait_status));
+  }
+  const int number = WTERMSIG(wait_status);
+  const char* const name = sigabbrev_np(number);
+  const bool is_from_outside = number == SIGKILL || number == SIGTERM;
+  return fmt::format("{} ({}) ended the process{}",
+                     name != nullptr ? std::string("SIG") + name : "a signal", strsignal(number),
+                     is_from_outside ? " from outside, so the replay may pass" : "");
+}
+
 }  // namespace
 
 void watch_run(const LastEvent& last, ReportEnd report) {
@@ -46,6 +80,81 @@ void unwatch_run() {
   tick_each(0);
   signal(SIGPROF, SIG_IGN);
   signal(SIGABRT, SIG_DFL);
+}
+
+// --- The child process ---
+
+struct WatchedProcess::State {
+  Shared shared;
+  // At most one of these is set. A sanitizer exits with 1, so the exit status cannot tell.
+  std::optional<int> returned;
+  const Ended* ended = nullptr;  // a constant, which has the same address in the parent
+  bool has_thrown = false;       // the message is the exception's
+};
+
+WatchedProcess::WatchedProcess(const std::function<int(Shared&)>& work) {
+  void* const memory =
+      mmap(nullptr, sizeof(State), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  if (memory == MAP_FAILED) return;
+  state_ = new (memory) State;
+  std::fflush(nullptr);
+  pid_ = fork();
+  if (pid_ == 0) run_child(work);
+}
+
+WatchedProcess::~WatchedProcess() {
+  if (has_started() && !wait_status_) {
+    kill(pid_, SIGKILL);
+    wait();
+  }
+  if (state_ != nullptr) munmap(state_, sizeof(State));
+}
+
+void WatchedProcess::run_child(const std::function<int(Shared&)>& work) {
+  static State* own = nullptr;  // for the handlers
+  own = state_;
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  std::set_terminate([] {
+    if (!std::current_exception()) std::abort();
+    own->shared.set_message(text_of_exception());
+    own->has_thrown = true;
+    _exit(EXIT_FAILURE);
+  });
+  watch_run(own->shared.last, [](const Ended& why) {
+    own->ended = &why;
+    _exit(EXIT_FAILURE);
+  });
+  const int result = work(own->shared);
+  unwatch_run();
+  std::fflush(nullptr);
+  own->returned = result;
+  _exit(EXIT_SUCCESS);
+}
+
+std::optional<int> WatchedProcess::wait() {
+  VESPER_CHECK(has_started());
+  waitpid(pid_, &wait_status_.emplace(), 0);
+  return state_->returned;
+}
+
+const WatchedProcess::Shared& WatchedProcess::shared() const {
+  return state_->shared;
+}
+
+sim::RunResult WatchedProcess::failure() const {
+  sim::RunResult result;
+  result.at = shared().last.at();
+  result.counts.events = result.event = shared().last.event();
+  result.violation = kCrash;
+  if (state_->ended != nullptr) {
+    result.violation = state_->ended->violation;
+    result.detail = state_->ended->detail;
+  } else if (state_->has_thrown) {
+    result.detail = fmt::format("an exception was not caught: {}", shared().message.data());
+  } else {
+    result.detail = describe_end(wait_status_.value());
+  }
+  return result;
 }
 
 }  // namespace vesper::app

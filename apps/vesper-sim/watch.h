@@ -1,10 +1,17 @@
-// Ends a process whose simulated run cannot end by itself, because a check of the program failed or
-// one event is in an endless loop. (sim/scenario/runner.cc detects an endless series of events.)
+// Reports a simulated run that cannot end by itself, because a check of the program failed, one
+// event is in an endless loop, or its process crashed. (sim/scenario/runner.cc detects an endless
+// series of events.)
 #pragma once
 
+#include <sys/types.h>
+
+#include <array>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string_view>
 
+#include "sim/scenario/runner.h"
 #include "sim/world/observer.h"
 
 namespace vesper::app {
@@ -38,6 +45,8 @@ inline constexpr Ended kAborted{.violation = "check", .detail = "a check of the 
 inline constexpr int kEventSeconds = 3;
 inline constexpr Ended kHangs{.violation = "hang",
                               .detail = "one event has taken more than 3 s of processor time"};
+// The violation of a run whose process ends in any other way.
+inline constexpr std::string_view kCrash = "crash";
 
 // Called in a signal handler with kAborted or kHangs, maybe during an allocation. Must end the
 // process.
@@ -45,5 +54,42 @@ using ReportEnd = void (*)(const Ended& why);
 // Watches a run until unwatch_run. One run per process at a time; `last` must outlive it.
 void watch_run(const LastEvent& last, ReportEnd report);
 void unwatch_run();
+
+// A child process for simulated runs. Its last event is in shared memory, so the parent can report
+// any end of it, even SIGKILL or a stack overflow. The signals of a crash get no handler, so
+// sanitizers still print their reports and the system still dumps core.
+class WatchedProcess {
+ public:
+  struct Shared {
+    void set_message(std::string_view text) {
+      message[text.copy(message.data(), message.size() - 1)] = '\0';
+    }
+
+    LastEvent last;                    // must observe each run
+    std::array<char, 4000> message{};  // for the parent; ends with a zero
+  };
+  // Runs `work` in the child. Its result is for `wait`.
+  explicit WatchedProcess(const std::function<int(Shared&)>& work);
+  // Kills a child that still runs.
+  ~WatchedProcess();
+  WatchedProcess(const WatchedProcess&) = delete;
+  WatchedProcess& operator=(const WatchedProcess&) = delete;
+
+  // False: the system has refused a process. All other functions require true.
+  bool has_started() const { return pid_ > 0; }
+  // Nullopt: the work did not return, and `failure` tells why.
+  std::optional<int> wait();
+  // The run that ended the process, without its seed.
+  sim::RunResult failure() const;
+  const Shared& shared() const;
+
+ private:
+  struct State;
+  [[noreturn]] void run_child(const std::function<int(Shared&)>& work);
+
+  State* state_ = nullptr;  // in shared memory
+  pid_t pid_ = -1;
+  std::optional<int> wait_status_;
+};
 
 }  // namespace vesper::app

@@ -188,6 +188,18 @@ class Commands(unittest.TestCase):
         self.assertIn("PASS scenario=good", out)
         self.assertTrue(out.endswith("scenarios: 1 passed, 1 failed: endless\n"), out)
 
+    def test_a_hunt_reports_a_killed_worker_in_all_its_outputs(self):
+        for arguments in (["--junit", "report"], ["--shard", "0/1", "--out", "shard"]):
+            with subprocess.Popen([program, "hunt", "endless.toml", "--seeds", "7..7", "--json", *arguments],
+                                  cwd=self.folder, stdout=subprocess.PIPE, text=True) as hunt:
+                os.kill(child_of(hunt), signal.SIGKILL)
+                out = hunt.communicate(timeout=60)[0]
+            self.assertEqual(hunt.returncode, 1)
+            self.assertEqual(json.loads(out.splitlines()[-1])["failed_seeds"], [7])
+            for text in (out, (self.folder / arguments[-1]).read_text()):
+                self.assertIn("SIGKILL", text)
+                self.assertIn("vesper-sim run endless.toml --seed 7", text)
+
     def test_what_was_made_small_fails_in_the_same_way(self):
         shrink = subprocess.run([program, "shrink", "broken.toml", "--jobs", "2"], cwd=self.folder, capture_output=True,
                                 text=True, timeout=60, check=False)

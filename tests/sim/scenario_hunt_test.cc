@@ -1,9 +1,13 @@
 // The random search: it draws valid scenarios with enough faults and load, and its results do not
 // depend on the number of processes.
 #include <doctest/doctest.h>
+#include <sys/resource.h>
 
+#include <csignal>
+#include <cstdlib>
 #include <map>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -129,27 +133,76 @@ TEST_CASE("the number of processes changes no result") {
   }
 }
 
-TEST_CASE("a run that aborts is one failed run, and the others continue") {
-  std::map<std::size_t, RunResult> results;
-  app::run_jobs(
-      {.items = 5, .processes = 2},
-      [](std::size_t item, app::LastEvent& last) {
-        last.on_event_end(Instant() + Duration::seconds(3), 17);
-        if (item == 2) VESPER_UNREACHABLE();
-        RunResult result;
-        result.passed = true;
-        return result;
-      },
-      [&](std::size_t item, const RunResult& result) {
-        results.emplace(item, result);
-        return true;
-      });
+// Without the handlers of doctest and of sanitizers, and without a core dump.
+void allow_crash(int signal) {
+  const rlimit none{};
+  setrlimit(RLIMIT_CORE, &none);
+  std::signal(signal, SIG_DFL);
+}
 
-  REQUIRE(results.size() == 5);
-  for (const std::size_t item : {0U, 1U, 3U, 4U}) CHECK(results.at(item).passed);
-  CHECK(!results.at(2).passed);
-  CHECK(results.at(2).violation == "check");
-  CHECK(results.at(2).event == 17);
+template <int kSignal>
+void die_of() {
+  allow_crash(kSignal);
+  std::raise(kSignal);
+}
+
+void recurse(volatile char* outer) {
+  volatile char frame[1024] = {*outer};
+  if (*outer == 0) recurse(frame);
+  *outer = frame[0];
+}
+
+void overflow_stack() {
+  allow_crash(SIGSEGV);
+  const rlimit small{1 << 20, 1 << 20};
+  setrlimit(RLIMIT_STACK, &small);
+  char first = 0;
+  recurse(&first);
+}
+
+TEST_CASE("a run that ends its process fails with its cause and event, and the others continue") {
+  struct Death {
+    void (*cause)();
+    const char* violation;
+    const char* detail;
+  };
+  const Death deaths[] = {
+      {[] { VESPER_UNREACHABLE(); }, "check", "a check of the program failed"},
+      {die_of<SIGSEGV>, "crash", "SIGSEGV"},
+      {die_of<SIGBUS>, "crash", "SIGBUS"},
+      {die_of<SIGFPE>, "crash", "SIGFPE"},
+      {die_of<SIGILL>, "crash", "SIGILL"},
+      {die_of<SIGKILL>, "crash", "SIGKILL (Killed) ended the process from outside"},
+      {overflow_stack, "crash", "SIGSEGV"},
+      {[] { throw std::out_of_range("no such key"); }, "crash", "not caught: no such key"},
+      {[] { throw 7; }, "crash", "not caught: not a std::exception"},
+      {[] { std::_Exit(1); }, "crash", "status 1"},
+      {[] { std::_Exit(0); }, "crash", "status 0"}};
+  // Every second run passes. Without noexcept, doctest would catch the exceptions.
+  const auto run = [&](std::size_t item, app::LastEvent& last) noexcept {
+    last.on_event_end(Instant() + Duration::seconds(3), 100 + item);
+    if (item % 2 == 1) deaths[item / 2].cause();
+    return RunResult{.passed = true};
+  };
+  for (const std::size_t processes : {1U, 3U}) {
+    std::vector<RunResult> results;
+    app::run_jobs({.items = 2 * std::size(deaths), .processes = processes}, run,
+                  [&](std::size_t /*item*/, const RunResult& result) {
+                    results.push_back(result);
+                    return true;
+                  });
+
+    REQUIRE(results.size() == 2 * std::size(deaths));
+    for (std::size_t item = 1; item < results.size(); item += 2) {
+      const RunResult& failed = results[item];
+      CAPTURE(failed.detail);
+      CHECK(results[item - 1].passed);
+      CHECK(!failed.passed);
+      CHECK(failed.violation == deaths[item / 2].violation);
+      CHECK(failed.detail.find(deaths[item / 2].detail) != std::string::npos);
+      CHECK(failed.event == 100 + item);
+    }
+  }
 }
 
 }  // namespace
