@@ -16,7 +16,14 @@ GrpcCall::GrpcCall(CallContext& context, std::int32_t stream)
       input_(context.budgets.client_bodies, client_->bodies),
       output_(context.budgets.replies, client_->replies) {}
 
+// A request that is refused, or is not gRPC, ends before it counts for its connection.
+GrpcCall::~GrpcCall() {
+  VESPER_CHECK(state_ == State::kOver || state_ == State::kReceiving);
+  VESPER_CHECK(!has_slot_);
+}
+
 std::optional<std::chrono::nanoseconds> GrpcCall::time_left() const {
+  VESPER_CHECK(state_ != State::kOver);
   if (head_.deadline == kNever) return std::nullopt;
   return head_.deadline - context_.loop.read_clock();
 }
@@ -25,7 +32,27 @@ Effect GrpcCall::effect() const {
   return stream_ ? stream_->effect() : effect_;
 }
 
+bool GrpcCall::may_enter(State state) const {
+  switch (state) {
+    case State::kReceiving:
+      return state_ == State::kReceiving || state_ == State::kQueued;
+    case State::kQueued:
+      return state_ == State::kReceiving && !has_slot_;
+    case State::kWaiting:
+    case State::kStreaming:
+      return state_ == State::kReceiving && has_slot_;
+    case State::kMeasuring:
+      return state_ == State::kWaiting;
+    case State::kSending:
+      return state_ == State::kWaiting || state_ == State::kMeasuring;
+    case State::kOver:
+      return true;
+  }
+  VESPER_UNREACHABLE();
+}
+
 void GrpcCall::enter(State state) {
+  VESPER_CHECK(may_enter(state));
   if (state_ == State::kQueued) context_.slots.dequeue(id_);
   if (state_ == State::kWaiting) --context_.at_node;
   if (state_ == State::kStreaming) --context_.streams;
@@ -75,6 +102,7 @@ void GrpcCall::on_headers_end() {
 }
 
 void GrpcCall::run() {
+  VESPER_CHECK(!has_slot_);
   has_slot_ = true;
   context_.slots.take();
   stream_ = context_.handler.open_stream(*this);
@@ -90,6 +118,7 @@ void GrpcCall::run() {
 }
 
 void GrpcCall::run_queued() {
+  VESPER_CHECK(state_ == State::kQueued);
   enter(State::kReceiving);
   run();
   on_data({});
@@ -124,12 +153,17 @@ void GrpcCall::on_input_end() {
 
 // --- Replies ---
 
+bool GrpcCall::takes_answer() const {
+  VESPER_CHECK(state_ == State::kWaiting || state_ == State::kOver);
+  return state_ == State::kWaiting;
+}
+
 void GrpcCall::reply(std::string_view message) {
-  if (state_ == State::kWaiting) begin_reply(message);
+  if (takes_answer()) begin_reply(message);
 }
 
 void GrpcCall::reply(std::shared_ptr<LongReply> message) {
-  if (state_ != State::kWaiting) return;
+  if (!takes_answer()) return;
   output_.set_rest(std::move(message));
   if (!hold_reply()) return;
   enter(State::kMeasuring);
@@ -138,7 +172,7 @@ void GrpcCall::reply(std::shared_ptr<LongReply> message) {
 }
 
 void GrpcCall::fail(const GrpcError& error) {
-  if (state_ == State::kWaiting) send_error(error);
+  if (takes_answer()) send_error(error);
 }
 
 // False: there is no room, and the call is over.
@@ -183,6 +217,7 @@ void GrpcCall::offer_output() {
 
 GrpcFramer::Flow GrpcCall::take_part(std::size_t most, std::string& out) {
   using enum GrpcFramer::Flow;
+  VESPER_CHECK(has_response_);
   const std::size_t start = out.size();
   if (state_ == State::kOver || !output_.take(most, stream_.get(), out)) return kBroken;
   const std::size_t size = out.size() - start;
@@ -195,6 +230,7 @@ GrpcFramer::Flow GrpcCall::take_part(std::size_t most, std::string& out) {
 }
 
 void GrpcCall::send_error(const GrpcError& error, std::string_view http_status) {
+  VESPER_CHECK(!has_response_);
   enter(State::kOver);
   input_.clear();
   output_.clear();

@@ -23,6 +23,7 @@ struct CallContext;
 class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
  public:
   GrpcCall(GrpcSession& session, std::int32_t stream);
+  ~GrpcCall();
 
   std::string_view method() const { return head_.method; }
   // Valid until HttpHandler::on_call returns.
@@ -41,7 +42,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   void set_effect(Effect effect) { effect_ = effect; }
   Effect effect() const;
 
-  // These do nothing if the call is over.
+  // The handler answers once, with one of these. They do nothing if the call is over.
   void reply(std::string_view message);
   void reply(std::shared_ptr<LongReply> message);
   void fail(const GrpcError& error);
@@ -84,7 +85,9 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
   void cancel();
 
   // --- Its own steps ---
+  bool may_enter(State state) const;
   void enter(State state);
+  bool takes_answer() const;
   void run();
   void free_slot();
   CallInput::Rules input_rules() const;

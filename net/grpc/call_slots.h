@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <map>
 
+#include "core/base/check.h"
+
 namespace vesper::net {
 
 class CallSlots {
@@ -17,16 +19,24 @@ class CallSlots {
 
   bool admits_new() const { return queue_.empty() && used_ < kSlots; }
   bool admits_queued() const { return !queue_.empty() && used_ < kSlots; }
-  void take() { ++used_; }
-  void give_back() { --used_; }
+  void take() {
+    VESPER_CHECK(used_ < kSlots);
+    ++used_;
+  }
+  void give_back() {
+    VESPER_CHECK(used_ > 0);
+    --used_;
+  }
 
   // Call it again for each further part of the request.
   void enqueue(Id id, std::size_t bytes) {
     queue_[id] += bytes;
     queued_bytes_ += bytes;
   }
-  // Requires: it is queued.
-  void dequeue(Id id) { queued_bytes_ -= queue_.extract(id).mapped(); }
+  void dequeue(Id id) {
+    VESPER_CHECK(queue_.contains(id));
+    queued_bytes_ -= queue_.extract(id).mapped();
+  }
   bool has_queued() const { return !queue_.empty(); }
   Id first_queued() const { return queue_.begin()->first; }
   bool is_queue_full() const { return queued_bytes_ >= kQueuedBytes; }

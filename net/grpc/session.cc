@@ -12,6 +12,8 @@ GrpcSession::GrpcSession(Context context) : context_(std::move(context), *this) 
 GrpcSession::~GrpcSession() {
   http_.reset();
   for (const auto& [id, call] : calls_) end(*call);
+  VESPER_CHECK(context_.at_node == 0);
+  VESPER_CHECK(context_.streams == 0);
 }
 
 void GrpcSession::end(GrpcCall& call) {

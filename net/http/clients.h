@@ -37,7 +37,12 @@ class HttpClients {
   using Name = std::variant<Address, std::string>;  // or a user
   struct Client {
     Client(HttpClients& clients, const Name& from) : all(clients), name(from) {}
-    ~Client() { all.clients_.erase(name); }
+    ~Client() {
+      for (const Budget::Account& each :
+           {connections, peer_connections, requests, bodies, long_bodies, peer_bodies, replies})
+        VESPER_CHECK(each.used == 0);
+      all.clients_.erase(name);
+    }
     Client(const Client&) = delete;
     Client& operator=(const Client&) = delete;
 

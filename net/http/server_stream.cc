@@ -24,6 +24,7 @@ void append_grpc_prefix(std::size_t size, std::string& out) {
 void ServerStream::begin(Framing framing, HttpBudgets& budgets,
                          std::shared_ptr<HttpClients::Client> client,
                          std::function<void()> on_output, std::function<void()> on_long_lived) {
+  VESPER_CHECK(budgets_ == nullptr);
   framing_ = framing;
   client_ = std::move(client);
   budgets_ = &budgets;
@@ -126,9 +127,11 @@ void ServerStream::write(std::size_t bytes, std::string& out) {
       piece.has_begun = false;
       if (piece.rest->begin_next()) return;
     }
+    VESPER_CHECK(piece.memory <= unsent_->amount());
     unsent_->resize(unsent_->amount() - piece.memory);
     unsent_bytes_ -= piece.memory + piece.content;
     queue_.pop_front();
+    VESPER_CHECK(!queue_.empty() || unsent_->amount() == 0);
     if (queue_.empty() && !is_finished_) on_written();
   }
 }

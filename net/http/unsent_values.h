@@ -26,6 +26,7 @@ class UnsentValues {
       client_->replies.used += bytes.size();
     }
     ~Value() {
+      VESPER_CHECK(bytes.size() <= client_->replies.used);
       client_->replies.used -= bytes.size();
       const auto held = all_.values_.find(bytes.view().data());
       held->second.readers.erase(client_.get());

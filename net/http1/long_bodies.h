@@ -37,6 +37,7 @@ class LongBodies {
       if (all_ == nullptr) return;
       all_->under_way_ -= bytes_;
       if (--client_.used == 0) --all_->clients_;
+      VESPER_CHECK((all_->clients_ == 0) == (all_->under_way_ == 0));
     }
     Place& operator=(Place&&) = delete;
 
