@@ -32,6 +32,7 @@ vesper_sim = executable('vesper-sim',
   dependencies: [sim_allocator, sim], install: true)
 
 vesperctl_commands = static_library('vesperctl_commands',
+  'vesperctl/arguments/backup.cc', 'vesperctl/arguments/cluster.cc', 'vesperctl/arguments/keys.cc',
   'vesperctl/backup.cc', 'vesperctl/certs.cc', 'vesperctl/cluster.cc', 'vesperctl/credentials.cc',
   'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc', 'vesperctl/endpoints.cc',
   'vesperctl/import_leases.cc', 'vesperctl/import_users.cc', 'vesperctl/keys.cc', 'vesperctl/main.cc',

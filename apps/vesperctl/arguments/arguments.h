@@ -1,0 +1,77 @@
+// Declares the subcommands and their arguments to CLI11. main.cc parses the command line, and the
+// functions of commands.h do the work.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "apps/command_line.h"
+#include "apps/vesperctl/api.h"
+#include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/status.h"
+#include "core/base/limits.h"
+#include "net/address/ip_list.h"
+
+namespace vesper::ctl {
+
+using app::group;
+
+inline std::string check_address(const std::string& text) {
+  if (Api::is_address(text)) return {};
+  return "'" + text + "' is not an address of the form http://host:port or https://host:port";
+}
+
+inline std::string tidied(const std::string& address) {
+  return net::tidy_address(address);
+}
+
+// Executes the command and returns the exit status.
+using Work = std::function<int()>;
+
+// Adds a command whose options are a struct.
+template <class Options>
+CLI::App& add_command(CLI::App& app, Work& work, const char* name, const char* help,
+                      int (*run)(const Options&), const std::shared_ptr<Options>& options) {
+  return *app.add_subcommand(name, help)->callback([=, &work] {
+    work = [=] { return run(*options); };
+  });
+}
+
+inline void add_address(CLI::App& app, std::string& address, const char* name = "ADDRESS",
+                        const char* what = "Any node, as http://host:port") {
+  app.add_option(name, address, what)->required()->transform(tidied)->check(check_address);
+}
+
+inline void add_timeout(CLI::App& app, std::chrono::milliseconds& timeout, const char* what) {
+  const auto set = [&timeout](std::int64_t ms) { timeout = std::chrono::milliseconds(ms); };
+  app.add_option_function<std::int64_t>("--timeout", set, what)
+      ->check(CLI::Range(0, 86'400'000))
+      ->default_str(std::to_string(timeout.count()));
+}
+
+inline const CLI::Range kIds(std::uint32_t{0}, vesper::limits::kNodeIds - 1);
+
+// In keys.cc.
+void add_keys(CLI::App& app, Work& work);
+void add_watch(CLI::App& app, Work& work);
+void add_lease(CLI::App& app, Work& work);
+
+// In cluster.cc.
+void add_status(CLI::App& app, Work& work);
+void add_doctor(CLI::App& app, Work& work);
+void add_move_leader(CLI::App& app, Work& work);
+void add_raise_version(CLI::App& app, Work& work);
+void add_member(CLI::App& app, Work& work);
+void add_bench(CLI::App& app, Work& work);
+void add_cluster(CLI::App& app, Work& work);
+void add_certs(CLI::App& app, Work& work);
+
+// In backup.cc.
+void add_wal(CLI::App& app, Work& work);
+void add_backup(CLI::App& app, Work& work);
+void add_import(CLI::App& app, Work& work);
+void add_restore(CLI::App& app, Work& work);
+void add_export(CLI::App& app, Work& work);
+void add_recover(CLI::App& app, Work& work);
+
+}  // namespace vesper::ctl

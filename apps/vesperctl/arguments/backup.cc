@@ -1,0 +1,204 @@
+// The arguments of the commands for backup and recovery.
+#include <fmt/core.h>
+
+#include <sstream>
+
+#include "apps/vesperctl/arguments/arguments.h"
+
+namespace vesper::ctl {
+
+namespace {
+
+constexpr const char* kLocalHelp =
+    "Copy what this node has applied, also without a quorum. It may lack acknowledged writes";
+
+void add_new_cluster(CLI::App& command, const char* directory, NewCluster& cluster) {
+  command
+      .add_option(directory, cluster.directory,
+                  "Folder to create, with the data directories n0, n1 and so on: one for the "
+                  "--data-dir of each node")
+      ->required();
+  command
+      .add_option("--nodes", cluster.nodes,
+                  "Number of nodes in the new cluster, and of lines in its ip list")
+      ->check(CLI::Range(1, 64))
+      ->capture_default_str();
+  command
+      .add_option("--segment-size", cluster.segment_mib,
+                  "Size of the first WAL segment of each node, in MiB")
+      ->check(CLI::Range(1, 1024))
+      ->capture_default_str();
+}
+
+constexpr const char* kSkipHashHelp =
+    "Do not check the SHA-256 of a file of etcd. Needed for member/snap/db";
+
+// etcdutl's flags.
+void add_restored_member(CLI::App& restore, RestoreOptions::Member& member) {
+  const auto add = [&](const char* name, std::string& to, const char* help) {
+    restore.add_option(name, to, help)
+        ->capture_default_str()
+        ->check([](const std::string& text) { return text.empty() ? "needs a value" : ""; })
+        ->excludes(restore.get_option("DIR"));
+  };
+  add("--name", member.name, "Instead of DIR: restore only the member with this name");
+  add("--data-dir", member.directory, "Its data directory, missing or empty. Default: NAME.etcd");
+  add("--initial-advertise-peer-urls", member.peer_urls, "Its peer URLs, with commas");
+  add("--initial-cluster", member.initial_cluster,
+      "All members, as NAME=URL with commas. Default: only this one");
+  add("--initial-cluster-token", member.token,
+      "The same for all members. Choose a new one for each new cluster");
+  const auto ignore = [&](const std::string& name, const char* why) {
+    const auto say = [=](const std::string&) {
+      fmt::print(stderr, "vesperctl: {} is ignored: {}\n", name, why);
+    };
+    restore.add_option_function<std::string>(name, say, std::string("Ignored: ") + why);
+  };
+  ignore("--wal-dir", "the WAL is in the data directory");
+  ignore("--initial-memory-map-size", "no file is mapped");
+}
+
+}  // namespace
+
+void add_wal(CLI::App& app, Work& work) {
+  CLI::App& wal = *app.add_subcommand("wal", "Inspect the data directory of a stopped node");
+  wal.require_subcommand(1);
+  const auto options = std::make_shared<WalCommand>();
+  CLI::App& verify = add_command(
+      wal, work, "verify",
+      "Check all files. Exit status: 0 if all are intact, 1 if only the last write is torn (by a "
+      "crash), 2 for corruption, or if the directory is empty or in use",
+      run_wal_verify, options);
+  CLI::App& dump = add_command(
+      wal, work, "dump", "Print every record up to the first corruption. Exit status as for verify",
+      run_wal_dump, options);
+  for (CLI::App* command : {&verify, &dump}) {
+    command->add_option("DIR", options->directory, "The data directory")->required();
+  }
+  dump.add_flag("--json", options->as_json, "Print one JSON object per line");
+}
+
+void add_backup(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<BackupOptions>();
+  CLI::App& backup =
+      add_command(app, work, "backup", "Write all data of a running cluster to one verified file",
+                  run_backup, options);
+  add_address(backup, options->address);
+  backup
+      .add_option("FILE", options->file,
+                  "File to write. It gets this name only when it is complete and verified")
+      ->required();
+  backup.add_flag("--local", options->is_local, kLocalHelp);
+  add_timeout(backup, options->timeout, "Give up after this time without progress, in ms");
+}
+
+void add_import(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<ImportOptions>();
+  CLI::App& command = add_command(app, work, "import",
+                                  "Copy the keys and leases of a running etcd, follow its "
+                                  "changes, and say when to switch",
+                                  run_import, options);
+  const auto add_members = [&](const char* name, std::vector<std::string>& to, const char* help) {
+    const auto set = [&to](const std::string& list) {
+      std::istringstream in(list + ',');
+      for (std::string each; std::getline(in, each, ',');) {
+        each = tidied(each);
+        to.push_back(each.find("://") == std::string::npos ? tidied("http://" + each) : each);
+        if (!Api::is_address(to.back())) throw CLI::ValidationError(check_address(each));
+      }
+    };
+    command.add_option_function<std::string>(name, set, help)->required();
+  };
+  add_members("ENDPOINT", options->source, "Members of etcd, as http://host:port, with commas");
+  add_members("ADDRESS", options->target, "Members of an empty vesper cluster, in the same way");
+  net::TlsFiles& tls = options->source_tls;
+  command.add_option("--etcd-cacert", tls.authority, "As etcdctl's --cacert, for etcd with TLS");
+  command.add_option("--etcd-cert", tls.certificate, "As etcdctl's --cert");
+  command.add_option("--etcd-key", tls.key, "As etcdctl's --key");
+  command.add_option("--etcd-user", options->source_user, "As etcdctl's --user");
+  group(command, "Access to etcd", {"--etcd-cacert", "--etcd-cert", "--etcd-key", "--etcd-user"});
+  command.add_flag("--users", options->copies_users,
+                   "Also copy users, roles and permissions, but no passwords");
+  const auto set_quiet = [options](int ms) { options->until_quiet.emplace(ms); };
+  command
+      .add_option_function<int>("--until-quiet", set_quiet,
+                                "Finish without Ctrl-C, when etcd has not changed for this many ms")
+      ->check(CLI::Range(0, 86'400'000));
+  add_timeout(command, options->timeout, "Give up if a cluster does not serve for this many ms");
+}
+
+void add_restore(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<RestoreOptions>();
+  NewCluster& cluster = options->cluster;
+  CLI::App& restore =
+      add_command(app, work, "restore", "Make the data directories of a new cluster from a backup",
+                  run_restore, options);
+  restore
+      .add_option("FILE", options->file,
+                  "File from vesperctl backup, or from etcdctl snapshot save at vesper or etcd")
+      ->required();
+  add_new_cluster(restore, "DIR", cluster);
+  CLI::Option* const directory = restore.get_option("DIR")->required(false);
+  restore.get_option("--nodes")->needs(directory);
+  restore.option_defaults()->group("One member, as with etcdutl");
+  add_restored_member(restore, options->member);
+  restore.option_defaults()->group("Options");
+  restore.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
+  CLI::Option* const bump =
+      restore
+          .add_option(
+              "--bump-revision", cluster.revision_gap,
+              "Raise the revision by this much and compact all before it, so that clients drop "
+              "their caches. Default: 2^40 for a backup of vesper into DIR, otherwise 0")
+          ->check(CLI::Range(std::int64_t{0}, std::int64_t{1} << 52));
+  restore.add_flag("--mark-compacted")
+      ->description("Optional: --bump-revision always compacts")
+      ->needs(bump);
+  group(restore, "Revisions", {"--bump-revision", "--mark-compacted"});
+  restore.parse_complete_callback([&cluster, directory] {
+    if (directory->count() > 0 && cluster.directory.empty())
+      throw CLI::ValidationError("DIR", "is empty");
+  });
+}
+
+void add_export(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<ExportOptions>();
+  CLI::App& command =
+      add_command(app, work, "export", "Write all data to a file for etcdutl snapshot restore",
+                  run_export, options);
+  command.add_option("SOURCE", options->source, "Any node, as http://host:port, or a backup")
+      ->transform(tidied)
+      ->required();
+  command
+      .add_option("FILE", options->file,
+                  "File to write. It gets this name only when it is complete")
+      ->required();
+  command.add_option("--root-password-file", options->root_password_file,
+                     "File with the password that root gets in etcd");
+  command.add_flag("--skip-hash-check", options->skips_hash, kSkipHashHelp);
+  command.add_flag("--local", options->is_local, kLocalHelp);
+  add_timeout(command, options->timeout,
+              "Give up on a node after this time without progress, in ms");
+}
+
+void add_recover(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<RecoverOptions>();
+  CLI::App& recover = add_command(
+      app, work, "recover-with-data-loss",
+      "Make a new cluster from the remaining nodes of a cluster that has lost its quorum "
+      "forever. Writes that only the lost nodes had are gone, even if they were acknowledged. "
+      "Stop all old nodes first, and never start one again, not even a lost node that is found "
+      "later: with a quorum, the old cluster would serve beside the new one",
+      run_recover, options);
+  recover
+      .add_option("DIR", options->survivors,
+                  "The data directories of all remaining nodes. They are not changed")
+      ->required();
+  add_new_cluster(recover, "--into", options->cluster);
+  recover.add_flag(
+      "--accept-damaged", options->accepts_damaged,
+      "Use a corrupt directory up to the corruption, instead of refusing it. More writes "
+      "may be lost");
+}
+
+}  // namespace vesper::ctl
