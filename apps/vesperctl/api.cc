@@ -18,16 +18,7 @@ namespace vesper::ctl {
 
 namespace {
 
-using Writer = rapidjson::Writer<rapidjson::StringBuffer>;
-using CheckingWriter =
-    rapidjson::Writer<rapidjson::StringBuffer, rapidjson::UTF8<>, rapidjson::UTF8<>,
-                      rapidjson::CrtAllocator, rapidjson::kWriteValidateEncodingFlag>;
-
 constexpr std::chrono::milliseconds kConnectTimeout{500};
-
-rapidjson::SizeType size_of(std::string_view text) {
-  return static_cast<rapidjson::SizeType>(text.size());
-}
 
 // Reads numbers as strings, so that they keep all digits. null: it is not JSON.
 rapidjson::Document parse(const std::string& body) {
@@ -190,24 +181,19 @@ void Api::stream(const std::string& address, const char* path, const std::string
 }
 
 std::string get_body(std::string_view key) {
-  return R"({"type":"get","payload":{"key":)" + json_string(key) + "}}";
+  return JsonObject().add("type", "get").object("payload").add("key", key).finish();
 }
 
 std::string put_body(std::string_view key, std::string_view value) {
-  std::string body = R"({"type":"put","payload":{"key":)" + json_string(key) + R"(,"value":)";
-  body.append(value);
-  return body + "}}";
+  JsonObject json;
+  json.add("type", "put").object("payload").add("key", key);
+  return json.add("value", RawJson{std::string(value)}).finish();
 }
 
 std::string json_string(std::string_view text) {
   rapidjson::StringBuffer buffer;
-  Writer(buffer).String(text.data(), size_of(text));
+  rapidjson::Writer(buffer).String(text.data(), static_cast<rapidjson::SizeType>(text.size()));
   return {buffer.GetString(), buffer.GetSize()};
-}
-
-bool is_utf8(std::string_view text) {
-  rapidjson::StringBuffer buffer;
-  return CheckingWriter(buffer).String(text.data(), size_of(text));
 }
 
 std::optional<std::string> string_value_of(const std::string& body) {

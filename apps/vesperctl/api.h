@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "apps/vesperctl/watchdog.h"
+#include "net/json/json.h"
 #include "net/tls/certificates.h"
 
 namespace vesper::ctl {
@@ -84,7 +85,7 @@ std::string get_body(std::string_view key);
 std::string put_body(std::string_view key, std::string_view value);
 // A string as JSON text. Requires: is_utf8(text).
 std::string json_string(std::string_view text);
-bool is_utf8(std::string_view text);
+using net::is_utf8;
 
 // payload.value of a get's reply as a JSON string, a number too; nullopt if it is missing or has
 // another type.

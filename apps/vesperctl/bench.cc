@@ -375,15 +375,15 @@ Summary sum_up(const std::vector<Tally>& tallies, double seconds) {
 
 void print_result(const BenchOptions& options, const Summary& result) {
   if (options.json) {
-    fmt::print(R"({{"op":"{}","clients":{},"value_bytes":{},"seconds":{:.3f},"per_second":{:.1f},)"
-               R"("p50_ms":{:.3f},"p99_ms":{:.3f},"p999_ms":{:.3f})",
-               options.op, options.clients, options.value_bytes, result.seconds,
-               result.per_second(), result.milliseconds_at(500), result.milliseconds_at(990),
-               result.milliseconds_at(999));
-    for (std::size_t i = 0; i < kKindNames.size(); ++i) {
-      fmt::print(R"(,"{}":{})", kKindNames[i], result.by_kind[i]);
-    }
-    fmt::print("}}\n");
+    JsonObject json;
+    json.add("op", options.op).add("clients", options.clients);
+    json.add("value_bytes", options.value_bytes).add("seconds", with_decimals(result.seconds, 3));
+    json.add("per_second", with_decimals(result.per_second(), 1));
+    json.add("p50_ms", with_decimals(result.milliseconds_at(500), 3));
+    json.add("p99_ms", with_decimals(result.milliseconds_at(990), 3));
+    json.add("p999_ms", with_decimals(result.milliseconds_at(999), 3));
+    for (std::size_t i = 0; i < kKindNames.size(); ++i) json.add(kKindNames[i], result.by_kind[i]);
+    fmt::print("{}\n", json.finish());
     return;
   }
   fmt::print("{}: {} ok in {:.1f} s, {:.0f}/s; p50 {:.2f} ms, p99 {:.2f} ms, p99.9 {:.2f} ms\n",
@@ -397,12 +397,10 @@ void print_result(const BenchOptions& options, const Summary& result) {
 void write_history(std::ofstream& out, const std::vector<Tally>& tallies) {
   for (const Tally& tally : tallies) {
     for (const Operation& done : tally.history) {
-      out << fmt::format(R"({{"client":{},"op":"{}","key":{},"value":{},"start":{},"end":{},)"
-                         R"("outcome":"{}"}})",
-                         done.client, done.is_put ? "put" : "get", json_string(done.key),
-                         done.value ? json_string(*done.value) : "null", done.start_ns, done.end_ns,
-                         done.outcome)
-          << '\n';
+      JsonObject json;
+      json.add("client", done.client).add("op", done.is_put ? "put" : "get").add("key", done.key);
+      json.add("value", done.value).add("start", done.start_ns).add("end", done.end_ns);
+      out << json.add("outcome", done.outcome).finish() << '\n';
     }
   }
 }

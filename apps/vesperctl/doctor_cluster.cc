@@ -2,7 +2,6 @@
 // state that lasts from an election or a burst of writes.
 #include <fmt/core.h>
 
-#include <future>
 #include <set>
 #include <thread>
 
@@ -10,6 +9,7 @@
 #include "apps/vesperctl/doctor.h"
 #include "apps/vesperctl/status.h"
 #include "core/base/memory_plan.h"
+#include "net/loop/thread_pool.h"
 #include "net/peers/member_list.h"
 
 namespace vesper::ctl {
@@ -43,19 +43,16 @@ struct Patient {
 
 // `first` is asked where the operator has found it, which may be a tunnel.
 void look(std::vector<Patient>& patients, const net::MemberList& list, const NodeStatus& first) {
-  std::vector<std::future<NodeStatus>> asked;
-  for (const Patient& each : patients) {
+  net::ThreadPool threads(patients.size());
+  const auto look_at = [&list, &first](Patient& node) {
     const std::string at =
-        each.member.id.value() == first.id ? first.address : each.member.client_address();
-    asked.push_back(std::async(std::launch::async, ask_status, at, kLookTimeout));
-  }
-  for (std::size_t i = 0; i < patients.size(); ++i) {
-    Patient& node = patients[i];
-    node.before = std::exchange(node.now, asked[i].get());
+        node.member.id.value() == first.id ? first.address : node.member.client_address();
+    node.before = std::exchange(node.now, ask_status(at, kLookTimeout));
     node.is_foreign =
         node.now.phase == "running" && !list.cluster.empty() && node.now.cluster != list.cluster;
     if (node.is_foreign) node.now = {.address = node.now.address};
-  }
+  };
+  for (Patient& each : patients) threads.post([look_at, &each] { look_at(each); });
 }
 
 bool has_same_leader(const std::vector<Patient>& patients) {

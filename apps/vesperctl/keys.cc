@@ -21,19 +21,19 @@ namespace {
 
 // --- Requests ---
 
-std::string bytes_field(std::string_view name, std::string_view bytes) {
-  std::string text = fmt::format(R"("{}":")", name);
+std::string base64_of(std::string_view bytes) {
+  std::string text;
   net::append_base64(bytes, text);
-  return text + '"';
+  return text;
 }
 
-std::string keys_fields(const std::string& key, bool is_prefix) {
-  if (!is_prefix) return bytes_field("key", key);
+JsonObject& add_key_range(JsonObject& json, const std::string& key, bool is_prefix) {
+  if (!is_prefix) return json.add("key", base64_of(key));
   const std::string zero(1, '\0');
   std::string end = key.substr(0, key.find_last_not_of('\xff') + 1);
   if (!end.empty()) end.back() = static_cast<char>(end.back() + 1);
-  return bytes_field("key", key.empty() ? zero : key) + ',' +
-         bytes_field("range_end", end.empty() ? zero : end);
+  json.add("key", base64_of(key.empty() ? zero : key));
+  return json.add("range_end", base64_of(end.empty() ? zero : end));
 }
 
 // value("KEY") = "VALUE"
@@ -56,10 +56,9 @@ std::optional<std::string> compare_of(const std::string& line) {
   if (!targets.contains(target) || !relations.contains(relation)) return std::nullopt;
   const auto [name, field] = targets.at(target);
   if (target != "value" && !is_utf8(wanted)) return std::nullopt;
-  return fmt::format(R"({{{},"target":"{}","result":"{}",{}}})", bytes_field("key", key), name,
-                     relations.at(relation),
-                     target == "value" ? bytes_field(field, wanted)
-                                       : fmt::format(R"("{}":{})", field, json_string(wanted)));
+  JsonObject json;
+  json.add("key", base64_of(key)).add("target", name).add("result", relations.at(relation));
+  return json.add(field, target == "value" ? base64_of(wanted) : wanted).finish();
 }
 
 // put KEY VALUE, get KEY [--prefix], del KEY [--prefix]
@@ -69,14 +68,15 @@ std::optional<std::string> operation_of(const std::string& line) {
   while (!in.eof() && !(in >> std::ws).eof()) {
     if (!(in >> std::quoted(words.emplace_back()))) return std::nullopt;
   }
+  JsonObject json;
   if (words.size() == 3 && words[0] == "put") {
-    return fmt::format(R"({{"request_put":{{{},{}}}}})", bytes_field("key", words[1]),
-                       bytes_field("value", words[2]));
+    json.object("request_put").add("key", base64_of(words[1]));
+    return json.add("value", base64_of(words[2])).finish();
   }
   const bool is_prefix = words.size() == 3 && std::erase(words, "--prefix") == 1;
   if (words.size() != 2 || (words[0] != "get" && words[0] != "del")) return std::nullopt;
-  return fmt::format(R"({{"request_{}":{{{}}}}})", words[0] == "get" ? "range" : "delete_range",
-                     keys_fields(words[1], is_prefix));
+  json.object(words[0] == "get" ? "request_range" : "request_delete_range");
+  return add_key_range(json, words[1], is_prefix).finish();
 }
 
 // --- Replies ---
@@ -119,11 +119,11 @@ void print_transaction(const rapidjson::Value& reply) {
 }
 
 // One attempt: the node itself waits for a leader. Prints the reply if JSON is wanted.
-int ask_store(const StoreCommand& options, const std::string& method, const std::string& fields,
+int ask_store(const StoreCommand& options, const std::string& method, JsonObject& request,
               rapidjson::Document& parsed) {
   const Reply reply =
       Api(options.timeout)
-          .send(options.address, "POST", ("/v3/" + method).c_str(), '{' + fields + '}');
+          .send(options.address, "POST", ("/v3/" + method).c_str(), request.finish());
   const bool reads =
       method == "kv/range" || method == "lease/timetolive" || method == "lease/leases";
   const char* const doubt = reads ? "" : "; the request may still take effect";
@@ -200,7 +200,7 @@ int keep_alive(const LeaseOptions& options) {
     const auto asked = SteadyClock::now();
     rapidjson::Document reply;
     if (const int status =
-            ask_store(options, "lease/keepalive", fmt::format(R"("ID":{})", options.id), reply)) {
+            ask_store(options, "lease/keepalive", JsonObject().add("ID", options.id), reply)) {
       if (SteadyClock::now() >= ends) return status;
       std::this_thread::sleep_for(kReconnectPause);
       continue;
@@ -214,17 +214,19 @@ int keep_alive(const LeaseOptions& options) {
   }
 }
 
-// The method and its fields.
-std::pair<std::string, std::string> lease_request(const LeaseOptions& options) {
+// Returns the method.
+const char* add_lease_request(const LeaseOptions& options, JsonObject& json) {
   using enum LeaseOptions::Action;
-  const std::string id = fmt::format(R"("ID":{})", options.id);
-  if (options.action == kGrant)
-    return {"lease/grant", fmt::format(R"({},"TTL":{})", id, options.seconds)};
-  if (options.action == kShow) return {"lease/timetolive", id + R"(,"keys":true)"};
-  if (options.action == kRevoke) return {"lease/revoke", id};
-  if (options.action == kList) return {"lease/leases", ""};
-  return {"kv/put", fmt::format(R"({},{},"lease":{})", bytes_field("key", options.key),
-                                bytes_field("value", options.value), options.id)};
+  if (options.action == kList) return "lease/leases";
+  if (options.action == kPut) {
+    json.add("key", base64_of(options.key)).add("value", base64_of(options.value));
+    json.add("lease", options.id);
+    return "kv/put";
+  }
+  json.add("ID", options.id);
+  if (options.action == kRevoke) return "lease/revoke";
+  options.action == kGrant ? json.add("TTL", options.seconds) : json.add("keys", true);
+  return options.action == kGrant ? "lease/grant" : "lease/timetolive";
 }
 
 }  // namespace
@@ -233,9 +235,10 @@ int run_watch(const WatchOptions& options) {
   constexpr std::chrono::seconds kSilence{60};  // a node sends notices much more often
   WatchPrinter printer{options};
   for (auto gives_up = SteadyClock::now() + options.timeout;;) {
+    JsonObject json;
+    add_key_range(json.object("create_request"), options.key, options.is_prefix);
     const std::string body =
-        fmt::format(R"({{"create_request":{{{},"start_revision":{},"progress_notify":true}}}})",
-                    keys_fields(options.key, options.is_prefix), printer.next);
+        json.add("start_revision", printer.next).add("progress_notify", true).finish();
     Api::stream(options.address, "/v3/watch", body, kSilence, [&](const std::string& line) {
       printer.take(line);
       return !printer.status;
@@ -253,7 +256,8 @@ int run_watch(const WatchOptions& options) {
 int run_lease(const LeaseOptions& options) {
   using enum LeaseOptions::Action;
   if (options.action == kKeepAlive) return keep_alive(options);
-  const auto [method, fields] = lease_request(options);
+  JsonObject fields;
+  const char* const method = add_lease_request(options, fields);
   rapidjson::Document reply;
   if (const int status = ask_store(options, method, fields, reply)) return status;
   if (number_in(reply, "TTL") < 0) return no_such_lease(options.id);
@@ -273,10 +277,10 @@ int run_lease(const LeaseOptions& options) {
 }
 
 int run_range(const RangeOptions& options) {
-  const std::string fields =
-      fmt::format(R"({},"revision":{},"limit":{},"keys_only":{},"count_only":{})",
-                  keys_fields(options.key, options.is_prefix), options.revision, options.limit,
-                  options.keys_only, options.count_only);
+  JsonObject fields;
+  add_key_range(fields, options.key, options.is_prefix);
+  fields.add("revision", options.revision).add("limit", options.limit);
+  fields.add("keys_only", options.keys_only).add("count_only", options.count_only);
   rapidjson::Document reply;
   if (const int status = ask_store(options, "kv/range", fields, reply)) return status;
   const std::string count = text_in(reply, "count", "0");
@@ -286,9 +290,10 @@ int run_range(const RangeOptions& options) {
 }
 
 int run_delete(const KeysOptions& options) {
+  JsonObject fields;
+  add_key_range(fields, options.key, options.is_prefix);
   rapidjson::Document reply;
-  const int status =
-      ask_store(options, "kv/deleterange", keys_fields(options.key, options.is_prefix), reply);
+  const int status = ask_store(options, "kv/deleterange", fields, reply);
   if (status == kSuccess && !options.json) std::cout << text_in(reply, "deleted", "0") << '\n';
   return status;
 }
@@ -296,7 +301,7 @@ int run_delete(const KeysOptions& options) {
 int run_compact(const CompactOptions& options) {
   rapidjson::Document reply;
   const int status =
-      ask_store(options, "kv/compaction", fmt::format(R"("revision":{})", options.revision), reply);
+      ask_store(options, "kv/compaction", JsonObject().add("revision", options.revision), reply);
   if (status == kSuccess && !options.json)
     std::cout << "compacted revision " << options.revision << '\n';
   return status;
@@ -305,24 +310,24 @@ int run_compact(const CompactOptions& options) {
 int run_transaction(const TransactionOptions& options) {
   std::array lists{options.compares, options.success, options.failure};
   const bool reads_input = lists == decltype(lists)();
+  JsonObject fields;
   for (auto& list : lists) {
     for (std::string line;
          reads_input && std::getline(std::cin, line) && !trim_blanks(line).empty();)
       list.emplace_back(trim_blanks(line));
     const bool is_compare = &list == &lists[0];
-    for (std::string& line : list) {
+    fields.array(is_compare ? "compare" : &list == &lists[1] ? "success" : "failure");
+    for (const std::string& line : list) {
       const auto json = is_compare ? compare_of(line) : operation_of(line);
       if (!json) {
         fail(fmt::format("'{}' is not {}; see vesperctl txn --help", line,
                          is_compare ? "a condition" : "an operation"));
         return kBadUsage;
       }
-      line = *json;
+      fields.element(RawJson{*json});
     }
+    fields.end();
   }
-  const std::string fields =
-      fmt::format(R"("compare":[{}],"success":[{}],"failure":[{}])", fmt::join(lists[0], ","),
-                  fmt::join(lists[1], ","), fmt::join(lists[2], ","));
   rapidjson::Document reply;
   if (const int status = ask_store(options, "kv/txn", fields, reply)) return status;
   if (!options.json) print_transaction(reply);

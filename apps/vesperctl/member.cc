@@ -65,10 +65,6 @@ void print_table(const MemberList& list) {
   }
 }
 
-std::string ids_json(const std::vector<std::uint32_t>& ids) {
-  return fmt::format("[{}]", fmt::join(ids, ","));
-}
-
 bool is_gone(const MemberList& list, const std::vector<std::uint32_t>& ids) {
   return std::none_of(ids.begin(), ids.end(),
                       [&](std::uint32_t id) { return list.find(NodeId(id)) != nullptr; });
@@ -114,7 +110,7 @@ Result<MemberList> with_learner(Operator& cluster, const std::string& address, N
   if (!before.ok()) return before.error();
   const auto is_there = [&](const MemberList& list) { return list.find_at(address) != nullptr; };
   if (!is_there(before.value())) {
-    VESPER_TRY(cluster.change(fmt::format(R"({{"add":{}}})", json_string(address)), is_there));
+    VESPER_TRY(cluster.change(JsonObject().add("add", address).finish(), is_there));
   }
   auto after = cluster.list();
   if (!after.ok()) return after.error();
@@ -154,12 +150,12 @@ Status promote(Operator& cluster, const std::vector<std::uint32_t>& ids,
                const std::vector<std::uint32_t>& remove) {
   VESPER_TRY(wait_until_joined(cluster, ids));
   return cluster.change(
-      fmt::format(R"({{"promote":{},"remove":{}}})", ids_json(ids), ids_json(remove)),
+      JsonObject().add("promote", ids).add("remove", remove).finish(),
       [&](const MemberList& list) { return are_voters(list, ids) && is_gone(list, remove); });
 }
 
 Status remove(Operator& cluster, const std::vector<std::uint32_t>& ids) {
-  return cluster.change(fmt::format(R"({{"remove":{}}})", ids_json(ids)),
+  return cluster.change(JsonObject().add("remove", ids).finish(),
                         [&](const MemberList& list) { return is_gone(list, ids); });
 }
 

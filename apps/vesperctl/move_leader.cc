@@ -49,7 +49,7 @@ bool may_try_again(const Reply& reply) {
 }  // namespace
 
 int run_move_leader(const MoveLeaderOptions& options) {
-  const std::string body = options.to ? fmt::format(R"({{"to":{}}})", *options.to) : "{}";
+  const std::string body = options.to ? JsonObject().add("to", options.to).finish() : "{}";
   ClusterClient client(options.address, options.timeout);
   while (true) {
     const Reply reply = client.send("POST", "/move-leader", body);

@@ -50,105 +50,114 @@ class EntryRange final : public storage::LogVisitor {
 
 std::string text_of_bytes(ByteView bytes) {
   const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-  return is_utf8(text) ? json_string(text) : fmt::format("\"{} bytes, no UTF-8\"", bytes.size());
+  return is_utf8(text) ? std::string(text) : fmt::format("{} bytes, no UTF-8", bytes.size());
 }
 
 std::string vote_text(const raft::HardState& state) {
   return state.vote ? fmt::format("n{}", state.vote->value()) : "none";
 }
 
-class Dumper final : public storage::LogVisitor {
- public:
-  explicit Dumper(bool as_json) : as_json_(as_json) {}
+// Each function adds the members of a record to `json`, and returns the same as text.
+struct RecordWriter {
+  JsonObject& json;
 
-  void on_record(const LogRecord& record) override {
-    const auto text =
-        std::visit([this](const auto& what) { return text_of(what); }, record.content);
-    fmt::print("{}\n", form(R"({{"file":"{}","offset":{},"group":{},{}}})", "{} +{} group {} {}",
-                            storage::format::segment_name(record.segment), record.offset,
-                            record.group, text));
+  std::string operator()(const raft::HardState& state) const {
+    json.add("record", "hard state").add("term", state.term).add("vote", state.vote);
+    return fmt::format("hard state: term {}, vote {}", state.term.value(), vote_text(state));
   }
-
- private:
-  // Formats the same values as JSON or as text.
-  template <class... Values>
-  std::string form(const char* json, const char* text, const Values&... values) const {
-    return fmt::format(fmt::runtime(as_json_ ? json : text), values...);
+  std::string operator()(const LogRecord::Truncation& cut) const {
+    json.add("record", "truncation").add("from", cut.from);
+    return fmt::format("truncation: entries from {} on are removed", cut.from.value());
   }
-
-  std::string text_of(const raft::HardState& state) const {
-    const std::string number = state.vote ? std::to_string(state.vote->value()) : "null";
-    return form(R"("record":"hard state","term":{},"vote":{})", "hard state: term {}, vote {}",
-                state.term.value(), as_json_ ? number : vote_text(state));
+  std::string operator()(const LogRecord::Restart& restart) const {
+    json.add("record", "restart").add("term", restart.after.term).add("index", restart.after.index);
+    return fmt::format("restart: the log continues after {}/{}", restart.after.term.value(),
+                       restart.after.index.value());
   }
-  std::string text_of(const LogRecord::Truncation& cut) const {
-    return form(R"("record":"truncation","from":{})", "truncation: entries from {} on are removed",
-                cut.from.value());
+  std::string operator()(const LogRecord::LogEnd& end) const {
+    json.add("record", "log end").add("last", end.last);
+    return fmt::format("the segment begins after entry {}", end.last.value());
   }
-  std::string text_of(const LogRecord::Restart& restart) const {
-    return form(R"("record":"restart","term":{},"index":{})",
-                "restart: the log continues after {}/{}", restart.after.term.value(),
-                restart.after.index.value());
+  std::string operator()(const LogRecord::Commit& commit) const {
+    json.add("record", "commit").add("index", commit.index).add("fence", commit.is_fence);
+    return fmt::format("commit: entries up to {}{}", commit.index.value(),
+                       commit.is_fence ? ", as a fence" : "");
   }
-  std::string text_of(const LogRecord::LogEnd& end) const {
-    return form(R"("record":"log end","last":{})", "the segment begins after entry {}",
-                end.last.value());
-  }
-  std::string text_of(const LogRecord::Commit& commit) const {
-    return form(R"("record":"commit","index":{0},"fence":{1})", "commit: entries up to {0}{2}",
-                commit.index.value(), commit.is_fence, commit.is_fence ? ", as a fence" : "");
-  }
-  std::string text_of(const raft::Entry& entry) const {
-    return form(R"("record":"entry","term":{},"index":{},{})", "entry {}/{}: {}",
-                entry.term().value(), entry.index().value(), content_text(entry));
+  std::string operator()(const raft::Entry& entry) const {
+    json.add("record", "entry").add("term", entry.term()).add("index", entry.index());
+    return fmt::format("entry {}/{}: {}", entry.term().value(), entry.index().value(),
+                       content_text(entry));
   }
   std::string content_text(const raft::Entry& entry) const {
     const ByteView payload = entry.payload();
     const int kind = static_cast<int>(entry.kind());
-    if (entry.kind() == raft::EntryKind::kNoop) return form(R"("kind":{})", "no command", kind);
+    if (entry.kind() == raft::EntryKind::kNoop) {
+      json.add("kind", kind);
+      return "no command";
+    }
     if (entry.kind() == raft::EntryKind::kConfiguration) {
       const node::MembersInForce members{raft::Configuration::decode(payload).value()};
-      return form(R"("kind":{0},"members":{1})", "members {1}", kind,
-                  json_string(node::describe(members)));
+      json.add("kind", kind).add("members", node::describe(members));
+      return "members " + json_string(node::describe(members));
     }
     const auto command = kv::decode_command(payload);
     if (!command.ok()) {
-      return form(R"("command":"unknown","bytes":{})", "unknown command", payload.size());
+      json.add("command", "unknown").add("bytes", payload.size());
+      return "unknown command";
     }
     return std::visit([&](const auto& each) { return command_text(each, payload); },
                       command.value());
   }
   std::string command_text(kv::RegisterCommand command, ByteView /*payload*/) const {
-    return form(R"("command":"register","owner":{})", "register a session for owner {}",
-                command.owner.value());
+    json.add("command", "register").add("owner", command.owner);
+    return fmt::format("register a session for owner {}", command.owner.value());
   }
   std::string command_text(kv::CheckPointCommand /*command*/, ByteView /*payload*/) const {
-    return form(R"("command":"check point")", "check point");
+    json.add("command", "check point");
+    return "check point";
   }
   std::string command_text(kv::RaiseCommand command, ByteView /*payload*/) const {
-    return form(R"("command":"raise","version":{})", "raise the cluster version to {}",
-                command.to.value());
+    json.add("command", "raise").add("version", command.to);
+    return fmt::format("raise the cluster version to {}", command.to.value());
   }
   std::string command_text(const kv::DecodedCall& decoded, ByteView /*payload*/) const {
-    const std::string text = kv::describe(decoded.call);
-    return as_json_ ? R"("command":"call","operation":)" + json_string(text) : text;
+    std::string text = kv::describe(decoded.call);
+    json.add("command", "call").add("operation", text);
+    return text;
   }
   std::string command_text(const kv::PutCommand& put, ByteView payload) const {
     // Always as JSON text, as the client sent it.
-    const ByteView stored = payload.subspan(put.value_offset);
-    const std::string value =
-        put.form == kv::Form::kText ? text_of_bytes(stored) : std::string(as_text(stored));
-    const std::string_view user = put.caller.user;
-    const std::string text =
-        form(R"("command":"put","key":{},"value":{})", "put {} {}", text_of_bytes(put.key),
-             text_of_bytes(as_bytes(value))) +
-        (user.empty() ? "" : form(R"(,"user":{})", " as {}", text_of_bytes(as_bytes(user))));
+    std::string value = text_of_bytes(payload.subspan(put.value_offset));
+    if (put.form == kv::Form::kText) value = json_string(value);
+    const std::string key = text_of_bytes(put.key);
+    json.add("command", "put").add("key", key).add("value", value);
+    std::string text = fmt::format("put {} {}", json_string(key), json_string(value));
+    if (const std::string user = text_of_bytes(as_bytes(put.caller.user)); !user.empty()) {
+      json.add("user", user);
+      text += " as " + json_string(user);
+    }
     const auto& once = put.once;
     if (!once) return text;
-    return text + form(R"(,"session":{},"number":{})", " in session {}, number {}",
-                       once->session.value(), once->number.value());
+    json.add("session", once->session).add("number", once->number);
+    return text +
+           fmt::format(" in session {}, number {}", once->session.value(), once->number.value());
+  }
+};
+
+class Dumper final : public storage::LogVisitor {
+ public:
+  explicit Dumper(bool as_json) : as_json_(as_json) {}
+
+  void on_record(const LogRecord& record) override {
+    const std::string file = storage::format::segment_name(record.segment);
+    JsonObject json;
+    json.add("file", file).add("offset", record.offset).add("group", record.group);
+    const std::string text = std::visit(RecordWriter{json}, record.content);
+    if (as_json_) return fmt::print("{}\n", json.finish());
+    fmt::print("{} +{} group {} {}\n", file, record.offset, record.group, text);
   }
 
+ private:
   bool as_json_;
 };
 
@@ -191,6 +200,21 @@ std::vector<SnapshotFile> look_at_snapshots(storage::Disk& directory, ClusterId 
   std::sort(found.begin(), found.end(),
             [](const auto& a, const auto& b) { return a.name < b.name; });
   return found;
+}
+
+std::string snapshot_line(const SnapshotFile& file, bool as_json) {
+  const storage::SnapshotHeader& header = *file.header;
+  if (!as_json) {
+    return fmt::format("{} snapshot to {}/{}: {} bytes, {} of sessions, {} of pairs, state {:016x}",
+                       file.name, header.last.term.value(), header.last.index.value(), file.bytes,
+                       header.session_bytes, header.store_bytes, header.state_hash);
+  }
+  JsonObject json;
+  json.add("file", file.name).add("record", "snapshot");
+  json.add("term", header.last.term).add("index", header.last.index).add("bytes", file.bytes);
+  json.add("session_bytes", header.session_bytes).add("store_bytes", header.store_bytes);
+  json.add("state_hash", hash_digits(header.state_hash));
+  return json.add("pair_bytes", header.store_bytes).finish();  // its name in the first release
 }
 
 struct Opened {
@@ -295,17 +319,7 @@ int run_wal_dump(const WalCommand& command) {
       fmt::print(stderr, "vesperctl: {}\n", file.damage->message);
       verdict = kDamaged;
     }
-    if (!file.header) continue;
-    const storage::SnapshotHeader& header = *file.header;
-    const char* const form =
-        command.as_json ? "{{\"file\":\"{}\",\"record\":\"snapshot\",\"term\":{},\"index\":{},"
-                          "\"bytes\":{},\"session_bytes\":{},\"store_bytes\":{},"
-                          "\"state_hash\":\"{:016x}\",\"pair_bytes\":{}}}\n"
-                        : "{} snapshot to {}/{}: {} bytes, {} of sessions, {} of pairs, state "
-                          "{:016x}\n";
-    fmt::print(fmt::runtime(form), file.name, header.last.term.value(), header.last.index.value(),
-               file.bytes, header.session_bytes, header.store_bytes, header.state_hash,
-               header.store_bytes);  // again, under its name in the first release
+    if (file.header) fmt::print("{}\n", snapshot_line(file, command.as_json));
   }
   Dumper dumper(command.as_json);
   const auto log =

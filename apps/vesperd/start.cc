@@ -8,17 +8,13 @@
 #include "apps/vesperd/etcd_restore.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "core/bootstrap/bootstrap.h"
-#include "net/http/client.h"
+#include "net/peers/client.h"
 #include "net/peers/member_list.h"
 #include "net/runtime.h"
 
 namespace vesper {
 
 namespace {
-
-constexpr std::chrono::milliseconds kConnectTimeout{500};
-constexpr std::chrono::milliseconds kAnswerTimeout{1000};
-constexpr std::size_t kAnswerBytes = std::size_t{1024} * 1024;
 
 std::uint64_t from_hex(const std::string& digits) {
   return std::strtoull(digits.c_str(), nullptr, 16);
@@ -99,22 +95,11 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
     const auto failure = [](std::string why) {
       return Error{ErrorCode::kUnavailable, std::move(why)};
     };
-    const auto address = net::parse_address(url);
-    if (!address.ok()) return failure("is not an address");
-    const net::HttpClient client(address.value(), tls_.get());
-    client->set_connection_timeout(kConnectTimeout);
-    client->set_read_timeout(kAnswerTimeout);
-    client->set_write_timeout(kAnswerTimeout);
-    const auto ends = std::chrono::steady_clock::now() + kConnectTimeout + kAnswerTimeout;
-    std::string body;
-    const httplib::Result reply = client->Get("/members", [&](const char* data, std::size_t size) {
-      return body.append(data, size).size() < kAnswerBytes &&
-             std::chrono::steady_clock::now() < ends;
-    });
-    if (!reply) return failure(client.problem().empty() ? "does not answer" : client.problem());
-    if (reply->status != 200 || body.starts_with(R"({"code":"fail")"))
+    const net::PeerReply reply = net::ask_peer({.url = url, .target = "/members"}, tls_.get());
+    if (reply.status == 0) return failure(reply.problem);
+    if (reply.status != 200 || reply.body.starts_with(R"({"code":"fail")"))
       return failure("is not in a cluster at the moment");
-    auto answer = answer_in(net::parse_member_list(body));
+    auto answer = answer_in(net::parse_member_list(reply.body));
     return answer.ok() ? answer : failure("gives an " + answer.error().message);
   }
 

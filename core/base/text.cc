@@ -15,13 +15,6 @@ namespace {
 constexpr std::array<std::string_view, 10> kTextBlanks{
     " ", "\t", "\n", "\r", "\f", "\v", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b", kByteOrderMark};
 
-void append_code_point(std::uint32_t point, std::string& text) {
-  constexpr std::array<std::uint32_t, 4> kFirstBits{0x00, 0xc0, 0xe0, 0xf0};
-  std::size_t more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  text += static_cast<char>(kFirstBits[more] | point >> (6 * more));
-  while (more-- > 0) text += static_cast<char>(0x80U | (point >> (6 * more) & 0x3fU));
-}
-
 // Requires: it begins with its mark. A zero byte stands for the first invalid character.
 std::string utf8_of_utf16(std::string_view bytes) {
   const std::size_t high = bytes.starts_with('\xfe') ? 0 : 1;
@@ -65,6 +58,13 @@ Result<std::string> decode_text(std::string_view file, std::string_view bytes) {
     previous = letter;
   }
   return text;
+}
+
+void append_code_point(std::uint32_t point, std::string& text) {
+  constexpr std::array<std::uint32_t, 4> kFirstBits{0x00, 0xc0, 0xe0, 0xf0};
+  std::size_t more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
+  text += static_cast<char>(kFirstBits[more] | point >> (6 * more));
+  while (more-- > 0) text += static_cast<char>(0x80U | (point >> (6 * more) & 0x3fU));
 }
 
 std::string_view trim_blanks(std::string_view text) {

@@ -2,7 +2,10 @@
 // accept the same encodings, line ends and invisible characters. Pure.
 #pragma once
 
+#include <charconv>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +23,17 @@ Result<std::string> decode_text(std::string_view file, std::string_view bytes);
 // Without white space at both ends, including no-break and zero-width spaces.
 std::string_view trim_blanks(std::string_view text);
 std::string ascii_lower_case(std::string_view text);
+// In UTF-8.
+void append_code_point(std::uint32_t point, std::string& text);
+
+// Nullopt: the text is not exactly one number of this type.
+template <class Integer>
+std::optional<Integer> parse_integer(std::string_view text, int base = 10) {
+  Integer number = 0;
+  const char* const end = text.data() + text.size();
+  const auto read = std::from_chars(text.data(), end, number, base);
+  return read.ec == std::errc() && read.ptr == end ? std::optional(number) : std::nullopt;
+}
 
 struct TextLine {
   std::size_t number = 0;  // from 1

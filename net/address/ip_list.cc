@@ -1,7 +1,6 @@
 #include "net/address/ip_list.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "core/base/limits.h"
@@ -58,12 +57,8 @@ Result<NodeAddress> parse_address(std::string_view text) {
       std::all_of(host.begin(), host.end(), is_ipv6 ? is_ipv6_character : is_host_character);
   if (!is_spelt_well) return invalid(text, "the host contains an invalid character");
 
-  const std::string_view digits = rest.substr(colon + 1);
-  std::uint16_t port = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
-  if (error != std::errc() || end != digits.data() + digits.size() || port == 0) {
-    return invalid(text, "the port is not a number from 1 to 65535");
-  }
+  const std::uint16_t port = parse_integer<std::uint16_t>(rest.substr(colon + 1)).value_or(0);
+  if (port == 0) return invalid(text, "the port is not a number from 1 to 65535");
   return NodeAddress{std::string(text), std::string(host), port};
 }
 

@@ -8,18 +8,21 @@
 #include "core/service/replies.h"
 #include "net/api/process.h"
 #include "net/http/message.h"
+#include "net/json/json.h"
 
 namespace vesper::net::api {
 
 inline HttpReply debug_vars_reply(const node::NodeView& view) {
   constexpr const char* kStates[] = {"Follower", "PreCandidate", "Candidate", "Leader"};  // by Role
-  const auto id = [](std::optional<NodeId> of) { return of ? service::member_id(*of) : 0; };
-  return {.body = fmt::format(R"({{"file_descriptor_limit":{},"raft.status":{{"id":"{:x}",)"
-                              R"("term":{},"vote":"{:x}","commit":{},"lead":"{:x}",)"
-                              R"("raftState":"State{}","applied":{}}}}})",
-                              descriptors_max(), id(view.id), view.term.value(), id(view.vote),
-                              view.commit.value(), id(view.leader),
-                              kStates[static_cast<std::size_t>(view.role)], view.applied.value())};
+  const auto id = [](std::optional<NodeId> of) {
+    return fmt::format("{:x}", of ? service::member_id(*of) : 0);
+  };
+  JsonBody json;
+  json.add("file_descriptor_limit", descriptors_max()).object("raft.status");
+  json.add("id", id(view.id)).add("term", view.term).add("vote", id(view.vote));
+  json.add("commit", view.commit).add("lead", id(view.leader));
+  json.add("raftState", std::string("State") + kStates[static_cast<std::size_t>(view.role)]);
+  return {.body = json.add("applied", view.applied).finish()};
 }
 
 }  // namespace vesper::net::api

@@ -4,6 +4,7 @@
 
 #include "core/service/answers.h"
 #include "core/service/health.h"
+#include "net/json/json.h"
 
 namespace vesper::net::api {
 
@@ -30,7 +31,7 @@ std::string read_failure(const service::RpcError& error) {
 }
 
 HttpReply unhealthy_json(const std::string& why) {
-  return {503, R"({"health":"false","reason":")" + why + "\"}"};
+  return {503, JsonBody().add("health", "false").add("reason", why).finish()};
 }
 
 }  // namespace

@@ -119,23 +119,12 @@ std::string_view ChangeMembers::new_address() const {
 }
 
 std::string ChangeMembers::body() const {
-  const auto ending_with = [](std::string text, const std::string& address) {
-    append_json_string(address, text);
-    return text + '}';
-  };
-  const auto list = [](const std::vector<NodeId>& ids) {
-    std::string text;
-    for (const NodeId id : ids) text += fmt::format("{}{}", text.empty() ? "" : ",", id.value());
-    return text;
-  };
-  if (const auto* add = std::get_if<Add>(&what)) {
-    return ending_with(add->becomes_voter ? R"({"add_voter":)" : R"({"add":)", add->address);
-  }
-  if (const auto* move = std::get_if<Move>(&what)) {
-    return ending_with(fmt::format(R"({{"move":[{}],"to":)", move->id.value()), move->address);
-  }
+  if (const auto* add = std::get_if<Add>(&what))
+    return JsonBody().add(add->becomes_voter ? "add_voter" : "add", add->address).finish();
+  if (const auto* move = std::get_if<Move>(&what))
+    return JsonBody().array("move").element(move->id).end().add("to", move->address).finish();
   const auto& [promote, remove] = std::get<raft::Configuration::Change>(what);
-  return fmt::format(R"({{"promote":[{}],"remove":[{}]}})", list(promote), list(remove));
+  return JsonBody().add("promote", promote).add("remove", remove).finish();
 }
 
 node::Request ChangeMembers::asked() const {
@@ -149,7 +138,7 @@ HttpReply ChangeMembers::reply(const node::Answer& answer, const AddressBook& ad
   const auto* changed = std::get_if<node::MembersChanged>(&answer);
   if (changed == nullptr) return not_done_reply(answer, addresses);
   if (!changed->added) return {.body = R"({"code":"success"})"};
-  return {.body = fmt::format(R"({{"code":"success","id":{}}})", changed->added->value())};
+  return {.body = JsonBody("success").add("id", changed->added).finish()};
 }
 
 HttpReply ListMembers::reply(const node::Answer& answer, const AddressBook& addresses) const {

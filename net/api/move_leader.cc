@@ -32,11 +32,10 @@ Result<MoveLeader> MoveLeader::parse(const HttpRequest& request) {
 HttpReply MoveLeader::reply(const node::Answer& answer, const AddressBook& addresses) const {
   const auto* moved = std::get_if<node::LeaderMoved>(&answer);
   if (moved == nullptr) return not_done_reply(answer, addresses);
-  HttpReply reply{.body = fmt::format(R"({{"code":"success","leader":{},"leader_address":)",
-                                      moved->leader.value())};
-  append_address(addresses.client_line_of(moved->leader), reply.body);
-  reply.body += '}';
-  return reply;
+  JsonBody json("success");
+  json.add("leader", moved->leader);
+  json.add("leader_address", null_if_empty(addresses.client_line_of(moved->leader)));
+  return {.body = json.finish()};
 }
 
 }  // namespace vesper::net::api

@@ -5,21 +5,14 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <cctype>
 
+#include "core/base/text.h"
 #include "net/address/host_lookup.h"
 #include "net/loop/file_descriptor.h"
 
 namespace vesper::net {
 
 namespace {
-
-std::string in_lower_case(std::string_view text) {
-  std::string lower(text);
-  std::transform(lower.begin(), lower.end(), lower.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return lower;
-}
 
 // Without the port, the brackets of an IPv6 address, and the dot that may end a full name.
 std::string_view name_of_host(std::string_view host) {
@@ -55,7 +48,7 @@ bool is_internal_name(const std::string& name) {
 bool is_same_site(std::string_view origin, std::string_view host) {
   const std::size_t scheme = origin.find("://");
   return scheme != std::string_view::npos && !host.empty() &&
-         in_lower_case(origin.substr(scheme + 3)) == in_lower_case(host);
+         ascii_lower_case(origin.substr(scheme + 3)) == ascii_lower_case(host);
 }
 
 }  // namespace
@@ -65,7 +58,7 @@ OwnNames::OwnNames(std::vector<std::string> names) : names_{"localhost"} {
 }
 
 void OwnNames::add(std::string_view name) {
-  names_.push_back(in_lower_case(name_of_host(name)));
+  names_.push_back(ascii_lower_case(name_of_host(name)));
 }
 
 std::optional<HttpReply> OwnNames::refusal(const HttpHead& head) {
@@ -87,7 +80,7 @@ std::optional<HttpReply> OwnNames::refusal_of_origin(const HttpHead& head) {
 }
 
 bool OwnNames::is_own(std::string_view host) {
-  const std::string name = in_lower_case(name_of_host(host));
+  const std::string name = ascii_lower_case(name_of_host(host));
   const auto fits = [&](const std::string& own) { return own == name || own == "*"; };
   return std::ranges::any_of(names_, fits) || (takes_internal_ && is_internal_name(name)) ||
          is_local_address(name);

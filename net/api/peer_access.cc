@@ -2,7 +2,6 @@
 
 #include <fmt/core.h>
 
-#include "net/http/client.h"
 #include "net/runtime.h"
 
 namespace vesper::net::api {
@@ -22,21 +21,6 @@ std::string change_claim(const Runtime& runtime, std::string_view body) {
       claim += fmt::format(" {}={}", each.id.value(), each.address);
   }
   return claim.append("\n").append(body);
-}
-
-std::vector<MemberList> members_known_to(const std::vector<std::string>& urls, SSL_CTX& tls) {
-  std::vector<MemberList> found;
-  for (const std::string& url : urls) {
-    const auto address = parse_address(url);
-    if (!address.ok() || !address.value().is_tls()) continue;
-    HttpClient client(address.value(), &tls);
-    client->set_connection_timeout(kAskingTimeout);
-    client->set_read_timeout(kAskingTimeout);
-    const httplib::Result reply = client->Get("/members");
-    const auto list = parse_member_list(reply ? reply->body : "");
-    if (list.ok()) found.push_back(list.value());
-  }
-  return found;
 }
 
 // Than the addresses that this node started with: the log has removed the member, or has its URL.
@@ -126,18 +110,27 @@ bool PeerAccess::has_host_of_member(const TlsSession& tls) {
 }
 
 void PeerAccess::ask_for_members() {
-  const bool is_asking =
-      asking_.valid() && asking_.wait_for(std::chrono::seconds(0)) != std::future_status::ready;
-  if (is_asking || runtime_.loop().now() < asked_at_ + kAskingTimeout) return;
+  if (!unanswered_.empty() || runtime_.loop().now() < asked_at_ + kAskingTimeout) return;
   asked_at_ = runtime_.loop().now();
-  const auto ask = [this, urls = known_urls(), tls = runtime_.own().tls->context()] {
-    runtime_.loop().post([this, found = members_known_to(urls, *tls)] { reports_ = found; });
-  };
-  try {
-    asking_ = std::async(std::launch::async, ask);
-  } catch (const std::system_error&) {
-    // The system has no thread now. The caller will come again.
+  for (const std::string& url : known_urls()) {
+    const auto address = parse_address(url);
+    if (address.ok() && address.value().is_tls()) unanswered_.push_back(url);
   }
+  ask_next({});
+}
+
+void PeerAccess::ask_next(std::vector<MemberList> found) {
+  if (unanswered_.empty()) {
+    reports_ = std::move(found);
+    return;
+  }
+  const PeerRequest request{
+      .url = unanswered_.front(), .target = "/members", .connect_timeout = kAskingTimeout};
+  client_.ask(request, [this, found](const PeerReply& reply) mutable {
+    if (const auto list = parse_member_list(reply.body); list.ok()) found.push_back(list.value());
+    unanswered_.pop_front();
+    ask_next(std::move(found));
+  });
 }
 
 }  // namespace vesper::net::api

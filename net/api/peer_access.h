@@ -6,10 +6,8 @@
 // for the host of a member's peer URL. Router owns this class.
 #pragma once
 
-#include <future>
-
 #include "net/http/message.h"
-#include "net/loop/event_loop.h"
+#include "net/peers/client.h"
 #include "net/peers/member_list.h"
 
 namespace vesper::net {
@@ -25,7 +23,7 @@ std::string proof_for_change(const Runtime& runtime, std::string_view body);
 
 class PeerAccess {
  public:
-  explicit PeerAccess(Runtime& runtime) : runtime_(runtime) {}
+  PeerAccess(Runtime& runtime, PeerClient& client) : runtime_(runtime), client_(client) {}
 
   // Nullopt: serve it. A member then has root's certificate in its credentials.
   std::optional<HttpReply> admit(HttpRequest& request);
@@ -35,12 +33,14 @@ class PeerAccess {
   std::vector<std::string> reported_urls() const;
   bool has_host_of_member(const TlsSession& tls);
   void ask_for_members();
+  void ask_next(std::vector<MemberList> found);
 
   Runtime& runtime_;
+  PeerClient& client_;
   // A node that was down may not know the leader yet. The members that it knows tell it these.
   std::vector<MemberList> reports_;
   LoopTime asked_at_;
-  std::future<void> asking_;  // its destructor waits for the thread
+  std::deque<std::string> unanswered_;  // the URLs of this round; the first is being asked
 };
 
 }  // namespace api

@@ -1,8 +1,6 @@
 // POST /raise-version: raises the cluster version to the newest that this program has.
 #pragma once
 
-#include <fmt/format.h>
-
 #include "net/api/replies.h"
 
 namespace vesper::net::api {
@@ -12,8 +10,7 @@ struct RaiseVersion {
   static HttpReply reply(const node::Answer& answer, const AddressBook& addresses) {
     const auto* raised = std::get_if<node::VersionRaised>(&answer);
     if (raised == nullptr) return not_done_reply(answer, addresses);
-    return {.body = fmt::format(R"({{"code":"success","cluster_version":{}}})",
-                                raised->version.value())};
+    return {.body = JsonBody("success").add("cluster_version", raised->version).finish()};
   }
 };
 

@@ -4,7 +4,6 @@
 #include "net/api/members.h"
 #include "net/api/peer_access.h"
 #include "net/auth/authorization.h"
-#include "net/http/client.h"
 #include "net/json/json.h"
 #include "net/runtime.h"
 
@@ -13,7 +12,7 @@ namespace vesper::net::api {
 namespace {
 
 // The reverse of ChangeMembers::reply.
-node::Answer answer_in(const httplib::Response& reply) {
+node::Answer answer_in(const PeerReply& reply) {
   std::string code, why;
   std::string_view id, skipped;
   JsonReader in(reply.body);
@@ -26,8 +25,8 @@ node::Answer answer_in(const httplib::Response& reply) {
     }
   }
   if (code == "success") return node::MembersChanged{node_id_of(id)};
-  if (reply.status / 100 == 4) return node::Impossible{why, reply.has_header("Retry-After")};
-  if (reply.get_header_value("Vesper-Outcome") == "rejected") return node::Rejected();
+  if (reply.status / 100 == 4) return node::Impossible{why, reply.asks_for_retry};
+  if (reply.is_rejected) return node::Rejected();
   return node::Unknown();
 }
 
@@ -37,18 +36,6 @@ ChangeMembers change_in(const node::Request& request) {
   if (const auto* move = std::get_if<node::MoveMember>(&request))
     return {ChangeMembers::Move{move->id, std::string(move->address)}};
   return {std::get<node::ChangeMembers>(request).change};
-}
-
-node::Answer post_members(const NodeAddress& leader, TlsContext tls, const std::string& body,
-                          const std::string& authorization, const std::string& proof) {
-  HttpClient client(leader, tls.get());
-  client->set_connection_timeout(std::chrono::milliseconds(500));
-  client->set_read_timeout(std::chrono::seconds(3));
-  httplib::Headers headers{{kProofHeader, proof}};
-  if (!authorization.empty()) headers.emplace("Authorization", authorization);
-  const httplib::Result reply = client->Post("/members", headers, body, "application/json");
-  if (reply) return answer_in(*reply);
-  return HttpClient::is_not_sent(reply.error()) ? node::Answer(node::Rejected()) : node::Unknown();
 }
 
 }  // namespace
@@ -70,31 +57,27 @@ std::optional<std::string> Relay::normalize(std::string_view address) const {
   return book.check_scheme(line).ok() ? std::optional(line) : std::nullopt;
 }
 
-void Relay::post(RequestId id, const node::Answer& answer) {
-  runtime_.loop().post([this, id, answer] { on_answer_(id, answer); });
-}
-
 RequestId Relay::relay(NodeId leader, const node::Request& change,
                        const service::Authorization& authorization) {
   const RequestId id = runtime_.new_request();
   const auto address = runtime_.addresses().find(leader);
-  NodeTls* const tls = runtime_.own().tls;
-  const std::string body = change_in(change).body();
-  const std::string proof = proof_for_change(runtime_, body);
-  const auto send = [=, this, context = tls ? tls->context() : nullptr] {
-    post(id,
-         post_members(*address, context, body, auth::format_authorization(authorization), proof));
-  };
-  try {
-    if (address &&
-        (!last_.valid() || last_.wait_for(std::chrono::seconds(0)) == std::future_status::ready)) {
-      last_ = std::async(std::launch::async, send);
-      return id;
-    }
-  } catch (const std::system_error&) {
-    // The system has no thread now.
+  if (!address || is_busy_) {
+    const node::Answer refusal = address ? node::Answer(node::Overloaded()) : node::Rejected();
+    runtime_.loop().post([this, id, refusal] { on_answer_(id, refusal); });
+    return id;
   }
-  post(id, address ? node::Answer(node::Overloaded()) : node::Rejected());
+  PeerRequest request{.url = address->line,
+                      .target = "/members",
+                      .body = change_in(change).body(),
+                      .timeout = std::chrono::seconds(3)};
+  request.headers[kProofHeader] = proof_for_change(runtime_, request.body);
+  if (const std::string user = auth::format_authorization(authorization); !user.empty())
+    request.headers["Authorization"] = user;
+  is_busy_ = true;
+  client_.ask(std::move(request), [this, id](const PeerReply& reply) {
+    is_busy_ = false;
+    on_answer_(id, answer_in(reply));
+  });
   return id;
 }
 

@@ -1,12 +1,12 @@
 // Passes a change of the members to the leader, as POST /members. The links between nodes cannot do
-// it: the change may remove either end before the answer is sent. It runs on a thread of its own,
-// one change at a time.
+// it: the change may remove either end before the answer is sent. It passes on one change at a
+// time.
 #pragma once
 
 #include <functional>
-#include <future>
 
 #include "core/service/environment.h"
+#include "net/peers/client.h"
 
 namespace vesper::net {
 
@@ -19,8 +19,8 @@ class Relay final : public service::Peers {
   // Called on the loop's thread.
   using OnAnswer = std::function<void(RequestId, const node::Answer&)>;
 
-  Relay(Runtime& runtime, OnAnswer on_answer)
-      : runtime_(runtime), on_answer_(std::move(on_answer)) {}
+  Relay(Runtime& runtime, PeerClient& client, OnAnswer on_answer)
+      : runtime_(runtime), client_(client), on_answer_(std::move(on_answer)) {}
 
   std::string address_of(const raft::Member& member) const override;
   std::optional<std::string> normalize(std::string_view address) const override;
@@ -28,11 +28,10 @@ class Relay final : public service::Peers {
                   const service::Authorization& authorization) override;
 
  private:
-  void post(RequestId id, const node::Answer& answer);
-
   Runtime& runtime_;
+  PeerClient& client_;
   const OnAnswer on_answer_;
-  std::future<void> last_;  // its destructor waits for the thread
+  bool is_busy_ = false;
 };
 
 }  // namespace api

@@ -3,8 +3,8 @@
 #include <charconv>
 #include <utility>
 
+#include "core/base/text.h"
 #include "core/service/answers.h"
-#include "net/json/json.h"
 
 namespace vesper::net::api {
 
@@ -65,14 +65,6 @@ std::string& append_value(const SharedBytes& value, HttpReply& reply) {
   return reply.rest;
 }
 
-void append_address(std::string_view address, std::string& out) {
-  if (address.empty()) {
-    out += "null";
-  } else {
-    append_json_string(address, out);
-  }
-}
-
 HttpReply rejected_reply() {
   return {.body = kFail, .headers = {{kOutcomeHeader, kRejected}}};
 }
@@ -81,14 +73,14 @@ HttpReply unknown_reply() {
   return {.body = kFail, .headers = {{kOutcomeHeader, kUnknown}}};
 }
 
-HttpReply elsewhere_reply(std::string_view leader, std::string_view echo) {
+HttpReply elsewhere_reply(std::string_view leader, std::string_view key, std::string_view value) {
   HttpReply reply = rejected_reply();
   if (leader.empty()) return reply;
-  reply.body = R"({"code":"fail","payload":{)";
-  reply.body += echo;
-  reply.body += R"("message":)";
-  append_json_string(leader, reply.body);
-  reply.body += "}}";
+  JsonBody json("fail");
+  json.object("payload");
+  if (!key.empty()) json.add("key", key);
+  if (!value.empty()) json.add("value", RawJson{std::string(value)});
+  reply.body = json.add("message", leader).finish();
   return reply;
 }
 
@@ -120,10 +112,8 @@ HttpReply not_done_reply(const node::Answer& answer, const AddressBook& addresse
 }
 
 std::optional<NodeId> node_id_of(std::string_view text) {
-  std::uint32_t id = 0;
-  const auto read = std::from_chars(text.data(), text.data() + text.size(), id);
-  const bool is_id = read.ec == std::errc() && read.ptr == text.data() + text.size();
-  return is_id ? std::optional(NodeId(id)) : std::nullopt;
+  const auto id = parse_integer<std::uint32_t>(text);
+  return id ? std::optional(NodeId(*id)) : std::nullopt;
 }
 
 std::optional<std::uint64_t> take_number(std::string_view& text) {

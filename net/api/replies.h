@@ -6,6 +6,7 @@
 
 #include "core/node/requests.h"
 #include "net/grpc/call.h"
+#include "net/json/json.h"
 #include "net/peers/address_book.h"
 
 namespace vesper::net::api {
@@ -17,16 +18,14 @@ inline constexpr std::size_t kCopiedBytes = 16 * 1024;
 // Appends a value of any length. Write the text after it to the returned string.
 std::string& append_value(const SharedBytes& value, HttpReply& reply);
 
-// Appends an address as JSON; null if it is empty.
-void append_address(std::string_view address, std::string& out);
-
 // Nothing was done, and the client may retry.
 HttpReply rejected_reply();
 // The request may still take effect.
 HttpReply unknown_reply();
-// Redirects to the leader's address. If it is empty: rejected_reply(). `echo`: JSON members of the
-// payload, with a comma at the end.
-HttpReply elsewhere_reply(std::string_view leader, std::string_view echo = {});
+// Redirects to the leader's address. If it is empty: rejected_reply(). The payload repeats
+// the key and the value, which is JSON, unless they are empty.
+HttpReply elsewhere_reply(std::string_view leader, std::string_view key = {},
+                          std::string_view value = {});
 // 409, with the reason and whether the request may still take effect.
 HttpReply conflict_reply(std::string_view why, bool may_take_effect);
 

@@ -104,14 +104,6 @@ Error unknown_query(std::string_view query) {
       "unknown query \"{}\": only a GET can have one, and it must be read=follower", query));
 }
 
-// The reply of a node that is not the leader: what the client sent, and the leader's address.
-HttpReply redirect_reply(std::string_view key, std::string_view value, std::string_view leader) {
-  std::string echo = R"("key":)";
-  append_json_string(key, echo);
-  if (!value.empty()) echo.append(R"(,"value":)").append(value);
-  return elsewhere_reply(leader, echo + ',');
-}
-
 std::optional<SharedBytes> escaped(const SharedBytes& text) {
   if (is_plain_json(text.text())) return text;
   std::string json;
@@ -177,7 +169,7 @@ Result<GetKey> GetKey::parse(const HttpRequest& request) {
 
 HttpReply GetKey::reply(const node::Answer& answer, const AddressBook& addresses) const {
   if (const auto* elsewhere = std::get_if<node::Elsewhere>(&answer)) {
-    return redirect_reply(key, {}, addresses.client_line_of(elsewhere->leader));
+    return elsewhere_reply(addresses.client_line_of(elsewhere->leader), key);
   }
   const auto* got = std::get_if<node::Got>(&answer);
   if (got == nullptr) return not_done_reply(answer, addresses);
@@ -236,7 +228,7 @@ node::Request PutKey::asked() const {
 HttpReply PutKey::reply(const node::Answer& answer, const AddressBook& addresses) const {
   if (std::holds_alternative<node::PutDone>(answer)) return {.body = R"({"code":"success"})"};
   if (const auto* elsewhere = std::get_if<node::Elsewhere>(&answer)) {
-    return redirect_reply(said.key, said.value, addresses.client_line_of(elsewhere->leader));
+    return elsewhere_reply(addresses.client_line_of(elsewhere->leader), said.key, said.value);
   }
   const auto* refused = std::get_if<node::PutRefused>(&answer);
   if (refused == nullptr) return not_done_reply(answer, addresses);

@@ -23,8 +23,9 @@ constexpr std::size_t kBodyBytes = 1024 * 1024;
 
 HttpReply version_reply(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
-  return {.body = fmt::format(R"({{"etcdserver":"{}","etcdcluster":"{}"}})", etcd::kEtcdVersion,
-                              etcd::kEtcdMinorVersion)};
+  JsonBody json;
+  json.add("etcdserver", etcd::kEtcdVersion).add("etcdcluster", etcd::kEtcdMinorVersion);
+  return {.body = json.finish()};
 }
 
 bool is_probe(std::string_view path) {
@@ -129,11 +130,13 @@ Router::Router(Runtime& runtime, RouterOptions options)
     : runtime_(runtime),
       names_(std::move(options.names)),
       has_http_api_(options.has_http_api),
+      peer_client_(runtime.loop(), runtime.own().tls),
       body_bytes_max_(options.body_bytes_max),
       clients_(runtime.own().secret),
       started_(std::chrono::steady_clock::now()),
       hasher_(runtime.loop(), [this](const auto& key) { service_.on_hashed(key); }),
-      relay_(runtime, [this](RequestId id, const auto& answer) { service_.on_answer(id, answer); }),
+      relay_(runtime, peer_client_,
+             [this](RequestId id, const auto& answer) { service_.on_answer(id, answer); }),
       service_(
           {.token_seconds = static_cast<std::uint64_t>(options.token_time.count()),
            .renews_tokens = options.renews_tokens,
@@ -261,11 +264,12 @@ std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   const auto user = service_.user_of(auth::parse_credentials(request.credentials));
-  std::string start = fmt::format(R"({{"id":{},"log":{},"user":)", runtime_.view().id.value(),
-                                  user ? runtime_.logger().recent() : "null");
-  api::append_address(user.value_or(""), start);
-  survey_.ask([this, ticket, start](const std::string& members) {
-    server_->answer(ticket, {.body = start + R"(,"members":)" + members + '}'});
+  survey_.ask([this, ticket, user](const std::vector<RawJson>& members) {
+    JsonBody json;
+    json.add("id", runtime_.view().id)
+        .add("log", RawJson{user ? runtime_.logger().recent() : "null"});
+    json.add("user", null_if_empty(user.value_or(""))).add("members", members);
+    server_->answer(ticket, {.body = json.finish()});
   });
   return std::nullopt;
 }

@@ -51,13 +51,14 @@ class Router : public HttpHandler, private service::WallClock {
   Runtime& runtime_;
   OwnNames names_;
   const bool has_http_api_;
-  api::PeerAccess peer_access_{runtime_};
+  PeerClient peer_client_;
+  api::PeerAccess peer_access_{runtime_, peer_client_};
   const std::optional<std::size_t> body_bytes_max_;
   const api::ClientNumbers clients_;
   HttpServer* server_ = nullptr;
   std::chrono::steady_clock::time_point started_;
   api::EscapedTexts texts_;
-  api::Survey survey_{runtime_};
+  api::Survey survey_{runtime_, peer_client_};
   auth::OpenSslCryptography crypto_;
   auth::Hasher hasher_;
   api::Relay relay_;

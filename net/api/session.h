@@ -1,8 +1,6 @@
 // POST /session: registers a client, so that it can retry its puts (core/store/sessions.h).
 #pragma once
 
-#include <fmt/format.h>
-
 #include "net/api/client_numbers.h"
 #include "net/api/replies.h"
 
@@ -16,8 +14,8 @@ struct OpenSession {
   HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const {
     const auto* registered = std::get_if<node::Registered>(&answer);
     if (registered == nullptr) return not_done_reply(answer, addresses);
-    return {.body = fmt::format(R"({{"code":"success","payload":{{"client":{}}}}})",
-                                clients->client_of(registered->session))};
+    const auto client = clients->client_of(registered->session);
+    return {.body = JsonBody("success").object("payload").add("client", client).finish()};
   }
 };
 

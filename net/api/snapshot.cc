@@ -7,7 +7,7 @@ namespace vesper::net::api {
 HttpReply MakeSnapshot::reply(const node::Answer& answer, const AddressBook& addresses) const {
   const auto* promised = std::get_if<node::SnapshotPromised>(&answer);
   if (promised == nullptr) return not_done_reply(answer, addresses);
-  return {.body = fmt::format(R"({{"code":"success","index":{}}})", promised->index.value())};
+  return {.body = JsonBody("success").add("index", promised->index).finish()};
 }
 
 Result<ReadSnapshot> ReadSnapshot::parse(std::string_view target) {

@@ -1,13 +1,9 @@
 #include "net/api/status.h"
 
-#include <fmt/format.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include <iterator>
-
 #include "core/base/version.h"
-#include "net/api/replies.h"
 #include "net/json/json.h"
 #include "net/runtime.h"
 
@@ -27,61 +23,47 @@ const char* phase_name(node::Phase phase) {
   VESPER_UNREACHABLE();
 }
 
-// A node's id, or null.
-std::string node_text(const std::optional<NodeId>& id) {
-  return id ? std::to_string(id->value()) : "null";
-}
-
 // What the node's disk has lost, until it is repaired.
-void append_doubt(const std::optional<node::DoubtView>& doubt, std::string& body) {
-  body += R"(,"doubt":)";
-  if (!doubt) {
-    body += "null";
-    return;
-  }
-  fmt::format_to(std::back_inserter(body), R"({{"term":{},"first":{},"last":{},"where":)",
-                 doubt->term.value(), doubt->first.value(), doubt->last.value());
-  append_json_string(doubt->where, body);
-  body += '}';
+RawJson doubt_json(const std::optional<node::DoubtView>& doubt) {
+  if (!doubt) return {"null"};
+  JsonBody json;
+  json.add("term", doubt->term).add("first", doubt->first).add("last", doubt->last);
+  return {json.add("where", doubt->where).finish()};
 }
 
 // What vesperctl doctor needs to know about the machine.
-void append_machine(const Runtime& runtime, std::string& body) {
+void add_machine(const Runtime& runtime, JsonObject& json) {
   using namespace std::chrono;
-  auto out = std::back_inserter(body);
   const Vitals& vitals = runtime.vitals();
   const Vitals::Period minute = vitals.period(std::min<std::size_t>(60, vitals.seconds()));
-  fmt::format_to(out, R"(,"time_ms":{},"disk_free":{},"store_limit":{})",
-                 duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count(),
-                 free_bytes(runtime.data_directory()), runtime.memory().keys_max);
-  fmt::format_to(out, R"(,"last_minute":{{"syncs":{},"sync_median_ms":{:.2f},"leaders":{}}})",
-                 minute.syncs.all(), minute.syncs.quantile_ms(0.5), minute.leaders);
-  const auto ends = runtime.certificate_ends();
-  if (!ends) return;
-  fmt::format_to(out, R"(,"certificate_ends":{},"authority_ends":{})", ends->own, ends->authority);
+  json.add("time_ms", duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count());
+  json.add("disk_free", free_bytes(runtime.data_directory()));
+  json.add("store_limit", runtime.memory().keys_max);
+  json.object("last_minute").add("syncs", minute.syncs.all());
+  json.add("sync_median_ms", with_decimals(minute.syncs.quantile_ms(0.5), 2));
+  json.add("leaders", minute.leaders).end();
+  if (const auto ends = runtime.certificate_ends())
+    json.add("certificate_ends", ends->own).add("authority_ends", ends->authority);
 }
 
-void append_memory(const MemoryReport& memory, std::string& body) {
-  auto out = std::back_inserter(body);
-  fmt::format_to(out,
-                 R"(,"history_limit":{},"memory":{{"limit":{},"usable":{},"cluster_limit":{},)"
-                 R"("resident":{},"accounts":{{)",
-                 memory.node.history_max, memory.node.limit, memory.node.usable,
-                 memory.node.cluster_limit, memory.resident);
-  for (const auto& [name, bytes] : memory.accounts)
-    fmt::format_to(out, R"({}"{}":{})", body.ends_with('{') ? "" : ",", name, bytes);
-  body += "}}";
+void add_memory(const MemoryReport& memory, JsonObject& json) {
+  json.add("history_limit", memory.node.history_max);
+  json.object("memory").add("limit", memory.node.limit).add("usable", memory.node.usable);
+  json.add("cluster_limit", memory.node.cluster_limit).add("resident", memory.resident);
+  json.object("accounts");
+  for (const auto& [name, bytes] : memory.accounts) json.add(name, bytes);
+  json.end().end();
 }
 
 // For each second, oldest first: the requests, and their median and p99 in ms.
-void append_recent(const Vitals& vitals, std::string& body) {
-  body += R"(,"recent":[)";
+void add_recent(const Vitals& vitals, JsonObject& json) {
+  json.array("recent");
   for (std::size_t ago = vitals.seconds(); ago-- > 0;) {
     const Histogram::Counts times = vitals.period(1, ago).requests;
-    fmt::format_to(std::back_inserter(body), "[{},{:.2f},{:.2f}]{}", times.all(),
-                   times.quantile_ms(0.5), times.quantile_ms(0.99), ago > 0 ? "," : "");
+    json.array().element(times.all()).element(with_decimals(times.quantile_ms(0.5), 2));
+    json.element(with_decimals(times.quantile_ms(0.99), 2)).end();
   }
-  body += ']';
+  json.end();
 }
 
 }  // namespace
@@ -97,52 +79,40 @@ std::uint64_t free_bytes(const std::string& directory) {
 HttpReply status_reply(const StatusFacts& facts) {
   const node::NodeView& view = facts.runtime.view();
   const AddressBook& book = facts.runtime.addresses();
-  HttpReply reply;
-  auto out = std::back_inserter(reply.body);
-  fmt::format_to(out, R"({{"id":{},"address":)", view.id.value());
-  append_address(book.client_line_of(view.id), reply.body);
-  fmt::format_to(out, R"(,"phase":"{}","role":"{}","term":{},"vote":{},"leader":{})",
-                 phase_name(view.phase), node::role_name(view.role), view.term.value(),
-                 node_text(view.vote), node_text(view.leader));
-  reply.body += R"(,"leader_address":)";
-  append_address(book.client_line_of(view.leader), reply.body);
-  fmt::format_to(out, R"(,"commit":{},"applied":{},"last":{},"durable":{})", view.commit.value(),
-                 view.applied.value(), view.last.value(), view.durable.value());
-  fmt::format_to(out, R"(,"base":{},"snapshot":{},"restored":{},"keys":{},"sessions":{})",
-                 view.base.value(), view.snapshot.value(), view.restored, view.keys, view.sessions);
-  fmt::format_to(out, R"(,"configuration":{},"joint":{},"voter":{})", view.configuration.value(),
-                 view.is_joint, view.is_voter);
-  fmt::format_to(out, R"(,"lease_reads":{},"follower_reads":{})", view.lease_reads,
-                 view.follower_reads);
-  fmt::format_to(out, R"(,"disk_full":{},"log_room":{},"snapshot_bytes":{})", view.disk_full,
-                 view.log_room, view.snapshot_bytes);
-  fmt::format_to(out, R"(,"checks":{},"differences":{})", view.checks, view.differences);
+  JsonBody json;
+  json.add("id", view.id).add("address", null_if_empty(book.client_line_of(view.id)));
+  json.add("phase", phase_name(view.phase)).add("role", node::role_name(view.role));
+  json.add("term", view.term).add("vote", view.vote).add("leader", view.leader);
+  json.add("leader_address", null_if_empty(book.client_line_of(view.leader)));
+  json.add("commit", view.commit).add("applied", view.applied).add("last", view.last);
+  json.add("durable", view.durable).add("base", view.base).add("snapshot", view.snapshot);
+  json.add("restored", view.restored).add("keys", view.keys).add("sessions", view.sessions);
+  json.add("configuration", view.configuration);
+  json.add("joint", view.is_joint).add("voter", view.is_voter);
+  json.add("lease_reads", view.lease_reads).add("follower_reads", view.follower_reads);
+  json.add("disk_full", view.disk_full).add("log_room", view.log_room);
+  json.add("snapshot_bytes", view.snapshot_bytes);
+  json.add("checks", view.checks).add("differences", view.differences);
   if (const kv::Store* store = facts.runtime.store()) {
-    fmt::format_to(out, R"(,"revision":{},"compacted":{},"store_size":{},"history_size":{})",
-                   store->keys().revision(), store->keys().compacted(), store->memory(),
-                   store->keys().history_memory());
-    fmt::format_to(out, R"(,"auth":{})", store->users().is_enabled());
+    json.add("revision", store->keys().revision()).add("compacted", store->keys().compacted());
+    json.add("store_size", store->memory()).add("history_size", store->keys().history_memory());
+    json.add("auth", store->users().is_enabled());
   }
   const node::Versions versions = facts.runtime.versions();
-  fmt::format_to(out, R"(,"cluster_version":{},"format":{},"highest_version":{})",
-                 versions.cluster ? fmt::to_string(versions.cluster->value()) : "null",
-                 versions.format.value(), kNewestVersion.value());
-  fmt::format_to(out, R"(,"current":{},"election_timeout_max_ms":{})", view.is_current,
-                 facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
-  append_doubt(view.doubt, reply.body);
-  append_machine(facts.runtime, reply.body);
-  append_memory(facts.memory, reply.body);
-  if (facts.with_recent) append_recent(facts.runtime.vitals(), reply.body);
-  fmt::format_to(out, R"(,"state_hash":"{:016x}","cluster":"{:016x}","incarnation":"{:016x}")",
-                 view.state_hash, view.cluster.value(), view.incarnation.value());
-  fmt::format_to(out, R"(,"version":"{}","pid":{},"uptime":{:.3f},"connections":{},"nodes":[)",
-                 kVesperVersion, ::getpid(), facts.uptime_seconds, facts.connections);
-  for (const std::string& node : book.client_lines()) {
-    if (!reply.body.ends_with('[')) reply.body += ',';
-    append_json_string(node, reply.body);
-  }
-  reply.body += "]}";
-  return reply;
+  json.add("cluster_version", versions.cluster).add("format", versions.format);
+  json.add("highest_version", kNewestVersion).add("current", view.is_current);
+  json.add("election_timeout_max_ms",
+           facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
+  json.add("doubt", doubt_json(view.doubt));
+  add_machine(facts.runtime, json);
+  add_memory(facts.memory, json);
+  if (facts.with_recent) add_recent(facts.runtime.vitals(), json);
+  json.add("state_hash", hash_digits(view.state_hash));
+  json.add("cluster", hash_digits(view.cluster.value()));
+  json.add("incarnation", hash_digits(view.incarnation.value()));
+  json.add("version", kVesperVersion).add("pid", ::getpid());
+  json.add("uptime", with_decimals(facts.uptime_seconds, 3)).add("connections", facts.connections);
+  return {.body = json.add("nodes", book.client_lines()).finish()};
 }
 
 }  // namespace vesper::net::api

@@ -1,15 +1,15 @@
 // Asks all members for their /status, for GET /cluster: a browser may only ask the node that its
-// page is from. However many pages are open, one survey runs at a time, on threads of its own, and
-// its result serves for a moment. Service owns it; only the loop's thread calls it.
+// page is from. However many pages are open, one survey runs at a time, and its result serves for a
+// moment. Router owns it; only the loop's thread calls it.
 #pragma once
 
 #include <functional>
-#include <future>
-#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "net/loop/event_loop.h"
+#include "core/base/json_object.h"
+#include "net/peers/client.h"
 
 namespace vesper::net {
 class Runtime;
@@ -17,26 +17,40 @@ class Runtime;
 
 namespace vesper::net::api {
 
-class Survey {
+class Survey : private Reactor::User {
  public:
-  explicit Survey(Runtime& runtime) : runtime_(runtime) {}
+  // Make it before the loop starts.
+  Survey(Runtime& runtime, PeerClient& client);
 
-  // `then` gets a JSON array with each member's id, address, standing, and status or null.
-  using Then = std::function<void(const std::string&)>;
+  // `then` gets an object with each member's id, address, standing, and status or null.
+  using Then = std::function<void(const std::vector<RawJson>&)>;
   void ask(Then then);
 
-  using Questions = std::map<std::string, std::shared_future<std::string>>;  // by address
-
  private:
+  struct Member {
+    NodeId id;
+    std::string address;
+    const char* standing;
+    std::string name;
+    std::string client_address;
+    std::optional<RawJson> status;
+  };
+
   void begin();
-  void end(std::string result);
+  void ask_member(const std::string& address);
+  void end_round() override;
+  LoopTime next_deadline() const override;
+  void on_stop() override {}
 
   Runtime& runtime_;
-  std::string result_;
+  PeerClient& client_;
+  std::vector<RawJson> result_;
   LoopTime fresh_until_;
   std::vector<Then> waiting_;
-  Questions questions_;        // only for the thread of running_
-  std::future<void> running_;  // its destructor waits for the thread
+  std::vector<Member> members_;
+  LoopTime ends_;  // at the latest
+  // Addresses. A resolver has no timeout of ours, so a request may outlast its survey.
+  std::set<std::string> unanswered_;
 };
 
 }  // namespace vesper::net::api

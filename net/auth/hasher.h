@@ -2,43 +2,31 @@
 // logins time out on a busy host. Only the loop's thread calls it.
 #pragma once
 
-#include <condition_variable>
-
 #include "core/service/environment.h"
+#include "net/auth/cryptography.h"
 #include "net/loop/event_loop.h"
+#include "net/loop/thread_pool.h"
 
 namespace vesper::net::auth {
 
+// It must outlive the loop's thread.
 class Hasher final : public service::PasswordHasher {
  public:
   // Called on the loop's thread.
   using OnHashed = std::function<void(const std::optional<service::Key>&)>;
 
-  Hasher(EventLoop& loop, OnHashed on_hashed)
-      : loop_(loop), on_hashed_(std::move(on_hashed)), thread_([this] { work(); }) {}
-  // Requires: the loop's thread has ended.
-  ~Hasher() override;
+  Hasher(EventLoop& loop, OnHashed on_hashed) : loop_(loop), on_hashed_(std::move(on_hashed)) {}
 
   void begin(const std::string& password, const std::string& salt) override {
-    hand_over({password, salt});
+    thread_.post([this, password, salt] {
+      loop_.post([this, key = slow_key(password, salt)] { on_hashed_(key); });
+    });
   }
 
  private:
-  struct Input {
-    std::string password;
-    std::string salt;
-    bool is_last = false;  // instead: the thread ends
-  };
-
-  void hand_over(Input input);
-  void work();
-
   EventLoop& loop_;
   const OnHashed on_hashed_;
-  std::mutex mutex_;
-  std::condition_variable has_next_;
-  std::optional<Input> next_;  // guarded by mutex_
-  std::thread thread_;
+  ThreadPool thread_{1};
 };
 
 }  // namespace vesper::net::auth

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstring>
 #include <utility>
+#include "net/disk/file_io.h"
 
 namespace vesper::net {
 
@@ -16,12 +17,6 @@ constexpr std::size_t kAhead = 2;  // chunks allocated in advance
 constexpr int kNamesMax = 100'000;
 
 static_assert(RecordFile::kChunkBytes >= node::kRecordingKeptBytes);
-
-Error system_error(const std::string& operation, const std::string& path, int error) {
-  const bool is_full = error == ENOSPC || error == EDQUOT;
-  return {is_full ? ErrorCode::kNoSpace : ErrorCode::kIo,
-          operation + " " + path + ": " + std::strerror(error)};
-}
 
 std::string numbered(const std::string& path, int number) {
   return number == 1 ? path : path + "." + std::to_string(number);
@@ -34,7 +29,7 @@ Result<std::unique_ptr<RecordFile>> RecordFile::create(const Options& options) {
     const std::string path = numbered(options.path, number);
     FileDescriptor file(::open(path.c_str(), O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, 0600));
     if (!file.is_open() && errno == EEXIST) continue;
-    if (!file.is_open()) return system_error("create", path, errno);
+    if (!file.is_open()) return room_error("create", path, errno);
     std::unique_ptr<RecordFile> made(
         new RecordFile(path, std::move(file), static_cast<std::size_t>(options.bytes_max)));
     if (const Status reserved = made->reserve(); !reserved.ok()) {
@@ -70,7 +65,7 @@ void RecordFile::end_thread() {
 Status RecordFile::reserve() {
   void* base = ::mmap(nullptr, chunks_max_ * kChunkBytes, PROT_NONE,
                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  if (base == MAP_FAILED) return system_error("reserve address space for", path_, errno);
+  if (base == MAP_FAILED) return room_error("reserve address space for", path_, errno);
   base_ = static_cast<std::byte*>(base);
   VESPER_TRY(prepare(0));
   ready_ = 1;
@@ -83,10 +78,10 @@ Status RecordFile::reserve() {
 Status RecordFile::prepare(std::size_t chunk) {
   const auto offset = static_cast<off_t>(chunk * kChunkBytes);
   const int error = ::posix_fallocate(file_.get(), offset, kChunkBytes);
-  if (error != 0) return system_error("allocate", path_, error);
+  if (error != 0) return room_error("allocate", path_, error);
   void* mapped = ::mmap(base_ + offset, kChunkBytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED,
                         file_.get(), offset);
-  if (mapped == MAP_FAILED) return system_error("map", path_, errno);
+  if (mapped == MAP_FAILED) return room_error("map", path_, errno);
   // Populates all pages now: later, each would cost the node's thread a page fault. Linux before
   // 5.14 cannot do this and populates them when they are written.
   [[maybe_unused]] const int result = ::madvise(mapped, kChunkBytes, MADV_POPULATE_WRITE);

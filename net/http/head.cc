@@ -5,6 +5,8 @@
 #include <charconv>
 #include <optional>
 
+#include "core/base/text.h"
+
 namespace vesper::net {
 
 namespace {
@@ -41,13 +43,6 @@ bool list_has(std::string_view list, std::string_view word) {
     list.remove_prefix(std::min(comma + 1, list.size()));
   }
   return false;
-}
-
-std::optional<std::uint64_t> number_of(std::string_view digits, int base) {
-  std::uint64_t number = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto read = std::from_chars(digits.data(), end, number, base);
-  return read.ec == std::errc() && read.ptr == end ? std::optional(number) : std::nullopt;
 }
 
 bool is_clean(std::string_view value) {
@@ -131,7 +126,7 @@ class Framing {
   Status content_length(std::string_view value) {
     if (length_) return invalid("two Content-Length headers");
     // Digits only: no sign, list or blank.
-    length_ = number_of(value, 10);
+    length_ = parse_integer<std::uint64_t>(value);
     return length_ ? Status() : invalid("a bad Content-Length");
   }
   Status transfer_encoding(std::string_view value) {
@@ -253,7 +248,7 @@ Result<std::uint64_t> parse_chunk_size(std::string_view line) {
   if (digits.empty() || digits.data() != line.data()) return invalid("a bad chunk size");
   if (!is_clean(line)) return invalid("a control character in a chunk's extension");
   if (digits.size() > 8) return Error{ErrorCode::kLimit, "a chunk is too large"};
-  const auto size = number_of(digits, 16);
+  const auto size = parse_integer<std::uint64_t>(digits, 16);
   if (!size) return invalid("a bad chunk size");
   return *size;
 }

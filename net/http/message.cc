@@ -31,10 +31,7 @@ const char* reason_of(int status) {
 }
 
 HttpReply error_reply(int status, std::string_view why) {
-  HttpReply reply{.status = status, .body = R"({"code":"fail","error":)"};
-  append_json_string(why, reply.body);
-  reply.body += '}';
-  return reply;
+  return {.status = status, .body = JsonBody("fail").add("error", why).finish()};
 }
 
 HttpReply overloaded_reply(std::string_view why) {

@@ -1,7 +1,8 @@
 #include "net/json/json.h"
 
 #include <array>
-#include <charconv>
+
+#include "core/base/text.h"
 
 namespace vesper::net {
 
@@ -13,23 +14,6 @@ constexpr std::string_view kMeanings = "\"\\/\b\f\n\r\t";
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
-}
-
-void append_utf8(unsigned code, std::string& out) {
-  const auto put = [&out](unsigned byte) { out.push_back(static_cast<char>(byte)); };
-  if (code < 0x80) return put(code);
-  if (code < 0x800) {
-    put(0xc0 | (code >> 6));
-  } else {
-    if (code < 0x10000) {
-      put(0xe0 | (code >> 12));
-    } else {
-      put(0xf0 | (code >> 18));
-      put(0x80 | ((code >> 12) & 0x3f));
-    }
-    put(0x80 | ((code >> 6) & 0x3f));
-  }
-  put(0x80 | (code & 0x3f));
 }
 
 // Well-formed UTF-8 sequences (Unicode standard, table 3-7): the length and the range of the second
@@ -211,9 +195,9 @@ bool JsonReader::read_string(std::string* decoded) {
 
 bool JsonReader::read_hex4(unsigned& unit) {
   const std::string_view digits = text_.substr(at_, 4);
-  const char* const end = digits.data() + digits.size();
-  const bool is_number = std::from_chars(digits.data(), end, unit, 16).ptr == end;
-  if (digits.size() < 4 || !is_number) return fail("\\u needs four hexadecimal digits");
+  const auto number = parse_integer<unsigned>(digits, 16);
+  if (digits.size() < 4 || !number) return fail("\\u needs four hexadecimal digits");
+  unit = *number;
   at_ += 4;
   return true;
 }
@@ -239,7 +223,7 @@ bool JsonReader::read_escape(std::string* decoded) {
     }
     code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
   }
-  if (decoded != nullptr) append_utf8(code, *decoded);
+  if (decoded != nullptr) append_code_point(code, *decoded);
   return true;
 }
 
@@ -313,6 +297,11 @@ bool append_json_escaped(std::string_view text, std::string& out) {
 
 bool is_plain_json(std::string_view text) {
   return plain_length(text) == text.size();
+}
+
+bool is_utf8(std::string_view text) {
+  std::string unused;
+  return append_json_escaped(text, unused);
 }
 
 void append_json_string(std::string_view text, std::string& out) {

@@ -1,4 +1,4 @@
-// JSON for the API: a strict reader (RFC 8259, UTF-8) and a writer for strings. The reader returns
+// JSON for the API: a strict reader (RFC 8259, UTF-8) and a writer. The reader returns
 // values as parts of the input, byte for byte, and never converts them. So numbers keep all their
 // digits and strings their spelling. (A library that checks the range of numbers rejects 1e400.)
 #pragma once
@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/json_object.h"
 #include "core/base/result.h"
 
 namespace vesper::net {
@@ -81,5 +82,13 @@ void append_json_string(std::string_view text, std::string& out);
 bool append_json_escaped(std::string_view text, std::string& out);
 // Whether it is ASCII that needs no escapes.
 bool is_plain_json(std::string_view text);
+bool is_utf8(std::string_view text);
+
+// For the API. It is valid JSON even if a string has bytes that are not UTF-8.
+struct JsonBody : JsonObject {
+  JsonBody() : JsonObject({.append_string = append_json_string}) {}
+  // vesper's own replies begin with their code.
+  explicit JsonBody(std::string_view code) : JsonBody() { add("code", code); }
+};
 
 }  // namespace vesper::net

@@ -7,7 +7,6 @@
 #include <openssl/rand.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "core/base/check.h"
@@ -65,11 +64,8 @@ std::optional<std::string_view> take(std::string_view& query, std::string_view n
 
 std::optional<NodeId> take_id(std::string_view& query, std::string_view name) {
   const std::string_view text = take(query, name).value_or(std::string_view());
-  std::uint32_t id = 0;
-  const char* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, id);
-  if (read.ec != std::errc() || read.ptr != end || id >= limits::kNodeIds) return std::nullopt;
-  return NodeId(id);
+  const auto id = parse_integer<std::uint32_t>(text);
+  return id && *id < limits::kNodeIds ? std::optional(NodeId(*id)) : std::nullopt;
 }
 
 }  // namespace

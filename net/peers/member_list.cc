@@ -5,7 +5,6 @@
 #include <rapidjson/error/en.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "core/base/hash.h"
@@ -29,36 +28,14 @@ Error invalid_list(const std::string& why) {
   return {ErrorCode::kInvalid, "invalid list of members: " + why};
 }
 
-void append_text_or_null(std::string_view text, std::string& out) {
-  if (text.empty()) {
-    out += "null";
-  } else {
-    append_json_string(text, out);
-  }
-}
-
-void append_urls(const char* name, const raft::Urls& urls, std::string& out) {
-  fmt::format_to(std::back_inserter(out), R"(,"{}":[)", name);
-  for (const std::string& url : urls)
-    append_json_string(url, &url == &urls.front() ? out : out += ',');
-  out += ']';
-}
-
-void append_member(const MemberList& list, const MemberLine& member, std::string& out) {
-  fmt::format_to(std::back_inserter(out), R"({{"id":{},"address":)", member.id.value());
-  append_text_or_null(member.address, out);
-  fmt::format_to(std::back_inserter(out), R"(,"standing":"{}","incarnation":)", member.standing);
-  append_text_or_null(member.incarnation, out);
-  if (!member.more_addresses.empty()) append_urls("more_addresses", member.more_addresses, out);
-  if (member.profile.is_named()) {
-    append_json_string(member.profile.name, out += R"(,"name":)");
-    append_urls("client_urls", member.profile.client_urls, out);
-  }
-  if (member.match) {
-    fmt::format_to(std::back_inserter(out), R"(,"match":{},"lag":{})", *member.match,
-                   *list.lag(member));
-  }
-  out += '}';
+void add_member(const MemberList& list, const MemberLine& member, JsonObject& json) {
+  json.object().add("id", member.id).add("address", null_if_empty(member.address));
+  json.add("standing", member.standing).add("incarnation", null_if_empty(member.incarnation));
+  if (!member.more_addresses.empty()) json.add("more_addresses", member.more_addresses);
+  if (member.profile.is_named())
+    json.add("name", member.profile.name).add("client_urls", member.profile.client_urls);
+  if (member.match) json.add("match", member.match).add("lag", list.lag(member));
+  json.end();
 }
 
 using Json = rapidjson::Value;
@@ -160,20 +137,14 @@ std::optional<std::uint64_t> MemberList::lag(const MemberLine& member) const {
 }
 
 std::string to_json(const MemberList& list) {
-  std::string json = R"({"code":"success","cluster":)";
-  append_json_string(list.cluster, json);
-  fmt::format_to(std::back_inserter(json),
-                 R"(,"index":{},"committed":{},"joint":{},"next":{},"leader":{},"leader_address":)",
-                 list.index, list.is_committed, list.is_joint, list.next_id,
-                 list.leader ? std::to_string(list.leader->value()) : "null");
-  append_text_or_null(list.leader_address, json);
-  if (!list.token_hash.empty()) append_json_string(list.token_hash, json += R"(,"token_hash":)");
-  fmt::format_to(std::back_inserter(json), R"(,"last":{},"members":[)", list.last);
-  for (const MemberLine& member : list.members) {
-    if (&member != &list.members.front()) json += ',';
-    append_member(list, member, json);
-  }
-  return json + "]}";
+  JsonBody json("success");
+  json.add("cluster", list.cluster).add("index", list.index).add("committed", list.is_committed);
+  json.add("joint", list.is_joint).add("next", list.next_id).add("leader", list.leader);
+  json.add("leader_address", null_if_empty(list.leader_address));
+  if (!list.token_hash.empty()) json.add("token_hash", list.token_hash);
+  json.add("last", list.last).array("members");
+  for (const MemberLine& member : list.members) add_member(list, member, json);
+  return json.finish();
 }
 
 Result<MemberList> parse_member_list(std::string_view json) {

@@ -22,8 +22,7 @@ std::array<std::string_view, 2> names_in(std::string_view protobuf) {
 
 // Clients could not read a list that has it.
 std::optional<RpcError> unless_utf8(std::string_view name) {
-  std::string escaped;
-  if (append_json_escaped(name, escaped)) return std::nullopt;
+  if (is_utf8(name)) return std::nullopt;
   return RpcError{Code::kInvalidArgument, "etcdserver: the name is not UTF-8"};
 }
 

@@ -3,7 +3,7 @@
 namespace vesper::net::etcd::database {
 
 BackgroundConverter::BackgroundConverter(std::unique_ptr<Converter> converter,
-                                         std::shared_ptr<TaskThread> thread)
+                                         std::shared_ptr<ThreadPool> thread)
     : converter_(std::move(converter)), thread_(std::move(thread)) {
   begin_step({});
 }

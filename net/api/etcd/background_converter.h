@@ -6,13 +6,14 @@
 
 #include "core/service/snapshot_converter.h"
 #include "net/api/etcd/database_converter.h"
-#include "net/loop/task_thread.h"
+#include "net/loop/thread_pool.h"
 
 namespace vesper::net::etcd::database {
 
 class BackgroundConverter final : public service::SnapshotConverter {
  public:
-  BackgroundConverter(std::unique_ptr<Converter> converter, std::shared_ptr<TaskThread> thread);
+  // Requires: the pool has only one thread.
+  BackgroundConverter(std::unique_ptr<Converter> converter, std::shared_ptr<ThreadPool> thread);
   ~BackgroundConverter() override;
 
   std::optional<std::uint64_t> wanted() const override { return wanted_; }
@@ -25,7 +26,7 @@ class BackgroundConverter final : public service::SnapshotConverter {
   void begin_step(ByteView blocks);
 
   std::shared_ptr<Converter> converter_;  // only the thread uses it
-  const std::shared_ptr<TaskThread> thread_;
+  const std::shared_ptr<ThreadPool> thread_;
   std::future<Result<Converter::Output>> step_;
   std::optional<std::uint64_t> wanted_;
   std::uint64_t left_ = 0;

@@ -1,7 +1,5 @@
 #include "net/api/etcd/errors.h"
 
-#include <fmt/core.h>
-
 #include "net/json/json.h"
 
 namespace vesper::net::etcd {
@@ -41,31 +39,29 @@ int http_status_of(Code code) {
   VESPER_UNREACHABLE();
 }
 
+std::string finish_with_stream_error(JsonObject& json, const service::RpcError& error) {
+  const int status = http_status_of(error.code);
+  json.object("error").add("grpc_code", static_cast<int>(error.code)).add("http_code", status);
+  return json.add("http_status", reason_of(status)).add("message", error.message).finish() + '\n';
+}
+
 }  // namespace
 
 HttpReply json_error(const service::RpcError& error) {
-  std::string text;
-  append_json_string(error.message, text);
-  return {.status = http_status_of(error.code),
-          .body = fmt::format(R"({{"error":{0},"message":{0},"code":{1}}})", text,
-                              static_cast<int>(error.code))};
+  JsonBody json;
+  json.add("error", error.message).add("message", error.message);
+  return {http_status_of(error.code), json.add("code", static_cast<int>(error.code)).finish()};
 }
 
 std::string json_stream_error(const service::RpcError& error) {
-  const int status = http_status_of(error.code);
-  std::string text =
-      fmt::format(R"({{"error":{{"grpc_code":{},"http_code":{},"http_status":"{}","message":)",
-                  static_cast<int>(error.code), status, reason_of(status));
-  append_json_string(error.message, text);
-  return text + "}}\n";
+  JsonBody json;
+  return finish_with_stream_error(json, error);
 }
 
 HttpReply json_stream_refusal(const service::RpcError& error) {
-  std::string text;
-  append_json_string(error.message, text);
-  return {.status = http_status_of(error.code),
-          .body = fmt::format(R"({{"message":{},"code":{},{})", text, static_cast<int>(error.code),
-                              json_stream_error(error).substr(1))};
+  JsonBody json;
+  json.add("message", error.message).add("code", static_cast<int>(error.code));
+  return {http_status_of(error.code), finish_with_stream_error(json, error)};
 }
 
 }  // namespace vesper::net::etcd

@@ -45,7 +45,7 @@ bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, L
 service::ChooseConverter converter_for(SnapshotForm form, const std::string& directory,
                                        Logger& logger) {
   if (form == SnapshotForm::kVesper) return nullptr;
-  const auto thread = std::make_shared<TaskThread>();
+  const auto thread = std::make_shared<ThreadPool>(std::size_t{1});
   return [form, directory, thread, &logger](const service::SnapshotToSave& snapshot) {
     return gets_database(snapshot, form, logger) ? std::make_unique<database::BackgroundConverter>(
                                                        make_converter(snapshot, directory), thread)
