@@ -138,6 +138,8 @@ def a_pod_that_lost_its_volume_rejoins_with_its_old_command(programs):
         pods.member(2, "add", "pod0", "--peer-urls", pods.peers[0][0])
         pods.start(0)
         pods.wait_voters(1, 2, 0)
+        # Until the joint configuration has ended, pod1 is still needed for a quorum.
+        wait_until(lambda: not any(pods.status(pod)["joint"] for pod in (0, 2)), "the promotion is complete")
         for pod in (0, 1):
             pods.kill(pod)
         pods.start(0)
