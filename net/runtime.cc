@@ -145,6 +145,12 @@ RequestId Runtime::submit(const node::Request& request) {
   return id;
 }
 
+void Runtime::report(node::MemoryPressure pressure) {
+  if (recorder_) recorder_->on_pressure(pressure);
+  node_->on_pressure(pressure);
+  is_fed_ = true;
+}
+
 void Runtime::note_sender(NodeId id, const std::string& line) {
   const Status noted = book_.note_sender(id, line);
   VESPER_CHECK(noted.ok());

@@ -109,6 +109,8 @@ class Runtime final : public service::Replica,
   void attach(service::Service& service, std::function<bool()> is_sending);
   RequestId new_request() { return last_request_ = last_request_.next(); }
   RequestId submit(const node::Request& request) override;
+  void report(node::MemoryPressure pressure) override;
+  kv::Revision compaction_horizon() const override { return node_->compaction_horizon(); }
   // Stores the address that another node sent about itself. Requires: it is valid.
   void note_sender(NodeId id, const std::string& line);
   void deliver(const SharedBytes& frame);

@@ -17,7 +17,7 @@ inline constexpr ClusterVersion kVersion1{1};
 inline constexpr ClusterVersion kVersion2{2};
 // Frames name their version, and the log tells every torn write from damage.
 inline constexpr ClusterVersion kVersion3{3};
-// The log has the commit index, and a restored cluster has a lineage.
+// The log has the commit index, every put carries the quota, and a restored cluster has a lineage.
 inline constexpr ClusterVersion kVersion4{4};
 // The highest that this program reads.
 inline constexpr ClusterVersion kNewestVersion = kVersion4;

@@ -23,4 +23,11 @@ struct MemoryUse {
   std::uint64_t store() const { return keys + history + compacted; }
 };
 
+// What only the node's owner knows about the memory of their process.
+struct MemoryPressure {
+  bool has_unread_replies = false;  // so many that they have used up their share
+  std::uint64_t fragmentation = 0;  // free, but only for objects of the size of its neighbours
+  bool operator==(const MemoryPressure&) const = default;
+};
+
 }  // namespace vesper::node

@@ -155,6 +155,10 @@ void Node::on_disk_done(storage::DiskDone done) {
   }
 }
 
+void Node::on_pressure(MemoryPressure pressure) {
+  if (running_) running_->driver().on_pressure(pressure);
+}
+
 // --- The turn ---
 
 void Node::run_turn() {
@@ -224,6 +228,10 @@ Result<raft::Log> Node::read_whole_log() const {
 
 NodeCounts Node::counts() const {
   return running_ ? running_->driver().counts() : NodeCounts();
+}
+
+kv::Revision Node::compaction_horizon() const {
+  return running_->driver().compaction_horizon();
 }
 
 Versions Node::versions() const {

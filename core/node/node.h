@@ -99,6 +99,8 @@ class Node final : public FrameSink, public Reporter {
   // are within limits.h; in `once`, session and number are not 0.
   void on_request(RequestId id, const Request& request);
   void on_disk_done(storage::DiskDone done);
+  // It counts until the next call. A node that is still forming ignores it.
+  void on_pressure(MemoryPressure pressure);
 
   void run_turn();
 
@@ -122,6 +124,8 @@ class Node final : public FrameSink, public Reporter {
   Versions versions() const;
   MemoryUse memory() const;
   NodeCounts counts() const;
+  // Earlier revisions may soon be compacted automatically. Requires: machine().
+  kv::Revision compaction_horizon() const;
 
   // --- For Forming and Running ---
 

@@ -10,7 +10,7 @@ bool Proposer::propose_own(const kv::Operation& operation, Instant now) {
   std::vector<std::byte> bytes, command;
   kv::encode_operation(operation, bytes);
   kv::encode_call({.operation = bytes}, command);
-  return !propose(command, now);
+  return !propose({command}, now);
 }
 
 }  // namespace vesper::node

@@ -14,12 +14,18 @@ struct Answers {
   void add(RequestId request, Answer answer);
 };
 
+struct Proposal {
+  ByteView command;
+  bool has_put = false;  // so it needs memory
+};
+
 // Requires: this node is the leader.
 class Proposer {
  public:
   virtual ~Proposer() = default;
-  // Appends the command to the log, or returns why not.
-  virtual std::optional<Answer> propose(ByteView command, Instant now) = 0;
+  // Appends the command to the log, or returns why not. Requires: the command is valid. Once
+  // committed, an invalid one would stop every member.
+  virtual std::optional<Answer> propose(Proposal proposal, Instant now) = 0;
   // True: it will be committed, or this node's term as the leader ends.
   bool propose_own(const kv::Operation& operation, Instant now);
 };

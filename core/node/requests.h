@@ -115,22 +115,13 @@ struct ReadSnapshot {
 struct RaiseVersion {
   std::uint64_t to = 0;  // 0: the newest
 };
-// Unread replies have used up their memory, or have room again. Answered with Cancelled.
-struct DelayLongReads {
-  bool is_on = false;
-};
-// So much memory is free, but only for objects of the size of its neighbours. Answered with
-// Cancelled.
-struct ReportFragmentation {
-  std::uint64_t bytes = 0;
-};
 // The process is about to end: the log records how far the node has applied it.
 struct PrepareStop {};
 
-using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
-                             MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream,
-                             CloseStream, Watch, Unwatch, Poll, WantProgress, MoveMember,
-                             RaiseVersion, DelayLongReads, ReportFragmentation, PrepareStop>;
+using Request =
+    std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
+                 MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
+                 Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion, PrepareStop>;
 
 // --- Results ---
 

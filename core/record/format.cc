@@ -40,7 +40,8 @@ const char* record_name(RecordKind kind) {
                                            "a list of members",
                                            "an event for the log",
                                            "the end of a turn",
-                                           "the end of the process"};
+                                           "the end of the process",
+                                           "a report of memory pressure"};
   const auto place = static_cast<std::size_t>(kind);
   return place < std::size(kNames) ? kNames[place] : "an unknown record";
 }

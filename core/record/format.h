@@ -52,8 +52,9 @@ enum class RecordKind : std::uint8_t {
   kAnswered = 13,
   kMet = 14,
   kTold = 15,
-  kTurnEnd = 16,  // number mask, for each field of Seen that changed: number, zigzag of the change
-  kEnd = 17,      // the run ended by itself or on request
+  kTurnEnd = 16,   // number mask, for each field of Seen that changed: number, zigzag of the change
+  kEnd = 17,       // the run ended by itself or on request
+  kPressure = 18,  // a number for each field of MemoryPressure
 };
 // A readable name: "a request", "a reading of the clock".
 const char* record_name(RecordKind kind);

@@ -118,7 +118,7 @@ RecordKind RecordingReader::next() {
     return kind;
   }
   ++number_;
-  if (kind == RecordKind::kNone || kind > RecordKind::kEnd) {
+  if (kind == RecordKind::kNone || kind > RecordKind::kPressure) {
     refuse();
     return RecordKind::kNone;
   }

@@ -63,6 +63,12 @@ void Recorder::on_disk_done(const storage::DiskDone& done) {
   write(RecordKind::kDiskDone);
 }
 
+void Recorder::on_pressure(MemoryPressure pressure) {
+  out_.varint(pressure.has_unread_replies ? 1 : 0);
+  out_.varint(pressure.fragmentation);
+  write(RecordKind::kPressure);
+}
+
 Instant Recorder::now() const {
   const Instant now = to_.clock.now();
   // Never negative, because the clock never goes back. If it did, so would the replay.

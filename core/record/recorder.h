@@ -35,6 +35,7 @@ class Recorder final : private Clock,
   void on_message(const SharedBytes& frame);
   void on_request(RequestId id, const Request& request);
   void on_disk_done(const storage::DiskDone& done);
+  void on_pressure(MemoryPressure pressure);
   void begin_turn();
   // The turn is over. Pass the results of Node::view and Node::next_deadline.
   void seen(const NodeView& view, Instant deadline);

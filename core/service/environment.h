@@ -31,7 +31,7 @@ struct Config {
   // Of tokens, and of logins; at least 4. Those that are forgotten are proved again when they come.
   std::size_t remembered_max = std::size_t{16} * 1024;
   ChooseConverter choose_converter;                    // optional
-  std::uint64_t (*measure_fragmentation)() = nullptr;  // optional, for node::ReportFragmentation
+  std::uint64_t (*measure_fragmentation)() = nullptr;  // optional, for node::MemoryPressure
 };
 
 // The node behind the service.
@@ -40,6 +40,9 @@ class Replica {
   virtual ~Replica() = default;
   // Returns a new id. Service::on_answer gets the answer in one of the node's next turns.
   virtual RequestId submit(const node::Request& request) = 0;
+  // Also causes a turn.
+  virtual void report(node::MemoryPressure pressure) = 0;
+  virtual kv::Revision compaction_horizon() const = 0;
   virtual const node::NodeView& view() const = 0;
   virtual node::MemoryUse memory() const = 0;
   // Both are null until the cluster is formed.

@@ -34,6 +34,7 @@ class NodeClient {
   }
   void expect(RequestId id, Then then);
 
+  void report(node::MemoryPressure pressure) { replica_.report(pressure); }
   void on_answer(RequestId id, const node::Answer& answer);
   bool has_due() const { return !due_.empty(); }
   void run();

@@ -97,7 +97,7 @@ void Service::run() {
   node_.run();
   timers_.run();
   limit_results();
-  report_fragmentation();
+  report_pressure();
   if (!is_prepare_due()) return;
   is_prepared_ = true;
   node_.ask(node::PrepareStop(), [](const node::Answer&) {});
@@ -118,23 +118,22 @@ void Service::limit_results() {
     const std::uint64_t room = plan_.store(use.keys) + plan_.compacted();
     results_.shed(freed(), room - std::min(room, use.store() + use.snapshots), use.reads > 0);
   }
-  if (delays_reads_ == results_.is_full()) return;
-  delays_reads_ = results_.is_full();
-  node_.ask(node::DelayLongReads{delays_reads_});
 }
 
-void Service::report_fragmentation() {
+void Service::report_pressure() {
   constexpr Duration kInterval = Duration::milliseconds(250);
   constexpr std::uint64_t kPrecision = std::uint64_t{4} << 20;
   const auto measure = context_.config.measure_fragmentation;
-  if (measure == nullptr || timers_.now() < measure_at_ || !context_.replica.store()) return;
-  measure_at_ = timers_.now() + kInterval;
-  const std::uint64_t bytes = measure() / kPrecision * kPrecision;
-  if (std::exchange(fragmentation_, bytes) != bytes) node_.ask(node::ReportFragmentation{bytes});
+  node::MemoryPressure current{results_.is_full(), pressure_.fragmentation};
+  if (measure != nullptr && timers_.now() >= measure_at_ && context_.replica.store()) {
+    measure_at_ = timers_.now() + kInterval;
+    current.fragmentation = measure() / kPrecision * kPrecision;
+  }
+  if (std::exchange(pressure_, current) != current && !node_.has_stopped()) node_.report(current);
 }
 
 Instant Service::next_deadline() const {
-  if (node_.has_due() || delays_reads_ != results_.is_full() || is_prepare_due())
+  if (node_.has_due() || pressure_.has_unread_replies != results_.is_full() || is_prepare_due())
     return timers_.now();
   return std::min(timers_.next_deadline(), is_draining() ? phase_ends_ : Instant::never());
 }

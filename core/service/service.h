@@ -72,14 +72,13 @@ class Service {
   std::shared_ptr<Handler> find(CallId id) const;
   bool is_prepare_due() const;
   void limit_results();
-  void report_fragmentation();
+  void report_pressure();
 
   const Duration start_time_;
   const MemoryPlan plan_;
   UnreadResults results_;
   Instant shed_at_;
-  bool delays_reads_ = false;        // as the node was told
-  std::uint64_t fragmentation_ = 0;  // the same
+  node::MemoryPressure pressure_;  // as the node was told
   Instant measure_at_;
   Phase phase_ = Phase::kStarting;
   Instant phase_ends_ = Instant::never();  // at the latest

@@ -201,27 +201,15 @@ class WatchHandler final : public StreamHandler {
   // --- Quiet watchers. After a broken connection, a client continues at the last revision that it
   // has heard. So it hears a new one, even unasked, before automatic compaction removes that ---
 
-  Duration sample_time() const { return context_.store_options.history_time / 5; }
-
   void plan_history_check() {
-    const Duration time = sample_time();
+    const Duration time = context_.store_options.history_time / 5;
     history_check_.set(time == Duration() ? kHistoryCheckTime : std::min(time, kHistoryCheckTime),
                        [this] { check_history(); });
   }
 
   void check_history() {
     if (is_over() || watchers_.empty() || store() == nullptr) return;
-    const kv::Table& keys = store()->keys();
-    const Instant now = context_.timers.now();
-    if (sample_time() != Duration() && now - sampled_at_ >= sample_time()) {
-      sampled_at_ = now;
-      at_risk_ = std::max(at_risk_, std::exchange(sample_, keys.revision()));
-    }
-    const auto kept = static_cast<kv::Revision>(context_.store_options.history_revisions);
-    if (kept != 0 && keys.revision() > kept / 2)
-      at_risk_ = std::max(at_risk_, keys.revision() - kept / 2);
-    const std::uint64_t safe = context_.replica.memory().history_max / 2;
-    if (keys.history_memory() > safe) at_risk_ = std::max(at_risk_, keys.compaction_for(safe));
+    at_risk_ = std::max(at_risk_, context_.replica.compaction_horizon());
     if (least_told_ < at_risk_) tell(node::WantProgress{stream()});
     plan_history_check();
   }
@@ -243,8 +231,6 @@ class WatchHandler final : public StreamHandler {
   std::map<node::WatchId, bool> is_quiet_;  // of those that want notices: no event since the last
   Instant noticed_at_ = context_.timers.now();
   Timers::Timer history_check_{context_.timers};
-  Instant sampled_at_ = noticed_at_;
-  kv::Revision sample_ = 0;              // the node's revision at that time
   kv::Revision at_risk_ = 0;             // earlier revisions may soon be compacted
   kv::Revision least_told_ = INT64_MAX;  // every watcher has heard of this revision
   node::WatchId next_id_ = 0;

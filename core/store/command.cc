@@ -18,6 +18,7 @@ constexpr std::uint8_t kCall = 8;
 constexpr std::uint8_t kPutBy = 9;
 constexpr std::uint8_t kRaise = 10;
 constexpr std::uint8_t kCallWithHistory = 11;
+constexpr std::uint8_t kPutWithQuota = 12;
 constexpr std::size_t kPutHeaderBytes = 5;
 constexpr std::size_t kOnceBytes = 16;
 static_assert(kPutHeaderBytes + kOnceBytes + limits::kKeyBytes + limits::kValueBytes <=
@@ -41,7 +42,8 @@ Caller read_caller(ByteReader& in) {
 }  // namespace
 
 void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
-                const std::optional<IdempotencyKey>& once, Form form, Caller caller) {
+                const std::optional<IdempotencyKey>& once, Form form, Caller caller,
+                std::uint64_t memory_max) {
   VESPER_CHECK(!key.empty());
   VESPER_CHECK(key.size() <= limits::kKeyBytes);
   VESPER_CHECK(value.size() <= limits::kValueBytes);
@@ -49,6 +51,10 @@ void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
 
   out.reserve(out.size() + kPutHeaderBytes + kOnceBytes + key.size() + value.size());
   ByteWriter writer(out);
+  if (memory_max != 0) {
+    writer.u8(kPutWithQuota);
+    writer.varint(memory_max);
+  }
   if (!caller.user.empty()) {
     writer.u8(kPutBy);
     write_caller(caller, writer);
@@ -103,6 +109,11 @@ Result<PutCommand> decode_put(ByteView payload) {
   ByteReader in(payload);
   PutCommand put;
   std::uint8_t operation = in.u8();
+  if (operation == kPutWithQuota) {
+    put.memory_max = in.varint();
+    operation = in.u8();
+    if (put.memory_max == 0) return invalid("a quota of 0");
+  }
   if (operation == kPutBy) {
     put.caller = read_caller(in);
     operation = in.u8();

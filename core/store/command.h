@@ -12,6 +12,7 @@
 //   u8 9  a put by a user:      the caller as above, then a command 1, 2, 6 or 7
 //   u8 10 raises the cluster version: u32 the version, 3 or more
 //   u8 11 a call, from version 3 on: varint history_max, then as 8 without its first byte
+//   u8 12 a put, from version 4 on: varint memory_max, not 0, then a command 1, 2, 6, 7 or 9
 // Logs hold these bytes: a number keeps its meaning for ever (core/FORMATS.md).
 #pragma once
 
@@ -41,6 +42,7 @@ struct PutCommand {
   std::optional<IdempotencyKey> once;
   Form form = Form::kJson;
   Caller caller;
+  std::uint64_t memory_max = 0;  // as in CallCommand
 };
 
 // The node at which a client waits for a write (origins.h).
@@ -69,7 +71,7 @@ std::string describe(const CallCommand& call);
 // the session and the number of `once` are not 0.
 void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
                 const std::optional<IdempotencyKey>& once = std::nullopt, Form form = Form::kJson,
-                Caller caller = {});
+                Caller caller = {}, std::uint64_t memory_max = 0);
 void encode_register(std::vector<std::byte>& out, OwnerId owner = OwnerId());
 void encode_check_point(std::vector<std::byte>& out);
 void encode_raise(ClusterVersion to, std::vector<std::byte>& out);

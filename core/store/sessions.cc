@@ -57,7 +57,7 @@ void Sessions::open(Index index, OwnerId owner) {
   sum_ += use_hash(id, index) + owner_hash(id, owner);
 }
 
-Verdict Sessions::judge(Index index, IdempotencyKey once, std::uint64_t body) {
+Verdict Sessions::judge(Index index, IdempotencyKey once, std::uint64_t body, bool fits) {
   VESPER_CHECK(once.session != SessionId() && once.number != RequestNumber());
   const auto session = sessions_.find(once.session);
   if (session == sessions_.end()) {
@@ -75,6 +75,7 @@ Verdict Sessions::judge(Index index, IdempotencyKey once, std::uint64_t body) {
   if (at != kept.end() && kept.back().number.value() - once.number.value() >= bounds_.numbers) {
     return Verdict::kBelowWindow;
   }
+  if (!fits) return Verdict::kNoSpace;
   keep(session, at, {once.number, body});
   return Verdict::kApplied;
 }

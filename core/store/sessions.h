@@ -40,6 +40,7 @@ enum class Verdict : std::uint8_t {
   kNeverIssued,
   kDenied,   // by the access rules, before the session is looked at
   kStopped,  // by an alarm, also before that
+  kNoSpace,  // by the quota; the number stays unused
 };
 // True for kOtherBody to kNeverIssued.
 bool is_refusal(Verdict verdict);
@@ -64,7 +65,8 @@ class Sessions {
   void open(Index index, OwnerId owner = OwnerId());
   // Decides whether the put at `index` takes effect. kApplied: it does, and its number is kept.
   // `body` is pair_hash of its key and value. Requires: as open; session and number are not 0.
-  Verdict judge(Index index, IdempotencyKey once, std::uint64_t body);
+  // A put that does not fit is still recognised as a retry.
+  Verdict judge(Index index, IdempotencyKey once, std::uint64_t body, bool fits = true);
 
   // Whether the session exists, and has another owner.
   bool is_foreign(SessionId id, OwnerId owner) const {

@@ -20,7 +20,11 @@ bool StateMachine::may_begin(ByteView payload) const {
   if (is_check_point(payload) || keys.unlisted_memory() >= limits::kUnlistedMemory) return false;
   if (is_call(payload)) return true;  // its execution knows whether to wait
   const auto put = decode_put(payload);
-  return !put.ok() || !keys.is_swept(as_text(put.value().key));
+  if (!put.ok()) return true;
+  const std::string_view key = as_text(put.value().key);
+  const std::size_t value_bytes = payload.size() - put.value().value_offset;
+  return !keys.is_swept(key) &&
+         store_.check_quota(put.value().memory_max, key, value_bytes) != Quota::kUndecided;
 }
 
 Result<Verdict> StateMachine::begin(Index index, const SharedBytes& payload) {
@@ -56,12 +60,15 @@ Result<Verdict> StateMachine::begin_command(const Entry& entry, PutCommand& put)
   if (store_.users().is_enabled() && !is_allowed(put)) return Verdict::kDenied;
   if (!store_.alarms().raised().empty()) return Verdict::kStopped;
   const ByteView value = payload.view().subspan(put.value_offset);
+  const Quota quota = store_.check_quota(put.memory_max, as_text(put.key), value.size());
+  VESPER_CHECK(quota != Quota::kUndecided);
   if (put.once) {
     const std::uint64_t body = pair_hash(put.key, value) + (put.form == Form::kText ? 1 : 0);
-    const Verdict verdict = sessions_.judge(index, *put.once, body);
+    const Verdict verdict = sessions_.judge(index, *put.once, body, quota == Quota::kWithin);
     // Dissertation section 6.3: a number that was processed is not processed again.
     if (verdict != Verdict::kApplied) return verdict;
   }
+  if (quota == Quota::kExceeded) return Verdict::kNoSpace;
   KeyValue fields{.key = as_text(put.key), .value = as_text(value), .form = put.form};
   if (version_ == kVersion1) {
     put_of_version_1(fields.key, fields.value, store_);

@@ -50,6 +50,9 @@ class Store {
     if (more == 0 || memory() + more <= memory_max) return Quota::kWithin;
     return keys_.is_sweeping() ? Quota::kUndecided : Quota::kExceeded;
   }
+  Quota check_quota(std::uint64_t memory_max, std::string_view key, std::size_t value_bytes) const {
+    return check_quota(memory_max, 1, [&] { return growth(key, value_bytes); });
+  }
 
   // --- Changes of keys. They get the next revision, and are invisible until commit() ---
 

@@ -88,6 +88,7 @@ std::string why_refused(const ClientKey& once, kv::Verdict verdict) {
     case kv::Verdict::kNone:
     case kv::Verdict::kDenied:
     case kv::Verdict::kStopped:
+    case kv::Verdict::kNoSpace:
     case kv::Verdict::kApplied:
     case kv::Verdict::kRepeated:
       break;

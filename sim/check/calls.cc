@@ -72,20 +72,28 @@ void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft
                    model_.now(), is_denied);
     }
   }
+  const auto report_put = [&](const char* what) {
+    violations_.report("store-model", fmt::format("the put of entry {} {}", last().value(), what),
+                       {.nodes = {view.id}, .entries = {last()}, .witnesses = {{last(), what}}});
+  };
   const bool has_alarm = !model_.alarms(model_.now()).empty();
   if (has_alarm != (applied.verdict == kv::Verdict::kStopped) && !is_denied &&
       entry.kind() == raft::EntryKind::kCommand && kv::decode_put(entry.payload()).ok()) {
-    const char* const what = has_alarm ? "passes an alarm" : "is stopped without an alarm";
-    violations_.report("store-model", fmt::format("the put of entry {} {}", last().value(), what),
-                       {.nodes = {view.id}, .entries = {last()}, .witnesses = {{last(), what}}});
+    report_put(has_alarm ? "passes an alarm" : "is stopped without an alarm");
   }
-  if (applied.verdict != kv::Verdict::kApplied || kv::registers(entry.payload())) return;
+  const bool lacks_space = applied.verdict == kv::Verdict::kNoSpace;
+  if ((applied.verdict != kv::Verdict::kApplied && !lacks_space) || kv::registers(entry.payload()))
+    return;
   if (const auto call = kv::decode_call(entry.payload())) {
     call->origin ? apply_write(at, view.id, *call) : apply_upkeep(at, view.id, call->operation);
   } else {
     const kv::PutCommand put = kv::decode_put(entry.payload()).value();
-    model_.put(as_text(put.key), as_text(entry.payload().subspan(put.value_offset)), put.form);
-    tell_change(at, {kv::Put{as_text(put.key)}});
+    const bool fits =
+        model_.put({as_text(put.key), as_text(entry.payload().subspan(put.value_offset))}, put.form,
+                   std::min(memory_max_, put.memory_max));
+    if (fits == lacks_space && !altered_.is_altered(view.id))
+      report_put(fits ? "is refused, although it fits" : "exceeds the quota");
+    if (fits) tell_change(at, {kv::Put{as_text(put.key)}});
   }
   moments_.back() = model_.now();
   if (view.keys == model_.keys() || altered_.is_altered(view.id)) return;

@@ -214,6 +214,7 @@ void Marker::on_applied(Instant, const node::NodeView& view, const raft::Entry& 
     case kv::Verdict::kNone:
     case kv::Verdict::kDenied:
     case kv::Verdict::kStopped:
+    case kv::Verdict::kNoSpace:
     case kv::Verdict::kApplied:
       return;
     case kv::Verdict::kRepeated:

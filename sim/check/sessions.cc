@@ -78,6 +78,8 @@ std::string SessionChecker::why_wrong(kv::IdempotencyKey once, std::uint64_t bod
       return issued_.count(once.session) == 0
                  ? std::string()
                  : "is refused as never issued, but its session was issued";
+    case kv::Verdict::kNoSpace:
+      return is_applied ? "is refused for lack of space, but was applied before" : "";
     case kv::Verdict::kNone:
     case kv::Verdict::kDenied:
     case kv::Verdict::kStopped:

@@ -112,9 +112,16 @@ std::optional<kv::Failure> StoreModel::stopped_by_alarm(const kv::Operation& ope
   return std::nullopt;
 }
 
-void StoreModel::put(std::string_view key, std::string_view value, kv::Form form) {
+bool StoreModel::put(const kv::Put& put, kv::Form form, std::uint64_t memory_max) {
+  if (memory_max > 0 &&
+      memory_ + kv::kRecordOverhead + put.key.size() + put.value.size() > memory_max) {
+    std::uint64_t growth = 0;
+    check(kv::Operation{put}, now_, growth);
+    if (growth > 0 && memory_ + growth > memory_max) return false;
+  }
   Run run{now_};
-  add({.key = key, .value = value, .form = form}, run);
+  add({.key = put.key, .value = put.value, .form = form}, run);
+  return true;
 }
 
 // --- Looking ---

@@ -30,8 +30,8 @@ class StoreModel {
   // Ask this first, unless the operation is a node's own.
   std::optional<kv::Failure> refusal(const kv::Operation& operation, kv::Caller caller,
                                      Moment at) const;
-  // Of /request.
-  void put(std::string_view key, std::string_view value, kv::Form form);
+  // Of /request. False: it does not fit.
+  bool put(const kv::Put& put, kv::Form form, std::uint64_t memory_max);
   // Both revisions are included.
   std::vector<kv::Event> events(const kv::Interest& interest, kv::Revision from,
                                 kv::Revision to) const;

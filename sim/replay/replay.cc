@@ -64,6 +64,9 @@ void go_on(RecordKind kind, node::Node& node, ReplayWorld& world) {
     case RecordKind::kDiskDone:
       if (storage::DiskDone done; world.take_done(done)) node.on_disk_done(std::move(done));
       return;
+    case RecordKind::kPressure:
+      if (node::MemoryPressure pressure; world.take_pressure(pressure)) node.on_pressure(pressure);
+      return;
     case RecordKind::kTurn:
       world.turn_begins();
       node.run_turn();

@@ -184,6 +184,14 @@ bool ReplayWorld::take_request(RequestId& id, node::Request& request) {
   return true;
 }
 
+bool ReplayWorld::take_pressure(node::MemoryPressure& pressure) {
+  ByteReader& in = reader_.fields();
+  pressure = {in.varint() != 0, in.varint()};
+  if (!in.ok()) return refuse();
+  if (options_.trace != nullptr) line("<", node::record_name(node::RecordKind::kPressure));
+  return true;
+}
+
 bool ReplayWorld::take_done(storage::DiskDone& done) {
   ByteReader& in = reader_.fields();
   const std::uint64_t lane = in.varint();

@@ -36,6 +36,7 @@ class ReplayWorld final : public node::Network,
   bool opened(const Status& status);
   bool take_frame(SharedBytes& frame);
   bool take_request(RequestId& id, node::Request& request);
+  bool take_pressure(node::MemoryPressure& pressure);
   bool take_done(storage::DiskDone& done);
   void turn_begins();
   void turn_ended(const node::NodeView& view, Instant deadline);

@@ -107,11 +107,7 @@ struct RequestText {
     return fmt::format("unwatch {}", end.id);
   }
   std::string operator()(const node::Poll&) const { return "poll"; }
-  std::string operator()(const node::ReportFragmentation&) const { return "report fragmentation"; }
   std::string operator()(const node::PrepareStop&) const { return "prepare stop"; }
-  std::string operator()(const node::DelayLongReads& delay) const {
-    return delay.is_on ? "delay long reads" : "resume long reads";
-  }
   std::string operator()(const node::WantProgress&) const { return "want progress"; }
 };
 
@@ -171,6 +167,8 @@ const char* verdict_text(kv::Verdict verdict) {
       return ", refused: expired";
     case kv::Verdict::kNeverIssued:
       return ", refused: never issued";
+    case kv::Verdict::kNoSpace:
+      return ", refused: no space";
     case kv::Verdict::kStopped:
       return ", stopped by an alarm";
     case kv::Verdict::kDenied:

@@ -38,6 +38,8 @@ class Server final : public Frontend,
 
  private:
   RequestId submit(const node::Request& request) override;
+  void report(node::MemoryPressure pressure) override { world_.report(id_, pressure); }
+  kv::Revision compaction_horizon() const override { return world_.node(id_).compaction_horizon(); }
   const node::NodeView& view() const override { return world_.view(id_); }
   node::MemoryUse memory() const override { return world_.node(id_).memory(); }
   const kv::Store* store() const override;

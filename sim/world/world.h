@@ -181,6 +181,10 @@ class World : private WorldImpl {
   // Gives the request to a running node, between its turns. Another turn follows.
   RequestId submit(NodeId to, const node::Request& request);
   RequestId new_request_id();
+  void report(NodeId id, node::MemoryPressure pressure) {
+    member(id).node->on_pressure(pressure);
+    wake(id);
+  }
   void wake(NodeId id) { plan_turn(member(id)); }
   // Ends a graceful stop, between turns.
   void exit(NodeId id);

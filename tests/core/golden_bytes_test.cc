@@ -112,6 +112,10 @@ TEST_CASE("every command has its bytes") {
          encode_call({{}, 6, as_bytes("\4\11"), {}, 7}, out);
        }),
        "0b 07 00 06 00 00 0409"},
+      {bytes_of([](Bytes& out) {
+         encode_put(as_bytes("k"), as_bytes("1"), out, {}, Form::kJson, {}, 6);
+       }),
+       "0c 06 01 01000000 6b 31"},
   };
   std::set<std::size_t> commands;
   for (const auto& row : rows) {

@@ -28,7 +28,7 @@ struct Ports : Clock, Proposer, FrameSink, Reporter {
   }
 
   Instant now() const override { return {}; }
-  std::optional<Answer> propose(ByteView, Instant) override { return Rejected(); }
+  std::optional<Answer> propose(Proposal, Instant) override { return Rejected(); }
   void send_frame(NodeId to, FrameBody body) override {
     forwarded[to] = as_text(std::get<Forward>(body).command.view());
   }
@@ -94,8 +94,8 @@ TEST_CASE_FIXTURE(Ports, "a quiet poll ends after the interval for progress noti
 
 TEST_CASE_FIXTURE(Ports, "a leader compacts to the kept number of revisions every five minutes") {
   struct Commands : Proposer {
-    std::optional<Answer> propose(ByteView command, Instant) override {
-      list.emplace_back(as_text(command));
+    std::optional<Answer> propose(Proposal proposal, Instant) override {
+      list.emplace_back(as_text(proposal.command));
       return std::nullopt;
     }
     std::vector<std::string> list;
@@ -132,7 +132,8 @@ TEST_CASE_FIXTURE(Ports, "a leader compacts to the kept number of revisions ever
 TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, until its timeout") {
   Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
                 Random(1));
-  writes.add(RequestId(1), encoded({kv::Put{"k", "v"}}), {});
+  writes.add(RequestId(1),
+             {Writes::Kind::kCall, encoded({kv::Put{"k", "v"}}), options.call_timeout});
 
   writes.send(now());
   follow(NodeId(2), Term(2));

@@ -45,6 +45,8 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   RequestId relay(NodeId, const node::Request& change, const Authorization&) override {
     return submit(change);
   }
+  void report(node::MemoryPressure) override {}
+  kv::Revision compaction_horizon() const override { return 0; }
   RequestId submit(const node::Request& request) override {
     asked.push_back(request);
     return RequestId(asked.size());

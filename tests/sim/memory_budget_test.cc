@@ -34,7 +34,7 @@ TEST_CASE("fragmentation at a voter lowers the limit of all, until it is gone") 
   run(world, 3000);
 
   for (const auto& [fragmented, keys] : {std::pair(24U, 80U), {124, 30}, {900, 8}, {0, 80}}) {
-    world.submit({}, node::ReportFragmentation{fragmented * kMebibyte});
+    world.report({}, {.fragmentation = fragmented * kMebibyte});
     run(world, 2000);
     for (std::uint32_t id = 0; id < 3; ++id)
       CHECK(world.node(NodeId(id)).memory().keys_max / kMebibyte == std::uint64_t{keys});

@@ -53,4 +53,17 @@ void AutoCompactor::compact(Instant now) {
   leading_->compaction = in_.raft.log().last_index();
 }
 
+// The three limits of `compact`, each with a margin.
+kv::Revision AutoCompactor::horizon() const {
+  const kv::Table& keys = in_.store.keys();
+  kv::Revision horizon = old_revision_;
+  for (const auto& [at, revision] : revisions_) {
+    if (revisions_.back().first - at >= in_.options.history_time / 5) horizon = revision;
+  }
+  const auto kept = static_cast<kv::Revision>(in_.options.history_revisions);
+  if (kept != 0) horizon = std::max(horizon, keys.revision() - kept / 2);
+  const std::uint64_t safe = in_.budget.history_max() / 2;
+  return keys.history_memory() > safe ? std::max(horizon, keys.compaction_for(safe)) : horizon;
+}
+
 }  // namespace vesper::node

@@ -30,6 +30,8 @@ class AutoCompactor {
   // A client's compaction was applied, or came too late. While they come regularly, the client
   // decides how old the history gets.
   void on_client_compaction(Instant now);
+  // Earlier revisions may soon be compacted, by any leader with the same options.
+  kv::Revision horizon() const;
 
  private:
   // What a node knows only while it leads.

@@ -62,9 +62,11 @@ std::optional<kv::Failure> MemoryBudget::early_refusal(const kv::Operation& oper
   return kv::copy_refusal(kv::copy_cost(operation, table()), table(), history_max());
 }
 
-bool MemoryBudget::reserve_copies(const kv::Operation& operation, Index applied) {
-  if (in_.machine.version() >= kVersion3) return true;
-  const std::uint64_t copied = kv::copy_cost(operation, table());
+bool MemoryBudget::reserve_copies(ByteView command, Index applied) {
+  if (in_.machine.version() >= kVersion3 || !kv::is_call(command)) return true;
+  const Result<kv::Command> call = kv::decode_command(command);
+  const std::uint64_t copied =
+      kv::copy_cost(std::get<kv::DecodedCall>(call.value()).operation, table());
   if (copied == 0) return true;
   const Index last = in_.raft.log().last_index();
   if (applied >= std::min(copies_until_, last)) copies_ = 0;

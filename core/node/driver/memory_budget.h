@@ -37,7 +37,7 @@ class MemoryBudget {
   // Before cluster version 3, applying an entry has no limits on work. So the member that takes a
   // write checks them, and a leader counts the copies of the entries that it has not applied yet.
   std::optional<kv::Failure> early_refusal(const kv::Operation& operation) const;
-  bool reserve_copies(const kv::Operation& operation, Index applied);
+  bool reserve_copies(ByteView command, Index applied);
 
   // Old versions have used up the store's share, and some of them will be freed. Until then a
   // leader takes only the writes that make room.

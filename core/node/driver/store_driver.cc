@@ -16,11 +16,6 @@ Answer answer_to_get(kv::Execution& execution, Index applied) {
   return Got{found.front().shared_value(), found.front().form() == kv::Form::kJson};
 }
 
-bool needs_memory(const kv::Command& command) {
-  const auto* call = std::get_if<kv::DecodedCall>(&command);
-  return call ? kv::has_put(call->operation) : std::holds_alternative<kv::PutCommand>(command);
-}
-
 }  // namespace
 
 StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replication)
@@ -39,6 +34,11 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
                      *this, *this}),
       watches_(
           {options_, raft_.config().election_timeout_max, clock_, machine_.store(), answers_}) {}
+
+void StoreDriver::on_pressure(MemoryPressure pressure) {
+  reads_.delay_long_reads(pressure.has_unread_replies);
+  budget_.on_fragmentation(pressure.fragmentation);
+}
 
 // --- Frames ---
 
@@ -78,7 +78,9 @@ void StoreDriver::take(RequestId id, const Call& call) {
     return answers_.add(id,
                         Impossible{"alarms need cluster version 3: run vesperctl raise-version"});
   const kv::Access access = kv::access_of(operation);
-  if (access == kv::Access::kWrite) return writes_.add(id, bytes, call.caller);
+  if (access == kv::Access::kWrite)
+    return writes_.add(id, {Writes::Kind::kCall, bytes, options_.call_timeout,
+                            kv::has_put(operation), call.caller});
   // In version 1 a revision does not name a state, so every read waits for a leader.
   const bool has_revisions = machine_.version() > kVersion1;
   reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller);
@@ -87,16 +89,6 @@ void StoreDriver::take(RequestId id, const Call& call) {
 void StoreDriver::take(RequestId id, const Cancel& cancel) {
   writes_.cancel(cancel.call);
   reads_.cancel(cancel.call);
-  answers_.add(id, Cancelled());
-}
-
-void StoreDriver::take(RequestId id, const DelayLongReads& request) {
-  reads_.delay_long_reads(request.is_on);
-  answers_.add(id, Cancelled());
-}
-
-void StoreDriver::take(RequestId id, const ReportFragmentation& report) {
-  budget_.on_fragmentation(report.bytes);
   answers_.add(id, Cancelled());
 }
 
@@ -128,28 +120,25 @@ void StoreDriver::take(RequestId id, const Get& get) {
 }
 
 void StoreDriver::take(RequestId id, const Put& put) {
-  VESPER_CHECK(!put.key.empty() && put.key.size() <= limits::kKeyBytes);
-  VESPER_CHECK(put.value.size() <= limits::kValueBytes);
   const kv::Store& store = machine_.store();
-  // The command does not carry the quota, so the leader checks it. It does not wait for a sweep:
-  // how much can overtake one is bounded.
-  const auto growth = [&] { return store.growth(put.key, put.value.size()); };
-  if (store.check_quota(budget_.keys_max(), 1, growth) == kv::Quota::kExceeded) {
-    return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
+  std::uint64_t quota = budget_.keys_max();
+  if (machine_.version() < kVersion4) {
+    // Older members read no quota in this command, so the leader checks it beforehand.
+    if (store.check_quota(quota, put.key, put.value.size()) == kv::Quota::kExceeded)
+      return answers_.add(id, Failed{kv::Failure::kNoSpace, applied_});
+    quota = 0;
   }
   scratch_.clear();
   kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once,
-                 put.is_json ? kv::Form::kJson : kv::Form::kText,
-                 store.users().for_log(put.caller));
-  writes_.add_without_retry(id, scratch_, node_.config().request_timeout,
-                            [](Index) -> Answer { return PutDone(); });
+                 put.is_json ? kv::Form::kJson : kv::Form::kText, store.users().for_log(put.caller),
+                 quota);
+  writes_.add(id, {Writes::Kind::kPut, scratch_, node_.config().request_timeout, /*has_put=*/true});
 }
 
 void StoreDriver::take(RequestId id, const Register& request) {
   scratch_.clear();
   kv::encode_register(scratch_, request.owner);
-  const auto success = [](Index entry) -> Answer { return Registered{SessionId(entry.value())}; };
-  writes_.add_without_retry(id, scratch_, node_.config().request_timeout, success);
+  writes_.add(id, {Writes::Kind::kRegister, scratch_, node_.config().request_timeout});
 }
 
 // --- Proposing ---
@@ -164,17 +153,13 @@ void StoreDriver::decide(Instant now) {
   reads_.ask(now);
 }
 
-std::optional<Answer> StoreDriver::propose(ByteView command, Instant now) {
-  // Once committed, it would stop every member.
-  const Result<kv::Command> decoded = kv::decode_command(command);
-  if (!decoded.ok()) return Failed{kv::Failure::kMalformed, applied_};
+std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
   // A leader compacts only what it has applied, so its followers must not get far ahead of that.
   const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
                     (room_to_apply() == 0 || !raft_.has_more_committed());
-  if ((lags || budget_.is_tight()) && needs_memory(decoded.value())) return Overloaded();
-  const auto* call = std::get_if<kv::DecodedCall>(&decoded.value());
-  if (call != nullptr && !budget_.reserve_copies(call->operation, applied_)) return Overloaded();
-  return replication_.append(command, now);
+  if ((lags || budget_.is_tight()) && proposal.has_put) return Overloaded();
+  if (!budget_.reserve_copies(proposal.command, applied_)) return Overloaded();
+  return replication_.append(proposal.command, now);
 }
 
 // --- Applying ---

@@ -23,12 +23,11 @@ class StoreDriver final : private Proposer, private FrameSink {
 
   // False: the frame is not about the store.
   bool on_frame(NodeId from, FrameBody& body);
+  void on_pressure(MemoryPressure pressure);
   void take(RequestId id, const Get& get);
   void take(RequestId id, const Put& put);
   void take(RequestId id, const Call& call);
   void take(RequestId id, const Cancel& cancel);
-  void take(RequestId id, const DelayLongReads& request);
-  void take(RequestId id, const ReportFragmentation& report);
   void take(RequestId id, const Register& request);
   void take(RequestId id, const MakeSnapshot& request);
   void take(RequestId id, const OpenStream& request);
@@ -52,10 +51,11 @@ class StoreDriver final : private Proposer, private FrameSink {
 
   std::size_t waiting_requests() const { return writes_.size() + reads_.size(); }
   MemoryUse memory() const;
+  kv::Revision compaction_horizon() const { return compactor_.horizon(); }
   NodeCounts counts() const { return {watches_.counts(), writes_.failed()}; }
 
  private:
-  std::optional<Answer> propose(ByteView command, Instant now) override;
+  std::optional<Answer> propose(Proposal proposal, Instant now) override;
   // For keep-alives, which a leader also sends to itself.
   void send_frame(NodeId to, FrameBody body) override;
 

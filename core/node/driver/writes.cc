@@ -11,35 +11,15 @@ Answer answer_of(kv::Execution& execution, Index applied) {
 Writes::Writes(const Inputs& inputs, const Random& random)
     : in_(inputs), self_(in_.raft.id()), life_(random.draw({Purpose::kLife}, 0)) {}
 
-void Writes::add(RequestId request, ByteView operation, kv::Caller caller) {
+void Writes::add(RequestId request, const Arrival& arrival) {
   if (bytes_ > in_.options.waiting_write_bytes_max) return in_.answers.add(request, Overloaded());
-  const Instant deadline = in_.clock.now() + in_.options.call_timeout;
-  queue_.push_back(
-      {request, SharedBytes::copy_of(operation), deadline, kv::KeptCaller::of(caller)});
-  bytes_ += operation.size();
-  expires_at_ = std::min(expires_at_, deadline);
-}
-
-void Writes::add_without_retry(RequestId request, ByteView command, Duration timeout,
-                               Success success) {
   const Instant now = in_.clock.now();
-  if (auto refusal = in_.log.propose(command, now))
-    return in_.answers.add(request, std::move(*refusal));
-  const LogPosition position{in_.raft.term(), in_.raft.log().last_index()};
-  // This node led before, lost the end of its log and leads again. An older proposal at this index
-  // may still be in another node's log, so its result is unknown.
-  while (!proposals_.empty() && proposals_.back().position.index >= position.index) {
-    in_.answers.add(proposals_.back().request, Unknown());
-    proposals_.pop_back();
-  }
-  proposals_.push_back({request, position, now + timeout, success});
-}
-
-void Writes::end_proposal(Answer answer) {
-  if (std::holds_alternative<Unknown>(answer) || std::holds_alternative<Rejected>(answer))
-    ++failed_;
-  in_.answers.add(proposals_.front().request, std::move(answer));
-  proposals_.pop_front();
+  const Instant deadline = now + arrival.timeout;
+  queue_.push_back({request, arrival.kind, SharedBytes::copy_of(arrival.bytes), deadline,
+                    arrival.has_put, kv::KeptCaller::of(arrival.caller)});
+  bytes_ += arrival.bytes.size();
+  expires_at_ = std::min(expires_at_, deadline);
+  if (arrival.kind != Kind::kCall) send(now);  // while this node still leads
 }
 
 void Writes::cancel(RequestId request) {
@@ -54,11 +34,12 @@ void Writes::cancel(RequestId request) {
 Writes::Write Writes::take(std::size_t place) {
   Write write = std::move(queue_[place]);
   queue_.erase(queue_.begin() + static_cast<std::ptrdiff_t>(place));
-  bytes_ -= write.operation.size();
+  bytes_ -= write.bytes.size();
   if (place < sent_) {
     --sent_;
-    sent_bytes_ -= write.operation.size();
+    sent_bytes_ -= write.bytes.size();
   }
+  VESPER_CHECK(sent_bytes_ <= bytes_ && sent_ <= queue_.size());
   return write;
 }
 
@@ -94,28 +75,54 @@ void Writes::send(Instant now) {
 // False: this node is the leader, and cannot take the write now.
 bool Writes::send_next() {
   Write& write = queue_[sent_];
-  if (write.is_cancelled) {
+  const bool is_call = write.kind == Kind::kCall;
+  if (write.is_cancelled || (!is_call && !write.position && leader_.second != self_)) {
     give_up(sent_);
     return true;
   }
-  if (write.number == 0) write.applied = in_.applied;
   const std::uint64_t number = write.number == 0 ? ++last_number_ : write.number;
+  const std::optional<Answer> refusal = is_call ? send_call(write, number) : propose_once(write);
+  if (!refusal) {
+    write.number = number;
+    ++sent_;
+    sent_bytes_ += write.bytes.size();
+    return true;
+  }
+  if (is_call && (write.number != 0 || !is_any_of<DiskFull>(*refusal))) {
+    refuse_unsent(*refusal);
+    return false;
+  }
+  in_.answers.add(take(sent_).request, *refusal);
+  return true;
+}
+
+std::optional<Answer> Writes::send_call(Write& write, std::uint64_t number) {
+  if (write.number == 0) write.applied = in_.applied;
   const kv::CallCommand call{
       .origin = kv::Origin{self_, life_, number, write.applied, write.request},
       .memory_max = in_.budget.keys_max(),
-      .operation = write.operation.view(),
+      .operation = write.bytes.view(),
       .caller = in_.machine.store().users().for_log(write.caller.view())};
-  if (leader_.second != self_) {
-    in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(encode(call))});
-  } else if (const auto refusal = in_.log.propose(encode(in_.budget.with_limits(call)), send_at_)) {
-    if (write.number != 0 || !std::holds_alternative<DiskFull>(*refusal)) return false;
-    in_.answers.add(take(sent_).request, *refusal);
-    return true;
+  if (leader_.second == self_)
+    return in_.log.propose({encode(in_.budget.with_limits(call)), write.has_put}, send_at_);
+  in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(encode(call))});
+  return std::nullopt;
+}
+
+std::optional<Answer> Writes::propose_once(Write& write) {
+  if (write.position) return std::nullopt;
+  if (auto refusal = in_.log.propose({write.bytes.view(), write.has_put}, send_at_)) return refusal;
+  write.position = {in_.raft.term(), in_.raft.log().last_index()};
+  bytes_ -= std::exchange(write.bytes, {}).size();
+  return std::nullopt;
+}
+
+// A call waits until the leader takes it. Clients behind it that retry by themselves learn why.
+void Writes::refuse_unsent(const Answer& refusal) {
+  for (std::size_t place = queue_.size(); place-- > sent_;) {
+    if (queue_[place].kind != Kind::kCall && !queue_[place].position)
+      in_.answers.add(take(place).request, refusal);
   }
-  write.number = number;
-  ++sent_;
-  sent_bytes_ += write.operation.size();
-  return true;
 }
 
 // Valid until the next call.
@@ -128,7 +135,9 @@ ByteView Writes::encode(const kv::CallCommand& call) {
 // A command that cannot be taken is dropped: its node sends it again.
 void Writes::on_forward(NodeId from, ByteView command) {
   const std::optional<kv::CallCommand> call = kv::decode_call(command);
-  if (!call || !call->origin || call->origin->node != from) {
+  kv::Operation operation;
+  if (!call || !call->origin || call->origin->node != from ||
+      kv::decode_operation(call->operation, operation, RequestLimits::widest())) {
     return in_.reporter.ignore("an invalid write from " + name_of(from));
   }
   raft::Raft& raft = in_.raft;
@@ -137,7 +146,8 @@ void Writes::on_forward(NodeId from, ByteView command) {
   Proposed& last = proposed_[from];
   // It would have no effect. A slow cluster must not fill its log with repetitions.
   if (last.term == raft.term() && last.life == origin.life && origin.number <= last.number) return;
-  if (in_.log.propose(encode(in_.budget.with_limits(*call)), in_.clock.now())) return;
+  const Proposal proposal{encode(in_.budget.with_limits(*call)), kv::has_put(operation)};
+  if (in_.log.propose(proposal, in_.clock.now())) return;
   last = {raft.term(), origin.life, origin.number};
   raft.tell_commit(from, raft.log().last_index());
 }
@@ -153,9 +163,13 @@ void Writes::on_judged(const kv::Origin& origin, kv::Verdict verdict) {
 // These numbers can no longer take effect.
 void Writes::number_anew(std::uint64_t up_to) {
   while (!queue_.empty() && queue_.front().number != 0 && queue_.front().number <= up_to) {
-    Write& write = queue_.emplace_back(take(0));
-    write.number = 0;
-    bytes_ += write.operation.size();
+    queue_.front().number = 0;
+    if (queue_.front().position) {
+      give_up(0);
+    } else {
+      bytes_ += queue_.front().bytes.size();
+      queue_.push_back(take(0));
+    }
   }
 }
 
@@ -169,22 +183,37 @@ void Writes::on_done(Answer answer) {
 }
 
 void Writes::on_applied(LogPosition position, kv::Verdict verdict) {
-  if (proposals_.empty() || proposals_.front().position.index > position.index) return;
-  // If another leader's entry was committed at this index, the proposal can never take effect.
-  if (proposals_.front().position != position) return end_proposal(Rejected());
-  if (verdict == kv::Verdict::kDenied)
-    return end_proposal(Failed{kv::Failure::kDenied, position.index});
+  while (!queue_.empty() && queue_.front().position) {
+    const Write& write = queue_.front();
+    if (write.position == position) {
+      in_.answers.add(write.request, answer_to(write, verdict));
+      take(0);
+    } else if (write.position->index <= position.index || write.position->term < position.term) {
+      number_anew(write.number);  // another leader's entries were committed in its place
+    } else {
+      return;
+    }
+  }
+}
+
+Answer Writes::answer_to(const Write& write, kv::Verdict verdict) const {
+  const Index entry = write.position->index;
+  if (write.kind == Kind::kRegister) return Registered{SessionId(entry.value())};
+  if (verdict == kv::Verdict::kDenied) return Failed{kv::Failure::kDenied, entry};
+  if (verdict == kv::Verdict::kNoSpace) return Failed{kv::Failure::kNoSpace, entry};
   if (verdict == kv::Verdict::kStopped)
-    return end_proposal(Failed{*in_.machine.store().alarms().refusal({kv::Put()}), position.index});
-  if (kv::is_refusal(verdict)) return end_proposal(PutRefused{verdict});
-  end_proposal(proposals_.front().success(position.index));
+    return Failed{*in_.machine.store().alarms().refusal({kv::Put()}), entry};
+  if (kv::is_refusal(verdict)) return PutRefused{verdict};
+  return PutDone();
 }
 
 void Writes::on_restored() {
-  while (!proposals_.empty() && proposals_.front().position.index <= in_.applied)
-    end_proposal(Unknown());
   while (!queue_.empty() && queue_.front().number != 0) {
     const Write& write = queue_.front();
+    if (write.position) {
+      give_up(0);
+      continue;
+    }
     const kv::Verdict verdict =
         in_.machine.origins().verdict_on({self_, life_, write.number, write.applied});
     if (verdict == kv::Verdict::kApplied) return;  // it can still take effect
@@ -193,7 +222,6 @@ void Writes::on_restored() {
 }
 
 void Writes::expire(Instant now) {
-  while (!proposals_.empty() && proposals_.front().deadline <= now) end_proposal(Unknown());
   if (now < expires_at_) return;
   expires_at_ = Instant::never();
   for (std::size_t place = 0; place < queue_.size();) {
@@ -206,9 +234,8 @@ void Writes::expire(Instant now) {
 }
 
 Instant Writes::next_deadline() const {
-  const Instant proposal = proposals_.empty() ? Instant::never() : proposals_.front().deadline;
-  if (queue_.empty()) return proposal;
-  return std::min({proposal, expires_at_, repeat_at_, may_send() ? send_at_ : Instant::never()});
+  if (queue_.empty()) return Instant::never();
+  return std::min({expires_at_, repeat_at_, may_send() ? send_at_ : Instant::never()});
 }
 
 }  // namespace vesper::node

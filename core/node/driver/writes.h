@@ -1,7 +1,6 @@
-// The requests that change the store, from their arrival to their answer. The node sends a call to
-// the leader, which may be the node itself, and answers when it applies the entry. It sends a write
-// again if the leader changes or nothing happens; core/store/origins.h makes that safe. So a client
-// sees an election only as a delay. StoreDriver owns it.
+// The requests that change the store, from their arrival to their answer. They wait in one queue,
+// go to the leader in its order, and are answered when this node applies their entry. So the next
+// one that can take effect is always the first. StoreDriver owns it.
 #pragma once
 
 #include <deque>
@@ -34,11 +33,24 @@ class Writes {
   };
   Writes(const Inputs& inputs, const Random& random);
 
-  void add(RequestId request, ByteView operation, kv::Caller caller);
-  // For a command without an origin. It cannot be sent again, and only its position in the log
-  // identifies it. Requires: this node is the leader; the timeout is always the same.
-  using Success = Answer (*)(Index entry);
-  void add_without_retry(RequestId request, ByteView command, Duration timeout, Success success);
+  enum class Kind : std::uint8_t {
+    // Its entry names this node and a number (core/store/origins.h). So it is safe to send it again
+    // if the leader changes or nothing happens, and its client sees an election only as a delay.
+    kCall,
+    // The clients of these find the leader and retry by themselves, in a session. So only this node
+    // proposes them, once, and knows their entry by its position.
+    kPut,
+    kRegister,
+  };
+  struct Arrival {
+    Kind kind = Kind::kCall;
+    ByteView bytes;  // valid: a call's operation, or else the whole command
+    Duration timeout;
+    bool has_put = false;
+    kv::Caller caller;  // of a call
+  };
+  // Requires: it is a call, or this node is the leader.
+  void add(RequestId request, const Arrival& arrival);
   // From now on the write is not sent, or not again.
   void cancel(RequestId request);
   // A command that another node has sent to this one.
@@ -60,25 +72,22 @@ class Writes {
 
   void expire(Instant now);
   Instant next_deadline() const;
-  std::size_t size() const { return queue_.size() + proposals_.size(); }
+  std::size_t size() const { return queue_.size(); }
   // Those that have timed out, were cancelled, or were lost with their leader.
   std::uint64_t failed() const { return failed_; }
 
  private:
   struct Write {
     RequestId request;
-    SharedBytes operation;
+    Kind kind = Kind::kCall;
+    SharedBytes bytes;
     Instant deadline;
+    bool has_put = false;
     kv::KeptCaller caller;
-    std::uint64_t number = 0;  // 0: no copy of it can take effect
-    Index applied;             // when it got its number
+    std::uint64_t number = 0;             // 0: no copy of it can take effect
+    Index applied;                        // when it got its number
+    std::optional<LogPosition> position;  // once it is proposed, unless it is a call
     bool is_cancelled = false;
-  };
-  struct Proposal {
-    RequestId request;
-    LogPosition position;
-    Instant deadline;
-    Success success;
   };
   // The newest write of a node that this leader has in its log.
   struct Proposed {
@@ -90,9 +99,12 @@ class Writes {
   bool is_own(const kv::Origin& origin) const {
     return origin.node == self_ && origin.life == life_;
   }
-  void end_proposal(Answer answer);
   bool may_send() const;
   bool send_next();
+  std::optional<Answer> send_call(Write& write, std::uint64_t number);
+  std::optional<Answer> propose_once(Write& write);
+  void refuse_unsent(const Answer& refusal);
+  Answer answer_to(const Write& write, kv::Verdict verdict) const;
   ByteView encode(const kv::CallCommand& call);
   Write take(std::size_t place);
   void give_up(std::size_t place);
@@ -103,7 +115,7 @@ class Writes {
   const std::uint64_t life_;
   std::uint64_t last_number_ = 0;
   std::deque<Write> queue_;  // by rising number, then those without one
-  std::size_t bytes_ = 0;    // of their operations
+  std::size_t bytes_ = 0;    // of all in the queue
   // So many at the front were sent to this leader.
   std::size_t sent_ = 0;
   std::size_t sent_bytes_ = 0;
@@ -111,7 +123,6 @@ class Writes {
   Instant send_at_;                        // not before
   Instant repeat_at_ = Instant::never();   // unless a write takes effect
   Instant expires_at_ = Instant::never();  // no deadline is earlier
-  std::deque<Proposal> proposals_;         // without retry; by index, and so by deadline
   std::map<NodeId, Proposed> proposed_;
   std::uint64_t failed_ = 0;
   std::vector<std::byte> command_;
