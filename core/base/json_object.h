@@ -43,7 +43,10 @@ struct JsonStyle {
 
 class JsonObject {
  public:
-  explicit JsonObject(JsonStyle style = {}) : style_(style) { object(); }
+  explicit JsonObject(JsonStyle style = {}) : style_(style) {
+    out_.text.reserve(128);  // enough for most replies
+    object();
+  }
 
   // --- In an object ---
   JsonObject& add(std::string_view name, const auto& value) { return key(name).element(value); }
