@@ -103,7 +103,8 @@ TEST_CASE("any bytes are refused, or decode to a command that encodes to them") 
     const PutCommand& command = decoded.value();
     const ByteView value = as_bytes(bytes).subspan(command.value_offset);
     std::vector<std::byte> again;
-    encode_put(command.key, value, again, command.once, command.form);
+    encode_put(command.key, value, again, command.once, command.form, command.caller,
+               command.memory_max);
     RC_ASSERT(as_text(again) == bytes);
   }));
 }

@@ -474,6 +474,24 @@ TEST_CASE("a session's put is encoded like a put, with session and number before
   CHECK_FALSE(registers(payload.view()).has_value());
 }
 
+TEST_CASE("a full store refuses a new put without using its number, and still knows a retry") {
+  StateMachine machine;
+  Index index(1);
+  REQUIRE(machine.apply(index, registration()).ok());
+  const auto put = [&](std::uint64_t number, std::string_view value, std::uint64_t quota) {
+    std::vector<std::byte> bytes;
+    encode_put(as_bytes("k"), as_bytes(value), bytes, once(1, number), Form::kText, {}, quota);
+    return machine.apply(index = index.next(), SharedBytes::copy_of(bytes)).value();
+  };
+
+  CHECK(put(1, "long", 1) == Verdict::kNoSpace);
+  CHECK(machine.store().size() == 0);
+  CHECK(put(1, "long", 1000) == Verdict::kApplied);
+  CHECK(put(2, "s", 1) == Verdict::kApplied);
+  CHECK(put(1, "long", 1) == Verdict::kRepeated);
+  CHECK(machine.store().get("k")->value() == "s");
+}
+
 TEST_CASE("a registration names its owner, if there is one") {
   CHECK(registration().text() == "\x03");
   CHECK(registers(registration().view()) == OwnerId());
