@@ -144,6 +144,19 @@ TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, unt
   take_answer<Unknown>(RequestId(1));
 }
 
+TEST_CASE_FIXTURE(Ports, "a put of /request does not wait behind a full window of calls") {
+  options.forwarded_bytes_max = 1;
+  Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
+                Random(1));
+  for (const RequestId call : {RequestId(1), RequestId(2)})
+    writes.add(call, {Writes::Kind::kCall, encoded({kv::Put{"k", "v"}}), options.call_timeout});
+
+  writes.add(RequestId(3), {Writes::Kind::kPut, {}, kTimeout});
+
+  take_answer<Rejected>(RequestId(3));  // what Ports::propose says
+  CHECK(writes.size() == 2);
+}
+
 TEST_CASE_FIXTURE(Ports, "only the limits of voters go into a call") {
   budget.on_limit(NodeId(2), {8000});
   budget.on_limit(NodeId(7), {80});

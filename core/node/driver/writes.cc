@@ -12,14 +12,29 @@ Writes::Writes(const Inputs& inputs, const Random& random)
     : in_(inputs), self_(in_.raft.id()), life_(random.draw({Purpose::kLife}, 0)) {}
 
 void Writes::add(RequestId request, const Arrival& arrival) {
-  if (bytes_ > in_.options.waiting_write_bytes_max) return in_.answers.add(request, Overloaded());
   const Instant now = in_.clock.now();
-  const Instant deadline = now + arrival.timeout;
-  queue_.push_back({request, arrival.kind, SharedBytes::copy_of(arrival.bytes), deadline,
-                    arrival.has_put, kv::KeptCaller::of(arrival.caller)});
-  bytes_ += arrival.bytes.size();
-  expires_at_ = std::min(expires_at_, deadline);
-  if (arrival.kind != Kind::kCall) send(now);  // while this node still leads
+  Write write{.request = request, .kind = arrival.kind, .deadline = now + arrival.timeout};
+  expires_at_ = std::min(expires_at_, write.deadline);
+  if (arrival.kind != Kind::kCall)
+    return propose_once(std::move(write), {arrival.bytes, arrival.has_put}, now);
+  if (bytes_ > in_.options.waiting_write_bytes_max) return in_.answers.add(request, Overloaded());
+  write.operation = SharedBytes::copy_of(arrival.bytes);
+  write.has_put = arrival.has_put;
+  write.caller = kv::KeptCaller::of(arrival.caller);
+  bytes_ += write.operation.size();
+  queue_.push_back(std::move(write));
+}
+
+// Its client has little time, so it overtakes the calls that wait for their first turn. It cannot
+// overtake one that waits to be sent again: an earlier copy of that may be in the log.
+void Writes::propose_once(Write write, Proposal proposal, Instant now) {
+  send(now);
+  const bool is_blocked = sent_ < queue_.size() && queue_[sent_].number != 0;
+  if (auto refusal = is_blocked ? Overloaded() : in_.log.propose(proposal, now))
+    return in_.answers.add(write.request, std::move(*refusal));
+  write.number = ++last_number_;
+  write.position = {in_.raft.term(), in_.raft.log().last_index()};
+  queue_.insert(queue_.begin() + static_cast<std::ptrdiff_t>(sent_++), std::move(write));
 }
 
 void Writes::cancel(RequestId request) {
@@ -31,28 +46,32 @@ void Writes::cancel(RequestId request) {
   if (place >= sent_) give_up(place);
 }
 
+void Writes::uncount(const Write& write, bool is_sent) {
+  bytes_ -= write.operation.size();
+  if (is_sent) {
+    --sent_;
+    sent_bytes_ -= write.operation.size();
+  }
+  VESPER_CHECK(sent_bytes_ <= bytes_ && sent_ <= queue_.size());
+}
+
 Writes::Write Writes::take(std::size_t place) {
   Write write = std::move(queue_[place]);
   queue_.erase(queue_.begin() + static_cast<std::ptrdiff_t>(place));
-  bytes_ -= write.bytes.size();
-  if (place < sent_) {
-    --sent_;
-    sent_bytes_ -= write.bytes.size();
-  }
-  VESPER_CHECK(sent_bytes_ <= bytes_ && sent_ <= queue_.size());
+  uncount(write, place < sent_);
   return write;
 }
 
-void Writes::give_up(std::size_t place) {
+void Writes::fail(const Write& write) {
   ++failed_;
-  const Write write = take(place);
   in_.answers.add(write.request, write.number == 0 ? Answer(Rejected()) : Unknown());
 }
 
 // --- To the leader ---
 
 bool Writes::may_send() const {
-  return leader_.second && sent_ < queue_.size() && sent_bytes_ < in_.options.forwarded_bytes_max;
+  return leader_.second && sent_ < queue_.size() &&
+         (sent_bytes_ < in_.options.forwarded_bytes_max || queue_[sent_].position);
 }
 
 void Writes::send(Instant now) {
@@ -75,54 +94,33 @@ void Writes::send(Instant now) {
 // False: this node is the leader, and cannot take the write now.
 bool Writes::send_next() {
   Write& write = queue_[sent_];
-  const bool is_call = write.kind == Kind::kCall;
-  if (write.is_cancelled || (!is_call && !write.position && leader_.second != self_)) {
+  if (write.position) {
+    ++sent_;
+    return true;
+  }
+  if (write.is_cancelled) {
     give_up(sent_);
     return true;
   }
-  const std::uint64_t number = write.number == 0 ? ++last_number_ : write.number;
-  const std::optional<Answer> refusal = is_call ? send_call(write, number) : propose_once(write);
-  if (!refusal) {
-    write.number = number;
-    ++sent_;
-    sent_bytes_ += write.bytes.size();
-    return true;
-  }
-  if (is_call && (write.number != 0 || !is_any_of<DiskFull>(*refusal))) {
-    refuse_unsent(*refusal);
-    return false;
-  }
-  in_.answers.add(take(sent_).request, *refusal);
-  return true;
-}
-
-std::optional<Answer> Writes::send_call(Write& write, std::uint64_t number) {
   if (write.number == 0) write.applied = in_.applied;
+  const std::uint64_t number = write.number == 0 ? ++last_number_ : write.number;
   const kv::CallCommand call{
       .origin = kv::Origin{self_, life_, number, write.applied, write.request},
       .memory_max = in_.budget.keys_max(),
-      .operation = write.bytes.view(),
+      .operation = write.operation.view(),
       .caller = in_.machine.store().users().for_log(write.caller.view())};
-  if (leader_.second == self_)
-    return in_.log.propose({encode(in_.budget.with_limits(call)), write.has_put}, send_at_);
-  in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(encode(call))});
-  return std::nullopt;
-}
-
-std::optional<Answer> Writes::propose_once(Write& write) {
-  if (write.position) return std::nullopt;
-  if (auto refusal = in_.log.propose({write.bytes.view(), write.has_put}, send_at_)) return refusal;
-  write.position = {in_.raft.term(), in_.raft.log().last_index()};
-  bytes_ -= std::exchange(write.bytes, {}).size();
-  return std::nullopt;
-}
-
-// A call waits until the leader takes it. Clients behind it that retry by themselves learn why.
-void Writes::refuse_unsent(const Answer& refusal) {
-  for (std::size_t place = queue_.size(); place-- > sent_;) {
-    if (queue_[place].kind != Kind::kCall && !queue_[place].position)
-      in_.answers.add(take(place).request, refusal);
+  if (leader_.second != self_) {
+    in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(encode(call))});
+  } else if (const auto refusal =
+                 in_.log.propose({encode(in_.budget.with_limits(call)), write.has_put}, send_at_)) {
+    if (write.number != 0 || !std::holds_alternative<DiskFull>(*refusal)) return false;
+    in_.answers.add(take(sent_).request, *refusal);
+    return true;
   }
+  write.number = number;
+  ++sent_;
+  sent_bytes_ += write.operation.size();
+  return true;
 }
 
 // Valid until the next call.
@@ -167,7 +165,7 @@ void Writes::number_anew(std::uint64_t up_to) {
     if (queue_.front().position) {
       give_up(0);
     } else {
-      bytes_ += queue_.front().bytes.size();
+      bytes_ += queue_.front().operation.size();
       queue_.push_back(take(0));
     }
   }
@@ -224,13 +222,19 @@ void Writes::on_restored() {
 void Writes::expire(Instant now) {
   if (now < expires_at_) return;
   expires_at_ = Instant::never();
-  for (std::size_t place = 0; place < queue_.size();) {
-    if (queue_[place].deadline <= now) {
-      give_up(place);
-    } else {
-      expires_at_ = std::min(expires_at_, queue_[place++].deadline);
+  // In one pass: timeouts differ, so thousands may end in the middle of the queue.
+  const std::size_t sent = sent_;
+  std::size_t place = 0;
+  std::erase_if(queue_, [&](const Write& write) {
+    const bool is_sent = place++ < sent;
+    if (now < write.deadline) {
+      expires_at_ = std::min(expires_at_, write.deadline);
+      return false;
     }
-  }
+    uncount(write, is_sent);
+    fail(write);
+    return true;
+  });
 }
 
 Instant Writes::next_deadline() const {

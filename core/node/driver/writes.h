@@ -80,13 +80,13 @@ class Writes {
   struct Write {
     RequestId request;
     Kind kind = Kind::kCall;
-    SharedBytes bytes;
+    SharedBytes operation;  // of a call
     Instant deadline;
     bool has_put = false;
     kv::KeptCaller caller;
     std::uint64_t number = 0;             // 0: no copy of it can take effect
     Index applied;                        // when it got its number
-    std::optional<LogPosition> position;  // once it is proposed, unless it is a call
+    std::optional<LogPosition> position;  // unless it is a call
     bool is_cancelled = false;
   };
   // The newest write of a node that this leader has in its log.
@@ -101,13 +101,13 @@ class Writes {
   }
   bool may_send() const;
   bool send_next();
-  std::optional<Answer> send_call(Write& write, std::uint64_t number);
-  std::optional<Answer> propose_once(Write& write);
-  void refuse_unsent(const Answer& refusal);
+  void propose_once(Write write, Proposal proposal, Instant now);
   Answer answer_to(const Write& write, kv::Verdict verdict) const;
   ByteView encode(const kv::CallCommand& call);
   Write take(std::size_t place);
-  void give_up(std::size_t place);
+  void uncount(const Write& write, bool is_sent);
+  void fail(const Write& write);
+  void give_up(std::size_t place) { fail(take(place)); }
   void number_anew(std::uint64_t up_to);
 
   const Inputs in_;
@@ -115,7 +115,7 @@ class Writes {
   const std::uint64_t life_;
   std::uint64_t last_number_ = 0;
   std::deque<Write> queue_;  // by rising number, then those without one
-  std::size_t bytes_ = 0;    // of all in the queue
+  std::size_t bytes_ = 0;    // of their operations
   // So many at the front were sent to this leader.
   std::size_t sent_ = 0;
   std::size_t sent_bytes_ = 0;
