@@ -57,7 +57,6 @@ void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft:
                              const node::Applied& applied) {
   applied_[view.id] = entry.index();
   if (entry.index() == last().next()) apply_first(at, view, entry, applied);
-  if (listener_ != nullptr) listener_->on_applied(view.id, entry.index());
 }
 
 void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft::Entry& entry,
@@ -126,7 +125,7 @@ void CallChecker::apply_write(Instant at, NodeId node, const kv::CallCommand& ca
   if (!refusal) refusal = model_.stopped_by_alarm(operation);
   const std::uint64_t memory_max = std::min(memory_max_, call.memory_max);  // see memory.h
   taken.expected = refusal ? *refusal : model_.write(operation, memory_max);
-  if (listener_ != nullptr) listener_->on_write(operation, taken.expected, true);
+  if (listener_ != nullptr) listener_->on_write(operation, taken.expected);
   if (taken.is_rejected) report("rejected-write", node, taken, "applies it after it was rejected");
   if (!std::holds_alternative<kv::Outcome>(taken.expected)) return;
   tell_change(at, operation);
@@ -137,7 +136,7 @@ void CallChecker::apply_upkeep(Instant at, NodeId node, ByteView bytes) {
   kv::Operation operation;
   VESPER_CHECK(!kv::decode_operation(bytes, operation));
   const StoreModel::Expected result = model_.write(operation, 0);
-  if (listener_ != nullptr) listener_->on_write(operation, result, false);
+  if (listener_ != nullptr) listener_->on_write(operation, result);
   if (!std::holds_alternative<kv::Outcome>(result)) return;
   tell_change(at, operation);
   leases_.on_done(at, node, {term_, last()}, operation, false);

@@ -21,10 +21,8 @@ namespace vesper::sim {
 class ModelListener {
  public:
   virtual ~ModelListener() = default;
-  // The model has just taken this entry's operation: a client's, or else the leader's own.
-  virtual void on_write(const kv::Operation& operation, const StoreModel::Expected& result,
-                        bool is_of_client) = 0;
-  virtual void on_applied(NodeId node, Index entry) = 0;
+  // The model has just taken this entry's operation.
+  virtual void on_write(const kv::Operation& operation, const StoreModel::Expected& result) = 0;
 };
 
 class CallChecker final : public Checker {

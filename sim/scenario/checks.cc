@@ -97,7 +97,7 @@ Checks::Checks(const Scenario& scenario)
 
 Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
-  all.add(memory_);
+  all.add_all(nodes_->observers());
   all.add(revisions_);
   if (has_disaster(scenario_)) all.add_all({&lineages_, &quorums_});
   // Only if it is needed: the model's memory grows with the length of the run.
@@ -106,12 +106,13 @@ Observers Checks::observers() {
 }
 
 Observers Checks::of_one_history() {
-  return {&safety_, &reads_, &promotions_, &room_, &history_, &budget_, &memory_, &calls_};
+  return {&safety_, &reads_, &promotions_, &room_, &history_, &budget_, nodes_.get(), &calls_};
 }
 
 Marks Checks::marks() const {
   Marks marks = lineages_.marks();
   marks.add(quorums_.marks());
+  marks.add(nodes_->marks());
   marks.hit("fault budget left", budget_.times_left());
   return marks;
 }

@@ -9,7 +9,7 @@
 
 #include "sim/check/calls.h"
 #include "sim/check/history_checker.h"
-#include "sim/check/memory.h"
+#include "sim/check/node/checker.h"
 #include "sim/check/progress.h"
 #include "sim/check/promotions.h"
 #include "sim/check/quorums.h"
@@ -41,8 +41,8 @@ class Checks final : public WorldObserver {
   // The first invariant broken so far; nullptr if none is.
   const Violation* violation() const {
     const std::array<const Checker*, 11> checkers = {
-        &safety_, &reads_,  &promotions_, &room_,     &progress_, &budget_,
-        &calls_,  &memory_, &revisions_,  &lineages_, &quorums_};
+        &safety_, &reads_,      &promotions_, &room_,     &progress_, &budget_,
+        &calls_,  nodes_.get(), &revisions_,  &lineages_, &quorums_};
     for (const Checker* const each : checkers) {
       if (each->violation()) return &*each->violation();
     }
@@ -80,7 +80,7 @@ class Checks final : public WorldObserver {
   ReadChecker reads_;
   PromotionChecker promotions_;
   RoomChecker room_;
-  MemoryChecker memory_{scenario_.cluster.store.memory_limit.value()};
+  const std::unique_ptr<NodeChecker> nodes_ = NodeChecker::make(scenario_.cluster.machines());
   HistoryChecker history_;
   ProgressChecker progress_;
   FaultBudget budget_;

@@ -243,6 +243,7 @@ void draw_memory(RandomStream draws, Scenario& scenario) {
   StoreSpec& store = scenario.cluster.store;
   store.memory_limit = 8 * keys;
   store.memory_step = draws.below(4 * keys);
+  store.memory_swing = draws.below(4 * keys);
   store.history_bytes_max = limits::kHistoryMemory;
 }
 

@@ -102,6 +102,8 @@ class Raises : public StepChain {
  public:
   using StepChain::StepChain;
 
+  void upgrade() { first<actions::RollingRestart>().nodes = {everybody()}; }
+
   void raise() {
     first<actions::RaiseVersion>().to = draws_.between(kVersion3.value(), kNewestVersion.value());
     if (draws_.chance_ppm(500'000)) return;
@@ -150,6 +152,12 @@ void draw_hunt_versions(RandomStream draws, FaultWindow window, Scenario& scenar
   scenario.cluster.version = draws.between(kVersion2.value(), kVersion3.value());
   Raises raises(draws, scenario);
   draw_chains(draws, window, Duration::seconds(10), raises, std::array{&Raises::raise});
+  if (draws.chance_ppm(400'000)) return;
+  scenario.cluster.old_nodes = draws.between(1, 2);
+  const Duration upgrade_at = draws.between(window.from, window.to / 2);
+  scenario.cluster.upgrade_at = upgrade_at;
+  raises.at(upgrade_at);
+  raises.upgrade();
 }
 
 }  // namespace vesper::sim

@@ -146,6 +146,8 @@ void WorldImpl::start_node(Member& member) {
         config.memory_step * member.id.value() + config.memory_swing * (member.life / 2 % 2);
   if (member.id.value() < config.nodes) {
     node_config.cluster_size = config.nodes;
+    if (member.id.value() < config.old_nodes && now < config.upgrade_at)
+      node_config.highest_version = config.version;
     // A run begins when the founders have listened for an older cluster, and heard none.
     if (member.life == 1) node_config.listen_intervals = 0;
   }

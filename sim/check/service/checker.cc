@@ -3,12 +3,11 @@
 //                  told of each put that is cancelled
 //   graceful-stop  a leader that drains hands over; the process ends when its calls have, or after
 //                  half a second
-//   limit          "too many requests" comes only near a limit
+//   limit          "too many requests" comes only near a limit, and no more calls are admitted
 //   token          a member relays a call with a token that is valid at every member
 //   watch-resume   across all its streams, a program gets each change once and in order
 #include "sim/check/service/checker.h"
 
-#include "sim/check/service/compaction.h"
 #include "sim/check/service/effects.h"
 #include "sim/check/service/judge.h"
 #include "sim/check/service/locks.h"
@@ -36,6 +35,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     Duration checked_at;
     Duration drained_uptime;
     bool must_hand_over = false;
+    bool is_prepared = false;              // the node was told of the stop
+    std::optional<Duration> ready_uptime;  // when it had first caught up with a leader
   };
   Life& life_of(NodeId member) { return lives_[member.value()]; }
   Judge* judge_of(const Attempt& attempt) {
@@ -46,12 +47,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
 
   // --- The model ---
 
-  void on_write(const kv::Operation& operation, const StoreModel::Expected& result,
-                bool is_of_client) override {
+  void on_write(const kv::Operation& operation, const StoreModel::Expected& result) override {
     const auto* outcome = std::get_if<kv::Outcome>(&result);
-    if (is_of_client && is_any_of<kv::Compact>(operation.what) &&
-        (outcome || std::get<kv::Failure>(result) == kv::Failure::kCompacted))
-      compactions_.on_client_compaction();
     if (outcome == nullptr) return;
     const Index entry = facts_.calls.last();
     if (const auto* grant = std::get_if<kv::Grant>(&operation.what))
@@ -65,8 +62,6 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     locks_.on_write(operation, *outcome);
   }
 
-  void on_applied(NodeId member, Index entry) override { compactions_.on_applied(member, entry); }
-
   // --- A member ---
 
   void on_start(NodeId member) override {
@@ -78,7 +73,6 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     life.started = life.last_turn = facts_.now(member);
     tokens_.lives.erase(member);
     locks_.on_start(member);
-    compactions_.on_start(member);
   }
 
   void on_submit(NodeId member, RequestId id, const node::Request& request) override {
@@ -90,6 +84,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     if (const auto* close = std::get_if<node::CloseStream>(&request))
       life.streams.erase(close->stream);
     if (is_any_of<node::MoveLeader>(request)) life.must_hand_over = false;
+    if (is_any_of<node::PrepareStop>(request) &&
+        (std::exchange(life.is_prepared, true) || !life.drained_at || !life.judges.empty()))
+      facts_.report("graceful-stop", member, "the node prepares its stop too early, or again");
     const auto* cancel = std::get_if<node::Cancel>(&request);
     if (cancel && life.waiting.contains(cancel->call))
       life.waiting.at(cancel->call).is_cancelled = true;
@@ -127,7 +124,6 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
       life.led_at = now;
       life.led_uptime = life.uptime;
     }
-    if (has_clients_) compactions_.after_turn(member);
   }
 
   void after_run(NodeId member, Instant next_deadline) override {
@@ -140,6 +136,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     }
     if (!life.orphans.empty()) life.orphans.clear();
     if (life.drained_at) {
+      if (!life.is_prepared && life.judges.empty() && life.waiting.empty())
+        facts_.report("graceful-stop", member, "the node is idle, and does not prepare its stop");
       if (life.must_hand_over)
         facts_.report("graceful-stop", member, "the leader drains without handing over");
       if (life.uptime - life.drained_uptime > kDrainTime * 2)
@@ -165,8 +163,32 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
                                 life.streams.size(), long_lived),
                     streams);
     }
+    check_admission(life, view);
     locks_.check_queues(life);
     effects_.on_members(facts_.world.members());
+  }
+
+  void check_admission(Life& life, const node::NodeView& view) const {
+    if (!life.ready_uptime && view.leader && view.is_current && view.applied == view.commit &&
+        facts_.world.node(life.id).raft()->log().term_at(view.commit) == view.term)
+      life.ready_uptime = life.uptime;
+    std::uint64_t requests = 0;
+    std::uint64_t bytes = 0;
+    for (const auto& [id, judge] : life.judges) {
+      const Attempt& attempt = judge->attempt();
+      if (attempt.call->takes_messages()) bytes += 4096;
+      if (!attempt.call->as<service::Execute>()) continue;
+      ++requests;
+      if (life.ready_uptime && judge->opened().uptime > *life.ready_uptime &&
+          judge->opened().submitted == life.submitted)
+        facts_.report("call-hangs", life.id,
+                      describe(attempt) + ", waits for a member that is ready",
+                      {witness_of(attempt, "waits without a cause")});
+    }
+    if (requests > facts_.spec.requests_max.value() || bytes > facts_.spec.stream_bytes.value())
+      facts_.report(
+          "limit", life.id,
+          fmt::format("{} requests and {} bytes of streams are admitted", requests, bytes));
   }
 
   void on_drain(NodeId member) override {
@@ -184,7 +206,8 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     for (const auto& [id, judge] : life.judges)
       work.push_back(witness_of(judge->attempt(), "is cut off"));
     for (const auto& [id, each] : life.waiting) {
-      if (is_any_of<node::Call, node::MoveLeader>(each.request)) work.push_back({id, "is cut off"});
+      if (is_any_of<node::Call, node::MoveLeader, node::PrepareStop>(each.request))
+        work.push_back({id, "is cut off"});
     }
     if (!work.empty())
       facts_.report("graceful-stop", member, "the process ends early, with work in progress", work);
@@ -318,11 +341,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   }
 
   Facts facts_;
-  const bool has_clients_ = facts_.spec.has_clients();
   Tokens tokens_;
   EffectChecker effects_{facts_};
   LockChecker locks_{facts_};
-  CompactionChecker compactions_{facts_};
   std::vector<Life> lives_ = std::vector<Life>(facts_.world.config().all_nodes());
 };
 

@@ -157,6 +157,10 @@ class LeaseListJudge final : public Judge {
     const auto* list = body_of<service::LeaseList>(reply);
     if (list == nullptr) return;
     lasting_keys();
+    const auto order = [](const kv::Record& each) {
+      return std::pair(kv::lease_in(each).seconds, kv::lease_in(each).serial);
+    };
+    expect(std::ranges::is_sorted(*list->leases, {}, order), reply, "which is not ordered by TTL");
     std::set<kv::LeaseId> listed;
     for (const kv::Record& each : *list->leases) listed.insert(kv::lease_in(each).id);
     for (const Facts::Lease& each : facts_.leases) {

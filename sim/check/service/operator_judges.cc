@@ -158,6 +158,13 @@ class ServingJudge final : public Judge {
 
   bool may_succeed() const override { return !call_.is_stream() && replies_ == 1; }
 
+  void check_progress() override {
+    if (facts_.world.node(member_.id).raft() == nullptr) formless_at_ = member_.uptime;
+    if (told_ == service::Serving::kNo && waited(formless_at_) > Duration::seconds(1))
+      report("reply", "is not told that the member serves");
+  }
+
+  Duration formless_at_;
   std::optional<service::Serving> told_;
 };
 
@@ -188,7 +195,7 @@ class MaintenanceJudge final : public Judge {
       const auto* said = body_of<service::MemberStatus>(reply);
       expect(said && said->leader == view.leader && said->term == view.term &&
                  said->commit == view.commit && said->applied == view.applied &&
-                 said->is_learner != view.is_voter &&
+                 said->is_learner != view.is_voter && has_sizes(*said) &&
                  are_alarms(said->alarms, kv::AlarmKind::kNone),
              reply, "which is not the member's state");
     }
@@ -210,16 +217,30 @@ class MaintenanceJudge final : public Judge {
     return alarms_ && alarms_->action != service::ManageAlarms::Action::kGet;
   }
 
-  bool are_alarms(std::vector<kv::Alarm> said, kv::AlarmKind kind) const {
+  bool is_nearly_full() const {
+    const node::Node& node = facts_.world.node(member_.id);
+    const node::MemoryUse use = node.memory();
+    const std::uint64_t room = use.keys_max - std::min(use.keys_max, use.keys);
+    const bool is_short =
+        use.keys > use.keys_max || (room < use.keys_max / 8 && room < std::uint64_t{1600} * 1024);
+    return is_short && !node.machine()->store().keys().is_sweeping();
+  }
+
+  bool has_sizes(const service::MemberStatus& said) const {
+    const node::Node& node = facts_.world.node(member_.id);
+    const node::MemoryUse use = node.memory();
+    return said.store_bytes_max == use.keys_max + use.history &&
+           said.store_bytes ==
+               std::max(use.keys + use.history, node.machine()->store().capture_bytes());
+  }
+
+  bool are_alarms(const std::vector<kv::Alarm>& said, kv::AlarmKind kind) const {
     const node::NodeView& view = facts_.world.view(member_.id);
     if (view.phase == node::Phase::kForming) return said.empty();
     std::set<kv::Alarm> due = facts_.model.alarms(facts_.state_of(member_.id));
     const kv::Alarm full{service::member_id(view.id), kv::AlarmKind::kNoSpace};
-    if (view.disk_full) due.insert(full);
+    if (view.disk_full || is_nearly_full()) due.insert(full);
     if (view.doubt) due.insert({full.member, kv::AlarmKind::kCorrupt});
-    const bool may_be_full = facts_.config.store.memory_max < limits::kStoreMemory ||
-                             facts_.config.store.memory_limit != 0;
-    if (may_be_full && !due.contains(full)) std::erase(said, full);
     if (kind != kv::AlarmKind::kNone)
       std::erase_if(due, [kind](auto each) { return each.kind != kind; });
     return std::ranges::equal(said, due);
@@ -239,6 +260,10 @@ class MaintenanceJudge final : public Judge {
       return facts_.model.alarms(at).contains(alarm) == raises;
     };
     expect(facts_.ever(opened_.newest, is_done), reply, "but the alarm has not changed");
+    const bool was_raised = facts_.ever(
+        opened_.newest, [&](Moment at) { return facts_.model.alarms(at).contains(alarm); });
+    expect(said->alarms.empty() ? !raises : was_raised && said->alarms == std::vector{alarm}, reply,
+           "which is not the alarm that has changed");
   }
 
   void judge_hash(const service::Reply& reply) const {
@@ -250,6 +275,9 @@ class MaintenanceJudge final : public Judge {
     expect(said && said->hash == static_cast<std::uint32_t>(sum) &&
                (!hash_->wants_revisions || said->revision == at),
            reply, "which is not the hash of the keys");
+    const kv::Revision compacted = facts_.state_of(member_.id).compacted;
+    expect(!said || !hash_->wants_revisions || said->compacted == (compacted == 0 ? -1 : compacted),
+           reply, "with a wrong compacted revision");
   }
 
   bool explains(const service::RpcError& error) const override {

@@ -1,0 +1,162 @@
+// A node's answers that are not results.
+//   refusal  each refusal, redirect and timeout has its cause, at the arrival or at the answer
+//   wakeup   a node asks for a turn at the timeout of each request
+//   status   it counts its streams and its failed writes
+#include "sim/check/node/facts.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class AnswerInvariants final : public NodeInvariants {
+  using NodeInvariants::NodeInvariants;
+
+  void on_request(OpenRequest& asked) override {
+    note_causes(asked);
+    if (const auto* want = std::get_if<node::WantProgress>(&asked.request))
+      wants_progress_.insert(want->stream);
+  }
+
+  void note_causes(OpenRequest& asked) const {
+    const node::NodeConfig& config = facts_.config;
+    asked.met_overload |= facts_.open.size() >= (is_any_of<node::KeepAlive>(asked.request)
+                                                     ? config.store.waiting_keep_alives_max
+                                                     : config.waiting_requests_max);
+    if (is_any_of<node::Get, node::MakeSnapshot>(asked.request)) {
+      // A follower does not show its reads, and keeps those of requests that are over.
+      const std::size_t most = config.raft.waiting_reads_max;
+      asked.met_overload |= facts_.raft.is_leader() ? facts_.as_leader()->reads.size() >= most
+                                                    : facts_.node.view().follower_reads + 1 >= most;
+    }
+    const std::size_t queued = asked.writes() ? facts_.write_bytes : 0;
+    asked.met_overload |= queued > config.store.waiting_write_bytes_max;
+    if (asked.writes() && facts_.raft.is_leader()) {
+      asked.met_full_disk |= facts_.directory.was_limited && facts_.node.view().log_full;
+      if (asked.access) return;  // a call waits
+      asked.met_overload |=
+          facts_.is_congested(asked.bytes + queued) || facts_.is_short_of_memory();
+      asked.met_obstacle |= !facts_.is_in_office();
+    } else if (const auto* change = std::get_if<node::ChangeMembers>(&asked.request)) {
+      asked.met_obstacle |=
+          !facts_.raft.plan_change(change->change).ok() || facts_.has_open<node::ChangeMembers>();
+    } else if (is_any_of<node::OpenStream, node::MakeSnapshot>(asked.request)) {
+      asked.met_obstacle |= !facts_.node.view().is_current;
+    } else if (is_any_of<node::RaiseVersion, node::PrepareStop>(asked.request)) {
+      asked.met_overload |= facts_.has_open<node::RaiseVersion, node::PrepareStop>();
+    }
+  }
+
+  Duration timeout_of(const OpenRequest& asked) const {
+    const node::StoreOptions& store = facts_.config.store;
+    if (is_any_of<node::Poll>(asked.request) && store.progress_interval != Duration())
+      return std::min(store.call_timeout, store.progress_interval);
+    const bool is_call = is_any_of<node::Call, node::KeepAlive, node::Poll>(asked.request);
+    return is_call ? store.call_timeout : facts_.config.request_timeout;
+  }
+
+  void on_answer(const OpenRequest& asked, const node::Answer& answer) override {
+    if (is_any_of<node::Watching>(answer)) {
+      if (is_any_of<node::OpenStream>(asked.request)) ++streams_;
+      if (is_any_of<node::CloseStream>(asked.request)) --streams_;
+    }
+    if (asked.writes() && is_any_of<node::Rejected, node::Unknown>(answer)) {
+      ++failed_writes_max_;
+      if (asked.access || is_any_of<node::Unknown>(answer)) ++failed_writes_min_;
+    }
+    if (const auto* news = std::get_if<node::Polled>(&answer)) judge_news(asked, **news);
+    if (unexplained(asked, answer) == nullptr) return;
+    OpenRequest by_now = asked;
+    note_causes(by_now);
+    by_now.met_overload |= asked.writes() && !asked.access && lagged_at_ > asked.at;
+    if (const char* const what = unexplained(by_now, answer))
+      facts_.report("refusal", what, {{asked.id, "fails without a cause"}});
+  }
+
+  void judge_news(const OpenRequest& poll, const node::News& news) {
+    if (facts_.now() - poll.at >= timeout_of(poll)) return;
+    const bool is_wanted =
+        news.progress != 0 && wants_progress_.erase(std::get<node::Poll>(poll.request).stream) == 1;
+    facts_.require(is_wanted || !news.deliveries.empty(), "needless-message",
+                   "answers a poll early, and without news");
+  }
+
+  // Nullptr: the answer is a result, or has a cause.
+  const char* unexplained(const OpenRequest& asked, const node::Answer& answer) const {
+    if (is_any_of<node::Overloaded>(answer) && !asked.met_overload)
+      return "refuses a request as overloaded, but has reached no limit";
+    if (is_any_of<node::DiskFull>(answer) && !asked.met_full_disk && !facts_.disk.has_limit())
+      return "refuses a write for lack of space, but its disk is not full";
+    if (is_any_of<node::Rejected, node::Unknown>(answer) && !may_give_up(asked))
+      return "gives up a request before its timeout, and without a cause";
+    if (const auto* other = std::get_if<node::Elsewhere>(&answer)) {
+      const auto* get = std::get_if<node::Get>(&asked.request);
+      if (other->leader != asked.leader || other->leader == facts_.config.id || asked.access ||
+          (get && get->at_follower))
+        return "redirects a request that it should serve, or to a node that is not its leader";
+    }
+    if (is_any_of<node::Impossible>(answer) && is_any_of<node::ChangeMembers>(asked.request) &&
+        !asked.met_obstacle && asked.epoch == facts_.epoch &&
+        facts_.now() - asked.at < timeout_of(asked) / 2)
+      return "refuses a valid membership change without waiting for the members";
+    return nullptr;
+  }
+
+  bool may_give_up(const OpenRequest& asked) const {
+    using namespace node;
+    const Duration age = facts_.now() - asked.at;
+    if (age >= timeout_of(asked) || asked.is_cancelled || asked.met_obstacle) return true;
+    if (asked.writes() && asked.restored != facts_.restored) return true;
+    if (is_any_of<KeepAlive>(asked.request))
+      return facts_.open.size() >= facts_.config.store.lease_batch / 2;
+    if (is_any_of<Call, OpenStream, ListMembers, ReadSnapshot, PrepareStop>(asked.request))
+      return false;
+    // The checkers of the service know when a stream may end.
+    if (is_any_of<Poll, Watch, Unwatch, WantProgress, CloseStream>(asked.request)) return true;
+    if (!asked.leader || asked.epoch != facts_.epoch) return true;
+    if (!facts_.raft.is_leader()) return true;  // its leader may have refused the read index
+    return is_any_of<MoveLeader>(asked.request) && age >= facts_.config.raft.election_timeout_min;
+  }
+
+  // A put may wait behind other writes, and be refused in a later turn.
+  void on_turn_end() override {
+    if (facts_.write_bytes == 0 || !facts_.raft.is_leader()) return;
+    if (facts_.raft.commit() > facts_.applied || facts_.is_short_of_memory())
+      lagged_at_ = facts_.last_turn;
+  }
+
+  void on_applied(const raft::Entry& /*entry*/, kv::Verdict /*verdict*/) override {
+    lagged_at_ = facts_.now();
+  }
+
+  void on_sample(const node::NodeView& /*view*/) override {
+    const node::NodeCounts counts = facts_.node.counts();
+    facts_.require(counts.watches.streams == streams_, "status", "counts {} streams, but has {}",
+                   counts.watches.streams, streams_);
+    facts_.require(
+        failed_writes_min_ <= counts.failed_writes && counts.failed_writes <= failed_writes_max_,
+        "status", "counts {} failed writes, but had {} to {}", counts.failed_writes,
+        failed_writes_min_, failed_writes_max_);
+    if (facts_.open.empty()) return;
+    const Instant next = facts_.node.next_deadline();
+    for (const OpenRequest& each : facts_.open) {
+      // The leader's heartbeats wake it for a change that it has not begun.
+      if (next > each.at + timeout_of(each) && !is_any_of<node::ChangeMembers>(each.request))
+        facts_.report("wakeup", "would sleep through the timeout of a request",
+                      {{each.id, "waits"}});
+    }
+  }
+
+  std::set<RequestId> wants_progress_;
+  std::uint64_t streams_ = 0;
+  Instant lagged_at_;
+  std::uint64_t failed_writes_min_ = 0;
+  std::uint64_t failed_writes_max_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<NodeInvariants> answer_invariants(const NodeFacts& facts) {
+  return std::make_unique<AnswerInvariants>(facts);
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,210 @@
+// Keeps the facts of each node, and passes its events to the invariants. It has two of its own:
+//   needless-write  the WAL is written only for Raft's work, or for a new commit index
+//   wakeup          a message that waits for a batch leaves within 20 ms
+#include "sim/check/node/checker.h"
+
+#include "sim/check/node/facts.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// By the layout in core/node/wire.h, because decoding all frames would slow the simulator.
+bool is_raft_frame(ByteView frame, ClusterId cluster) {
+  return frame[4] == std::byte{1} &&
+         load_little<std::uint64_t>(frame.data() + 16) == cluster.value();
+}
+
+class NodeDispatcher final : public NodeChecker {
+ public:
+  explicit NodeDispatcher(std::size_t nodes) : lives_(nodes), directories_(nodes) {}
+
+  Observers observers() override { return {this}; }
+
+  void on_crash(Instant /*at*/, NodeId node) override { lives_[node.value()].reset(); }
+  void on_wipe(Instant at, NodeId node) override { on_damage(at, node); }
+  void on_altered(Instant at, NodeId node) override { on_damage(at, node); }
+  void on_damage(Instant /*at*/, NodeId node) override {
+    directories_[node.value()].was_damaged = true;
+  }
+  void on_fault(Instant /*at*/, const Fault& fault) override {
+    if (const auto* filled = std::get_if<DiskFilled>(&fault))
+      directories_[filled->node.value()].was_limited = true;
+  }
+
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId /*operation*/) override {
+    Life* const life = enter(at, node);
+    if (life == nullptr) return;
+    OpenRequest asked{.id = id,
+                      .request = request,
+                      .at = life->now(),
+                      .epoch = life->epoch,
+                      .leader = life->raft.leader(),
+                      .restored = life->restored};
+    if (const auto* call = std::get_if<node::Call>(&request)) {
+      asked.bytes += call->operation.size() + call->caller.user.size();
+      if (kv::Operation what;
+          !kv::decode_operation(as_bytes(call->operation), what, RequestLimits::widest()))
+        asked.access = kv::access_of(what);
+    } else if (const auto* put = std::get_if<node::Put>(&request)) {
+      asked.bytes += put->key.size() + put->value.size() + put->caller.user.size();
+    } else if (const auto* cancel = std::get_if<node::Cancel>(&request)) {
+      for (OpenRequest& each : life->open) each.is_cancelled |= each.id == cancel->call;
+    }
+    for (const auto& each : life->invariants) each->on_request(asked);
+    if (asked.writes()) life->write_bytes += asked.bytes;
+    life->open.push_back(std::move(asked));
+  }
+
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override {
+    Life* const life = enter(at, node);
+    if (life == nullptr) return;
+    const auto found = std::ranges::find(life->open, id, &OpenRequest::id);
+    if (found == life->open.end()) return;  // it came before the node was a member
+    const OpenRequest asked = std::move(*found);
+    life->open.erase(found);
+    if (asked.writes()) life->write_bytes -= asked.bytes;
+    for (const auto& each : life->invariants) each->on_answer(asked, answer);
+  }
+
+  void on_send(Instant /*at*/, const node::NodeView& view,
+               const raft::Message& /*message*/) override {
+    if (const auto& life = lives_[view.id.value()]) ++life->batched_messages;
+  }
+
+  void on_frame(Instant at, const FrameStep& step) override {
+    const bool is_sent = step.kind == FrameStep::Kind::kSent;
+    if (step.is_corrupt || (!is_sent && step.kind != FrameStep::Kind::kArrived)) return;
+    const NodeId node = is_sent ? step.from : step.to;
+    if (const auto& life = lives_[node.value()]; life && is_raft_frame(step.bytes, life->cluster)) {
+      if (is_sent && life->batched_messages > 0) --life->batched_messages;
+      return;
+    }
+    Life* const life = enter(at, node);
+    node::Frame frame;
+    if (life == nullptr || !node::decode_frame(SharedBytes::copy_of(step.bytes), frame).ok())
+      return;
+    if (is_sent && frame.cluster != life->cluster) return;  // the simulator has made it up
+    for (const auto& each : life->invariants)
+      is_sent ? each->on_sent(frame) : each->on_received(frame);
+  }
+
+  void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override {
+    if (ready.write == WriteId() && ready.chunks_received.empty()) return;
+    Life* const life = enter(at, view.id);
+    if (life == nullptr) return;
+    life->idle_writes = 0;
+    if (view.role == node::Role::kLeader && !ready.entries.empty()) {
+      life->proposals.emplace_back(view.last, life->last_turn);
+      for (const raft::Entry& entry : ready.entries) {
+        if (entry.term() == view.term) tell_proposed(*life, entry);
+      }
+    }
+    for (const auto& each : life->invariants) each->on_stored(ready);
+  }
+
+  void on_log_submitted(Instant at, const node::NodeView& view, std::uint64_t /*ticket*/,
+                        WriteId last) override {
+    constexpr int kIdleWritesMax = 8;  // for a fence, a new segment, a new format, a doubt
+    Life* const life = enter(at, view.id);
+    if (life == nullptr) return;
+    const std::pair state(view.commit, last);
+    if (std::exchange(life->written, state) != state || view.disk_full) life->idle_writes = 0;
+    life->require(++life->idle_writes <= kIdleWritesMax, "needless-write",
+                  "keeps writing its WAL, although nothing changes");
+  }
+
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override {
+    Life* const life = enter(at, view.id);
+    if (life == nullptr) return;
+    life->applied = entry.index();
+    for (const auto& each : life->invariants) each->on_applied(entry, applied.verdict);
+  }
+
+  void on_restored(Instant at, const node::NodeView& view, LogPosition last,
+                   std::uint64_t /*state_hash*/) override {
+    Life* const life = enter(at, view.id);
+    if (life == nullptr) return;
+    life->applied = last.index;
+    ++life->restored;
+  }
+
+  void on_node_event(Instant at, const node::NodeEvent& event) override {
+    Life* const life = enter(at, event.view.id);
+    if (life == nullptr) return;
+    for (const auto& each : life->invariants) each->on_event(event);
+  }
+
+  void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override {
+    if (node.raft() == nullptr) return;
+    if (!lives_[node.config().id.value()]) begin_life(node, disk);
+    Life& life = *enter(at, node.config().id);
+    life.last_turn = life.now();
+    while (!life.proposals.empty() && life.proposals.front().first <= life.raft.commit())
+      life.proposals.pop_front();
+    life.require(life.batched_messages == 0 ||
+                     node.next_deadline() <= life.last_turn + Duration::milliseconds(20),
+                 "wakeup", "holds a message back for more than 20 ms");
+    for (const auto& each : life.invariants) each->on_turn_end();
+    if (life.last_turn < life.next_sample) return;
+    life.next_sample = life.last_turn + life.heartbeat;
+    const node::NodeView& view = node.view();
+    for (const auto& each : life.invariants) each->on_sample(view);
+  }
+
+ private:
+  struct Life : NodeFacts {
+    explicit Life(NodeFacts facts) : NodeFacts(std::move(facts)) {}
+
+    std::vector<std::unique_ptr<NodeInvariants>> invariants;
+    Instant next_sample;
+    std::uint64_t batched_messages = 0;
+    std::pair<Index, WriteId> written;
+    int idle_writes = 0;
+  };
+
+  void begin_life(const node::Node& node, const SimDisk& disk) {
+    const std::size_t id = node.config().id.value();
+    lives_[id] = std::make_unique<Life>(
+        NodeFacts{node, disk, directories_[id], highest_format_, violations_, marks_});
+    for (const auto make :
+         {answer_invariants, compaction_invariants, forwarding_invariants, health_invariants,
+          memory_invariants, snapshot_invariants, upkeep_invariants, version_invariants})
+      lives_[id]->invariants.push_back(make(*lives_[id]));
+  }
+
+  // Nullptr: the node does not run as a member.
+  Life* enter(Instant at, NodeId node) {
+    Life* const life = lives_[node.value()].get();
+    if (life == nullptr || life->node.stopped()) return nullptr;
+    violations_.set_now(at);
+    const std::pair leadership(life->raft.term(), life->raft.leader());
+    if (std::exchange(life->leadership, leadership) != leadership) {
+      ++life->epoch;
+      life->proposals.clear();
+    }
+    return life;
+  }
+
+  static void tell_proposed(const Life& life, const raft::Entry& entry) {
+    const Result<kv::Command> command = kv::decode_command(entry.payload());
+    const bool is_command = entry.kind() == raft::EntryKind::kCommand && command.ok();
+    const auto* call = is_command ? std::get_if<kv::DecodedCall>(&command.value()) : nullptr;
+    for (const auto& each : life.invariants) each->on_proposed(entry, call);
+  }
+
+  std::vector<std::unique_ptr<Life>> lives_;
+  std::vector<DirectoryFacts> directories_;
+  ClusterVersion highest_format_;
+};
+
+}  // namespace
+
+std::unique_ptr<NodeChecker> NodeChecker::make(std::size_t nodes) {
+  return std::make_unique<NodeDispatcher>(nodes);
+}
+
+}  // namespace vesper::sim

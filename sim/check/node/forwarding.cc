@@ -1,0 +1,129 @@
+// How a member passes writes, keep-alives and reads on to its leader.
+//   forwarding        it does so at once, and again after a new election or a silence
+//   needless-message  it repeats them no sooner, and only while a client waits
+//   needless-entry    a leader appends a repeated write only once
+#include "sim/check/node/facts.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class ForwardingInvariants final : public NodeInvariants {
+  using NodeInvariants::NodeInvariants;
+
+  // The requests of one kind.
+  struct Flow {
+    std::uint64_t waiting = 0;
+    std::uint64_t epoch = 0;   // in which the leader last got one; 0: not since the first arrived
+    std::uint64_t steps = 0;   // messages and results
+    std::uint64_t number = 0;  // of the newest message
+    Instant round_at;          // no repetition is timed from an earlier instant
+  };
+
+  Flow* flow_of(const OpenRequest& asked) {
+    if (asked.access == kv::Access::kWrite) return &writes_;
+    return is_any_of<node::KeepAlive>(asked.request) ? &keep_alives_ : nullptr;
+  }
+
+  void on_request(OpenRequest& asked) override {
+    if (Flow* const flow = flow_of(asked); flow && flow->waiting++ == 0) flow->epoch = 0;
+    if (asked.access == kv::Access::kRead && facts_.raft.leader() && !facts_.raft.is_leader() &&
+        facts_.config.raft.waiting_reads_max >= limits::kWaitingReads)
+      new_read_ = {facts_.epoch, facts_.node.view().follower_reads};
+  }
+
+  void on_answer(const OpenRequest& asked, const node::Answer& answer) override {
+    if (is_any_of<node::Overloaded, node::Failed>(answer)) new_read_.reset();
+    Flow* const flow = flow_of(asked);
+    if (flow == nullptr) return;
+    --flow->waiting;
+    ++flow->steps;
+  }
+
+  void on_sent(const node::Frame& frame) override {
+    if (const auto* forward = std::get_if<node::Forward>(&frame.body)) {
+      const kv::Origin origin = kv::decode_call(forward->command.view()).value().origin.value();
+      const auto asked = std::ranges::find(facts_.open, origin.request, &OpenRequest::id);
+      facts_.require(asked != facts_.open.end() && !asked->is_cancelled, "needless-message",
+                     "forwards a write for which no client waits");
+      // The writes of one round leave together, in the order of their numbers.
+      on_passed(writes_, origin.number <= writes_.number,
+                facts_.config.raft.election_timeout_min / 2);
+      writes_.number = origin.number;
+    } else if (const auto* request = std::get_if<node::LeaseRequest>(&frame.body)) {
+      on_passed(keep_alives_, request->batch == keep_alives_.number, facts_.heartbeat * 2);
+      keep_alives_.number = request->batch;
+    }
+  }
+
+  void on_passed(Flow& flow, bool is_repeated, Duration pause) {
+    const bool is_first = std::exchange(flow.epoch, facts_.epoch) != facts_.epoch;
+    facts_.require(
+        flow.waiting > 0 && (is_first || !is_repeated || facts_.now() - flow.round_at >= pause),
+        "needless-message", "repeats a {} before it can be taken for lost",
+        &flow == &writes_ ? "write" : "keep-alive");
+    if (is_first || is_repeated) flow.round_at = facts_.now();
+    ++flow.steps;
+  }
+
+  void on_proposed(const raft::Entry& entry, const kv::DecodedCall* call) override {
+    if (call == nullptr || !call->call.origin) return;
+    const kv::Origin& origin = *call->call.origin;
+    if (origin.node == facts_.config.id) writes_.epoch = facts_.epoch;
+    const auto [term, before] = std::exchange(proposed_[origin.node], {entry.term(), origin});
+    facts_.require(
+        term != entry.term() || before.life != origin.life || before.number < origin.number,
+        "needless-entry", "appends entry {}, a repeated write that cannot take effect",
+        entry.index().value());
+  }
+
+  void on_applied(const raft::Entry& entry, kv::Verdict /*verdict*/) override {
+    if (writes_.waiting == 0) return;
+    const auto call = kv::decode_call(entry.payload());
+    if (call && call->origin && call->origin->node == facts_.config.id) ++writes_.steps;
+  }
+
+  void on_turn_end() override {
+    if (const auto read = std::exchange(new_read_, std::nullopt);
+        read && read->first == facts_.epoch)
+      facts_.require(facts_.node.view().follower_reads > read->second, "forwarding",
+                     "does not ask its leader for a read index");
+    if (facts_.raft.is_leader()) led_at_ = facts_.last_turn;
+    // A former leader may still pause, because its own log was full.
+    if (!facts_.raft.leader() || facts_.last_turn - led_at_ < facts_.heartbeat) return;
+    facts_.require(!is_held(writes_), "forwarding", "does not send a write to its leader");
+    facts_.require(!is_held(keep_alives_), "forwarding",
+                   "does not send a keep-alive to its leader");
+  }
+
+  bool is_held(const Flow& flow) const { return flow.waiting > 0 && flow.epoch != facts_.epoch; }
+
+  void on_sample(const node::NodeView& view) override {
+    const bool follows = view.leader && view.leader != view.id;
+    const std::size_t bytes = facts_.write_bytes;
+    lost_write_.check({follows && writes_.waiting > 0,
+                       bytes < limits::kAppendBytes && view.applied == view.commit, writes_.steps});
+    lost_keep_alive_.check({follows && keep_alives_.waiting > 0, true, keep_alives_.steps});
+    own_write_.check({is_held(writes_) && facts_.can_append(bytes) && !facts_.is_short_of_memory(),
+                      true, writes_.steps + view.last.value()});
+  }
+
+  Flow writes_;
+  Flow keep_alives_;
+  std::optional<std::pair<std::uint64_t, std::uint64_t>>
+      new_read_;  // the epoch, and the reads before
+  Instant led_at_;
+  std::map<NodeId, std::pair<Term, kv::Origin>> proposed_;
+  Overdue lost_write_{facts_, "forwarding", "repeat a write",
+                      facts_.config.raft.election_timeout_min / 2};
+  Overdue lost_keep_alive_{facts_, "forwarding", "repeat a keep-alive"};
+  Overdue own_write_{facts_, "forwarding", "append a write of its own client"};
+};
+
+}  // namespace
+
+std::unique_ptr<NodeInvariants> forwarding_invariants(const NodeFacts& facts) {
+  return std::make_unique<ForwardingInvariants>(facts);
+}
+
+}  // namespace vesper::sim

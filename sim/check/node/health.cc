@@ -1,0 +1,134 @@
+// How a node uses its disk and its time (core/FAILURES.md).
+//   disk-full  it reports a full disk only until there is space again
+//   handover   a leader hands over unasked exactly if its disk is full or hangs
+//   fence      after an idle time or a graceful stop, it restarts without needing a quorum
+//   wakeup     it asks for a turn soon while it has entries to apply, and not when it has no work
+#include "sim/check/node/facts.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class HealthInvariants final : public NodeInvariants {
+  using NodeInvariants::NodeInvariants;
+
+  void on_request(OpenRequest& asked) override {
+    is_stopping_ |= is_any_of<node::PrepareStop>(asked.request);
+  }
+
+  void on_answer(const OpenRequest& /*asked*/, const node::Answer& answer) override {
+    if (is_any_of<node::ReadyToStop>(answer)) expect_fence(facts_.node.view());
+    has_refused_ |= is_any_of<node::DiskFull>(answer);
+  }
+
+  void on_stored(const raft::Ready& ready) override {
+    if (!ready.entries.empty()) appended_at_ = facts_.now();
+    facts_.directory.fence.reset();
+  }
+
+  void expect_fence(const node::NodeView& view) const {
+    if (view.is_current && view.applied == view.last && !view.disk_full && facts_.disk.is_idle() &&
+        facts_.machine.version() >= kVersion4)
+      facts_.directory.fence = view.applied;
+  }
+
+  void on_event(const node::NodeEvent& event) override {
+    if (is_any_of<node::DiskIsFull, node::DiskHasRoom>(event.body)) {
+      const bool is_full = is_any_of<node::DiskIsFull>(event.body);
+      facts_.require(
+          std::exchange(is_told_full_, is_full) != is_full && event.view.disk_full == is_full,
+          "disk-full", "reports a change of its disk's space, but there is none");
+    }
+    const auto* handover = std::get_if<node::HandsOver>(&event.body);
+    if (handover == nullptr) return;
+    ++handovers_;
+    if (handover->why == nullptr) return;
+    const Instant now = facts_.now();
+    facts_.require((event.view.log_full || now - rested_at_ >= facts_.election * 4) &&
+                       now - std::exchange(handed_over_at_, now) >= facts_.election,
+                   "handover", "hands over too early or without a cause, and says: {}",
+                   handover->why);
+  }
+
+  void on_turn_end() override {
+    if (std::exchange(restored_, facts_.restored) != facts_.restored) {
+      appended_at_ = facts_.last_turn;
+      facts_.directory.fence.reset();
+    }
+    if (!facts_.disk.is_idle() || is_told_full_) return;
+    rested_at_ = facts_.last_turn;
+    has_refused_ = false;
+    const bool has_work = facts_.applied < facts_.raft.commit() || facts_.table().is_sweeping();
+    if (!has_work || appended_at_ == facts_.last_turn || facts_.is_short_of_memory() ||
+        is_stopping_)
+      return;
+    const Duration pause = std::max(facts_.config.store.slice_pause, kLeisure);
+    facts_.require(
+        facts_.node.next_deadline() <= facts_.last_turn + pause || facts_.node.view().disk_full,
+        "wakeup", "sleeps, although it has entries to apply or keys to sweep");
+  }
+
+  void on_sample(const node::NodeView& view) override {
+    facts_.require(!view.disk_full || facts_.directory.was_limited, "disk-full",
+                   "reports a full disk, which it has never had");
+    recovery_.check({view.disk_full && !facts_.disk.has_limit(), facts_.disk.is_idle()});
+    notice_.check({(view.disk_full || view.log_full) != is_told_full_});
+
+    const bool hangs = facts_.disk.is_stalled(storage::DiskLane::kLog) &&
+                       !facts_.disk.is_idle(storage::DiskLane::kLog);
+    has_refused_ &= view.log_full;
+    handover_.check({(hangs || has_refused_) && has_successor(), true, handovers_});
+
+    if (fence_ && !facts_.directory.was_damaged && !view.doubt) {
+      facts_.require(
+          view.commit >= *fence_ && (view.is_current || view.applied < *fence_), "fence",
+          "needs a quorum to serve entry {}, although it was idle or has stopped gracefully",
+          fence_->value());
+    }
+    if (facts_.now() - appended_at_ > facts_.heartbeat * 6) expect_fence(view);
+
+    const Duration sleep = facts_.node.next_deadline() - facts_.now();
+    const bool hurries = sleep < facts_.heartbeat / 2 &&
+                         (sleep == kLeisure || sleep == facts_.config.store.slice_pause);
+    const kv::Table& table = facts_.table();
+    spin_.check({hurries, hurries && view.applied == view.commit && !table.is_sweeping() &&
+                              table.compacted_memory() == 0 && !facts_.has_open<node::Call>() &&
+                              facts_.node.counts().watches.behind == 0});
+  }
+
+  bool has_successor() const {
+    return facts_.is_in_office() && !facts_.raft.configuration().is_joint() &&
+           std::ranges::any_of(facts_.as_leader()->progress, [&](const auto& each) {
+             return each.member() != facts_.config.id &&
+                    facts_.raft.configuration().is_voter(each.member()) && each.is_intact() &&
+                    facts_.now() - each.heard_at + facts_.heartbeat <
+                        facts_.config.raft.election_timeout_min;
+           });
+  }
+
+  static constexpr Duration kLeisure = Duration::milliseconds(1);
+
+  const std::optional<Index> fence_ = std::exchange(facts_.directory.fence, std::nullopt);
+  Instant appended_at_ = facts_.now();
+  Instant rested_at_ = facts_.now();  // when the disk last had space and no work
+  Instant handed_over_at_;
+  std::uint64_t handovers_ = 0;
+  bool has_refused_ = false;
+  bool is_stopping_ = false;
+  std::uint64_t restored_ = 0;
+  bool is_told_full_ = false;
+  Overdue recovery_{facts_, "disk-full", "notice that its disk has space", facts_.election * 3};
+  Overdue notice_{facts_, "disk-full", "report a change of its disk's space"};
+  Overdue handover_{facts_, "handover", "leave the leadership to a node with a better disk",
+                    facts_.election * 4};
+  Overdue spin_{facts_, "wakeup", "sleep",
+                Duration::seconds(2) + facts_.config.store.slice_pause * 100};
+};
+
+}  // namespace
+
+std::unique_ptr<NodeInvariants> health_invariants(const NodeFacts& facts) {
+  return std::make_unique<HealthInvariants>(facts);
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,170 @@
+// What members tell each other, and what a leader appends, without a client.
+//   needless-message  a hello, a profile, a fingerprint or a reply has a cause, and keeps its pace
+//   needless-entry    a configuration changes something, a check point is due, a lease ends once
+//   upkeep            profiles are published, learners promoted and states compared in time
+//   status            the node's view agrees with its parts
+#include "sim/check/node/facts.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class UpkeepInvariants final : public NodeInvariants {
+  using NodeInvariants::NodeInvariants;
+
+  struct Peer {
+    std::array<Instant, 2> hellos_at;  // the last two
+    std::uint64_t lease_requests = 0;  // unanswered
+    std::uint64_t fingerprints = 0;    // that it is owed because its state differs
+    Index fingerprint;
+    bool is_astray = false;  // it has asked for the cluster, or named another one
+  };
+
+  void on_received(const node::Frame& frame) override {
+    if (is_any_of<node::LeaseRequest>(frame.body)) ++peers_[frame.from].lease_requests;
+    if (frame.cluster != facts_.cluster) peers_[frame.from].is_astray = true;
+  }
+
+  bool is_unpublished() const {
+    const raft::Member* const own = facts_.raft.configuration().find(facts_.config.id);
+    return own && own->profile != facts_.config.profile && facts_.machine.version() >= kVersion3;
+  }
+
+  bool keeps_pace(Instant& last, Duration pause) const {
+    return facts_.now() - std::exchange(last, facts_.now()) >= pause;
+  }
+
+  void on_sent(const node::Frame& frame) override {
+    Peer& peer = peers_[frame.to];
+    const auto needs = [&](bool has_cause, const char* what) {
+      facts_.require(has_cause, "needless-message", "sends n{} {} without need, or too often",
+                     frame.to.value(), what);
+    };
+    needs(frame.to != frame.from, "a message");
+    if (is_any_of<node::Publish>(frame.body)) {
+      needs(is_unpublished() && frame.to == facts_.raft.leader() &&
+                keeps_pace(published_at_, facts_.heartbeat),
+            "its profile");
+      ++profiles_;
+    } else if (is_any_of<node::Hello>(frame.body)) {
+      // A learner looks for its leader, and a later member for the founders, each at its own pace.
+      const bool is_lost =
+          !facts_.raft.leader() && !facts_.raft.configuration().is_voter(frame.from);
+      needs((is_lost || facts_.config.is_joining()) &&
+                keeps_pace(peer.hellos_at[0], facts_.config.hello_interval * 2),
+            "a hello");
+      std::swap(peer.hellos_at[0], peer.hellos_at[1]);
+      ++hellos_;
+    } else if (is_any_of<node::Form>(frame.body)) {
+      needs(std::exchange(peer.is_astray, false), "the founders");
+    } else if (is_any_of<node::LeaseReply>(frame.body)) {
+      needs(peer.lease_requests-- > 0, "the times of leases");
+    } else if (const auto* own = std::get_if<node::Fingerprint>(&frame.body)) {
+      needs(own->index > peer.fingerprint || peer.fingerprints-- > 0, "a fingerprint");
+      peer.fingerprint = std::max(peer.fingerprint, own->index);
+    }
+  }
+
+  void on_event(const node::NodeEvent& event) override {
+    const auto* differs = std::get_if<node::StateDiffers>(&event.body);
+    if (differs == nullptr) return;
+    ++peers_[differs->node].fingerprints;
+    ++differences_;
+  }
+
+  void on_proposed(const raft::Entry& entry, const kv::DecodedCall* call) override {
+    const auto needs = [&](bool has_cause, const char* what) {
+      facts_.require(has_cause, "needless-entry", "appends entry {}, {}", entry.index().value(),
+                     what);
+    };
+    if (entry.kind() == raft::EntryKind::kConfiguration) {
+      const raft::Configurations& all = facts_.raft.configurations();
+      needs(all.at(entry.index()) != all.at(entry.index().previous()) ||
+                facts_.has_open<node::MoveMember, node::ChangeMembers>(),
+            "a configuration that changes nothing");
+    } else if (entry.kind() == raft::EntryKind::kCommand && kv::is_check_point(entry.payload())) {
+      const Duration interval = facts_.config.check_interval;
+      needs(interval != Duration() &&
+                facts_.now() - std::exchange(compared_at_, facts_.last_turn) >= interval &&
+                facts_.applied != check_point_,
+            "a check point that is not due");
+      ++comparisons_;
+    } else if (const auto* revoke = call && !call->call.origin
+                                        ? std::get_if<kv::Revoke>(&call->operation.what)
+                                        : nullptr) {
+      const std::tuple end(entry.term(), revoke->lease, revoke->serial);
+      needs(facts_.machine.store().lease(revoke->lease) && std::exchange(revoked_, end) != end,
+            "the end of a lease that has ended");
+    }
+  }
+
+  void on_applied(const raft::Entry& entry, kv::Verdict /*verdict*/) override {
+    if (entry.kind() != raft::EntryKind::kCommand || !kv::is_check_point(entry.payload())) return;
+    check_point_ = entry.index();
+    owes_fingerprints_ = true;
+  }
+
+  void on_turn_end() override {
+    if (!std::exchange(owes_fingerprints_, false)) return;
+    for (const raft::Member& each : facts_.raft.configuration().members()) {
+      facts_.require(each.id == facts_.config.id || peers_[each.id].fingerprint == check_point_,
+                     "upkeep", "does not tell n{} its fingerprint", each.id.value());
+    }
+  }
+
+  void on_sample(const node::NodeView& view) override {
+    const raft::Configuration& members = facts_.raft.configuration();
+    facts_.require(view.members == members.members().size() &&
+                       view.is_joint == members.is_joint() &&
+                       view.is_voter == members.is_voter(view.id) &&
+                       view.configuration == facts_.raft.configurations().latest_index() &&
+                       view.leader == facts_.raft.leader() && view.applied == facts_.applied &&
+                       view.restored == facts_.restored && view.differences == differences_ &&
+                       view.sessions == facts_.machine.sessions().size(),
+                   "status", "shows a state that it does not have");
+    const bool leads = view.role == node::Role::kLeader;
+    const bool can_change = leads && !view.disk_full && facts_.raft.may_change_members().ok() &&
+                            !facts_.has_open<node::ChangeMembers>();
+    const auto is_ready = [&](const raft::Member& each) {
+      return each.becomes_voter && facts_.raft.plan_change({.promote = {each.id}}).ok();
+    };
+    const bool can_promote = can_change && std::ranges::any_of(members.members(), is_ready);
+    profile_.check({view.leader && is_unpublished(), !leads || (can_change && !can_promote),
+                    profiles_ + view.configuration.value()});
+    promotion_.check(
+        {can_promote,
+         can_promote && facts_.raft.is_confirmed_by(members, facts_.as_leader()->last_round),
+         view.configuration.value()});
+    search_.check({!view.leader && !view.is_voter && members.members().size() > 1, true, hellos_});
+    comparison_.check({facts_.config.check_interval != Duration() &&
+                           std::max(check_point_, started_with_) < view.applied &&
+                           facts_.can_append() && !facts_.table().is_sweeping(),
+                       view.applied == view.last, comparisons_});
+  }
+
+  std::map<NodeId, Peer> peers_;
+  Instant published_at_;
+  Instant compared_at_;
+  const Index started_with_ = facts_.applied;
+  Index check_point_;
+  bool owes_fingerprints_ = false;
+  std::tuple<Term, kv::LeaseId, decltype(kv::Revoke::serial)> revoked_;
+  std::uint64_t profiles_ = 0;
+  std::uint64_t hellos_ = 0;
+  std::uint64_t comparisons_ = 0;
+  std::uint64_t differences_ = 0;
+  Overdue profile_{facts_, "upkeep", "publish its profile", facts_.config.request_timeout};
+  Overdue promotion_{facts_, "upkeep", "promote a learner that has caught up",
+                     facts_.config.request_timeout * 2};
+  Overdue search_{facts_, "upkeep", "look for a leader", facts_.config.hello_interval * 10};
+  Overdue comparison_{facts_, "upkeep", "compare the members' states",
+                      facts_.config.check_interval * 8};
+};
+
+}  // namespace
+
+std::unique_ptr<NodeInvariants> upkeep_invariants(const NodeFacts& facts) {
+  return std::make_unique<UpkeepInvariants>(facts);
+}
+
+}  // namespace vesper::sim
