@@ -5,6 +5,7 @@ namespace vesper::node {
 Status SnapshotIntake::take(const raft::ChunkReceived& chunk, ClusterId cluster, Load how) {
   if (chunk.offset == 0) {
     drop();
+    unfinished_ = chunk.snapshot.last.index;
     const std::uint64_t room =
         how == Load::kAtOnce && complete_.empty() ? store_room(memory_limit_) : 0;
     incoming_.emplace(
@@ -97,7 +98,7 @@ Status SnapshotIntake::on_disk_done(const storage::DiskDone& done, Instant now, 
 // The disk was full: treats the whole snapshot as lost. Its file only takes room, so it is removed,
 // unless another snapshot already uses it.
 void SnapshotIntake::on_refused(std::uint64_t ticket, raft::Raft& raft) {
-  was_refused_ = true;
+  was_refused_ = unfinished_.has_value();
   if (incoming_ && incoming_->ticket == ticket) {
     raft.chunk_refused(incoming_->id);
     drop();
@@ -112,12 +113,17 @@ void SnapshotIntake::on_refused(std::uint64_t ticket, raft::Raft& raft) {
 }
 
 void SnapshotIntake::give_up(Index reached) {
-  if (incoming_ && incoming_->id.last.index <= reached) drop();
+  if (!unfinished_ || *unfinished_ > reached) return;
+  unfinished_.reset();
+  drop();
+  has_leftover_ = true;
+  was_refused_ = false;
 }
 
 SnapshotIntake::Whole SnapshotIntake::take_whole() {
   VESPER_CHECK(has_whole());
   Incoming& incoming = complete_.front().incoming;
+  if (!incoming_ && !was_refused_ && unfinished_ == incoming.id.last.index) unfinished_.reset();
   Whole whole{incoming.id, incoming.loader.header().log_bytes, incoming.loader.take_configuration(),
               incoming.loader.take_machine()};
   complete_.pop_front();

@@ -34,7 +34,7 @@ class SnapshotIntake {
   // The completion of a batch whose ticket is kIntakeTickets or higher.
   Status on_disk_done(const storage::DiskDone& done, Instant now, raft::Raft& raft);
 
-  // The log has reached this index by itself: drops an incoming snapshot up to there.
+  // The log has reached this index by itself: forgets an unfinished snapshot up to there.
   void give_up(Index reached);
 
   // A complete snapshot, durable and loaded.
@@ -67,7 +67,7 @@ class SnapshotIntake {
   bool has_more() const { return !retired_.empty(); }
   // Whether a turn has nothing to do here.
   bool is_idle() const {
-    return !incoming_ && !has_leftover_ && retired_.empty() && !is_reloading_;
+    return !unfinished_ && !has_leftover_ && retired_.empty() && !is_reloading_;
   }
 
   // Whether the disk had no room for the last piece; the leader sends it again.
@@ -102,6 +102,8 @@ class SnapshotIntake {
   std::optional<std::uint64_t> read_ticket_;  // of the read in flight
   std::uint64_t last_ticket_ = kIntakeTickets;
   std::optional<Incoming> incoming_;
+  // The end of the last snapshot that began to arrive, until it is installed or no longer needed.
+  std::optional<Index> unfinished_;
   // Read in every turn, so they are next to incoming_.
   bool is_reloading_ = false;  // the first of complete_
   bool was_refused_ = false;
