@@ -57,6 +57,10 @@ void Freshness::append(bool is_fence) {
   fence_ = last_.index;
 }
 
+void Freshness::repeat_fence() {
+  if (last_.is_fence && is_current() && !in_.raft.doubt()) last_number_ = in_.wal.append(last_);
+}
+
 void Freshness::record(Instant now, bool has_entries) {
   if (lifted_by_ && in_.wal.durable_commits() >= *lifted_by_) {
     fence_.reset();

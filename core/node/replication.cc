@@ -276,6 +276,7 @@ Replication::StoreChange Replication::transfer_snapshots(Instant now) {
   // The commit record must describe the log that the WAL has, not one that a snapshot replaces.
   for (const raft::GrantedRead& read : ready_.reads) freshness_.on_granted(read);
   for (const RequestId read : ready_.lost_reads) freshness_.on_lost(read);
+  if (ready_.hard_state) freshness_.repeat_fence();
   freshness_.record(now, !ready_.entries.empty());
   // Not earlier: replicate writes to the log that an installed snapshot replaced it.
   if (keeps_snapshots_) wal_.compact(raft_.log().base().index);
