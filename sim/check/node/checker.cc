@@ -107,11 +107,12 @@ class NodeDispatcher final : public NodeChecker {
 
   void on_log_submitted(Instant at, const node::NodeView& view, std::uint64_t /*ticket*/,
                         WriteId last) override {
-    constexpr int kIdleWritesMax = 8;  // for a fence, a new segment, a new format, a doubt
+    constexpr int kIdleWritesMax = 8;  // for a fence, a new segment or a new format
     Life* const life = enter(at, view.id);
     if (life == nullptr) return;
     const std::pair state(view.commit, last);
-    if (std::exchange(life->written, state) != state || view.disk_full) life->idle_writes = 0;
+    const bool has_work = view.durable < view.last || view.doubt || view.disk_full;
+    if (std::exchange(life->written, state) != state || has_work) life->idle_writes = 0;
     life->require(++life->idle_writes <= kIdleWritesMax, "needless-write",
                   "keeps writing its WAL, although nothing changes");
   }

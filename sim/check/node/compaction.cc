@@ -28,7 +28,7 @@ class CompactionInvariants final : public NodeInvariants {
       must_pause_until_ =
           std::max(must_pause_until_, end_of_pause(has_counted_ ? tried_at_ : std::nullopt));
     tried_at_ = facts_.now();
-    if (counts || !counted_at_) counted_at_ = tried_at_;
+    if (counts) counted_at_ = tried_at_;
     has_counted_ |= counts;
   }
 
@@ -113,10 +113,10 @@ class CompactionInvariants final : public NodeInvariants {
   Instant trimmed_at_ = facts_.now();  // by the number of revisions
   // Of the clients' compactions.
   std::optional<Instant> tried_at_;
-  std::optional<Instant> counted_at_;
+  std::optional<Instant> counted_at_ = facts_.now();  // the node's first turn may have applied one
   bool has_counted_ = false;
   Instant must_pause_until_;
-  Instant may_pause_until_;
+  Instant may_pause_until_ = end_of_pause({});
   Overdue too_large_{facts_, "auto-compaction", "compact a history that is too large"};
   // A node that was paused dates a revision by its next turn.
   Overdue too_old_{facts_, "auto-compaction", "compact a history that is too old",
