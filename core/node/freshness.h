@@ -43,7 +43,8 @@ class Freshness {
   // the log has all of Raft's entries. `has_entries`: it got some in this turn. Heartbeats and
   // election timeouts cause enough turns.
   void record(Instant now, bool has_entries);
-  // Call it when the log has got a term or a vote. That may begin a new segment, and the one with the fence is then removed if a snapshot covers its entries.
+  // Call it when the log has got a term or a vote. That may begin a new segment, and the one with
+  // the fence is then removed if a snapshot covers its entries.
   void repeat_fence();
 
  private:

@@ -102,7 +102,11 @@ class Raises : public StepChain {
  public:
   using StepChain::StepChain;
 
-  void upgrade() { first<actions::RollingRestart>().nodes = {everybody()}; }
+  // The operator asks too early.
+  void upgrade() {
+    first<actions::RaiseVersion>().to = kNewestVersion.value();
+    then<actions::RollingRestart>(some_time()).nodes = {everybody()};
+  }
 
   void raise() {
     first<actions::RaiseVersion>().to = draws_.between(kVersion3.value(), kNewestVersion.value());
@@ -152,8 +156,8 @@ void draw_hunt_versions(RandomStream draws, FaultWindow window, Scenario& scenar
   scenario.cluster.version = draws.between(kVersion2.value(), kVersion3.value());
   Raises raises(draws, scenario);
   draw_chains(draws, window, Duration::seconds(10), raises, std::array{&Raises::raise});
-  if (draws.chance_ppm(400'000)) return;
-  scenario.cluster.old_nodes = draws.between(1, 2);
+  if (draws.chance_ppm(300'000)) return;
+  scenario.cluster.old_nodes = 1;
   const Duration upgrade_at = draws.between(window.from, window.to / 2);
   scenario.cluster.upgrade_at = upgrade_at;
   raises.at(upgrade_at);

@@ -29,12 +29,16 @@ class AnswerInvariants final : public NodeInvariants {
                                                     : facts_.node.view().follower_reads + 1 >= most;
     }
     const std::size_t queued = asked.writes() ? facts_.write_bytes : 0;
-    asked.met_overload |= queued > config.store.waiting_write_bytes_max;
+    asked.met_overload |= asked.access && queued > config.store.waiting_write_bytes_max;
     if (asked.writes() && facts_.raft.is_leader()) {
       asked.met_full_disk |= facts_.directory.was_limited && facts_.node.view().log_full;
       if (asked.access) return;  // a call waits
       asked.met_overload |=
           facts_.is_congested(asked.bytes + queued) || facts_.is_short_of_memory();
+      // A put cannot overtake a call that has to be sent again after an election.
+      asked.met_overload |= std::ranges::any_of(facts_.open, [&](const OpenRequest& each) {
+        return each.access == kv::Access::kWrite && each.epoch != facts_.epoch;
+      });
       asked.met_obstacle |= !facts_.is_in_office();
     } else if (const auto* change = std::get_if<node::ChangeMembers>(&asked.request)) {
       asked.met_obstacle |=
@@ -67,7 +71,6 @@ class AnswerInvariants final : public NodeInvariants {
     if (unexplained(asked, answer) == nullptr) return;
     OpenRequest by_now = asked;
     note_causes(by_now);
-    by_now.met_overload |= asked.writes() && !asked.access && lagged_at_ > asked.at;
     if (const char* const what = unexplained(by_now, answer))
       facts_.report("refusal", what, {{asked.id, "fails without a cause"}});
   }
@@ -117,17 +120,6 @@ class AnswerInvariants final : public NodeInvariants {
     return is_any_of<MoveLeader>(asked.request) && age >= facts_.config.raft.election_timeout_min;
   }
 
-  // A put may wait behind other writes, and be refused in a later turn.
-  void on_turn_end() override {
-    if (facts_.write_bytes == 0 || !facts_.raft.is_leader()) return;
-    if (facts_.raft.commit() > facts_.applied || facts_.is_short_of_memory())
-      lagged_at_ = facts_.last_turn;
-  }
-
-  void on_applied(const raft::Entry& /*entry*/, kv::Verdict /*verdict*/) override {
-    lagged_at_ = facts_.now();
-  }
-
   void on_sample(const node::NodeView& /*view*/) override {
     const node::NodeCounts counts = facts_.node.counts();
     facts_.require(counts.watches.streams == streams_, "status", "counts {} streams, but has {}",
@@ -148,7 +140,6 @@ class AnswerInvariants final : public NodeInvariants {
 
   std::set<RequestId> wants_progress_;
   std::uint64_t streams_ = 0;
-  Instant lagged_at_;
   std::uint64_t failed_writes_min_ = 0;
   std::uint64_t failed_writes_max_ = 0;
 };

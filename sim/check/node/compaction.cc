@@ -1,5 +1,5 @@
 // The compactions that a leader proposes by itself (core/STORE.md).
-//   auto-compaction  it compacts what is too large, too old or too many revisions back, and no more;
+//   auto-compaction  it compacts what is too large, too old or too many revisions back, no more;
 //                    the age does not count while a client compacts regularly
 #include "sim/check/node/facts.h"
 

@@ -64,8 +64,7 @@ class ForwardingInvariants final : public NodeInvariants {
         &flow == &writes_ ? "write" : "keep-alive");
     if (is_first || is_repeated) flow.round_at = facts_.now();
     // The timer may already run for a put that this node took as a leader.
-    if (is_first && facts_.now() - led_at_ <= facts_.config.request_timeout + pause)
-      flow.round_at = {};
+    if (is_first && facts_.has_open<node::Put, node::Register>()) flow.round_at = {};
     ++flow.steps;
   }
 

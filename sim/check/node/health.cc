@@ -23,7 +23,7 @@ class HealthInvariants final : public NodeInvariants {
 
   void on_stored(const raft::Ready& ready) override {
     if (!ready.entries.empty()) appended_at_ = facts_.now();
-    facts_.directory.fence.reset();
+    if (!ready.entries.empty() || !ready.chunks_received.empty()) facts_.directory.fence.reset();
   }
 
   void expect_fence(const node::NodeView& view) const {

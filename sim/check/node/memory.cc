@@ -1,6 +1,6 @@
 // A node's budget (apps/MEMORY.md).
-//   memory-limit    members tell each other their limits every second; a node, and each entry that it
-//                   appends, goes by the last limits that it has heard from the present voters
+//   memory-limit    members tell each other their limits every second; a node, and each entry that
+//                   it appends, goes by the last limits that it has heard from the present voters
 //   memory-account  the accounts cover all records of the store, and fall when the work is done
 //   memory-bound    while history waits to be freed, a full store takes no puts and does not grow
 #include "core/base/memory_plan.h"
@@ -37,12 +37,6 @@ class MemoryInvariants final : public NodeInvariants {
   std::uint64_t history_max(std::uint64_t limit) const {
     return std::min(options_.history_memory_max,
                     MemoryPlan(limit).history(facts_.machine.store().memory()));
-  }
-
-  void on_request(OpenRequest& asked) override {
-    if (!is_any_of<node::Put>(asked.request) || !facts_.raft.is_leader()) return;
-    if (facts_.write_bytes == 0) put_quotas_.clear();
-    put_quotas_.insert(facts_.machine.version() < kVersion4 ? 0 : facts_.node.memory().keys_max);
   }
 
   void on_received(const node::Frame& frame) override {
@@ -84,10 +78,12 @@ class MemoryInvariants final : public NodeInvariants {
     in_turn_.include(cluster_limit());
     const auto [low, high] = in_turn_;
     if (const auto put = kv::decode_put(entry.payload()); put.ok()) {
-      // It gets its quota at its arrival, and may then wait.
       const std::uint64_t quota = put.value().memory_max;
-      facts_.require(put_quotas_.contains(quota), "memory-limit",
-                     "gives the put of entry {} a quota of {} bytes", entry.index().value(), quota);
+      facts_.require(facts_.machine.version() < kVersion4
+                         ? quota == 0
+                         : keys_max(low) <= quota && quota <= keys_max(high),
+                     "memory-limit", "gives the put of entry {} a quota of {} bytes",
+                     entry.index().value(), quota);
     }
     if (call == nullptr || !call->call.origin) return;
     const bool has_keys = std::min(keys_max(low), forwarded_) <= call->call.memory_max &&
@@ -208,7 +204,6 @@ class MemoryInvariants final : public NodeInvariants {
   Bounds in_turn_ = cluster_limit();
   std::uint64_t forwarded_ = UINT64_MAX;
   bool was_short_ = false;
-  std::set<std::uint64_t> put_quotas_;
   std::optional<std::uint64_t> over_at_;  // the freed bytes when an entry passed the bound
   std::uint64_t entries_to_audit_ = 1;
   Overdue announcement_{facts_, "memory-limit", "tell every member its limit"};
