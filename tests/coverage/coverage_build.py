@@ -11,7 +11,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "planted_bugs"))
 
-from planted_build import Linker
+from planted_build import Linker  # noqa: E402
 
 
 def option_parser(description: str, minutes: int) -> argparse.ArgumentParser:
@@ -46,8 +46,8 @@ class Program:
             files = [file for file in sorted((self.folder / "core").rglob("*.cc"))
                      if file.is_relative_to(self.folder / "core/service") == (unit.stem == "service")]
             unit.write_text(prelude + "".join(f'#include "{file}"\n' for file in files))
-            done = subprocess.run([self.linker.compiler, "-std=c++20", "-O2", "-w", f"-I{self.folder}", *flags, "-c", unit],
-                                  cwd=self.folder, text=True, stderr=subprocess.PIPE)
+            command = [self.linker.compiler, "-std=c++20", "-O2", "-w", f"-I{self.folder}", *flags, "-c", str(unit)]
+            done = subprocess.run(command, cwd=self.folder, text=True, stderr=subprocess.PIPE)
             return f"{unit} does not compile:\n{done.stderr}" if done.returncode else ""
 
         print(f"compiling core in {self.folder.name}", flush=True)

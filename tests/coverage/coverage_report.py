@@ -33,6 +33,7 @@ Reached = dict[Item, bool]
 class Excuse:
     entry: str
     places: set[Place]
+    is_outside_node: bool
 
 
 def items_of(function: dict[str, Any], file: str, source: list[str]) -> Iterator[tuple[Item, int]]:
@@ -95,7 +96,7 @@ def read_excuses(root: Path, text: str) -> list[Excuse]:
             for fragment in fragments.split(" | "):
                 places = {(file, each) for line, code in enumerate(source, 1) if fragment in code
                           for each in block_at(source, line)}
-                excuses.append(Excuse(f"{file}: {fragment}", places))
+                excuses.append(Excuse(f"{file}: {fragment}", places, paragraph.startswith("# Outside a node:")))
     return excuses
 
 
@@ -120,6 +121,12 @@ def table(title: str, reached: Reached) -> str:
         rows.append([folder, *(share(reached, lambda item: item.kind == kind and item.file.startswith(folder + "/"))
                                for kind in KINDS)])
     return "\n".join("{:24}{:>20}{:>20}{:>20}".format(*row) for row in rows)
+
+
+def tables(reached: Reached, excuses: list[Excuse]) -> str:
+    in_node = without(reached, [excuse for excuse in excuses if excuse.is_outside_node])
+    return "\n\n".join([table("all code", reached), table("what a node runs", in_node),
+                        table("what a seed can reach", without(reached, excuses))])
 
 
 def unreached(reached: Reached) -> list[str]:

@@ -61,7 +61,7 @@ def changes(text: str) -> Iterator[tuple[int, int, str]]:
         begin, end = found.end(), edge(parts, found.end(), 1)
         if code[end] == ")":
             yield begin, end, f"!({text[begin:end]})"
-    for found in re.finditer(r"(?<= )([<>]=?|[=!]=|&&|\|\|)(?=\s+[^\s{])", code):
+    for found in re.finditer(r"(?<= )([<>]=?|[=!]=|&&|\|\|)(?=\s+[^\s{.])", code):
         begin, end = edge(parts, found.start(), -1) + 1, edge(parts, found.end(), 1)
         begin = end - len(code[begin:end].lstrip())
         yield begin, end, text[begin:found.start()] + OPERATORS[found[0]] + text[found.end():end]
