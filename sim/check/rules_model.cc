@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/store/users.h"
+#include "core/store/verifier.h"
 
 namespace vesper::sim {
 
@@ -30,8 +31,19 @@ RulesModel::Outcome RulesModel::make(const kv::SetAuth& set) {
 RulesModel::Outcome RulesModel::make(const kv::SetUser& set) {
   const bool exists = verifiers_.contains(Name(set.user));
   if (exists == set.is_new) return exists ? kv::Failure::kUserExists : kv::Failure::kUserNotFound;
-  verifiers_[Name(set.user)] = set.verifier;
+  // A bcrypt hash alone identifies the password, so a completion changes nothing here.
+  const std::string_view bcrypt = kv::bcrypt_part(set.verifier);
+  verifiers_[Name(set.user)] = bcrypt.empty() ? set.verifier : bcrypt;
   return {};
+}
+
+std::optional<std::string_view> RulesModel::completed_by(const kv::ChangeRules& change) const {
+  const auto* set = std::get_if<kv::SetUser>(&change.what);
+  if (!set || set->is_new || set->verifier.size() <= kv::kBcryptBytes) return std::nullopt;
+  const auto known = verifiers_.find(Name(set->user));
+  if (known == verifiers_.end() || set->verifier.substr(kv::kOwnVerifierBytes) != known->second)
+    return std::nullopt;
+  return set->user;
 }
 
 RulesModel::Outcome RulesModel::make(const kv::DropUser& drop) {
@@ -130,6 +142,8 @@ bool RulesModel::may(const Name& user, const kv::Operation& operation,
     if (erase->wants_previous) read = written;
   } else if (const auto* revoke = std::get_if<kv::Revoke>(&operation.what)) {
     lease = revoke->lease;
+  } else if (const auto* change = std::get_if<kv::ChangeRules>(&operation.what)) {
+    return completed_by(*change) == user;
   } else {
     return std::holds_alternative<kv::Grant>(operation.what);
   }

@@ -14,6 +14,8 @@ class RulesModel {
  public:
   // Makes the change, or says why not.
   std::optional<kv::Failure> change(const kv::ChangeRules& change);
+  // The user whose verifier this completes (core/store/verifier.h). That counts as no change.
+  std::optional<std::string_view> completed_by(const kv::ChangeRules& change) const;
 
   using KeysOfLease = std::function<std::vector<std::string_view>(kv::LeaseId)>;
   std::optional<kv::Failure> refusal(const kv::Operation& operation, kv::Caller caller,

@@ -346,9 +346,10 @@ void StoreModel::carry_out(const kv::Revoke& revoke, Run& run) {
 }
 
 void StoreModel::carry_out(const kv::ChangeRules& change, Run& run) {
+  run.outcome.parts.emplace_back(kv::Done());
+  if (rules_.back().completed_by(change)) return;
   rules_.push_back(rules_.back());
   rules_[++now_.rules].change(change);
-  run.outcome.parts.emplace_back(kv::Done());
 }
 
 }  // namespace vesper::sim

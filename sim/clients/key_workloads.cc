@@ -1,6 +1,7 @@
 // Programs that write, read, watch and compact keys.
 #include "sim/clients/watch_stream.h"
 #include "sim/clients/workload.h"
+#include "sim/service/invalid_operations.h"
 
 namespace vesper::sim {
 
@@ -12,6 +13,7 @@ class WriterWorkload final : public Workload {
   void step() override {
     for (auto count = one_in(6) ? 2 + below(4) : 1; count > 0; --count)
       one_in(6) ? ask_node() : operate();
+    if (one_in(12)) call(one_of(invalid_operations()).request);
     step_later();
   }
 
@@ -38,7 +40,7 @@ class WriterWorkload final : public Workload {
     const char* const key = one_in(4) ? "t/json" : "s/json";
     const auto value = std::make_shared<std::string>('"' + unique_value(cluster_) + '"');
     node::Request request = node::Get{key, one_in(2)};
-    if (one_in(2)) request = node::Put{key, *value};
+    if (one_in(2)) request = node::Put{.key = key, .value = *value, .is_json = one_in(2)};
     if (one_in(12)) request = node::Register();
     call(service::AskNode{request}, {}, {.bytes = value});
   }

@@ -1,5 +1,8 @@
 // Programs that look after the cluster, its members and its users.
+#include <fmt/core.h>
+
 #include "sim/clients/workload.h"
+#include "sim/service/crypto.h"
 
 namespace vesper::sim {
 
@@ -14,12 +17,12 @@ class OperatorWorkload final : public Workload {
     if (const auto request = next_disarming(cluster_.world)) call(*request);
     if (one_in(4)) return change_members();
     if (one_in(20)) {
-      const service::GetServing request{.watches = !one_in(4)};
+      const service::GetServing request{.is_of_server = !one_in(4), .watches = !one_in(4)};
       client_.call(request, {.timeout = up_to(4000)}, [](const Response&) {});
     }
     if (one_in(12)) {
       const std::uint64_t id = call(service::SaveSnapshot());
-      if (one_in(2)) client_.stop_reading(id, up_to(1000));
+      if (one_in(2)) client_.stop_reading(id, up_to(3000));
       return;
     }
     call(any_request());
@@ -33,7 +36,8 @@ class OperatorWorkload final : public Workload {
     using namespace service;
     const std::string user = one_of(kWorkloadUsers);
     if (one_in(12)) return MoveLeader{any_machine()};
-    if (one_in(4)) return GetRules{static_cast<GetRules::What>(below(5)), user};
+    if (one_in(4))
+      return GetRules{static_cast<GetRules::What>(below(5)), one_in(6) ? "root" : user};
     if (one_in(6)) return Authenticate{{user, one_in(2) ? "wrong" : board_.passwords[user]}};
     if (one_in(4))
       return HashKeys{one_in(2) ? 0 : std::max<kv::Revision>(board_.revision - below(5), 1),
@@ -43,10 +47,30 @@ class OperatorWorkload final : public Workload {
       const auto action = static_cast<ManageAlarms::Action>(below(3));
       return ManageAlarms{action, {member_id(any_machine()), static_cast<kv::AlarmKind>(below(3))}};
     }
-    if (one_in(6)) return AskNode{node::ListMembers()};
-    if (one_in(6)) return AskNode{node::MakeSnapshot()};
+    if (one_in(2)) return AskNode{node_request()};
     if (one_in(3)) return Defragment();
     return one_in(2) ? Request(CheckHealth()) : GetStatus();
+  }
+
+  // As vesperctl sends them. The changes of members are impossible.
+  node::Request node_request() {
+    static const std::string kLongAddress(limits::kAddressBytes + 1, 'a');
+    const NodeId nobody(limits::kNodes);
+    const std::optional<NodeId> leader = cluster_.world.leader();
+    const node::Request all[] = {
+        node::ListMembers(),
+        node::MakeSnapshot(),
+        node::MakeSnapshot{.is_local = true},
+        node::ReadSnapshot{leader ? cluster_.world.view(*leader).snapshot : Index(),
+                           std::uint64_t{256} << below(8)},
+        node::AddMember{kLongAddress},
+        node::MoveMember{NodeId(0), kLongAddress},
+        node::MoveMember{nobody, "here,there"},
+        node::ChangeMembers(),
+        node::ChangeMembers{{.promote = {one_in(2) ? nobody : NodeId(0)}}},
+        node::ChangeMembers{{.remove = {nobody}}},
+    };
+    return one_of(all);
   }
 
   // It promotes and removes only the members that a client has added.
@@ -86,12 +110,23 @@ class AdministratorWorkload final : public Workload {
 
   void follow_plan() {
     if (plan_.empty()) return step_after(think_time() * 8);
-    call(plan_.front(), [this](const Response& response) {
+    call(next_request(), [this](const Response& response) {
       if (response.error && response.error->code != service::Code::kFailedPrecondition)
         return client_.after(up_to(300), [this] { follow_plan(); });
       plan_.pop_front();
       follow_plan();
     });
+  }
+
+  // Some passwords are set as a bcrypt hash, with a new salt for each attempt. A few are cut short.
+  service::Request next_request() {
+    service::Request request = plan_.front();
+    auto* const set = std::get_if<service::SetPassword>(&request);
+    if (!set || !set->password || !cluster_.spec.bcrypt || one_in(3)) return request;
+    set->is_hashed = true;
+    set->password = bcrypt_for(*set->password, fmt::format("$2b$04${:021}.", ++cluster_.last_id));
+    if (one_in(10)) set->password->pop_back();
+    return request;
   }
 
   void plan(const auto& change) { plan_.emplace_back(service::Execute({kv::ChangeRules{change}})); }

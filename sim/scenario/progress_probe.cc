@@ -19,6 +19,12 @@ std::uint64_t applied_by_all(const World& world) {
   return sum;
 }
 
+// The probe's put may be refused then. The model of the store judges each refusal.
+bool is_over_quota(const node::Node& leader) {
+  return leader.machine()->store().memory() + 2 * kv::kRecordOverhead >
+         leader.config().store.memory_max;
+}
+
 // From version 3 on the leader must have the profile that the node was started with; before, none.
 std::optional<std::string> wrong_profile(const World& world, NodeId leader, NodeId node) {
   const raft::Member* const known = world.node(leader).raft()->configuration().find(node);
@@ -82,15 +88,16 @@ Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
   std::string missing;
   for (;;) {
     const std::optional<NodeId> leader = world.leader();
+    const bool has_room = leader && !is_over_quota(world.node(*leader));
     if (!leader) {
       missing = "no leader";
     } else if (crowd.open() > 0) {
       missing = "an operation has no answer";
-    } else if (asked == 0 || world.counts().put_successes == puts) {
+    } else if (has_room && (asked == 0 || world.counts().put_successes == puts)) {
       missing = "no put succeeds";
       puts = world.counts().put_successes;
       crowd.put(*leader, kProbeKey, fmt::format("\"{}\"", ++asked), probe.bound);
-    } else if (!found || world.counts().found == *found) {
+    } else if (has_room && (!found || world.counts().found == *found)) {
       missing = "no get finds what was put";
       found = world.counts().found;
       crowd.get(*leader, kProbeKey, probe.bound);

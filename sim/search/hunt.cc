@@ -50,6 +50,9 @@ enum Concern : std::uint64_t {
   kMemory = 40,
   kNamedMembers = 41,
   kDisasters = 42,
+  kKnobs = 50,
+  kStoreLimits = 51,
+  kLongValues = 52,
 };
 
 template <std::size_t N>
@@ -247,6 +250,35 @@ void draw_memory(RandomStream draws, Scenario& scenario) {
   store.history_bytes_max = limits::kHistoryMemory;
 }
 
+// Half of the seeds shrink some of the internal sizes.
+void draw_knobs(RandomStream draws, ClusterSpec& cluster) {
+  if (draws.chance_ppm(500'000)) return;
+  for (std::size_t i = 0; i < cluster.knobs.size(); ++i) {
+    const Knob& knob = all_knobs()[i];
+    if (draws.chance_ppm(350'000)) cluster.knobs[i] = draws.between(knob.least, knob.most);
+  }
+}
+
+// Compaction by count, a store that becomes full, or so many keys that their tree has three levels.
+void draw_store_limits(RandomStream draws, Scenario& scenario) {
+  StoreSpec& store = scenario.cluster.store;
+  ClientsSpec& first = scenario.clients.front();
+  if (draws.chance_ppm(150'000)) {
+    store.history_revisions = draws.between(2, 40);
+    store.revision_count_interval = ms(draws.between(1'000, 6'000));
+  }
+  if (store.memory_limit.value() != 0 || has_step<actions::Alter>(scenario)) return;
+  if (draws.chance_ppm(90'000)) {
+    store.bytes_max = first.keys.value() * (first.value_bytes.value() + kv::kRecordOverhead) +
+                      draws.between(500, 3'000);
+  } else if (scenario.cluster.snapshot_entries == ClusterSpec().snapshot_entries &&
+             store.slice_keys.value() >= limits::kSliceKeys && first.value_bytes.value() <= 64 &&
+             draws.chance_ppm(150'000)) {
+    first.keys = 100'000;
+    first.put = Parts{950'000};
+  }
+}
+
 }  // namespace
 
 Scenario hunt_scenario(std::uint64_t seed) {
@@ -288,6 +320,9 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_hunt_wiped_founders(stream(seed, kWipedFounders), calm_at, scenario);
   draw_hunt_service(stream(seed, kService), window, scenario);
   draw_memory(stream(seed, kMemory), scenario);
+  draw_store_limits(stream(seed, kStoreLimits), scenario);
+  draw_knobs(stream(seed, kKnobs), scenario.cluster);
+  draw_hunt_long_values(stream(seed, kLongValues), window, scenario);
   scenario.cluster.named = stream(seed, kNamedMembers).chance_ppm(200'000);
 
   Step calm;

@@ -115,6 +115,7 @@ class DisasterChains : public StepChain {
 void draw_hunt_disasters(RandomStream draws, Scenario& scenario) {
   ClusterSpec& cluster = scenario.cluster;
   if (has_step<actions::Alter>(scenario) || scenario.service->operators.value() > 0) return;
+  if (cluster.store.bytes_max != StoreSpec().bytes_max) return;  // each quorum must take a write
   const bool may_regrow = cluster.spares.value() == 0 && !has_step<actions::Stray>(scenario);
   const bool forces = draws.chance_ppm(200'000) && may_regrow;
   if (fetches_slowly(cluster) || (!forces && !draws.chance_ppm(170'000))) return;

@@ -84,7 +84,8 @@ class DiskChains : public StepChain {
   }
 
   void rot() {
-    constexpr std::array<DamagePart, 5> kParts = {DamagePart::kRecord, DamagePart::kFirstRecord,
+    constexpr std::array<DamagePart, 7> kParts = {DamagePart::kFraming, DamagePart::kSmallFile,
+                                                  DamagePart::kRecord,  DamagePart::kFirstRecord,
                                                   DamagePart::kSegment, DamagePart::kSnapshot,
                                                   DamagePart::kSnapshot};
     const Selector who = some_victim();
@@ -126,10 +127,11 @@ class DiskChains : public StepChain {
   // The node crashes, its disk is damaged, and it restarts. Sometimes it crashes again while it
   // handles the damage.
   void strike(const Selector& victim) {
-    constexpr std::array<DamagePart, 8> kParts = {DamagePart::kRecord,     DamagePart::kRecord,
-                                                  DamagePart::kLastRecord, DamagePart::kFirstRecord,
-                                                  DamagePart::kSegment,    DamagePart::kSnapshot,
-                                                  DamagePart::kSnapshot,   DamagePart::kSector};
+    constexpr std::array<DamagePart, 10> kParts = {
+        DamagePart::kRecord,      DamagePart::kRecord,  DamagePart::kLastRecord,
+        DamagePart::kFirstRecord, DamagePart::kSegment, DamagePart::kSnapshot,
+        DamagePart::kSnapshot,    DamagePart::kSector,  DamagePart::kFraming,
+        DamagePart::kFraming};
     next<actions::Crash>(victim);
     const bool is_short = draws_.chance_ppm(600'000);
     const Duration down = ms(is_short ? draws_.between(1, 200) : draws_.below(3'000));
@@ -228,16 +230,33 @@ class DiskChains : public StepChain {
 
 using DiskChain = void (DiskChains::*)();
 
-class SparseTears : public StepChain {
+class Tears : public StepChain {
  public:
   using StepChain::StepChain;
 
-  void tear() {
-    auto& put = first<actions::Put>();
+  void tear_sparse() {
+    write(first<actions::Put>()).sparse = true;
+    tear();
+  }
+
+  // A short value replaces it soon, so that snapshots stay small.
+  void tear_long() {
+    std::string& value = write(first<actions::Put>()).value;
+    for (const std::uint64_t bytes = draws_.between(2'000, 20'000); value.size() < bytes;)
+      value += "VGR3VMR3.";
+    tear();
+    write(then<actions::Put>(some_time()));
+  }
+
+ private:
+  actions::Put& write(actions::Put& put) {
     put.nodes = {the_leader()};
-    put.key = "sparse";
+    put.key = "torn";
     put.value = fresh_name();
-    put.sparse = true;
+    return put;
+  }
+
+  void tear() {
     auto& crash = on_disk<actions::Crash>({.op = "write",
                                            .lane = storage::DiskLane::kLog,
                                            .nth = draws_.between(1, nodes_),
@@ -337,8 +356,17 @@ void draw_hunt_clocks(RandomStream draws, FaultWindow window, Scenario& scenario
 
 void draw_hunt_sparse_tears(RandomStream draws, FaultWindow window, Scenario& scenario) {
   if (scenario.cluster.version.value() < kVersion3.value() || !draws.chance_ppm(100'000)) return;
-  SparseTears tears(draws, scenario);
-  draw_chains(draws, window, Duration::seconds(8), tears, std::array{&SparseTears::tear});
+  Tears tears(draws, scenario);
+  draw_chains(draws, window, Duration::seconds(8), tears, std::array{&Tears::tear_sparse});
+}
+
+void draw_hunt_long_values(RandomStream draws, FaultWindow window, Scenario& scenario) {
+  const ClusterSpec& cluster = scenario.cluster;
+  if (!draws.chance_ppm(120'000)) return;
+  if (cluster.snapshot_chunk_bytes.value() <= 512 || cluster.store.memory_limit.value() != 0)
+    return;
+  Tears tears(draws, scenario);
+  draw_chains(draws, window, Duration::seconds(8), tears, std::array{&Tears::tear_long});
 }
 
 }  // namespace vesper::sim

@@ -42,6 +42,8 @@ void draw_hunt_damage(RandomStream draws, FaultWindow window, Scenario& scenario
 void draw_hunt_full_disks(RandomStream draws, FaultWindow window, Scenario& scenario);
 // Power fails while a value of nearly all zeros is written. Not at version 2, where that is damage.
 void draw_hunt_sparse_tears(RandomStream draws, FaultWindow window, Scenario& scenario);
+// The same for a value that looks like the WAL's own framing, and may not fit into a segment.
+void draw_hunt_long_values(RandomStream draws, FaultWindow window, Scenario& scenario);
 // Clocks jump, drift or stop.
 void draw_hunt_clocks(RandomStream draws, FaultWindow window, Scenario& scenario);
 

@@ -65,6 +65,12 @@ void draw_service_limits(RandomStream& draws, ServiceSpec& spec, StoreSpec& stor
   spec.message_bytes = draws.between(250, 1000);
   spec.keep_alive_window = draws.between(1, 8);
   spec.call_slots = draws.between(1, 3);
+  spec.renews_tokens = draws.chance_ppm(800'000);
+  if (draws.chance_ppm(200'000)) spec.tokens_max = 4;
+  spec.bcrypt = draws.chance_ppm(400'000);
+  spec.converts_snapshots = draws.chance_ppm(500'000);
+  if (draws.chance_ppm(300'000)) spec.short_event_bytes = draws.between(100, 600);
+  if (draws.chance_ppm(300'000)) store.progress_interval = ms(draws.between(200, 3000));
   if (draws.chance_ppm(400'000)) return;
   // Then the age of the history limits it before its size does.
   store.history_bytes_max = std::max<std::uint64_t>(store.history_bytes_max.value(), 12 * 1024);

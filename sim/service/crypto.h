@@ -3,6 +3,7 @@
 
 #include "core/base/random.h"
 #include "core/service/passwords.h"
+#include "core/store/verifier.h"
 
 namespace vesper::sim {
 
@@ -44,7 +45,22 @@ inline std::string verifier_for(std::string_view password, std::string_view salt
   return std::string(salt).append(sum.data(), sum.size());
 }
 
+// With a setting of bcrypt as the salt, the result is text.
+inline service::Key slow_hash(std::string_view password, std::string_view salt) {
+  service::Key sum = keyed_hash(salt, password);
+  if (salt.size() != kv::kBcryptSettingBytes) return sum;
+  for (char& each : sum) each = kv::kBcryptAlphabet[static_cast<unsigned char>(each) % 64];
+  return sum;
+}
+
+inline std::string bcrypt_for(std::string_view password, std::string_view setting) {
+  return std::string(setting).append(slow_hash(password, setting).data(),
+                                     kv::kBcryptBytes - setting.size());
+}
+
 inline bool is_password_of(std::string_view password, std::string_view verifier) {
+  if (const std::string_view hash = kv::bcrypt_part(verifier); !hash.empty())
+    return hash == bcrypt_for(password, hash.substr(0, kv::kBcryptSettingBytes));
   if (verifier.size() < sizeof(service::Key)) return false;
   return verifier ==
          verifier_for(password, verifier.substr(0, verifier.size() - sizeof(service::Key)));

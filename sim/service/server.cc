@@ -1,5 +1,7 @@
 #include "sim/service/server.h"
 
+#include "sim/service/converter.h"
+
 namespace vesper::sim {
 
 Server::Server(Cluster& cluster, NodeId id)
@@ -30,17 +32,27 @@ void Server::on_start() {
   const auto size = [](Range<std::uint64_t> number) {
     return static_cast<std::size_t>(number.value());
   };
-  const service::Config config{.token_seconds = spec.token_seconds.value(),
-                               .stream_bytes = size(spec.stream_bytes),
-                               .watch_message_bytes = spec.message_bytes.value(),
-                               .unsent_bytes = size(spec.window_bytes),
-                               .keep_alive_window = size(spec.keep_alive_window),
-                               .short_event_bytes = 0};
+  service::Config config{.token_seconds = spec.token_seconds.value(),
+                         .renews_tokens = spec.renews_tokens,
+                         .stream_bytes = size(spec.stream_bytes),
+                         .watch_message_bytes = spec.message_bytes.value(),
+                         .unsent_bytes = size(spec.window_bytes),
+                         .keep_alive_window = size(spec.keep_alive_window),
+                         .short_event_bytes = spec.short_event_bytes.value(),
+                         .bcrypt_cost = spec.bcrypt ? 4 : 0,
+                         .remembered_max = size(spec.tokens_max)};
+  if (spec.converts_snapshots) {
+    config.choose_converter = [this](const service::SnapshotToSave& snapshot) {
+      return std::make_unique<SimConverter>(snapshot.file_bytes, draws_);
+    };
+  }
   node::NodeConfig of_node = world_.config().node;
   of_node.store = world_.node(id_).config().store;
   of_node.waiting_requests_max = size(spec.requests_max);
   service_.emplace(config, of_node,
                    service::Environment{world_.clock(id_), *this, crypto_, *this, *this, *this});
+  if (const std::uint64_t limit = of_node.store.memory_limit)
+    lists_.emplace(*service_, MemoryPlan(limit));
   cluster_.observer().on_start(id_);
   service_->start();
 }
@@ -48,7 +60,20 @@ void Server::on_start() {
 void Server::on_answer(RequestId id, const node::Answer& answer) {
   if (!service_) return;
   cluster_.observer().on_answer(id_, id, answer);
+  const auto* called = std::get_if<node::Called>(&answer);
+  if (called != nullptr && lists_) send_slowly(id, *called->outcome);
   service_->on_answer(id, answer);
+}
+
+void Server::send_slowly(RequestId id, const kv::Outcome& outcome) {
+  std::uint64_t records = 0;
+  for (const auto& part : outcome.parts) {
+    if (const auto* list = std::get_if<kv::Ranged>(&part)) records += list->records.size();
+  }
+  if (records < 2) return;
+  lists_->add(id, records * 1024);  // far more than their size, so that a few fill the share
+  post(draws_.between(Duration(), Duration::seconds(2)),
+       [this, id](service::Service&) { lists_->remove(id); });
 }
 
 void Server::after_turn() {
@@ -95,6 +120,7 @@ void Server::stop(bool is_graceful) {
 void Server::on_crash() {
   ++life_;
   held_.clear();
+  lists_.reset();
   service_.reset();
   for (const auto& each : std::exchange(connections_, {})) each->close();
 }
@@ -119,7 +145,7 @@ std::optional<std::string> Server::normalize(std::string_view address) const {
 
 void Server::begin(const std::string& password, const std::string& salt) {
   post(draws_.between(Duration::milliseconds(5), Duration::milliseconds(80)),
-       [key = keyed_hash(salt, password)](service::Service& running) { running.on_hashed(key); });
+       [key = slow_hash(password, salt)](service::Service& running) { running.on_hashed(key); });
 }
 
 RequestId Server::relay(NodeId leader, const node::Request& change,

@@ -4,6 +4,7 @@
 #include "core/service/service.h"
 #include "sim/service/connection.h"
 #include "sim/service/crypto.h"
+#include "sim/service/unsent_lists.h"
 
 namespace vesper::sim {
 
@@ -56,6 +57,7 @@ class Server final : public Frontend,
   std::uint64_t seconds_since_1970() const override { return wall_seconds(world_, id_); }
   void begin(const std::string& password, const std::string& salt) override;
 
+  void send_slowly(RequestId id, const kv::Outcome& outcome);
   void stop(bool is_graceful);
 
   Cluster& cluster_;
@@ -64,6 +66,7 @@ class Server final : public Frontend,
   RandomStream draws_;
   SimCrypto crypto_;
   std::optional<service::Service> service_;
+  std::optional<UnsentLists> lists_;  // only with a memory limit
   std::uint64_t life_ = 0;
   std::vector<Input> held_;  // during a pause
   std::vector<std::shared_ptr<Connection>> connections_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/node/initial_cluster.h"
 #include "core/storage/snapshot_format.h"
 #include "core/storage/wal_format.h"
 
@@ -107,6 +108,7 @@ std::vector<Extent> small_files(SimDisk& disk) {
   std::vector<Extent> all;
   for (const std::string& name : names(disk)) {
     if (format::segment_of(name) || storage::snapshot_of(name)) continue;
+    if (name == node::kFoundingFile) continue;  // it has no checksum (core/FORMATS.md)
     if (const std::size_t bytes = disk.look_at(name).value().size())
       all.push_back({name, 0, bytes});
   }

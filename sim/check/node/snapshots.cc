@@ -40,9 +40,14 @@ class SnapshotInvariants final : public NodeInvariants {
     const auto* part = std::get_if<node::SnapshotRead>(&answer);
     if (part == nullptr) return;
     const auto& read = std::get<node::ReadSnapshot>(asked.request);
-    if (part->block) served_ = {read.snapshot, asked.at};
-    facts_.require(part->block || served_.first != read.snapshot ||
-                       asked.at - served_.second >= kKeptForOperator,
+    if (const node::NodeView& view = facts_.node.view();
+        part->block && view.snapshot == read.snapshot)
+      served_ = {read.snapshot, view.snapshot_bytes};
+    if (served_.snapshot != read.snapshot) return;
+    if (part->block) served_.at = asked.at;
+    const bool is_in_file =
+        read.offset % storage::kSnapshotBlockBytes == 0 && read.offset < served_.bytes;
+    facts_.require(part->block || !is_in_file || asked.at - served_.at >= kKeptForOperator,
                    "retention", "has removed a snapshot that an operator is reading");
   }
 
@@ -142,7 +147,11 @@ class SnapshotInvariants final : public NodeInvariants {
   Index promised_;
   Index incoming_;
   Instant read_at_;
-  std::pair<Index, Instant> served_;
+  struct {
+    Index snapshot;
+    std::uint64_t bytes = 0;
+    Instant at;
+  } served_;
   std::uint64_t rests_ = 0;
   std::pair<std::uint64_t, Index> oldest_segment_{UINT64_MAX, {}};  // it has no later entry
   Overdue making_{facts_, "snapshot-due", "make a snapshot"};

@@ -20,13 +20,15 @@ Identity::Identity(const Facts& facts, Tokens& tokens, const Attempt& attempt)
   life_ = &tokens.lives[member_]
                .try_emplace(*token, Tokens::Life{token->expires, token->expires})
                .first->second;
-  has_expired_ = life_->open_calls == 0 && life_->expired_at <= wall_now();
+  has_expired_ =
+      (life_->open_calls == 0 || !facts.spec.renews_tokens) && life_->expired_at <= wall_now();
   if (!has_expired_) ++life_->open_calls;
 }
 
 void Identity::close() {
   if (life_ == nullptr || has_expired_) return;
   --life_->open_calls;
+  if (!facts_.spec.renews_tokens) return;
   const std::uint64_t time = facts_.spec.token_seconds.value();
   life_->expired_at = std::max(life_->expired_at, wall_now() + time + time / 100 + 1);
 }
@@ -67,7 +69,11 @@ Witnesses Identity::witnesses(const kv::Operation& operation) const {
 }
 
 bool Identity::may_have_expired() const {
-  return life_ != nullptr && life_->valid_before <= wall_now();
+  if (life_ == nullptr) return false;
+  // A forgotten token has only the time of its login.
+  const bool is_renewed = facts_.spec.renews_tokens &&
+                          tokens_.lives.at(member_).size() <= facts_.spec.tokens_max.value();
+  return (is_renewed ? life_->valid_before : std::get<service::Token>(said_).expires) <= wall_now();
 }
 
 void Identity::on_used(std::uint64_t wall) {

@@ -1,5 +1,6 @@
 // Calls that are one request to the node: the reply is the node's answer to that request.
 #include "sim/check/service/judge.h"
+#include "sim/service/invalid_operations.h"
 #include "sim/world/answers.h"
 
 namespace vesper::sim {
@@ -10,6 +11,8 @@ class ExecuteJudge final : public Judge {
  public:
   explicit ExecuteJudge(const Case& of) : Judge(of) {
     needs_ = call_.decoded ? call_.decoded->operation : for_any_user();
+    if (!call_.decoded && kv::changes_rules(call_.as<service::Execute>()->operation))
+      needs_ = for_root();
     is_linearizable_ = !StoreModel::may_be_stale(*needs_);
     steps_ = 2;
   }
@@ -24,6 +27,24 @@ class ExecuteJudge final : public Judge {
              reply.revision == called->outcome->revision;
     };
     expect(done && has_answer(fits), reply, "which is not the store's result");
+    expect(!flaw(), reply, "although the operation is invalid");
+  }
+
+  // A member looks at the login first.
+  bool explains(const service::RpcError& error) const override {
+    const bool is_flaw =
+        error.code == service::Code::kInvalidArgument || error.code == service::Code::kOutOfRange;
+    if (is_flaw && flaw() && error != service::error_of(*flaw()) &&
+        error != service::wrong_password() && error != service::error_of(kv::Failure::kNoUser))
+      report("call-error", "is refused for the wrong flaw: " + error.message);
+    return false;
+  }
+
+  std::optional<kv::Failure> flaw() const {
+    for (const auto& [request, why] : invalid_operations()) {
+      if (request.operation == call_.as<service::Execute>()->operation) return why;
+    }
+    return std::nullopt;
   }
 };
 

@@ -1,6 +1,7 @@
 // An operator's calls: members, snapshots and maintenance.
 #include "core/storage/snapshot_format.h"
 #include "sim/check/service/judge.h"
+#include "sim/service/converter.h"
 
 namespace vesper::sim {
 
@@ -108,10 +109,14 @@ class SnapshotJudge final : public Judge {
   void judge(const service::Reply& reply) override {
     const auto* part = body_of<service::SnapshotPart>(reply);
     if (part == nullptr) return;
-    if (!file_) file_.emplace(part->total);
+    if (!file_) {
+      total_ = part->is_converted ? part->bytes.size() + part->left : part->total;
+      file_.emplace(total_);
+    }
+    expect(part->is_converted == facts_.spec.converts_snapshots, reply, "in the wrong format");
     if (!file_->feed(part->bytes.view()).ok())
       return expect(false, reply, "which does not continue a valid snapshot");
-    expect(part->left == part->total - file_->fed(), reply, "with a wrong count of the rest");
+    expect(part->left == total_ - file_->fed(), reply, "with a wrong count of the rest");
     // A member without a quorum saves what it has, and goes by the permissions that it knows.
     is_linearizable_ = !was_alone();
     expect(file_->header().last.index >= opened_.newest || was_alone(), reply,
@@ -122,12 +127,16 @@ class SnapshotJudge final : public Judge {
 
   bool may_succeed() const override { return file_ && file_->is_complete(); }
   std::uint64_t memory() const override {
-    return Judge::memory() + 2 * limits::kSnapshotChunkBytes;
+    const std::uint64_t converter =
+        2 * limits::kSnapshotChunkBytes + 6 * facts_.world.view(member_.id).snapshot_bytes;
+    return Judge::memory() + 2 * limits::kSnapshotChunkBytes +
+           (facts_.spec.converts_snapshots ? converter : 0);
   }
 
   bool explains(const service::RpcError& error) const override {
     if (error == service::error_of(kv::Failure::kNoSpace))
       return facts_.world.view(member_.id).disk_full;
+    if (error.message.find(SimConverter::kFault) != std::string::npos) return true;
     if (error.message.find("restarted without a quorum") != std::string::npos)
       return was_alone() && !facts_.world.view(member_.id).is_current;
     return has_answer_of<node::SnapshotRead>() &&
@@ -143,6 +152,7 @@ class SnapshotJudge final : public Judge {
   }
 
   std::optional<storage::SnapshotDecoder> file_;
+  std::uint64_t total_ = 0;
 };
 
 class ServingJudge final : public Judge {
@@ -150,13 +160,17 @@ class ServingJudge final : public Judge {
 
   void judge(const service::Reply& reply) override {
     const bool serves = facts_.world.node(member_.id).raft() != nullptr && !member_.drained_at;
-    const service::Serving due = serves ? service::Serving::kYes : service::Serving::kNo;
+    service::Serving due = serves ? service::Serving::kYes : service::Serving::kNo;
+    if (!is_of_server_) due = service::Serving::kUnknownService;
     const auto* said = body_of<service::Serving>(reply);
     expect(said && *said == due && told_ != due, reply, "which is wrong, or not new");
     told_ = due;
   }
 
-  bool may_succeed() const override { return !call_.is_stream() && replies_ == 1; }
+  bool may_succeed() const override { return is_of_server_ && !call_.is_stream() && replies_ == 1; }
+  bool explains(const service::RpcError& error) const override {
+    return !is_of_server_ && !call_.is_stream() && error.code == service::Code::kNotFound;
+  }
 
   void check_progress() override {
     if (facts_.world.node(member_.id).raft() == nullptr) formless_at_ = member_.uptime;
@@ -165,6 +179,7 @@ class ServingJudge final : public Judge {
   }
 
   Duration formless_at_;
+  const bool is_of_server_ = call_.as<service::GetServing>()->is_of_server;
   std::optional<service::Serving> told_;
 };
 

@@ -34,6 +34,9 @@ class LoginJudge final : public Judge {
 
   bool explains(const service::RpcError& error) const override {
     return facts_.ever(opened_.newest, [&](Moment at) {
+      // The password has changed before the login could complete its verifier.
+      if (error == service::error_of(kv::Failure::kOldPassword))
+        return verifier_at(at) != verifier_at(facts_.model.now());
       if (error == service::not_enabled()) return !facts_.model.rules(at).is_enabled();
       return error == service::wrong_password() &&
              !is_password_of(login_.password, verifier_at(at));
@@ -50,18 +53,38 @@ class PasswordJudge final : public Judge {
 
  private:
   void judge(const service::Reply& reply) override {
-    const service::SetPassword& asked = *call_.as<service::SetPassword>();
     const auto fits = [&](const Exchange& each) {
       const auto* change = is_any_of<node::Called>(each.answer)
                                ? std::get_if<kv::ChangeRules>(&each.call->operation.what)
                                : nullptr;
       const auto* set = change ? std::get_if<kv::SetUser>(&change->what) : nullptr;
-      return set && set->user == asked.user && set->is_new == asked.is_new &&
-             (asked.password ? is_password_of(*asked.password, set->verifier)
-                             : set->verifier.empty());
+      return set && set->user == asked_.user && set->is_new == asked_.is_new &&
+             is_due(set->verifier);
     };
     expect(has_answer(fits), reply, "but the password is not set");
   }
+
+  bool is_due(std::string_view verifier) const {
+    const bool has_bcrypt = !kv::bcrypt_part(verifier).empty();
+    if (!asked_.password) return verifier.empty();
+    if (has_bcrypt && !knows_bcrypt()) return false;
+    if (asked_.is_hashed) return has_bcrypt && verifier == asked_.password;
+    return is_password_of(*asked_.password, verifier) &&
+           (has_bcrypt == facts_.spec.bcrypt || !knew_bcrypt_);
+  }
+
+  bool explains(const service::RpcError& error) const override {
+    if (!asked_.is_hashed || error.message.find("hashedPassword") == std::string::npos)
+      return false;
+    return asked_.password->size() != kv::kBcryptBytes || !knows_bcrypt();
+  }
+
+  bool knows_bcrypt() const {
+    return facts_.world.node(member_.id).versions().cluster >= kVersion3;
+  }
+
+  const service::SetPassword& asked_ = *call_.as<service::SetPassword>();
+  const bool knew_bcrypt_ = knows_bcrypt();
 };
 
 class RulesJudge final : public Judge {
