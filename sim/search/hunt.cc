@@ -230,11 +230,13 @@ void draw_calls(RandomStream draws, Scenario& scenario) {
                               .timeout = ms(draws.between(200, 3000)),
                               .calls = true});
   const Range<std::uint64_t> keys = scenario.clients.back().keys;
-  // Rates are per 1,000 seconds.
-  scenario.clients.push_back(
-      {.count = 2, .rate = Rate{draws.between(500, 4'000)}, .keepers = true});
-  scenario.clients.push_back(
-      {.count = 2, .keys = keys, .rate = Rate{draws.between(1'000, 10'000)}, .watchers = true});
+  // Streams cost many turns, so only some seeds have them. Most bugs of watchers need small slices.
+  const Rate renewals{draws.between(500, 4'000)};
+  const Rate watches{draws.between(1'000, 10'000)};
+  if (draws.chance_ppm(500'000))
+    scenario.clients.push_back({.count = 2, .rate = renewals, .keepers = true});
+  if (draws.chance_ppm(store.slice_keys.value() < limits::kSliceKeys ? 700'000 : 200'000))
+    scenario.clients.push_back({.count = 2, .keys = keys, .rate = watches, .watchers = true});
 }
 
 // Small and unequal limits, which bound the history. The keys fit, so that progress can be checked.
