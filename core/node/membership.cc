@@ -49,6 +49,7 @@ void Membership::take(RequestId id, const ListMembers& /*request*/) {
 
 // False: the request is answered.
 bool Membership::prepare_change(RequestId id, std::string_view address) {
+  follow_change();  // an earlier input of this turn may have committed the last change
   // The first configuration must have all URLs of the founders, and in_.addresses has one each.
   if (in_.raft.configuration().members().front().address.empty())
     publisher_.append(in_.clock.now());
