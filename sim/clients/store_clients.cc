@@ -75,6 +75,7 @@ class StoreProgram : public StoreClient {
   Client client_;
   RandomStream& draws_ = client_.draws();
   WorldCounts& counts_ = world_.counts();
+  NodeId member_;  // of this turn
 
  private:
   // False: the store has not decided about the call.
@@ -96,7 +97,6 @@ class StoreProgram : public StoreClient {
     return true;
   }
 
-  NodeId member_;
   int open_calls_ = 0;
   Instant waits_until_;
 };
@@ -158,16 +158,23 @@ class CallProgram final : public StoreProgram {
       execute_with_token({kv::Put{any_key()}}, std::string(set->user));
   }
 
-  // A large delete is answered before its keys are swept. This reads the key that is swept last.
+  // A large delete is answered before its keys are swept. Meanwhile this reads and watches the key
+  // that is swept last.
   void read_during_sweep() {
     std::vector<std::string> keys(std::min<std::size_t>(spec_.keys.value(), 12));
     kv::Transaction fill;
     for (std::size_t i = 0; i < keys.size(); ++i)
       fill.success.push_back({kv::Put{keys[i] = call_key(i)}});
+    const service::CreateWatch last{.key = keys.back()};
+    const std::uint64_t stream = client_.call(
+        service::OpenWatchStream(), {.timeout = spec_.timeout.value(), .member = member_});
+    client_.send(stream, last);
     execute({fill});
     execute({kv::Delete{{keys.front(), call_key(keys.size())}}},
-            [this, last = keys.back()](const Response&) {
-              execute({kv::Range{.keys = {last, {}}, .serializable = true}});
+            [this, stream, last](const Response&) {
+              execute({kv::Range{.keys = {last.key, {}}, .serializable = true}});
+              client_.send(stream, service::RequestProgress());
+              client_.send(stream, last);
             });
   }
 };
