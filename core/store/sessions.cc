@@ -233,9 +233,9 @@ Status Sessions::read_session(ByteReader& in, Index applied) {
     return invalid("an impossible last use");
   }
   if (count > bounds_.numbers) return invalid("more numbers than the limit");
-  // The first put of a session always takes effect, and each put adds at most one number.
+  // Each put adds at most one number. A full store may have refused all of them.
   const std::uint64_t uses_most = session.last_use.value() - id.value();
-  if (count > uses_most || (count == 0 && uses_most > 0)) {
+  if (count > uses_most) {
     return invalid("the count of numbers does not match the last use");
   }
   if (count > in.remaining() / kKeptBytes) return invalid("numbers cut short");

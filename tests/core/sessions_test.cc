@@ -347,7 +347,6 @@ TEST_CASE("bytes that no sessions can encode to are refused") {
       {kNoneExpired, "\1\0\0\0\0\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\0\0\0\0"sv, "id 0"},
       {kNoneExpired, "\1\0\0\0\2\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\0\0\0\0"sv, "used before it was"},
       {kNoneExpired, "\1\0\0\0\2\0\0\0\0\0\0\0\x65\0\0\0\0\0\0\0\0\0\0\0"sv, "used in the future"},
-      {kNoneExpired, "\1\0\0\0\2\0\0\0\0\0\0\0\3\0\0\0\0\0\0\0\0\0\0\0"sv, "used for nothing"},
       {"\1\0\0\0\0\0\0\0"sv, "\1\0\0\0\2\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\0\0\0\0"sv,
        "one expired without need"},
   };
@@ -486,6 +485,9 @@ TEST_CASE("a full store refuses a new put without using its number, and still kn
 
   CHECK(put(1, "long", 1) == Verdict::kNoSpace);
   CHECK(machine.store().size() == 0);
+  std::vector<std::byte> saved;
+  machine.sessions().encode(saved);
+  CHECK(Sessions::decode(saved, {}, index).ok());
   CHECK(put(1, "long", 1000) == Verdict::kApplied);
   CHECK(put(2, "s", 1) == Verdict::kApplied);
   CHECK(put(1, "long", 1) == Verdict::kRepeated);
