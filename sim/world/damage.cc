@@ -86,7 +86,8 @@ std::optional<DamagePlace> find_in_snapshot(SimDisk& disk, RandomStream& draws) 
   return within({.file = *newest, .offset = 0, .bytes = bytes}, draws);
 }
 
-// Also in the empty segment that waits to be used.
+// Also in the empty segment that waits to be used. Not the mark at the end of the log: with a second
+// fault in its group, that looks like a torn tail (core/storage/wal.h).
 std::vector<Extent> framings(SimDisk& disk) {
   constexpr std::uint64_t kFieldBytes = 64;
   std::vector<Extent> all;
@@ -94,8 +95,8 @@ std::vector<Extent> framings(SimDisk& disk) {
     if (!format::segment_of(name)) continue;
     all.push_back({name, 0, kFieldBytes});
     const Segment segment = read_segment(disk, name);
-    if (segment.is_sealed)
-      all.push_back({name, format::groups_end(disk.look_at(name).value().size()), kFieldBytes / 2});
+    if (!segment.is_sealed) continue;
+    all.push_back({name, format::groups_end(disk.look_at(name).value().size()), kFieldBytes / 2});
     if (segment.groups.empty()) continue;
     const Extent& last = segment.groups.back();
     const std::uint64_t end = last.offset + format::framed_bytes(last.bytes - format::kHeadBytes);
