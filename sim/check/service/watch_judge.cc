@@ -158,6 +158,11 @@ class WatchJudge final : public Judge {
     if (reason.ends_with("on the WatchStream"))
       return wanted.id != 0 && watchers_.contains(wanted.id);
     if (reason.ends_with("too many watchers")) return true;  // see the rule "limit"
+    // etcd's client compares the whole text, to know when it must log in again.
+    if (reason != "rpc error: code = PermissionDenied desc = etcdserver: permission denied" &&
+        reason != "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token" &&
+        reason != "rpc error: code = InvalidArgument desc = etcdserver: user name is empty")
+      return false;
     return may_be_unknown(opened_.own) || facts_.ever(watcher.asked.newest, [&](Moment at) {
       return !identity_.user_may(watcher.read(), at);
     });
