@@ -26,6 +26,7 @@ class ForwardingInvariants final : public NodeInvariants {
   }
 
   void on_request(OpenRequest& asked) override {
+    if (facts_.raft.is_leader()) led_at_ = asked.at;  // it may be deposed before the turn ends
     if (Flow* const flow = flow_of(asked); flow && flow->waiting++ == 0) flow->epoch = 0;
     if (asked.access == kv::Access::kRead && facts_.raft.leader() && !facts_.raft.is_leader() &&
         facts_.config.raft.waiting_reads_max >= limits::kWaitingReads)

@@ -104,10 +104,12 @@ class SnapshotInvariants final : public NodeInvariants {
                        });
     const Index trail(view.snapshot.value() -
                       std::min(view.snapshot.value(), options_.trailing_entries));
-    facts_.require(
-        view.base <= std::max(trail, given_base_) || 2 * log_bytes_ > options_.trailing_bytes,
-        "retention", "has discarded entry {}, but should keep those after entry {}",
-        view.base.value(), trail.value());
+    // The WAL counts the bytes of whole extents, with entries that are truncated or not applied.
+    const bool may_lack_room =
+        2 * log_bytes_ + facts_.config.wal.read_bytes() > options_.trailing_bytes;
+    facts_.require(view.base <= std::max(trail, given_base_) || may_lack_room, "retention",
+                   "has discarded entry {}, but should keep those after entry {}",
+                   view.base.value(), trail.value());
     cutting_.check({view.base < trail && !sends, rests, view.base.value()});
     // Listing the files is expensive.
     if (rests && ++rests_ % 4 == 0)
