@@ -69,8 +69,8 @@ class CompactionInvariants final : public NodeInvariants {
     facts_.require(to > table.compacted() && !awaits_compaction(), "needless-entry",
                    "compacts up to revision {}, although that is done or in progress", to);
     proposed_ = entry.position();
-// A later entry of this turn may have removed the voter whose limit was the cause.
-if (facts_.raft.configurations().latest_index() > entry.index()) return;
+    // A later entry of this turn may have removed the voter whose limit was the cause.
+    if (facts_.raft.configurations().latest_index() > entry.index()) return;
     const std::uint64_t most = facts_.node.memory().history_max;
     const kv::Revision by_size =
         table.history_memory() > most ? table.compaction_for(most / 4 * 3) : 0;

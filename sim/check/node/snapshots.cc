@@ -106,7 +106,8 @@ class SnapshotInvariants final : public NodeInvariants {
                       std::min(view.snapshot.value(), options_.trailing_entries));
     // The WAL counts the bytes of whole extents, with entries that are truncated or not applied.
     const bool may_lack_room =
-        2 * log_bytes_ + facts_.config.wal.read_bytes() > options_.trailing_bytes;
+        2 * std::max(log_bytes_, newest_.log_bytes) + facts_.config.wal.read_bytes() >
+        options_.trailing_bytes;
     facts_.require(view.base <= std::max(trail, given_base_) || may_lack_room, "retention",
                    "has discarded entry {}, but should keep those after entry {}",
                    view.base.value(), trail.value());
