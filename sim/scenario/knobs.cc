@@ -22,7 +22,7 @@ template <auto kField>
 constexpr auto kInSnapshots = shrink_field<&NodeConfig::snapshots, kField>;
 
 // clang-format off
-constexpr Knob kKnobs[] = {
+constexpr Knob kAllKnobs[] = {
     {{"waiting_requests_max", "knob: requests that wait in a node"},
      6, 16, shrink_field<&NodeConfig::waiting_requests_max>},
     {{"unwritten_bytes_max", "knob: WAL bytes that wait for the leader's disk"},
@@ -57,7 +57,7 @@ constexpr Knob kKnobs[] = {
 }  // namespace
 
 std::span<const Knob> all_knobs() {
-  return kKnobs;
+  return kAllKnobs;
 }
 
 }  // namespace vesper::sim
