@@ -87,8 +87,7 @@ std::optional<DamagePlace> find_in_snapshot(SimDisk& disk, RandomStream& draws) 
 }
 
 // Also in the empty segment that waits to be used. Not the mark at the end of the log: with a
-// second
-// fault in its group, that looks like a torn tail (core/storage/wal.h).
+// second fault in its group, that looks like a torn tail (core/storage/wal.h).
 std::vector<Extent> framings(SimDisk& disk) {
   constexpr std::uint64_t kFieldBytes = 64;
   std::vector<Extent> all;
