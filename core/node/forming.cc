@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/node/membership.h"
 #include "core/node/node.h"
 
 namespace vesper::node {
