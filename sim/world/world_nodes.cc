@@ -183,7 +183,11 @@ void WorldImpl::go_on_starting(Member& member) {
   }
   observers.tell<&WorldObserver::on_opened>(now, *member.node);
   if (member.frontend != nullptr) member.frontend->on_start();
-  take_turn(member);
+  // Replaying the log is an event of its own, so a scenario also sees the state that was loaded.
+  const raft::Raft* const raft = member.node->raft();
+  if (raft == nullptr || !raft->has_more_committed()) return take_turn(member);
+  note_members(member);
+  arm_timer(member);
 }
 
 void WorldImpl::note_stop(Member& member, const Error& reason) {
