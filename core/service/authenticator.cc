@@ -161,30 +161,32 @@ void Authenticator::admit(const Credentials& credentials, Need need,
 void Authenticator::log_in(const Password& given, std::uint64_t client, const Then<Login>& then) {
   const Password used = significant_part(given, verifier_of(given.user));
   if (const Login* const login = known_login(used, client)) return then(*login);
-  if (kv::is_usable_bcrypt(verifier_of(used.user))) return log_in_by_bcrypt(used, client, then);
-  log_in_by_key(used, client, {}, then);
+  // Both get the whole password, because they begin again if the verifier changes meanwhile.
+  if (kv::is_usable_bcrypt(verifier_of(given.user))) return log_in_by_bcrypt(given, client, then);
+  log_in_by_key(given, client, {}, then);
 }
 
 void Authenticator::log_in_by_bcrypt(const Password& given, std::uint64_t client,
                                      const Then<Login>& then) {
   const std::string hash(verifier_of(given.user));
   const std::string setting = hash.substr(0, kv::kBcryptSettingBytes);
-  const Key fingerprint = scheme_.fingerprint(given.password, setting);
-  hashes_.add(given.password, setting, fingerprint, client,
-              [=, this](const std::optional<Key>& digest) {
-                if (!digest) return then(too_many_requests());
-                if (verifier_of(given.user) != hash) return log_in(given, client, then);
-                if (!scheme_.matches_bcrypt(*digest, hash)) return then(wrong_password());
-                log_in_by_key(given, client, hash, then);
-              });
+  const std::string used = significant_part(given, hash).password;
+  const Key fingerprint = scheme_.fingerprint(used, setting);
+  hashes_.add(used, setting, fingerprint, client, [=, this](const std::optional<Key>& digest) {
+    if (!digest) return then(too_many_requests());
+    if (verifier_of(given.user) != hash) return log_in(given, client, then);
+    if (!scheme_.matches_bcrypt(*digest, hash)) return then(wrong_password());
+    log_in_by_key(given, client, hash, then);
+  });
 }
 
 // `proved`: a bcrypt hash that the password has matched, or nothing.
 void Authenticator::log_in_by_key(const Password& given, std::uint64_t client,
                                   const std::string& proved, const Then<Login>& then) {
   const std::string salt = PasswordScheme::salt_of(verifier_of(given.user));
-  const Key fingerprint = scheme_.fingerprint(given.password, salt);
-  hashes_.add(given.password, salt, fingerprint, client, [=, this](const std::optional<Key>& key) {
+  const std::string used = significant_part(given, verifier_of(given.user)).password;
+  const Key fingerprint = scheme_.fingerprint(used, salt);
+  hashes_.add(used, salt, fingerprint, client, [=, this](const std::optional<Key>& key) {
     if (!key) return then(too_many_requests());
     std::string verifier(verifier_of(given.user));
     if (!proved.empty() && verifier == proved) verifier.insert(0, scheme_.verifier_of(*key, salt));

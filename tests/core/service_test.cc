@@ -34,10 +34,12 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   bool is_equal(std::string_view one, std::string_view other) const override {
     return one == other;
   }
-  void begin(const std::string&, const std::string&) override {}
+  void begin(const std::string& password, const std::string&) override {
+    hashed.push_back(password);
+  }
   const node::NodeView& view() const override { return state; }
   node::MemoryUse memory() const override { return {}; }
-  const kv::Store* store() const override { return nullptr; }
+  const kv::Store* store() const override { return data; }
   const raft::Raft* raft() const override { return nullptr; }
   ClusterVersion version() const override { return kNewestVersion; }
   std::string address_of(const raft::Member& member) const override { return member.address; }
@@ -65,6 +67,8 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   }
 
   Instant time;
+  const kv::Store* data = nullptr;
+  std::vector<std::string> hashed;
   node::NodeView state{.is_current = true};
   std::vector<node::Request> asked;  // only their types count: their views have ended
   Service service{{}, {.waiting_requests_max = 18}, {*this, *this, *this, *this, *this, *this}};
@@ -142,6 +146,23 @@ TEST_CASE("a stopped service lets go of a call that waits for a password's hash"
   lone.service.stop();
   CHECK(seen.ending.value().error == server_stopped());
   CHECK(lone.service.usage() == Service::Usage());
+}
+
+TEST_CASE("a long password that replaces its bcrypt hash during a login is checked in full") {
+  const std::string password(80, 'p');
+  kv::Store store;
+  store.users().apply({kv::SetUser{kv::kRoot, "$2a$04$" + std::string(53, 'a')}});
+  store.users().apply({kv::Assign{kv::kRoot, kv::kRoot}});
+  store.users().apply({kv::SetAuth{true}});
+  LoneService lone;
+  lone.data = &store;
+  Authenticator authenticator({lone, lone, lone, lone, lone, lone}, {});
+
+  authenticator.make_token({"root", password}, 0, [](const Or<Token>&) {});
+  store.users().apply({kv::SetUser{kv::kRoot, std::string(49, '\x0f'), false}});
+  authenticator.on_hashed(Key());
+
+  CHECK(lone.hashed == std::vector{password.substr(0, 72), password});
 }
 
 }  // namespace
