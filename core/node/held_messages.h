@@ -12,7 +12,10 @@ class HeldMessages {
  public:
   // Messages held from now on wait for this write.
   void on_write(WriteId write) { last_write_ = write; }
-  void on_durable(WriteId write) { durable_ = write; }
+  void on_durable(WriteId write) {
+    VESPER_CHECK(write >= durable_);
+    durable_ = write;
+  }
 
   // A leader that repeats its requests while this node's disk hangs gets one reply, not a queue.
   void hold(raft::Message message) {

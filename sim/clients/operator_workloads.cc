@@ -144,7 +144,7 @@ class AdministratorWorkload final : public Workload {
     const std::string user = one_of(kWorkloadUsers);
     if (one_in(3)) {
       plan_.emplace_back(
-          service::SetPassword{user, board_.passwords[user] = unique_value(cluster_), false});
+          service::SetPassword{user, board_.passwords[user] = new_password(cluster_), false});
       plan(kv::SetAuth{true});
       return follow_plan();
     }

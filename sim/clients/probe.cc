@@ -74,7 +74,12 @@ bool Probe::try_watches() {
   if (!has_replies(stream, 1) || !try_keys() || !has_replies(stream, 2)) return false;
   client_.send(stream->id, service::RequestProgress());
   client_.send(stream->id, service::CancelWatch{1});
-  return has_replies(stream, 4);
+  // The node rejects each request for a stream that it does not have.
+  const RequestId none(UINT64_MAX);
+  const node::Request strays[] = {node::Watch{none}, node::Unwatch{none}, node::Poll{none},
+                                  node::WantProgress{none}, node::CloseStream{none}};
+  return has_replies(stream, 4) && call(service::AskNode{strays[stream->id % std::size(strays)]}) &&
+         is_any_of<node::Rejected>(*last_.as<node::Answer>());
 }
 
 bool Probe::try_leases() {

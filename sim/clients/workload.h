@@ -23,6 +23,13 @@ inline std::string unique_value(Cluster& cluster) {
   return '#' + std::to_string(++cluster.last_id);
 }
 
+// Some are longer than the 72 bytes that bcrypt reads.
+inline std::string new_password(Cluster& cluster) {
+  std::string password = unique_value(cluster);
+  if (cluster.spec.bcrypt) password.resize(71 + cluster.last_id % 4, '.');
+  return password;
+}
+
 class Workload {
  public:
   Workload(Client& client, Noticeboard& board) : client_(client), board_(board) {}

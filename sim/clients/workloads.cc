@@ -5,7 +5,7 @@ namespace vesper::sim {
 Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
     : cluster_(cluster), board_{.spares = spares} {
   const ServiceSpec& spec = cluster.spec;
-  for (const char* user : kWorkloadUsers) board_.passwords[user] = unique_value(cluster);
+  for (const char* user : kWorkloadUsers) board_.passwords[user] = new_password(cluster);
   // The ids are those of ServiceSpec::has_client.
   add("writer", make_writer, 100, spec.writers.value(), 10);
   add("watcher", make_watcher, 200, spec.watchers.value(), 10);

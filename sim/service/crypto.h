@@ -45,10 +45,10 @@ inline std::string verifier_for(std::string_view password, std::string_view salt
   return std::string(salt).append(sum.data(), sum.size());
 }
 
-// With a setting of bcrypt as the salt, the result is text.
+// With a setting of bcrypt as the salt, the result is text, and only the first 72 bytes count.
 inline service::Key slow_hash(std::string_view password, std::string_view salt) {
-  service::Key sum = keyed_hash(salt, password);
-  if (salt.size() != kv::kBcryptSettingBytes) return sum;
+  if (salt.size() != kv::kBcryptSettingBytes) return keyed_hash(salt, password);
+  service::Key sum = keyed_hash(salt, password.substr(0, 72));
   for (char& each : sum) each = kv::kBcryptAlphabet[static_cast<unsigned char>(each) % 64];
   return sum;
 }

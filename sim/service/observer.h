@@ -15,6 +15,9 @@ class ServiceObserver {
   virtual void on_submit(NodeId /*member*/, RequestId /*id*/, const node::Request& /*request*/) {}
   virtual void on_answer(NodeId /*member*/, RequestId /*id*/, const node::Answer& /*answer*/) {}
   virtual void on_relay(NodeId /*member*/, const service::Authorization& /*proof*/) {}
+  virtual void on_hash(NodeId /*member*/, std::string_view /*password*/,
+                       std::string_view /*salt*/) {}
+  virtual void on_fragmentation(NodeId /*member*/, std::uint64_t /*bytes*/) {}
   // Around Service::run, which follows each turn.
   virtual void before_run(NodeId /*member*/) {}
   virtual void after_run(NodeId /*member*/, Instant /*next_deadline*/) {}

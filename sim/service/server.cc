@@ -4,6 +4,17 @@
 
 namespace vesper::sim {
 
+namespace {
+
+// The fragmentation that every memory limit allows for.
+constexpr std::uint64_t kAllowedGaps = std::uint64_t{16} << 20;
+
+bool is_fragmented(const WorldConfig& config) {
+  return config.memory_swing != 0 && config.seed % 8 == 0;
+}
+
+}  // namespace
+
 Server::Server(Cluster& cluster, NodeId id)
     : cluster_(cluster),
       world_(cluster.world),
@@ -46,15 +57,30 @@ void Server::on_start() {
       return std::make_unique<SimConverter>(snapshot.file_bytes, draws_);
     };
   }
+  if (is_fragmented(world_.config())) {
+    config.measure_fragmentation = [] { return kAllowedGaps; };
+    fragment_later();
+  }
   node::NodeConfig of_node = world_.config().node;
   of_node.store = world_.node(id_).config().store;
   of_node.waiting_requests_max = size(spec.requests_max);
   service_.emplace(config, of_node,
                    service::Environment{world_.clock(id_), *this, crypto_, *this, *this, *this});
   if (const std::uint64_t limit = of_node.store.memory_limit)
-    lists_.emplace(*service_, MemoryPlan(limit));
+    lists_.emplace(*service_, MemoryPlan(limit), world_.clock(id_));
   cluster_.observer().on_start(id_);
   service_->start();
+}
+
+// The usable memory falls at most to the scenario's lowest limit, so the keys still fit.
+void Server::fragment_later() {
+  post(draws_.between(Duration::seconds(1), Duration::seconds(4)), [this](service::Service&) {
+    fragment_later();
+    if (store() == nullptr) return;
+    const std::uint64_t spare = memory().limit - world_.config().node.store.memory_limit;
+    gaps_ = gaps_ == 0 ? draws_.below(spare + 1) : 0;
+    report(pressure_);
+  });
 }
 
 void Server::on_answer(RequestId id, const node::Answer& answer) {
@@ -80,6 +106,9 @@ void Server::after_turn() {
   if (!service_) return;
   cluster_.observer().before_run(id_);
   service_->run();
+  VESPER_CHECK(pressure_.fragmentation ==
+               (is_fragmented(world_.config()) && store() ? kAllowedGaps : 0));
+  if (lists_) lists_->check_after_run(pressure_);
   cluster_.observer().after_run(id_, service_->next_deadline());
   if (!service_->is_draining()) return;
   const auto is_sending = [](const auto& each) { return each->is_sending(); };
@@ -121,6 +150,8 @@ void Server::on_crash() {
   ++life_;
   held_.clear();
   lists_.reset();
+  pressure_ = {};
+  gaps_ = 0;
   service_.reset();
   for (const auto& each : std::exchange(connections_, {})) each->close();
 }
@@ -131,6 +162,13 @@ RequestId Server::submit(const node::Request& request) {
   const RequestId id = world_.submit(id_, request);
   cluster_.observer().on_submit(id_, id, request);
   return id;
+}
+
+void Server::report(node::MemoryPressure pressure) {
+  pressure_ = pressure;
+  pressure.fragmentation += gaps_;
+  cluster_.observer().on_fragmentation(id_, pressure.fragmentation);
+  world_.report(id_, pressure);
 }
 
 const kv::Store* Server::store() const {
@@ -144,6 +182,7 @@ std::optional<std::string> Server::normalize(std::string_view address) const {
 }
 
 void Server::begin(const std::string& password, const std::string& salt) {
+  cluster_.observer().on_hash(id_, password, salt);
   post(draws_.between(Duration::milliseconds(5), Duration::milliseconds(80)),
        [key = slow_hash(password, salt)](service::Service& running) { running.on_hashed(key); });
 }

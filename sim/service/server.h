@@ -39,7 +39,7 @@ class Server final : public Frontend,
 
  private:
   RequestId submit(const node::Request& request) override;
-  void report(node::MemoryPressure pressure) override { world_.report(id_, pressure); }
+  void report(node::MemoryPressure pressure) override;
   kv::Revision compaction_horizon() const override { return world_.node(id_).compaction_horizon(); }
   const node::NodeView& view() const override { return world_.view(id_); }
   node::MemoryUse memory() const override { return world_.node(id_).memory(); }
@@ -57,6 +57,7 @@ class Server final : public Frontend,
   std::uint64_t seconds_since_1970() const override { return wall_seconds(world_, id_); }
   void begin(const std::string& password, const std::string& salt) override;
 
+  void fragment_later();
   void send_slowly(RequestId id, const kv::Outcome& outcome);
   void stop(bool is_graceful);
 
@@ -67,6 +68,8 @@ class Server final : public Frontend,
   SimCrypto crypto_;
   std::optional<service::Service> service_;
   std::optional<UnsentLists> lists_;  // only with a memory limit
+  node::MemoryPressure pressure_;     // as the service has reported it
+  std::uint64_t gaps_ = 0;            // more fragmentation, too little for the service to measure
   std::uint64_t life_ = 0;
   std::vector<Input> held_;  // during a pause
   std::vector<std::shared_ptr<Connection>> connections_;

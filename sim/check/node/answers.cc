@@ -1,5 +1,6 @@
 // A node's answers that are not results.
-//   refusal  each refusal, redirect and timeout has its cause, at the arrival or at the answer
+//   refusal  each refusal, redirect and timeout has its cause, at the arrival or at the answer;
+//            a leader refuses new writes while its earlier ones are about to time out
 //   wakeup   a node asks for a turn at the timeout of each request
 //   status   it counts its streams and its failed writes
 #include "sim/check/node/facts.h"
@@ -75,6 +76,18 @@ class AnswerInvariants final : public NodeInvariants {
       facts_.report("refusal", what, {{asked.id, "fails without a cause"}});
   }
 
+  void on_proposed(const raft::Entry& entry, const kv::DecodedCall* call) override {
+    if (call == nullptr) return;
+    if (oldest_.term != entry.term() || oldest_.index <= facts_.raft.commit()) {
+      oldest_ = {.term = entry.term(), .index = entry.index()};
+      oldest_at_ = facts_.now();
+    }
+    facts_.require(facts_.last_turn - oldest_at_ <= facts_.config.request_timeout * 3 / 4,
+                   "refusal",
+                   "appends entry {}, although entry {} has waited too long for its commit",
+                   entry.index().value(), oldest_.index.value());
+  }
+
   void judge_news(const OpenRequest& poll, const node::News& news) {
     if (facts_.now() - poll.at >= timeout_of(poll)) return;
     const bool is_wanted =
@@ -138,6 +151,8 @@ class AnswerInvariants final : public NodeInvariants {
     }
   }
 
+  LogPosition oldest_;  // an uncommitted write of this leader
+  Instant oldest_at_;
   std::set<RequestId> wants_progress_;
   std::uint64_t streams_ = 0;
   std::uint64_t failed_writes_min_ = 0;

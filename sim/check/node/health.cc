@@ -79,6 +79,8 @@ class HealthInvariants final : public NodeInvariants {
     has_refused_ &= view.log_full;
     handover_.check({(hangs || has_refused_) && has_successor(), true, handovers_});
 
+    stop_.check({facts_.has_open<node::PrepareStop>(),
+                 facts_.disk.is_idle() && !view.disk_full && !view.log_full});
     if (fence_ && !facts_.directory.was_damaged && !view.doubt) {
       facts_.require(
           view.commit >= *fence_ && (view.is_current || view.applied < *fence_), "fence",
@@ -121,6 +123,7 @@ class HealthInvariants final : public NodeInvariants {
   Overdue notice_{facts_, "disk-full", "report a change of its disk's space"};
   Overdue handover_{facts_, "handover", "leave the leadership to a node with a better disk",
                     facts_.election * 4};
+  Overdue stop_{facts_, "fence", "get ready to stop"};
   Overdue spin_{facts_, "wakeup", "sleep",
                 Duration::seconds(2) + facts_.config.store.slice_pause * 100};
 };

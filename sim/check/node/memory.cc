@@ -152,13 +152,12 @@ class MemoryInvariants final : public NodeInvariants {
     facts_.require(low <= use.cluster_limit && use.cluster_limit <= high, "memory-limit",
                    "goes by a limit of {} bytes, but the smallest voter that it knows has {}",
                    use.cluster_limit, low);
-    facts_.require(
-        use.limit == options_.memory_limit &&
-            (use.usable == use.limit || facts_.machine.store().lease_count() > kPlannedLeases) &&
-            use.keys_max == keys_max(use.cluster_limit) &&
-            use.history_max == history_max(use.cluster_limit),
-        "memory-limit", "gives keys {} bytes and history {}, of {} usable ones; its limit is {}",
-        use.keys_max, use.history_max, use.usable, options_.memory_limit);
+    facts_.require(use.limit == options_.memory_limit && use.usable <= use.limit &&
+                       use.keys_max == keys_max(use.cluster_limit) &&
+                       use.history_max == history_max(use.cluster_limit),
+                   "memory-limit",
+                   "gives keys {} bytes and history {}, of {} usable ones; its limit is {}",
+                   use.keys_max, use.history_max, use.usable, options_.memory_limit);
     facts_.require(use.keys == facts_.machine.store().memory() &&
                        use.history == table.history_memory() &&
                        use.compacted == table.compacted_memory(),
@@ -189,8 +188,6 @@ class MemoryInvariants final : public NodeInvariants {
              std::ranges::any_of(facts_.raft.configuration().members(), is_uninformed),
          true, view.configuration.value()});
   }
-
-  static constexpr std::uint64_t kPlannedLeases = 100'000;  // the timers of more lower the limit
 
   struct Told {
     Instant at;

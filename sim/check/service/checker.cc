@@ -5,12 +5,15 @@
 //                  half a second
 //   limit          "too many requests" comes only near a limit, and no more calls are admitted
 //   token          a member relays a call with a token that is valid at every member
+//   needless-work  a member remembers a correct password, instead of hashing it again and again
+//   memory-limit   the usable memory falls and rises with the fragmentation
 //   watch-resume   across all its streams, a program gets each change once and in order
 #include "sim/check/service/checker.h"
 
 #include "sim/check/service/effects.h"
 #include "sim/check/service/judge.h"
 #include "sim/check/service/locks.h"
+#include "sim/service/crypto.h"
 
 namespace vesper::sim {
 
@@ -37,6 +40,10 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     bool must_hand_over = false;
     bool is_prepared = false;              // the node was told of the stop
     std::optional<Duration> ready_uptime;  // when it had first caught up with a leader
+    std::uint64_t fragmentation = 0;
+    // How often it has computed a verifier, for each state of the rules.
+    std::map<std::pair<std::uint64_t, std::string>, int> hashed;
+    std::uint64_t guessed_at = 0;  // when it last hashed a wrong password, by the wall clock
   };
   Life& life_of(NodeId member) { return lives_[member.value()]; }
   Judge* judge_of(const Attempt& attempt) {
@@ -103,6 +110,25 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
                     {{own_or(tokens_.logins, *token, {}), "gets the token"}});
   }
 
+  void on_hash(NodeId member, std::string_view password, std::string_view salt) override {
+    constexpr int kHashesMax = 3;  // concurrent logins may each need one
+    Life& life = life_of(member);
+    const Moment state = facts_.state_of(member);
+    const auto& users = facts_.model.rules(state).verifiers();
+    const std::string own = verifier_for(password, salt);
+    const std::uint64_t now = wall_seconds(facts_.world, member);
+    if (std::ranges::none_of(users, [&](auto& each) { return each.second.starts_with(own); }))
+      life.guessed_at = now;
+    // A client that guesses may not use the cache for a second, and a small cache forgets.
+    if (now <= life.guessed_at + 1 || facts_.spec.tokens_max != ServiceSpec().tokens_max) return;
+    if (++life.hashed[{state.rules, own}] > kHashesMax)
+      facts_.report("needless-work", member, "a correct password is hashed again and again");
+  }
+
+  void on_fragmentation(NodeId member, std::uint64_t bytes) override {
+    life_of(member).fragmentation = bytes;
+  }
+
   void on_answer(NodeId member, RequestId id, const node::Answer& answer) override {
     Life& life = life_of(member);
     const auto asked = life.waiting.extract(id);
@@ -164,8 +190,23 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
                     streams);
     }
     check_admission(life, view);
+    check_usable_memory(life);
     locks_.check_queues(life);
     effects_.on_members(facts_.world.members());
+  }
+
+  // By the rule of apps/MEMORY.md.
+  void check_usable_memory(const Life& life) const {
+    const node::Node& node = facts_.world.node(life.id);
+    const std::uint64_t limit = node.config().store.memory_limit;
+    if (limit == 0 || node.machine() == nullptr) return;
+    const std::uint64_t allowed = (std::uint64_t{16} << 20) + limit / 32;
+    const std::uint64_t overhead = life.fragmentation + 160 * node.machine()->store().lease_count();
+    const std::uint64_t due =
+        limit - (std::clamp(overhead, allowed, allowed + limit / 4 * 3) - allowed);
+    if (node.memory().usable != due)
+      facts_.report("memory-limit", life.id,
+                    fmt::format("{} bytes are usable, instead of {}", node.memory().usable, due));
   }
 
   void check_admission(Life& life, const node::NodeView& view) const {

@@ -1,4 +1,6 @@
 // Calls that are one request to the node: the reply is the node's answer to that request.
+//   needless-work  a member that knows the caller asks its node at once, without a read before it
+#include "core/store/verifier.h"
 #include "sim/check/service/judge.h"
 #include "sim/service/invalid_operations.h"
 #include "sim/world/answers.h"
@@ -18,6 +20,21 @@ class ExecuteJudge final : public Judge {
   }
 
  private:
+  bool must_begin_at_once() const {
+    const node::NodeView& view = facts_.world.view(member_.id);
+    const kv::StateMachine* const machine = facts_.world.node(member_.id).machine();
+    if (!machine || !view.is_current || attempt_.options.needs_leader ||
+        kv::changes_rules(call_.as<service::Execute>()->operation))
+      return false;
+    const service::Authorization& said = attempt_.options.credentials.authorization;
+    if (!machine->store().users().is_enabled()) return is_any_of<std::monostate>(said);
+    // The model does not show whether a login has completed the verifier.
+    const kv::Users::User* const user = machine->store().users().user(identity_.user());
+    if (user == nullptr || kv::own_part(user->verifier).empty()) return false;
+    return is_any_of<service::Token>(said) && !identity_.may_have_expired() &&
+           identity_.is_proved_since(opened_.own);
+  }
+
   void judge(const service::Reply& reply) override {
     const auto* done = body_of<service::Executed>(reply);
     const auto fits = [&](const Exchange& each) {
@@ -27,6 +44,11 @@ class ExecuteJudge final : public Judge {
              reply.revision == called->outcome->revision;
     };
     expect(done && has_answer(fits), reply, "which is not the store's result");
+    const auto is_first = [&](const Exchange& each) {
+      return each.serial == opened_.submitted + 1;
+    };
+    expect(!begins_at_once_ || has_answer(is_first), reply,
+           "but has waited for its login without a cause", "needless-work");
     expect(!flaw(), reply, "although the operation is invalid");
   }
 
@@ -46,6 +68,8 @@ class ExecuteJudge final : public Judge {
     }
     return std::nullopt;
   }
+
+  const bool begins_at_once_ = must_begin_at_once();
 };
 
 class AskNodeJudge final : public Judge {

@@ -72,8 +72,11 @@ class MembersJudge final : public Judge {
     if (list_ != nullptr) return false;
     return has_answer([&](const Exchange& each) {
       const auto* seen = std::get_if<node::MembersListed>(&each.answer);
-      return seen ? is_refused_by((*seen)->configuration, error.message)
-                  : is_any_of<node::Impossible>(each.answer);
+      if (seen != nullptr) return is_refused_by((*seen)->configuration, error.message);
+      // A temporary obstacle gets time to pass.
+      const auto* refusal = std::get_if<node::Impossible>(&each.answer);
+      return refusal && (!refusal->is_for_now ||
+                         facts_.now(member_.id) - opened_.at >= Duration::milliseconds(900));
     });
   }
 
@@ -109,6 +112,7 @@ class SnapshotJudge final : public Judge {
   void judge(const service::Reply& reply) override {
     const auto* part = body_of<service::SnapshotPart>(reply);
     if (part == nullptr) return;
+    busy_at_ = member_.uptime;
     if (!file_) {
       total_ = part->is_converted ? part->bytes.size() + part->left : part->total;
       file_.emplace(total_);
@@ -139,8 +143,19 @@ class SnapshotJudge final : public Judge {
     if (error.message.find(SimConverter::kFault) != std::string::npos) return true;
     if (error.message.find("restarted without a quorum") != std::string::npos)
       return was_alone() && !facts_.world.view(member_.id).is_current;
-    return has_answer_of<node::SnapshotRead>() &&
-           error.message.find("snapshot") != std::string::npos;
+    return has_answer([&](const Exchange& each) {
+      const auto* read = std::get_if<node::SnapshotRead>(&each.answer);
+      return read && error.message.starts_with(read->block ? "the snapshot is damaged" : "a newer");
+    });
+  }
+
+  // After its first part, it waits only for its client and for the disk.
+  void check_progress() override {
+    const bool reads = std::ranges::any_of(member_.waiting, [](const auto& each) {
+      return is_any_of<node::ReadSnapshot>(each.second.request);
+    });
+    if (reads || !file_) busy_at_ = member_.uptime;
+    if (waited(busy_at_) > Duration::seconds(3)) report("call-hangs", "gets no further part");
   }
 
   bool lacks_rights(Index since) const override {
@@ -153,6 +168,7 @@ class SnapshotJudge final : public Judge {
 
   std::optional<storage::SnapshotDecoder> file_;
   std::uint64_t total_ = 0;
+  Duration busy_at_;
 };
 
 class ServingJudge final : public Judge {
