@@ -68,6 +68,15 @@ bool needs_model(const Scenario& scenario) {
   return has_service_clients(scenario);
 }
 
+// Whether the quota may refuse the put of a client. The store's model checks each such refusal.
+bool is_nearly_full(const WorldConfig& config, const StoreModel& model) {
+  constexpr std::uint64_t kKeyBytes = 64;  // also covers the numbers that make a short value unique
+  return std::ranges::any_of(config.clients, [&](const ClientsSpec& clients) {
+    return model.memory() + kv::kRecordOverhead + kKeyBytes + clients.value_bytes.value() >
+           config.node.store.memory_max;
+  });
+}
+
 }  // namespace
 
 Checks::Checks(const Scenario& scenario)
@@ -139,14 +148,15 @@ void Checks::observe_quorums(const World& world) {
 void Checks::observe(const World& world, bool disturbed) {
   world.had_disaster() ? observe_quorums(world) : observe_one_cluster(world);
   if (disturbed || !scenario_.at_end.progress) undisturbed_since_ = world.now();
-  const bool has_alarm = !calls_.model().alarms(calls_.model().now()).empty();
+  const bool refuses_puts = !calls_.model().alarms(calls_.model().now()).empty() ||
+                            is_nearly_full(world.config(), calls_.model());
   // Clients that repeat their refused puts do not get round to their gets.
-  const bool are_clients_busy = has_alarm && is_asked_to_put_;
+  const bool are_clients_busy = refuses_puts && is_asked_to_put_;
   progress_.observe(
       world.now(), {.has_majority = has_majority_ && undisturbed_since_ != world.now(),
                     .has_leader = has_leader_,
                     .last_fault_at = std::max(world.last_fault_at(), undisturbed_since_),
-                    .puts = {world.counts().put_successes, is_asked_to_put_ && !has_alarm},
+                    .puts = {world.counts().put_successes, is_asked_to_put_ && !refuses_puts},
                     .gets = {world.counts().get_successes, is_asked_to_get_ && !are_clients_busy}});
 }
 
