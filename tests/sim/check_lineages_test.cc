@@ -104,7 +104,7 @@ TEST_CASE("a revision may not go back across a restart of the same directory") {
 
   checker.on_start({}, view.id, 2);
   checker.on_directory(view);
-  checker.on_request_answered({}, view.id, RequestId(2), node::Watching{shown});
+  checker.on_shown({}, view.id, shown, "a read", RequestId(2));
 
   CHECK(broken(checker) == expected);
 }
