@@ -42,6 +42,12 @@ TEST_CASE("a client whose lock a second restore has undone goes on") {
   CHECK(run_seed(520136375821).passed);
 }
 
+TEST_CASE("the checkers of causes accept rare correct runs") {
+  CHECK_MESSAGE(run_seed(192879413003).passed, "truncated entries keep a segment");
+  CHECK_MESSAGE(run_seed(192879413043).passed, "a wrong password is that of another user");
+  CHECK_MESSAGE(run_seed(20309).passed, "a frame arrives before the log is replayed");
+}
+
 TEST_CASE("a drawn scenario has no ranges, and is the same after it is written and read back") {
   std::set<std::uint64_t> sizes;
   std::set<std::size_t> actions;

@@ -144,6 +144,8 @@ class NodeDispatcher final : public NodeChecker {
     if (!lives_[node.config().id.value()]) begin_life(node, disk);
     Life& life = *enter(at, node.config().id);
     life.last_turn = life.now();
+    Index& highest = life.directory.highest_entry;
+    highest = std::max(highest, life.raft.log().last_index());
     while (!life.proposals.empty() && life.proposals.front().first <= life.raft.commit())
       life.proposals.pop_front();
     life.require(life.batched_messages == 0 ||

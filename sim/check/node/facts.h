@@ -37,6 +37,7 @@ struct OpenRequest {
 struct DirectoryFacts {
   bool was_limited = false;  // the disk's space, at any time
   bool was_damaged = false;
+  Index highest_entry;         // that it has ever had: a segment keeps entries that were truncated
   std::optional<Index> fence;  // the node must serve this state without a quorum
 };
 

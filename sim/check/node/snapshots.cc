@@ -131,7 +131,8 @@ class SnapshotInvariants final : public NodeInvariants {
     leftovers_.check({has_leftover});
     // The newest segments are in use or prepared.
     if (segments.size() < 4) return;
-    if (segments.front() != oldest_segment_.first) oldest_segment_ = {segments.front(), view.last};
+    if (segments.front() != oldest_segment_.first)
+      oldest_segment_ = {segments.front(), facts_.directory.highest_entry};
     segments_.check({view.base > oldest_segment_.second, true, segments.front()});
   }
 

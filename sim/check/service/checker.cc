@@ -117,8 +117,12 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     const auto& users = facts_.model.rules(state).verifiers();
     const std::string own = verifier_for(password, salt);
     const std::uint64_t now = wall_seconds(facts_.world, member);
-    if (std::ranges::none_of(users, [&](auto& each) { return each.second.starts_with(own); }))
-      life.guessed_at = now;
+    const auto users_with = [&](std::string_view start) {
+      return std::ranges::count_if(users,
+                                   [&](auto& each) { return each.second.starts_with(start); });
+    };
+    // Users can share a salt, and then the password of one may be a guess for another.
+    if (users_with(own) == 0 || users_with(own) < users_with(salt)) life.guessed_at = now;
     // A client that guesses may not use the cache for a second, and a small cache forgets.
     if (now <= life.guessed_at + 1 || facts_.spec.tokens_max != ServiceSpec().tokens_max) return;
     if (++life.hashed[{state.rules, own}] > kHashesMax)
