@@ -154,6 +154,7 @@ def a_write_in_doubt_gets_no_status_on_which_clients_repeat_it(programs):
     user = framed(pb.AuthUserAddRequest(name="ann").SerializeToString() + b"\x1a\x02\x08\x01")  # without a password
     with Cluster(programs, 2) as cluster:
         leader = cluster.start_all()
+        Client(cluster, leader).range(**ALL)  # a leader that has not caught up submits no write
         cluster.kill(1 - leader)
         client = Connection(cluster.addresses[leader])
         for method, body, statuses in (("Put", put_of(b"k"), [None, b"14"]), ("Lease/LeaseGrant", grant, [None, b"2"]),
