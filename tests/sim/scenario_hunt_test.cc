@@ -46,6 +46,7 @@ TEST_CASE("the checkers of causes accept rare correct runs") {
   CHECK_MESSAGE(run_seed(192879413003).passed, "truncated entries keep a segment");
   CHECK_MESSAGE(run_seed(192879413043).passed, "a wrong password is that of another user");
   CHECK_MESSAGE(run_seed(20309).passed, "a frame arrives before the log is replayed");
+  CHECK_MESSAGE(run_seed(19081158500).passed, "a password changes in the last turn of a login");
 }
 
 TEST_CASE("a drawn scenario has no ranges, and is the same after it is written and read back") {

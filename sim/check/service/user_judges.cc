@@ -15,6 +15,24 @@ class LoginJudge final : public Judge {
     return own_or(facts_.model.rules(at).verifiers(), login_.user, {});
   }
 
+  // The member's present one, unless the login has waited for the entry that completes a bcrypt
+  // hash. The same turn may then have applied a new password too.
+  std::string verifier_behind(const service::Token& token) const {
+    SimCrypto crypto({Random(0), {}});
+    const service::PasswordScheme scheme(crypto);
+    std::string verifier = verifier_at(facts_.state_of(member_.id));
+    facts_.ever(opened_.newest, [&](Moment at) {
+      const std::string hash = verifier_at(at);  // the model does not complete it
+      if (!kv::is_usable_bcrypt(hash)) return false;
+      const std::string own =
+          verifier_for(login_.password.substr(0, 72), service::PasswordScheme::salt_of(hash));
+      const bool fits = scheme.is_genuine(token, own + hash);
+      if (fits) verifier = hash;
+      return fits;
+    });
+    return verifier;
+  }
+
   void judge(const service::Reply& reply) override {
     const auto* token = body_of<service::Token>(reply);
     if (token == nullptr) return;
@@ -27,7 +45,7 @@ class LoginJudge final : public Judge {
     expect(token->expires >= opened_.wall + time &&
                token->expires <= wall_seconds(facts_.world, member_.id) + time + time / 100 + 1,
            reply, "with a wrong time", "token");
-    tokens_.verifiers[*token] = verifier_at(facts_.state_of(member_.id));
+    tokens_.verifiers[*token] = verifier_behind(*token);
     tokens_.logins[*token] = {call_.id};
     facts_.marks.hit("login");
   }
