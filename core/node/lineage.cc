@@ -49,15 +49,18 @@ Lineage::Kinship Lineage::on_form(const Frame& frame, const Form& form) {
   const storage::Founders& theirs = form.lineage;
   if (frame.cluster != cluster_ || theirs.size() != merged_.size()) return Kinship::kForeign;
   bool is_behind = false;
+  bool is_being_stored = false;
   for (std::size_t id = 0; id < theirs.size(); ++id) {
     if (is_known(theirs[id]) && is_known(merged_[id]) && theirs[id] != merged_[id])
       return Kinship::kForeign;
     is_behind |= is_known(durable_[id]) && !is_known(theirs[id]);
+    is_being_stored |= is_known(theirs[id]) && merged_[id] != durable_[id];
   }
   if (!trusts(frame.from, theirs)) return Kinship::kSame;
   for (std::size_t id = 0; id < theirs.size(); ++id)
     merged_[id] = std::max(merged_[id], theirs[id]);
-  return is_behind ? Kinship::kBehind : Kinship::kSame;
+  // Until the sender's list is durable here, it would find the answer behind too, and answer again.
+  return is_behind && !is_being_stored ? Kinship::kBehind : Kinship::kSame;
 }
 
 void Lineage::run_turn(storage::Disk& disk) {

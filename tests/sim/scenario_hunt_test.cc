@@ -42,6 +42,10 @@ TEST_CASE("a client whose lock a second restore has undone goes on") {
   CHECK(run_seed(520136375821).passed);
 }
 
+TEST_CASE("two restored members do not flood each other while they store their lineage") {
+  CHECK(run_seed(19081160497).passed);
+}
+
 TEST_CASE("the checkers of causes accept rare correct runs") {
   CHECK_MESSAGE(run_seed(192879413003).passed, "truncated entries keep a segment");
   CHECK_MESSAGE(run_seed(192879413043).passed, "a wrong password is that of another user");
