@@ -5,6 +5,7 @@
 #include "core/base/hash.h"
 #include "core/base/limits.h"
 #include "core/base/version.h"
+#include "core/node/lane.h"
 #include "core/raft/codec.h"
 
 namespace vesper::node {
@@ -13,6 +14,7 @@ namespace {
 
 constexpr std::uint32_t kMagic = 0x30505356;  // "VSP0"
 constexpr std::uint32_t kMagicDigits = 0xff000000;
+constexpr std::size_t kKindOffset = 4;
 constexpr std::size_t kLengthOffset = 8;
 constexpr std::size_t kChecksumOffset = 12;
 constexpr std::size_t kFromOffset = 32;
@@ -323,6 +325,14 @@ FrameEnds frame_ends(ByteView frame) {
   VESPER_CHECK(frame.size() >= kFrameHeaderBytes);
   return {.from = NodeId(load_little<std::uint32_t>(frame.data() + kFromOffset)),
           .to = NodeId(load_little<std::uint32_t>(frame.data() + kToOffset))};
+}
+
+Lane lane_of(ByteView frame) {
+  if (frame.size() <= kFrameHeaderBytes) return Lane::kControl;
+  const auto kind = static_cast<Kind>(frame[kKindOffset]);
+  const bool is_bulk =
+      kind == Kind::kRaft ? raft::carries_data(frame[kFrameHeaderBytes]) : kind == Kind::kForward;
+  return is_bulk ? Lane::kBulk : Lane::kControl;
 }
 
 namespace {

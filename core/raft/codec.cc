@@ -359,6 +359,11 @@ class Decoder {
 
 }  // namespace
 
+bool carries_data(std::byte first) {
+  const auto kind = static_cast<Kind>(first);
+  return kind == Kind::kAppendRequest || kind == Kind::kSnapshotRequest;
+}
+
 void encode_message(const Message& message, std::vector<std::byte>& out) {
   FieldEncoder encoder{message.term};
   std::visit(encoder, message.body);

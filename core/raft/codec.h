@@ -13,6 +13,9 @@ namespace vesper::raft {
 // Appends term and body to `out`. The frame carries from and to.
 void encode_message(const Message& message, std::vector<std::byte>& out);
 
+// Whether a message that begins with this byte is an AppendRequest or a SnapshotRequest.
+bool carries_data(std::byte first);
+
 // Decodes all of `bytes`; left-over bytes are an error. Entries share `bytes`. from and to stay
 // unset.
 Result<Message> decode_message(const SharedBytes& bytes);
