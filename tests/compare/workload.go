@@ -1,4 +1,4 @@
-// One workload of tests/compare/workloads, through etcd's Go client. It fills the store, opens its watchers and
+// One workload of the benchmarks, through etcd's Go client. It fills the store, opens its watchers and
 // connections, prints a line, and waits for one. Then it measures, prints the result as JSON, and ends with its input.
 package main
 
@@ -19,6 +19,7 @@ import (
 
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/pkg/transport"
+	"go.uber.org/zap"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 	pageSize  = 500
 	fillBytes = 4096
 	fillBatch = 64
+	deadline  = 2 * time.Second // with -rate
 )
 
 var (
@@ -42,6 +44,8 @@ var (
 	connections     = flag.Int("connections", 3, "to each endpoint, which the clients share")
 	idleConnections = flag.Int("idle_connections", 0, "to each endpoint")
 	seconds         = flag.Float64("seconds", 3, "of the measurement")
+	rate            = flag.Float64("rate", 0, "puts a second, which do not wait for each other and may fail")
+	warmUp          = flag.Float64("warm_up", 0, "with -rate: the seconds before the measurement")
 )
 
 func must[T any](value T, err error) T {
@@ -70,7 +74,9 @@ func key(number int) string { return fmt.Sprintf("%s%06d", prefix, number) }
 func (w *workload) value(number, size int) string { return w.noise[number%fillBytes:][:size] }
 
 func (w *workload) connect() {
-	config := clientv3.Config{Endpoints: strings.Split(*endpoints, ",")}
+	quiet := zap.NewProductionConfig() // or it warns of each refused put
+	quiet.Level.SetLevel(zap.ErrorLevel)
+	config := clientv3.Config{Endpoints: strings.Split(*endpoints, ","), LogConfig: &quiet}
 	if *caFile != "" {
 		files := transport.TLSInfo{TrustedCAFile: *caFile, CertFile: *certFile, KeyFile: *keyFile}
 		config.TLS = must(files.ClientConfig())
@@ -140,7 +146,7 @@ func (w *workload) request(client *clientv3.Client, turn int) {
 }
 
 // The time runs until the watchers have every event.
-func (w *workload) measure() map[string]float64 {
+func (w *workload) closedLoop() map[string]float64 {
 	var latencies []float64
 	var mutex sync.Mutex
 	var group sync.WaitGroup
@@ -165,9 +171,41 @@ func (w *workload) measure() map[string]float64 {
 	for must(w.events.Load(), w.ctx.Err()) < int64(count**watchers) {
 		time.Sleep(time.Millisecond)
 	}
-	elapsed := time.Since(start).Seconds()
-	sort.Float64s(latencies)
-	return map[string]float64{"count": float64(count), "seconds": elapsed, "p99": latencies[count*99/100]}
+	return summary(latencies, time.Since(start).Seconds())
+}
+
+// Only the puts that succeed during the measurement count.
+func (w *workload) openLoop() map[string]float64 {
+	var latencies []float64
+	var mutex sync.Mutex
+	start := time.Now()
+	for turn := 0; time.Since(start).Seconds() < *warmUp+*seconds; turn++ {
+		due := start.Add(time.Duration(float64(turn) / *rate * float64(time.Second)))
+		time.Sleep(time.Until(due))
+		go func(turn int) {
+			ctx, cancel := context.WithDeadline(w.ctx, due.Add(deadline))
+			defer cancel()
+			_, err := w.pool[turn%*connections].Put(ctx, key(turn%*keys), w.value(turn, *size))
+			if err == nil && time.Since(start).Seconds() >= *warmUp {
+				mutex.Lock()
+				defer mutex.Unlock()
+				latencies = append(latencies, time.Since(due).Seconds())
+			}
+		}(turn)
+	}
+	mutex.Lock()
+	defer mutex.Unlock()
+	return summary(latencies, time.Since(start).Seconds()-*warmUp)
+}
+
+func summary(latencies []float64, elapsed float64) map[string]float64 {
+	count := len(latencies)
+	result := map[string]float64{"count": float64(count), "seconds": elapsed}
+	if count > 0 {
+		sort.Float64s(latencies)
+		result["median"], result["p99"] = latencies[count/2], latencies[count*99/100]
+	}
+	return result
 }
 
 func main() {
@@ -191,7 +229,11 @@ func main() {
 	input := bufio.NewScanner(os.Stdin)
 	fmt.Println("ready")
 	input.Scan()
-	fmt.Println(string(must(json.Marshal(w.measure()))))
+	measure := w.closedLoop
+	if *rate > 0 {
+		measure = w.openLoop
+	}
+	fmt.Println(string(must(json.Marshal(measure()))))
 	input.Scan()
 	os.Exit(0) // before the watchers see their context end
 }

@@ -1,6 +1,7 @@
-"""Runs one workload of etcd's Go client (workload.go) on three new nodes."""
+"""Runs one workload of etcd's Go client (workload.go) on a cluster."""
 
 import dataclasses
+import functools
 import json
 import os
 import pathlib
@@ -27,6 +28,8 @@ class Workload:
     connections: int = 3
     idle_watchers: int = 0
     idle_connections: int = 0
+    rate: float = 0
+    warm_up: float = 0
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,34 +44,54 @@ def median(results: list[Result]) -> Result:
     return Result(*map(statistics.median, zip(*map(dataclasses.astuple, results))))
 
 
+@functools.cache
+def build_go(name: str) -> pathlib.Path:
+    loads.install(["go"])
+    program = pathlib.Path(tempfile.mkdtemp(), name)
+    built = subprocess.run(["go", "build", "-o", program, pathlib.Path(__file__).with_name(f"{name}.go")],
+                           env={**os.environ, "GO111MODULE": "off", "GOPATH": "/usr/share/gocode"}, check=False)
+    check(built.returncode == 0, f"cannot build {name}.go: run apps/install-packages compare")
+    return program
+
+
+class Client:
+    """A process of workload.go that has filled the store. It ends with the cluster."""
+
+    def __init__(self, cluster: Cluster, endpoints: list[str], workload: Workload, seconds: float) -> None:
+        flags = {"endpoints": ",".join(endpoints), "seconds": seconds, **dataclasses.asdict(workload)}
+        command = [build_go("workload"), *(f"-{name}={value}" for name, value in flags.items()), *cluster.client]
+        self.name = f"{cluster.name}, {workload}"
+        self.process = cluster.spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        check(self.process.stdout.readline(), f"{self.name}: cannot prepare")
+
+    def begin(self) -> None:
+        print(file=self.process.stdin, flush=True)
+
+    def result(self) -> dict[str, float]:
+        line = self.process.stdout.readline()
+        check(line, f"{self.name}: a request failed")
+        return json.loads(line)
+
+
+@dataclasses.dataclass(frozen=True)
 class Generator:
-    def __init__(self, seconds: float) -> None:
-        loads.install(["go"])
-        self.seconds, self.program = seconds, pathlib.Path(tempfile.mkdtemp(), "workload")
-        built = subprocess.run(["go", "build", "-o", self.program, pathlib.Path(__file__).with_suffix(".go")],
-                               env={**os.environ, "GO111MODULE": "off", "GOPATH": "/usr/share/gocode"}, check=False)
-        check(built.returncode == 0, "cannot build workload.go: run apps/install-packages compare")
+    seconds: float
 
     def run(self, cluster: Cluster, workload: Workload, profile: pathlib.Path | None = None) -> Result:
         """Starts and ends the cluster. `profile`: a file for perf's samples of the nodes."""
-        flags = {"endpoints": ",".join(cluster.addresses), "seconds": self.seconds, **dataclasses.asdict(workload)}
-        command = [self.program, *(f"-{name}={value}" for name, value in flags.items()), *cluster.client]
         with cluster:
             nodes.start(cluster)
-            client = cluster.spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-            check(client.stdout.readline(), f"{cluster.name}: cannot prepare {workload}")
+            client = Client(cluster, cluster.addresses, workload, self.seconds)
             pids = ",".join(str(process.pid) for process in cluster.processes.values())
             perf = profile and cluster.spawn(["perf", "record", "-qg", "-F", "1999", "-p", pids, "-o", profile])
-            before = nodes.cpu_seconds(cluster), sum(nodes.cpu_times(client))
-            print(file=client.stdin, flush=True)
-            line = client.stdout.readline()
-            check(line, f"{cluster.name}: a request of {workload} failed")
-            after = nodes.cpu_seconds(cluster), sum(nodes.cpu_times(client))
-            client.communicate()
+            before = nodes.cpu_seconds(cluster), sum(nodes.cpu_times(client.process))
+            client.begin()
+            told = client.result()
+            after = nodes.cpu_seconds(cluster), sum(nodes.cpu_times(client.process))
+            client.process.communicate()
             nodes.check_running(cluster)
             if perf:
                 perf.send_signal(signal.SIGINT)
                 perf.wait()
-        told = json.loads(line)
         cpu = ((end - start) * 1e6 / told["count"] for start, end in zip(before, after))
         return Result(told["count"] / told["seconds"], told["p99"] * 1000, *cpu)
