@@ -14,6 +14,8 @@ struct WatchCounts {
 struct NodeCounts {
   WatchCounts watches;
   std::uint64_t failed_writes = 0;  // since the start
+  std::uint64_t overloaded = 0;     // such answers, since the start
+  std::uint64_t backlog = 0;        // writes that wait for room in the window
 };
 
 }  // namespace vesper::node

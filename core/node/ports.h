@@ -10,13 +10,15 @@ namespace vesper::node {
 // Collects answers until the end of the turn. Each request gets exactly one.
 struct Answers {
   std::vector<std::pair<RequestId, Answer>> list;
+  std::uint64_t overloaded = 0;  // such answers, since the start
 
   void add(RequestId request, Answer answer);
 };
 
 struct Proposal {
   ByteView command;
-  bool has_put = false;  // so it needs memory
+  bool has_put = false;    // so it needs memory
+  bool is_urgent = false;  // its client waits only for the request timeout
 };
 
 // Requires: this node is the leader.

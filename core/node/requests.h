@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/time.h"
 #include "core/base/version.h"
 #include "core/raft/configuration.h"
 #include "core/store/change_reader.h"
@@ -19,6 +20,13 @@ namespace vesper::node {
 
 // --- Requests: the caller keeps their strings until on_request returns. A user's name is within
 // limits.h. For requests without a kv::Caller, the runtime checks the rights ---
+
+// Who waits for an answer. An overloaded node serves its clients in turn, and refuses what would be
+// answered too late.
+struct Requester {
+  std::uint64_t client = 0;         // stands for an address or a user
+  std::optional<Duration> timeout;  // after which it no longer waits
+};
 
 struct Get {
   std::string_view key;  // not empty
@@ -32,11 +40,13 @@ struct Put {
   std::optional<kv::IdempotencyKey> once;  // the session, and the number of this request in it
   bool is_json = true;                     // otherwise the value is plain text
   kv::Caller caller;
+  Requester requester = {};
 };
 // Any operation on the store. Every member takes it, and waits for a leader if it needs one.
 struct Call {
   std::string_view operation;  // from kv::encode_operation; any bytes are allowed
   kv::Caller caller;
+  Requester requester = {};
 };
 // The client of this Call no longer waits. The node stops what it can, and still answers the Call.
 struct Cancel {

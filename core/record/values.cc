@@ -182,12 +182,12 @@ void request_fields(auto& to, Is<Get> auto& request) {
   fields(to, key, at_follower, caller);
 }
 void request_fields(auto& to, Is<Put> auto& request) {
-  auto& [key, value, once, is_json, caller] = request;
-  fields(to, key, value, once, is_json, caller);
+  auto& [key, value, once, is_json, caller, requester] = request;
+  fields(to, key, value, once, is_json, caller, requester.client, requester.timeout);
 }
 void request_fields(auto& to, Is<Call> auto& request) {
-  auto& [operation, caller] = request;
-  fields(to, operation, caller);
+  auto& [operation, caller, requester] = request;
+  fields(to, operation, caller, requester.client, requester.timeout);
 }
 void request_fields(auto& to, Is<AddMember> auto& request) {
   auto& [address, becomes_voter] = request;

@@ -59,6 +59,10 @@ std::optional<kv::Failure> Handler::refusal_of(const kv::Operation& operation) {
   return kv::refusal_of(operation, caller(), *store());
 }
 
+node::Requester Handler::requester() const {
+  return {options_.credentials.client, deadline_.time_left()};
+}
+
 // --- Accounts ---
 
 bool Handler::count_request(bool is_waiting) {
@@ -98,8 +102,8 @@ void Handler::execute(const Execute& operation, Then then, Then if_over) {
     if (if_over) if_over(done->outcome);
   };
   if (operation.access == kv::Access::kWrite) set_effect(Effect::kPossible);
-  const RequestId id =
-      context_.node.ask(node::Call{as_text(operation.operation), caller()}, std::move(go_on));
+  const RequestId id = context_.node.ask(
+      node::Call{as_text(operation.operation), caller(), requester()}, std::move(go_on));
   if (is_cancellable) operation_ = id;
 }
 

@@ -85,6 +85,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
   // --- The caller ---
   Authenticator& authenticator() const { return context_.authenticator; }
   kv::Caller caller() const { return caller_.view(); }
+  node::Requester requester() const;
   // False: its token has expired.
   bool use_token() { return authenticator().keep_alive(options_.credentials.authorization); }
   // Why this node's rules refuse a further step, or the token has expired.

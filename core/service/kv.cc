@@ -30,7 +30,10 @@ class AskNodeHandler final : public HandlerOf<node::Request> {
   void run() override {
     if (auto* get = std::get_if<node::Get>(&request_)) get->caller = caller();
     auto* const put = std::get_if<node::Put>(&request_);
-    if (put != nullptr) put->caller = caller();
+    if (put != nullptr) {
+      put->caller = caller();
+      put->requester = requester();
+    }
     auto* const session = std::get_if<node::Register>(&request_);
     if (session != nullptr && !caller().user.empty()) session->owner = kv::owner_of(caller().user);
     if (!is_any_of<node::Get, node::ListMembers, node::ReadSnapshot>(request_))

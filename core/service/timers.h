@@ -30,6 +30,10 @@ class Timers {
       all_.pending_.emplace(*place_, std::move(then));
     }
     bool is_pending() const { return place_ && all_.pending_.contains(*place_); }
+    // Nullopt: it is not set.
+    std::optional<Duration> time_left() const {
+      return place_ ? std::optional(place_->first - all_.now()) : std::nullopt;
+    }
     void cancel() {
       if (place_) all_.pending_.erase(*std::exchange(place_, std::nullopt));
     }
