@@ -92,6 +92,7 @@ class Runtime final : public service::Replica,
   const raft::Raft* raft() const override { return node_->raft(); }
   ClusterVersion version() const override { return versions().cluster.value_or(kVersion2); }
   node::MemoryUse memory() const override { return node_->memory(); }
+  std::optional<node::BackupOpened> offered_backup() const { return node_->offered_backup(); }
   node::Versions versions() const { return node_->versions(); }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }

@@ -18,7 +18,8 @@ struct MemoryUse {
   std::uint64_t compacted = 0;  // not freed yet: a snapshot, a read or a watcher may need it
   std::uint64_t log = 0;
   std::uint64_t snapshots = 0;
-  std::uint64_t reads = 0;  // what those in progress have found
+  std::uint64_t backups = 0;  // their lists, and records that the store has freed
+  std::uint64_t reads = 0;    // what those in progress have found
 
   std::uint64_t store() const { return keys + history + compacted; }
 };

@@ -126,6 +126,8 @@ class Node final : public FrameSink, public Reporter {
   NodeCounts counts() const;
   // Earlier revisions may soon be compacted automatically. Requires: machine().
   kv::Revision compaction_horizon() const;
+  // A backup that takes the place of a promised snapshot, because the disk is full.
+  std::optional<BackupOpened> offered_backup() const;
 
   // --- For Forming and Running ---
 

@@ -116,10 +116,28 @@ struct ListMembers {};
 struct MakeSnapshot {
   bool is_local = false;  // needs no quorum, and includes only what this node has applied
 };
-// Reads a part of a snapshot that this node has, from this offset on.
+// Reads a part of a snapshot or backup that this node has, from this offset on.
 struct ReadSnapshot {
   Index snapshot;  // the index at which it ends
   std::uint64_t offset = 0;
+};
+// Opens a backup of what this node has applied (core/node/driver/backups.h). The id of this request
+// names it.
+struct OpenBackup {
+  enum class Form : std::uint8_t {
+    kByOffset,  // a snapshot's blocks, for ReadSnapshot
+    kBlocks,    // the same, for ReadBackup
+    kRecords,   // in the order of their revisions, for ReadBackup
+  };
+  Form form = Form::kByOffset;
+  bool is_local = false;  // otherwise the service has waited for a read index
+};
+// Takes the next part. A backup has one such request at a time.
+struct ReadBackup {
+  RequestId backup;
+};
+struct CloseBackup {
+  RequestId backup;
 };
 // Raises the cluster version if every member reads the new one.
 struct RaiseVersion {
@@ -128,10 +146,10 @@ struct RaiseVersion {
 // The process is about to end: the log records how far the node has applied it.
 struct PrepareStop {};
 
-using Request =
-    std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
-                 MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
-                 Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion, PrepareStop>;
+using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
+                             MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream,
+                             CloseStream, Watch, Unwatch, Poll, WantProgress, MoveMember,
+                             RaiseVersion, PrepareStop, OpenBackup, ReadBackup, CloseBackup>;
 
 // --- Results ---
 
@@ -199,6 +217,12 @@ using MembersListed = std::shared_ptr<const MembersView>;
 struct SnapshotPromised {
   Index index;
 };
+struct BackupOpened {
+  Index index;              // its last entry
+  std::uint64_t bytes = 0;  // as a snapshot
+};
+struct BackupPart;                                     // core/snapshot/backup.h
+using BackupRead = std::shared_ptr<const BackupPart>;  // null: the node has ended the backup
 struct SnapshotRead {
   std::optional<SharedBytes> block;  // not set: this node has no such snapshot or part
 };
@@ -233,10 +257,11 @@ struct Impossible {
   bool is_for_now = false;  // a later attempt may succeed
 };
 
-using Answer = std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused,
-                            Impossible, Got, PutDone, Registered, LeaderMoved, MembersChanged,
-                            MembersListed, SnapshotPromised, SnapshotRead, Called, Failed,
-                            Cancelled, LeaseTime, Watching, Polled, VersionRaised, ReadyToStop>;
+using Answer =
+    std::variant<Rejected, Elsewhere, Overloaded, DiskFull, Unknown, PutRefused, Impossible, Got,
+                 PutDone, Registered, LeaderMoved, MembersChanged, MembersListed, SnapshotPromised,
+                 SnapshotRead, Called, Failed, Cancelled, LeaseTime, Watching, Polled,
+                 VersionRaised, ReadyToStop, BackupOpened, BackupRead>;
 
 template <class... Kinds>
 bool is_any_of(const auto& variant) {

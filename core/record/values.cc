@@ -51,6 +51,7 @@ class Writer {
     field(cluster.members());
     field(cluster.token());
   }
+  void field(OpenBackup::Form form) { out_.u8(static_cast<std::uint8_t>(form)); }
   void field(ClusterVersion version) { out_.u8(static_cast<std::uint8_t>(version.value())); }
 
  private:
@@ -119,6 +120,10 @@ class Reader {
     auto made = InitialCluster::make(members, token);
     is_good_ = is_good_ && made.ok();
     if (made.ok()) cluster = std::move(made.value());
+  }
+  void field(OpenBackup::Form& form) {
+    form = static_cast<OpenBackup::Form>(in_.u8());
+    is_good_ = is_good_ && form <= OpenBackup::Form::kRecords;
   }
   void field(ClusterVersion& version) {
     version = ClusterVersion(in_.u8());
@@ -204,6 +209,10 @@ void request_fields(auto& to, Is<ChangeMembers> auto& request) {
 void request_fields(auto& to, Is<ReadSnapshot> auto& request) {
   auto& [snapshot, offset] = request;
   fields(to, snapshot, offset);
+}
+void request_fields(auto& to, Is<OpenBackup> auto& request) {
+  auto& [form, is_local] = request;
+  fields(to, form, is_local);
 }
 void request_fields(auto& to, Is<KeepAlive> auto& request) {
   auto& [lease, renews] = request;
@@ -329,6 +338,8 @@ struct HashFields {
     fields(hash, kv::hash_of(*answer.outcome), answer.applied);
   }
   void operator()(const LeaseTime& answer) const { fields(hash, answer.granted, answer.left); }
+  void operator()(const BackupOpened& answer) const { fields(hash, answer.index, answer.bytes); }
+  void operator()(const BackupRead& answer) const { hash.field(answer != nullptr); }
   void operator()(const Polled& answer) const {
     hash.field(answer->progress);
     for (const auto& [id, events, until, compacted, refusal] : answer->deliveries) {

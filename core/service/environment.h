@@ -2,14 +2,20 @@
 // simulator implement them. None of them may call the service back.
 #pragma once
 
+#include <functional>
+
 #include "core/node/environment.h"
 #include "core/node/memory_use.h"
 #include "core/raft/raft.h"
 #include "core/service/passwords.h"
-#include "core/service/snapshot_converter.h"
 #include "core/store/store.h"
 
 namespace vesper::service {
+
+class SnapshotConverter;  // snapshot_converter.h
+struct SnapshotToSave;
+// Nullptr: the client gets the snapshot as it is.
+using ChooseConverter = std::function<std::unique_ptr<SnapshotConverter>(const SnapshotToSave&)>;
 
 struct Config {
   std::uint64_t token_seconds = std::uint64_t{24} * 3600;

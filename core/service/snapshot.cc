@@ -1,5 +1,6 @@
 // A client saves a snapshot of this member.
 #include "core/service/handlers.h"
+#include "core/service/snapshot_converter.h"
 #include "core/storage/snapshot_format.h"
 
 namespace vesper::service {

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "core/base/version.h"
-#include "core/store/users.h"
+#include "core/service/environment.h"
 
 namespace vesper::service {
 
@@ -30,7 +30,5 @@ struct SnapshotToSave {
   ClusterVersion version;
   const kv::Users& users;
 };
-// Nullptr: the client gets the snapshot as it is.
-using ChooseConverter = std::function<std::unique_ptr<SnapshotConverter>(const SnapshotToSave&)>;
 
 }  // namespace vesper::service

@@ -2,17 +2,17 @@
 
 namespace vesper::node {
 
-namespace {
-
-// Begins a capture, completes the header, and encodes everything before the store.
-storage::SnapshotEncoder begin(storage::SnapshotHeader& header, const raft::Configuration& members,
-                               kv::StateMachine& machine) {
+storage::SnapshotEncoder begin_snapshot(storage::SnapshotHeader& header,
+                                        const raft::Configuration& members,
+                                        const kv::StateMachine& machine) {
   std::vector<std::byte> content;
   members.encode(content);
   header.configuration_bytes = content.size();
   machine.sessions().encode(content);
   header.session_bytes = content.size() - header.configuration_bytes;
-  header.store_bytes = machine.begin_capture(content);
+  const std::size_t before = content.size();
+  machine.origins().encode(content);
+  header.store_bytes = content.size() - before + machine.store().capture_bytes();
   header.version = machine.version();
   header.state_hash = machine.state_hash();
   storage::SnapshotEncoder encoder(header);
@@ -20,11 +20,11 @@ storage::SnapshotEncoder begin(storage::SnapshotHeader& header, const raft::Conf
   return encoder;
 }
 
-}  // namespace
-
 SnapshotWriter::SnapshotWriter(const storage::SnapshotHeader& end,
                                const raft::Configuration& members, kv::StateMachine& machine)
-    : header_(end), encoder_(begin(header_, members, machine)) {}
+    : header_(end), encoder_(begin_snapshot(header_, members, machine)) {
+  machine.begin_capture();
+}
 
 std::vector<std::byte> SnapshotWriter::take_blocks(kv::StateMachine& machine, std::size_t bytes) {
   VESPER_CHECK(!has_all_);

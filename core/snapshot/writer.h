@@ -13,6 +13,11 @@
 
 namespace vesper::node {
 
+// Completes `header` for the machine's present state, and encodes all that precedes the tables.
+storage::SnapshotEncoder begin_snapshot(storage::SnapshotHeader& header,
+                                        const raft::Configuration& members,
+                                        const kv::StateMachine& machine);
+
 class SnapshotWriter {
  public:
   // Begins a capture of the present state, and ends any other capture of this state machine. Of

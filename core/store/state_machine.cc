@@ -117,12 +117,9 @@ bool StateMachine::scrub(std::uint64_t keys) {
   return sessions_.is_sound() && store_.users().is_sound();
 }
 
-std::uint64_t StateMachine::begin_capture(std::vector<std::byte>& out) {
+void StateMachine::begin_capture() {
   VESPER_CHECK(can_capture());
-  const std::size_t before = out.size();
-  origins_.encode(out);
   store_.begin_capture();
-  return out.size() - before + store_.capture_bytes();
 }
 
 Status StateMachine::load_sessions(ByteView bytes, SessionBounds bounds, Index applied) {

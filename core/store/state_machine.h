@@ -72,9 +72,8 @@ class StateMachine {
   // Checks the next part of the state in memory. False: it is damaged.
   bool scrub(std::uint64_t keys);
 
-  // Captures the origins at once, and the store in pieces. Returns the size of both. (The sessions
-  // are a part of their own in a snapshot.) Requires: can_capture().
-  std::uint64_t begin_capture(std::vector<std::byte>& out);
+  // Captures the store, in pieces. Requires: can_capture().
+  void begin_capture();
   void end_capture() { store_.end_capture(); }
   bool capture_next(std::size_t bytes, std::vector<std::byte>& out) {
     return store_.capture_next(bytes, out);

@@ -69,6 +69,7 @@ class Store {
 
   // --- Leases ---
 
+  const Table& leases() const { return leases_; }
   std::uint64_t lease_count() const { return static_cast<std::uint64_t>(leases_.size()); }
   std::optional<Lease> lease(LeaseId id) const;
   // Appends the leases after `passed`, and moves it on. True: there are more.

@@ -39,6 +39,8 @@ class Table {
   // Oldest first. From oldest() on, all revisions can be read: that is compacted(), or less while
   // freeing lags. All their changes up to listed() are here, and perhaps some later ones.
   const std::deque<Change>& changes() const { return changes_; }
+  // How many have left the front of that list.
+  std::uint64_t freed_changes() const { return first_change_; }
   Revision oldest() const { return oldest_; }
   Revision listed() const { return sweep_ ? sweep_->revision - 1 : revision_; }
   // The place of the first change at or after this revision. Fastest for recent ones.
@@ -144,7 +146,7 @@ class Table {
   // snapshot, and is of no other use.
   void limit_load(std::uint64_t memory) { load_memory_max_ = memory; }
   struct Loaded {
-    std::uint64_t memory = 0;  // without tombstones
+    std::uint64_t memory = 0;  // without the tombstones that are not allocated
     std::int64_t keys = 0;
     bool is_whole = true;
   };

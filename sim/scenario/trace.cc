@@ -94,6 +94,9 @@ struct RequestText {
   std::string operator()(const node::ReadSnapshot& read) const {
     return fmt::format("read a snapshot at {}", read.offset);
   }
+  std::string operator()(const node::OpenBackup&) const { return "open a backup"; }
+  std::string operator()(const node::ReadBackup&) const { return "read a backup"; }
+  std::string operator()(const node::CloseBackup&) const { return "close a backup"; }
   std::string operator()(const node::KeepAlive& asked) const {
     return fmt::format("{} lease {}", asked.renews ? "renew" : "time of", asked.lease);
   }

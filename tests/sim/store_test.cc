@@ -28,7 +28,9 @@ void require_answer(kv::Execution& done, const kv::Operation& operation,
 
 Bytes capture_of(kv::StateMachine& machine) {
   Bytes bytes;
-  const std::uint64_t size = machine.begin_capture(bytes);
+  machine.origins().encode(bytes);
+  const std::uint64_t size = bytes.size() + machine.store().capture_bytes();
+  machine.begin_capture();
   while (machine.capture_next(SIZE_MAX, bytes)) continue;
   REQUIRE(bytes.size() == size);
   return bytes;
@@ -127,7 +129,8 @@ class Trial {
     REQUIRE(whole_.store().keys().tree().find({}).get() == nullptr);
     whole_ = loaded(expected_capture_, 1 + draws_.below(expected_capture_.size() / 8));
     capture_.clear();
-    sliced_.begin_capture(capture_);
+    sliced_.origins().encode(capture_);
+    sliced_.begin_capture();
   }
 
   void between_slices() {
@@ -379,7 +382,7 @@ TEST_CASE("a capture of many compacted keys comes in small pieces") {
   kv::StateMachine machine = with_keys(100, 1000);
   REQUIRE(machine.apply(Index(1), command_of({kv::Compact{101}})).ok());
   Bytes piece;
-  machine.begin_capture(piece);
+  machine.begin_capture();
 
   for (piece.clear(); machine.capture_next(4000, piece); piece.clear()) CHECK(piece.size() < 5100);
 }

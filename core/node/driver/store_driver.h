@@ -30,6 +30,9 @@ class StoreDriver final : private Proposer, private FrameSink {
   void take(RequestId id, const Cancel& cancel);
   void take(RequestId id, const Register& request);
   void take(RequestId id, const MakeSnapshot& request);
+  void take(RequestId id, const OpenBackup&) { answers_.add(id, Rejected()); }
+  void take(RequestId id, const ReadBackup&) { answers_.add(id, Rejected()); }
+  void take(RequestId id, const CloseBackup&) { answers_.add(id, Rejected()); }
   void take(RequestId id, const OpenStream& request);
   void take(RequestId id, const KeepAlive& request) { keep_alives_.add(id, request); }
   void take(RequestId id, const auto& for_stream) { watches_.take(id, for_stream); }
