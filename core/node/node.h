@@ -79,6 +79,7 @@ struct Versions {
 
 Role role_of(const raft::Raft& raft);
 
+struct DiskUse;
 class Running;
 
 class Node final : public FrameSink, public Reporter {
@@ -123,6 +124,7 @@ class Node final : public FrameSink, public Reporter {
   const kv::StateMachine* machine() const;
   Versions versions() const;
   MemoryUse memory() const;
+  DiskUse disk_use() const;
   NodeCounts counts() const;
   // Earlier revisions may soon be compacted automatically. Requires: machine().
   kv::Revision compaction_horizon() const;

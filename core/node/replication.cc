@@ -121,6 +121,7 @@ void Replication::on_frame(Frame& frame) {
     return upgrade_.on_request(frame.from, *request);
   if (const auto* reply = std::get_if<VersionReply>(&frame.body))
     return upgrade_.on_reply(frame.from, *reply);
+  if (std::holds_alternative<DiskLimit>(frame.body)) return;
   auto& message = std::get<raft::Message>(frame.body);
   if (intake_.is_reloading() && extends_log(message)) return;  // see reload
   if (!wal_.is_limited() || disk_health_.takes(message)) raft_.step(node_.now(), message);

@@ -32,6 +32,7 @@ enum class Kind : std::uint8_t {
   kVersionReply = 9,
   kMemoryLimit = 10,
   kPublish = 11,
+  kDiskLimit = 12,
   kFingerprint = 16
 };
 
@@ -132,6 +133,12 @@ Status decode_body(ByteReader in, VersionReply& reply) {
   return {};
 }
 
+Status decode_body(ByteReader in, DiskLimit& limit) {
+  limit.bytes = in.u64();
+  if (!in.ok() || in.remaining() > 0) return invalid("a DiskLimit of the wrong length");
+  return {};
+}
+
 Status decode_body(ByteReader in, MemoryLimit& limit) {
   limit.bytes = in.u64();
   if (!in.ok() || in.remaining() > 0) return invalid("a MemoryLimit of the wrong length");
@@ -215,6 +222,8 @@ Status decode_other(std::uint8_t kind, const SharedBytes& bytes, Frame& frame) {
       return decode_body(in, body.emplace<VersionRequest>());
     case Kind::kVersionReply:
       return decode_body(in, body.emplace<VersionReply>());
+    case Kind::kDiskLimit:
+      return decode_body(in, body.emplace<DiskLimit>());
     case Kind::kMemoryLimit:
       return decode_body(in, body.emplace<MemoryLimit>());
     case Kind::kPublish:
@@ -284,6 +293,9 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
   } else if (const auto* limit = std::get_if<MemoryLimit>(&frame.body)) {
     start = begin(Kind::kMemoryLimit);
     writer.u64(limit->bytes);
+  } else if (const auto* disk = std::get_if<DiskLimit>(&frame.body)) {
+    start = begin(Kind::kDiskLimit);
+    writer.u64(disk->bytes);
   } else if (const auto* publish = std::get_if<Publish>(&frame.body)) {
     start = begin(Kind::kPublish);
     raft::encode_profile(publish->profile, writer);

@@ -2,7 +2,7 @@
 //   0  u32 magic "VSP2" to "VSP4": the digit is the format of the sender's data directory
 //   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
 //          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 10 MemoryLimit, 11 Publish,
-//          16 Fingerprint; 3 zeros
+//          12 DiskLimit, 16 Fingerprint; 3 zeros
 //   8  u32 body length                    16  u64 cluster id (0: not formed; see lineage.h)
 //  12  u32 CRC-32C of all other bytes     24  u64 sender's incarnation
 //  32  u32 from, 36 u32 to                40  body
@@ -81,6 +81,11 @@ struct MemoryLimit {
   std::uint64_t bytes = 0;  // not 0
 };
 
+// "My disk has room for a snapshot of this size", from version 4 on (core/node/disk_budget.h).
+struct DiskLimit {
+  std::uint64_t bytes = 0;
+};
+
 // "This is my profile", to the leader (core/node/publisher.h). A node that joins sends it before
 // each Hello, without a cluster id.
 struct Publish {
@@ -89,7 +94,7 @@ struct Publish {
 
 using FrameBody =
     std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward, LeaseRequest,
-                 LeaseReply, VersionRequest, VersionReply, MemoryLimit, Publish>;
+                 LeaseReply, VersionRequest, VersionReply, MemoryLimit, Publish, DiskLimit>;
 struct Frame {
   ClusterId cluster;
   Incarnation incarnation;

@@ -41,7 +41,8 @@ const char* record_name(RecordKind kind) {
                                            "an event for the log",
                                            "the end of a turn",
                                            "the end of the process",
-                                           "a report of memory pressure"};
+                                           "a report of memory pressure",
+                                           "the size of the volume"};
   const auto place = static_cast<std::size_t>(kind);
   return place < std::size(kNames) ? kNames[place] : "an unknown record";
 }

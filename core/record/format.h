@@ -40,7 +40,7 @@ enum class RecordKind : std::uint8_t {
   kBegin = 1,     // bytes program, bytes sources, u64 seed, bytes NodeConfig
   kFrame = 2,     // bytes
   kRequest = 3,   // number id, bytes Request
-  kDiskDone = 4,  // number lane, number ticket, status, for each read: sparse bytes
+  kDiskDone = 4,  // number lane, number ticket, status, for each read: sparse bytes, or kVolume
   kClock = 5,     // number: nanoseconds since the last reading
   kListed = 6,    // status, number count, each: bytes name, number size
   kFile = 7,      // status, number size; kPart records follow
@@ -55,6 +55,7 @@ enum class RecordKind : std::uint8_t {
   kTurnEnd = 16,   // number mask, for each field of Seen that changed: number, zigzag of the change
   kEnd = 17,       // the run ended by itself or on request
   kPressure = 18,  // a number for each field of MemoryPressure
+  kVolume = 19,    // a number for each field of Volume
 };
 // A readable name: "a request", "a reading of the clock".
 const char* record_name(RecordKind kind);

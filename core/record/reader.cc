@@ -118,7 +118,7 @@ RecordKind RecordingReader::next() {
     return kind;
   }
   ++number_;
-  if (kind == RecordKind::kNone || kind > RecordKind::kPressure) {
+  if (kind == RecordKind::kNone || kind > RecordKind::kVolume) {
     refuse();
     return RecordKind::kNone;
   }

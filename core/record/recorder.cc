@@ -59,6 +59,8 @@ void Recorder::on_disk_done(const storage::DiskDone& done) {
   put_status(done.status, out_);
   for (const storage::DiskOp& op : done.batch.ops) {
     if (const auto* read = std::get_if<storage::ReadFile>(&op)) put_sparse(read->bytes, out_);
+    if (const auto* measured = std::get_if<storage::MeasureVolume>(&op))
+      put_volume(measured->volume);
   }
   write(RecordKind::kDiskDone);
 }
@@ -90,6 +92,18 @@ Result<std::vector<storage::FileInfo>> Recorder::list() {
   }
   write(RecordKind::kListed);
   return files;
+}
+
+storage::Volume Recorder::measure() {
+  const storage::Volume volume = to_.disk.measure();
+  put_volume(volume);
+  write(RecordKind::kVolume);
+  return volume;
+}
+
+void Recorder::put_volume(const storage::Volume& volume) {
+  const auto& [size, free, data] = volume;
+  for (const std::uint64_t each : {size, free, data}) out_.varint(each);
 }
 
 Result<SharedBytes> Recorder::read(const std::string& name) {

@@ -51,6 +51,7 @@ class Recorder final : private Clock,
   Result<std::vector<storage::FileInfo>> list() override;
   Result<SharedBytes> read(const std::string& name) override;
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override;
+  storage::Volume measure() override;
   void submit(storage::DiskBatch batch) override;
   void answer(RequestId request, const Answer& answer) override;
   // The other calls of Observer are not passed on: they are for the simulator.
@@ -59,6 +60,7 @@ class Recorder final : private Clock,
   // Writes a record whose fields were put into out_.
   void write(RecordKind kind) const;
   Result<SharedBytes> was_read(Result<SharedBytes> bytes);
+  void put_volume(const storage::Volume& volume);
   void output(RecordKind kind, std::uint64_t hash);
 
   Environment to_;

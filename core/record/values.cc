@@ -328,6 +328,7 @@ struct HashFields {
     fields(hash, op.name, op.offset, op.bytes.size());
   }
   void operator()(const storage::RenameFile& op) const { fields(hash, op.from, op.to); }
+  void operator()(const storage::MeasureVolume& /*op*/) const {}
   void operator()(const Impossible& answer) const {
     const auto& [why, is_for_now] = answer;
     fields(hash, why, is_for_now);

@@ -107,6 +107,17 @@ class Snapshots {
   // Parts that were read and verified, and not taken yet.
   std::vector<Part> take_parts() { return std::exchange(parts_read_, {}); }
 
+  // --- For the disk budget ---
+  // Of all files, with the one that is being made.
+  std::uint64_t file_bytes() const;
+  bool is_making() const { return making_.has_value(); }
+  // While the next snapshot does not fit, none is begun.
+  void set_fits(bool fits) { fits_ = fits; }
+  // Keeps no trailing entries up to this index, once a snapshot includes them.
+  void shorten_trail(Index to) { trail_min_ = std::max(trail_min_, to); }
+  // Keeps neither files nor entries for the receivers of older snapshots than the newest.
+  void abandon_receivers() { served_from_ = newest().last.index; }
+
   // Whether the disk had no room for the last snapshot.
   bool was_refused() const { return was_refused_; }
   // There may be room again: the next turn begins a snapshot of the state at that time.
@@ -164,6 +175,7 @@ class Snapshots {
   };
 
   bool is_due(std::uint64_t entries, std::uint64_t bytes) const;
+  bool has_shrunk(const kv::StateMachine& machine);
   void begin(LogPosition last, const raft::Configuration& configuration, kv::StateMachine& machine);
   void go_on(const raft::Raft& raft, kv::StateMachine& machine);
   void finish();
@@ -191,6 +203,10 @@ class Snapshots {
   bool tries_again_ = false;
   bool ends_capture_ = false;  // of a snapshot that was given up
   bool is_postponed_ = false;
+  bool fits_ = true;
+  Index trail_min_;
+  Index served_from_;
+  std::uint64_t peak_memory_ = 0;  // of keys and history, since the last snapshot began
   Index wanted_;
   std::uint64_t log_bytes_ = 0;
   LogPosition applied_;                 // last applied entry; {0, 0}: none

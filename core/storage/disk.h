@@ -59,8 +59,19 @@ struct SyncFile {
 // any of them.
 struct SyncDirectory {};
 
-using DiskOp =
-    std::variant<CreateFile, WriteFile, RenameFile, RemoveFile, SyncFile, SyncDirectory, ReadFile>;
+// The file system that holds the directory, in bytes.
+struct Volume {
+  std::uint64_t size = 0;  // 0: it has no limit, or does not tell
+  std::uint64_t free = 0;
+  std::uint64_t data = 0;  // data_bytes of the directory, at the same moment
+};
+// Fills `volume`, and never fails. Use the background lane, where large files come and go.
+struct MeasureVolume {
+  Volume volume;
+};
+
+using DiskOp = std::variant<CreateFile, WriteFile, RenameFile, RemoveFile, SyncFile, SyncDirectory,
+                            ReadFile, MeasureVolume>;
 
 void append(std::vector<DiskOp> more, std::vector<DiskOp>& ops);
 
@@ -85,6 +96,9 @@ struct FileInfo {
   std::string name;
   std::uint64_t size = 0;
 };
+
+// Of the segments and snapshots among these files, complete or not.
+std::uint64_t data_bytes(const std::vector<FileInfo>& files);
 
 struct FileRange {
   std::uint64_t offset = 0;
@@ -127,6 +141,7 @@ class Disk {
     const FileRange part = range.within(whole.value().size());
     return whole.value().slice(static_cast<std::size_t>(part.offset), part.size);
   }
+  virtual Volume measure() { return {}; }
 
   // Does not block, and does not call back before it returns.
   virtual void submit(DiskBatch batch) = 0;

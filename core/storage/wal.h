@@ -252,6 +252,22 @@ class Wal {
   bool is_full() const { return space_ == Space::kRefused; }
   // Lets the next flush retry what the disk refused.
   void try_again();
+  // The log's files, in bytes.
+  struct Footprint {
+    std::uint64_t allocated = 0;
+    std::uint64_t filled = 0;  // up to the log's end, when all that is promised is written
+    std::uint64_t current = 0;
+    std::uint64_t next = 0;
+    // `compact` up to this index removes a segment. Not set: there is only one in use.
+    std::optional<Index> oldest_end;
+  };
+  Footprint footprint() const;
+  // Sets the size of new segments. Requires: as WalOptions::segment_bytes.
+  void size_segments(std::uint64_t bytes) { options_.segment_bytes = bytes; }
+  // Each gives up a segment that is too large, if the log is at rest. The next one is made again.
+  // The current one ends early, so that it can be removed.
+  void replace_next();
+  void end_current();
   // The batch in flight. `last` is the last write that it makes durable; 0 if it contains none of
   // this run.
   struct Flight {
@@ -275,12 +291,14 @@ class Wal {
     Index last_entry;       // the highest index in it
     ClusterVersion format;  // that the directory must have before this group is written
     WalIndex::Extent extent = {};
+    bool begins_segment = false;
   };
   // An existing segment.
   struct Span {
     std::uint64_t segment = 0;
-    Index last_entry;        // the highest index in it; 0: none
-    bool has_group = false;  // a durable one
+    Index last_entry;         // the highest index in it; 0: none
+    bool has_group = false;   // a durable one
+    std::uint64_t begin = 0;  // the sum of the sizes of earlier segments in this run
   };
   // Corrects the end of the log after a crash or a refused write: writes the last group's mark
   // again, and zeros over a torn tail. Written and synced before anything else.

@@ -66,6 +66,47 @@ Status keep_what_is_durable(int file, const std::string& name) {
   return error == 0 ? Status() : io_error("drop the cache of", name, error);
 }
 
+bool is_name_of_data(const std::string& name) {
+  return name == "identity" || name == "doubt" || name == "diverged" || name == "lineage" ||
+         name.starts_with("segment-") || name.starts_with("snapshot-");
+}
+
+Result<std::vector<storage::FileInfo>> list_files(int directory, const std::string& path) {
+  const int copy = ::openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  DIR* entries = copy < 0 ? nullptr : ::fdopendir(copy);
+  if (entries == nullptr) return io_error("list", path);
+  std::vector<storage::FileInfo> files;
+  Status status;
+  errno = 0;
+  while (const dirent* entry = ::readdir(entries)) {
+    const std::string name = entry->d_name;
+    struct stat info {};
+    // Follows links. One of the node's that leads nowhere may be on a disk that is not mounted.
+    if (::fstatat(directory, name.c_str(), &info, 0) != 0 &&
+        ((errno != ENOENT && errno != EACCES && errno != ELOOP) || is_name_of_data(name))) {
+      status = io_error(entry->d_type == DT_LNK ? "follow the link" : "look at", name);
+      break;
+    }
+    if (S_ISREG(info.st_mode) && name != kLockName) {
+      files.push_back({name, static_cast<std::uint64_t>(info.st_size)});
+    }
+    errno = 0;
+  }
+  if (status.ok() && errno != 0) status = io_error("list", path);
+  ::closedir(entries);
+  if (!status.ok()) return status.error();
+  return files;
+}
+
+storage::Volume measure_volume(int directory) {
+  struct statvfs info {};
+  const auto files = list_files(directory, ".");
+  if (!files.ok() || ::fstatvfs(directory, &info) != 0) return {};
+  return {.size = std::uint64_t{info.f_blocks} * info.f_frsize,
+          .free = std::uint64_t{info.f_bavail} * info.f_frsize,
+          .data = storage::data_bytes(files.value())};
+}
+
 // Executes the operations of one lane. Keeps the last file open: nearly every batch writes and
 // syncs the same segment.
 class Executor {
@@ -164,6 +205,11 @@ class Executor {
     return {};
   }
 
+  Status run(storage::MeasureVolume& op) const {
+    op.volume = measure_volume(directory_);
+    return {};
+  }
+
   Status use(const std::string& name) {
     if (open_.name == name) return {};
     FileDescriptor file(::openat(directory_, name.c_str(), O_RDWR | O_CLOEXEC));
@@ -185,11 +231,6 @@ class Executor {
     std::uint64_t cached_from = 0;
   } open_;
 };
-
-bool is_name_of_data(const std::string& name) {
-  return name == "identity" || name == "doubt" || name == "diverged" || name == "lineage" ||
-         name.starts_with("segment-") || name.starts_with("snapshot-");
-}
 
 Status make_directory(const std::string& directory) {
   const std::size_t slash = directory.find_last_of('/');
@@ -291,30 +332,11 @@ Result<std::vector<storage::FileInfo>> PosixDisk::list() {
   if (options_.writes && options_.syncs && ::fsync(directory_.get()) != 0) {
     return io_error("sync the directory", options_.directory);
   }
-  const int copy = ::openat(directory_.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  DIR* entries = copy < 0 ? nullptr : ::fdopendir(copy);
-  if (entries == nullptr) return io_error("list", options_.directory);
-  std::vector<storage::FileInfo> files;
-  Status status;
-  errno = 0;
-  while (const dirent* entry = ::readdir(entries)) {
-    const std::string name = entry->d_name;
-    struct stat info {};
-    // Follows links. One of the node's that leads nowhere may be on a disk that is not mounted.
-    if (::fstatat(directory_.get(), name.c_str(), &info, 0) != 0 &&
-        ((errno != ENOENT && errno != EACCES && errno != ELOOP) || is_name_of_data(name))) {
-      status = io_error(entry->d_type == DT_LNK ? "follow the link" : "look at", name);
-      break;
-    }
-    if (S_ISREG(info.st_mode) && name != kLockName) {
-      files.push_back({name, static_cast<std::uint64_t>(info.st_size)});
-    }
-    errno = 0;
-  }
-  if (status.ok() && errno != 0) status = io_error("list", options_.directory);
-  ::closedir(entries);
-  if (!status.ok()) return status.error();
-  return files;
+  return list_files(directory_.get(), options_.directory);
+}
+
+storage::Volume PosixDisk::measure() {
+  return measure_volume(directory_.get());
 }
 
 Result<SharedBytes> PosixDisk::read(const std::string& name) {

@@ -48,6 +48,7 @@ class PosixDisk : public storage::Disk {
   // Errors: kCorruption (the disk cannot read the file any more), kIo (the file may be intact).
   Result<SharedBytes> read(const std::string& name) override;
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override;
+  storage::Volume measure() override;
   void submit(storage::DiskBatch batch) override;
   const Histogram& syncs(storage::DiskLane lane) const {
     return lanes_[static_cast<std::size_t>(lane)].syncs;

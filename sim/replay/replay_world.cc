@@ -43,6 +43,10 @@ std::string text_of(const Status& status) {
   return status.ok() ? "success" : status.error().message;
 }
 
+storage::Volume load_volume(ByteReader& in) {
+  return {in.varint(), in.varint(), in.varint()};
+}
+
 struct OpText {
   std::string operator()(const storage::CreateFile& op) const {
     return fmt::format(" create {} of {}", op.name, op.size);
@@ -59,6 +63,7 @@ struct OpText {
   std::string operator()(const storage::RemoveFile& op) const { return " remove " + op.name; }
   std::string operator()(const storage::SyncFile& op) const { return " sync " + op.name; }
   std::string operator()(const storage::SyncDirectory&) const { return " sync the directory"; }
+  std::string operator()(const storage::MeasureVolume&) const { return " measure the volume"; }
 };
 
 std::string text_of(const storage::DiskBatch& batch) {
@@ -208,7 +213,10 @@ bool ReplayWorld::take_done(storage::DiskDone& done) {
   for (storage::DiskOp& op : done.batch.ops) {
     auto* read = std::get_if<storage::ReadFile>(&op);
     if (read != nullptr && !node::load_sparse(in, read->bytes)) return refuse();
+    if (auto* measured = std::get_if<storage::MeasureVolume>(&op))
+      measured->volume = load_volume(in);
   }
+  if (!in.ok()) return refuse();
   ++result_.completions;
   narrator_of_input().completed(done);
   if (options_.trace != nullptr) {
@@ -247,6 +255,14 @@ Result<std::vector<storage::FileInfo>> ReplayWorld::list() {
   if (options_.trace != nullptr) line("<", fmt::format("{} files", files.size()));
   if (!status.ok()) return status.error();
   return files;
+}
+
+storage::Volume ReplayWorld::measure() {
+  if (!expect(RecordKind::kVolume, "measures the volume")) return {};
+  const storage::Volume volume = load_volume(reader_.fields());
+  if (!reader_.fields().ok()) refuse();
+  if (options_.trace != nullptr) line("<", fmt::format("{} bytes are free", volume.free));
+  return volume;
 }
 
 Result<SharedBytes> ReplayWorld::read(const std::string& name) {

@@ -50,6 +50,7 @@ class ReplayWorld final : public node::Network,
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange /*range*/) override {
     return read(name);
   }
+  storage::Volume measure() override;
   void submit(storage::DiskBatch batch) override;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_event(const node::NodeEvent& event) override;

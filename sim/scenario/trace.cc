@@ -228,6 +228,9 @@ struct FrameText {
   std::string operator()(const node::Publish& body) const {
     return fmt::format("Publish {} {}", body.profile.name, raft::joined(body.profile.client_urls));
   }
+  std::string operator()(const node::DiskLimit& body) const {
+    return fmt::format("DiskLimit {}", body.bytes);
+  }
   std::string operator()(const node::MemoryLimit& body) const {
     return fmt::format("MemoryLimit {}", body.bytes);
   }

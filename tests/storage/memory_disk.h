@@ -80,6 +80,7 @@ class MemoryDisk final : public storage::Disk {
   Status run(const storage::RemoveFile& op);
   Status run(const storage::SyncFile& op);
   Status run(const storage::SyncDirectory& op);
+  static Status run(const storage::MeasureVolume& /*op*/) { return {}; }
   File* find(const std::string& name);
   void change(NameChange change);
   static void apply(const NameChange& change, Names& names);
