@@ -120,6 +120,12 @@ struct RecordWriter {
     json.add("command", "raise").add("version", command.to);
     return fmt::format("raise the cluster version to {}", command.to.value());
   }
+  std::string command_text(const kv::LeaseCheckpoint& checkpoint, ByteView /*payload*/) const {
+    const auto clock = static_cast<std::uint64_t>(checkpoint.clock.nanoseconds() / 1'000'000);
+    const std::size_t leases = checkpoint.deadlines.size();
+    json.add("command", "lease checkpoint").add("clock_ms", clock).add("leases", leases);
+    return fmt::format("lease checkpoint at {} ms for {} leases", clock, leases);
+  }
   std::string command_text(const kv::DecodedCall& decoded, ByteView /*payload*/) const {
     std::string text = kv::describe(decoded.call);
     json.add("command", "call").add("operation", text);

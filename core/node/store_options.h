@@ -33,6 +33,9 @@ struct StoreOptions {
   std::uint64_t history_revisions = 0;
   // Between two notices to a quiet watcher that wants them. Zero: about call_timeout.
   Duration progress_interval;
+  // As a leader, it checkpoints each lease that was not renewed for so long. Zero: it checkpoints
+  // only while leaders keep changing (core/node/driver/lease_timers.h).
+  Duration lease_checkpoint_interval;
 
   // Only the simulator changes the rest. None may be 0.
   // For history_revisions. A watcher that reconnects needs time, however few are to be kept.

@@ -33,6 +33,7 @@ enum class Kind : std::uint8_t {
   kMemoryLimit = 10,
   kPublish = 11,
   kDiskLimit = 12,
+  kLinkProbe = 15,
   kFingerprint = 16
 };
 
@@ -196,6 +197,31 @@ Status decode_body(ByteReader in, LeaseReply& reply) {
   return {};
 }
 
+Status decode_body(ByteReader in, LinkProbe& probe) {
+  probe = {static_cast<LinkProbe::Step>(in.u8()), in.u64(),
+           Duration::nanoseconds(static_cast<std::int64_t>(in.u64()))};
+  if (!in.ok() || in.remaining() > 0) return invalid("a LinkProbe of the wrong length");
+  if (probe.step < LinkProbe::Step::kAsk || probe.step > LinkProbe::Step::kOffer)
+    return invalid("a LinkProbe with an unknown step");
+  return {};
+}
+
+void encode_body(const LinkProbe& probe, ByteWriter& out) {
+  out.u8(static_cast<std::uint8_t>(probe.step));
+  out.u64(probe.id);
+  out.u64(static_cast<std::uint64_t>(probe.within.nanoseconds()));
+}
+
+void encode_body(const LeaseReply& reply, ByteWriter& out) {
+  out.u64(reply.batch);
+  for (const std::optional<LeaseTime>& time : reply.times) {
+    out.u8(time ? 1 : 0);
+    if (!time) continue;
+    out.u64(static_cast<std::uint64_t>(time->granted));
+    out.u64(static_cast<std::uint64_t>(time->left));
+  }
+}
+
 Status decode_raft(const SharedBytes& bytes, Frame& frame) {
   // A new frame already holds a Raft message: it is filled in place.
   auto& message = std::get<raft::Message>(frame.body);
@@ -233,6 +259,8 @@ Status decode_other(std::uint8_t kind, const SharedBytes& bytes, Frame& frame) {
     case Kind::kForward:
       body = Forward{bytes};
       return {};
+    case Kind::kLinkProbe:
+      return decode_body(in, body.emplace<LinkProbe>());
     case Kind::kFingerprint:
       return decode_body(in, body.emplace<Fingerprint>());
   }
@@ -276,13 +304,10 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
     }
   } else if (const auto* reply = std::get_if<LeaseReply>(&frame.body)) {
     start = begin(Kind::kLeaseReply);
-    writer.u64(reply->batch);
-    for (const std::optional<LeaseTime>& time : reply->times) {
-      writer.u8(time ? 1 : 0);
-      if (!time) continue;
-      writer.u64(static_cast<std::uint64_t>(time->granted));
-      writer.u64(static_cast<std::uint64_t>(time->left));
-    }
+    encode_body(*reply, writer);
+  } else if (const auto* probe = std::get_if<LinkProbe>(&frame.body)) {
+    start = begin(Kind::kLinkProbe);
+    encode_body(*probe, writer);
   } else if (const auto* question = std::get_if<VersionRequest>(&frame.body)) {
     start = begin(Kind::kVersionRequest);
     writer.u64(question->poll);

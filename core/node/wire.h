@@ -2,7 +2,7 @@
 //   0  u32 magic "VSP2" to "VSP4": the digit is the format of the sender's data directory
 //   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
 //          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 10 MemoryLimit, 11 Publish,
-//          12 DiskLimit, 16 Fingerprint; 3 zeros
+//          12 DiskLimit, 15 LinkProbe, 16 Fingerprint; 3 zeros
 //   8  u32 body length                    16  u64 cluster id (0: not formed; see lineage.h)
 //  12  u32 CRC-32C of all other bytes     24  u64 sender's incarnation
 //  32  u32 from, 36 u32 to                40  body
@@ -92,9 +92,22 @@ struct Publish {
   raft::Profile profile;
 };
 
-using FrameBody =
-    std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward, LeaseRequest,
-                 LeaseReply, VersionRequest, VersionReply, MemoryLimit, Publish, DiskLimit>;
+// Finds a voter with faster links than the leader's, from version 4 on (core/node/link_health.h).
+struct LinkProbe {
+  enum class Step : std::uint8_t {
+    kAsk = 1,    // from the leader: "do you reach a quorum within this time?"
+    kPing = 2,   // from a voter that was asked
+    kPong = 3,   // the answer to it
+    kOffer = 4,  // to the leader: "I do"
+  };
+  Step step = Step::kAsk;
+  std::uint64_t id = 0;  // an answer repeats that of its question
+  Duration within = {};  // only with kAsk
+};
+
+using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward,
+                               LeaseRequest, LeaseReply, VersionRequest, VersionReply, MemoryLimit,
+                               Publish, DiskLimit, LinkProbe>;
 struct Frame {
   ClusterId cluster;
   Incarnation incarnation;

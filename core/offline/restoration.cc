@@ -36,6 +36,7 @@ storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
                                       kv::Revision revision_gap) {
   machine.raise(identity.founding_version);
   machine.disarm_alarms();
+  machine.forget_lease_checkpoints();  // the backup lacks later renewals
   if (revision_gap > 0) machine.skip(revision_gap);
   const LogPosition last{backup.last.term, backup.last.index.plus(kRestorationGap)};
   return {.cluster = identity.cluster, .last = last, .log_bytes = backup.log_bytes};

@@ -168,13 +168,14 @@ void config_fields(Fields& to, Config& config) {
   fields(to, segment_bytes, entries, bytes, trailing_entries, trailing_bytes, chunk_bytes,
          io_blocks, sync_bytes, slice);
   auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause, memory_limit,
-         request_bytes, operations, history_revisions, progress_interval, count_interval, unapplied,
-         writes, forwarded, keep_alives, lease_batch, long_reads] = store;
+         request_bytes, operations, history_revisions, progress_interval, checkpoint_interval,
+         count_interval, unapplied, writes, forwarded, keep_alives, lease_batch, long_reads] =
+      store;
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);
   fields(to, listen_intervals, memory_limit, cache_bytes, request_bytes, operations,
-         history_revisions, progress_interval);
+         history_revisions, progress_interval, checkpoint_interval);
   fields(to, count_interval, unapplied, writes, forwarded, keep_alives, lease_batch, long_reads);
   fields(to, profile.name, profile.client_urls, initial_cluster, other_cluster, highest_version);
 }

@@ -19,6 +19,7 @@ constexpr std::uint8_t kPutBy = 9;
 constexpr std::uint8_t kRaise = 10;
 constexpr std::uint8_t kCallWithHistory = 11;
 constexpr std::uint8_t kPutWithQuota = 12;
+constexpr std::uint8_t kLeaseCheckpoint = 13;
 constexpr std::size_t kPutHeaderBytes = 5;
 constexpr std::size_t kOnceBytes = 16;
 static_assert(kPutHeaderBytes + kOnceBytes + limits::kKeyBytes + limits::kValueBytes <=
@@ -90,6 +91,34 @@ std::optional<ClusterVersion> raises_to(ByteView payload) {
   if (in.u8() != kRaise) return std::nullopt;
   const ClusterVersion to(in.u32());
   return in.ok() && in.remaining() == 0 && to >= kVersion3 ? std::optional(to) : std::nullopt;
+}
+
+void encode_lease_checkpoint(const LeaseCheckpoint& checkpoint, std::vector<std::byte>& out) {
+  ByteWriter writer(out);
+  writer.u8(kLeaseCheckpoint);
+  writer.varint(static_cast<std::uint64_t>(checkpoint.clock.nanoseconds()));
+  for (const LeaseDeadline& each : checkpoint.deadlines) {
+    writer.u64(static_cast<std::uint64_t>(each.lease));
+    writer.varint(static_cast<std::uint64_t>(each.serial));
+    writer.varint(static_cast<std::uint64_t>(each.at.nanoseconds()));
+  }
+}
+
+std::optional<LeaseCheckpoint> decode_lease_checkpoint(ByteView payload) {
+  ByteReader in(payload);
+  if (in.u8() != kLeaseCheckpoint) return std::nullopt;
+  const auto time = [&] { return Duration::nanoseconds(static_cast<std::int64_t>(in.varint())); };
+  const auto is_valid = [](Duration at) { return at >= Duration() && at <= kLeaseClockMax; };
+  LeaseCheckpoint checkpoint{.clock = time()};
+  std::vector<LeaseDeadline>& all = checkpoint.deadlines;
+  while (in.ok() && in.remaining() > 0 && all.size() < limits::kLeaseBatch) {
+    const LeaseDeadline next{static_cast<LeaseId>(in.u64()), static_cast<Revision>(in.varint()),
+                             time()};
+    if (!is_valid(next.at) || (!all.empty() && next.lease <= all.back().lease)) return std::nullopt;
+    all.push_back(next);
+  }
+  if (!in.ok() || in.remaining() > 0 || !is_valid(checkpoint.clock)) return std::nullopt;
+  return checkpoint;
 }
 
 std::optional<OwnerId> registers(ByteView payload) {
@@ -202,6 +231,7 @@ Result<Command> decode_command(ByteView payload) {
     if (*to <= kNewestVersion) return Command(RaiseCommand{*to});
     return invalid("it raises the cluster version to " + std::to_string(to->value()));
   }
+  if (auto checkpoint = decode_lease_checkpoint(payload)) return Command(std::move(*checkpoint));
   const Result<PutCommand> put = decode_put(payload);
   if (!put.ok()) return put.error();
   return Command(put.value());

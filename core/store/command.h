@@ -13,6 +13,8 @@
 //   u8 10 raises the cluster version: u32 the version, 3 or more
 //   u8 11 a call, from version 3 on: varint history_max, then as 8 without its first byte
 //   u8 12 a put, from version 4 on: varint memory_max, not 0, then a command 1, 2, 6, 7 or 9
+//   u8 13 a lease checkpoint, from version 4 on: varint clock; to the end, for each deadline:
+//                               u64 lease, varint serial, varint time. Times are in nanoseconds
 // Logs hold these bytes: a number keeps its meaning for ever (core/FORMATS.md).
 #pragma once
 
@@ -24,6 +26,7 @@
 #include "core/base/limits.h"
 #include "core/base/result.h"
 #include "core/base/version.h"
+#include "core/store/lease_checkpoint.h"
 #include "core/store/operation.h"
 
 namespace vesper::kv {
@@ -75,6 +78,7 @@ void encode_put(ByteView key, ByteView value, std::vector<std::byte>& out,
 void encode_register(std::vector<std::byte>& out, OwnerId owner = OwnerId());
 void encode_check_point(std::vector<std::byte>& out);
 void encode_raise(ClusterVersion to, std::vector<std::byte>& out);
+void encode_lease_checkpoint(const LeaseCheckpoint& checkpoint, std::vector<std::byte>& out);
 
 struct DecodedCall {
   CallCommand call;
@@ -87,8 +91,8 @@ struct CheckPointCommand {};
 struct RaiseCommand {
   ClusterVersion to;
 };
-using Command =
-    std::variant<PutCommand, DecodedCall, RegisterCommand, CheckPointCommand, RaiseCommand>;
+using Command = std::variant<PutCommand, DecodedCall, RegisterCommand, CheckPointCommand,
+                             RaiseCommand, LeaseCheckpoint>;
 // Errors: kInvalid, for all that this program cannot apply.
 Result<Command> decode_command(ByteView payload);
 
@@ -96,6 +100,8 @@ Result<Command> decode_command(ByteView payload);
 std::optional<OwnerId> registers(ByteView payload);
 bool is_check_point(ByteView payload);
 std::optional<ClusterVersion> raises_to(ByteView payload);
+// Nullopt: another command, or invalid bytes.
+std::optional<LeaseCheckpoint> decode_lease_checkpoint(ByteView payload);
 // Errors: kInvalid, for any bytes that encode_put does not produce.
 Result<PutCommand> decode_put(ByteView payload);
 

@@ -49,6 +49,14 @@ Result<Verdict> StateMachine::begin_command(const Entry& /*entry*/, RaiseCommand
   return Verdict::kNone;
 }
 
+Result<Verdict> StateMachine::begin_command(const Entry& /*entry*/,
+                                            const LeaseCheckpoint& checkpoint) {
+  if (version_ < kVersion4)
+    return Error{ErrorCode::kInvalid, "command: a lease checkpoint before version 4"};
+  store_.apply(checkpoint);
+  return Verdict::kNone;
+}
+
 Result<Verdict> StateMachine::begin_command(const Entry& entry, PutCommand& put) {
   const auto& [index, payload] = entry;
   const bool is_plain =

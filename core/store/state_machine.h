@@ -69,6 +69,7 @@ class StateMachine {
   }
   void skip(Revision revisions) { store_.skip(revisions); }
   void disarm_alarms() { store_.alarms() = {}; }
+  void forget_lease_checkpoints() { store_.forget_lease_checkpoints(); }
   // Checks the next part of the state in memory. False: it is damaged.
   bool scrub(std::uint64_t keys);
 
@@ -104,6 +105,7 @@ class StateMachine {
   Result<Verdict> begin_command(const Entry& entry, RegisterCommand command);
   Result<Verdict> begin_command(const Entry&, CheckPointCommand) { return Verdict::kNone; }
   Result<Verdict> begin_command(const Entry& entry, RaiseCommand command);
+  Result<Verdict> begin_command(const Entry& entry, const LeaseCheckpoint& checkpoint);
 
   ClusterVersion version_;
   Store store_;

@@ -4,6 +4,14 @@ namespace vesper::kv {
 
 namespace {
 
+// In a snapshot, a lease clock that is not zero is this u32, and then u64 nanoseconds.
+constexpr std::uint32_t kLeaseClockMark = UINT32_MAX - 1;
+
+Duration read_lease_clock(ByteReader& in) {
+  constexpr auto kMost = static_cast<std::uint64_t>(kLeaseClockMax.nanoseconds());
+  return Duration::nanoseconds(static_cast<std::int64_t>(std::min(in.u64(), kMost)));
+}
+
 std::string key_of_lease(LeaseId id) {
   FieldWriter<sizeof id> key;
   key.u64(static_cast<std::uint64_t>(id));
@@ -14,7 +22,11 @@ std::string key_of_lease(LeaseId id) {
 
 Lease lease_in(const Record& record) {
   const KeyValue fields = record.fields();
-  return {.id = fields.lease, .seconds = fields.version, .serial = fields.revision};
+  ByteReader value(as_bytes(fields.value));
+  return {.id = fields.lease,
+          .seconds = fields.version,
+          .serial = fields.created != 0 ? fields.created : fields.revision,
+          .deadline = read_lease_clock(value)};
 }
 
 // --- Keys ---
@@ -126,6 +138,37 @@ bool Store::is_within(LeaseId id, const KeySet& keys) const {
   return true;
 }
 
+void Store::apply(const LeaseCheckpoint& checkpoint) {
+  lease_clock_ = std::max(lease_clock_, checkpoint.clock);
+  for (const LeaseDeadline& each : checkpoint.deadlines) {
+    const std::optional<Lease> known = lease(each.lease);
+    if (!known || known->serial != each.serial) continue;
+    const std::string key = key_of_lease(each.lease);
+    FieldWriter<sizeof each.at> value;
+    if (each.at != Duration()) value.u64(static_cast<std::uint64_t>(each.at.nanoseconds()));
+    const KeyValue fields{.key = key,
+                          .value = as_text(value.view()),
+                          .created = known->serial,
+                          .revision = leases_.revision() + 1,
+                          .version = known->seconds,
+                          .lease = known->id};
+    leases_.add(leases_.tree().find(key), Record(fields));
+  }
+  if (leases_.newest() != leases_.revision()) commit_leases();
+}
+
+void Store::forget_lease_checkpoints() {
+  std::vector<Record> all;
+  Record passed;
+  Work work = Work::unlimited();
+  list_leases(passed, work, all);
+  for (const Record& record : all) {
+    const Lease each = lease_in(record);
+    if (each.deadline != Duration()) apply({.deadlines = {{each.id, each.serial, {}}}});
+  }
+  lease_clock_ = {};
+}
+
 // Nobody reads the history of the leases.
 void Store::commit_leases() {
   leases_.commit();
@@ -147,10 +190,20 @@ Store Store::take_records() {
   return taken;
 }
 
+std::vector<std::byte> Store::encode_lease_clock() const {
+  std::vector<std::byte> bytes;
+  if (lease_clock_ == Duration()) return bytes;
+  ByteWriter out(bytes);
+  out.u32(kLeaseClockMark);
+  out.u64(static_cast<std::uint64_t>(lease_clock_.nanoseconds()));
+  return bytes;
+}
+
 void Store::begin_capture() {
   keys_.begin_capture();
   leases_.begin_capture();
-  captured_rest_ = alarms_.encode();
+  captured_rest_ = encode_lease_clock();
+  ByteWriter(captured_rest_).bytes(alarms_.encode());
   ByteWriter(captured_rest_).bytes(users_.encoded());
 }
 
@@ -171,6 +224,11 @@ Status Store::load(ByteView& bytes) {
   if (!keys_.is_loaded()) return {};
   VESPER_TRY(leases_.load(bytes, [](auto /*place*/, const Record& /*next*/) {}));
   if (!leases_.is_loaded()) return {};
+  if (ByteReader in(bytes); in.u32() == kLeaseClockMark) {
+    lease_clock_ = read_lease_clock(in);
+    if (!in.ok()) return {};
+    bytes = bytes.last(in.remaining());
+  }
   if (Alarms::is_at_start_of(bytes)) VESPER_TRY(alarms_.load(bytes));
   return Alarms::is_at_start_of(bytes) ? Status() : users_.load(bytes);
 }

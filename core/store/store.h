@@ -7,6 +7,7 @@
 
 #include "core/base/limits.h"
 #include "core/store/alarms.h"
+#include "core/store/lease_checkpoint.h"
 #include "core/store/table.h"
 #include "core/store/users.h"
 
@@ -16,6 +17,7 @@ struct Lease {
   LeaseId id = 0;
   std::int64_t seconds = 0;  // to live
   Revision serial = 0;       // tells leases apart that had the same id
+  Duration deadline = {};    // on the lease clock; zero: a new leader gives it its full time
 };
 // Requires: the record is from Store::list_leases.
 Lease lease_in(const Record& record);
@@ -38,7 +40,9 @@ class Store {
   const Record* get(std::string_view key) const { return keys_.get(key, keys_.revision()); }
   std::size_t size() const { return static_cast<std::size_t>(keys_.size()); }
   // What counts against the limit of the store's size. It is too high during a sweep.
-  std::uint64_t memory() const { return keys_.live_memory() + leases_.live_memory(); }
+  std::uint64_t memory() const {
+    return keys_.live_memory() + lease_count() * (kRecordOverhead + sizeof(LeaseId));
+  }
   // By how much a put would raise it.
   std::uint64_t growth(std::string_view key, std::size_t value_bytes) const;
   // Whether a write of at most `records` fits into `memory_max`; 0: no limit. `growth_of` looks up
@@ -83,6 +87,11 @@ class Store {
   bool revoke(LeaseId id, Work& work);
   // Whether all keys of the lease are in this set. The time depends on the set, not on the lease.
   bool is_within(LeaseId id, const KeySet& keys) const;
+  Duration lease_clock() const { return lease_clock_; }
+  std::vector<std::byte> encode_lease_clock() const;  // as in a snapshot
+  // Ignores the deadlines of leases that have ended.
+  void apply(const LeaseCheckpoint& checkpoint);
+  void forget_lease_checkpoints();
 
   const Users& users() const { return users_; }
   Users& users() { return users_; }
@@ -91,7 +100,7 @@ class Store {
   const OperationCounts& counts() const { return counts_; }
   OperationCounts& counts() { return counts_; }
 
-  // --- As in Table. A snapshot has the keys, the leases, the alarms and the users ---
+  // --- As in Table. A snapshot has the keys, the leases, their clock, the alarms and the users ---
 
   bool free(Revision kept, Work& work) {
     return leases_.free(INT64_MAX, work) || keys_.free(kept, work);
@@ -100,11 +109,11 @@ class Store {
   bool scrub(std::uint64_t keys) { return keys_.scrub(keys) && leases_.scrub(keys); }
   std::uint64_t state_hash() const {
     return keys_.state_hash() + 3 * leases_.state_hash() + users_.state_hash() +
-           alarms_.state_hash();
+           alarms_.state_hash() + 5 * static_cast<std::uint64_t>(lease_clock_.nanoseconds());
   }
   std::uint64_t capture_bytes() const {
-    return keys_.capture_bytes() + leases_.capture_bytes() + alarms_.encode().size() +
-           users_.encoded().size();
+    return keys_.capture_bytes() + leases_.capture_bytes() + encode_lease_clock().size() +
+           alarms_.encode().size() + users_.encoded().size();
   }
   void begin_capture();
   bool capture_next(std::size_t bytes, std::vector<std::byte>& out);
@@ -123,13 +132,15 @@ class Store {
   void commit_leases();
 
   Table keys_;
-  // A lease is a record too: the key is its id, and the version is its time to live.
+  // A lease is a record too: the key is its id, and the version is its time to live. After a
+  // checkpoint, its serial is in `created`, and the value is its deadline as u64, or empty.
   Table leases_;
+  Duration lease_clock_;
   // The keys that have a lease. They are views into the newest records.
   Attached attached_;
   Users users_;
   Alarms alarms_;
-  std::vector<std::byte> captured_rest_;  // the alarms and the users
+  std::vector<std::byte> captured_rest_;  // what follows the leases
   OperationCounts counts_;
 };
 

@@ -352,4 +352,12 @@ void StoreModel::carry_out(const kv::ChangeRules& change, Run& run) {
   rules_[++now_.rules].change(change);
 }
 
+// It uses up a serial if it changes a lease.
+void StoreModel::apply(const kv::LeaseCheckpoint& checkpoint) {
+  const auto lives = [this](const kv::LeaseDeadline& each) {
+    return has_lease(each.lease) && leases_.at(each.lease) == each.serial;
+  };
+  if (std::ranges::any_of(checkpoint.deadlines, lives)) ++serial_;
+}
+
 }  // namespace vesper::sim

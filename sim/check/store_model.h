@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/store/change_reader.h"
+#include "core/store/lease_checkpoint.h"
 #include "sim/check/rules_model.h"
 
 namespace vesper::sim {
@@ -44,6 +45,7 @@ class StoreModel {
 
   Moment now() const { return now_; }
   bool has_lease(kv::LeaseId lease) const { return leases_.contains(lease); }
+  void apply(const kv::LeaseCheckpoint& checkpoint);
   std::uint64_t keys() const { return keys_; }
   std::uint64_t memory() const { return memory_; }
 

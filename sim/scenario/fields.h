@@ -27,6 +27,10 @@ void visit_store_fields(Visitor& visitor, StoreSpec& store) {
   visitor.field(
       KeyWord{"progress_interval", "time between a watcher's progress notifications; 0s: default"},
       store.progress_interval);
+  visitor.field(
+      KeyWord{"lease_checkpoint_interval",
+              "checkpoints leases not renewed for so long; 0s: only while leaders change"},
+      store.lease_checkpoint_interval);
 }
 
 template <class Visitor>

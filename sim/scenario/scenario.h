@@ -33,6 +33,7 @@ struct StoreSpec {
   Range<std::uint64_t> history_revisions = 0;
   Range<Duration> revision_count_interval = node::StoreOptions().revision_count_interval;
   Range<Duration> progress_interval;
+  Range<Duration> lease_checkpoint_interval;
   bool operator==(const StoreSpec&) const = default;
 };
 

@@ -225,6 +225,10 @@ struct FrameText {
     for (const auto& each : body.times) all.push_back(each ? AnswerText()(*each) : "undecided");
     return fmt::format("LeaseReply batch {} [{}]", body.batch, fmt::join(all, ", "));
   }
+  std::string operator()(const node::LinkProbe& body) const {
+    constexpr std::array kSteps{"ask", "ping", "pong", "offer"};
+    return fmt::format("LinkProbe {} {}", kSteps[static_cast<std::size_t>(body.step) - 1], body.id);
+  }
   std::string operator()(const node::Publish& body) const {
     return fmt::format("Publish {} {}", body.profile.name, raft::joined(body.profile.client_urls));
   }

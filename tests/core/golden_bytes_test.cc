@@ -165,6 +165,8 @@ TEST_CASE("every frame has its bytes") {
       {MemoryLimit{512}, "0a 0002000000000000"},
       {DiskLimit{512}, "0c 0002000000000000"},
       {Publish{{"a", {"u"}}}, "0b 0100 61 01 0100 75"},
+      {LinkProbe{LinkProbe::Step::kAsk, 3, Duration::nanoseconds(4)},
+       "0f 01 0300000000000000 0400000000000000"},
       {Fingerprint{Index(3), 4}, "10 0300000000000000 0400000000000000"},
   };
   std::set<std::size_t> kinds{FrameBody(raft::Message()).index()};

@@ -64,6 +64,8 @@ struct NodeFacts {
   std::size_t write_bytes = 0;   // of the writes among them
   // The leader's uncommitted entries up to each index were proposed at this time or later.
   std::deque<std::pair<Index, Instant>> proposals;
+  // A voter has offered to take over, so the leader may hold writes back until then.
+  Instant drains_until = {};
 
   Instant now() const { return node.now(); }
   const kv::Table& table() const { return machine.store().keys(); }
@@ -145,6 +147,7 @@ std::unique_ptr<NodeInvariants> answer_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> compaction_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> forwarding_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> health_invariants(const NodeFacts& facts);
+std::unique_ptr<NodeInvariants> lease_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> memory_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> snapshot_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> upkeep_invariants(const NodeFacts& facts);
