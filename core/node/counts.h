@@ -16,6 +16,7 @@ struct NodeCounts {
   std::uint64_t failed_writes = 0;  // since the start
   std::uint64_t overloaded = 0;     // such answers, since the start
   std::uint64_t backlog = 0;        // writes that wait for room in the window
+  std::uint64_t work = 0;           // all kv::Work of applying, reading and watching
 };
 
 }  // namespace vesper::node

@@ -103,6 +103,9 @@ Marks Marker::marks(const World& world) const {
   marks.hit("put tried again", counts.retries);
   marks.hit("change of members done", counts.changes);
   marks.hit("disk operation took much longer", counts.spikes);
+  marks.hit("frame queued behind another", counts.queued);
+  marks.hit("link's queue overflowed", counts.overflows);
+  marks.hit("turn waited for the CPU", counts.late_turns);
   for (const auto& [node, clock] : world.config().clocks) {
     if (clock.drift_ppm.value() != Drift()) marks.hit("clock drift");
   }

@@ -73,7 +73,7 @@ std::optional<RuleProblem> LinkChanges::check_any(std::string_view action) const
   if (!(*this == LinkChanges())) return std::nullopt;
   return RuleProblem{{},
                      fmt::format("{} needs one of the keys delay, drop, duplicate, burst, corrupt, "
-                                 "replay, replay_age",
+                                 "replay, replay_age, bandwidth",
                                  action)};
 }
 
@@ -85,6 +85,7 @@ LinkSpec LinkChanges::applied_to(LinkSpec link) const {
   if (corrupt) link.corrupt = *corrupt;
   if (replay) link.replay = *replay;
   if (replay_age) link.replay_age = *replay_age;
+  if (bandwidth) link.bandwidth = *bandwidth;
   return link;
 }
 
@@ -93,7 +94,8 @@ bool LinkChanges::is_worse_than(const LinkSpec& usual) const {
          (duplicate && duplicate->value() > usual.duplicate.value()) ||
          (burst && burst->drop.value() > Parts() && !(*burst == usual.burst)) ||
          (corrupt && corrupt->value() > usual.corrupt.value()) ||
-         (replay && replay->value() > usual.replay.value());
+         (replay && replay->value() > usual.replay.value()) ||
+         (bandwidth && bandwidth->value().is_limited());
 }
 
 std::optional<RuleProblem> Link::check() const {
@@ -114,7 +116,9 @@ void Link::strike(Stage& stage, NodeId a, NodeId b) const {
 }
 
 bool Network::run(Stage& stage) const {
-  stage.world.set_network(applied_to(stage.world.config().network));
+  LinkSpec usual = stage.world.config().network;
+  usual.bandwidth = {};  // each link keeps its own
+  stage.world.set_network(applied_to(usual));
   stage.disturbed.network = is_worse_than(stage.world.config().network);
   stage.disturbed.links.clear();
   return true;

@@ -67,6 +67,7 @@ struct LinkChanges {
   std::optional<Range<Parts>> corrupt;
   std::optional<Range<Parts>> replay;
   std::optional<Range<Duration>> replay_age;
+  std::optional<Range<Bandwidth>> bandwidth;
 
   void keys(auto& visitor) {
     visitor.may(KeyWord{"delay", "see `[network]`"}, delay);
@@ -76,6 +77,7 @@ struct LinkChanges {
     visitor.may(KeyWord{"corrupt", "see `[network]`"}, corrupt);
     visitor.may(KeyWord{"replay", "see `[network]`"}, replay);
     visitor.may(KeyWord{"replay_age", "see `[network]`"}, replay_age);
+    visitor.may(KeyWord{"bandwidth", "lowers that of `[network]`, but never raises it"}, bandwidth);
   }
   std::optional<RuleProblem> check_any(std::string_view action) const;
   LinkSpec applied_to(LinkSpec link) const;

@@ -25,6 +25,11 @@ inline constexpr std::uint64_t kClients = 10'000;
 // Their ids lie between those of other clients of the service.
 inline constexpr std::size_t kNamedClients = 64;
 inline constexpr Rate kRate{100'000'000};  // 100000/s: one turn every 10 us of virtual time
+// The longest frame passes within a day.
+inline constexpr Bandwidth kLeastBandwidth{8'000};
+// Every amount up to these can be written in its smallest unit.
+inline constexpr Bandwidth kBandwidth{1'000'000'000'000};
+inline constexpr Size kSize{1'000'000'000'000};
 // In both directions: every clock still runs at half speed or more.
 inline constexpr std::int64_t kDriftPpm = 500'000;
 
@@ -109,7 +114,7 @@ inline constexpr std::int64_t kElectionTimeouts = 10'000;
 inline constexpr Duration kTimeout = Duration::seconds(600);
 inline constexpr Duration kTick = Duration::milliseconds(1);
 
-inline constexpr std::array<Bound<Duration>, 12> kDurations = {{
+inline constexpr std::array<Bound<Duration>, 15> kDurations = {{
     {"scenario", "duration", Duration::nanoseconds(1), kDay},
     {"[cluster]", "election_timeout_min", kTick, kTimeout},
     {"[cluster]", "election_timeout_max", kTick, kTimeout},
@@ -121,6 +126,10 @@ inline constexpr std::array<Bound<Duration>, 12> kDurations = {{
     // Each change of a link between good and bad needs a draw.
     {"", "mean_good", kTick, kDay},
     {"", "mean_bad", kTick, kDay},
+    // The cost of a turn is a multiple of these.
+    {"", "per_input", Duration(), Duration::seconds(1)},
+    {"", "per_kib", Duration(), Duration::seconds(1)},
+    {"", "per_key", Duration(), Duration::seconds(1)},
     // Clocks start at 1,000,000 s, so an offset can be negative.
     {"", "offset", Duration() - kDay, kDay},
     {"", "", Duration(), kDay},

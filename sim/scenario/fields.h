@@ -115,6 +115,9 @@ void visit_fields(Visitor& visitor, LinkSpec& link) {
   visitor.field(KeyWord{"corrupt", "a message arrives corrupted"}, link.corrupt);
   visitor.field(KeyWord{"replay", "an old message arrives again"}, link.replay);
   visitor.field(KeyWord{"replay_age", "greatest age of that message"}, link.replay_age);
+  visitor.field(KeyWord{"bandwidth", "of each direction; 0: unlimited"}, link.bandwidth);
+  visitor.field(KeyWord{"queue", "what may wait for it in each lane; 0: the real size"},
+                link.queue);
 }
 
 template <class Visitor>
@@ -124,6 +127,17 @@ void visit_fields(Visitor& visitor, DiskSpec& disk) {
                 disk.on_crash);
   visitor.field(KeyWord{"spikes", "an operation is slow"}, disk.spikes);
   visitor.field(KeyWord{"spike", "its additional latency"}, disk.spike);
+  visitor.field(KeyWord{"size", "for all files; 0: unlimited"}, disk.size);
+  visitor.field(KeyWord{"throughput", "of reads and writes together; 0: unlimited"},
+                disk.throughput);
+}
+
+template <class Visitor>
+void visit_fields(Visitor& visitor, CpuSpec& cpu) {
+  visitor.field(KeyWord{"per_input", "cost of a message, a request or a disk completion"},
+                cpu.per_input);
+  visitor.field(KeyWord{"per_kib", "cost of 1 KiB of messages or disk I/O"}, cpu.per_kib);
+  visitor.field(KeyWord{"per_key", "cost of a key that is applied, read or watched"}, cpu.per_key);
 }
 
 template <class Visitor>

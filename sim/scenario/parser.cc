@@ -33,6 +33,7 @@ class Parser {
     for_each(reader, "link", [&](const toml::table& table) { link(table); });
     per_node(reader, "disk", scenario_.disk, scenario_.disks);
     per_node(reader, "clock", scenario_.clock, scenario_.clocks);
+    per_node(reader, "cpu", scenario_.cpu, scenario_.cpus);
     for_each(reader, "clients", [&](const toml::table& table) { clients(table); });
     if (const toml::table* table = sub_table(reader, "service")) {
       spec(*table, "[service]", scenario_.service.emplace());

@@ -99,6 +99,9 @@ constexpr Counter kCounters[] = {
     {"repairs", "repairs of such a WAL", &WorldCounts::repairs},
     {"corrupted", "messages that arrived corrupted", &WorldCounts::corrupted},
     {"replayed", "old messages that arrived again", &WorldCounts::replayed},
+    {"queued_frames", "messages that waited behind another for bandwidth", &WorldCounts::queued},
+    {"queue_overflows", "times that a link dropped its full queue", &WorldCounts::overflows},
+    {"late_turns", "turns that waited for a busy CPU", &WorldCounts::late_turns},
 };
 
 template <class Quantity, std::size_t N>

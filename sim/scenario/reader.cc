@@ -124,6 +124,28 @@ void TableReader::read(const toml::node& node, std::string_view key, Rate& out) 
   out = parsed.value();
 }
 
+void TableReader::read(const toml::node& node, std::string_view key, Size& out) {
+  const auto text = node.value_exact<std::string>();
+  if (!text) return wanted(node, key, "a size such as \"300MiB\"");
+  const Result<Size> parsed = parse_size(*text);
+  if (!parsed.ok()) return wrong(node, key, parsed.error());
+  out = parsed.value();
+  if (out > bounds::kSize) wanted(node, key, "a size of at most " + format_size(bounds::kSize));
+}
+
+void TableReader::read(const toml::node& node, std::string_view key, Bandwidth& out) {
+  const auto text = node.value_exact<std::string>();
+  if (!text) return wanted(node, key, "a bandwidth such as \"10Mbit/s\"");
+  const Result<Bandwidth> parsed = parse_bandwidth(*text);
+  if (!parsed.ok()) return wrong(node, key, parsed.error());
+  out = parsed.value();
+  if (out.is_limited() && (out < bounds::kLeastBandwidth || out > bounds::kBandwidth)) {
+    wanted(node, key,
+           fmt::format("a bandwidth from {} to {}", format_bandwidth(bounds::kLeastBandwidth),
+                       format_bandwidth(bounds::kBandwidth)));
+  }
+}
+
 void TableReader::read(const toml::node& node, std::string_view key, Drift& out) {
   const auto value = node.value_exact<std::int64_t>();
   if (!value || *value < -bounds::kDriftPpm || *value > bounds::kDriftPpm) {

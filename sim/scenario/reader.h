@@ -68,6 +68,8 @@ class TableReader {
   void read(const toml::node& node, std::string_view key, Span& out);
   void read(const toml::node& node, std::string_view key, Parts& out);
   void read(const toml::node& node, std::string_view key, Rate& out);
+  void read(const toml::node& node, std::string_view key, Size& out);
+  void read(const toml::node& node, std::string_view key, Bandwidth& out);
   void read(const toml::node& node, std::string_view key, Drift& out);
   void read(const toml::node& node, std::string_view key, DelaySpec& out);
   void read(const toml::node& node, std::string_view key, BurstSpec& out);
@@ -109,6 +111,9 @@ class TableReader {
     read((*array)[0], key, out.low);
     read((*array)[1], key, out.high);
     if (out.high < out.low) wanted(node, key, "a range [low, high] with low <= high");
+    if constexpr (std::is_same_v<T, Size> || std::is_same_v<T, Bandwidth>) {
+      if (out.low == T()) wanted(node, key, "a range that begins above 0, which sets no limit");
+    }
   }
 
  private:

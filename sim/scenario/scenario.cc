@@ -27,6 +27,12 @@ class Drawer {
   void field(std::string_view key, Range<Rate>& range) {
     range = Rate{stream(key).between(range.low.per_kilosecond, range.high.per_kilosecond)};
   }
+  void field(std::string_view key, Range<Size>& range) {
+    range = Size{stream(key).between(range.low.bytes, range.high.bytes)};
+  }
+  void field(std::string_view key, Range<Bandwidth>& range) {
+    range = Bandwidth{stream(key).between(range.low.bits_per_second, range.high.bits_per_second)};
+  }
   void field(std::string_view key, Range<Drift>& range) {
     const auto width = static_cast<std::uint64_t>(range.high.ppm - range.low.ppm);
     const auto above = static_cast<std::int64_t>(stream(key).between(0, width));
@@ -81,6 +87,8 @@ void draw_links(std::uint64_t seed, Scenario& scenario) {
     inherit(link.link.corrupt, undrawn.corrupt, scenario.network.corrupt);
     inherit(link.link.replay, undrawn.replay, scenario.network.replay);
     inherit(link.link.replay_age, undrawn.replay_age, scenario.network.replay_age);
+    inherit(link.link.bandwidth, undrawn.bandwidth, scenario.network.bandwidth);
+    inherit(link.link.queue, undrawn.queue, scenario.network.queue);
     draw(seed, "link", link.from * 1000 + link.to, link.link);
   }
 }
@@ -92,7 +100,19 @@ void draw_disks(std::uint64_t seed, Scenario& scenario) {
     inherit(disk.sync, undrawn.sync, scenario.disk.sync);
     inherit(disk.spikes, undrawn.spikes, scenario.disk.spikes);
     inherit(disk.spike, undrawn.spike, scenario.disk.spike);
+    inherit(disk.size, undrawn.size, scenario.disk.size);
+    inherit(disk.throughput, undrawn.throughput, scenario.disk.throughput);
     draw(seed, "disk.node", node, disk);
+  }
+}
+
+void draw_cpus(std::uint64_t seed, Scenario& scenario) {
+  const CpuSpec undrawn = scenario.cpu;
+  draw(seed, "cpu", 0, scenario.cpu);
+  for (auto& [node, cpu] : scenario.cpus) {
+    for (const auto cost : {&CpuSpec::per_input, &CpuSpec::per_kib, &CpuSpec::per_key})
+      inherit(cpu.*cost, undrawn.*cost, scenario.cpu.*cost);
+    draw(seed, "cpu.node", node, cpu);
   }
 }
 
@@ -122,6 +142,7 @@ Scenario drawn(Scenario scenario, std::uint64_t seed) {
       std::max(cluster.election_timeout_max.value(), cluster.election_timeout_min.value() + tick);
   draw_links(seed, scenario);
   draw_disks(seed, scenario);
+  draw_cpus(seed, scenario);
   // Every node draws its own clock, even if all have the same range.
   for (std::uint32_t node = 0; node < cluster.machines(); ++node) {
     ClockSpec clock = own_or(scenario.clocks, node, scenario.clock);

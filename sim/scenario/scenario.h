@@ -207,6 +207,8 @@ struct Scenario {
   std::map<std::uint32_t, DiskSpec> disks;
   ClockSpec clock;
   std::map<std::uint32_t, ClockSpec> clocks;
+  CpuSpec cpu;
+  std::map<std::uint32_t, CpuSpec> cpus;
   std::vector<ClientsSpec> clients;
   std::optional<ServiceSpec> service;
   std::vector<PresetSpec> presets;

@@ -45,6 +45,12 @@ std::string text_of(Parts value) {
 std::string text_of(Rate value) {
   return sim::quoted(format_rate(value));
 }
+std::string text_of(Size value) {
+  return sim::quoted(format_size(value));
+}
+std::string text_of(Bandwidth value) {
+  return sim::quoted(format_bandwidth(value));
+}
 std::string text_of(Drift value) {
   return std::to_string(value.ppm);
 }
@@ -350,6 +356,7 @@ std::string serialize_scenario(const Scenario& scenario) {
   }
   per_node(writer, "disk", scenario.disk, scenario.disks);
   per_node(writer, "clock", scenario.clock, scenario.clocks);
+  per_node(writer, "cpu", scenario.cpu, scenario.cpus);
   for (const ClientsSpec& clients : scenario.clients) {
     writer.table("[[clients]]");
     writer.differences(clients, ClientsSpec());

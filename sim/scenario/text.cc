@@ -82,6 +82,36 @@ std::string format_scaled(std::int64_t value, std::int64_t scale) {
   return text;
 }
 
+struct AmountUnit {
+  std::string_view name;
+  std::uint64_t factor;
+};
+// An amount is written in the first unit that divides it.
+constexpr AmountUnit kSizeUnits[] = {{"GiB", 1 << 30},  {"GB", 1'000'000'000}, {"MiB", 1 << 20},
+                                     {"MB", 1'000'000}, {"KiB", 1 << 10},      {"kB", 1'000},
+                                     {"B", 1}};
+constexpr AmountUnit kBitUnits[] = {
+    {"Gbit", 1'000'000'000}, {"Mbit", 1'000'000}, {"kbit", 1'000}, {"bit", 1}};
+
+// Drops a fraction of the smallest unit.
+std::optional<std::uint64_t> parse_amount(std::string_view text,
+                                          std::span<const AmountUnit> units) {
+  const auto count = take_decimal(text, 1000);
+  if (!count) return std::nullopt;
+  const auto thousandths = static_cast<std::uint64_t>(*count);
+  for (const AmountUnit& unit : units) {
+    if (text == unit.name && thousandths <= UINT64_MAX / unit.factor)
+      return thousandths * unit.factor / 1000;
+  }
+  return std::nullopt;
+}
+
+std::string format_amount(std::uint64_t amount, std::span<const AmountUnit> units) {
+  while (units.size() > 1 && (amount == 0 || amount % units[0].factor != 0))
+    units = units.subspan(1);
+  return fmt::format("{}{}", amount / units[0].factor, units[0].name);
+}
+
 }  // namespace
 
 Result<Duration> parse_duration(std::string_view text) {
@@ -140,6 +170,31 @@ Result<Rate> parse_rate(std::string_view text) {
 
 std::string format_rate(Rate rate) {
   return format_scaled(static_cast<std::int64_t>(rate.per_kilosecond), 1000) + "/s";
+}
+
+Result<Size> parse_size(std::string_view text) {
+  if (const auto bytes = parse_amount(text, kSizeUnits)) return Size{*bytes};
+  return expected("a size such as \"300MiB\" (units B, kB, MB, GB, KiB, MiB, GiB)", text);
+}
+
+std::string format_size(Size size) {
+  return format_amount(size.bytes, kSizeUnits);
+}
+
+Result<Bandwidth> parse_bandwidth(std::string_view text) {
+  if (text.ends_with("/s")) {
+    const std::string_view amount = text.substr(0, text.size() - 2);
+    if (const auto bits = parse_amount(amount, kBitUnits)) return Bandwidth{*bits};
+    if (const auto bytes = parse_amount(amount, kSizeUnits)) return Bandwidth::of_bytes(*bytes);
+  }
+  return expected(
+      "a bandwidth such as \"10Mbit/s\" or \"50MB/s\" (units bit, kbit, Mbit, Gbit, or those of a "
+      "size)",
+      text);
+}
+
+std::string format_bandwidth(Bandwidth bandwidth) {
+  return format_amount(bandwidth.bits_per_second, kBitUnits) + "/s";
 }
 
 std::string format_parts(Parts parts) {

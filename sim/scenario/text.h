@@ -25,6 +25,12 @@ std::string format_span(const Span& span);
 // "200/s", "0.5/s".
 Result<Rate> parse_rate(std::string_view text);
 std::string format_rate(Rate rate);
+// "512B", "1.5MB", "300MiB".
+Result<Size> parse_size(std::string_view text);
+std::string format_size(Size size);
+// "10Mbit/s", "50MB/s".
+Result<Bandwidth> parse_bandwidth(std::string_view text);
+std::string format_bandwidth(Bandwidth bandwidth);
 // As a TOML number: "0.25".
 std::string format_parts(Parts parts);
 

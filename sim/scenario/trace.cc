@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include "sim/scenario/text.h"
+#include "sim/world/disk.h"
 
 namespace vesper::sim {
 
@@ -243,6 +245,26 @@ struct FrameText {
   }
 };
 
+// Each is empty, or begins with a space.
+std::string limits_text(const LinkSpec& link) {
+  if (!link.bandwidth.value().is_limited()) return {};
+  return ' ' + format_bandwidth(link.bandwidth.value()) +
+         (link.queue.value() == Size() ? "" : ", queue " + format_size(link.queue.value()));
+}
+
+std::string limits_text(const DiskSpec& disk) {
+  const Size each_second{disk.throughput.value().bits_per_second / 8};
+  return (disk.size.value() == Size() ? "" : ' ' + format_size(disk.size.value())) +
+         (each_second == Size() ? "" : ' ' + format_size(each_second) + "/s");
+}
+
+std::string limits_text(const CpuSpec& cpu) {
+  if (cpu == CpuSpec()) return {};
+  return fmt::format(" {} per input, {} per KiB, {} per key",
+                     format_duration(cpu.per_input.value()), format_duration(cpu.per_kib.value()),
+                     format_duration(cpu.per_key.value()));
+}
+
 }  // namespace
 
 std::string describe(const raft::Message& message) {
@@ -270,6 +292,7 @@ std::string_view describe_loss(FrameStep::Kind kind) {
     case FrameStep::Kind::kRepeated:
     case FrameStep::Kind::kWaits:
     case FrameStep::Kind::kArrived:
+    case FrameStep::Kind::kDeparted:
       break;
   }
   return {};
@@ -295,6 +318,24 @@ std::string describe(const node::Answer& answer) {
   return std::visit(AnswerText{}, answer);
 }
 
+std::string describe_limits(const WorldConfig& config) {
+  std::vector<std::string> parts;
+  const auto add = [&](const std::string& what, const auto& spec, const auto& usual) {
+    const std::string said = limits_text(spec);
+    if (said != limits_text(usual))
+      parts.push_back(what + ':' + (said.empty() ? " unlimited" : said));
+  };
+  add("links", config.network, LinkSpec());
+  for (const auto& [ends, link] : config.links)
+    add(fmt::format("link {} > {}", name_of(ends.first), name_of(ends.second)), link,
+        config.network);
+  add("disks", config.disk, DiskSpec());
+  for (const auto& [node, disk] : config.disks) add("disk of " + name_of(node), disk, config.disk);
+  add("CPUs", config.cpu, CpuSpec());
+  for (const auto& [node, cpu] : config.cpus) add("CPU of " + name_of(node), cpu, config.cpu);
+  return fmt::to_string(fmt::join(parts, "; "));
+}
+
 std::string format_instant(Instant at) {
   return fmt::format("{}.{:09}s", at.nanoseconds() / 1'000'000'000,
                      at.nanoseconds() % 1'000'000'000);
@@ -306,6 +347,21 @@ void Trace::line(Instant at, std::string_view who, std::string_view what) {
                  format_instant(at), who, what);
   std::replace(buffer_.begin(), buffer_.end(), '\0', '.');  // of sparse values
   sink_.write(buffer_);
+}
+
+void Trace::on_world(const WorldConfig& config) {
+  const std::string limits = describe_limits(config);
+  if (!limits.empty()) line(Instant(), "limits", limits);
+}
+
+void Trace::on_busy(Instant at, NodeId node, Duration lasts) {
+  line(at, name_of(node), "is busy for " + format_duration(lasts));
+}
+
+void Trace::on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) {
+  const NodeId id = node.config().id;
+  if (!disk.size() || std::exchange(disk_used_[id], disk.used()) == disk.used()) return;
+  line(at, name_of(id), fmt::format("disk holds {} of {} bytes", disk.used(), *disk.size()));
 }
 
 void Trace::on_start(Instant at, NodeId node, std::uint64_t life) {
@@ -371,6 +427,9 @@ void Trace::on_frame(Instant at, const FrameStep& step) {
   if (leaves || (step.kind == Kind::kArrived && !step.is_corrupt)) {
     if (step.kind == Kind::kRepeated) what += fmt::format("repeats #{}: ", step.original);
     what += describe_frame(step.bytes);
+  } else if (step.kind == Kind::kDeparted) {
+    what += fmt::format("leaves the queue after {}, {} bytes", format_duration(step.queued),
+                        step.bytes.size());
   } else if (step.kind == Kind::kArrived) {
     what += "corrupted on the way";
   } else {

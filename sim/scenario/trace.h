@@ -4,6 +4,7 @@
 // checkers. It writes to a sink because sim opens no files.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,9 @@ class Trace : public WorldObserver {
   // The sink must outlive the trace.
   explicit Trace(TraceSink& sink) : sink_(sink) {}
 
+  void on_world(const WorldConfig& config) override;
+  void on_busy(Instant at, NodeId node, Duration lasts) override;
+  void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
   void on_start(Instant at, NodeId node, std::uint64_t life) override;
   void on_opened(Instant at, const node::Node& node) override;
   void on_crash(Instant at, NodeId node) override;
@@ -53,6 +57,7 @@ class Trace : public WorldObserver {
   TraceSink& sink_;
   std::uint64_t event_ = 0;  // the last one that is over
   std::string buffer_;
+  std::map<NodeId, std::uint64_t> disk_used_;  // as last written
 };
 
 // "AppendRequest term 3 previous 2/7 commit 6 entries 2".
@@ -66,6 +71,8 @@ std::string describe(const node::NodeEvent& event);
 // "success 1.5", "redirect ".
 std::string describe(const node::Answer& answer);
 std::string describe(const node::Request& request);
+// "links: 10Mbit/s; disk of n1: 300MiB"; empty if the world is unlimited.
+std::string describe_limits(const WorldConfig& config);
 // "12.345678901s".
 std::string format_instant(Instant at);
 

@@ -110,6 +110,8 @@ WorldConfig world_config_of(const Scenario& scenario) {
   for (std::uint32_t node = 0; node < config.all_nodes(); ++node) {
     config.clocks[NodeId(node)] = own_or(scenario.clocks, node, scenario.clock);
   }
+  config.cpu = scenario.cpu;
+  for (const auto& [node, cpu] : scenario.cpus) config.cpus[NodeId(node)] = cpu;
   config.clients = scenario.clients;
   config.has_users = has_users(scenario);
   for (const PresetSpec& preset : scenario.presets) {

@@ -25,6 +25,14 @@ const std::vector<Simplification> kUsualSettings = {
        s.network.replay = Parts{};
        s.network.replay_age = kUsualNetwork.replay_age;
      }},
+    {"the links' queues", [](Scenario& s) { s.network.queue = {}; }},
+    {"the network's bandwidth", [](Scenario& s) { s.network.bandwidth = {}; }},
+    {"the disks' size", [](Scenario& s) { s.disk.size = {}; }},
+    {"the disks' throughput", [](Scenario& s) { s.disk.throughput = {}; }},
+    {"settings of single CPUs", [](Scenario& s) { s.cpus.clear(); }},
+    {"the cost of inputs", [](Scenario& s) { s.cpu.per_input = {}; }},
+    {"the cost of bytes", [](Scenario& s) { s.cpu.per_kib = {}; }},
+    {"the cost of keys", [](Scenario& s) { s.cpu.per_key = {}; }},
     {"settings of single links", [](Scenario& s) { s.links.clear(); }},
     {"settings of single disks", [](Scenario& s) { s.disks.clear(); }},
     {"the disks' delays", [](Scenario& s) { s.disk.sync = kUsualDisk.sync; }},

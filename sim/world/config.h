@@ -53,6 +53,28 @@ struct Drift {
   constexpr auto operator<=>(const Drift&) const = default;
 };
 
+// A number of bytes, written with a unit: "300MiB".
+struct Size {
+  std::uint64_t bytes = 0;
+  constexpr auto operator<=>(const Size&) const = default;
+};
+
+// Of a link or a disk.
+struct Bandwidth {
+  std::uint64_t bits_per_second = 0;  // 0: unlimited
+  static constexpr Bandwidth of_bytes(std::uint64_t per_second) { return {per_second * 8}; }
+  constexpr bool is_limited() const { return bits_per_second != 0; }
+  constexpr Duration time_for(std::uint64_t bytes) const {
+    if (!is_limited()) return {};
+    return Duration::microseconds(static_cast<std::int64_t>(bytes * 8'000'000 / bits_per_second));
+  }
+  constexpr auto operator<=>(const Bandwidth&) const = default;
+};
+
+constexpr Bandwidth slower_of(Bandwidth a, Bandwidth b) {
+  return !a.is_limited() || (b.is_limited() && b < a) ? b : a;
+}
+
 enum class Distribution : std::uint8_t {
   kConstant,     // min
   kUniform,      // from min to max
@@ -77,6 +99,7 @@ struct BurstSpec {
 };
 
 // One direction between two nodes. Each frame has its own delay, so frames can overtake each other.
+// With a bandwidth, each lane (core/node/lane.h) is a connection that keeps its frames in order.
 struct LinkSpec {
   DelaySpec delay{.distribution = Distribution::kExponential,
                   .min = Duration::microseconds(200),
@@ -89,6 +112,9 @@ struct LinkSpec {
   // How often a frame is followed by the replay of an older one, sent at most replay_age ago.
   Range<Parts> replay;
   Range<Duration> replay_age = Duration::seconds(60);
+  Range<Bandwidth> bandwidth;
+  // With a bandwidth: what may wait in each lane; 0: as much as in a real link.
+  Range<Size> queue;
   bool operator==(const LinkSpec&) const = default;
 };
 
@@ -143,7 +169,17 @@ struct DiskSpec {
   // The share of operations that take `spike` longer.
   Range<Parts> spikes;
   DelaySpec spike{.distribution = Distribution::kConstant, .min = Duration::milliseconds(100)};
+  Range<Size> size;             // for all files; 0: unlimited
+  Range<Bandwidth> throughput;  // of reads and writes together
   bool operator==(const DiskSpec&) const = default;
+};
+
+// After a turn, a node is busy for the sum of these costs. Its next turn waits.
+struct CpuSpec {
+  Range<Duration> per_input;  // a frame, a request or a disk completion
+  Range<Duration> per_kib;    // of frames in both directions, and of disk reads and writes
+  Range<Duration> per_key;    // of kv::Work
+  bool operator==(const CpuSpec&) const = default;
 };
 
 // The node's clock shows base + offset + time * (1 + drift); base is the same for all nodes.
@@ -242,6 +278,8 @@ struct WorldConfig {
   DiskSpec disk;
   std::map<NodeId, DiskSpec> disks;
   std::map<NodeId, ClockSpec> clocks;
+  CpuSpec cpu;
+  std::map<NodeId, CpuSpec> cpus;
   std::vector<ClientsSpec> clients;
   bool has_users = false;  // some client may enable the access rules
   // Whether the cluster is formed before it starts (presets imply this) or forms itself.

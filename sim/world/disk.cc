@@ -20,6 +20,12 @@ bool is_sync(const storage::DiskOp& op) {
          std::holds_alternative<storage::SyncDirectory>(op);
 }
 
+std::uint64_t transferred_by(const storage::DiskOp& op) {
+  if (const auto* write = std::get_if<storage::WriteFile>(&op)) return write->bytes.size();
+  const auto* read = std::get_if<storage::ReadFile>(&op);
+  return read == nullptr ? 0 : read->bytes.size();
+}
+
 Error no_such_file(const char* operation, const std::string& name) {
   return {ErrorCode::kIo, fmt::format("{} {}: no such file", operation, name)};
 }
@@ -47,6 +53,17 @@ std::uint64_t SimDisk::used() const {
   std::uint64_t bytes = 0;
   for (const auto& [name, file] : names_) bytes += files_.at(file).bytes.size();
   return bytes;
+}
+
+std::optional<std::uint64_t> SimDisk::size() const {
+  const std::uint64_t bytes = config_.size.value().bytes;
+  return bytes == 0 ? std::nullopt : std::optional(bytes);
+}
+
+storage::Volume SimDisk::measure() {
+  if (!size()) return {};
+  const std::uint64_t limit = std::min(*size(), capacity_.value_or(*size()));
+  return {*size(), limit - std::min(limit, used()), storage::data_bytes(files())};
 }
 
 void SimDisk::set_room(std::optional<Room> room) {
@@ -96,13 +113,15 @@ void SimDisk::submit(storage::DiskBatch batch) {
 
 void SimDisk::begin(storage::DiskLane where) {
   Duration duration;
+  std::uint64_t bytes = 0;
   for (const storage::DiskOp& op : lane(where).batches.front().ops) {
+    bytes += transferred_by(op);
     duration = duration + (is_sync(op) ? draw_delay(config_.sync, latency_) : kQuickOperation);
     if (!happens(config_.spikes, spikes_)) continue;
     duration = duration + draw_delay(config_.spike, spikes_);
     ++misdeeds_.spikes;
   }
-  schedule_.finish_in(where, duration);
+  schedule_.transfer(where, bytes, duration);
 }
 
 storage::DiskDone SimDisk::finish(storage::DiskLane where) {
@@ -127,6 +146,10 @@ Status SimDisk::carry_out(storage::DiskOp& op, storage::DiskLane where) {
   if (const auto* rename_file = std::get_if<storage::RenameFile>(&op)) return rename(*rename_file);
   if (const auto* remove_file = std::get_if<storage::RemoveFile>(&op)) return remove(*remove_file);
   if (const auto* sync_file = std::get_if<storage::SyncFile>(&op)) return sync(*sync_file);
+  if (auto* asked = std::get_if<storage::MeasureVolume>(&op)) {
+    asked->volume = measure();
+    return {};
+  }
   return sync_directory();
 }
 
@@ -146,7 +169,9 @@ Status SimDisk::create(const storage::CreateFile& op) {
   if (const auto refused = refusal_of(DiskOperation::kCreate, op.name)) return *refused;
   names_.erase(op.name);
   std::uint64_t size = op.size;
-  if (capacity_) size = std::min(size, *capacity_ - std::min(*capacity_, used()));
+  for (const std::optional<std::uint64_t>& limit : {capacity_, SimDisk::size()}) {
+    if (limit) size = std::min(size, *limit - std::min(*limit, used()));
+  }
   const std::uint32_t number = next_file_++;
   File& file = files_[number];
   file.bytes = SparseBytes(size);
@@ -234,9 +259,11 @@ Status SimDisk::sync(const storage::SyncFile& op) {
 // --- For the world ---
 
 void SimDisk::preset(std::vector<storage::DiskOp> ops) {
+  const Range<Size> size = std::exchange(config_.size, {});  // too small a disk begins full
   for (storage::DiskOp& op : ops) {
     VESPER_CHECK(carry_out(op, storage::DiskLane::kBackground).ok());
   }
+  config_.size = size;
   VESPER_CHECK(name_changes_.empty());
 }
 

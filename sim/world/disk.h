@@ -30,6 +30,10 @@ class DiskSchedule {
  public:
   virtual ~DiskSchedule() = default;
   virtual void finish_in(storage::DiskLane lane, Duration after) = 0;
+  // The same for a batch that first has to read or write so many bytes.
+  virtual void transfer(storage::DiskLane lane, std::uint64_t /*bytes*/, Duration then) {
+    finish_in(lane, then);
+  }
 };
 
 class SimDisk final : public storage::Disk {
@@ -47,6 +51,7 @@ class SimDisk final : public storage::Disk {
   Result<SharedBytes> read(const std::string& name) override;
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override;
   void submit(storage::DiskBatch batch) override;
+  storage::Volume measure() override;
 
   // --- For the world ---
   // Carries out the first batch of the lane and begins the next. Requires: a batch is in progress.
@@ -83,6 +88,10 @@ class SimDisk final : public storage::Disk {
   };
   void set_room(std::optional<Room> room);
   bool has_limit() const { return capacity_.has_value(); }
+  // Of all files that have a name.
+  std::uint64_t used() const;
+  // DiskSpec::size, whatever set_room says; nullopt: unlimited.
+  std::optional<std::uint64_t> size() const;
   void flip_bit(const std::string& name, std::uint64_t offset, unsigned bit);
   // Deletes everything. Requires: the node is down.
   void wipe();
@@ -176,7 +185,6 @@ class SimDisk final : public storage::Disk {
   void catch_up_late_write();
   void catch_up_misdirected_write();
   void keep_removed();
-  std::uint64_t used() const;
   void lose_sectors(CrashLoss loss);
   void lose_names(CrashLoss loss);
   void forget_unreachable();

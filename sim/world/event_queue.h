@@ -24,6 +24,8 @@ enum class EventKind : std::uint8_t {
   kClientTick,     // what: a client
   kClientRetry,    // what: a client; generation: the operation's id
   kTask,           // what: counts the tasks of World::after; generation: its slot
+  kLinkPipe,       // what: the receiver; who: the sender
+  kDiskPipe,       // who: a node
 };
 
 struct Event {

@@ -39,6 +39,12 @@ Links::Arrivals Links::draw(Instant now, NodeId from, NodeId to) {
   return arrivals;
 }
 
+Duration Links::in_order(Instant now, NodeId from, NodeId to, node::Lane lane, Duration delay) {
+  Instant& last = at(from, to).last_arrival[static_cast<std::size_t>(lane)];
+  last = std::max(last, now + delay);
+  return last - now;
+}
+
 bool Links::is_lost_by_number(Link& link) {
   if (link.lost.empty()) return false;
   ++link.sent;
@@ -116,8 +122,12 @@ bool Links::set_all(const LinkSpec& config) {
   return is_change;
 }
 
-bool Links::set(NodeId from, NodeId to, const LinkSpec& config) {
+bool Links::set(NodeId from, NodeId to, LinkSpec config) {
   Link& link = at(from, to);
+  config.bandwidth = slower_of(config.bandwidth.value(), link.bandwidth_max);
+  config.queue = link.config.queue;
+  // Otherwise a fault's long delay would hold up frames that are sent after its end.
+  if (link.config.delay != config.delay) link.last_arrival = {};
   if (link.config.burst != config.burst) link.state_until.reset();
   return std::exchange(link.config, config) != config;
 }

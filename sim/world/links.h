@@ -10,6 +10,7 @@
 
 #include "core/base/random.h"
 #include "core/base/types.h"
+#include "core/node/lane.h"
 #include "sim/world/config.h"
 
 namespace vesper::sim {
@@ -25,6 +26,8 @@ class Links {
     std::array<Duration, 2> after;
   };
   Arrivals draw(Instant now, NodeId from, NodeId to);
+  // The delay of a frame that leaves now, if it must not overtake the last one of its lane.
+  Duration in_order(Instant now, NodeId from, NodeId to, node::Lane lane, Duration delay);
   // If the next copy is to be corrupted: the random stream for that. Otherwise nullptr.
   RandomStream* draw_corruption(NodeId from, NodeId to);
   // If an old frame is to be replayed after this one: the stream to choose it. Otherwise nullptr.
@@ -45,8 +48,9 @@ class Links {
   bool heal();
   bool clog(NodeId from, NodeId to) { return !std::exchange(at(from, to).is_clogged, true); }
   bool unclog(NodeId from, NodeId to) { return std::exchange(at(from, to).is_clogged, false); }
+  // A link never gets more bandwidth than it began with, and keeps its queue.
   bool set_all(const LinkSpec& config);
-  bool set(NodeId from, NodeId to, const LinkSpec& config);
+  bool set(NodeId from, NodeId to, LinkSpec config);
 
  private:
   struct Link {
@@ -65,6 +69,8 @@ class Links {
     // For burst losses: the current state, and when it ends. It begins with the first frame.
     bool is_bad = false;
     std::optional<Instant> state_until;
+    Bandwidth bandwidth_max = config.bandwidth.value();
+    std::array<Instant, 2> last_arrival{};  // by lane
   };
   static bool is_lost_by_number(Link& link);
   static bool is_lost_in_burst(Instant now, Link& link);

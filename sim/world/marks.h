@@ -149,6 +149,12 @@ inline constexpr const char* kMarkNames[] = {
     "new cluster forced",
     "member of an old lineage returned",
     "stale member stopped",
+    "frame queued behind another",
+    "link's queue overflowed",
+    "turn waited for the CPU",
+    "leader kept under load",
+    "lease kept under load",
+    "member caught up over a slow link",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 

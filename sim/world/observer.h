@@ -52,6 +52,7 @@ struct FrameStep {
     kCut,         // lost: the link is cut
     kNotRunning,  // lost: the receiver is down or has stopped
     kNoRoom,      // lost: too many frames wait
+    kDeparted,    // its last byte has left the queue of a link with a bandwidth
   };
   Kind kind = Kind::kSent;
   std::uint64_t number = 0;  // of the frame: 1, 2, ... in the order of sending
@@ -60,6 +61,7 @@ struct FrameStep {
   ByteView bytes;
   std::uint64_t original = 0;  // kRepeated: the earlier frame's number
   bool is_corrupt = false;     // its bytes were changed on the way
+  Duration queued;             // kDeparted: since it was sent
 };
 
 // What an entry has done to the model of the store.
@@ -86,6 +88,9 @@ class SimDisk;
 class WorldObserver {
  public:
   virtual ~WorldObserver() = default;
+
+  // Before all other calls.
+  virtual void on_world(const WorldConfig& /*config*/) {}
 
   // --- Lives. A life is one run of a node's process: from start and open to a crash.
   virtual void on_start(Instant /*at*/, NodeId /*node*/, std::uint64_t /*life*/) {}
@@ -123,6 +128,8 @@ class WorldObserver {
   virtual void on_node_event(Instant /*at*/, const node::NodeEvent& /*event*/) {}
   // A turn is over, and the node goes on. Its service has not run yet.
   virtual void on_turn_end(Instant /*at*/, const node::Node& /*node*/, const SimDisk& /*disk*/) {}
+  // The turn has cost time (CpuSpec): the node takes no other until that has passed.
+  virtual void on_busy(Instant /*at*/, NodeId /*node*/, Duration /*lasts*/) {}
   // A request was handed to the node; the node answered it, even if its client no longer waits. The
   // id is the one that the node uses.
   virtual void on_request_taken(Instant /*at*/, NodeId /*node*/, RequestId /*request*/) {}

@@ -26,6 +26,7 @@ WorldImpl::WorldImpl(WorldConfig world_config, Observers world_observers)
 
 void WorldImpl::start() {
   VESPER_CHECK(!std::exchange(is_started, true));
+  observers.tell<&WorldObserver::on_world>(config);
   if (config.preformed || !config.presets.empty() || config.version < kNewestVersion)
     preset_disks();
   for (std::uint32_t id = 0; id < config.nodes; ++id) start_node(*members[id]);
@@ -59,6 +60,12 @@ void WorldImpl::step() {
     case EventKind::kClientTick:
     case EventKind::kClientRetry:
       direct_clients->on_event(event);
+      break;
+    case EventKind::kLinkPipe:
+      on_link_pipe(event);
+      break;
+    case EventKind::kDiskPipe:
+      on_disk_pipe(event);
       break;
     case EventKind::kTask:
       tasks.take(event.generation)();

@@ -93,10 +93,11 @@ class World : private WorldImpl {
   void fire_timer(NodeId node);
   // Changes every link, including links with their own configuration.
   void set_network(const LinkSpec& link) {
-    if (links.set_all(link)) tell(NetworkFault{NetworkFault::Kind::kChanged});
+    if (links.set_all(link)) note_links_changed(NetworkFault{NetworkFault::Kind::kChanged});
   }
   void set_link(NodeId from, NodeId to, const LinkSpec& link) {
-    if (links.set(from, to, link)) tell(LinkFault{LinkFault::Kind::kChanged, from, to});
+    if (links.set(from, to, link))
+      note_links_changed(LinkFault{LinkFault::Kind::kChanged, from, to});
   }
   void set_disk(NodeId node, const DiskSpec& disk);
   // Limits the free space on the node's disk; nullopt: no limit.
@@ -226,6 +227,13 @@ class World : private WorldImpl {
   // The current state. Requires: is_up(node).
   const node::NodeView& view(NodeId node) const;
   const node::Node& node(NodeId node) const;
+  const SimDisk& disk(NodeId node) const { return member(node).disk; }
+  const LinkSpec& link(NodeId from, NodeId to) const { return links.config(from, to); }
+  // How long the link needs, at most, for the frames in its queues.
+  Duration backlog(NodeId from, NodeId to) const {
+    const auto found = member(from).uplinks.find(to);
+    return found == member(from).uplinks.end() ? Duration() : found->second.pipe.backlog();
+  }
   // Whether frames that are sent now would arrive, in both directions.
   bool is_connected(NodeId a, NodeId b) const;
   // Whether this lasts: neither direction is in a long run of frames lost by number (FrameSpan).

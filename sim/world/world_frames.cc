@@ -89,10 +89,10 @@ void WorldImpl::transmit(NodeId to, Frame&& frame, Duration extra) {
   if (arrivals.is_lost_in_burst) ++counts.burst_losses;
   if (arrivals.copies > 1) ++counts.duplicated;
   if (arrivals.copies == 1) {
-    send_copy(to, std::move(frame), arrivals.after[0] + extra);
+    send_copy(to, std::move(frame), arrivals.after[0], extra);
   } else {
     for (std::size_t copy = 0; copy < arrivals.copies; ++copy) {
-      send_copy(to, copy == 0 ? Frame(frame) : repeated(to, frame), arrivals.after[copy] + extra);
+      send_copy(to, copy == 0 ? Frame(frame) : repeated(to, frame), arrivals.after[copy], extra);
     }
   }
   if (links.draw_replay(from, to) != nullptr) {
@@ -101,12 +101,17 @@ void WorldImpl::transmit(NodeId to, Frame&& frame, Duration extra) {
   }
 }
 
-void WorldImpl::send_copy(NodeId to, Frame&& frame, Duration after) {
+void WorldImpl::send_copy(NodeId to, Frame&& frame, Duration delay, Duration extra) {
+  const bool is_limited = links.config(frame.from, to).bandwidth.value().is_limited();
+  const node::Lane lane = is_limited ? node::lane_of(frame.bytes.view()) : node::Lane();
   if (RandomStream* const draws = links.draw_corruption(frame.from, to)) {
     frame.bytes = tampered(frame.bytes.view(), *draws);
     frame.is_corrupt = true;
   }
-  deliver_in(after, to, std::move(frame));
+  // A frame that an interceptor has held may outlive its sender's queues.
+  if (is_limited && member(frame.from).node)
+    return enqueue(to, {std::move(frame), lane, now, delay, extra});
+  deliver_in(delay + extra, to, std::move(frame));
 }
 
 // Delivers it without a delay: the frame is old already.
@@ -146,6 +151,8 @@ void WorldImpl::on_deliver(const Event& event) {
 void WorldImpl::hand_frame(Member& member, const Frame& frame) {
   if (member.starter) return lose(FrameStep::Kind::kNotRunning, member.id, frame);
   tell_frame(FrameStep::Kind::kArrived, member.id, frame);
+  member.cpu.count_input();
+  member.cpu.count_bytes(frame.bytes.size());
   if (!frame.is_corrupt) {
     member.node->on_message(frame.bytes);
     if (member.node->was_called() && !member.starts.caller) member.starts.caller = frame.from;

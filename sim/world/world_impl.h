@@ -2,6 +2,7 @@
 // World's own functions. world_nodes.cc: starts, turns and crashes of nodes. world_frames.cc:
 // frames between nodes. world_requests.cc: requests, answers and graceful stops. world_faults.cc:
 // faults of disks and clocks. world_disasters.cc: restores and forced new clusters.
+// world_limits.cc: the time that links, disks and processors take.
 #pragma once
 
 #include <array>
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "sim/world/clock.h"
+#include "sim/world/cpu.h"
 #include "sim/world/disasters.h"
 #include "sim/world/disk.h"
 #include "sim/world/event_queue.h"
@@ -23,6 +25,7 @@
 #include "sim/world/links.h"
 #include "sim/world/observers.h"
 #include "sim/world/old_frames.h"
+#include "sim/world/pipe.h"
 #include "sim/world/slots.h"
 #include "sim/world/starter.h"
 
@@ -76,6 +79,9 @@ struct WorldCounts {
   std::uint64_t missed_transfers = 0;  // part of `transfers`: another node than the target won
   std::uint64_t log_reads = 0;         // of evicted entries
   std::uint64_t reloads = 0;           // of a leader's snapshot from its file
+  std::uint64_t queued = 0;            // frames that waited behind another for a link's bandwidth
+  std::uint64_t overflows = 0;         // of such queues
+  std::uint64_t late_turns = 0;        // that waited for a busy processor
 };
 
 // What happens to a frame that is about to be sent.
@@ -130,6 +136,7 @@ class Member final : public node::Network,
                         const raft::Configuration& configuration) override;
   void on_event(const node::NodeEvent& event) override;
   void finish_in(storage::DiskLane lane, Duration after) override;
+  void transfer(storage::DiskLane lane, std::uint64_t bytes, Duration then) override;
   // Of the node and its frontend. Requires: it is up.
   Instant next_deadline() const;
 
@@ -142,6 +149,23 @@ class Member final : public node::Network,
   };
   using Request = std::function<void()>;  // see World::receive
   using Input = std::variant<Frame, Request, storage::DiskDone>;
+  // A frame in the queue of a link.
+  struct Outgoing {
+    Frame frame;
+    node::Lane lane;
+    Instant sent_at;
+    Duration delay;  // of the link
+    Duration extra;  // of an interceptor; later frames do not wait for it
+  };
+  struct Uplink {
+    Pipe<node::Lane, Outgoing> pipe;
+    std::array<std::uint64_t, 2> long_frame{};  // by lane: waiting bytes that do not count
+  };
+  // A disk batch, and what it takes after its bytes have passed.
+  struct Transfer {
+    storage::DiskLane lane;
+    Duration latency;
+  };
   // The part of a node's state that the world reads after every turn.
   struct Standing {
     node::Role role = node::Role::kFollower;
@@ -157,6 +181,9 @@ class Member final : public node::Network,
   const NodeId id;
   SimClock clock;
   SimDisk disk;
+  Pipe<storage::DiskLane, Transfer> disk_pipe;
+  std::map<NodeId, Uplink> uplinks;  // by receiver; only those that have had a bandwidth
+  SimCpu cpu;
   RandomStream turn_delays;
   Duration turn_delay_max;
   std::unique_ptr<node::Node> node;  // nullptr: down
@@ -238,7 +265,7 @@ class WorldImpl {
   using Frame = Member::Frame;
   void send_frame(NodeId from, NodeId to, ByteView bytes);
   void transmit(NodeId to, Frame&& frame, Duration extra);
-  void send_copy(NodeId to, Frame&& frame, Duration after);
+  void send_copy(NodeId to, Frame&& frame, Duration delay, Duration extra);
   // A new frame with the same bytes.
   Frame repeated(NodeId to, const Frame& original);
   void replay(NodeId from, NodeId to, const OldFrames::Wanted& which);
@@ -253,6 +280,16 @@ class WorldImpl {
   }
   void tell_heard_frame(FrameStep::Kind kind, NodeId to, const Frame& frame);
   void lose(FrameStep::Kind why, NodeId to, const Frame& frame);
+
+  // world_limits.cc
+  void enqueue(NodeId to, Member::Outgoing outgoing);
+  void on_link_pipe(const Event& event);
+  void on_disk_pipe(const Event& event);
+  // Tells the fault, and gives the pipes the bandwidths that `links` has now.
+  void note_links_changed(const Fault& fault);
+  void charge_turn(Member& member);
+  // What a process has queued or begun ends with it.
+  void drop_backlog(Member& member);
 
   // world_requests.cc
   void answer(Member& member, RequestId id, const node::Answer& answer);

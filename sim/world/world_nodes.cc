@@ -44,6 +44,7 @@ Member::Member(WorldImpl& world, NodeId member_id)
             .random = Random(world.config.seed),
             .config = own_or(world.config.disks, id, world.config.disk)},
            *this),
+      cpu(own_or(world.config.cpus, id, world.config.cpu)),
       turn_delays(Random(world.config.seed), {Purpose::kTurnDelay, id.value()}),
       turn_delay_max(world.config.turn_delay_max),
       world_(world) {}
@@ -52,6 +53,7 @@ Member::Member(WorldImpl& world, NodeId member_id)
 
 void Member::send(NodeId to, ByteView frame) {
   if (is_silenced) return;
+  cpu.count_bytes(frame.size());
   world_.send_frame(id, to, frame);
 }
 void Member::answer(RequestId request, const node::Answer& answer) {
@@ -216,6 +218,7 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
   member.is_paused = false;
   member.has_stopped = false;
   lose_inbox(member);
+  drop_backlog(member);
   ++members_version;
   if (direct_clients != nullptr) direct_clients->on_disconnect(member.id);
   observers.tell<&WorldObserver::on_crash>(now, member.id);
@@ -273,7 +276,9 @@ void WorldImpl::after_input(Member& member) {
 
 void WorldImpl::plan_turn(Member& member) {
   if (std::exchange(member.is_turn_due, true)) return;
-  queue.push({.at = now + member.turn_delays.between(Duration(), member.turn_delay_max),
+  const Instant at = now + member.turn_delays.between(Duration(), member.turn_delay_max);
+  if (at < member.cpu.free_at()) ++counts.late_turns;
+  queue.push({.at = std::max(at, member.cpu.free_at()),
               .generation = member.life,
               .who = member.id.value(),
               .kind = EventKind::kTurn});
@@ -295,6 +300,7 @@ void WorldImpl::note_standing(Member& member) {
 }
 
 void WorldImpl::take_turn(Member& member) {
+  if (now < member.cpu.free_at()) return plan_turn(member);
   member.node->run_turn();
   if (member.starter) return go_on_starting(member);
   note_standing(member);
@@ -309,6 +315,7 @@ void WorldImpl::take_turn(Member& member) {
   }
   if (!member.is_silenced)
     observers.tell<&WorldObserver::on_turn_end>(now, *member.node, member.disk);
+  if (member.cpu.is_limited()) charge_turn(member);
   if (member.frontend != nullptr && !member.is_silenced) member.frontend->after_turn();
   arm_timer(member);
 }
@@ -387,6 +394,7 @@ void WorldImpl::on_disk_done(const Event& event) {
 
 void WorldImpl::hand_completion(Member& member, storage::DiskDone done) {
   if (member.starter) return member.starter->on_disk_done(done.status);
+  member.cpu.count_input();
   member.node->on_disk_done(std::move(done));
 }
 

@@ -24,6 +24,7 @@ void World::hand_request(NodeId to, RequestId id, const node::Request& request,
                          OperationId operation) {
   observers.tell<&WorldObserver::on_request_taken>(now(), to, id);
   observers.tell<&WorldObserver::on_submitted>(now(), to, id, request, operation);
+  member(to).cpu.count_input();
   member(to).node->on_request(id, request);
 }
 

@@ -64,6 +64,8 @@ struct KeyList {
   Value value(Name, Rate usual) const {
     return {"0/s.." + format_rate(bounds::kRate), quote(format_rate(usual))};
   }
+  Value value(Name, Size usual) const { return {"size", quote(format_size(usual))}; }
+  Value value(Name, Bandwidth usual) const { return {"bandwidth", quote(format_bandwidth(usual))}; }
   Value value(Name, Drift usual) const {
     return {fmt::format("-{0}..{0}", bounds::kDriftPpm), std::to_string(usual.ppm)};
   }

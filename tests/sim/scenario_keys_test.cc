@@ -33,6 +33,8 @@ may also give a range `[low, high]`, from which each seed draws once.
 | type | examples |
 |---|---|
 | duration | `"150ms"`, `"2s"`, `"5m"`; at most {} |
+| size | `"512B"`, `"1.5MB"`, `"300MiB"` |
+| bandwidth | `"10Mbit/s"`, `"50MB/s"` |
 | probability | `0.05`; from 0 to 1 |
 | [node, nodes](README.md#select-nodes) | `"n0"`, `["leader", "n1"]` |
 | [condition](README.md#conditions) | `"leader.commit >= 20"` |
@@ -112,8 +114,8 @@ void add_world(Page& page) {
   top.may({"seed_dependent", "the scenario needs this seed"}, usual.seed_dependent);
   top.may({"written_by", "the simulator version that wrote the file"}, usual.written_by);
   page.table("## Top level", top, offered("zz = 1"),
-             {"cluster", "network", "link", "disk", "clock", "clients", "service", "preset", "step",
-              "expect", "final"});
+             {"cluster", "network", "link", "disk", "clock", "cpu", "clients", "service", "preset",
+              "step", "expect", "final"});
 
   const auto add = [&](const std::string& table, const char* note, const auto& spec) {
     page.table("## `" + table + "`" + note, fields_of(table, spec), offered(table + "\nzz = 1"));
@@ -128,6 +130,7 @@ void add_world(Page& page) {
              link, offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
   add("[disk]", "\n\n`[disk.n0]` overrides it for one node.", usual.disk);
   add("[clock]", "\n\n`[clock.n0]` overrides it for one node.", usual.clock);
+  add("[cpu]", "\n\n`[cpu.n0]` overrides it for one node.", usual.cpu);
   add("[[clients]]", "", ClientsSpec());
   add("[service]", "", ServiceSpec());
 

@@ -71,10 +71,12 @@ bool Reads::serve() {
   if (place) {
     LongRead& read = long_[*place];
     read.is_new = false;
-    if (kv::Work work(slice); in_.machine.read(read.execution, work)) {
+    kv::Work work(slice);
+    if (in_.machine.read(read.execution, work)) {
       in_.answers.add(read.request, read.answer(read.execution, read.applied));
       long_.erase(long_.begin() + static_cast<std::ptrdiff_t>(*place));
     }
+    work_ += slice - work.left();
   }
   const bool has_worked = place || !ready_.empty();
   for (kv::Work work(slice); !ready_.empty() && work.is_left(); ready_.pop_front()) {
@@ -118,6 +120,7 @@ void Reads::begin(Read read, kv::Work& work) {
     long_.push_back({std::move(read), std::move(execution_), in_.applied});
   }
   work.spend(share - own.left());
+  work_ += share - own.left();
 }
 
 kv::Revision Reads::oldest_revision() const {

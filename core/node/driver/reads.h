@@ -57,6 +57,7 @@ class Reads {
   Instant next_deadline() const;
   std::size_t size() const { return waiting_.size() + ready_.size() + long_.size(); }
   std::uint64_t memory() const;
+  std::uint64_t work() const { return work_; }
 
  private:
   struct Read {
@@ -82,6 +83,7 @@ class Reads {
   std::deque<LongRead> long_;  // oldest first
   std::set<RequestId> cancelled_;
   std::size_t turns_ = 0;
+  std::uint64_t work_ = 0;  // spent so far
   bool is_delaying_ = false;
   std::deque<raft::GrantedRead> granted_;
   RequestId last_batch_;

@@ -194,6 +194,7 @@ void StoreDriver::apply_slice() {
     unapplied_memory_ -= unapplied_.front().memory();
     unapplied_.pop_front();
   }
+  work_ += slice - work.left();
   // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
   kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
   machine_.free(oldest_revision(), freeing);

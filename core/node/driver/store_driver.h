@@ -55,7 +55,11 @@ class StoreDriver final : private Proposer, private FrameSink {
   std::size_t waiting_requests() const { return writes_.size() + reads_.size(); }
   MemoryUse memory() const;
   kv::Revision compaction_horizon() const { return compactor_.horizon(); }
-  NodeCounts counts() const { return {watches_.counts(), writes_.failed()}; }
+  NodeCounts counts() const {
+    return {.watches = watches_.counts(),
+            .failed_writes = writes_.failed(),
+            .work = work_ + reads_.work() + watches_.work()};
+  }
 
  private:
   std::optional<Answer> propose(Proposal proposal, Instant now) override;
@@ -84,6 +88,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   Index& applied_;
   std::deque<raft::Entry> unapplied_;  // committed; the first may be in progress
   std::size_t unapplied_memory_ = 0;
+  std::uint64_t work_ = 0;                 // spent on applying
   Instant next_slice_ = Instant::never();  // of work on the store
   MemoryBudget budget_;
   Writes writes_;

@@ -198,6 +198,7 @@ bool Watches::serve(Instant now, std::optional<NodeId> leader) {
 }
 
 void Watches::serve(std::deque<RequestId>& streams, kv::Work work) {
+  const std::uint64_t slice = work.left();
   for (; !streams.empty() && work.is_left(); work.spend()) {
     const auto found = streams_.find(streams.front());
     streams.pop_front();
@@ -217,6 +218,7 @@ void Watches::serve(std::deque<RequestId>& streams, kv::Work work) {
       long_.push_back(stream.id);
     }
   }
+  work_ += slice - work.left();
 }
 
 void Watches::serve(Stream& stream, kv::Work& work) {

@@ -47,6 +47,7 @@ class Watches {
   void end_grace() { kept_.oldest = kept_.newer = table().listed(); }
   bool has_streams() const { return !streams_.empty(); }
   WatchCounts counts() const;
+  std::uint64_t work() const { return work_; }
   void expire(Instant now);
   void reject_polls() {
     while (!polls_.empty()) answer_poll(*polls_.front(), Rejected());
@@ -129,6 +130,7 @@ class Watches {
   Instant led_at_;  // when the node last knew a leader
   bool has_lost_leader_ = false;
   std::uint64_t serials_ = 0;
+  std::uint64_t work_ = 0;  // spent on streams so far
 };
 
 }  // namespace vesper::node

@@ -1,0 +1,119 @@
+// The time that links, disks and processors take if a scenario limits them.
+#include <algorithm>
+#include <utility>
+
+#include "sim/world/world_impl.h"
+
+namespace vesper::sim {
+
+namespace {
+
+constexpr Size kRealQueue{std::uint64_t{8} << 20};  // net/peers/link.h
+
+// Earlier events of the pipe stay in the queue, and find that nothing has passed.
+void await_pipe(EventQueue& queue, const Member& owner, Event event) {
+  event.generation = owner.life;
+  event.who = owner.id.value();
+  if (event.at != Instant::never()) queue.push(event);
+}
+
+void await_uplink(EventQueue& queue, const Member& from, NodeId to) {
+  const Instant at = from.uplinks.at(to).pipe.next_at();
+  await_pipe(queue, from, {.at = at, .what = to.value(), .kind = EventKind::kLinkPipe});
+}
+
+void await_disk(EventQueue& queue, const Member& owner) {
+  await_pipe(queue, owner, {.at = owner.disk_pipe.next_at(), .kind = EventKind::kDiskPipe});
+}
+
+}  // namespace
+
+// --- Links ---
+
+// As in a real link, a full lane drops all that waits, and one long frame does not count.
+void WorldImpl::enqueue(NodeId to, Member::Outgoing outgoing) {
+  Member& from = member(outgoing.frame.from);
+  const LinkSpec& link = links.config(from.id, to);
+  auto& [pipe, long_frames] = from.uplinks[to];
+  const node::Lane lane = outgoing.lane;
+  const std::uint64_t bytes = outgoing.frame.bytes.size();
+  const std::uint64_t room = (link.queue.value() == Size() ? kRealQueue : link.queue.value()).bytes;
+  std::uint64_t& long_frame = long_frames[static_cast<std::size_t>(lane)];
+  if (pipe.waiting_bytes(lane) == 0) long_frame = 0;
+  if (bytes > room / 2) long_frame = std::max(long_frame, bytes);
+  if (pipe.waiting_bytes(lane) + bytes > room + long_frame) {
+    ++counts.overflows;
+    pipe.drop_waiting(lane,
+                      [&](const auto& each) { lose(FrameStep::Kind::kNoRoom, to, each.frame); });
+  }
+  pipe.set_bandwidth(now, link.bandwidth.value());
+  pipe.push(now, lane, bytes, std::move(outgoing));
+  if (pipe.waiting_bytes(lane) == 0) return await_uplink(queue, from, to);
+  ++counts.queued;
+}
+
+void WorldImpl::on_link_pipe(const Event& event) {
+  Member& from = *members[event.who];
+  if (from.life != event.generation) return;
+  const NodeId to(event.what);
+  std::optional<Member::Outgoing> passed = from.uplinks.at(to).pipe.pop(now);
+  if (!passed) return;
+  await_uplink(queue, from, to);
+  observers.tell<&WorldObserver::on_frame>(now, FrameStep{.kind = FrameStep::Kind::kDeparted,
+                                                          .number = passed->frame.number,
+                                                          .from = from.id,
+                                                          .to = to,
+                                                          .bytes = passed->frame.bytes.view(),
+                                                          .is_corrupt = passed->frame.is_corrupt,
+                                                          .queued = now - passed->sent_at});
+  const Duration delay = links.in_order(now, from.id, to, passed->lane, passed->delay);
+  deliver_in(delay + passed->extra, to, std::move(passed->frame));
+}
+
+void WorldImpl::note_links_changed(const Fault& fault) {
+  tell(fault);
+  for (const auto& from : members) {
+    for (auto& [to, uplink] : from->uplinks) {
+      uplink.pipe.set_bandwidth(now, links.config(from->id, to).bandwidth.value());
+      await_uplink(queue, *from, to);
+    }
+  }
+}
+
+// --- Disks ---
+
+void Member::transfer(storage::DiskLane lane, std::uint64_t bytes, Duration then) {
+  cpu.count_bytes(bytes);
+  const Bandwidth throughput = disk.config().throughput.value();
+  if (!throughput.is_limited()) return finish_in(lane, then);
+  disk_pipe.set_bandwidth(world_.now, throughput);
+  disk_pipe.push(world_.now, lane, bytes, {lane, then});
+  await_disk(world_.queue, *this);
+}
+
+void WorldImpl::on_disk_pipe(const Event& event) {
+  Member& owner = *members[event.who];
+  if (owner.life != event.generation) return;
+  const std::optional<Member::Transfer> passed = owner.disk_pipe.pop(now);
+  if (!passed) return;
+  await_disk(queue, owner);
+  owner.finish_in(passed->lane, passed->latency);
+}
+
+// --- Processors ---
+
+void WorldImpl::charge_turn(Member& member) {
+  const Duration cost = member.cpu.end_turn(now, member.node->counts().work);
+  if (cost > Duration()) observers.tell<&WorldObserver::on_busy>(now, member.id, cost);
+}
+
+void WorldImpl::drop_backlog(Member& member) {
+  for (auto& uplink : member.uplinks) {
+    uplink.second.pipe.drop_all(
+        [&](const auto& each) { lose(FrameStep::Kind::kDropped, uplink.first, each.frame); });
+  }
+  member.disk_pipe = {};
+  member.cpu.reset();
+}
+
+}  // namespace vesper::sim
