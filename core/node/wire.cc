@@ -135,7 +135,10 @@ Status decode_body(ByteReader in, VersionReply& reply) {
 }
 
 Status decode_body(ByteReader in, DiskLimit& limit) {
-  limit.bytes = in.u64();
+  const std::uint64_t bytes = in.u64();
+  const std::uint8_t flags = in.u8();
+  if (flags > 3) return invalid("a DiskLimit with unknown flags");
+  limit = {.bytes = bytes, .is_crowded = (flags & 1) != 0, .is_stuck = (flags & 2) != 0};
   if (!in.ok() || in.remaining() > 0) return invalid("a DiskLimit of the wrong length");
   return {};
 }
@@ -321,6 +324,7 @@ void encode_frame(const Frame& frame, std::vector<std::byte>& out) {
   } else if (const auto* disk = std::get_if<DiskLimit>(&frame.body)) {
     start = begin(Kind::kDiskLimit);
     writer.u64(disk->bytes);
+    writer.u8(static_cast<std::uint8_t>((disk->is_crowded ? 1 : 0) | (disk->is_stuck ? 2 : 0)));
   } else if (const auto* publish = std::get_if<Publish>(&frame.body)) {
     start = begin(Kind::kPublish);
     raft::encode_profile(publish->profile, writer);

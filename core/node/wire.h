@@ -84,6 +84,9 @@ struct MemoryLimit {
 // "My disk has room for a snapshot of this size", from version 4 on (core/node/disk_budget.h).
 struct DiskLimit {
   std::uint64_t bytes = 0;
+  bool is_crowded = false;  // other files have taken nearly all of the volume
+  bool is_stuck = false;    // it has no room for what the leader sends
+  bool operator==(const DiskLimit&) const = default;
 };
 
 // "This is my profile", to the leader (core/node/publisher.h). A node that joins sends it before

@@ -6,9 +6,9 @@
 // A snapshot is due when the number of entries since the log's beginning reaches a multiple of
 // SnapshotOptions::entries, or their bytes reach a multiple of SnapshotOptions::bytes. So all nodes
 // make snapshots at the same entries, and the files are equal. A snapshot is skipped while another
-// is being made, or if the log has grown by less than the last one's size. If the disk is full, the
-// snapshot is given up, and a new one is made when there may be room again. A full disk needs it
-// most, because only then can the log be cut.
+// is being made, or if the log has grown by less than the last one's size. One is also due when the
+// store has shrunk to half, or when the disk budget asks (core/node/disk_budget.h). If the disk is
+// full, the snapshot is given up, and a new one is made when there may be room again.
 #pragma once
 
 #include <algorithm>
@@ -110,13 +110,13 @@ class Snapshots {
   // --- For the disk budget ---
   // Of all files, with the one that is being made.
   std::uint64_t file_bytes() const;
-  bool is_making() const { return making_.has_value(); }
-  // While the next snapshot does not fit, none is begun.
+  std::uint64_t making_bytes() const { return making_ ? making_->header().file_bytes() : 0; }
+  // While the next snapshot does not fit, none is due, and one that is wanted counts as refused.
   void set_fits(bool fits) { fits_ = fits; }
   // Keeps no trailing entries up to this index, once a snapshot includes them.
   void shorten_trail(Index to) { trail_min_ = std::max(trail_min_, to); }
-  // Keeps neither files nor entries for the receivers of older snapshots than the newest.
-  void abandon_receivers() { served_from_ = newest().last.index; }
+  // Nor does it keep those entries, or older snapshots, for a member or an operator that reads them.
+  void abandon_readers(Index before) { served_from_ = std::max(served_from_, before); }
 
   // Whether the disk had no room for the last snapshot.
   bool was_refused() const { return was_refused_; }
@@ -206,6 +206,7 @@ class Snapshots {
   bool fits_ = true;
   Index trail_min_;
   Index served_from_;
+  Index sending_floor_;  // earlier entries are too many to keep for the receiver of a snapshot
   std::uint64_t peak_memory_ = 0;  // of keys and history, since the last snapshot began
   Index wanted_;
   std::uint64_t log_bytes_ = 0;

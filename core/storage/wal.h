@@ -255,7 +255,7 @@ class Wal {
   // The log's files, in bytes.
   struct Footprint {
     std::uint64_t allocated = 0;
-    std::uint64_t filled = 0;  // up to the log's end, when all that is promised is written
+    std::uint64_t filled = 0;  // up to the log's end, when all that is appended is written
     std::uint64_t current = 0;
     std::uint64_t next = 0;
     // `compact` up to this index removes a segment. Not set: there is only one in use.

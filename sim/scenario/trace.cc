@@ -235,7 +235,8 @@ struct FrameText {
     return fmt::format("Publish {} {}", body.profile.name, raft::joined(body.profile.client_urls));
   }
   std::string operator()(const node::DiskLimit& body) const {
-    return fmt::format("DiskLimit {}", body.bytes);
+    return fmt::format("DiskLimit {}{}{}", body.bytes, body.is_crowded ? " crowded" : "",
+                       body.is_stuck ? " stuck" : "");
   }
   std::string operator()(const node::MemoryLimit& body) const {
     return fmt::format("MemoryLimit {}", body.bytes);

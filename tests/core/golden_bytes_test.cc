@@ -163,7 +163,7 @@ TEST_CASE("every frame has its bytes") {
       {VersionRequest{7}, "08 0700000000000000"},
       {VersionReply{7, kVersion3}, "09 0700000000000000 03000000"},
       {MemoryLimit{512}, "0a 0002000000000000"},
-      {DiskLimit{512}, "0c 0002000000000000"},
+      {DiskLimit{512, false, true}, "0c 0002000000000000 02"},
       {Publish{{"a", {"u"}}}, "0b 0100 61 01 0100 75"},
       {LinkProbe{LinkProbe::Step::kAsk, 3, Duration::nanoseconds(4)},
        "0f 01 0300000000000000 0400000000000000"},
