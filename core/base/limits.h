@@ -74,11 +74,11 @@ inline constexpr std::size_t kAppendEntries = 1024;
 inline constexpr std::size_t kAppendBytes = 1024 * 1024;
 // A peer's frame, including its header. Longer: the decoder refuses it and the connection ends.
 inline constexpr std::size_t kFrameBytes = kAppendBytes + kEntryPayloadBytes + 64 * 1024;
-// AppendRequests to one peer without a reply yet. Full: only that peer waits.
-inline constexpr std::size_t kInflightAppends = 64;
-// Bytes of entries in these. A new request may start while the sum is below the limit, so one
-// request may exceed it. Full: only that peer waits. This limits the leader's memory for a slow
-// peer, and what is queued behind a large request on the same connection.
+// AppendRequests to one peer without a reply yet: one for each turn of a long round trip. Full: only
+// that peer waits.
+inline constexpr std::size_t kInflightAppends = 1024;
+// The largest window (core/raft/window.h): bytes of entries in these, or of a snapshot's pieces.
+// Full: only that peer waits. This limits the leader's memory for a slow peer.
 inline constexpr std::size_t kInflightBytes = 4 * 1024 * 1024;
 // Bytes of entries that this leader proposed and that are not committed yet. Full: proposals are
 // refused as overloaded (503).
@@ -90,8 +90,10 @@ inline constexpr std::size_t kUnwrittenBytes = 64 * 1024 * 1024;
 inline constexpr std::size_t kWaitingReads = 16 * 1024;
 // Requests of all kinds that wait in one node. Full: refused as overloaded (503).
 inline constexpr std::size_t kWaitingRequests = 16 * 1024;
-// A piece of a snapshot in one message. Each follower has one in flight at a time.
+// A piece of a snapshot in one message, and the pieces that one follower has not stored yet. Full:
+// the leader waits, and the follower drops further ones.
 inline constexpr std::size_t kSnapshotChunkBytes = 256 * 1024;
+inline constexpr std::size_t kInflightChunks = kInflightBytes / kSnapshotChunkBytes;
 // A snapshot. A peer's message that claims more is invalid.
 inline constexpr std::uint64_t kSnapshotBytes = std::uint64_t{1} << 48;
 // Messages that wait in Raft until the hard state is durable. Full: the oldest is dropped, like one

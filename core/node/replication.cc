@@ -377,7 +377,7 @@ void Replication::look_at_machine(NodeView& view) const {
 
 void Replication::add_memory(MemoryUse& use) const {
   use.log += raft_.log().memory() + wal_.pending_bytes() + reader_.memory();
-  use.snapshots = snapshots_.memory() + intake_.memory();
+  use.snapshots = snapshots_.memory() + intake_.memory() + raft_.chunk_memory();
 }
 
 Result<raft::Log> Replication::read_whole_log() const {

@@ -4,19 +4,18 @@
 
 namespace vesper::raft {
 
-void Progress::on_sent(Index last, std::size_t bytes) {
+void Progress::on_sent(Instant now, Index last, std::size_t bytes) {
   VESPER_CHECK(can_send() || last < next_);
   if (is_probing()) {
     probe_out_ = true;  // next_ changes only with the reply
     return;
   }
   if (last < next_) return;  // an empty request does not count in the window
-  inflight_.push_back({last, bytes});
-  inflight_bytes_ += bytes;
+  window_.on_sent(now, last.value(), bytes);
   next_ = last.next();
 }
 
-bool Progress::on_accepted(Index match, Index base) {
+bool Progress::on_accepted(Instant now, Index match, Index base) {
   if (match < match_) return false;
   const bool is_news = match > match_;
   match_ = match;
@@ -36,10 +35,7 @@ bool Progress::on_accepted(Index match, Index base) {
     next_ = match.next();
   }
   next_ = std::max(next_, match.next());
-  while (!inflight_.empty() && inflight_.front().last <= match) {
-    inflight_bytes_ -= inflight_.front().bytes;
-    inflight_.pop_front();
-  }
+  window_.on_acknowledged(now, match.value());
   return is_news;
 }
 
@@ -52,32 +48,32 @@ bool Progress::on_rejected(Index rejected, Index agree) {
 
   state_ = State::kProbe;
   probe_out_ = false;
-  clear_window();
+  window_.clear();
   next_ = std::max(match_.next(), std::min(rejected, agree.next()));
   return true;
 }
 
-void Progress::clear_window() {
-  inflight_.clear();
-  inflight_bytes_ = 0;
+void Progress::release() {
+  sending.reset();
+  holds_log = false;
 }
 
 void Progress::count_no_more() {
   counts_ = false;
   match_ = Index(0);
-  sending.reset();
+  release();
 }
 
 void Progress::begin_snapshot() {
   state_ = State::kSnapshot;
   probe_out_ = false;
-  clear_window();
+  window_.clear();
   sending.reset();
 }
 
 bool Progress::must_ask(Index last_index) const {
   if (needs_snapshot()) return false;
-  return is_probing() ? probe_out_ : match_ < last_index && !inflight_.empty();
+  return is_probing() ? probe_out_ : match_ < last_index && !window_.is_empty();
 }
 
 }  // namespace vesper::raft

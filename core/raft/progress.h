@@ -1,22 +1,21 @@
 // What a leader knows about one member's log, and how it paces the messages to that member.
 // Probing: one AppendRequest at a time, until the leader finds where the logs agree. Replicating: a
 // window of requests in flight. Snapshot: the log no longer has the entries that the member needs,
-// so the leader sends a snapshot, one piece at a time. All transitions between the three are here.
+// so the leader sends a snapshot. All transitions between the three are here.
 #pragma once
 
-#include <deque>
 #include <optional>
 
 #include "core/base/limits.h"
 #include "core/base/time.h"
-#include "core/raft/message.h"
+#include "core/raft/snapshot_sender.h"
 
 namespace vesper::raft {
 
 class Progress {
  public:
   Progress(NodeId member, Index next, std::size_t inflight_max)
-      : member_(member), next_(next), inflight_max_(inflight_max) {}
+      : member_(member), next_(next), window_(inflight_max) {}
 
   NodeId member() const { return member_; }
   // The member's log equals the leader's up to here, and is durable up to here.
@@ -28,16 +27,14 @@ class Progress {
 
   // Whether an AppendRequest with entries may be sent now.
   bool can_send() const {
-    if (state_ == State::kReplicate) {
-      return inflight_.size() < inflight_max_ && inflight_bytes_ < limits::kInflightBytes;
-    }
-    return is_probing() && !probe_out_;
+    return state_ == State::kReplicate ? window_.has_room() : is_probing() && !probe_out_;
   }
+  const Window& window() const { return window_; }
   // An AppendRequest was sent with entries up to `last` (next - 1 if none) that take `bytes` bytes.
-  void on_sent(Index last, std::size_t bytes);
+  void on_sent(Instant now, Index last, std::size_t bytes);
   // The member has everything up to `match`. `base` is the base of the leader's log. False: this
   // was known already.
-  bool on_accepted(Index match, Index base);
+  bool on_accepted(Instant now, Index match, Index base);
   // The member lacks `rejected`; the logs may agree at `agree`. False: a stale rejection, ignored.
   bool on_rejected(Index rejected, Index agree);
   // Whether unanswered requests may be lost although the member answers heartbeats. Then an empty
@@ -45,6 +42,8 @@ class Progress {
   bool must_ask(Index last_index) const;
   // The log no longer has the entries that the member needs.
   void begin_snapshot();
+  // The member is silent: neither a snapshot nor entries are kept for it.
+  void release();
   // The voter lost part of its log in this term or later. The leader ignores its acknowledgements
   // for the rest of the term, because some may be from before the loss, and does not ask for any.
   void count_no_more();
@@ -79,11 +78,9 @@ class Progress {
   Instant next_ask;
   // The snapshot being sent to the member. Unset while the member is silent, so that no snapshot is
   // kept for a dead node.
-  struct Sending {
-    SnapshotId snapshot;
-    std::uint64_t offset = 0;  // the member has the bytes below
-  };
-  std::optional<Sending> sending;
+  std::optional<SnapshotSender> sending;
+  // It needed a snapshot, and has neither caught up nor fallen silent since (Raft::needed_after).
+  bool holds_log = false;
 
  private:
   enum class State : std::uint8_t { kProbe, kReplicate, kSnapshot };
@@ -94,15 +91,7 @@ class Progress {
   State state_ = State::kProbe;
   bool probe_out_ = false;
   bool counts_ = true;
-  std::size_t inflight_max_;
-  struct InFlight {
-    Index last;
-    std::size_t bytes = 0;  // of its entries
-  };
-  void clear_window();
-
-  std::deque<InFlight> inflight_;  // requests with entries, oldest first
-  std::size_t inflight_bytes_ = 0;
+  Window window_;  // of requests with entries
 };
 
 }  // namespace vesper::raft

@@ -76,7 +76,7 @@ void Raft::tick(Instant now) {
     end_overdue_transfer();
     if (leader->has_voters_in_doubt) lead_anew_for_doubt();
     if (!is_leader()) return;
-    if (now_ < leader->next_heartbeat) return;
+    if (now_ < next_round()) return;
     check_quorum();
     if (!is_leader()) return;
     send_heartbeats();
@@ -93,8 +93,8 @@ void Raft::tick(Instant now) {
 
 Instant Raft::next_deadline() const {
   if (const auto* leader = std::get_if<Leader>(&role_)) {
-    if (leader->transfer) return std::min(leader->next_heartbeat, leader->transfer->ends_at);
-    return leader->next_heartbeat;
+    if (leader->transfer) return std::min(next_round(), leader->transfer->ends_at);
+    return next_round();
   }
   if (!asked_reads_.is_empty()) return std::min(election_deadline_, asked_reads_.next_ask());
   return election_deadline_;
@@ -244,7 +244,7 @@ bool Raft::collect(Ready& ready, std::size_t committed_bytes) {
   if (doubt_) end_doubt_if_repaired();
   if (is_leader()) continue_membership();
   if (is_leader()) {
-    if (reads_need_round()) send_heartbeats();
+    if (reads_need_round() && is_confirmed(std::get<Leader>(role_).last_round)) send_heartbeats();
     replicate();
     continue_transfer();
   }

@@ -195,6 +195,12 @@ class Raft {
   void compact(const SnapshotId& newest, Index to);
   // Whether this snapshot is being sent to a follower, so that it must be kept.
   bool sends_snapshot(const SnapshotId& snapshot) const;
+  // Members that needed a snapshot catch up with the entries after this index; the last index if
+  // there are none. Those that need entries up to `floor` do not count: once these are removed,
+  // they start over with the newest snapshot.
+  Index needed_after(Index floor) const;
+  // Of the received pieces that wait for the one before them.
+  std::uint64_t chunk_memory() const { return snapshots_.memory(); }
   // A piece that Ready::chunks_wanted asked for.
   void chunk_read(Instant now, const ChunkWanted& wanted, SharedBytes bytes);
   // A received piece is stored. The next one must begin at `next`.
@@ -347,6 +353,7 @@ class Raft {
   void on_heartbeat_request(const Message& message, const HeartbeatRequest& request);
   void on_heartbeat_reply(const Message& message, const HeartbeatReply& reply);
   void ask_for_lost_appends(Progress& progress);
+  Instant next_round() const;
   bool reads_need_round() const;
   bool is_confirmed(Round round) const;
   void grant_confirmed_reads();

@@ -2,7 +2,7 @@
 // has a number. A read that arrived before round r was sent is confirmed once a majority has
 // acknowledged r or a later round: then this node was still the leader after the read arrived. One
 // round confirms all reads that waited for it, and the next is sent when it is confirmed, so that
-// the network's own pace decides how many reads share a round.
+// the network's own pace decides how many reads share a round. On a long link, rounds overlap.
 #include "core/raft/raft.h"
 
 namespace vesper::raft {
@@ -35,7 +35,7 @@ void Raft::send_heartbeats() {
   for (Progress& progress : leader.progress) {
     if (progress.member() == config_.id) continue;
     // A snapshot stays on disk while it is being sent. Stop sending to a follower that is gone.
-    if (now_ - progress.heard_at > config_.election_timeout_max) progress.sending.reset();
+    if (now_ - progress.heard_at > config_.election_timeout_max) progress.release();
     // At most the peer's match index: a heartbeat cannot verify the peer's log.
     send_now(progress.member(), term(),
              HeartbeatRequest{std::min(commit_, progress.match()), leader.last_round});
@@ -45,12 +45,17 @@ void Raft::send_heartbeats() {
   grant_confirmed_reads();
 }
 
-// Whether reads wait that no round covers, and no earlier round is still unconfirmed.
+// When the next round is sent, even if the last one is not confirmed by then: after a tenth of the
+// heartbeat interval if reads wait that no round covers.
+Instant Raft::next_round() const {
+  const Instant regular = std::get<Leader>(role_).next_heartbeat;
+  return reads_need_round() ? regular - config_.heartbeat_interval * 9 / 10 : regular;
+}
+
 bool Raft::reads_need_round() const {
   const auto& leader = std::get<Leader>(role_);
   if (leader.reads.empty() || leader.reads.back().round != Round(0)) return false;
-  if (commit_ < leader.first_of_term) return false;
-  return is_confirmed(leader.last_round);
+  return commit_ >= leader.first_of_term;
 }
 
 void Raft::on_heartbeat_request(const Message& message, const HeartbeatRequest& request) {
@@ -81,10 +86,10 @@ void Raft::on_heartbeat_reply(const Message& message, const HeartbeatReply& repl
 // Requests may have been lost: an empty one asks whether the peer has everything before `next`. At
 // most once per heartbeat interval, however many rounds the reads need.
 void Raft::ask_for_lost_appends(Progress& progress) {
-  if (!progress.counts()) return;
-  if (progress.needs_snapshot()) return ask_for_lost_chunk(progress);
-  if (now_ < progress.next_ask || lacks_compacted(progress)) return;
+  if (!progress.counts() || now_ < progress.next_ask) return;
   progress.next_ask = now_ + config_.heartbeat_interval;
+  if (progress.needs_snapshot()) return ask_for_lost_chunk(progress);
+  if (lacks_compacted(progress)) return;
   if (progress.must_ask(log_.last_index())) send_append(progress, progress.next().previous());
 }
 

@@ -81,6 +81,8 @@ void Raft::send_append(Progress& progress, Index last) {
   const Index previous = progress.next().previous();
   AppendRequest request{
       .previous = {log_.term_at(previous), previous}, .commit = commit_, .entries = {}};
+  // Half a window, so that the link carries the next request while this one is acknowledged.
+  const std::size_t bytes_max = std::min(config_.append_bytes_max, progress.window().limit() / 2);
   std::size_t bytes = 0;
   request.entries.reserve(
       std::min<std::size_t>(last.value() - previous.value(), config_.append_entries_max));
@@ -90,12 +92,12 @@ void Raft::send_append(Progress& progress, Index last) {
     if (found == nullptr) break;
     const Entry& entry = *found;
     const std::size_t more = entry.record().size();
-    if (bytes + more > config_.append_bytes_max && !request.entries.empty()) break;
+    if (bytes + more > bytes_max && !request.entries.empty()) break;
     bytes += more;
     request.entries.push_back(entry);
   }
   progress.told = std::max(progress.told, std::min(commit_, previous));
-  progress.on_sent(previous.plus(request.entries.size()), bytes);
+  progress.on_sent(now_, previous.plus(request.entries.size()), bytes);
   send_now(progress.member(), term(), std::move(request));
 }
 
@@ -104,6 +106,8 @@ void Raft::on_append_request(const Message& message, const AppendRequest& reques
   if (!follow_leader(message.from)) return;
   if (!log_.contains(request.previous)) {
     if (contradicts_commit(message.from, request.previous)) return;
+    // The leader asks for lost pieces, and would take a rejection for their loss.
+    if (snapshots_.is_storing(request.previous)) return;
     // Paper section 5.3: tell the leader where the logs may still agree, so that it skips whole
     // terms.
     send_now(
@@ -166,12 +170,18 @@ void Raft::on_append_reply(const Message& message, const AppendReply& reply) {
   progress.heard_at = now_;
   if (!progress.counts()) return;
 
+  if (!reply.accepted && progress.sending) {
+    progress.sending->on_idle(now_);
+    return ask_for_chunk(progress);
+  }
   if (!reply.accepted) {
     progress.on_rejected(reply.rejected, log_.find_hint(reply.hint).index);
     return;
   }
   if (reply.match > log_.last_index()) return;  // a correct follower never says this
-  if (!progress.on_accepted(reply.match, log_.base().index)) return;
+  if (!progress.on_accepted(now_, reply.match, log_.base().index)) return;
+  if (progress.next() > log_.last_index() && reply.match >= snapshots_.newest().last.index)
+    progress.holds_log = false;
   follow_catch_up(progress);
   advance_commit();
 }

@@ -1,8 +1,7 @@
 // Snapshots (paper section 7). Entries that a snapshot covers are removed from the log. A follower
-// that needs them gets the snapshot instead, in pieces, whose content Raft does not look at. Only
-// one piece is in flight at a time, so the transfer uses no more of the network than the follower's
-// disk can take; heartbeats continue meanwhile. A follower that already has part of the same
-// snapshot, from this leader or another one, says so, and only the rest is sent.
+// that needs them gets the snapshot instead, in pieces, whose content Raft does not look at.
+// SnapshotSender paces them. A follower that already has part of the same snapshot, from this leader
+// or another one, says so, and only the rest is sent.
 #include "core/raft/raft.h"
 
 namespace vesper::raft {
@@ -21,8 +20,20 @@ bool Raft::sends_snapshot(const SnapshotId& snapshot) const {
   const auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return false;
   return std::any_of(leader->progress.begin(), leader->progress.end(), [&](const Progress& each) {
-    return each.sending && each.sending->snapshot == snapshot;
+    return each.sending && each.sending->snapshot() == snapshot;
   });
+}
+
+Index Raft::needed_after(Index floor) const {
+  Index lowest = log_.last_index();
+  const auto* leader = std::get_if<Leader>(&role_);
+  if (leader == nullptr) return lowest;
+  for (const Progress& each : leader->progress) {
+    if (!each.holds_log) continue;
+    const Index has = each.sending ? each.sending->snapshot().last.index : each.match();
+    if (has >= std::max(floor, log_.base().index)) lowest = std::min(lowest, has);
+  }
+  return lowest;
 }
 
 // --- Leader ---
@@ -33,27 +44,27 @@ void Raft::begin_snapshot(Progress& progress) {
   ask_for_chunk(progress);
 }
 
-// Asks for the next piece, or for the same one again if no reply came. A follower that was silent
-// starts again with the newest snapshot, and replies which part it already has.
+// Asks the caller for the next piece, if one is due. A follower that was silent starts again with
+// the newest snapshot, and replies which part it already has.
 void Raft::ask_for_chunk(Progress& progress) {
-  if (!progress.sending || progress.sending->snapshot.last.index < log_.base().index) {
-    progress.sending = Progress::Sending{.snapshot = snapshots_.newest(), .offset = 0};
+  if (!progress.sending || progress.sending->snapshot().last.index < log_.base().index) {
+    progress.sending.emplace(now_, snapshots_.newest());
+    progress.holds_log = true;
   }
-  progress.next_ask = now_ + config_.election_timeout_min;
-  // The follower has all bytes but has not confirmed the installation: any piece makes it reply.
-  const Progress::Sending& sending = *progress.sending;
-  const std::uint64_t offset = sending.offset < sending.snapshot.bytes ? sending.offset : 0;
-  snapshots_.want({progress.member(), sending.snapshot, offset});
+  if (const auto offset = progress.sending->begin_read())
+    snapshots_.want({progress.member(), progress.sending->snapshot(), *offset});
 }
 
 void Raft::chunk_read(Instant now, const ChunkWanted& wanted, SharedBytes bytes) {
   now_ = std::max(now_, now);
   auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return;
-  const Progress* progress = progress_of(*leader, wanted.to);
+  Progress* const progress = progress_of(*leader, wanted.to);
   if (progress == nullptr || !progress->sending) return;
-  if (progress->sending->snapshot != wanted.snapshot) return;
+  if (progress->sending->snapshot() != wanted.snapshot) return;
+  if (!progress->sending->on_read(now_, wanted.offset, bytes.size())) return;
   send_now(wanted.to, term(), SnapshotRequest{wanted.snapshot, wanted.offset, std::move(bytes)});
+  ask_for_chunk(*progress);
 }
 
 void Raft::on_snapshot_reply(const Message& message, const SnapshotReply& reply) {
@@ -64,16 +75,18 @@ void Raft::on_snapshot_reply(const Message& message, const SnapshotReply& reply)
   Progress& progress = *known;
   progress.heard_at = now_;
   if (!progress.counts()) return;
-  if (!progress.sending || progress.sending->snapshot != reply.snapshot) return;
-  // A repeated reply needs no new piece. `next` may also be lower: a restarted follower has less.
-  if (reply.next == progress.sending->offset) return;
-  progress.sending->offset = reply.next;
-  if (reply.next < reply.snapshot.bytes) ask_for_chunk(progress);
+  if (!progress.sending || progress.sending->snapshot() != reply.snapshot) return;
+  progress.sending->on_reply(now_, reply.next);
+  ask_for_chunk(progress);
 }
 
-// Called for heartbeat replies, so the follower is alive.
+// Called for heartbeat replies, so the follower is alive. It accepts the empty request if it has
+// installed the snapshot, ignores it while it stores a piece, and rejects it otherwise.
 void Raft::ask_for_lost_chunk(Progress& progress) {
-  if (now_ >= progress.next_ask) ask_for_chunk(progress);
+  ask_for_chunk(progress);
+  if (!progress.sending->begin_asking(now_, config_.election_timeout_min)) return;
+  const LogPosition last = progress.sending->snapshot().last;
+  send_now(progress.member(), term(), AppendRequest{last, commit_, {}});
 }
 
 // --- Follower ---
@@ -143,22 +156,40 @@ bool SnapshotTransfer::gives_way(const SnapshotId& offered, Term offered_in) con
 
 std::optional<std::uint64_t> SnapshotTransfer::take(Term term, const SnapshotRequest& request) {
   if (gives_way(request.snapshot, term)) {
-    incoming_ = Incoming{.snapshot = request.snapshot, .term = term, .next = 0};
+    incoming_ = Incoming{.snapshot = request.snapshot, .term = term};
   }
   if (incoming_->snapshot != request.snapshot) return std::nullopt;  // late: an older one
-  incoming_->term = term;
-  if (incoming_->is_storing) return std::nullopt;  // the reply is sent when the piece is stored
-  if (request.offset != incoming_->next) return incoming_->next;
-  incoming_->is_storing = true;
-  received_.push_back({request.snapshot, request.offset, request.chunk});
+  Incoming& incoming = *incoming_;
+  incoming.term = term;
+  // A repetition needs no reply if one follows anyway.
+  if (request.offset < incoming.taken && incoming.is_storing()) return std::nullopt;
+  if (request.offset != incoming.taken || incoming.waiting.size() >= limits::kInflightChunks)
+    return incoming.stored;
+  auto& queue = incoming.is_storing() ? incoming.waiting : received_;
+  queue.push_back({request.snapshot, request.offset, request.chunk});
+  incoming.taken += request.chunk.size();
   return std::nullopt;
 }
 
 bool SnapshotTransfer::on_stored(const SnapshotId& snapshot, std::uint64_t next) {
   if (!incoming_ || incoming_->snapshot != snapshot) return false;
-  incoming_->is_storing = false;
-  incoming_->next = next;
+  std::vector<ChunkReceived>& waiting = incoming_->waiting;
+  // The piece may be of an earlier attempt at the same snapshot.
+  if (next != (waiting.empty() ? incoming_->taken : waiting.front().offset)) return false;
+  incoming_->stored = next;
+  if (waiting.empty()) return true;
+  received_.push_back(std::move(waiting.front()));
+  waiting.erase(waiting.begin());
   return true;
+}
+
+bool SnapshotTransfer::is_storing(LogPosition last) const {
+  return incoming_ && incoming_->snapshot.last == last && incoming_->is_storing();
+}
+
+std::uint64_t SnapshotTransfer::memory() const {
+  if (!incoming_ || incoming_->waiting.empty()) return 0;
+  return incoming_->taken - incoming_->waiting.front().offset;
 }
 
 }  // namespace vesper::raft

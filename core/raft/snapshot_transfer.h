@@ -22,11 +22,15 @@ class SnapshotTransfer {
 
   // --- Incoming pieces, from any leader ---
 
-  // Takes a piece that arrived in `term`. If the piece does not begin where the next one must, and
-  // none is being stored, returns the offset from which the leader must continue.
+  // Takes a piece that arrived in `term`. Pieces are handed out one at a time, so that none is
+  // written after one that failed. If the leader must send another one, returns how much is stored.
   std::optional<std::uint64_t> take(Term term, const SnapshotRequest& request);
   // The piece is stored; the next one begins at `next`. False: this snapshot is no longer wanted.
   bool on_stored(const SnapshotId& snapshot, std::uint64_t next);
+  // Whether a piece of the snapshot that ends at `last` is being stored.
+  bool is_storing(LogPosition last) const;
+  // Of the pieces that wait.
+  std::uint64_t memory() const;
   void drop(const SnapshotId& snapshot) {
     if (incoming_ && incoming_->snapshot == snapshot) incoming_.reset();
   }
@@ -50,9 +54,11 @@ class SnapshotTransfer {
  private:
   struct Incoming {
     SnapshotId snapshot;
-    Term term;               // in which its last piece arrived
-    std::uint64_t next = 0;  // the bytes below are stored
-    bool is_storing = false;
+    Term term;                 // in which its last piece arrived
+    std::uint64_t stored = 0;  // the bytes below are stored
+    std::uint64_t taken = 0;   // those up to here are being stored, or wait
+    std::vector<ChunkReceived> waiting = {};
+    bool is_storing() const { return stored < taken; }
   };
   bool gives_way(const SnapshotId& offered, Term offered_in) const;
 

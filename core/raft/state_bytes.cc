@@ -54,8 +54,12 @@ void Progress::encode_state(ByteWriter& out) const {
   out.u8(static_cast<std::uint8_t>(state_));
   out.u8(probe_out_ ? 1 : 0);
   out.u8(counts_ ? 1 : 0);
-  out.u32(static_cast<std::uint32_t>(inflight_.size()));
-  for (const InFlight& request : inflight_) out.u64(request.last.value());
+  window_.encode_state(out);
+}
+
+void Window::encode_state(ByteWriter& out) const {
+  out.u32(static_cast<std::uint32_t>(requests_.size()));
+  for (const Request& request : requests_) out.u64(request.end);
 }
 
 void Durability::encode_state(ByteWriter& out) const {

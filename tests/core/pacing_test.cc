@@ -20,7 +20,8 @@ constexpr auto kSpare = Pacing::kWhileSpare;
 struct PacedLeader {
   explicit PacedLeader(const std::array<std::uint64_t, 5>& matches) {
     for (std::uint32_t id = 0; id < matches.size(); ++id) {
-      progress.emplace_back(NodeId(id), Index(1), 64).on_accepted(Index(matches[id]), Index(0));
+      progress.emplace_back(NodeId(id), Index(1), 64)
+          .on_accepted(Instant(), Index(matches[id]), Index(0));
     }
   }
   // For n1 to n4. The default is an append that follows entry 100.
@@ -42,7 +43,7 @@ struct PacedLeader {
   void acknowledge_after(Duration time) {
     now = now + time;
     for (raft::Progress& each : progress) {
-      each.on_accepted(last, Index(0));
+      each.on_accepted(Instant(), last, Index(0));
       pacing.watch(each, now);
     }
   }

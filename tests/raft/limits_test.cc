@@ -95,7 +95,7 @@ TEST_CASE("a peer's window also has a limit of bytes, and its answers make room"
     node.receive(2, 1, accepted(i));
   }
   // A request that begins below the limit may exceed it.
-  CHECK(sent >= limits::kInflightBytes);
+  CHECK(sent >= limits::kInflightBytes / 2);
   CHECK(sent < limits::kInflightBytes + 2 * large.size());
   CHECK(node.commit() == 11);
 

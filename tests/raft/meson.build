@@ -1,6 +1,6 @@
 # Tests of Raft alone: rule tables, sentences of the paper, and a disk that the test controls.
-names = ['configuration', 'dissertation', 'dissertation_members', 'durability', 'limits', 'paper', 'paper_snapshot',
-         'quorum_log', 'rules_append', 'rules_doubt', 'rules_read', 'rules_sending', 'rules_server',
+names = ['configuration', 'dissertation', 'dissertation_members', 'durability', 'limits', 'links', 'paper',
+         'paper_snapshot', 'quorum_log', 'rules_append', 'rules_doubt', 'rules_read', 'rules_sending', 'rules_server',
          'rules_snapshot', 'rules_transfer', 'rules_vote']
 sources = ['bench.cc']
 foreach name : names

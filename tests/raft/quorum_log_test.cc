@@ -218,7 +218,7 @@ TEST_CASE("a peer's window behaves like a list of unanswered requests") {
   CHECK(holds("Progress paces as a naive model says", [] {
     const auto window = *rc::gen::inRange<std::size_t>(1, 5);
     Progress progress(NodeId(1), Index(1), window);
-    REQUIRE(progress.on_accepted(Index(1), Index(0)));  // it replicates from here on
+    REQUIRE(progress.on_accepted(Instant(), Index(1), Index(0)));  // it replicates from here on
     std::deque<std::uint64_t> sent;
     std::uint64_t match = 1;
     std::uint64_t next = 2;
@@ -228,10 +228,10 @@ TEST_CASE("a peer's window behaves like a list of unanswered requests") {
       if (progress.can_send() && *rc::gen::arbitrary<bool>()) {
         next += *rc::gen::inRange<std::uint64_t>(1, 4);
         sent.push_back(next - 1);
-        progress.on_sent(Index(next - 1), 1);
+        progress.on_sent(Instant(), Index(next - 1), 1);
       } else {
         const auto answered = *rc::gen::inRange<std::uint64_t>(1, next);
-        RC_ASSERT(progress.on_accepted(Index(answered), Index(0)) == (answered > match));
+        RC_ASSERT(progress.on_accepted(Instant(), Index(answered), Index(0)) == (answered > match));
         match = std::max(match, answered);
         while (!sent.empty() && sent.front() <= match) sent.pop_front();
       }
@@ -246,7 +246,7 @@ TEST_CASE("probing sends one request at a time, and a rejection moves it back") 
 
   CHECK(progress.is_probing());
   CHECK(progress.can_send());
-  progress.on_sent(Index(12), 1);
+  progress.on_sent(Instant(), Index(12), 1);
   CHECK_FALSE(progress.can_send());
   CHECK(progress.next() == Index(10));  // nothing is assumed before the answer
 
@@ -273,10 +273,10 @@ TEST_CASE("a rejection that says nothing new is ignored") {
   for (const auto& row : rows) {
     INFO(std::string(row.why));
     Progress progress(NodeId(1), Index(10), 4);
-    progress.on_sent(Index(9), 1);
+    progress.on_sent(Instant(), Index(9), 1);
     if (row.match > 0) {
-      REQUIRE(progress.on_accepted(Index(row.match), Index(0)));
-      progress.on_sent(Index(9), 1);
+      REQUIRE(progress.on_accepted(Instant(), Index(row.match), Index(0)));
+      progress.on_sent(Instant(), Index(9), 1);
     }
     CHECK(progress.on_rejected(Index(row.rejected), Index(0)) == row.heeded);
     CHECK(progress.is_probing() == (row.match == 0 || row.heeded));
@@ -286,35 +286,35 @@ TEST_CASE("a rejection that says nothing new is ignored") {
 
 TEST_CASE("an old acceptance leads to one probe, not to a window of entries that do not fit") {
   Progress progress(NodeId(1), Index(10), 4);
-  progress.on_sent(Index(9), 1);
-  REQUIRE(progress.on_accepted(Index(9), Index(0)));
-  progress.on_sent(Index(11), 1);
+  progress.on_sent(Instant(), Index(9), 1);
+  REQUIRE(progress.on_accepted(Instant(), Index(9), Index(0)));
+  progress.on_sent(Instant(), Index(11), 1);
   REQUIRE(progress.on_rejected(Index(11), Index(9)));
-  progress.on_sent(Index(12), 1);  // the probe
+  progress.on_sent(Instant(), Index(12), 1);  // the probe
 
-  CHECK_FALSE(progress.on_accepted(Index(9), Index(0)));
+  CHECK_FALSE(progress.on_accepted(Instant(), Index(9), Index(0)));
 
   CHECK(progress.is_probing());
   CHECK(progress.next() == Index(10));
   CHECK(progress.can_send());
-  progress.on_sent(Index(12), 1);
+  progress.on_sent(Instant(), Index(12), 1);
   CHECK_FALSE(progress.can_send());
-  CHECK(progress.on_accepted(Index(12), Index(0)));
+  CHECK(progress.on_accepted(Instant(), Index(12), Index(0)));
   CHECK_FALSE(progress.is_probing());
 }
 
 TEST_CASE("the leader asks about unanswered requests: a probe, or a window with entries") {
   Progress progress(NodeId(1), Index(3), 2);
   CHECK_FALSE(progress.must_ask(Index(3)));  // nothing was sent
-  progress.on_sent(Index(3), 1);
+  progress.on_sent(Instant(), Index(3), 1);
   CHECK(progress.must_ask(Index(3)));
-  progress.on_sent(Index(2), 1);  // the question itself has no entries
+  progress.on_sent(Instant(), Index(2), 1);  // the question itself has no entries
   CHECK_FALSE(progress.can_send());
   CHECK(progress.must_ask(Index(3)));
 
-  CHECK(progress.on_accepted(Index(3), Index(0)));
+  CHECK(progress.on_accepted(Instant(), Index(3), Index(0)));
   CHECK_FALSE(progress.must_ask(Index(3)));  // it has everything
-  progress.on_sent(Index(4), 1);
+  progress.on_sent(Instant(), Index(4), 1);
   CHECK(progress.must_ask(Index(4)));
 }
 

@@ -115,7 +115,7 @@ TEST_CASE("leaders: which piece follows an answer") {
     const char* why;
   } const rows[] = {
       {snapshot_to(2, 4), 2, 2, "the next piece"},
-      {snapshot_to(2, 4), 1, {}, "repeated: it asks for nothing new"},
+      {snapshot_to(2, 4), 1, 1, "repeated: a later piece has arrived instead"},
       {snapshot_to(2, 4), 0, 0, "the follower restarted, and has nothing any more"},
       {snapshot_to(2, 4), 3, {}, "all is there: an AppendReply will say that it is installed"},
       {snapshot_to(2, 3), 2, {}, "of another snapshot"},
@@ -155,7 +155,7 @@ TEST_CASE("leaders: a follower that has a part from another leader gets only the
   CHECK(node.chunks_wanted().size() == 2);
 }
 
-TEST_CASE("leaders: an unanswered piece is sent again after one minimum election timeout") {
+TEST_CASE("leaders: an unanswered piece is sent again only when a later request has arrived") {
   Sender node;
   node.lose_voter();
   node.receive(1, 3, SnapshotReply{node.snapshot, kPiece});
@@ -163,17 +163,21 @@ TEST_CASE("leaders: an unanswered piece is sent again after one minimum election
   const Duration pace = node.raft().config().election_timeout_min;
   const Instant begin = node.now();
 
-  while (node.chunks_wanted().size() == 2) {
-    REQUIRE(node.now() - begin < pace * 2);
-    node.beat();
-  }
-
+  node.receive(1, 3, rejected(4, {}));  // the leader has not asked yet
+  while (find<AppendRequest>(node.beat(), 1) == nullptr) REQUIRE(node.now() - begin < pace * 2);
   CHECK(node.now() - begin >= pace);
+  CHECK(node.chunks_wanted().size() == 2);
+
+  node.receive(1, 3, rejected(4, {}));
+  node.receive(1, 3, rejected(4, {}));
+  node.settle();
+
+  CHECK(node.chunks_wanted().size() == 3);
   CHECK(node.last_wanted().offset == kPiece);
   CHECK(node.raft().is_leader());
 }
 
-TEST_CASE("leaders: if the last answer is lost, a piece is sent again to get it") {
+TEST_CASE("leaders: if the last answer is lost, an empty request asks for it") {
   Sender node;
   node.lose_voter();
   node.receive(1, 3, SnapshotReply{node.snapshot, kPieces * kPiece});
@@ -181,8 +185,9 @@ TEST_CASE("leaders: if the last answer is lost, a piece is sent again to get it"
   REQUIRE(node.chunks_wanted().size() == 1);
 
   for (int i = 0; i < 20; ++i) node.beat();
-  REQUIRE(node.chunks_wanted().size() > 1);
-  CHECK(node.last_wanted().offset == 0);
+  const auto sent = node.beat();
+  REQUIRE(find<AppendRequest>(sent, 1) != nullptr);
+  CHECK(find<AppendRequest>(sent, 1)->previous == node.snapshot.last);
 
   node.receive(1, 3, accepted(4));
   node.settle();

@@ -185,7 +185,8 @@ TEST_CASE("followers: only the next piece is accepted; the reply to another name
       {1, false, 2, Does::kAnswers, "one was lost in between"},
       {0, true, 0, Does::kIsSilent, "repeated while it is stored"},
       {1, true, 1, Does::kIsSilent, "the same later"},
-      {1, true, 2, Does::kIsSilent, "the one after it"},
+      {1, true, 2, Does::kIsSilent, "the one after it waits"},
+      {0, true, 2, Does::kAnswers, "one was lost behind the one that is stored"},
   };
   table(rows, [](const auto& row) {
     const SnapshotId id = snapshot_to(3, 9);
@@ -247,6 +248,7 @@ TEST_CASE("followers: a newer snapshot, or one of a newer leader, replaces the c
     if (row.gives_way) CHECK(node.chunks_received().back().snapshot.last.index == Index(row.index));
     if (row.gives_way) CHECK(node.chunks_received().back().offset == 0);
     // A late completion for the replaced snapshot does not count for the other one.
+    if (!row.gives_way) node.receive(2, row.term, piece(snapshot_to(3, 9), kPiece));
     node.raft().chunk_stored(node.now(), snapshot_to(3, 9), 2 * kPiece);
     const auto* reply = find<SnapshotReply>(node.settle());
     CHECK((reply == nullptr) == row.gives_way);

@@ -1,0 +1,47 @@
+// The entries or snapshot pieces that a member has not acknowledged yet, and how many bytes of them
+// there may be. The limit follows the link: it is what the member takes in about two round trips.
+// Less would leave the link idle. More would only wait in queues, and a router's queue delays the
+// heartbeats too.
+#pragma once
+
+#include <deque>
+
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+
+namespace vesper::raft {
+
+class Window {
+ public:
+  explicit Window(std::size_t requests_max);
+
+  // A request may start below the limit and exceed it.
+  bool has_room() const { return requests_.size() < requests_max_ && bytes_ < limit_; }
+  bool is_empty() const { return requests_.empty(); }
+  std::size_t limit() const { return limit_; }
+
+  // `end` is an index or an offset, and rises with each request.
+  void on_sent(Instant now, std::uint64_t end, std::size_t bytes);
+  void on_acknowledged(Instant now, std::uint64_t end);
+  // The requests are lost. The limit stays.
+  void clear();
+  // See Raft::encode_state.
+  void encode_state(ByteWriter& out) const;
+
+ private:
+  struct Request {
+    std::uint64_t end = 0;
+    std::size_t bytes = 0;
+    std::size_t ahead = 0;  // bytes that were in flight when it was sent
+    Instant sent_at;
+  };
+  void adapt(const Request& request, Duration took);
+
+  std::size_t requests_max_;
+  std::size_t limit_;
+  Duration round_trip_;           // without a queue, but with the member's disk
+  std::deque<Request> requests_;  // oldest first
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace vesper::raft
