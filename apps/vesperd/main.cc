@@ -79,13 +79,15 @@ std::size_t raise_descriptor_limit() {
 vesper::net::HttpLimits within(std::size_t descriptors, const vesper::VesperdOptions& options,
                                vesper::net::Logger& logger) {
   constexpr std::size_t kForFiles = 64;
-  constexpr std::size_t kForPeers = 32;  // in addition to one per member
+  constexpr std::size_t kForPeers = 32;  // in addition to two per member
   vesper::net::HttpLimits limits = options.http;
   limits.peer_time =
       vesper::net::HandshakeTimeouts::for_election_timeout(options.node.raft.election_timeout_min)
           .reply;
-  limits.peer_connections = kForPeers + vesper::limits::kNodes;
-  const std::size_t own = limits.peer_connections + vesper::net::PeerLinks::kLinks + kForFiles;
+  const std::size_t each_way =
+      std::max(vesper::net::PeerLinks::kLinks, std::size_t{2} * options.node.cluster_size);
+  limits.peer_connections = kForPeers + each_way;
+  const std::size_t own = limits.peer_connections + each_way + kForFiles;
   const std::size_t most = descriptors > own ? descriptors - own : 1;
   if (limits.connections <= most) return limits;
   logger.line(LogLevel::kWarning, "at most " + std::to_string(most) +

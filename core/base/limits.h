@@ -74,8 +74,8 @@ inline constexpr std::size_t kAppendEntries = 1024;
 inline constexpr std::size_t kAppendBytes = 1024 * 1024;
 // A peer's frame, including its header. Longer: the decoder refuses it and the connection ends.
 inline constexpr std::size_t kFrameBytes = kAppendBytes + kEntryPayloadBytes + 64 * 1024;
-// AppendRequests to one peer without a reply yet: one for each turn of a long round trip. Full: only
-// that peer waits.
+// AppendRequests to one peer without a reply yet: one for each turn of a long round trip. Full:
+// only that peer waits.
 inline constexpr std::size_t kInflightAppends = 1024;
 // The largest window (core/raft/window.h): bytes of entries in these, or of a snapshot's pieces.
 // Full: only that peer waits. This limits the leader's memory for a slow peer.

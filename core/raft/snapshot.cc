@@ -1,7 +1,7 @@
 // Snapshots (paper section 7). Entries that a snapshot covers are removed from the log. A follower
 // that needs them gets the snapshot instead, in pieces, whose content Raft does not look at.
-// SnapshotSender paces them. A follower that already has part of the same snapshot, from this leader
-// or another one, says so, and only the rest is sent.
+// SnapshotSender paces them. A follower that already has part of the same snapshot, from this
+// leader or another one, says so, and only the rest is sent.
 #include "core/raft/raft.h"
 
 namespace vesper::raft {

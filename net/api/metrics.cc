@@ -122,13 +122,13 @@ void add_peer_metrics(const Runtime& runtime, MetricsText& to) {
   for (const auto& [id, peer] : peers) to.buckets(label("To", id), peer.round_trips);
   to.begin("etcd_network_peer_sent_failures_total", "counter", "How often messages were dropped.");
   for (const auto& [id, peer] : peers) {
-    const PeerLink* const link = runtime.links().link_to(id);
+    const PeerLanes* const link = runtime.links().link_to(id);
     to.sample("", label("To", id), link == nullptr ? 0 : link->failures());
   }
   to.begin("etcd_network_active_peers", "gauge", "Whether it is connected to another member.");
   const node::NodeView& view = runtime.view();
   for (const auto& [id, peer] : peers) {
-    const PeerLink* const link = runtime.links().link_to(id);
+    const PeerLanes* const link = runtime.links().link_to(id);
     const bool is_open = link != nullptr && link->is_open();
     // Followers need no connection to each other.
     if (is_open || !view.leader || view.leader == view.id || view.leader == id)

@@ -87,8 +87,9 @@ void PeerLink::end_round() {
       return;
     case State::kConnecting:
     case State::kGreeting:
-      if (is_late) fail();
-      return;
+      if (!is_late) return;
+      ++misses_;
+      return fail();
     case State::kOpen:
       if (is_late || !sending_.empty()) flush();
       return;
@@ -125,10 +126,10 @@ void PeerLink::connect() {
   channel_ = Channel(std::move(socket), own_.tls ? own_.tls->call(dialled().host) : nullptr);
   const int on = 1;
   ::setsockopt(channel_.socket(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  const auto patience = static_cast<unsigned>(own_.timeouts.reply.count());
+  const auto patience = static_cast<unsigned>(own_.timeouts.reply.count() * patience_);
   ::setsockopt(channel_.socket(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
   state_ = State::kConnecting;
-  deadline_ = loop_.now() + own_.timeouts.connect;
+  deadline_ = loop_.now() + own_.timeouts.connect * patience_;
   watched_ = EPOLLOUT;
   const auto* address = reinterpret_cast<const sockaddr*>(&to.storage);
   const bool is_on_its_way =
@@ -255,7 +256,7 @@ void PeerLink::fail() {
 
 // A stranger may listen at the peer's address and choose what this says.
 void PeerLink::fail(std::string_view why) {
-  if (log_again_at_ <= loop_.now()) {
+  if (patience_ == 1 && log_again_at_ <= loop_.now()) {
     std::string text = name_of(to_) + " at " + dialled().line + ' ' + std::string(why);
     text.resize(std::min(text.size(), kLoggedBytes));
     std::replace_if(
@@ -263,6 +264,12 @@ void PeerLink::fail(std::string_view why) {
     logger_.line(LogLevel::kWarning, text);
     log_again_at_ = loop_.now() + kLogPause;
   }
+  fail();
+}
+
+void PeerLink::start_over() {
+  if (!channel_.is_open()) return;
+  channel_.drop_output();
   fail();
 }
 

@@ -2,7 +2,7 @@
 // peer's port, with proofs in both directions (net/peers/handshake.h). Then it has only frames,
 // which net/peers/stream.h reads; the peer sends nothing back. Never blocks: frames for a slow or
 // dead peer wait in a limited buffer. When it is full, all of them are dropped (a new frame is
-// worth more than old ones, and Raft retries). PeerLinks owns it and calls it on the loop's thread.
+// worth more than old ones, and Raft retries). PeerLanes owns it and calls it on the loop's thread.
 #pragma once
 
 #include <sys/socket.h>
@@ -27,7 +27,7 @@
 namespace vesper::net {
 
 // The size of a link's buffer. The longest frame above kLongFrameBytes does not count, so every
-// frame fits, and leaves room for the heartbeats after it.
+// frame fits, and leaves room for a window of entries before it.
 inline constexpr std::size_t kPeerWaitingBytes = 8 * 1024 * 1024;
 inline constexpr std::size_t kLongFrameBytes = kPeerWaitingBytes / 2;
 
@@ -49,6 +49,11 @@ class PeerLink : public EventLoop::Source {
   void set_alternatives(std::vector<NodeAddress> addresses) {
     alternatives_ = std::move(addresses);
   }
+  // Another link watches this peer and logs its problems. This one waits `patience` times as long
+  // for a connection, and for TCP's acknowledgements.
+  void make_secondary(int patience) { patience_ = patience; }
+  // Gives up its connection, or the attempt at one.
+  void start_over();
   void end_round();
   LoopTime next_deadline() const { return deadline_; }
   // Sends what it can without blocking, then closes the connection.
@@ -56,6 +61,8 @@ class PeerLink : public EventLoop::Source {
   bool is_open() const { return state_ == State::kOpen; }
   // How often it has dropped frames.
   std::uint64_t failures() const { return failures_; }
+  // How often an attempt to connect has timed out.
+  std::uint64_t misses() const { return misses_; }
 
  private:
   enum class State : std::uint8_t {
@@ -109,6 +116,8 @@ class PeerLink : public EventLoop::Source {
   std::vector<std::byte> sending_;  // whole pieces, of which `sent_` bytes are sent
   std::size_t sent_ = 0;
   std::uint64_t failures_ = 0;
+  std::uint64_t misses_ = 0;
+  int patience_ = 1;
 };
 
 }  // namespace vesper::net

@@ -50,7 +50,7 @@ PeerLinks::Peer* PeerLinks::peer_of(NodeId id) {
   const auto address = book_.find(id);
   if (!address) return nullptr;
   const bool is_member = std::binary_search(members_.begin(), members_.end(), id);
-  Peer peer{std::make_unique<PeerLink>(own_, id, *address, loop_, logger_),
+  Peer peer{std::make_unique<PeerLanes>(own_, id, *address, loop_, logger_),
             is_member ? 0 : ++left_};
   peer.link->set_alternatives(book_.alternatives(id));
   make_room();

@@ -1,4 +1,4 @@
-// The links of one node (net/peers/link.h), one per peer, each created when something is first sent
+// The links of one node (net/peers/lanes.h), a pair per peer, created when something is first sent
 // to it. A removed member keeps its link: it must be told of its removal if it comes back. When
 // there are too many links, those of the members that left first are closed. Runtime owns it; only
 // the loop's thread calls it.
@@ -15,7 +15,7 @@
 #include "core/base/limits.h"
 #include "net/loop/event_loop.h"
 #include "net/peers/address_book.h"
-#include "net/peers/link.h"
+#include "net/peers/lanes.h"
 
 namespace vesper::net {
 
@@ -41,7 +41,7 @@ class PeerLinks : public EventLoop::User {
   const OwnIdentity& own() const { return own_; }
   std::size_t size() const { return peers_.size(); }
   // Nullptr: it has none yet.
-  const PeerLink* link_to(NodeId id) const {
+  const PeerLanes* link_to(NodeId id) const {
     return peers_.contains(id) ? peers_.at(id).link.get() : nullptr;
   }
 
@@ -51,7 +51,7 @@ class PeerLinks : public EventLoop::User {
 
  private:
   struct Peer {
-    std::unique_ptr<PeerLink> link;
+    std::unique_ptr<PeerLanes> link;
     std::uint64_t left = 0;  // 0: a member; else rises with each node that left
   };
   using Peers = std::map<NodeId, Peer>;
@@ -67,7 +67,7 @@ class PeerLinks : public EventLoop::User {
   std::vector<NodeId> members_;
   Peers peers_;
   std::uint64_t left_ = 0;
-  std::vector<std::unique_ptr<PeerLink>> ended_;  // in this round
+  std::vector<std::unique_ptr<PeerLanes>> ended_;  // in this round
 };
 
 }  // namespace vesper::net

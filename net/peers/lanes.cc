@@ -1,0 +1,62 @@
+#include "net/peers/lanes.h"
+
+#include <algorithm>
+
+#include "core/node/lane.h"
+
+namespace vesper::net {
+
+namespace {
+
+constexpr int kBulkPatience = 5;
+constexpr std::chrono::seconds kBulkIdleTime{10};
+
+}  // namespace
+
+PeerLanes::PeerLanes(const OwnIdentity& own, NodeId to, const NodeAddress& address, EventLoop& loop,
+                     Logger& logger)
+    : control_(own, to, address, loop, logger), bulk_(own, to, address, loop, logger), loop_(loop) {
+  bulk_.make_secondary(kBulkPatience);
+}
+
+void PeerLanes::send(ByteView frame) {
+  const bool is_bulk = node::lane_of(frame) == node::Lane::kBulk;
+  // An empty piece opens a link and keeps it open, also in a firewall's table. So a write after a
+  // pause waits for no handshake.
+  if (!is_bulk || !control_.is_open()) control_.send(is_bulk ? ByteView() : frame);
+  if (!is_bulk && loop_.now() < touch_at_) return;
+  bulk_.send(is_bulk ? frame : ByteView());
+  touch_at_ = loop_.now() + kBulkIdleTime;
+}
+
+void PeerLanes::also_try(const NodeAddress& announced) {
+  control_.also_try(announced);
+  bulk_.also_try(announced);
+}
+
+void PeerLanes::set_alternatives(const std::vector<NodeAddress>& addresses) {
+  control_.set_alternatives(addresses);
+  bulk_.set_alternatives(addresses);
+}
+
+void PeerLanes::end_round() {
+  control_.end_round();
+  // After a partition, TCP would pause for seconds before it tries the old connection again.
+  if (misses_ != control_.misses()) {
+    misses_ = control_.misses();
+    bulk_.start_over();
+    touch_at_ = {};
+  }
+  bulk_.end_round();
+}
+
+LoopTime PeerLanes::next_deadline() const {
+  return std::min(control_.next_deadline(), bulk_.next_deadline());
+}
+
+void PeerLanes::close() {
+  bulk_.close();
+  control_.close();
+}
+
+}  // namespace vesper::net
