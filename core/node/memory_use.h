@@ -5,11 +5,28 @@
 
 namespace vesper::node {
 
+// In bytes of records, as a snapshot has them. etcd needs more for every record.
+struct SizeLimit {
+  static constexpr std::uint64_t kNone = std::uint64_t{1} << 62;
+
+  std::uint64_t keys = kNone;  // growth beyond it is refused
+  std::uint64_t all = kNone;   // with the history, which is compacted to fit
+};
+
+// Whether writes wait for memory that readers may be keeping.
+enum class Shortage : std::uint8_t {
+  kNone,
+  kBrief,
+  kLasting,  // so long that even steady readers lose it
+};
+
 struct MemoryUse {
   std::uint64_t limit = 0;          // 0: none
   std::uint64_t usable = 0;         // of that, beside fragmentation and the timers of leases
   std::uint64_t cluster_limit = 0;  // the least that is usable among this node and the voters
-  // By that limit and this node's options.
+  std::uint64_t quota = 0;          // StoreOptions::quota
+  SizeLimit disk;
+  // By all these limits and this node's options.
   std::uint64_t keys_max = 0;
   std::uint64_t history_max = 0;
 
@@ -20,6 +37,8 @@ struct MemoryUse {
   std::uint64_t snapshots = 0;
   std::uint64_t backups = 0;  // their lists, and records that the store has freed
   std::uint64_t reads = 0;    // what those in progress have found
+  std::uint64_t replies = 0;  // MemoryPressure::pinned
+  Shortage shortage = Shortage::kNone;
 
   std::uint64_t store() const { return keys + history + compacted; }
 };
@@ -28,6 +47,8 @@ struct MemoryUse {
 struct MemoryPressure {
   bool has_unread_replies = false;  // so many that they have used up their share
   std::uint64_t fragmentation = 0;  // free, but only for objects of the size of its neighbours
+  std::uint64_t pinned = 0;         // freed records that replies keep alive, beyond their share
+  bool has_long_replies = false;    // their records would exceed that share if the store freed them
   bool operator==(const MemoryPressure&) const = default;
 };
 

@@ -246,7 +246,10 @@ MemoryUse Node::memory() const {
     return use;
   }
   const std::uint64_t limit = config_.store.memory_limit;
-  return {limit, limit, std::min(config_.store.memory_max, MemoryPlan(limit).keys())};
+  return {.limit = limit,
+          .usable = limit,
+          .cluster_limit = limit,
+          .keys_max = std::min(config_.store.memory_max, MemoryPlan(limit).keys())};
 }
 
 void Node::emit(EventBody body) {

@@ -86,6 +86,10 @@ struct Poll {
 struct WantProgress {
   RequestId stream;
 };
+// The client makes progress with the last News, so its history is kept (core/node/steady.h).
+struct StillReading {
+  RequestId stream;
+};
 
 // Opens a client session (core/store/sessions.h).
 struct Register {
@@ -146,10 +150,11 @@ struct RaiseVersion {
 // The process is about to end: the log records how far the node has applied it.
 struct PrepareStop {};
 
-using Request = std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
-                             MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream,
-                             CloseStream, Watch, Unwatch, Poll, WantProgress, MoveMember,
-                             RaiseVersion, PrepareStop, OpenBackup, ReadBackup, CloseBackup>;
+using Request =
+    std::variant<Get, Put, Register, MoveLeader, AddMember, ChangeMembers, ListMembers,
+                 MakeSnapshot, ReadSnapshot, Call, Cancel, KeepAlive, OpenStream, CloseStream,
+                 Watch, Unwatch, Poll, WantProgress, MoveMember, RaiseVersion, PrepareStop,
+                 OpenBackup, ReadBackup, CloseBackup, StillReading>;
 
 // --- Results ---
 

@@ -36,6 +36,8 @@ struct StoreOptions {
   // As a leader, it checkpoints each lease that was not renewed for so long. Zero: it checkpoints
   // only while leaders keep changing (core/node/driver/lease_timers.h).
   Duration lease_checkpoint_interval;
+  // etcd's quota for keys and history together, counted like a SizeLimit; 0: none.
+  std::uint64_t quota = 0;
 
   // Only the simulator changes the rest. None may be 0.
   // For history_revisions. A watcher that reconnects needs time, however few are to be kept.

@@ -68,6 +68,8 @@ void Recorder::on_disk_done(const storage::DiskDone& done) {
 void Recorder::on_pressure(MemoryPressure pressure) {
   out_.varint(pressure.has_unread_replies ? 1 : 0);
   out_.varint(pressure.fragmentation);
+  out_.varint(pressure.pinned);
+  out_.varint(pressure.has_long_replies ? 1 : 0);
   write(RecordKind::kPressure);
 }
 

@@ -169,13 +169,13 @@ void config_fields(Fields& to, Config& config) {
          io_blocks, sync_bytes, slice);
   auto& [memory, history_memory, history_time, call_timeout, slice_keys, slice_pause, memory_limit,
          request_bytes, operations, history_revisions, progress_interval, checkpoint_interval,
-         count_interval, unapplied, writes, forwarded, keep_alives, lease_batch, long_reads] =
-      store;
+         quota, count_interval, unapplied, writes, forwarded, keep_alives, lease_batch,
+         long_reads] = store;
   fields(to, memory, history_memory, history_time, call_timeout, slice_keys, slice_pause);
   fields(to, request_timeout, waiting, unwritten, sessions_max, numbers_max, check_interval,
          scrub_pairs, hello_interval, form);
   fields(to, listen_intervals, memory_limit, cache_bytes, request_bytes, operations,
-         history_revisions, progress_interval, checkpoint_interval);
+         history_revisions, progress_interval, checkpoint_interval, quota);
   fields(to, count_interval, unapplied, writes, forwarded, keep_alives, lease_batch, long_reads);
   fields(to, profile.name, profile.client_urls, initial_cluster, other_cluster, highest_version);
 }
@@ -347,8 +347,8 @@ struct HashFields {
     for (const auto& [id, events, until, compacted, refusal] : answer->deliveries) {
       fields(hash, id, until, compacted);
       if (refusal) hash.field(*refusal);
-      for (const auto& [record, before] : events)
-        fields(hash, record.hash(), before ? before.hash() : 0);
+      for (const auto& [change, before] : events)
+        fields(hash, change.as_record().hash(), before ? before.hash() : 0);
     }
   }
   void operator()(const MembersListed& answer) const {

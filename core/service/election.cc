@@ -64,7 +64,7 @@ class ElectionHandler : public HandlerOf<Asked> {
       if (news->deliveries.empty()) return poll();
       while (watchers_ > 0) this->tell(node::Unwatch{this->stream(), --watchers_});
       const std::vector<kv::Event>& events = news->deliveries.front().events;
-      on_change(events.empty() ? 0 : events.front().record.revision());
+      on_change(events.empty() ? 0 : events.front().revision());
     });
   }
 

@@ -10,16 +10,18 @@ UnreadEvents::UnreadEvents(const kv::Table& table, std::shared_ptr<const kv::Int
     : table_(table),
       interest_(std::move(interest)),
       cache_(std::move(cache)),
-      first_(events.front().record.revision()),
+      first_(events.front().revision()),
       next_{kv::ChangeReader(first_)} {
   for (const kv::Event& event : events) {
     bytes_ += event.memory();
-    has_previous_ |= event.previous && event.record.revision() == first_;
+    has_previous_ |= event.previous && event.revision() == first_;
   }
   if (!has_previous_) next_.reader = kv::ChangeReader(first_, first_);
   if (bytes_ > cache_->bytes_max) return;
   while (cache_->bytes + bytes_ > cache_->bytes_max) cache_->users.front()->leave_cache();
-  cached_.assign(events.begin(), events.end());
+  cached_.reserve(events.size());
+  // With tombstones, so that it keeps no deleted value that it does not count.
+  for (const kv::Event& event : events) cached_.push_back({{event.record()}, event.previous});
   cache_->bytes += bytes_;
   VESPER_CHECK(cache_->bytes <= cache_->bytes_max);
   in_cache_ = cache_->users.insert(cache_->users.end(), this);

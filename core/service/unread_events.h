@@ -37,6 +37,10 @@ class UnreadEvents {
 
   // The first that is not sent. A copy of it can look ahead.
   Position& next() { return next_; }
+  // The transport counts the bytes that it has measured or written. That shows a client's progress
+  // within a long message.
+  void count_progress(std::uint64_t bytes) { progress_ += bytes; }
+  std::uint64_t take_progress() { return std::exchange(progress_, 0); }
   // Compaction has overtaken the client.
   bool is_lost() const;
   // Offers the next events until `take` returns false, and moves past those that it has taken.
@@ -54,6 +58,7 @@ class UnreadEvents {
   Position next_;
   std::vector<kv::Event> cached_;  // all, or none
   std::uint64_t bytes_ = 0;
+  std::uint64_t progress_ = 0;
   std::list<UnreadEvents*>::iterator in_cache_;
 };
 

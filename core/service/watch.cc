@@ -28,7 +28,7 @@ MessageSize next_message(std::span<const kv::Event> events, std::uint64_t bytes_
   MessageSize whole;
   for (const kv::Event& event : events) {
     if (size.events > 0) {
-      if (event.record.revision() != events[size.events - 1].record.revision()) whole = size;
+      if (event.revision() != events[size.events - 1].revision()) whole = size;
       const bool is_full = size.bytes + event.memory() > bytes_max;
       if (is_full && whole.events > 0) return whole;
       if (is_full && takes_fragments) return size;
@@ -173,7 +173,7 @@ class WatchHandler final : public StreamHandler {
       }
       const bool is_fragment = watcher.takes_fragments && !rest.empty();  // clients join them
       const kv::Revision reached =
-          rest.empty() || is_fragment ? delivery.until : part.back().record.revision();
+          rest.empty() || is_fragment ? delivery.until : part.back().revision();
       send(reached, WatchEvents{delivery.id, news, part, size.bytes, is_fragment, unread});
     }
   }

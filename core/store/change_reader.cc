@@ -60,6 +60,9 @@ std::optional<std::size_t> guess_place(const Table& table, Revision revision, Ke
 bool ChangeReader::run(const Table& table, const Interest& interest, Work& work) {
   if (passed_ > 0) {
     std::size_t at = table.first_change(next_) + passed_;
+    // Growing by doubling would need up to three times the memory.
+    if (events_.size() > limits::kWatchEvents)
+      events_.reserve(events_.size() + table.first_change(next_ + 1) - at);
     return walk(table, interest, at, work);
   }
   std::size_t at = 0;
@@ -124,14 +127,14 @@ bool ChangeReader::jump(const Table& table, const Interest& interest, Work& work
 bool ChangeReader::add(const Table& table, const Interest& interest, const Change& change,
                        Work& work) {
   if (!interest.covers(change)) return false;
-  Event& event = events_.emplace_back(Event{change.as_record(), {}});
+  Event& event = events_.emplace_back(Event{change, {}});
   // As in etcd, a new key has none, even if its transaction has deleted an older one.
   if (interest.wants_previous && next_ > std::max(table.oldest(), compacted_) &&
-      event.record.fields().version != 1) {
-    if (const Record* before = table.get(event.record.key(), next_ - 1)) event.previous = *before;
+      (change.is_deletion() || change.record.fields().version != 1)) {
+    if (const Record* before = table.get(event.key(), next_ - 1)) event.previous = *before;
   }
   memory_ += event.memory();
-  work.spend_bytes(event.record.key().size());
+  work.spend_bytes(event.key().size());
   return true;
 }
 

@@ -22,10 +22,17 @@ struct Interest {
 };
 
 struct Event {
-  Record record;    // of a deletion: a tombstone
+  Change change;    // so that the events of a large delete make no copy of its keys
   Record previous;  // at the revision before; none if it is not wanted, or is compacted
 
-  std::uint64_t memory() const { return record.memory() + (previous ? previous.memory() : 0); }
+  std::string_view key() const { return change.record.key(); }
+  Revision revision() const { return change.revision(); }
+  // Of a deletion: a new tombstone.
+  Record record() const { return change.as_record(); }
+  std::uint64_t memory() const {
+    return (change.deleted_at != 0 ? kRecordOverhead + key().size() : change.record.memory()) +
+           (previous ? previous.memory() : 0);
+  }
 };
 // For people.
 std::string describe(const std::vector<Event>& events);

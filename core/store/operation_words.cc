@@ -114,7 +114,7 @@ struct StoreWords {
                        option("lease", all.lease));
   }
   std::string of(const Event& event) const {
-    return of(event.record) + (event.previous ? " after " + of(event.previous) : "");
+    return of(event.record()) + (event.previous ? " after " + of(event.previous) : "");
   }
   std::string of(const Ranged& found) const {
     return fmt::format("{}{} of {}", of(found.records), option("and more", found.has_more),

@@ -43,6 +43,8 @@ class Store {
   std::uint64_t memory() const {
     return keys_.live_memory() + lease_count() * (kRecordOverhead + sizeof(LeaseId));
   }
+  // The same records as a snapshot has them.
+  std::uint64_t live_bytes() const { return keys_.live_bytes() + leases_.live_bytes(); }
   // By how much a put would raise it.
   std::uint64_t growth(std::string_view key, std::size_t value_bytes) const;
   // Whether a write of at most `records` fits into `memory_max`; 0: no limit. `growth_of` looks up

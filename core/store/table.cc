@@ -174,6 +174,13 @@ Revision Table::compaction_for(std::uint64_t memory) const {
   return std::min(enough->revision, revision_);
 }
 
+std::uint64_t Table::tombstone_memory(Revision at) const {
+  const auto next = std::partition_point(dooms_.begin(), dooms_.end(),
+                                         [&](const Doom& each) { return each.revision <= at; });
+  if (next == dooms_.begin() || next == dooms_.end() || next->revision != at + 1) return 0;
+  return next->sum.tombstones - std::prev(next)->sum.tombstones;
+}
+
 bool Table::free(Revision kept, Work& work) {
   if (freed_ == compacted_) return false;
   const Revision floor = std::min(kept, capture_ ? capture_->compacted : compacted_);

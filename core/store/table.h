@@ -101,8 +101,13 @@ class Table {
   // Record::memory of the current keys, and of the records that a compaction can remove.
   std::uint64_t live_memory() const { return live_memory_; }
   std::uint64_t history_memory() const { return doomed_.memory - dropped_.memory; }
+  // The same records as a snapshot has them.
+  std::uint64_t live_bytes() const { return added_.bytes - doomed_.bytes; }
+  std::uint64_t history_bytes() const { return doomed_.bytes - dropped_.bytes; }
   // A part of the history that is mostly not allocated: see Change.
   std::uint64_t tombstone_memory() const { return doomed_.tombstones - dropped_.tombstones; }
+  // Those of this revision. Freeing up to exactly there allocates them, in place of the records.
+  std::uint64_t tombstone_memory(Revision at) const;
   // Of the compacted records that are not freed yet, and of all that were freed.
   std::uint64_t compacted_memory() const { return dropped_.memory - freed_memory_; }
   std::uint64_t freed_memory() const { return freed_memory_; }

@@ -9,7 +9,7 @@ namespace vesper::sim {
 namespace {
 
 Witnesses writer_of(const kv::Event& event, const char* role) {
-  const kv::Record& record = event.record;
+  const kv::Record record = event.record();
   return {{RevisionRef(static_cast<std::uint64_t>(record.revision())),
            fmt::format("{} {} at revision {}{}", record.is_tombstone() ? "deletes" : "writes",
                        kv::describe(kv::KeyRange{record.key(), {}}), record.revision(), role)}};
@@ -50,10 +50,10 @@ Witnesses first_difference(const std::vector<kv::Event>& got,
   const auto mismatch = [&](const auto& is_same) {
     return std::mismatch(got.begin(), got.end(), wanted.begin(), wanted.end(), is_same);
   };
-  const auto [extra, missed] = mismatch(
-      [](const kv::Event& a, const kv::Event& b) { return a.record.hash() == b.record.hash(); });
-  if (missed != wanted.end() &&
-      (extra == got.end() || missed->record.revision() <= extra->record.revision()))
+  const auto [extra, missed] = mismatch([](const kv::Event& a, const kv::Event& b) {
+    return a.record().hash() == b.record().hash();
+  });
+  if (missed != wanted.end() && (extra == got.end() || missed->revision() <= extra->revision()))
     return writer_of(*missed, ": the watcher misses this");
   if (extra != got.end()) return writer_of(*extra, ": the watcher should not get this now");
   const auto wrong = mismatch([](const kv::Event& a, const kv::Event& b) {
@@ -85,8 +85,8 @@ Witnesses deciding_rule(const StoreModel& model, const kv::Operation& operation,
 bool are_same_events(const std::vector<kv::Event>& got, const std::vector<kv::Event>& wanted,
                      kv::Revision compacted) {
   const auto is_same = [&](const kv::Event& one, const kv::Event& other) {
-    if (one.record.hash() != other.record.hash()) return false;
-    if (!one.previous) return !other.previous || one.record.revision() <= compacted;
+    if (one.record().hash() != other.record().hash()) return false;
+    if (!one.previous) return !other.previous || one.revision() <= compacted;
     return other.previous && one.previous.hash() == other.previous.hash();
   };
   return std::equal(got.begin(), got.end(), wanted.begin(), wanted.end(), is_same);

@@ -171,7 +171,7 @@ std::vector<kv::Event> StoreModel::events(const kv::Interest& interest, kv::Revi
     const std::string_view key = each->key();
     if (end.empty() ? key != first : key < first || (end != kv::kNoEnd && key >= end)) continue;
     if (each->is_tombstone() ? interest.skips_deletes : interest.skips_puts) continue;
-    found.push_back({*each, {}});
+    found.push_back({{*each}, {}});
     if (!interest.wants_previous || each->fields().version == 1) continue;
     if (const auto old = get(key, each->revision() - 1)) found.back().previous = kv::Record(*old);
   }

@@ -81,7 +81,7 @@ void WatchStream::on_events(Watcher& watcher, const service::WatchEvents& news,
   kv::Interest interest = watcher.wanted.interest;
   interest.keys = {watcher.wanted.key, watcher.wanted.end};
   client_.cluster().observer().on_watched(interest, watcher.delivered, events, call_, news.id);
-  watcher.delivered = events.back().record.revision();
+  watcher.delivered = events.back().revision();
   if (watcher.on_events) OnEvents(watcher.on_events)(events);  // it may remove the watcher
 }
 

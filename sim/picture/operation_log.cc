@@ -240,10 +240,11 @@ void OperationLog::on_store_change(Instant at, const StoreChange& change) {
   std::vector<std::string> texts;
   for (const kv::Event& event : change.events) {
     texts.push_back(in_brief(event));
-    const std::string key(event.record.key());
-    if (event.record.is_tombstone()) {
+    const std::string key(event.key());
+    if (event.change.is_deletion()) {
       if (const auto leased = leased_keys_.extract(key)) leased.mapped()->end = stamp(at);
-    } else if (const kv::KeyValue now = event.record.fields(); now.lease != 0 && now.version == 1) {
+    } else if (const kv::KeyValue now = event.change.record.fields();
+               now.lease != 0 && now.version == 1) {
       leased_keys_[key] = &lifetimes_.emplace_back(Lifetime{now.lease, key, {}, stamp(at)});
     }
   }

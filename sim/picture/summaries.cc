@@ -30,7 +30,7 @@ Summary about_watcher(kv::KeyRange keys, const kv::Interest& interest, kv::Revis
 std::string events_in_brief(std::span<const kv::Event> events, kv::Revision until) {
   std::vector<std::string> all;
   for (const kv::Event& each : events)
-    all.push_back(fmt::format("r{} {}", each.record.revision(), in_brief(each)));
+    all.push_back(fmt::format("r{} {}", each.revision(), in_brief(each)));
   return shortened(fmt::format("up to r{}: [{}]", until, fmt::join(all, ", ")), kSummaryBytes);
 }
 
@@ -125,7 +125,7 @@ std::string caller_in(const Attempt& attempt) {
 // --- Answers ---
 
 std::string in_brief(const kv::Event& event) {
-  return (event.record.is_tombstone() ? "delete " : "put ") + quoted_key(event.record.key());
+  return (event.change.is_deletion() ? "delete " : "put ") + quoted_key(event.key());
 }
 
 std::string in_brief(const node::Answer& answer) {

@@ -328,7 +328,7 @@ Task<std::vector<KeyValue>> Process::wait_for_changes(Keys keys, Revision after,
   std::vector<KeyValue> changes;
   const sim::WatchStream::OnEvents on_events = [this,
                                                 &changes](const std::vector<kv::Event>& events) {
-    for (const kv::Event& each : events) changes.push_back(to_key_value(each.record.fields()));
+    for (const kv::Event& each : events) changes.push_back(to_key_value(each.record().fields()));
     revision_ = changes.back().modified;
     wake();
   };

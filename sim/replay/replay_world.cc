@@ -191,7 +191,7 @@ bool ReplayWorld::take_request(RequestId& id, node::Request& request) {
 
 bool ReplayWorld::take_pressure(node::MemoryPressure& pressure) {
   ByteReader& in = reader_.fields();
-  pressure = {in.varint() != 0, in.varint()};
+  pressure = {in.varint() != 0, in.varint(), in.varint(), in.varint() != 0};
   if (!in.ok()) return refuse();
   if (options_.trace != nullptr) line("<", node::record_name(node::RecordKind::kPressure));
   return true;

@@ -9,6 +9,8 @@ namespace vesper::sim {
 template <class Visitor>
 void visit_store_fields(Visitor& visitor, StoreSpec& store) {
   visitor.field(KeyWord{"store_bytes_max", "quota of the store"}, store.bytes_max);
+  visitor.field(KeyWord{"quota", "etcd's quota for keys and history, in bytes; 0: none"},
+                store.quota);
   visitor.field(KeyWord{"history_bytes_max", "larger history is compacted"},
                 store.history_bytes_max);
   visitor.field(KeyWord{"history_time", "older history is compacted; 0s: off"}, store.history_time);
@@ -179,6 +181,8 @@ void visit_fields(Visitor& visitor, ServiceSpec& spec) {
   visitor.field(KeyWord{"writers", "clients that use keys"}, spec.writers);
   visitor.field(KeyWord{"watchers", "clients that watch"}, spec.watchers);
   visitor.field(KeyWord{"lease_holders", "clients that use leases"}, spec.lease_holders);
+  visitor.field(KeyWord{"slow_readers", "clients that slowly watch their own bursts of writes"},
+                spec.slow_readers);
   visitor.field(
       KeyWord{"candidates", "clients that lock, campaign, observe and make guarded writes"},
       spec.candidates);

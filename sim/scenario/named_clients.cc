@@ -208,7 +208,7 @@ class NamedClients final : public ScriptedClients {
                                      .takes_fragments = true},
                                     [this, step](const std::vector<kv::Event>& events) {
                                       for (const kv::Event& each : events)
-                                        on_event(step, event_text(each.record));
+                                        on_event(step, event_text(each.record()));
                                     });
   }
 

@@ -34,6 +34,7 @@ struct StoreSpec {
   Range<Duration> revision_count_interval = node::StoreOptions().revision_count_interval;
   Range<Duration> progress_interval;
   Range<Duration> lease_checkpoint_interval;
+  Range<std::uint64_t> quota = 0;
   bool operator==(const StoreSpec&) const = default;
 };
 

@@ -114,6 +114,7 @@ struct RequestText {
   std::string operator()(const node::Poll&) const { return "poll"; }
   std::string operator()(const node::PrepareStop&) const { return "prepare stop"; }
   std::string operator()(const node::WantProgress&) const { return "want progress"; }
+  std::string operator()(const node::StillReading&) const { return "still reading"; }
 };
 
 // "success 1.5", "redirect "

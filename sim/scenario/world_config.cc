@@ -36,6 +36,7 @@ node::NodeConfig node_config_of(const ClusterSpec& cluster) {
                   .history_revisions = cluster.store.history_revisions.value(),
                   .progress_interval = cluster.store.progress_interval.value(),
                   .lease_checkpoint_interval = cluster.store.lease_checkpoint_interval.value(),
+                  .quota = cluster.store.quota.value(),
                   .revision_count_interval = cluster.store.revision_count_interval.value()};
   config.sessions = {.sessions = cluster.sessions_max.value(),
                      .numbers = cluster.session_numbers_max.value()};

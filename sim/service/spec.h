@@ -12,6 +12,7 @@ struct ServiceSpec {
   Range<std::uint64_t> lease_holders;
   Range<std::uint64_t> candidates;
   Range<std::uint64_t> operators;
+  Range<std::uint64_t> slow_readers;
   // Not 0: a client compacts the history so often.
   Range<Duration> compact_every;
   // Clients log in, and an administrator keeps changing their passwords and rights.
@@ -40,10 +41,12 @@ struct ServiceSpec {
 
   bool has_clients() const {
     return users || compact_every.high > Duration() ||
-           writers.high + watchers.high + lease_holders.high + candidates.high + operators.high > 0;
+           writers.high + watchers.high + lease_holders.high + candidates.high + operators.high +
+                   slow_readers.high >
+               0;
   }
   // Workload n has the ids from 100 * n on, so a client keeps its draws when others are removed.
-  std::array<std::uint64_t, 8> client_counts() const {
+  std::array<std::uint64_t, 10> client_counts() const {
     return {0,
             writers.low,
             watchers.low,
@@ -51,7 +54,9 @@ struct ServiceSpec {
             candidates.low,
             operators.low,
             compact_every.low > Duration(),
-            users};
+            users,
+            0,
+            slow_readers.low};
   }
   bool has_client(std::uint64_t id) const {
     return id / 100 < client_counts().size() && id % 100 < client_counts()[id / 100];

@@ -34,7 +34,7 @@ TEST_CASE("results and events are told with their records") {
   const std::string told = "'k' 'v' (revision 3 created 2 version 2)";
   CHECK(describe(Outcome{4, {Ranged{3, {record}, 5, true}, Written{4, record}, Decided{}}}) ==
         "[[" + told + "] and more of 5, replaced " + told + ", else] at revision 4");
-  CHECK(describe(std::vector{Event{Record::tombstone("k", 4), record}}) ==
+  CHECK(describe(std::vector{Event{{Record::tombstone("k", 4)}, record}}) ==
         "['k' deleted (revision 4) after " + told + "]");
 }
 

@@ -38,18 +38,34 @@ std::uint64_t MemoryBudget::cluster_limit() const {
   return least;
 }
 
+// These two convert a SizeLimit to memory, which entries carry. They add what the present records
+// need beyond their size.
+std::uint64_t MemoryBudget::keys_within(std::uint64_t size) const {
+  const kv::Store& store = in_.machine.store();
+  return std::max<std::uint64_t>(size, 1) + (store.memory() - store.live_bytes());
+}
+
+// A full store keeps a little history too, or each write would need a compaction.
+std::uint64_t MemoryBudget::history_within(std::uint64_t size) const {
+  const std::uint64_t room = size - std::min(size - size / 16, in_.machine.store().live_bytes());
+  return room + (table().history_memory() - table().history_bytes());
+}
+
 std::uint64_t MemoryBudget::keys_max() const {
-  return std::min(in_.options.memory_max, MemoryPlan(cluster_limit()).keys());
+  return std::min({in_.options.memory_max, MemoryPlan(cluster_limit()).keys(),
+                   keys_within(std::min(quota_, disk_.keys))});
 }
 
 std::uint64_t MemoryBudget::history_max() const {
-  return std::min(in_.options.history_memory_max,
-                  MemoryPlan(cluster_limit()).history(in_.machine.store().memory()));
+  return std::min({in_.options.history_memory_max,
+                   MemoryPlan(cluster_limit()).history(in_.machine.store().memory()),
+                   history_within(std::min(quota_, disk_.all))});
 }
 
 // The call has the limit of the member that took it, which may have other options than the leader.
 kv::CallCommand MemoryBudget::with_limits(kv::CallCommand call) const {
-  call.memory_max = std::min(call.memory_max, MemoryPlan(cluster_limit()).keys());
+  call.memory_max =
+      std::min({call.memory_max, MemoryPlan(cluster_limit()).keys(), keys_within(disk_.keys)});
   if (in_.machine.version() >= kVersion3) call.history_max = history_max();
   return call;
 }
@@ -101,6 +117,8 @@ MemoryUse MemoryBudget::use() const {
   return {.limit = in_.options.memory_limit,
           .usable = usable(),
           .cluster_limit = cluster_limit(),
+          .quota = in_.options.quota,
+          .disk = disk_,
           .keys_max = keys_max(),
           .history_max = history_max(),
           .keys = in_.machine.store().memory(),

@@ -1,6 +1,7 @@
-// Keeps the store within the memory of every voter. Members tell each other their limits. A leader
-// compacts by the smallest, and writes what follows from it into each call. A node's own memory
-// decides only when it takes or applies a write, never the result. StoreDriver owns it.
+// Keeps the store within the memory of every voter, the quota and the disks. Members tell each
+// other their limits. A leader compacts by the smallest, and writes what follows from it into each
+// call. A node's own memory decides only when it takes or applies a write, never the result.
+// StoreDriver owns it.
 #pragma once
 
 #include <map>
@@ -26,6 +27,7 @@ class MemoryBudget {
 
   void on_limit(NodeId from, MemoryLimit limit) { limits_[from] = limit.bytes; }
   void on_fragmentation(std::uint64_t bytes) { fragmentation_ = bytes; }
+  void on_disk_room(SizeLimit room) { disk_ = room; }
   // Heartbeats cause enough turns.
   void run_turn(Instant now);
 
@@ -55,9 +57,13 @@ class MemoryBudget {
   const kv::Table& table() const { return in_.machine.store().keys(); }
   std::uint64_t usable() const;
   std::uint64_t cluster_limit() const;
+  std::uint64_t keys_within(std::uint64_t size) const;
+  std::uint64_t history_within(std::uint64_t size) const;
   std::uint64_t excess() const;
 
   const Inputs in_;
+  const std::uint64_t quota_ = in_.options.quota == 0 ? SizeLimit::kNone : in_.options.quota;
+  SizeLimit disk_;
   std::uint64_t fragmentation_ = 0;
   std::map<NodeId, std::uint64_t> limits_;  // a member that is down keeps its last one
   std::uint64_t copies_ = 0;                // reserved bytes

@@ -108,6 +108,12 @@ void Watches::take(RequestId id, const WantProgress& want) {
   confirm(id);
 }
 
+void Watches::take(RequestId id, const StillReading& reading) {
+  Stream* const stream = find(reading.stream, id);
+  if (stream == nullptr) return;
+  confirm(id);
+}
+
 void Watches::remove(Watcher& watcher) {
   Stream& stream = *watcher.stream;
   if (!watcher.behind) {

@@ -33,6 +33,7 @@ class Watches {
   void take(RequestId id, const Unwatch& unwatch);
   void take(RequestId id, const Poll& poll);
   void take(RequestId id, const WantProgress& want);
+  void take(RequestId id, const StillReading& reading);
 
   // Does a turn's share of the work. True: there is more.
   bool serve(Instant now, std::optional<NodeId> leader);

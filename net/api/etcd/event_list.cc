@@ -18,8 +18,8 @@ class EventText {
     text_.clear();
     gaps_ = {};
     to_.json(is_first ? "{" : ",{");
-    to_.number(kEvent["type"], event.record.is_tombstone());
-    add(kEvent["kv"], event.record, gaps_[0]);
+    to_.number(kEvent["type"], event.change.is_deletion());
+    add(kEvent["kv"], event.record(), gaps_[0]);
     gaps_[1].offset = text_.size();
     if (event.previous) add(kEvent["prev_kv"], event.previous, gaps_[1]);
     const std::size_t inserted = close(kWatchResponse["events"], 0, size());
@@ -71,7 +71,7 @@ class EventText {
     to_.json("{");
     to_.before_value(all);
     if (!all.value.empty()) to_.begin_bytes(kKeyValue["value"], all.value.size());
-    gap = {text_.size(), all.value};
+    gap = {text_.size(), all.value.empty() ? std::string_view() : all.value};
     if (!all.value.empty()) to_.end_bytes();
     to_.number(kKeyValue["lease"], all.lease);
     gap.offset += close(field, start, text_.size() - start + all.value.size());
@@ -103,9 +103,10 @@ class EventTexts {
  public:
   // Valid until the next call. Nullptr: the event is too long.
   const EventText* of(const kv::Event& event) {
-    if (event.memory() > kEventBytes) return nullptr;
-    Slot& slot = slots_[event.record.hash() % slots_.size()];
-    if (!is_same(slot.event.record, event.record) ||
+    if (std::max(event.memory(), event.change.record.memory()) > kEventBytes) return nullptr;
+    Slot& slot = slots_[event.change.record.hash() % slots_.size()];
+    if (!is_same(slot.event.change.record, event.change.record) ||
+        slot.event.change.deleted_at != event.change.deleted_at ||
         !is_same(slot.event.previous, event.previous)) {
       slot.event = event;
       slot.text.set(event, false);
@@ -162,7 +163,7 @@ bool EventList::measure() {
       if (measured_ == count_ || !work.is_left()) return false;
       left_ += text_of(event, measured_++ == 0, texts_.get(), own).size();
       work.spend();
-      work.spend_bytes(event.record.key().size());
+      work.spend_bytes(event.key().size());
       return true;
     });
   }

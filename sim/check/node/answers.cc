@@ -127,7 +127,8 @@ class AnswerInvariants final : public NodeInvariants {
     if (is_any_of<Call, OpenStream, ListMembers, ReadSnapshot, PrepareStop>(asked.request))
       return false;
     // The checkers of the service know when a stream may end.
-    if (is_any_of<Poll, Watch, Unwatch, WantProgress, CloseStream>(asked.request)) return true;
+    if (is_any_of<Poll, Watch, Unwatch, WantProgress, StillReading, CloseStream>(asked.request))
+      return true;
     if (!asked.leader || asked.epoch != facts_.epoch) return true;
     if (!facts_.raft.is_leader()) return true;  // its leader may have refused the read index
     return is_any_of<MoveLeader>(asked.request) && age >= facts_.config.raft.election_timeout_min;

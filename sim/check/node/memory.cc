@@ -31,12 +31,22 @@ class MemoryInvariants final : public NodeInvariants {
     return least;
   }
 
-  std::uint64_t keys_max(std::uint64_t limit) const {
-    return std::min(options_.memory_max, MemoryPlan(limit).keys());
+  std::uint64_t within_quota(std::uint64_t size) const {
+    return options_.quota == 0 ? size : std::min(size, options_.quota);
+  }
+  std::uint64_t keys_max(std::uint64_t limit, bool has_quota = true) const {
+    const kv::Store& store = facts_.machine.store();
+    const std::uint64_t disk = std::max<std::uint64_t>(facts_.node.memory().disk.keys, 1);
+    return std::min(
+        {options_.memory_max, MemoryPlan(limit).keys(),
+         store.memory() + (has_quota ? within_quota(disk) : disk) - store.live_bytes()});
   }
   std::uint64_t history_max(std::uint64_t limit) const {
-    return std::min(options_.history_memory_max,
-                    MemoryPlan(limit).history(facts_.machine.store().memory()));
+    const kv::Store& store = facts_.machine.store();
+    const std::uint64_t all = within_quota(facts_.node.memory().disk.all);
+    const std::uint64_t room = std::max(all / 16, all - std::min(all, store.live_bytes()));
+    return std::min({options_.history_memory_max, MemoryPlan(limit).history(store.memory()),
+                     store.keys().history_memory() + room - store.keys().history_bytes()});
   }
 
   void on_received(const node::Frame& frame) override {
@@ -86,8 +96,9 @@ class MemoryInvariants final : public NodeInvariants {
                      entry.index().value(), quota);
     }
     if (call == nullptr || !call->call.origin) return;
+    const bool is_own = call->call.origin->node == facts_.config.id;
     const bool has_keys = std::min(keys_max(low), forwarded_) <= call->call.memory_max &&
-                          call->call.memory_max <= keys_max(high);
+                          call->call.memory_max <= keys_max(high, is_own);
     const bool has_history = facts_.machine.version() < kVersion3
                                  ? call->call.history_max == limits::kHistoryMemory
                                  : history_max(low) <= call->call.history_max &&

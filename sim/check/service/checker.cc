@@ -376,7 +376,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void on_watched(const kv::Interest& interest, kv::Revision after,
                   const std::vector<kv::Event>& events, std::uint64_t call,
                   node::WatchId watcher) override {
-    const auto due = facts_.model.events(interest, after + 1, events.back().record.revision());
+    const auto due = facts_.model.events(interest, after + 1, events.back().revision());
     if (are_same_events(events, due, facts_.model.now().compacted)) return;
     facts_.report("watch-resume", {},
                   fmt::format("after revision {}, a watcher of {} gets {}; the model has {}", after,

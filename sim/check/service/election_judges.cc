@@ -155,7 +155,7 @@ class LeaderJudge final : public Judge {
     if (told_ && state.compacted <= told_at_.revision && state.rules == told_at_.rules) {
       for (const kv::Event& each :
            facts_.model.events({{prefix_, end_}}, told_at_.revision + 1, reply.revision - 1)) {
-        if (is_news(each.record.revision()))
+        if (is_news(each.revision()))
           report("observer",
                  fmt::format("gets {}, and has missed a change before it", describe(reply)),
                  first_difference({}, {each}));

@@ -34,7 +34,7 @@ void LockChecker::on_write(const kv::Operation& operation, const kv::Outcome& ou
   const kv::Revision before = facts_.calls.state_after(facts_.calls.last().previous()).revision;
   for (const kv::Event& event :
        facts_.model.events({{{}, kv::kNoEnd}, true, true}, before + 1, outcome.revision)) {
-    const std::string key(event.record.key());
+    const std::string key(event.key());
     const kv::Revision created = event.previous ? event.previous.fields().created : 0;
     if (!winners_.contains(key) || winners_.at(key).created != created) continue;
     const auto has_key = [&](const auto& range) {

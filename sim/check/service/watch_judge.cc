@@ -184,9 +184,9 @@ class WatchJudge final : public Judge {
     if (news.events.empty()) return require(false, reply, "which is empty");
     read_again(news, reply);
     const bool takes_fragments = watcher.wanted.takes_fragments;
-    const bool can_split = takes_fragments ? news.events.size() > 1
-                                           : news.events.front().record.revision() !=
-                                                 news.events.back().record.revision();
+    const bool can_split = takes_fragments
+                               ? news.events.size() > 1
+                               : news.events.front().revision() != news.events.back().revision();
     expect(!can_split || size_of(reply) - size_of({}) <= facts_.spec.message_bytes.value(), reply,
            "which is over the limit of a message", "watch-size");
     require(takes_fragments || !news.is_fragment, reply, "as a fragment");
@@ -212,11 +212,11 @@ class WatchJudge final : public Judge {
     const std::vector<kv::Event> got = std::exchange(watcher.fragments, {});
     if (!are_same_events(got, due, state.compacted) || reply.revision < watcher.next - 1 ||
         reply.revision > state.revision) {
-      const std::string role = fmt::format(
-          "is told that it has all events up to revision {}, with {}", reply.revision,
-          got.empty() ? "no new one"
-                      : fmt::format("those of revisions {} to {}", got.front().record.revision(),
-                                    got.back().record.revision()));
+      const std::string role =
+          fmt::format("is told that it has all events up to revision {}, with {}", reply.revision,
+                      got.empty() ? "no new one"
+                                  : fmt::format("those of revisions {} to {}",
+                                                got.front().revision(), got.back().revision()));
       facts_.report(
           "watch-stream", member_.id,
           fmt::format("{}, gets {}; from revision {} to there, the model has {}",

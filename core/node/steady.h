@@ -1,0 +1,15 @@
+// A client that keeps reading is **steady**. A node keeps what it still needs, and makes writes
+// wait if that uses up the memory (apps/MEMORY.md).
+#pragma once
+
+#include "core/base/time.h"
+
+namespace vesper::node {
+
+// After so long without progress, a client has stalled. That is longer than the gaps which socket
+// buffers cause, and shorter than the usual timeout of the writes that wait for it.
+inline constexpr Duration kStallTime = Duration::seconds(3);
+// Steady clients may slow others down, but not stop them for longer than this.
+inline constexpr Duration kBlockingTime = Duration::seconds(60);
+
+}  // namespace vesper::node
