@@ -59,7 +59,8 @@ class WanCluster(Cluster):
             name, enter = f"wan{number}", []
             fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TUN | IFF_NO_PI))
             if number != CLIENTS:
-                holder = self.spawn(["unshare", "--net", "cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+                holder = self.spawn(["unshare", "--net", "cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                    bufsize=0)
                 holder.stdin.write(b"\n")
                 check(holder.stdout.readline(), "cannot make a network namespace")
                 must(["ip", "link", "set", name, "netns", holder.pid])
