@@ -83,7 +83,7 @@ constexpr std::string_view name_in_file(Enum value) {
 inline constexpr std::string_view kCallFrameTypes[] = {"Forward", "LeaseRequest", "LeaseReply"};
 // The operations of a disk, in the order of storage::DiskOp.
 inline constexpr std::string_view kDiskOps[] = {"create", "write",          "rename", "remove",
-                                                "sync",   "sync-directory", "read"};
+                                                "sync",   "sync-directory", "read",   "measure"};
 static_assert(std::size(kDiskOps) == std::variant_size_v<storage::DiskOp>);
 
 }  // namespace vesper::sim
