@@ -48,6 +48,22 @@ function drawBands(c, x, y, most, isMap = false) {
     }
   }
 }
+// A turn seldom ends at a moment of the picture.
+function pxAtTime(time) {
+  const m = run.momentAtTime(time);
+  return m === run.lastMoment ? px(m) : px(m) + (px(m + 1) - px(m)) * (time - run.times[m]) / (run.times[m + 1] - run.times[m]);
+}
+function drawBusyTimes(c) {
+  const begin = run.times[Math.max(momentAt(measured.left) - 1, 0)], end = run.times[momentAt(measured.width) + 1] ?? Infinity;
+  c.fillStyle = "#222";
+  for (const node of run.states.keys()) {
+    for (const {from, to} of run.busyBetween(node, begin, end)) c.fillRect(pxAtTime(from), laneY(node) - 12, pxAtTime(to) - pxAtTime(from), 3);
+  }
+}
+// A frame stays beside its sender's lane while it is in the link's queue. This is where it leaves.
+function departureOf({from, to, sent, departed}) {
+  return departed === undefined ? [px(sent), laneY(from)] : [px(departed), laneY(from) + Math.sign(to - from) * Math.min(22, laneHeight() / 3)];
+}
 // Where something changed that led to the violation.
 function drawChanges(c) {
   c.lineWidth = 1.5;
@@ -63,7 +79,7 @@ function drawChanges(c) {
   }
 }
 function drawFrame(c, frame, strength) {
-  const x1 = px(frame.sent), y1 = laneY(frame.from), isLost = frame.fate >= FIRST_LOSS;
+  const [x1, y1] = departureOf(frame), isLost = frame.fate >= FIRST_LOSS;
   const end = frame.end < 0 ? run.lastMoment : frame.end;
   let x2 = px(end), y2 = laneY(frame.to);
   if (isLost || frame.end < 0) {
@@ -75,7 +91,8 @@ function drawFrame(c, frame, strength) {
   c.lineWidth = strength > 0.9 ? 1.6 : 1;
   c.setLineDash(frame.original ? [1, 3] : frame.kind.isReply ? [5, 3] : []);
   c.beginPath();
-  c.moveTo(x1, y1);
+  c.moveTo(px(frame.sent), laneY(frame.from));
+  c.lineTo(x1, y1);
   c.lineTo(x2, y2);
   c.stroke();
   c.setLineDash([]);
@@ -118,7 +135,7 @@ function drawFrames(c) {
     const end = frame.end < 0 ? frame.sent : frame.end, text = run.words(frame).replace(/^#\d+ /, "");
     // On the arrow, between the last two lanes on its way.
     const size = c.measureText(text).width, part = 1 - (frame.kind.isReply ? 0.3 : 0.4) / (Math.abs(frame.to - frame.from) || 1);
-    const x = Math.min(px(frame.sent) + (px(end) - px(frame.sent)) * part + 5, measured.width - size - 6);
+    const [left] = departureOf(frame), x = Math.min(left + (px(end) - left) * part + 5, measured.width - size - 6);
     const y = laneY(frame.from) + (laneY(frame.to) - laneY(frame.from)) * part + 4;
     if (taken.some(t => Math.abs(t.y - y) < 13 && x < t.x + t.size + 6 && t.x < x + size + 6)) continue;
     taken.push({x, y, size});
@@ -177,6 +194,7 @@ function draw() {
   c.rect(measured.left, 0, lanes.clientWidth, lanes.clientHeight);
   c.clip();
   drawBands(c, px, laneY, 15);
+  drawBusyTimes(c);
   drawFrames(c);
   if (switches.led) drawChanges(c);
   c.restore();

@@ -3,7 +3,7 @@
 function frameAt(x, y) {
   let best = null, least = 6;
   for (const frame of visibleFrames().filter(isShown)) {
-    const x1 = px(frame.sent), y1 = laneY(frame.from), x2 = px(frame.end < 0 ? run.lastMoment : frame.end), y2 = laneY(frame.to);
+    const [x1, y1] = departureOf(frame), x2 = px(frame.end < 0 ? run.lastMoment : frame.end), y2 = laneY(frame.to);
     const part = Math.min(1, Math.max(0, ((x - x1) * (x2 - x1) + (y - y1) * (y2 - y1)) / ((x2 - x1) ** 2 + (y2 - y1) ** 2 || 1)));
     const away = Math.hypot(x1 + part * (x2 - x1) - x, y1 + part * (y2 - y1) - y);
     if (away < least) [best, least] = [frame, away];
@@ -12,7 +12,7 @@ function frameAt(x, y) {
 }
 function frameTip(frame) {
   const end = !run.isKnown(frame.to) ? "its receiver was not recorded" : frame.end < 0 ? "has not arrived"
-      : `${frame.fate === ARRIVED ? "arrived" : FATES[frame.fate]}, ${run.seconds(frame.end)}`;
+      : `${frame.fate === ARRIVED ? "arrived" + run.queueText(frame) : FATES[frame.fate]}, ${run.seconds(frame.end)}`;
   return `n${frame.from} → n${frame.to} ${run.words(frame)}\nsent ${run.seconds(frame.sent)}; ${end}`;
 }
 function itemTip({text, start, end, operation}) {

@@ -8,6 +8,7 @@
 
 #include "core/store/command.h"
 #include "sim/scenario/trace.h"
+#include "sim/world/disk.h"
 
 namespace vesper::sim {
 
@@ -256,6 +257,21 @@ Picture::Seen& Picture::seen(NodeId node) {
   return nodes_[node.value()];
 }
 
+void Picture::on_world(const WorldConfig& config) {
+  limits_ = describe_limits(config);
+}
+
+void Picture::on_busy(Instant at, NodeId node, Duration lasts) {
+  add(Kind::kBusy, at, node, static_cast<std::uint64_t>(lasts.nanoseconds() / 1000));
+}
+
+void Picture::on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) {
+  const NodeId id = node.config().id;
+  if (is_recording() && disk.size() &&
+      std::exchange(seen(id).disk_used, disk.used()) != disk.used())
+    add(Kind::kSpace, at, id, disk.used(), *disk.size());
+}
+
 void Picture::on_start(Instant at, NodeId node, std::uint64_t /*life*/) {
   add(Kind::kLife, at, node, static_cast<std::uint64_t>(Life::kStarted));
 }
@@ -481,6 +497,7 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   text("detail", result.detail);
   text("found", result.found);
   text("stuck", result.stuck);
+  text("limits", limits_);
   numbers("witnesses", result.evidence.nodes);
   numbers("entries", result.evidence.entries);
   json.Key("patterns");

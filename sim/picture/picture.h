@@ -33,6 +33,9 @@ class Picture final : public WorldObserver {
   std::string json(std::string_view scenario, const RunResult& result,
                    std::optional<NodeId> recorded = std::nullopt);
 
+  void on_world(const WorldConfig& config) override;
+  void on_busy(Instant at, NodeId node, Duration lasts) override;
+  void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
   void on_start(Instant at, NodeId node, std::uint64_t life) override;
   void on_opened(Instant at, const node::Node& node) override;
   void on_crash(Instant at, NodeId node) override;
@@ -82,13 +85,16 @@ class Picture final : public WorldObserver {
     kVoters,  // node, the voters as it knows them...
     kLink,    // from, to, LinkFault::Kind
     kGroups,  // an array of nodes for each part of the network; none: all links are healed
-    // The rest come last. A stamp is an event and its microseconds; 0, 0: none.
+    // The next five come last. A stamp is an event and its microseconds; 0, 0: none.
     kOperation,  // client, node + 1, text, Topic, subject, value, two stamps, Outcome, answer,
                  // is internal, microseconds of a mark
     kProgress,   // stamp, text: a note on the last operation
     kWitness,    // place, role: the violation names the last operation
     kChange,     // stamp, revision, text, the place of its witness + 1
     kLifetime,   // lease, key, text, two stamps
+    // Among the first ones, in a world with limits.
+    kBusy,   // node, microseconds
+    kSpace,  // node, used bytes and size of its disk
   };
   enum class Life : std::uint8_t { kStarted, kCrashed, kPaused, kResumed, kStopped, kWiped };
 
@@ -102,8 +108,9 @@ class Picture final : public WorldObserver {
     // Its log as recorded: the last entry, and where each term begins. No last entry: no record.
     std::optional<Index> last;
     std::map<Index, Term> terms;
-    std::string state;           // the last record of it
-    std::vector<NodeId> voters;  // likewise
+    std::string state;            // the last record of it
+    std::vector<NodeId> voters;   // likewise
+    std::uint64_t disk_used = 0;  // likewise
     // What the disk holds after all writes so far, after each one that waits, and after each batch.
     OnDisk written;
     std::deque<std::pair<WriteId, OnDisk>> writes;
@@ -149,6 +156,7 @@ class Picture final : public WorldObserver {
   std::uint64_t event_ = 0;  // the last one that is over
   std::uint64_t told_event_ = 0;
   std::int64_t told_time_ = 0;  // microseconds
+  std::string limits_;
   std::vector<Seen> nodes_;
   std::map<std::string, std::uint64_t, std::less<>> patterns_;
   std::set<LogPosition> entries_;  // that have a record

@@ -4,7 +4,7 @@ const ROLES = ["follower", "pre-candidate", "candidate", "leader"];
 const LIFE = ["starts", "crashes", "is paused", "goes on", "stops", "loses its disk"];
 const FATES = ["", "", "waits", "", "lost on the way", "lost: the link is cut", "lost: the node is not running",
                "lost: too many frames wait"];
-const ARRIVED = 3, FIRST_LOSS = 4;
+const ARRIVED = 3, FIRST_LOSS = 4, DEPARTED = 8;
 const LIFETIME = 17;  // the kind of its record
 const EMPTY = {role: 0, term: 0, vote: 0, commit: 0, applied: 0, base: 0, snapshot: 0, log: [], last: 0, wrote: 0, saved: 0,
                disk: 0, diskTerm: 0, diskVote: 0, doubt: 0, full: 0, voters: []};
@@ -37,6 +37,7 @@ class Run {
     this.operations = [];  // the ids of those that the violation names
     this.changes = [];
     this.lifetimes = [];
+    this.busyTimes = Array.from({length: data.nodes}, () => []);  // for each node: {from, to} in microseconds
     this.nameLeases(data.records);
     this.entryTexts = new Map();
     this.lines = [];  // what happened, in order: {m, node, text}
@@ -44,7 +45,7 @@ class Run {
     this.networks = [{m: -1, groups: [], cut: [], clogged: []}];
     const readers = [this.event, this.frame, this.fate, this.state, this.log, this.disk, this.entry, this.life,
                      this.fault, this.note, this.voters, this.link, this.groups,
-                     this.operation, this.progress, this.witness, this.storeChange, this.lifetime];
+                     this.operation, this.progress, this.witness, this.storeChange, this.lifetime, this.busy, this.space];
     // Of each pattern: what the picture must know about such messages.
     this.kinds = data.patterns.map(words => ({hasTerm: words.includes(" term \t"), isBeat: words.startsWith("Heartbeat"),
                                               isReply: words.includes("Reply")}));
@@ -89,6 +90,10 @@ class Run {
   fate([, number, fate]) {
     const frame = this.byNumber.get(number);
     if (!frame) return;  // sent before the picture begins
+    if (fate === DEPARTED) {
+      frame.departed = this.m;
+      return;
+    }
     if (FATES[fate] !== "waits") frame.end = this.m;
     frame.fate = fate;
     this.lines.push({m: this.m, node: frame.to, frame, fate});
@@ -118,6 +123,8 @@ class Run {
     this.change(node, {disk, diskTerm, diskVote, saved: disk > last ? saved : disk});
     this.lines.push({m: this.m, node, text: `n${node} has on its disk: ${diskText(this.latest(node))}`});
   }
+  busy([, node, lasts]) { this.busyTimes[node].push({from: this.times[this.m], to: this.times[this.m] + lasts}); }
+  space([, node, used, size]) { this.change(node, {used, size}); }
   entry([, term, index, text]) { this.entryTexts.set(term + "/" + index, text); }
   life([, node, what]) {
     const was = this.latest(node), kept = LIFE[what] === "crashes" ? `; its disk should keep: ${diskText(was)}` : "";
@@ -191,7 +198,19 @@ class Run {
     if (!line.frame) return line.text;
     const {from, to} = line.frame, words = this.words(line.frame);
     if (line.fate === undefined) return `n${from} → n${to} ${words}`;
-    return `n${to} ← n${from} ${words}${line.fate === ARRIVED ? "" : ": " + FATES[line.fate]}`;
+    return `n${to} ← n${from} ${words}${line.fate === ARRIVED ? this.queueText(line.frame) : ": " + FATES[line.fate]}`;
+  }
+  queueText({sent, departed}) {
+    return departed === undefined ? "" : `, ${((this.times[departed] - this.times[sent]) / 1000).toFixed(1)} ms in the queue`;
+  }
+  busyBetween(node, from, to) {
+    const all = this.busyTimes[node];
+    return all.slice(countWhile(all, each => each.to <= from), countWhile(all, each => each.from < to));
+  }
+  // Of the second before this moment.
+  busyPercent(node, m) {
+    const to = this.times[m], from = to - 1e6;
+    return Math.round(this.busyBetween(node, from, to).reduce((sum, each) => sum + Math.min(each.to, to) - Math.max(each.from, from), 0) / 1e4);
   }
   // The last place of a sorted list whose `m` is not after this moment.
   place(list, m) { return countWhile(list, each => each.m <= m) - 1; }

@@ -13,9 +13,12 @@ function tellNodes() {
     const isSaved = s.term === s.diskTerm && s.vote === s.diskVote;
     const more = [s.doubt && "in doubt", s.full && "disk full", s.up && !s.voters.includes(node) && "not a voter",
                   !isSaved && `disk: term ${s.diskTerm}, vote ${voteName(s.diskVote)}`].filter(Boolean).join(", ");
+    const use = [run.busyTimes[node].length && `CPU ${run.busyPercent(node, cursor)} %`,
+                 s.size && `disk ${Math.round(s.used / 1024)} of ${Math.round(s.size / 1024)} KiB`].filter(Boolean).join(", ");
     return `<tr title="voters: ${namesOf(s.voters)}; snapshot up to entry ${s.snapshot}"><td><b>n${node}</b>
       <td><span class="role" style="background:${s.up ? colour(s.term) : "#aaa"}">${roleOf(s)}</span>
       <td>${s.term}<td>${voteName(s.vote)}<td>${s.commit}<td>${s.applied}<td>${s.last}<td>${s.disk}
+      ${use && `<tr><td><td colspan="7"><small>${use}</small>`}
       ${more && `<tr><td><td colspan="7" class="bad">${more}`}`;
   });
   $("nodes").innerHTML = "<tr><th><th>role<th>term<th>vote<th>commit<th>applied<th>last<th>disk" + rows.join("");
@@ -95,6 +98,7 @@ function describeResult() {
   $("led").disabled = !hasCauses();
   const sentences = [...(isHistory ? explainHistory() : [run.brief(run.detail)]), run.found && `Found: ${run.found}`,
                      !run.violation && run.stuck && `The cluster is stuck: ${run.stuck}`,
+                     run.limits && `Limits of the ${run.limits}.`,
                      run.skipped && `The picture leaves out the first ${run.skipped} events.`];
   $("why").innerHTML = (run.violation && `<b class="bad">${escaped(run.violation)}</b>`) +
       sentences.filter(Boolean).map(text => `<p>${escaped(text)}</p>`).join("");
