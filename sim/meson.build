@@ -4,7 +4,7 @@ sim_sources = files(
   'check/logs.cc', 'check/marker.cc', 'check/memberships.cc', 'check/node/answers.cc', 'check/node/checker.cc', 'check/node/compaction.cc',
   'check/node/facts.cc', 'check/node/forwarding.cc', 'check/node/health.cc', 'check/node/memory.cc',
   'check/node/snapshots.cc', 'check/node/upkeep.cc', 'check/node/versions.cc',
-  'check/progress.cc',
+  'check/capacity.cc', 'check/load.cc', 'check/progress.cc',
   'check/promotions.cc', 'check/quorums.cc', 'check/reads.cc', 'check/recovery.cc', 'check/revisions.cc',
   'check/room.cc', 'check/rules_model.cc', 'check/safety.cc', 'check/service/checker.cc', 'check/service/effects.cc', 'check/service/election_judges.cc', 'check/service/identity.cc', 'check/service/judge.cc',
   'check/service/key_judges.cc', 'check/service/lease_judges.cc', 'check/service/locks.cc',
@@ -35,7 +35,7 @@ sim_cold_sources = files(
   'scenario/disaster_rules.cc', 'scenario/parser.cc', 'scenario/reader.cc', 'scenario/rules.cc', 'scenario/scenario.cc',
   'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc', 'scenario/world_config.cc',
   'scenario/knobs.cc', 'search/explore/to_scenario.cc', 'search/hunt.cc', 'search/hunt_disasters.cc', 'search/hunt_disks.cc',
-  'search/hunt_faults.cc', 'search/hunt_links.cc', 'search/hunt_members.cc', 'search/hunt_returns.cc',
+  'search/hunt_faults.cc', 'search/hunt_limits.cc', 'search/hunt_links.cc', 'search/hunt_members.cc', 'search/hunt_returns.cc',
   'search/hunt_service.cc', 'service/invalid_operations.cc', 'search/shrink.cc', 'search/shrink_frames.cc', 'search/shrink_settings.cc',
   'search/shrink_steps.cc', 'search/shrink_turns.cc',
 )

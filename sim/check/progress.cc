@@ -90,6 +90,13 @@ void ProgressChecker::on_clock_stopped(Instant /*at*/, NodeId node, bool stands_
   forget(node);
 }
 
+// A timeout that passes during one turn is noticed in the next.
+void ProgressChecker::on_busy(Instant /*at*/, NodeId /*node*/, Duration lasts) {
+  if (lasts <= longest_turn_) return;
+  bounds_.request = bounds_.request + lasts - longest_turn_;
+  longest_turn_ = lasts;
+}
+
 void ProgressChecker::on_request_taken(Instant at, NodeId node, RequestId request) {
   Waiting& waiting = waiting_[node.value()];
   if (waiting.has_no_time) return;

@@ -53,6 +53,7 @@ class ProgressChecker final : public Checker {
   void on_crash(Instant /*at*/, NodeId node) override { forget(node); }
   void on_stopped(Instant /*at*/, NodeId node, const Error& /*reason*/) override { forget(node); }
   void on_pause(Instant /*at*/, NodeId node) override { forget(node); }
+  void on_busy(Instant at, NodeId node, Duration lasts) override;
   void on_clock_stopped(Instant at, NodeId node, bool stands_still) override;
   void on_request_taken(Instant at, NodeId node, RequestId request) override;
   void on_request_answered(Instant at, NodeId node, RequestId request,
@@ -82,7 +83,8 @@ class ProgressChecker final : public Checker {
   void find_oldest_request();
   void forget(NodeId node);
 
-  const Bounds bounds_;
+  Bounds bounds_;
+  Duration longest_turn_;                      // a part of bounds_.request
   std::vector<Waiting> waiting_;               // by node
   Instant oldest_request_ = Instant::never();  // of all nodes
   std::optional<Instant> leaderless_since_;

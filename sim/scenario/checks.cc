@@ -97,6 +97,7 @@ Checks::Checks(const Scenario& scenario)
   if (may_be_swamped(scenario)) return;
   const bool is_steady = !has_step<actions::Clients>(scenario);
   for (const ClientsSpec& clients : scenario.clients) {
+    if (!capacity_.carries_put(clients)) continue;
     const Parts puts = clients.put.value();
     const Parts gets{1'000'000 - puts.per_million};
     is_asked_to_put_ = is_asked_to_put_ || (is_steady && asks_steadily(clients, puts));
@@ -108,6 +109,7 @@ Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
   all.add_all(nodes_->observers());
   all.add(revisions_);
+  if (load_.applies()) all.add(load_);
   if (has_disaster(scenario_)) all.add_all({&lineages_, &quorums_});
   // Only if it is needed: the model's memory grows with the length of the run.
   if (needs_model(scenario_)) all.add(calls_);
@@ -115,13 +117,15 @@ Observers Checks::observers() {
 }
 
 Observers Checks::of_one_history() {
-  return {&safety_, &reads_, &promotions_, &room_, &history_, &budget_, nodes_.get(), &calls_};
+  return {&safety_, &reads_,      &promotions_, &room_, &history_,
+          &budget_, nodes_.get(), &calls_,      &load_};
 }
 
 Marks Checks::marks() const {
   Marks marks = lineages_.marks();
   marks.add(quorums_.marks());
   marks.add(nodes_->marks());
+  marks.add(load_.marks());
   marks.hit("fault budget left", budget_.times_left());
   return marks;
 }
@@ -148,6 +152,11 @@ void Checks::observe_quorums(const World& world) {
 void Checks::observe(const World& world, bool disturbed) {
   world.had_disaster() ? observe_quorums(world) : observe_one_cluster(world);
   if (disturbed || !scenario_.at_end.progress) undisturbed_since_ = world.now();
+  if (load_.applies() && !world.had_disaster())
+    load_.observe(world, has_majority_ ? undisturbed_since_ : world.now());
+  Instant recovers_from = std::max(world.last_fault_at(), undisturbed_since_);
+  if (capacity_.is_limited())
+    recovers_from = recovers_from + capacity_.time_to_refill(recovers_from);
   const bool refuses_puts = !calls_.model().alarms(calls_.model().now()).empty() ||
                             is_nearly_full(world.config(), calls_.model());
   // Clients that repeat their refused puts do not get round to their gets.
@@ -155,7 +164,7 @@ void Checks::observe(const World& world, bool disturbed) {
   progress_.observe(
       world.now(), {.has_majority = has_majority_ && undisturbed_since_ != world.now(),
                     .has_leader = has_leader_,
-                    .last_fault_at = std::max(world.last_fault_at(), undisturbed_since_),
+                    .last_fault_at = recovers_from,
                     .puts = {world.counts().put_successes, is_asked_to_put_ && !refuses_puts},
                     .gets = {world.counts().get_successes, is_asked_to_get_ && !are_clients_busy}});
 }
@@ -163,7 +172,8 @@ void Checks::observe(const World& world, bool disturbed) {
 std::optional<Violation> Checks::at_end(const World& world) const {
   if (auto unnoticed = unnoticed_alteration(world)) return unnoticed;
   // An old keep-alive that is replayed renews its lease, and a swamped leader commits late.
-  if (!world.config().remembers_frames && !may_be_swamped(scenario_) && !world.had_disaster()) {
+  if (!world.config().remembers_frames && !may_be_swamped(scenario_) &&
+      !capacity_.is_overloaded() && !world.had_disaster()) {
     if (auto late = calls_.leases().late(std::max(world.last_fault_at(), undisturbed_since_)))
       return late;
   }
@@ -204,7 +214,7 @@ std::optional<Violation> Checks::unnoticed_alteration(const World& world) const 
 
 Duration Checks::progress_bound() const {
   const ProgressChecker::Bounds bounds = bounds_of(scenario_);
-  return bounds.elect + bounds.answer;
+  return bounds.elect + bounds.answer + capacity_.time_to_refill(Instant() + scenario_.duration);
 }
 
 }  // namespace vesper::sim

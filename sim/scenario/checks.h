@@ -9,6 +9,7 @@
 
 #include "sim/check/calls.h"
 #include "sim/check/history_checker.h"
+#include "sim/check/load.h"
 #include "sim/check/node/checker.h"
 #include "sim/check/progress.h"
 #include "sim/check/promotions.h"
@@ -40,9 +41,9 @@ class Checks final : public WorldObserver {
   void on_clients_end() { is_asked_to_put_ = is_asked_to_get_ = false; }
   // The first invariant broken so far; nullptr if none is.
   const Violation* violation() const {
-    const std::array<const Checker*, 11> checkers = {
+    const std::array<const Checker*, 12> checkers = {
         &safety_, &reads_,      &promotions_, &room_,     &progress_, &budget_,
-        &calls_,  nodes_.get(), &revisions_,  &lineages_, &quorums_};
+        &calls_,  nodes_.get(), &revisions_,  &lineages_, &quorums_,  &load_};
     for (const Checker* const each : checkers) {
       if (each->violation()) return &*each->violation();
     }
@@ -75,6 +76,9 @@ class Checks final : public WorldObserver {
   std::optional<Violation> unnoticed_alteration(const World& world) const;
 
   const Scenario& scenario_;
+  const WorldConfig config_ = world_config_of(scenario_);
+  const Capacity capacity_{config_};
+  LoadChecker load_{config_};
   SafetyChecker safety_;
   CallChecker calls_;
   ReadChecker reads_;

@@ -14,6 +14,7 @@ class UnusedKeyFinder {
     table_ = "cluster";
     if (!scenario_.cluster.lease_reads) add({"lease_drift_ppm"}, "without lease_reads = true");
     in_links();
+    in_queues();
     in_disks();
     for (std::size_t i = 0; i < scenario_.clients.size(); ++i) {
       table_ = fmt::format("clients[{}]", i);
@@ -48,6 +49,19 @@ class UnusedKeyFinder {
       table_ = fmt::format("link[{}]", i);
       add({"replay_age"}, "without replay");
     }
+  }
+
+  void in_queues() {
+    if (has_step<actions::Link>(scenario_) || has_step<actions::Network>(scenario_)) return;
+    bool has_any = scenario_.network.bandwidth.high.is_limited();
+    for (std::size_t i = 0; i < scenario_.links.size(); ++i) {
+      const bool has_own = scenario_.links[i].link.bandwidth.high.is_limited();
+      table_ = fmt::format("link[{}]", i);
+      if (!has_own) add({"queue"}, "without bandwidth");
+      has_any = has_any || has_own;
+    }
+    table_ = "network";
+    if (!has_any) add({"queue"}, "without bandwidth");
   }
 
   void in_disks() {

@@ -8,6 +8,7 @@
 
 #include "core/base/random.h"
 #include "sim/search/hunt_faults.h"
+#include "sim/search/hunt_limits.h"
 
 namespace vesper::sim {
 
@@ -53,6 +54,7 @@ enum Concern : std::uint64_t {
   kKnobs = 50,
   kStoreLimits = 51,
   kLongValues = 52,
+  kLimits = 60,
 };
 
 template <std::size_t N>
@@ -288,6 +290,10 @@ Scenario hunt_scenario(std::uint64_t seed) {
   scenario.name = fmt::format("hunt {}", seed);
   scenario.description = "Drawn at random: every invariant holds, and the cluster recovers.";
   scenario.seed = seed;
+  if (is_seed_of_limits(seed)) {
+    draw_hunt_limits(stream(seed, kLimits), scenario);
+    return scenario;
+  }
   scenario.cluster = draw_cluster(stream(seed, kCluster));
   draw_snapshots(stream(seed, kSnapshots), scenario.cluster);
   scenario.network =
@@ -325,6 +331,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_store_limits(stream(seed, kStoreLimits), scenario);
   draw_knobs(stream(seed, kKnobs), scenario.cluster);
   draw_hunt_long_values(stream(seed, kLongValues), window, scenario);
+  draw_hunt_mild_limits(stream(seed, kLimits), scenario);
   scenario.cluster.named = stream(seed, kNamedMembers).chance_ppm(200'000);
 
   Step calm;

@@ -5,7 +5,7 @@ sim_env.set('VESPER_SCENARIOS', meson.project_source_root() / 'scenarios')
 names = ['altered', 'blame', 'budget', 'check_damage', 'check_lineages', 'check_members', 'check_reads', 'check_room', 'check_safety',
          'check_sessions', 'check_settled', 'check_snapshots', 'coverage',
          'disasters', 'disk', 'disk_faults', 'draws',
-         'event_queue', 'explore', 'history', 'history_checker', 'linearizability', 'links', 'memory_budget', 'observers',
+         'event_queue', 'explore', 'history', 'history_checker', 'limits', 'linearizability', 'links', 'memory_budget', 'observers',
          'progress', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'store', 'turns', 'witnesses', 'world', 'world_nodes']

@@ -1,0 +1,59 @@
+// What the machines of a world can do, from its configuration alone. The checkers of liveness take
+// their bounds from here and not from what a run shows, so a node cannot excuse its own stall.
+#pragma once
+
+#include "sim/world/config.h"
+
+namespace vesper::sim {
+
+// Some entries of the log.
+struct LogAmount {
+  std::uint64_t entries = 0;
+  std::uint64_t bytes = 0;  // of their payloads
+};
+
+// The slowest links, disks and processors among some machines.
+class Capacity {
+ public:
+  // Of all machines.
+  explicit Capacity(const WorldConfig& config);
+  // Of two.
+  Capacity(const WorldConfig& config, NodeId a, NodeId b);
+
+  // Whether bytes or work take any time.
+  bool is_limited() const;
+  // Of a small request that is answered after a sync.
+  Duration round_trip() const { return (delay_ + turn_delay_) * 2 + sync_; }
+  // Until a member has stored this, if the leader keeps its window full.
+  Duration time_for(LogAmount amount) const;
+  Duration time_for_snapshot(std::uint64_t bytes) const;
+
+  // Whether heartbeats and their replies can be in time beside any other work.
+  bool carries_heartbeats() const;
+  // Whether one put of these clients, without any other, takes well under their timeouts.
+  bool carries_put(const ClientsSpec& clients) const;
+  // Whether the clients may write more than half of what the machines carry.
+  bool is_overloaded() const;
+  // What the limits add to the recovery from a fault at this time: a quorum may need a member that
+  // has to fetch everything.
+  Duration time_to_refill(Instant at) const;
+
+ private:
+  Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes);
+  // Through a processor, a link and a disk.
+  Duration time_to_pass(std::uint64_t bytes) const;
+
+  const WorldConfig& config_;
+  Bandwidth bandwidth_;
+  Bandwidth throughput_;
+  Duration delay_;
+  Duration sync_;
+  Duration turn_delay_ = config_.turn_delay_max;
+  Duration per_input_;
+  Duration per_kib_;
+  Duration per_key_;
+  std::uint64_t written_each_second_ = 0;  // bytes that the clients offer
+  std::uint64_t longest_value_ = 0;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,18 @@
+// Finite links, disks and processors in the random search. One seed in eight has no other theme: it
+// belongs to a family that presses on one limit. Some others add mild limits to their faults.
+#pragma once
+
+#include "sim/search/hunt_chain.h"
+
+namespace vesper::sim {
+
+constexpr bool is_seed_of_limits(std::uint64_t seed) {
+  return seed % 8 == 6;
+}
+
+// Fills a scenario that has only its name and seed. The families take turns.
+void draw_hunt_limits(RandomStream draws, Scenario& scenario);
+// Limits that delay the scenario's clients, but do not overload the cluster.
+void draw_hunt_mild_limits(RandomStream draws, Scenario& scenario);
+
+}  // namespace vesper::sim
