@@ -23,6 +23,7 @@ from workload import build_go
 
 REGIONS = 3
 ROUND_TRIPS_MS = {(0, 1): 30, (1, 2): 70, (0, 2): 100}
+SET_UP_MBIT = 1000
 CLIENTS = REGIONS  # the number of their device
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
 # With larger packets than the Internet's, the router leaves more CPU time to the nodes.
@@ -71,9 +72,11 @@ class WanCluster(Cluster):
                                  env={**os.environ, "GOMAXPROCS": "16"})  # each of its tasks blocks a thread
         for device in devices:
             os.close(device)
+        # The delay comes before the first connection, because TCP remembers its shortest round trip.
+        self.limit_links(SET_UP_MBIT)
 
     def limit_links(self, mbit: float) -> None:
-        """Until this call, links have neither delay nor limit. All nodes of two regions share one link."""
+        """All nodes of two regions share one link."""
         for pair, round_trip in ROUND_TRIPS_MS.items():
             for ends in pair, pair[::-1]:
                 print(*ends, round_trip / 2000, mbit * 1e6 / 8, file=self.router.stdin, flush=True)
