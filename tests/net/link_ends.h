@@ -32,12 +32,14 @@ class FrameHandler : public net::HttpHandler {
                              .deliver =
                                  [this](const SharedBytes& f) {
                                    bytes.fetch_add(f.size());
+                                   last_size = f.size();
                                    frames.fetch_add(1);
                                  }});
   }
   std::atomic<int> connections{0};
   std::atomic<std::size_t> frames{0};
   std::atomic<std::size_t> bytes{0};
+  std::atomic<std::size_t> last_size{0};
 
  private:
   const net::OwnIdentity own_;

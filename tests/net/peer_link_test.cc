@@ -150,6 +150,38 @@ TEST_CASE("if an unknown node sends a new address, frames go to the new address"
   ++counts().probes;
 }
 
+TEST_CASE("a control frame overtakes the bulk data that the system has already taken") {
+  FrameHandler handler;
+  LoopServer test(handler, {});
+  net::EventLoop loop;
+  net::AddressBook book({});
+  REQUIRE(
+      book.note_sender(NodeId(1), "http://127.0.0.1:" + std::to_string(test.server.port())).ok());
+  net::Logger logger(NodeId(0), net::LogLevel::kOff);
+  net::PeerLinks links(identity(0), book, loop, logger);
+  loop.add(links);
+  REQUIRE(loop.start().ok());
+  // The first frame opens both connections.
+  loop.post([&] { links.send(NodeId(1), short_frame()); });
+  CHECK(becomes_true([&] { return handler.connections == 2 && handler.frames == 1; }));
+
+  std::vector<std::byte> bulk;
+  const auto command = SharedBytes::copy_of(std::vector<std::byte>(limits::kRequestBytesMax));
+  node::encode_frame({.from = NodeId(0), .to = NodeId(1), .body = node::Forward{command}}, bulk);
+  // The peer reads nothing meanwhile.
+  on_loop(test.loop(), [&] {
+    for (const auto& frame : {bulk, short_frame()}) {
+      loop.post([&] { links.send(NodeId(1), frame); });
+      settle(loop);
+    }
+    return true;
+  });
+
+  CHECK(becomes_true([&] { return handler.frames == 3; }));
+  CHECK(handler.last_size == bulk.size());
+  loop.stop();
+}
+
 TEST_CASE("a peer that does not read delays neither the sender nor other peers") {
   const DeafPeer deaf;
   FrameHandler handler;
