@@ -40,6 +40,7 @@ void PeerLanes::set_alternatives(const std::vector<NodeAddress>& addresses) {
 }
 
 void PeerLanes::end_round() {
+  bulk_.take_along(control_);
   control_.end_round();
   // After a partition, TCP would pause for seconds before it tries the old connection again.
   if (misses_ != control_.misses()) {

@@ -1,7 +1,9 @@
 #include "net/peers/link.h"
 
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 
 #include <algorithm>
 #include <array>
@@ -29,6 +31,8 @@ constexpr std::chrono::seconds kLogPause{60};
 constexpr std::size_t kLoggedBytes = 300;
 // An empty buffer with more capacity than this is freed.
 constexpr std::size_t kKeptFrameBytes = 1024 * 1024;
+// TCP sends this much without waiting, even after a pause.
+constexpr std::size_t kFirstFlightBytes = std::size_t{12} * 1024;
 
 constexpr std::string_view kWelcome = "HTTP/1.1 101 ";
 
@@ -67,6 +71,16 @@ void PeerLink::send(ByteView frame) {
   }
   waiting_.insert(waiting_.end(), frame.begin(), frame.end());
   FrameSeal::set_size(std::span(waiting_).subspan(last_piece_));
+}
+
+void PeerLink::take_along(PeerLink& other) {
+  if (waiting_.empty() || other.waiting_.empty() || !is_open() || !other.is_open()) return;
+  if (!sending_.empty() || waiting_.size() + other.waiting_.size() > kFirstFlightBytes) return;
+  int unacknowledged = 0;
+  if (::ioctl(channel_.socket(), SIOCOUTQ, &unacknowledged) != 0 || unacknowledged > 0) return;
+  waiting_.insert(waiting_.begin(), other.waiting_.begin(), other.waiting_.end());
+  last_piece_ += other.waiting_.size();
+  other.waiting_.clear();
 }
 
 void PeerLink::end_round() {

@@ -52,6 +52,9 @@ class PeerLink : public EventLoop::Source {
   // Another link watches this peer and logs its problems. This one waits `patience` times as long
   // for a connection, and for TCP's acknowledgements.
   void make_secondary(int patience) { patience_ = patience; }
+  // If both links are about to send a little, and nothing is in flight on this one, it sends the
+  // other's frames ahead of its own. They wait for nothing, and the peer is woken once.
+  void take_along(PeerLink& other);
   // Gives up its connection, or the attempt at one.
   void start_over();
   void end_round();

@@ -179,6 +179,18 @@ TEST_CASE("a control frame overtakes the bulk data that the system has already t
 
   CHECK(becomes_true([&] { return handler.frames == 3; }));
   CHECK(handler.last_size == bulk.size());
+
+  // Short frames of both lanes may share a write.
+  bulk.clear();
+  const node::Forward little{command.slice(0, 100)};
+  node::encode_frame({.from = NodeId(0), .to = NodeId(1), .body = little}, bulk);
+  for (std::size_t round = 1; round <= 20; ++round) {
+    loop.post([&] {
+      links.send(NodeId(1), bulk);
+      links.send(NodeId(1), short_frame());
+    });
+    CHECK(becomes_true([&] { return handler.frames == 3 + 2 * round; }));
+  }
   loop.stop();
 }
 
