@@ -347,7 +347,8 @@ class Examination {
       if (each.is_voter() && MemoryPlan(each.now.memory.usable).keys() == store_limit)
         names += (names.empty() ? "" : ", ") + each.name();
     }
-    if (names.empty()) return "restart the nodes one by one with a higher --max-store-size.";
+    if (names.empty())
+      return "restart the nodes one by one with a higher --max-store-size or quota.";
     return "give " + names + " more memory (--memory-limit): the smallest voter sets the limit.";
   }
 

@@ -418,11 +418,8 @@ void warn_of_lowered_sizes(const Settings& settings, VesperdOptions& options) {
     options.warn(flag + " is lowered to " + std::to_string(share >> 20) +
                  " MiB, its share of the memory that " + options.memory_source + " allows");
   };
-  if (settings.has("max-store-size")) {
-    check("--max-store-size", store.memory_max, plan.keys());
-  } else if (store.memory_max >> 20 < kMostMib) {
-    check("--quota-backend-bytes", store.memory_max, plan.keys());
-  }
+  if (settings.has("max-store-size")) check("--max-store-size", store.memory_max, plan.keys());
+  check("--quota-backend-bytes", store.quota, plan.keys());
   if (settings.has("history-size") && store.history_memory_max != UINT64_MAX)
     check("--history-size", store.history_memory_max, plan.history(0));
 }
@@ -535,6 +532,7 @@ Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const Raw
   app::refuse_ambiguous_values(app, input.own_words);
   app.parse(std::vector(input.own_words.rbegin(), input.own_words.rend()));
   const Settings settings(app);
+  if (settings.has("max-store-size")) options.node.store.quota = 0;
   VESPER_TRY(complete_secret(settings, options.secret));
   VESPER_TRY(read_secret_variable(options.secret));
   VESPER_TRY(etcd_start::check_peer_protection(input.values, options));

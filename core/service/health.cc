@@ -60,9 +60,10 @@ class StatusHandler final : public Handler {
 
   void report() {
     const node::NodeView& now = view();
-    reply(revision(), MemberStatus{database_size(*store()), now.leader, now.term, now.commit,
-                                   now.applied, !now.is_voter, database_quota(context_.replica),
-                                   alarms_of(context_.replica)});
+    const StoreSizes sizes = store_sizes(context_.replica);
+    reply(revision(),
+          MemberStatus{sizes.database, now.leader, now.term, now.commit, now.applied, !now.is_voter,
+                       sizes.database_max(), alarms_of(context_.replica)});
   }
 };
 
@@ -115,12 +116,15 @@ std::vector<kv::Alarm> alarms_of(const Replica& replica) {
   return {all.begin(), all.end()};
 }
 
-std::uint64_t database_size(const kv::Store& store) {
-  return std::max(store.capture_bytes(), store.memory() + store.keys().history_memory());
-}
-
-std::uint64_t database_quota(const Replica& replica) {
-  return replica.memory().keys_max + replica.store()->keys().history_memory();
+StoreSizes store_sizes(const Replica& replica) {
+  const node::MemoryUse use = replica.memory();
+  const kv::Store* const store = replica.store();
+  if (store == nullptr) return {.keys_max = use.keys_max};
+  StoreSizes sizes{use.keys, use.keys_max, use.history};
+  if (use.quota != 0 && use.keys_max + store->live_bytes() == use.quota + use.keys)
+    sizes = {store->live_bytes(), use.quota, store->keys().history_bytes()};
+  sizes.database = std::max(store->capture_bytes(), sizes.keys + sizes.history);
+  return sizes;
 }
 
 SharedHandler handler_for(Opening&& opening, CheckHealth /*request*/) {

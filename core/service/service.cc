@@ -13,7 +13,7 @@ Service::Service(const Config& config, const node::NodeConfig& node_config,
     : start_time_(node_config.hello_interval * (node_config.listen_intervals + 1) +
                   node_config.raft.election_timeout_max * kStartElections),
       plan_(node_config.store.memory_limit),
-      results_(environment.clock, plan_.buffers() / 4 * 3),
+      results_(environment.clock, plan_),
       timers_(environment.clock),
       admission_(node_config.waiting_requests_max, config.stream_bytes),
       node_(environment.replica),
@@ -96,7 +96,6 @@ void Service::run() {
     phase_ = Phase::kServing;
   node_.run();
   timers_.run();
-  limit_results();
   report_pressure();
   if (!is_prepare_due()) return;
   is_prepared_ = true;
@@ -111,20 +110,17 @@ UnreadResults::Freed Service::freed() const {
 }
 
 // The node's heartbeats cause enough runs.
-void Service::limit_results() {
-  if (!results_.empty() && timers_.now() >= shed_at_) {
-    shed_at_ = timers_.now() + kShedInterval;
-    const node::MemoryUse use = context_.replica.memory();
-    const std::uint64_t room = plan_.store(use.keys) + plan_.compacted();
-    results_.shed(freed(), room - std::min(room, use.store() + use.snapshots), use.reads > 0);
-  }
-}
-
 void Service::report_pressure() {
   constexpr Duration kInterval = Duration::milliseconds(250);
   constexpr std::uint64_t kPrecision = std::uint64_t{4} << 20;
   const auto measure = context_.config.measure_fragmentation;
-  node::MemoryPressure current{results_.is_full(), pressure_.fragmentation};
+  node::MemoryPressure current = results_.empty() ? node::MemoryPressure() : pressure_;
+  if (!results_.empty() && timers_.now() >= shed_at_ && context_.replica.store()) {
+    shed_at_ = timers_.now() + kShedInterval;
+    current = results_.limit(freed(), context_.replica.store()->keys(), context_.replica.memory());
+  }
+  current.has_unread_replies = results_.is_full();
+  current.fragmentation = pressure_.fragmentation;
   if (measure != nullptr && timers_.now() >= measure_at_ && context_.replica.store()) {
     measure_at_ = timers_.now() + kInterval;
     current.fragmentation = measure() / kPrecision * kPrecision;

@@ -71,7 +71,6 @@ class Service {
  private:
   std::shared_ptr<Handler> find(CallId id) const;
   bool is_prepare_due() const;
-  void limit_results();
   void report_pressure();
 
   const Duration start_time_;

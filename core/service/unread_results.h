@@ -1,12 +1,15 @@
 // Accounts for the long results that transports still send, such as lists. A result shares its
-// records with the store, so they count only when the store may have freed them. When memory is
-// short, the results of clients that do not read are dropped, and then long reads wait. Service
-// owns it.
+// records with the store, and **pins** those that the store frees meanwhile. When memory is short,
+// the results of stalled clients are dropped. For steady ones (core/node/steady.h), long reads and
+// writes wait instead. Service owns it.
 #pragma once
 
 #include <list>
 
+#include "core/base/memory_plan.h"
 #include "core/node/environment.h"
+#include "core/node/memory_use.h"
+#include "core/store/table.h"
 
 namespace vesper::service {
 
@@ -22,7 +25,8 @@ class UnreadResults {
   // A transport derives from it.
   class Result {
    public:
-    Result(UnreadResults& all, const Freed& freed);
+    // `outcome`: has its records until they are sent; null if they are elsewhere.
+    Result(UnreadResults& all, const Freed& freed, std::shared_ptr<const kv::Outcome> outcome);
     virtual ~Result() { leave(); }
     Result(const Result&) = delete;
     Result& operator=(const Result&) = delete;
@@ -36,32 +40,52 @@ class UnreadResults {
 
    private:
     friend class UnreadResults;
+    // Looks up each record in the store. Otherwise writes of other keys would count as pinned.
+    struct Audit {
+      std::uint64_t freed = 0;  // Freed::bytes when it began
+      std::uint64_t pinned = 0;
+      std::size_t part = 0;
+      std::size_t record = 0;
+    };
+
+    void audit(const kv::Table& table, kv::Work& work);
+    bool has_outlived_store(const Freed& now) const {
+      return now.is_all || now.restored != freed_.restored;
+    }
     void leave();
 
     UnreadResults& all_;
     std::optional<std::list<Result*>::iterator> place_;
     const Freed freed_;
+    std::shared_ptr<const kv::Outcome> outcome_;
+    const bool is_of_write_;  // so its client cannot ask for it again
+    Audit audited_{freed_.bytes};
+    std::optional<Audit> audit_;  // in progress
     std::uint64_t own_ = 0;
     std::uint64_t shared_ = 0;
     Instant read_at_;
   };
 
-  UnreadResults(const node::Clock& clock, std::uint64_t bytes_max)
-      : clock_(clock), bytes_max_(bytes_max) {}
+  UnreadResults(const node::Clock& clock, const MemoryPlan& plan) : clock_(clock), plan_(plan) {}
 
   bool empty() const { return results_.empty(); }
   // Long reads have to wait.
-  bool is_full() const { return own_ > bytes_max_; }
+  bool is_full() const { return own_ > share_; }
   std::uint64_t memory(const Freed& now) const { return own_ + pinned(now); }
-  // `spare`: memory that the store does not use. Clients that read may have it, but they must not
-  // delay other reads for long.
-  void shed(const Freed& now, std::uint64_t spare, bool do_reads_wait = false);
+  // Drops what it has to. Returns what the node must know of the rest, without the fragmentation.
+  node::MemoryPressure limit(const Freed& now, const kv::Table& table, const node::MemoryUse& use);
 
  private:
   std::uint64_t pinned(const Freed& now) const;
+  bool has_long_ones(const kv::Table& table) const;
+  void audit(const Freed& now, const kv::Table& table);
+  void drop_stalled(bool do_reads_wait);
+  void drop_surplus(const Freed& now, const node::MemoryUse& use);
+  static void drop(Result& result);
 
   const node::Clock& clock_;
-  const std::uint64_t bytes_max_;
+  const MemoryPlan plan_;
+  const std::uint64_t share_ = plan_.buffers() / 4 * 3;
   Instant had_room_at_;         // when it last delayed no read
   std::list<Result*> results_;  // oldest first
   std::uint64_t own_ = 0;

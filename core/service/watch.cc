@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 
+#include "core/node/steady.h"
 #include "core/service/handlers.h"
 #include "core/service/stream_handler.h"
 
@@ -138,8 +139,11 @@ class WatchHandler final : public StreamHandler {
 
   // --- From the node ---
 
+  // A poll lets the node free the history of the earlier events, so none may still be a position.
   void poll() {
-    if (unsent() > context_.config.unsent_bytes) return when_written([this] { poll(); });
+    if (unsent() > (unread_.empty() ? context_.config.unsent_bytes : 0)) return await_client();
+    unread_.clear();
+    client_check_.cancel();
     if (std::exchange(is_polling_, true)) return;
     ask<node::Polled>(node::Poll{stream()}, [this](const node::Polled& news) {
       VESPER_CHECK(is_polling_);
@@ -148,6 +152,30 @@ class WatchHandler final : public StreamHandler {
       for (const node::Delivery& delivery : news->deliveries) deliver(news, delivery);
       if (news->progress != 0) on_progress(news->progress);
       poll();
+    });
+  }
+
+  void await_client() {
+    when_written([this] { poll(); });
+    if (client_check_.is_pending()) return;
+    unsent_before_ = unsent();
+    progress_ = 0;
+    check_client_later();
+  }
+
+  void check_client_later() {
+    client_check_.set(node::kStallTime / 6, [this] {
+      if (is_over()) return;
+      std::uint64_t within_messages = 0;
+      for (const auto& each : unread_) within_messages += each->take_progress();
+      progress_ += std::max<std::uint64_t>(within_messages,
+                                           unsent_before_ - std::min(unsent_before_, unsent()));
+      unsent_before_ = unsent();
+      if (progress_ >= 2 * context_.config.unsent_bytes) {
+        progress_ = 0;
+        tell(node::StillReading{stream()});
+      }
+      check_client_later();
     });
   }
 
@@ -170,6 +198,7 @@ class WatchHandler final : public StreamHandler {
       if (!unread && (!rest.empty() || size.bytes > context_.config.short_event_bytes)) {
         unread = std::make_shared<UnreadEvents>(store()->keys(), watcher.interest, delivery.events,
                                                 context_.event_cache);
+        unread_.push_back(unread);
       }
       const bool is_fragment = watcher.takes_fragments && !rest.empty();  // clients join them
       const kv::Revision reached =
@@ -233,6 +262,11 @@ class WatchHandler final : public StreamHandler {
   Timers::Timer history_check_{context_.timers};
   kv::Revision at_risk_ = 0;             // earlier revisions may soon be compacted
   kv::Revision least_told_ = INT64_MAX;  // every watcher has heard of this revision
+  // While it waits for its client.
+  Timers::Timer client_check_{context_.timers};
+  std::vector<std::shared_ptr<UnreadEvents>> unread_;
+  std::size_t unsent_before_ = 0;  // at the last check
+  std::uint64_t progress_ = 0;     // in bytes, since the node was last told
   node::WatchId next_id_ = 0;
   std::size_t memory_ = 0;
   bool has_bad_token_ = false;

@@ -365,6 +365,8 @@ std::optional<Part> Execution::take(const Delete& erase, Store& store, Work& wor
     }
   }
   const Table& keys = store.keys();
+  if (!needs_only_count && !erase.keys.end.empty() && scan_.count == 0)
+    scan_.records.reserve(static_cast<std::size_t>(keys.count(erase.keys)));
   const bool is_over = scan(keys, erase.keys, keys.newest(), work, [&](KeyTree::Place place) {
     const Record& record = place.get()->newest();
     if (!place.get()->is_live()) return true;

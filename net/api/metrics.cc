@@ -165,9 +165,10 @@ void add_memory_metrics(const MemoryReport& memory, MetricsText& to) {
     to.sample("", fmt::format(R"(account="{}")", name), bytes);
 }
 
-void add_store_metrics(const kv::Store& store, std::uint64_t limit, MetricsText& to) {
-  to.number("etcd_server_quota_backend_bytes", limit, "The limit of the store's size.");
-  const std::uint64_t size = service::database_size(store);
+void add_store_metrics(const kv::Store& store, service::StoreSizes sizes, MetricsText& to) {
+  to.number("etcd_server_quota_backend_bytes", sizes.database_max(),
+            "The limit of the store's size.");
+  const std::uint64_t size = sizes.database;
   to.number("etcd_mvcc_db_total_size_in_bytes", size, "The keys and their history.");
   to.number("etcd_mvcc_db_total_size_in_use_in_bytes", size,
             "The same: nothing needs defragmenting.");
@@ -217,7 +218,7 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
   add_node_metrics(runtime, to);
   add_peer_metrics(runtime, to);
   add_machine_metrics(runtime, to);
-  if (runtime.store()) add_store_metrics(*runtime.store(), service::database_quota(runtime), to);
+  if (runtime.store()) add_store_metrics(*runtime.store(), service::store_sizes(runtime), to);
   add_memory_metrics(memory, to);
   to.number("vesper_connections", connections, "Open connections from clients and other nodes.");
   add_call_metrics(calls, to);

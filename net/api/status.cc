@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "core/base/version.h"
+#include "core/service/health.h"
 #include "net/json/json.h"
 #include "net/runtime.h"
 
@@ -38,7 +39,7 @@ void add_machine(const Runtime& runtime, JsonObject& json) {
   const Vitals::Period minute = vitals.period(std::min<std::size_t>(60, vitals.seconds()));
   json.add("time_ms", duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count());
   json.add("disk_free", free_bytes(runtime.data_directory()));
-  json.add("store_limit", runtime.memory().keys_max);
+  json.add("store_limit", service::store_sizes(runtime).keys_max);
   json.object("last_minute").add("syncs", minute.syncs.all());
   json.add("sync_median_ms", with_decimals(minute.syncs.quantile_ms(0.5), 2));
   json.add("leaders", minute.leaders).end();
@@ -95,7 +96,8 @@ HttpReply status_reply(const StatusFacts& facts) {
   json.add("checks", view.checks).add("differences", view.differences);
   if (const kv::Store* store = facts.runtime.store()) {
     json.add("revision", store->keys().revision()).add("compacted", store->keys().compacted());
-    json.add("store_size", store->memory()).add("history_size", store->keys().history_memory());
+    json.add("store_size", service::store_sizes(facts.runtime).keys)
+        .add("history_size", store->keys().history_memory());
     json.add("auth", store->users().is_enabled());
   }
   const node::Versions versions = facts.runtime.versions();

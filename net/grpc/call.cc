@@ -153,6 +153,16 @@ void GrpcCall::on_input_end() {
 
 // --- Replies ---
 
+namespace {
+
+// Not "too many requests", which promises that a write has had no effect.
+GrpcError reply_dropped() {
+  return {GrpcCode::kUnavailable,
+          "etcdserver: the request was executed, but this member has no memory for its reply"};
+}
+
+}  // namespace
+
 bool GrpcCall::takes_answer() const {
   VESPER_CHECK(state_ == State::kWaiting || state_ == State::kOver);
   return state_ == State::kWaiting;
@@ -178,7 +188,7 @@ void GrpcCall::fail(const GrpcError& error) {
 // False: there is no room, and the call is over.
 bool GrpcCall::hold_reply() {
   if (output_.count()) return true;
-  send_error(timed_out());  // not "too many requests": a write has taken effect
+  send_error(reply_dropped());
   return false;
 }
 
@@ -186,7 +196,7 @@ void GrpcCall::measure() {
   if (stream_) context_.framer.resume(id_);
   if (state_ != State::kMeasuring) return;
   LongReply& rest = *output_.rest();
-  if (rest.is_lost()) return send_error(timed_out());
+  if (rest.is_lost()) return send_error(reply_dropped());
   const bool is_measured = rest.measure();
   if (!hold_reply()) return;
   if (!is_measured) return context_.measuring.push_back(id_);

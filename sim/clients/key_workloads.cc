@@ -85,6 +85,42 @@ class WatcherWorkload final : public Workload {
   std::vector<std::uint64_t> watchers_;
 };
 
+// Writes, lists and deletes the keys that it watches. It reads a window of events a few times a
+// second, and seldom stalls.
+class SlowReaderWorkload final : public Workload {
+  using Workload::Workload;
+
+  void step() override {
+    if (watcher_ == 0) pause();
+    if (!stream_.has(watcher_)) {
+      watcher_ = stream_.add({.key = std::string(kKeys.key),
+                              .end = std::string(kKeys.end),
+                              .interest = {.wants_previous = !one_in(4)},
+                              .takes_fragments = true});
+    }
+    step_later();
+    if (is_waiting_) return;
+    const std::string key = std::string(kKeys.key) + std::to_string(below(48));
+    const std::string value = unique_value(cluster_) + std::string(500, '.');
+    kv::Operation operation{kv::Put{key, value}};
+    if (one_in(30)) operation = {kv::Range{kKeys}};
+    if (one_in(80)) operation = {kv::Delete{kKeys, one_in(2)}};
+    is_waiting_ =
+        call(service::Execute(operation), [this](const Response&) { is_waiting_ = false; }) != 0;
+  }
+
+  void pause() {
+    const Duration time = one_in(150) ? up_to(15'000) : up_to(300);
+    client_.stop_reading(stream_.call(), time);
+    client_.after(time + Duration::microseconds(1), [this] { pause(); });
+  }
+
+  static constexpr kv::KeyRange kKeys{"s/slow/", "s/slow0"};
+  WatchStream stream_{client_, false};
+  std::uint64_t watcher_ = 0;
+  bool is_waiting_ = false;
+};
+
 // Like Kubernetes: compacts up to the revision that it saw one interval ago.
 class CompactorWorkload final : public Workload {
   using Workload::Workload;
@@ -108,6 +144,10 @@ std::unique_ptr<Workload> make_writer(Client& client, Noticeboard& board) {
 
 std::unique_ptr<Workload> make_watcher(Client& client, Noticeboard& board) {
   return std::make_unique<WatcherWorkload>(client, board);
+}
+
+std::unique_ptr<Workload> make_slow_reader(Client& client, Noticeboard& board) {
+  return std::make_unique<SlowReaderWorkload>(client, board);
 }
 
 std::unique_ptr<Workload> make_compactor(Client& client, Noticeboard& board) {

@@ -101,6 +101,7 @@ class Workload {
 // key_workloads.cc
 std::unique_ptr<Workload> make_writer(Client& client, Noticeboard& board);
 std::unique_ptr<Workload> make_watcher(Client& client, Noticeboard& board);
+std::unique_ptr<Workload> make_slow_reader(Client& client, Noticeboard& board);
 std::unique_ptr<Workload> make_compactor(Client& client, Noticeboard& board);
 // lease_workloads.cc
 std::unique_ptr<Workload> make_lease_holder(Client& client, Noticeboard& board);

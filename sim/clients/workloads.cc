@@ -13,6 +13,7 @@ Workloads::Workloads(Cluster& cluster, std::uint32_t spares)
   add("candidate", make_candidate, 400, spec.candidates.value(), 10);
   add("operator", make_operator, 500, spec.operators.value(), 60);
   add("compactor", make_compactor, 600, spec.compact_every.value() > Duration() ? 1 : 0, 100);
+  add("slow reader", make_slow_reader, 900, spec.slow_readers.value(), 100);
   if (!spec.users) return;
   // It has no faults, and a certificate: nobody could repair its password.
   processes_.push_back(

@@ -73,7 +73,8 @@ bool is_nearly_full(const WorldConfig& config, const StoreModel& model) {
   constexpr std::uint64_t kKeyBytes = 64;  // also covers the numbers that make a short value unique
   return std::ranges::any_of(config.clients, [&](const ClientsSpec& clients) {
     return model.memory() + kv::kRecordOverhead + kKeyBytes + clients.value_bytes.value() >
-           config.node.store.memory_max;
+           std::min(config.node.store.memory_max,
+                    config.node.store.quota == 0 ? UINT64_MAX : config.node.store.quota);
   });
 }
 

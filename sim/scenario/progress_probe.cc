@@ -22,7 +22,8 @@ std::uint64_t applied_by_all(const World& world) {
 // The probe's put may be refused then. The model of the store judges each refusal.
 bool is_over_quota(const node::Node& leader) {
   return leader.machine()->store().memory() + 2 * kv::kRecordOverhead >
-         leader.config().store.memory_max;
+         (leader.config().store.quota != 0 ? leader.memory().keys_max
+                                           : leader.config().store.memory_max);
 }
 
 // From version 3 on the leader must have the profile that the node was started with; before, none.

@@ -275,6 +275,8 @@ void draw_store_limits(RandomStream draws, Scenario& scenario) {
   if (draws.chance_ppm(90'000)) {
     store.bytes_max = first.keys.value() * (first.value_bytes.value() + kv::kRecordOverhead) +
                       draws.between(500, 3'000);
+    if (draws.chance_ppm(400'000))
+      store.quota = std::exchange(store.bytes_max, StoreSpec().bytes_max);
   } else if (scenario.cluster.snapshot_entries == ClusterSpec().snapshot_entries &&
              store.slice_keys.value() >= limits::kSliceKeys && first.value_bytes.value() <= 64 &&
              draws.chance_ppm(150'000)) {

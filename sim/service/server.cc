@@ -67,7 +67,8 @@ void Server::on_start() {
   service_.emplace(config, of_node,
                    service::Environment{world_.clock(id_), *this, crypto_, *this, *this, *this});
   if (const std::uint64_t limit = of_node.store.memory_limit)
-    lists_.emplace(*service_, MemoryPlan(limit), world_.clock(id_));
+    lists_.emplace(*service_, static_cast<const service::Replica&>(*this), MemoryPlan(limit),
+                   world_.clock(id_));
   cluster_.observer().on_start(id_);
   service_->start();
 }
@@ -87,19 +88,28 @@ void Server::on_answer(RequestId id, const node::Answer& answer) {
   if (!service_) return;
   cluster_.observer().on_answer(id_, id, answer);
   const auto* called = std::get_if<node::Called>(&answer);
-  if (called != nullptr && lists_) send_slowly(id, *called->outcome);
+  if (called != nullptr && lists_) send_slowly(id, called->outcome);
   service_->on_answer(id, answer);
 }
 
-void Server::send_slowly(RequestId id, const kv::Outcome& outcome) {
-  std::uint64_t records = 0;
-  for (const auto& part : outcome.parts) {
-    if (const auto* list = std::get_if<kv::Ranged>(&part)) records += list->records.size();
+void Server::send_slowly(RequestId id, const std::shared_ptr<const kv::Outcome>& outcome) {
+  // Without slow readers, far more than its size, so that a few records fill the share.
+  const bool has_slow_readers = cluster_.spec.slow_readers.value() > 0;
+  const std::uint64_t own = has_slow_readers ? kv::kReferenceBytes : 1024;
+  UnsentLists::Sizes sizes;
+  const auto count = [&](const std::vector<kv::Record>& records) {
+    for (const kv::Record& each : records) sizes = {sizes.own + own, sizes.shared + each.memory()};
+  };
+  for (const auto& part : outcome->parts) {
+    if (const auto* list = std::get_if<kv::Ranged>(&part)) count(list->records);
+    if (const auto* deleted = std::get_if<kv::Deleted>(&part)) count(deleted->previous);
   }
-  if (records < 2) return;
-  lists_->add(id, records * 1024);  // far more than their size, so that a few fill the share
-  post(draws_.between(Duration(), Duration::seconds(2)),
-       [this, id](service::Service&) { lists_->remove(id); });
+  if (sizes.own < 2 * own) return;
+  lists_->add(id, outcome, sizes);
+  const Duration time = draws_.between(Duration(), Duration::seconds(has_slow_readers ? 6 : 2));
+  if (has_slow_readers && draws_.below(4) != 0)
+    post(time / 2, [this, id](service::Service&) { lists_->read(id); });
+  post(time, [this, id](service::Service&) { lists_->remove(id); });
 }
 
 void Server::after_turn() {

@@ -58,7 +58,7 @@ class Server final : public Frontend,
   void begin(const std::string& password, const std::string& salt) override;
 
   void fragment_later();
-  void send_slowly(RequestId id, const kv::Outcome& outcome);
+  void send_slowly(RequestId id, const std::shared_ptr<const kv::Outcome>& outcome);
   void stop(bool is_graceful);
 
   Cluster& cluster_;

@@ -1,10 +1,11 @@
 // The memory of the lists that a transport would still be sending to slow clients. It counts among
-// the service's unread results, so long reads wait and lists are dropped. Only the memory is
-// modelled: the client gets its reply all the same. Server owns it.
+// the service's unread results, so long reads and writes wait, and lists are dropped. Only the
+// memory is modelled: the client gets its reply all the same. Server owns it.
 #pragma once
 
 #include <map>
 
+#include "core/node/steady.h"
 #include "core/service/service.h"
 
 namespace vesper::sim {
@@ -12,59 +13,84 @@ namespace vesper::sim {
 class UnsentLists {
  public:
   // Requires: the service outlives this.
-  UnsentLists(service::Service& service, const MemoryPlan& plan, const node::Clock& clock)
-      : service_(service), clock_(clock), share_(plan.buffers() / 4 * 3) {}
+  UnsentLists(service::Service& service, const service::Replica& replica, const MemoryPlan& plan,
+              const node::Clock& clock)
+      : service_(service), replica_(replica), clock_(clock), share_(plan.buffers() / 4 * 3) {}
 
-  void add(RequestId id, std::uint64_t bytes) {
-    lists_.try_emplace(id, *this, bytes);
-    check_account();
+  struct Sizes {
+    std::uint64_t own = 0;
+    std::uint64_t shared = 0;
+  };
+  void add(RequestId id, std::shared_ptr<const kv::Outcome> outcome, Sizes sizes) {
+    lists_.try_emplace(id, *this, std::move(outcome), sizes);
+    on_change();
+  }
+  // Its client makes progress.
+  void read(RequestId id) {
+    if (List& list = lists_.at(id); list.outcome) list.read();
+    on_change();
   }
   void remove(RequestId id) {
     lists_.erase(id);
-    check_account();
+    on_change();
   }
   // While the share is full, the node knows it, and no stalled list stays.
   void check_after_run(node::MemoryPressure reported) const {
     constexpr Duration kDelay = Duration::milliseconds(10);
     VESPER_CHECK(reported.has_unread_replies == service_.results().is_full());
-    if (!reported.has_unread_replies || clock_.now() - changed_at_ <= kDelay) return;
+    VESPER_CHECK(reported.pinned == 0 || !lists_.empty());
+    if (!reported.has_unread_replies && reported.pinned == 0) return;
     for (const auto& [id, list] : lists_)
-      VESPER_CHECK(list.bytes == 0 || clock_.now() < list.stalls_at + kDelay);
+      VESPER_CHECK(!list.outcome || clock_.now() < list.read_at + node::kStallTime + kDelay);
   }
 
  private:
-  // Holds an encoded copy of its records, and shares the records with the store.
   struct List final : service::UnreadResults::Result {
-    List(UnsentLists& owner, std::uint64_t size)
-        : Result(owner.service_.results(), owner.service_.freed()), all(owner), bytes(size) {
-      on_progress(bytes, bytes);
+    List(UnsentLists& owner, std::shared_ptr<const kv::Outcome> result, Sizes of_result)
+        : Result(owner.service_.results(), owner.service_.freed(), result),
+          all(owner),
+          outcome(std::move(result)),
+          sizes(of_result) {
+      read();
+    }
+    void read() {
+      on_progress(sizes.own, sizes.shared);
+      read_at = all.clock_.now();
     }
     void drop() override {
-      VESPER_CHECK(2 * all.bytes_at_last_change_ > all.share_);
-      VESPER_CHECK(all.bytes_at_last_change_ > all.share_ || all.clock_.now() >= stalls_at);
-      bytes = 0;
+      const node::MemoryUse use = all.replica_.memory();
+      const service::UnreadResults::Freed freed = all.service_.freed();
+      const bool has_stalled = all.clock_.now() - read_at >= node::kStallTime;
+      const bool is_store_replaced =
+          use.snapshots > all.share_ || freed.is_all || freed.restored != restored;
+      VESPER_CHECK(all.held_.own + all.held_.shared > all.share_);
+      VESPER_CHECK(has_stalled || is_store_replaced || all.held_.own > all.share_ ||
+                   use.shortage == node::Shortage::kLasting);
+      outcome.reset();
+      sizes = {};
     }
 
     UnsentLists& all;
-    std::uint64_t bytes;
-    const Instant stalls_at = all.clock_.now() + Duration::seconds(1);
+    std::shared_ptr<const kv::Outcome> outcome;  // null: it is dropped
+    Sizes sizes;
+    Instant read_at;
+    const std::uint64_t restored = all.service_.freed().restored;
   };
 
-  void check_account() {
-    std::uint64_t held = 0;
-    for (const auto& [id, list] : lists_) held += list.bytes;
+  void on_change() {
+    held_ = {};
+    for (const auto& [id, list] : lists_)
+      held_ = {held_.own + list.sizes.own, held_.shared + list.sizes.shared};
     const std::uint64_t counted = service_.results().memory(service_.freed());
-    VESPER_CHECK(held <= counted && counted <= 2 * held);
-    VESPER_CHECK(service_.results().is_full() == (held > share_));
-    bytes_at_last_change_ = held;
-    changed_at_ = clock_.now();
+    VESPER_CHECK(held_.own <= counted && counted <= held_.own + held_.shared);
+    VESPER_CHECK(service_.results().is_full() == (held_.own > share_));
   }
 
   service::Service& service_;
+  const service::Replica& replica_;
   const node::Clock& clock_;
   const std::uint64_t share_;
-  Instant changed_at_;
-  std::uint64_t bytes_at_last_change_ = 0;
+  Sizes held_;  // at the last change
   std::map<RequestId, List> lists_;
 };
 

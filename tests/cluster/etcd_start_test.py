@@ -235,6 +235,29 @@ def no_empty_store_is_founded_inside_a_data_directory(programs):
         cluster.serve("--data-dir", data + "/")
 
 
+def the_quota_bounds_keys_and_history_and_counts_less_than_etcd(programs):
+    with Deployment(programs) as cluster:
+        def post(path, body):
+            return json.loads(ask(cluster.addresses[0], "POST", "/v3/" + path, body).body)
+
+        def put_hundred(first):
+            keys = [base64.b64encode(b"%08d" % number).decode() for number in range(first, first + 100)]
+            return post("kv/txn", {"success": [{"request_put": {"key": key}} for key in keys]})
+
+        def share():
+            status = post("maintenance/status", {})
+            return int(status["dbSize"]) / int(status["dbSizeQuota"])
+        cluster.launch(0, [*cluster.words(), "--quota-backend-bytes=100000"])
+        cluster.wait_ready(0)
+        check(all("header" in put_hundred(100 * (i % 20)) for i in range(33)), "2,000 keys need more in etcd")
+        check_equal(cluster.status(0)["compacted"], 0, "the compacted revision, while there is room")
+        check(all("header" in put_hundred(0) for _ in range(50)), "overwrites go on")
+        wait_until(lambda: int(post("maintenance/status", {})["dbSize"]) < 100_100, "the history is compacted")
+        check(share() < 0.8, "an alert for history")
+        check("database space exceeded" in str([put_hundred(100 * i) for i in range(20, 36)]), "growth is refused")
+        check(share() > 0.8, "no alert for a full store")
+
+
 def a_size_beyond_its_share_of_memory_gets_a_warning(programs):
     with Deployment(programs) as cluster:
         for more in ("--history-size=off", "--max-store-size=8 --history-size=5", "--quota-backend-bytes=8589934592",
@@ -581,4 +604,5 @@ if __name__ == "__main__":
         ordinary_requests_are_served_over_http2,
         one_connection_of_a_proxy_carries_grpc_and_other_requests,
         use_does_not_renew_a_jwt,
+        the_quota_bounds_keys_and_history_and_counts_less_than_etcd,
     ])

@@ -2,6 +2,7 @@
 """Nodes with little memory. tests/compare/memory runs them under a real cap, and for longer."""
 
 import base64
+import concurrent.futures
 import contextlib
 import copy
 import http.client
@@ -159,6 +160,44 @@ def a_stalled_list_does_not_keep_compacted_values(programs):
         check_equal(stalled.read(1), None, "the rest of a dropped list")
 
 
+def read_beside_overwrites(client, reader):
+    """The writes replace all 8 MB of the store three times."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        message = pool.submit(reader.read, 1, pause=0.05)
+        for _ in range(3):
+            fill(client, 80, 100_000)
+        check(message.result(), "the reader is dropped")
+        return message.result()
+
+
+def writes_wait_for_a_steady_list_and_for_the_values_of_a_delete(programs):
+    with started(programs, 1, *SMALL) as (cluster, node):
+        client = Client(cluster, node)
+        for method, request, records in (
+                ("KV/Range", pb.RangeRequest(**ALL), lambda got: pb.RangeResponse.FromString(got).kvs),
+                ("KV/DeleteRange", pb.DeleteRangeRequest(**ALL, prev_kv=True),
+                 lambda got: pb.DeleteRangeResponse.FromString(got).prev_kvs)):
+            values = fill(client, 80, 100_000)
+            reply = read_beside_overwrites(client, Stalled(client.address, method, request.SerializeToString()))
+            check([each.value for each in records(reply)] == values, method)
+
+
+def a_steady_watcher_at_a_follower_gets_all_of_a_large_delete(programs):
+    with started(programs, 3, *SMALL) as (cluster, leader):
+        client, follower = Client(cluster, leader), Client(cluster, (leader + 1) % 3)
+        values = fill(client, 80, 100_000)
+        follower.range(b"079")
+        watcher = Stalled(follower.address, "Watch/Watch", WATCH_ALL)
+        watcher.read(1)
+        client.kv.DeleteRange(pb.DeleteRangeRequest(**ALL))
+        events = list(pb.WatchResponse.FromString(read_beside_overwrites(client, watcher)).events)
+        check([each.prev_kv.value for each in events] == values, "the deleted values")
+        while len(events) < 4 * 80:
+            reply = pb.WatchResponse.FromString(watcher.read(1))
+            check(not reply.canceled, "the later events are compacted")
+            events += reply.events
+
+
 def waiting_replies_keep_no_copy_of_a_long_key(programs):
     with started(programs, 1) as (cluster, node):
         client = Client(cluster, node)
@@ -263,4 +302,6 @@ main([the_limit_comes_from_the_option_or_from_the_system, the_smallest_voter_lim
       a_follower_refuses_a_snapshot_until_it_fits, waiting_replies_keep_no_copy_of_a_long_key,
       fragmentation_lowers_the_limit, a_node_restarts_after_a_snapshot_under_a_ulimit,
       gaps_that_longer_values_cannot_use_do_not_exhaust_a_ulimit, a_small_ulimit_gets_a_warning,
+      writes_wait_for_a_steady_list_and_for_the_values_of_a_delete,
+      a_steady_watcher_at_a_follower_gets_all_of_a_large_delete,
       stalled_watchers_keep_only_their_positions, a_stalled_list_does_not_keep_compacted_values], calm=True)

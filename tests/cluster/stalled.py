@@ -5,6 +5,7 @@ import contextlib
 import select
 import socket
 import struct
+import time
 
 import h2.connection
 import h2.events
@@ -47,14 +48,16 @@ class Stalled:
             while select.select([self.socket], [], [], 0)[0]:
                 self.receive()
 
-    def read(self, stream: int) -> bytes | None:
-        """Reads on. Returns the next message, or None if the call ends first."""
+    def read(self, stream: int, pause: float = 0) -> bytes | None:
+        """Reads on, with a pause for each 100 KB. Returns the next message, or None if the call ends first."""
         check(stream in self.streams, "there is no such call")
         data = self.data[stream]
         while len(data) < (end := 5 + int.from_bytes(data[1:5], "big")):
             if stream in self.ended:
                 return None
-            self.h2.increment_flow_control_window(100_001, stream)
+            if not pause or self.h2.remote_flow_control_window(stream) == 0:
+                time.sleep(pause)
+                self.h2.increment_flow_control_window(100_001, stream)
             self.receive()
         message = bytes(data[5:end])
         del data[:end]

@@ -5,6 +5,7 @@
 
 #include "apps/vesperd/memory_limit.h"
 #include "core/base/memory_plan.h"
+#include "core/node/steady.h"
 #include "core/service/unread_events.h"
 #include "core/service/unread_results.h"
 #include "tests/net/temporary_directory.h"
@@ -73,6 +74,13 @@ TEST_CASE_FIXTURE(ThreeVersions, "a deletion makes no second copy of its key") {
     CHECK(listed.is_tombstone());
     CHECK(listed.encoded().data() == table.tree().find("k").get()->newest().encoded().data());
   }
+  SUBCASE("when a watcher reads it") {
+    kv::ChangeReader reader(5);
+    reader.run(table, {{"k", {}}}, work);
+    CHECK(reader.take_events().at(0).key().data() == table.get("k", 4)->key().data());
+    CHECK(table.tombstone_memory(5) == 97);
+    CHECK(table.tombstone_memory(4) == 0);
+  }
   SUBCASE("when it is loaded from a snapshot") {
     std::vector<std::byte> bytes;
     table.begin_capture();
@@ -106,43 +114,88 @@ TEST_CASE_FIXTURE(ThreeVersions, "only cached events outlast a compaction") {
 }
 
 struct List final : UnreadResults::Result {
-  explicit List(UnreadResults& all) : Result(all, {}) { read(); }
-  void read() { on_progress(10, 5000); }
+  List(UnreadResults& all, std::shared_ptr<kv::Outcome> outcome, std::uint64_t own_bytes = 0)
+      : Result(all, {}, std::move(outcome)), own(own_bytes) {
+    read();
+  }
+  void read() { on_progress(own, 10'000); }
   void drop() override { is_dropped = true; }
+  const std::uint64_t own;
   bool is_dropped = false;
 };
 
-struct SetClock : node::Clock {
+// Results have a share of 1,050 bytes. The outcome has the key "a", and each record counts 10,000.
+struct Results : node::Clock {
+  Results() {
+    put("a");
+    outcome->parts.emplace_back(kv::Ranged{.records = {*table.get("a", 2)}});
+  }
   Instant now() const override { return time; }
+  void put(std::string_view key) {
+    const kv::Revision at = table.revision() + 1;
+    table.add(table.tree().find(key),
+              kv::Record({key, std::string(9903, 'v'), kv::Form::kText, 2, at, 1}));
+    table.commit();
+    table.compact(at);
+    kv::Work work = kv::Work::unlimited();
+    table.free(INT64_MAX, work);
+  }
+  node::MemoryPressure limit(node::MemoryUse use = {}, std::uint64_t restored = 0) {
+    return all.limit({.restored = restored, .bytes = table.freed_memory()}, table, use);
+  }
+
   Instant time;
+  kv::Table table;
+  std::shared_ptr<kv::Outcome> outcome = std::make_shared<kv::Outcome>();
+  UnreadResults all{*this, MemoryPlan(25'600)};
 };
 
-TEST_CASE_FIXTURE(SetClock, "results count what the store has freed, and stalled ones go first") {
-  UnreadResults all(*this, 100);
-  List reading(all);
-  List stalled(all);
-  time = time + Duration::seconds(2);
-  reading.read();
-  CHECK(all.memory({.bytes = 80}) == 100);
-  CHECK(all.memory({.restored = 1}) == 10'020);
-  all.shed({.bytes = 80}, 0);
+TEST_CASE_FIXTURE(Results, "a result pins only its own records") {
+  const List list(all, outcome);
+  for (int i = 0; i < 5; ++i) put("b");
+  CHECK(limit().pinned == 0);
+  put("a");
+  CHECK(limit().pinned > 8800);
+}
+
+TEST_CASE_FIXTURE(Results, "a stalled result is dropped, and writes wait for a steady one") {
+  List steady(all, outcome);
+  List stalled(all, outcome);
+  time = time + node::kStallTime;
+  steady.read();
+  limit();
   CHECK(!stalled.is_dropped);
-  all.shed({.bytes = 1000}, 1000);
+  put("a");
+  CHECK(limit({.shortage = node::Shortage::kBrief}).pinned > 8800);
   CHECK(stalled.is_dropped);
-  CHECK(!reading.is_dropped);
-  all.shed({.bytes = 1000}, 0);
-  CHECK(reading.is_dropped);
+  CHECK(!steady.is_dropped);
+  SUBCASE("but not for ever") {
+    limit({.shortage = node::Shortage::kLasting});
+  }
+  SUBCASE("but a leader's snapshot does not") {
+    limit({}, 1);
+  }
+  CHECK(steady.is_dropped);
   CHECK(all.memory({}) == 0);
 }
 
-TEST_CASE_FIXTURE(SetClock, "a slow reader delays other long reads only for a while") {
-  UnreadResults all(*this, 9);
-  List slow(all);
-  for (int second = 1; second <= 8; ++second) {
+TEST_CASE_FIXTURE(Results, "among too many results, that of a delete stays") {
+  const auto of_delete = std::make_shared<kv::Outcome>();
+  of_delete->parts.emplace_back(kv::Deleted());
+  List deleted(all, of_delete, 4000);
+  List list(all, outcome, 4000);
+  limit();
+  CHECK(!deleted.is_dropped);
+  CHECK(list.is_dropped);
+}
+
+TEST_CASE_FIXTURE(Results, "a slow reader delays other long reads for at most a minute") {
+  List slow(all, outcome, 1100);
+  for (int second = 1; second <= 65; ++second) {
     time = time + Duration::seconds(1);
     slow.read();
-    all.shed({}, 0, second > 5);
-    REQUIRE(slow.is_dropped == (second == 8));
+    limit({.reads = second > 5 ? 1U : 0U});
+    REQUIRE(slow.is_dropped == (second == 65));
   }
 }
 

@@ -150,7 +150,7 @@ Status adapt_history(const Values& values, node::StoreOptions& store) {
 Status adapt_limits(const Values& values, VesperdOptions& options) {
   node::StoreOptions& store = options.node.store;
   if (const std::int64_t quota = values.number("quota-backend-bytes"); quota > 0)
-    store.memory_max = std::min(static_cast<std::uint64_t>(quota), std::uint64_t{1} << 40);
+    store.quota = std::min(static_cast<std::uint64_t>(quota), std::uint64_t{1} << 40);
   const auto limit = [&](const char* name, std::uint64_t most, std::uint64_t& to) -> Status {
     if (values.number(name) < 0) return values.error(name, "must not be negative");
     const auto given = static_cast<std::uint64_t>(values.number(name));

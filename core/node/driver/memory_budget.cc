@@ -1,5 +1,6 @@
 #include "core/node/driver/memory_budget.h"
 
+#include "core/node/steady.h"
 #include "core/store/cost.h"
 
 namespace vesper::node {
@@ -26,7 +27,7 @@ std::uint64_t MemoryBudget::usable() const {
   const std::uint64_t limit = in_.options.memory_limit;
   const std::uint64_t planned = kPlannedBytes + limit / 32;
   const std::uint64_t uncounted =
-      fragmentation_ + kLeaseTimerBytes * in_.machine.store().lease_count();
+      pressure_.fragmentation + kLeaseTimerBytes * in_.machine.store().lease_count();
   return limit - std::min(std::max(uncounted, planned) - planned, limit / 4 * 3);
 }
 
@@ -92,25 +93,41 @@ bool MemoryBudget::reserve_copies(ByteView command, Index applied) {
   return true;
 }
 
+std::uint64_t MemoryBudget::unfreed() const {
+  return table().compacted_memory() + pressure_.pinned;
+}
+
 std::uint64_t MemoryBudget::excess() const {
   const std::uint64_t live = in_.machine.store().memory();
-  const std::uint64_t all = live + table().history_memory() + table().compacted_memory();
+  const std::uint64_t all = live + table().history_memory() + unfreed();
   return all - std::min(all, MemoryPlan(usable()).store(live));
 }
 
 bool MemoryBudget::is_tight() const {
-  return excess() > 0 &&
-         (table().compacted_memory() > 0 || table().compacted() < table().revision());
+  return excess() > 0 && (unfreed() > 0 || table().compacted() < table().revision());
 }
 
-bool MemoryBudget::awaits_freeing() const {
-  if (!is_tight()) return false;
-  if (table().compacted_memory() > 0 || in_.raft.is_leader()) return true;
-  return in_.machine.version() >= kVersion3 && in_.raft.configuration().is_voter(in_.raft.id());
+bool MemoryBudget::must_pause(ByteView command) const {
+  if (unfreed() == 0 || excess() <= MemoryPlan(usable()).buffers()) return false;
+  const Result<kv::Command> decoded = kv::decode_command(command);
+  if (!decoded.ok()) return false;
+  const auto* call = std::get_if<kv::DecodedCall>(&decoded.value());
+  return call ? kv::has_put(call->operation)
+              : std::holds_alternative<kv::PutCommand>(decoded.value());
 }
 
-bool MemoryBudget::must_pause() const {
-  return excess() > MemoryPlan(usable()).buffers() && table().compacted_memory() > 0;
+void MemoryBudget::note_shortage(Instant now) {
+  if (shortage_ == Shortage::kNone) short_since_ = now;
+  shortage_ = now - short_since_ < kBlockingTime ? Shortage::kBrief : Shortage::kLasting;
+  if (unfreed() == 0 || excess() == 0) shortage_ = Shortage::kNone;
+}
+
+// The tombstones of a large delete would copy its keys, while a reply still has its records.
+kv::Revision MemoryBudget::freeing_limit(kv::Revision kept) const {
+  if (!pressure_.has_long_replies) return kept;
+  kept = std::min(kept, table().compacted());
+  while (table().tombstone_memory(kept) > MemoryPlan(usable()).buffers()) --kept;
+  return kept;
 }
 
 MemoryUse MemoryBudget::use() const {
@@ -123,7 +140,9 @@ MemoryUse MemoryBudget::use() const {
           .history_max = history_max(),
           .keys = in_.machine.store().memory(),
           .history = table().history_memory(),
-          .compacted = table().compacted_memory()};
+          .compacted = table().compacted_memory(),
+          .replies = pressure_.pinned,
+          .shortage = shortage_};
 }
 
 }  // namespace vesper::node

@@ -26,7 +26,7 @@ class MemoryBudget {
   explicit MemoryBudget(const Inputs& inputs) : in_(inputs) {}
 
   void on_limit(NodeId from, MemoryLimit limit) { limits_[from] = limit.bytes; }
-  void on_fragmentation(std::uint64_t bytes) { fragmentation_ = bytes; }
+  void on_pressure(MemoryPressure pressure) { pressure_ = pressure; }
   void on_disk_room(SizeLimit room) { disk_ = room; }
   // Heartbeats cause enough turns.
   void run_turn(Instant now);
@@ -44,11 +44,14 @@ class MemoryBudget {
   // Old versions have used up the store's share, and some of them will be freed. Until then a
   // leader takes only the writes that make room.
   bool is_tight() const;
-  // And that is soon. A leader does not compact for the sake of a learner.
-  bool awaits_freeing() const;
-  // They have also used up the margin for writes in flight. Applying waits, for example for the end
-  // of the snapshot that keeps them.
-  bool must_pause() const;
+  // They have also used up the margin for writes in flight. A command with a put is not applied
+  // until the snapshot or the reader that keeps them has moved on.
+  bool must_pause(ByteView command) const;
+  // Call it in each turn, after freeing.
+  void note_shortage(Instant now);
+  Shortage shortage() const { return shortage_; }
+  // How far the store may free, if no reader needs more than `kept`.
+  kv::Revision freeing_limit(kv::Revision kept) const;
 
   // The limits, and the accounts of the store.
   MemoryUse use() const;
@@ -59,12 +62,15 @@ class MemoryBudget {
   std::uint64_t cluster_limit() const;
   std::uint64_t keys_within(std::uint64_t size) const;
   std::uint64_t history_within(std::uint64_t size) const;
+  std::uint64_t unfreed() const;
   std::uint64_t excess() const;
 
   const Inputs in_;
   const std::uint64_t quota_ = in_.options.quota == 0 ? SizeLimit::kNone : in_.options.quota;
   SizeLimit disk_;
-  std::uint64_t fragmentation_ = 0;
+  MemoryPressure pressure_;
+  Shortage shortage_ = Shortage::kNone;
+  Instant short_since_;
   std::map<NodeId, std::uint64_t> limits_;  // a member that is down keeps its last one
   std::uint64_t copies_ = 0;                // reserved bytes
   Index copies_until_;                      // the last of their entries

@@ -37,7 +37,7 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
 
 void StoreDriver::on_pressure(MemoryPressure pressure) {
   reads_.delay_long_reads(pressure.has_unread_replies);
-  budget_.on_fragmentation(pressure.fragmentation);
+  budget_.on_pressure(pressure);
 }
 
 // --- Frames ---
@@ -215,7 +215,7 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
       (replication_.is_snapshot_postponed() || !machine_.may_begin(entry.payload()))) {
     return false;
   }
-  if (!machine_.is_busy() && budget_.must_pause()) return false;
+  if (!machine_.is_busy() && budget_.must_pause(entry.payload())) return false;
   kv::Verdict verdict = kv::Verdict::kNone;
   if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
     const auto begun = machine_.begin(entry.index(), entry.shared_payload());
@@ -262,9 +262,9 @@ void StoreDriver::serve(Instant now) {
   next_slice_ = Instant::never();
   if (replication_.is_reloading()) return watches_.expire(now);
   // Watchers wait for the sweep, and the history is freed only after its readers have passed it.
-  const Urgency urgency = std::max({sweep(), answer_clients(now), free_history()});
+  const Urgency urgency = std::max({sweep(), answer_clients(now), free_history(now)});
   const bool may_apply = !unapplied_.empty() && !replication_.waits_for_disk() &&
-                         (machine_.is_busy() || !budget_.must_pause());
+                         (machine_.is_busy() || !budget_.must_pause(unapplied_.front().payload()));
   if (urgency == Urgency::kLeisure) next_slice_ = now + kFreeingPause;
   if (urgency == Urgency::kAtOnce || may_apply) next_slice_ = now + options_.slice_pause;
 }
@@ -286,13 +286,14 @@ StoreDriver::Urgency StoreDriver::answer_clients(Instant now) {
   return has_reads || has_watches || has_leases ? Urgency::kAtOnce : Urgency::kNone;
 }
 
-StoreDriver::Urgency StoreDriver::free_history() {
+StoreDriver::Urgency StoreDriver::free_history(Instant now) {
   const bool is_tight = budget_.is_tight();
-  if (is_tight) watches_.end_grace();
+  budget_.shortage() == Shortage::kLasting ? watches_.abandon_history()
+                                           : watches_.release_history(now);
   kv::Work work(is_tight ? 2 * options_.slice_keys : options_.slice_keys / 16 + 1);
   const bool has_garbage = machine_.free(oldest_revision(), work);
-  const bool resumes = watches_.pause_long_reads(budget_.awaits_freeing());
-  if (resumes || (is_tight && has_garbage)) return Urgency::kAtOnce;
+  budget_.note_shortage(now);
+  if (is_tight && has_garbage) return Urgency::kAtOnce;
   return has_garbage ? Urgency::kLeisure : Urgency::kNone;
 }
 

@@ -73,9 +73,9 @@ class StoreDriver final : private Proposer, private FrameSink {
   enum class Urgency : std::uint8_t { kNone, kLeisure, kAtOnce };
   Urgency sweep();
   Urgency answer_clients(Instant now);
-  Urgency free_history();
+  Urgency free_history(Instant now);
   kv::Revision oldest_revision() const {
-    return std::min(reads_.oldest_revision(), watches_.oldest_revision());
+    return budget_.freeing_limit(std::min(reads_.oldest_revision(), watches_.oldest_revision()));
   }
 
   Node& node_;

@@ -1,13 +1,12 @@
 #include "core/node/driver/watches.h"
 
+#include "core/node/steady.h"
 #include "core/store/rights.h"
 
 namespace vesper::node {
 
 namespace {
 
-// A watcher has at least this long to read a change, even if a compaction follows it at once.
-constexpr Duration kWatchGrace = Duration::milliseconds(500);
 // A node has lost the leader after so many of the longest election timeouts without one.
 constexpr std::int64_t kLeaderlessElections = 3;
 
@@ -32,9 +31,11 @@ void Watches::take(RequestId id, const OpenStream& open) {
     passed_ = 0;
     led_at_ = in_.clock.now();
     has_lost_leader_ = false;
-    kept_ = {announced_, announced_, led_at_};
+    kept_ = table().compacted();
   }
-  streams_.emplace(id, Stream{.id = id, .needs_leader = open.needs_leader});
+  streams_.emplace(id, Stream{.id = id,
+                              .needs_leader = open.needs_leader,
+                              .stalls_at = in_.clock.now() + kStallTime});
   confirm(id);
 }
 
@@ -92,6 +93,7 @@ void Watches::take(RequestId id, const Poll& poll) {
     return in_.answers.add(id, Rejected());
   }
   stream->poll = id;
+  stream->sending = INT64_MAX;
   Duration wait = in_.options.call_timeout;
   if (in_.options.progress_interval != Duration())
     wait = std::min(wait, in_.options.progress_interval);
@@ -111,6 +113,7 @@ void Watches::take(RequestId id, const WantProgress& want) {
 void Watches::take(RequestId id, const StillReading& reading) {
   Stream* const stream = find(reading.stream, id);
   if (stream == nullptr) return;
+  stream->stalls_at = in_.clock.now() + kStallTime;
   confirm(id);
 }
 
@@ -193,14 +196,12 @@ bool Watches::serve(Instant now, std::optional<NodeId> leader) {
   if (rules_ != in_.store.users().revision() && !wake_all(kv::Work(slice))) return true;
   if (announced_ + 1 < table().oldest() && !wake_all(kv::Work(slice))) return true;
   announce(kv::Work(4 * slice));  // more than a turn applies
-  if (now - kept_.sampled >= kWatchGrace) kept_ = {kept_.newer, table().listed(), now};
   for (; !early_.empty() && early_.begin()->first <= announced_; early_.erase(early_.begin())) {
     make_ready(streams_.at(early_.begin()->second));
   }
   serve(ready_, kv::Work(slice));
-  if (!is_paused_) serve(long_, kv::Work(slice));
-  return !closed_.empty() || !ready_.empty() || (!long_.empty() && !is_paused_) ||
-         announced_ < table().listed();
+  serve(long_, kv::Work(slice));
+  return !closed_.empty() || !ready_.empty() || !long_.empty() || announced_ < table().listed();
 }
 
 void Watches::serve(std::deque<RequestId>& streams, kv::Work work) {
@@ -274,6 +275,7 @@ std::optional<Delivery> Watches::read(Stream& stream, kv::Work& work) {
   watcher.behind.reset();
   watcher.next > table().listed() ? idle_.add(watcher) : queue(watcher);
   if (delivery.events.empty()) return std::nullopt;
+  stream.sending = std::min(stream.sending, delivery.events.front().revision() - 1);
   return delivery;
 }
 
@@ -298,11 +300,35 @@ WatchCounts Watches::counts() const {
   return sum;
 }
 
+// --- Compacted history ---
+
+// With many watchers it looks less often, so that this takes a small part of the node's time.
+void Watches::release_history(Instant now) {
+  if (streams_.empty() || kept_ == table().compacted() || now < release_at_) return;
+  kept_ = table().compacted();
+  const auto keep_after = [this](kv::Revision revision) {
+    const bool is_lost = revision < table().oldest() - 1;
+    if (!is_lost) kept_ = std::min(kept_, std::max(revision, table().oldest()));
+  };
+  keep_after(announced_);
+  std::int64_t visited = std::ssize(streams_);
+  for (const auto& [id, stream] : streams_) {
+    if (!stream.poll && now >= stream.stalls_at) continue;
+    keep_after(stream.sending);
+    for (const Watcher* const watcher : stream.behind) {
+      if (!watcher->is_too_late) keep_after(watcher->next - 1);
+    }
+    visited += std::ssize(stream.behind);
+  }
+  release_at_ = now + Duration::microseconds(visited);
+}
+
 // --- Polls ---
 
 void Watches::answer_poll(Stream& stream, Answer answer) {
   in_.answers.add(*stream.poll, std::move(answer));
   stream.poll.reset();
+  stream.stalls_at = in_.clock.now() + kStallTime;
   polls_.erase(stream.in_polls);
 }
 

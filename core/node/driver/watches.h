@@ -37,15 +37,12 @@ class Watches {
 
   // Does a turn's share of the work. True: there is more.
   bool serve(Instant now, std::optional<NodeId> leader);
-  // The events of a large delete copy its keys, unless its revision is compacted and freed. So
-  // streams in the middle of a large revision pause while memory is short. True: some go on now.
-  bool pause_long_reads(bool is_on) {
-    return std::exchange(is_paused_, is_on) && !is_on && !long_.empty();
-  }
   // The store must keep the changes after this revision, even if they are compacted.
-  kv::Revision oldest_revision() const { return streams_.empty() ? INT64_MAX : kept_.oldest; }
-  // Memory is short: watchers that a compaction has passed get no more time.
-  void end_grace() { kept_.oldest = kept_.newer = table().listed(); }
+  kv::Revision oldest_revision() const { return streams_.empty() ? INT64_MAX : kept_; }
+  // Moves that on, up to the slowest watcher whose client is steady (core/node/steady.h).
+  void release_history(Instant now);
+  // The same, past all watchers.
+  void abandon_history() { kept_ = table().compacted(); }
   bool has_streams() const { return !streams_.empty(); }
   WatchCounts counts() const;
   std::uint64_t work() const { return work_; }
@@ -85,14 +82,11 @@ class Watches {
     std::optional<RequestId> poll;
     Instant deadline;  // of the poll
     std::list<Stream*>::iterator in_polls;
+    // Between two polls.
+    Instant stalls_at;
+    kv::Revision sending = INT64_MAX;  // the last answer has only later events
   };
   using Streams = std::map<RequestId, Stream>;
-  // Two samples of the store's revision.
-  struct Kept {
-    kv::Revision oldest = 0;
-    kv::Revision newer = 0;
-    Instant sampled;
-  };
 
   const kv::Table& table() const { return in_.store.keys(); }
   Stream* find(RequestId stream, RequestId asked);
@@ -121,13 +115,13 @@ class Watches {
   // Streams in the middle of a large revision. One at a time reads on, with work of its own: each
   // holds all that it has read, and the other streams must not wait for them.
   std::deque<RequestId> long_;
-  bool is_paused_ = false;  // only these
   // Streams that want progress, by the revision that must be announced first.
   std::set<std::pair<kv::Revision, RequestId>> early_;
   kv::Revision announced_ = 0;  // the changes up to here have woken their watchers
   std::size_t passed_ = 0;      // and so many of the next revision
   std::uint64_t rules_ = 0;     // all idle watchers have their right at this revision of the rules
-  Kept kept_;
+  kv::Revision kept_ = 0;       // at most the compacted revision, where new watchers may begin
+  Instant release_at_;
   Instant led_at_;  // when the node last knew a leader
   bool has_lost_leader_ = false;
   std::uint64_t serials_ = 0;

@@ -41,7 +41,9 @@ std::unique_ptr<LongReply> Calls::encode(const service::Reply& reply, Encoding e
   const Responder responder{view.cluster.value(), member_id(view.id), view.term.value()};
   auto rest = etcd::encode(reply, {encoding, is_in_stream, responder}, text_, event_texts_);
   if (!rest || std::holds_alternative<service::WatchEvents>(reply.body)) return rest;
-  return std::make_unique<CountedReply>(std::move(rest), service_, replica_.memory().store());
+  const auto* const executed = std::get_if<service::Executed>(&reply.body);
+  return std::make_unique<CountedReply>(std::move(rest), executed ? executed->outcome : nullptr,
+                                        service_, replica_.memory().store());
 }
 
 class Calls::GrpcResponder final : public service::Responder {

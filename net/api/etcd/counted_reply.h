@@ -9,30 +9,35 @@ namespace vesper::net::etcd {
 class CountedReply final : public LongReply, private service::UnreadResults::Result {
  public:
   // `store_bytes`: the memory of all records in the store.
-  CountedReply(std::unique_ptr<LongReply> reply, service::Service& service, std::size_t store_bytes)
-      : Result(service.results(), service.freed()),
+  CountedReply(std::unique_ptr<LongReply> reply, std::shared_ptr<const kv::Outcome> outcome,
+               service::Service& service, std::size_t store_bytes)
+      : Result(service.results(), service.freed(), std::move(outcome)),
         reply_(std::move(reply)),
         store_bytes_(store_bytes) {
     count();
   }
 
   bool measure() override {
-    const bool is_done = reply_->measure();
+    if (is_measured_) return true;
+    is_measured_ = reply_->measure();
     count();
-    return is_done;
+    return is_measured_;
   }
   std::size_t left() const override { return reply_->left(); }
   void write(std::size_t bytes, std::string& out) override {
     reply_->write(bytes, out);
     if ((uncounted_ += bytes) >= kStepBytes) count();
   }
-  bool begin_next() override { return reply_->begin_next(); }
+  bool begin_next() override {
+    is_measured_ = false;
+    return reply_->begin_next();
+  }
   std::size_t memory() const override { return sizeof *this; }
   bool is_lost() const override { return reply_ == nullptr; }
 
  private:
   // Less is no progress.
-  static constexpr std::size_t kStepBytes = std::size_t{8} * 1024;
+  static constexpr std::size_t kStepBytes = std::size_t{32} * 1024;
 
   void count() {
     uncounted_ = 0;
@@ -43,6 +48,7 @@ class CountedReply final : public LongReply, private service::UnreadResults::Res
   std::unique_ptr<LongReply> reply_;
   const std::size_t store_bytes_;
   std::size_t uncounted_ = 0;
+  bool is_measured_ = false;
 };
 
 }  // namespace vesper::net::etcd

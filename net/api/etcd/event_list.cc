@@ -162,6 +162,7 @@ bool EventList::measure() {
     events_->read(*ahead_, [&](const kv::Event& event) {
       if (measured_ == count_ || !work.is_left()) return false;
       left_ += text_of(event, measured_++ == 0, texts_.get(), own).size();
+      events_->count_progress(event.memory());
       work.spend();
       work.spend_bytes(event.key().size());
       return true;
@@ -189,6 +190,7 @@ void EventList::write(std::size_t bytes, std::string& out) {
   if (written_ == count_) out += end_;
   VESPER_CHECK(out.size() - before <= left_);
   left_ -= out.size() - before;
+  events_->count_progress(out.size() - before);
 }
 
 }  // namespace vesper::net::etcd

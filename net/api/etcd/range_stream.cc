@@ -13,12 +13,14 @@ RangeStream::RangeStream(Responder responder, std::shared_ptr<kv::Outcome> outco
 }
 
 void RangeStream::take_message() {
+  // Only now: the service audits the outcome for what is still to be sent.
+  for (; sent_ < taken_; ++sent_) all_.records[sent_] = {};
   kv::Ranged part{.keys_only = all_.keys_only};
   for (std::uint64_t bytes = 0; !is_last(); ++taken_) {
-    kv::Record& record = all_.records[taken_];
+    const kv::Record& record = all_.records[taken_];
     bytes += record.memory() - (all_.keys_only ? record.value().size() : 0);
     if (bytes > kRangeMessageBytes && !part.records.empty()) break;
-    part.records.push_back(std::exchange(record, {}));
+    part.records.push_back(record);
   }
   auto outcome = std::make_shared<kv::Outcome>();
   if (is_last()) {
@@ -51,10 +53,6 @@ bool RangeStream::begin_next() {
 
 std::size_t RangeStream::memory() const {
   return all_.records.capacity() * sizeof(kv::Record) + message_->memory();
-}
-
-std::optional<std::size_t> RangeStream::shared_memory() const {
-  return is_last() ? message_->shared_memory() : std::nullopt;
 }
 
 }  // namespace vesper::net::etcd

@@ -16,7 +16,6 @@ class RangeStream final : public LongReply {
   void write(std::size_t bytes, std::string& out) override;
   bool begin_next() override;
   std::size_t memory() const override;
-  std::optional<std::size_t> shared_memory() const override;
 
  private:
   bool is_last() const { return taken_ == all_.records.size(); }
@@ -26,6 +25,7 @@ class RangeStream final : public LongReply {
   const std::shared_ptr<kv::Outcome> outcome_;
   kv::Ranged& all_;
   std::size_t taken_ = 0;  // of its records
+  std::size_t sent_ = 0;
   std::optional<Response> message_;
   std::optional<std::string> prefix_;  // of the message, once that is measured
 };

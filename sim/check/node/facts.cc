@@ -13,7 +13,7 @@ bool NodeFacts::must_accept(const node::Frame& frame) const {
 bool NodeFacts::is_short_of_memory() const {
   if (config.store.memory_limit == 0) return false;
   const node::MemoryUse use = node.memory();
-  return use.store() > MemoryPlan(use.usable).store(use.keys);
+  return use.store() + use.replies > MemoryPlan(use.usable).store(use.keys);
 }
 
 bool NodeFacts::is_congested(std::size_t bytes) const {

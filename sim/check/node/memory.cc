@@ -4,6 +4,7 @@
 //   memory-account  the accounts cover all records of the store, and fall when the work is done
 //   memory-bound    while history waits to be freed, a full store takes no puts and does not grow
 #include "core/base/memory_plan.h"
+#include "core/node/steady.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -123,11 +124,13 @@ class MemoryInvariants final : public NodeInvariants {
     const MemoryPlan plan(use.limit);
     const std::uint64_t most = plan.store(use.keys) + plan.buffers();
     const bool is_over = use.compacted > 0 && use.store() > most;
-    // One entry may pass the bound. The next one waits, at least until something is freed.
+    const std::uint64_t puts = facts_.machine.store().counts().puts;
+    const bool has_put = std::exchange(puts_, puts) < puts;
+    // One entry may pass the bound. The next put waits, at least until something is freed.
     const auto before = std::exchange(
         over_at_, is_over ? std::optional(facts_.table().freed_memory()) : std::nullopt);
     facts_.require(
-        !is_over || before != over_at_, "memory-bound",
+        !is_over || !has_put || before != over_at_, "memory-bound",
         "applies entry {} with a store of {} bytes, of which {} are compacted; it has room for {}",
         entry.index().value(), use.store(), use.compacted, most);
     if (facts_.machine.is_settled() && --entries_to_audit_ == 0) audit(use);
@@ -147,6 +150,27 @@ class MemoryInvariants final : public NodeInvariants {
                    "memory-account",
                    "holds {} bytes of keys and {} of old versions, but counts {} and {}", live, old,
                    table.live_memory(), use.history + use.compacted);
+  }
+
+  void on_request(OpenRequest& asked) override {
+    if (const auto* poll = std::get_if<node::Poll>(&asked.request)) reading_.erase(poll->stream);
+  }
+
+  void on_answer(const OpenRequest& asked, const node::Answer& /*answer*/) override {
+    if (const auto* poll = std::get_if<node::Poll>(&asked.request))
+      reading_[poll->stream] = facts_.now();
+    if (const auto* still = std::get_if<node::StillReading>(&asked.request))
+      reading_[still->stream] = facts_.now();
+  }
+
+  // Watchers between two polls, or replies that may share the keys of a large delete.
+  bool may_have_steady_readers(const node::MemoryUse& use) {
+    std::erase_if(reading_,
+                  [&](auto each) { return facts_.now() - each.second >= node::kStallTime; });
+    const kv::Table& table = facts_.table();
+    return use.shortage != node::Shortage::kLasting &&
+           (!reading_.empty() ||
+            table.tombstone_memory(table.compacted()) > MemoryPlan(use.usable).buffers());
   }
 
   void on_turn_end() override {
@@ -184,7 +208,8 @@ class MemoryInvariants final : public NodeInvariants {
     facts_.require(use.log >= log.memory(), "memory-account", "does not count its Raft log");
     eviction_.check(
         {use.log > std::min(cache, log.memory()), rests && !log.has_loaded(), view.last.value()});
-    freeing_.check({use.compacted > 0, rests && !may_read, table.freed_memory() + facts_.restored});
+    freeing_.check({use.compacted > 0, !may_have_steady_readers(use) && rests && !may_read,
+                    table.freed_memory() + facts_.restored});
     if (use.limit != 0) check_announcements(view);
   }
 
@@ -213,10 +238,11 @@ class MemoryInvariants final : public NodeInvariants {
   std::uint64_t forwarded_ = UINT64_MAX;
   bool was_short_ = false;
   std::optional<std::uint64_t> over_at_;  // the freed bytes when an entry passed the bound
+  std::uint64_t puts_ = 0;
+  std::map<RequestId, Instant> reading_;  // streams without a poll, and their last progress
   std::uint64_t entries_to_audit_ = 1;
   Overdue announcement_{facts_, "memory-limit", "tell every member its limit"};
   Overdue eviction_{facts_, "memory-account", "release the memory of applied entries"};
-  // Watchers have up to a second to read it.
   Overdue freeing_{facts_, "memory-account", "free compacted history",
                    Duration::seconds(2) + options_.slice_pause * 100};
 };

@@ -260,6 +260,11 @@ class MaintenanceJudge final : public Judge {
   bool has_sizes(const service::MemberStatus& said) const {
     const node::Node& node = facts_.world.node(member_.id);
     const node::MemoryUse use = node.memory();
+    const kv::Store& store = node.machine()->store();
+    if (use.quota != 0 && use.keys_max - use.keys == use.quota - store.live_bytes()) {
+      return said.store_bytes == store.capture_bytes() &&
+             said.store_bytes_max == use.quota + store.keys().history_bytes();
+    }
     return said.store_bytes_max == use.keys_max + use.history &&
            said.store_bytes ==
                std::max(use.keys + use.history, node.machine()->store().capture_bytes());

@@ -8,6 +8,7 @@
 //   flow-control  no more is read for a client that does not read
 //   watch-account a stream counts for the watchers that it has, and for no others
 //   watch-position  read again from their position, unread events are the same
+//   watch-steady  while its client keeps reading, compaction takes no event and no previous value
 #include "sim/check/service/judge.h"
 
 namespace vesper::sim {
@@ -29,6 +30,8 @@ class WatchJudge final : public Judge {
     Duration current_at;       // when it last knew the member's revision
     Duration complete_at;      // when it last had all its events
     kv::Revision scanned = 0;  // it lacks no event up to here
+    // While it is steady, it is owed all after this revision, which was compacted when it began.
+    std::optional<kv::Revision> kept;
 
     kv::Operation read() const { return {kv::Range{{wanted.key, wanted.end}}}; }
   };
@@ -52,6 +55,38 @@ class WatchJudge final : public Judge {
     report("watch-account",
            fmt::format("counts {} bytes, but needs {} to {}", bytes, sure, sure + unsure));
   }
+
+  // Two windows a second are steady for sure.
+  void on_unsent(std::size_t bytes) override {
+    note_lapse();
+    taken_ += unsent_ - std::min(unsent_, bytes);
+    if (unsent_ == 0 || taken_ >= 2 * facts_.spec.window_bytes.value()) {
+      taken_ = 0;
+      progress_at_ = facts_.now(member_.id);
+    }
+    Judge::on_unsent(bytes);
+    if (bytes == 0) unsent_from_.reset();
+    if (unsent_from_ && *unsent_from_ < table().oldest())
+      report(
+          "watch-steady",
+          fmt::format("keeps reading, but loses the unsent events of revision {}", *unsent_from_));
+  }
+
+  // Even a steady watcher loses its history to a leader's snapshot, and to a lasting shortage.
+  void note_lapse() {
+    const node::Node& node = facts_.world.node(member_.id);
+    if (node.machine() == nullptr) return;
+    const bool has_stalled =
+        unsent_ > 0 && facts_.now(member_.id) - progress_at_ > Duration::seconds(1);
+    const std::uint64_t restored = node.view().restored;
+    const bool is_replaced = std::exchange(restored_, restored) != restored ||
+                             (table().changes().empty() && table().revision() > 1);
+    if (!has_stalled && !is_replaced && node.memory().shortage != node::Shortage::kLasting) return;
+    for (auto& [id, watcher] : watchers_) watcher.kept.reset();
+    unsent_from_.reset();
+  }
+
+  const kv::Table& table() const { return facts_.world.node(member_.id).machine()->store().keys(); }
 
   // As a transport does. The simulated one does not use the position.
   void read_again(const service::WatchEvents& news, const service::Reply& reply) const {
@@ -99,6 +134,8 @@ class WatchJudge final : public Judge {
   }
 
   void judge(const service::Reply& reply) override {
+    note_lapse();
+    unsent_from_.reset();
     if (const auto* news = std::get_if<service::WatchEvents>(&reply.body)) {
       if (Watcher* const watcher = find(news->id, reply)) on_events(*watcher, *news, reply);
     } else if (const auto* progress = std::get_if<service::WatchProgress>(&reply.body)) {
@@ -115,8 +152,11 @@ class WatchJudge final : public Judge {
         advance(*watcher, reply);
       }
     } else if (const auto* ended = std::get_if<service::WatchEnded>(&reply.body)) {
-      if (const Watcher* const watcher = find(ended->id, reply))
+      if (const Watcher* const watcher = find(ended->id, reply)) {
         require(may_end(*watcher, *ended), reply, "without a cause");
+        expect(ended->compacted == 0 || !watcher->kept, reply, "although it keeps reading",
+               "watch-steady");
+      }
       watchers_.erase(ended->id);
       cancelled_.erase(ended->id);
     } else {
@@ -147,6 +187,7 @@ class WatchJudge final : public Judge {
             reply, "from a member that has yet to replay its log");
     expect_rights(watcher.read(), watcher.asked.own, watcher.asked);
     watcher.next = watcher.wanted.from == 0 ? reply.revision + 1 : watcher.wanted.from;
+    if (watcher.next >= table().compacted()) watcher.kept = table().compacted();
     watcher.heard_at = watcher.current_at = watcher.complete_at = member_.uptime;
     require(watchers_.emplace(created->id, watcher).second, reply, "but that id is in use");
     if (own_or(cancelled_, created->id, {}) < watcher.asked.uptime) cancelled_.erase(created->id);
@@ -183,6 +224,7 @@ class WatchJudge final : public Judge {
   void on_events(Watcher& watcher, const service::WatchEvents& news, const service::Reply& reply) {
     if (news.events.empty()) return require(false, reply, "which is empty");
     read_again(news, reply);
+    if (watcher.kept && news.unread) unsent_from_ = news.events.front().revision();
     const bool takes_fragments = watcher.wanted.takes_fragments;
     const bool can_split = takes_fragments
                                ? news.events.size() > 1
@@ -223,12 +265,15 @@ class WatchJudge final : public Judge {
                       describe(attempt_), describe(reply), watcher.next, kv::describe(due)),
           Witnesses{{judged_, role}} + first_difference(got, due));
     }
+    expect(!watcher.kept || are_same_events(got, due, *watcher.kept), reply,
+           "without a previous value, although it keeps reading", "watch-steady");
     watcher.heard_at = member_.uptime;
     if (reply.revision >= watcher.next) watcher.current_at = watcher.complete_at = member_.uptime;
     watcher.next = reply.revision + 1;
   }
 
   void check_progress() override {
+    note_lapse();
     const auto is_late = [&](Duration since) {
       return waited(std::max(since, answered_at_)) > facts_.time_for(3);
     };
@@ -283,7 +328,11 @@ class WatchJudge final : public Judge {
   Duration answered_at_;
   Duration unconfirmed_since_;
   Duration ahead_at_;  // when a watcher last began in the future, which holds back all progress
-  kv::Revision reached_ = 0;  // by the member, before its current turn
+  kv::Revision reached_ = 0;                 // by the member, before its current turn
+  Instant progress_at_;                      // by the member's clock
+  std::size_t taken_ = 0;                    // bytes since then
+  std::optional<kv::Revision> unsent_from_;  // of the last reply, if that is a position
+  std::uint64_t restored_ = 0;
   node::Polled last_read_;
   int blind_reads_ = 0;  // in a row
 };
