@@ -114,11 +114,28 @@ void draw_slow_cpus(RandomStream& draws, Scenario& scenario) {
             .calls = true});
 }
 
+// Clients write faster than they read their watches and lists, and the history is small.
+void draw_slow_readers(RandomStream& draws, Scenario& scenario) {
+  StoreSpec& store = scenario.cluster.store;
+  store.memory_limit = draws.between(280, 400) * 1000;
+  if (draws.chance_ppm(500'000)) store.slice_keys = draws.between(4, 32);
+  if (draws.chance_ppm(300'000)) store.quota = draws.between(30, 40) * 1000;
+  if (draws.chance_ppm(200'000)) scenario.cluster.nodes = 1;
+  ServiceSpec& service = *scenario.service;
+  service.slow_readers = draws.between(1, 3);
+  service.think_time = ms(draws.between(40, 120));
+  service.fault_every = Duration();
+  service.window_bytes = draws.between(600, 2000);
+  service.message_bytes = 1200;
+  keep_a_lease(draws, scenario);
+}
+
 // Each adds limits, clients and steps to a quiet cluster.
 constexpr void (*kFamilies[])(RandomStream&, Scenario&) = {
     draw_slow_links,
     draw_far_member,
     draw_slow_cpus,
+    draw_slow_readers,
 };
 
 }  // namespace

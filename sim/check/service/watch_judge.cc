@@ -66,7 +66,7 @@ class WatchJudge final : public Judge {
     }
     Judge::on_unsent(bytes);
     if (bytes == 0) unsent_from_.reset();
-    if (unsent_from_ && *unsent_from_ < table().oldest())
+    if (unsent_from_ && *unsent_from_ < table().oldest() && !has_gap(*unsent_from_))
       report(
           "watch-steady",
           fmt::format("keeps reading, but loses the unsent events of revision {}", *unsent_from_));
@@ -84,6 +84,16 @@ class WatchJudge final : public Judge {
     if (!has_stalled && !is_replaced && node.memory().shortage != node::Shortage::kLasting) return;
     for (auto& [id, watcher] : watchers_) watcher.kept.reset();
     unsent_from_.reset();
+  }
+
+  // A kv::Skip leaves revisions without a change, and is meant to end all watchers.
+  bool has_gap(kv::Revision from) const {
+    const kv::Revision to = table().compacted();
+    from = std::max<kv::Revision>(from, 2);
+    for (const kv::Event& each : facts_.model.events({{kv::kNoEnd, kv::kNoEnd}}, from, to)) {
+      if (each.revision() == from) ++from;
+    }
+    return from <= to;
   }
 
   const kv::Table& table() const { return facts_.world.node(member_.id).machine()->store().keys(); }
@@ -154,8 +164,8 @@ class WatchJudge final : public Judge {
     } else if (const auto* ended = std::get_if<service::WatchEnded>(&reply.body)) {
       if (const Watcher* const watcher = find(ended->id, reply)) {
         require(may_end(*watcher, *ended), reply, "without a cause");
-        expect(ended->compacted == 0 || !watcher->kept, reply, "although it keeps reading",
-               "watch-steady");
+        expect(ended->compacted == 0 || !watcher->kept || has_gap(watcher->next), reply,
+               "although it keeps reading", "watch-steady");
       }
       watchers_.erase(ended->id);
       cancelled_.erase(ended->id);
