@@ -1,6 +1,7 @@
 core_sources = files(
   'base/bytes.cc', 'base/check.cc', 'base/hash.cc', 'base/text.cc',
-  'node/appender.cc', 'node/consistency.cc', 'node/disk_health.cc', 'node/divergence_note.cc',
+  'node/appender.cc', 'node/consistency.cc', 'node/disk_budget.cc', 'node/disk_health.cc',
+  'node/disk_limits.cc', 'node/divergence_note.cc',
   'node/driver/auto_compactor.cc', 'node/driver/keep_alives.cc', 'node/driver/lease_timers.cc',
   'node/driver/memory_budget.cc', 'node/driver/reads.cc', 'node/driver/store_driver.cc', 'node/driver/watches.cc',
   'node/driver/writes.cc', 'node/events.cc', 'node/forming.cc', 'node/freshness.cc', 'node/initial_cluster.cc',

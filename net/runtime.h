@@ -10,6 +10,7 @@
 #include <optional>
 #include <vector>
 
+#include "core/node/disk_use.h"
 #include "core/node/node.h"
 #include "core/record/recorder.h"
 #include "core/service/environment.h"
@@ -92,6 +93,7 @@ class Runtime final : public service::Replica,
   const raft::Raft* raft() const override { return node_->raft(); }
   ClusterVersion version() const override { return versions().cluster.value_or(kVersion2); }
   node::MemoryUse memory() const override { return node_->memory(); }
+  node::DiskUse disk_use() const { return node_->disk_use(); }
   std::optional<node::BackupOpened> offered_backup() const { return node_->offered_backup(); }
   node::Versions versions() const { return node_->versions(); }
   const AddressBook& addresses() const { return book_; }

@@ -2,6 +2,7 @@ sim_sources = files(
   'check/altered.cc', 'check/applied.cc', 'check/calls.cc', 'check/coverage.cc', 'check/evidence.cc',
   'check/history.cc', 'check/history_checker.cc', 'check/leases.cc', 'check/lineages.cc', 'check/linearizability.cc',
   'check/logs.cc', 'check/marker.cc', 'check/memberships.cc', 'check/node/answers.cc', 'check/node/checker.cc', 'check/node/compaction.cc',
+  'check/node/disk.cc',
   'check/node/facts.cc', 'check/node/forwarding.cc', 'check/node/health.cc', 'check/node/memory.cc',
   'check/node/snapshots.cc', 'check/node/upkeep.cc', 'check/node/versions.cc',
   'check/capacity.cc', 'check/load.cc', 'check/progress.cc',
@@ -37,6 +38,7 @@ sim_cold_sources = files(
   'scenario/knobs.cc', 'search/explore/to_scenario.cc', 'search/hunt.cc', 'search/hunt_disasters.cc', 'search/hunt_disks.cc',
   'search/hunt_faults.cc', 'search/hunt_limits.cc', 'search/hunt_links.cc', 'search/hunt_members.cc', 'search/hunt_returns.cc',
   'search/hunt_service.cc', 'service/invalid_operations.cc', 'search/shrink.cc', 'search/shrink_frames.cc', 'search/shrink_settings.cc',
+  'search/hunt_small_disks.cc',
   'search/shrink_steps.cc', 'search/shrink_turns.cc',
 )
 # The page of a picture, as C++.

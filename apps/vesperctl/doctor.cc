@@ -10,14 +10,15 @@ namespace vesper::ctl {
 
 void check_room(const std::string& whose, std::uint64_t free_bytes, std::uint64_t snapshot_bytes,
                 std::vector<Finding>& findings) {
-  // The log grows by the size of a snapshot, and then the next one is written.
-  const std::uint64_t needed_mib = 256 + (2 * snapshot_bytes >> 20);
+  // The budget leaves so much of the smallest advisable volume free.
+  constexpr std::uint64_t kLeastMib = 48;
+  const std::uint64_t needed_mib = std::max(kLeastMib, snapshot_bytes >> 20);
   if (free_bytes >> 20 >= needed_mib) return;
   findings.push_back(
       {fmt::format(
            "The disk of {} has only {} MiB free. The log and the next snapshot need about {}.",
            whose, free_bytes >> 20, needed_mib),
-       "Free space on that disk, or make it larger. Do not delete files of the data directory."});
+       kWaysToMakeRoom});
 }
 
 int run_doctor(const DoctorOptions& options) {

@@ -22,7 +22,13 @@ struct Diagnosis {
 Result<Diagnosis> examine_cluster(const std::string& address);
 Diagnosis examine_directory(const std::string& path);
 
-// Nothing if there is room for the next snapshots beside the old one. `whose`: for the sentence.
+// What to do about a disk that has no room for the next snapshot.
+inline constexpr const char* kWaysToMakeRoom =
+    "Free space on that disk, or delete keys and compact; the node then continues by itself. If "
+    "neither is possible, stop it, move its oldest segment-*.log files to another disk, and leave "
+    "symbolic links (apps/DISK.md). Do not delete files of the data directory.";
+
+// Nothing if there is room for another snapshot beside the old one. `whose`: for the sentence.
 void check_room(const std::string& whose, std::uint64_t free_bytes, std::uint64_t snapshot_bytes,
                 std::vector<Finding>& findings);
 

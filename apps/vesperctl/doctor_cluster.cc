@@ -261,14 +261,32 @@ class Examination {
     }
   }
 
+  static bool has_small_disk(const NodeStatus& now) {
+    return now.disk && now.disk->keys > now.disk->capacity / 3;
+  }
+
+  static std::string disk_accounts(const NodeStatus& now) {
+    if (!now.disk) return {};
+    const auto& [capacity, log, snapshots, keys] = *now.disk;
+    return fmt::format(" Of {} MiB, the log takes {} and snapshots {}; the next needs at least {}.",
+                       capacity >> 20, log >> 20, snapshots >> 20, keys >> 20);
+  }
+
   void check_disk(const Patient& node) {
     const NodeStatus& now = node.now;
     if (now.is_disk_full) {
-      add(fmt::format("The disk of {} is full, so it takes no more writes.", node.name()),
-          "Free space on that disk; the node then continues by itself. Do not delete files of the "
-          "data directory.");
+      add(fmt::format("The disk of {} is full, so it takes no more writes.{}", node.name(),
+                      disk_accounts(now)),
+          kWaysToMakeRoom);
+    } else if (has_small_disk(now)) {
+      add(fmt::format("The disk of {} is small for its keys, so it makes many snapshots.{}",
+                      node.name(), disk_accounts(now)),
+          fmt::format("Delete keys, or give it {} MiB.", (4 * now.disk->keys >> 20) + 1));
     } else if (now.machine) {
-      check_room(node.name(), now.machine->disk_free, now.snapshot_bytes, findings_);
+      // A second snapshot is the next one, or is about to be removed.
+      const std::uint64_t second =
+          now.disk ? std::max(now.disk->snapshots, now.snapshot_bytes) - now.snapshot_bytes : 0;
+      check_room(node.name(), now.machine->disk_free + second, now.snapshot_bytes, findings_);
     }
     if (!now.machine || now.machine->syncs < kEnoughSyncs ||
         now.machine->sync_median_ms < kSlowSyncMs)
@@ -344,6 +362,8 @@ class Examination {
   std::string how_to_raise(std::uint64_t store_limit) const {
     std::string names;
     for (const Patient& each : patients_) {
+      if (each.is_voter() && has_small_disk(each.now))
+        return "give " + each.name() + " a larger disk: the smallest voter sets the limit.";
       if (each.is_voter() && MemoryPlan(each.now.memory.usable).keys() == store_limit)
         names += (names.empty() ? "" : ", ") + each.name();
     }

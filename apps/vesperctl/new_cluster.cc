@@ -10,6 +10,7 @@
 
 #include "apps/vesperctl/progress.h"
 #include "core/snapshot/loader.h"
+#include "core/storage/disk_plan.h"
 #include "net/disk/posix_disk.h"
 
 namespace vesper::ctl {
@@ -27,8 +28,8 @@ Result<std::uint64_t> draw() {
   return drawn;
 }
 
-storage::WalOptions wal_of(std::uint64_t segment_mib) {
-  return {.segment_bytes = segment_mib * 1024 * 1024};
+storage::WalOptions wal_of(std::uint64_t segment_mib, storage::Disk& disk) {
+  return storage::DiskPlan(disk.measure()).fitted({.segment_bytes = segment_mib * 1024 * 1024});
 }
 
 Status carry_out(node::Restoration& restoration, net::PosixDisk& disk) {
@@ -61,8 +62,9 @@ Status make_all(const NewCluster& options, const std::string& part, VerifiedBack
     identity.incarnation = identity.founders[id];
     auto disk = net::PosixDisk::open({.directory = fmt::format("{}/n{}", part, id)});
     if (!disk.ok()) return disk.error();
-    node::Restoration restoration(backup.machine, snapshot,
-                                  {{.identity = identity}, members, wal_of(options.segment_mib)});
+    node::Restoration restoration(
+        backup.machine, snapshot,
+        {{.identity = identity}, members, wal_of(options.segment_mib, *disk.value())});
     VESPER_TRY(carry_out(restoration, *disk.value()));
   }
   return {};
@@ -112,7 +114,7 @@ Status restore_into(net::PosixDisk& disk, const NewMember& member,
   const std::string source = source_text(backup.value());
   node::Restoration restoration = node::restoration_of_member(
       backup.value(), member.cluster, member.id, Incarnation(incarnation.value()),
-      member.revision_gap, wal_of(member.segment_mib));
+      member.revision_gap, wal_of(member.segment_mib, disk));
   VESPER_TRY(carry_out(restoration, disk));
   const storage::Identity& identity = restoration.plan().identity;
   fmt::print("cluster {:016x} of {} nodes, from {}\n{}  {}\n", identity.cluster.value(),

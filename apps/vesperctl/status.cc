@@ -116,6 +116,11 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
     status.highest_version = number(json, "highest_version");
   }
   status.memory = memory_in(find(json, "memory"));
+  if (const rapidjson::Value& disk = find(json, "disk"); disk.IsObject()) {
+    const rapidjson::Value& accounts = find(disk, "accounts");
+    status.disk = {number(disk, "capacity"), number(accounts, "log"), number(accounts, "snapshots"),
+                   number(disk, "keys")};
+  }
   status.differences = number(json, "differences");
   status.is_current = !find(json, "current").IsFalse();
   status.election_timeout_max = std::chrono::milliseconds(number(json, "election_timeout_max_ms"));

@@ -56,6 +56,15 @@ struct NodeStatus {
   };
   std::optional<Machine> machine;  // older builds do not tell it
 
+  // In bytes. Older builds have no disk budget, and a volume without a size needs none.
+  struct Disk {
+    std::uint64_t capacity = 0;
+    std::uint64_t log = 0;
+    std::uint64_t snapshots = 0;
+    std::uint64_t keys = 0;
+  };
+  std::optional<Disk> disk;
+
   // In bytes; all 0 from older builds.
   struct Memory {
     std::uint64_t limit = 0;

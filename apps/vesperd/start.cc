@@ -8,6 +8,7 @@
 #include "apps/vesperd/etcd_restore.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "core/bootstrap/bootstrap.h"
+#include "core/storage/disk_plan.h"
 #include "net/peers/client.h"
 #include "net/peers/member_list.h"
 #include "net/runtime.h"
@@ -77,6 +78,7 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   Result<std::vector<storage::FileInfo>> list() override {
     return disk_ ? disk_->list() : std::vector<storage::FileInfo>();
   }
+  storage::Volume measure() override { return disk_ ? disk_->measure() : storage::Volume(); }
   Result<SharedBytes> read(const std::string& name) override { return disk_->read(name); }
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override {
     return disk_->read_range(name, range);
@@ -155,7 +157,7 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
        .timeout = Duration::milliseconds(options.join_timeout.count()),
        .forces_new_cluster = options.forces_new_cluster,
        .caller = caller,
-       .wal = options.node.wal,
+       .wal = storage::DiskPlan(machine.measure()).fitted(options.node.wal),
        .sessions = options.node.sessions},
       {clock, machine, machine, machine, random.value(), foreign ? &*foreign : nullptr});
   return machine.run(bootstrap, clock);

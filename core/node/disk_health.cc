@@ -33,7 +33,26 @@ Instant DiskHealth::next_deadline() const {
 
 bool DiskHealth::is_short_of_room() const {
   const storage::Wal& wal = in_.wal;
+  if (in_.budget.is_full() && has_refused_) return true;
   return wal.is_full() && (has_refused_ || !wal.has_room(Use::kClientWrite, 0));
+}
+
+// Few puts are uncommitted, because no follower can free them, and no leader can compact them.
+std::optional<Answer> DiskHealth::admit(const Proposal& proposal) {
+  using enum DiskBudget::Room;
+  const std::size_t bytes = proposal.command.size();
+  const std::size_t uncommitted = std::get<raft::Leader>(in_.raft.role()).uncommitted_bytes;
+  DiskBudget::Room room = kNone;
+  if (!proposal.has_put) {
+    room = in_.budget.claim(DiskBudget::Need::kOther, bytes);
+  } else if (bytes <= in_.limits.put && !in_.budget.lacks_room_for_keys()) {
+    const bool waits = uncommitted > 0 && uncommitted + bytes > in_.limits.uncommitted;
+    room = waits ? kSoon : in_.budget.claim(DiskBudget::Need::kPut, bytes);
+  }
+  if (room == kNow) return std::nullopt;
+  if (room == kSoon) return Overloaded();
+  has_refused_ |= in_.budget.is_full();
+  return DiskFull();
 }
 
 // A smaller write may still fit, but other nodes may have room for this one: the leader hands over.
@@ -45,24 +64,34 @@ Answer DiskHealth::refuse_write() {
 
 bool DiskHealth::takes(raft::Message& message) {
   if (std::holds_alternative<raft::TimeoutNow>(message.body)) {
-    return !has_refused_ && !is_short_of_room();
+    return !has_refused_ && !is_short_of_room() && !in_.budget.is_full();
   }
   auto* request = std::get_if<raft::AppendRequest>(&message.body);
   if (request == nullptr || request->entries.empty()) return true;
   const raft::Log& log = in_.raft.log();
   // Raft rejects this request, so it needs no room.
   if (message.term < in_.raft.term() || !log.contains(request->previous)) return true;
-  storage::Wal& wal = in_.wal;
   std::size_t taken = 0;
   for (const raft::Entry& entry : request->entries) {
-    const std::size_t bytes = entry.record().size();
     const bool is_here = entry.index() <= log.base().index || log.contains(entry.position());
-    if (!is_here && !wal.has_room(use_of(entry), bytes)) break;
-    if (!is_here) wal.promise(bytes);
+    if (!is_here && !takes(entry)) break;
     ++taken;
   }
   request->entries.resize(taken);
   return taken > 0;
+}
+
+bool DiskHealth::takes(const raft::Entry& entry) {
+  const std::size_t bytes = entry.record().size();
+  if (!in_.wal.has_room(use_of(entry), bytes)) return false;
+  if (use_of(entry) == Use::kEntry &&
+      in_.budget.claim(DiskBudget::Need::kOther, bytes) != DiskBudget::Room::kNow) {
+    // The leader sends entries, so a part of an earlier leader's snapshot only takes room.
+    if (in_.snapshots.was_refused()) in_.intake.give_up(Index(UINT64_MAX));
+    return false;
+  }
+  if (in_.wal.is_limited()) in_.wal.promise(bytes);
+  return true;
 }
 
 void DiskHealth::keep_room(Instant now) {
@@ -77,7 +106,7 @@ void DiskHealth::keep_room(Instant now) {
     try_at_.reset();
     if (is_full) try_at_ = now + pause;
   }
-  has_refused_ = has_refused_ && in_.wal.is_limited();
+  has_refused_ = has_refused_ && (in_.wal.is_limited() || in_.budget.is_full());
   if (!is_full) return;
   if (now >= *try_at_) {
     in_.wal.try_again();
@@ -89,7 +118,9 @@ void DiskHealth::keep_room(Instant now) {
 
 void DiskHealth::hand_over_for_room(Instant now) {
   if (!in_.raft.is_leader() || !is_short_of_room() || now < hand_over_at_) return;
-  hand_over_at_ = now + in_.raft.config().election_timeout_max;
+  // Each attempt holds up deletes and compactions, which a log that is not full still takes.
+  hand_over_at_ =
+      now + in_.raft.config().election_timeout_max * (in_.wal.is_full() ? 1 : kPatience);
   hand_over_in_turn(now, "this node's disk is full");
 }
 
@@ -108,7 +139,7 @@ void DiskHealth::hand_over_in_turn(Instant now, const char* why) {
 
 // Whether the log has something to write, or would have if its next segment existed.
 bool DiskHealth::has_log_work() const {
-  return in_.wal.pending_bytes() > 0 || has_refused_;
+  return in_.wal.pending_bytes() > 0 || (has_refused_ && in_.wal.is_limited());
 }
 
 void DiskHealth::on_log_at_rest(Instant now) {

@@ -1,11 +1,11 @@
 // How a running node handles a full disk and a hanging disk.
 //
 // Full disk. The node continues to lead or follow, to vote and to read. It accepts only entries
-// that the log has room for (core/storage/wal_space.cc). From time to time it retries what the disk
-// refused, and when that succeeds it accepts everything again. A leader that has to refuse client
-// writes hands over, because others may have room. It does not know which ones, so it tries each in
-// turn. A node that is short of room does not take over. So if no node has room, the leader stays:
-// it serves reads and keeps trying.
+// that the log has room for (disk_budget.h, core/storage/wal_space.cc). From time to time it
+// retries what the disk refused, and when that succeeds it accepts everything again. A leader that
+// has to refuse client writes hands over, because others may have room. It does not know which
+// ones, so it tries each in turn. A node that is short of room does not take over. So if no node
+// has room, the leader stays: it serves reads and keeps trying.
 //
 // Hanging disk. The leader's writes neither complete nor fail. Its heartbeats continue, so nobody
 // replaces it, and the others commit without its disk. But its unwritten bytes reach their limit,
@@ -16,6 +16,7 @@
 
 #include <optional>
 
+#include "core/node/disk_budget.h"
 #include "core/node/ports.h"
 #include "core/snapshot/intake.h"
 #include "core/snapshot/snapshots.h"
@@ -29,18 +30,23 @@ class DiskHealth {
     raft::Raft& raft;
     storage::Wal& wal;
     Snapshots& snapshots;
-    const SnapshotIntake& intake;
+    SnapshotIntake& intake;
+    DiskBudget& budget;
+    const StoreLimits& limits;
     Reporter& reporter;
   };
   explicit DiskHealth(const Inputs& inputs) : in_(inputs) {}
 
   bool is_disk_full() const {
-    return in_.wal.is_full() || in_.snapshots.was_refused() || in_.intake.was_refused();
+    return in_.wal.is_full() || in_.snapshots.was_refused() || in_.intake.was_refused() ||
+           in_.budget.is_full();
   }
+  // Takes its room in the budget, or returns why not. Requires: this node is the leader.
+  std::optional<Answer> admit(const Proposal& proposal);
   // Called when the log has no room for a client's write. Returns the answer.
   Answer refuse_write();
   // Whether the node accepts the message. If not, the caller drops it, like a lost message. Removes
-  // the entries from `message` that the log has no room for. Requires: the log's room is limited.
+  // the entries from `message` that the log has no room for.
   bool takes(raft::Message& message);
   // The log submitted a batch (moved), or has none in flight (at rest).
   void on_log_moved(Instant now) { log_moved_at_ = now; }
@@ -54,6 +60,7 @@ class DiskHealth {
 
  private:
   bool is_short_of_room() const;
+  bool takes(const raft::Entry& entry);
   bool has_log_work() const;
   void keep_room(Instant now);
   void hand_over_for_room(Instant now);

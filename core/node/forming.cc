@@ -4,6 +4,7 @@
 
 #include "core/node/membership.h"
 #include "core/node/node.h"
+#include "core/storage/disk_plan.h"
 
 namespace vesper::node {
 
@@ -129,7 +130,8 @@ void Forming::submit_identity() {
   in_flight_ = std::exchange(to_write_, std::nullopt);
   storage::DiskBatch batch{storage::DiskLane::kLog, ++ticket_, {}};
   if (in_flight_->formed()) {
-    batch.ops = storage::Wal::format(*in_flight_, node_->config().wal);
+    const storage::DiskPlan plan(node_->environment().disk.measure());
+    batch.ops = storage::Wal::format(*in_flight_, plan.fitted(node_->config().wal));
     if (!lineage_.empty())
       storage::append(storage::write_lineage(in_flight_->cluster, lineage_), batch.ops);
   }

@@ -2,6 +2,7 @@
 
 #include "core/node/divergence_note.h"
 #include "core/node/running.h"
+#include "core/storage/disk_plan.h"
 
 namespace vesper::node {
 
@@ -92,7 +93,7 @@ Status Node::check_identity() const {
 
 Status Node::start_running() {
   const std::uint64_t limit = config_.store.memory_limit;
-  storage::WalOptions wal = config_.wal;
+  storage::WalOptions wal = storage::DiskPlan(environment_.disk.measure()).fitted(config_.wal);
   wal.cache_bytes = std::min(wal.cache_bytes, limits::kLogCacheBytes);
   if (limit != 0) wal.cache_bytes = std::min(wal.cache_bytes, limit / kLogCacheShare);
   auto stored = read_stored_state(environment_.disk, identity_,
@@ -250,6 +251,10 @@ MemoryUse Node::memory() const {
           .usable = limit,
           .cluster_limit = limit,
           .keys_max = std::min(config_.store.memory_max, MemoryPlan(limit).keys())};
+}
+
+DiskUse Node::disk_use() const {
+  return running_ ? running_->replication().disk_use() : DiskUse();
 }
 
 void Node::emit(EventBody body) {

@@ -65,7 +65,10 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
            .answers = node_.answers()},
           {config_.profile, config_.initial_cluster, node.identity(), state_.machine, raft_, node},
           std::move(stored.lineage)),
-      disk_health_({raft_, wal_, snapshots_, intake_, node}),
+      disk_budget_({config_.wal.segment_bytes, config_.sessions, node.environment().disk, raft_,
+                    wal_, snapshots_, intake_, state_.machine, state_.applied}),
+      disk_limits_({disk_budget_, raft_, state_.machine, state_.applied, snapshots_, node}),
+      disk_health_({raft_, wal_, snapshots_, intake_, disk_budget_, store_limits(), node}),
       state_check_({config_.check_interval, config_.scrub_pairs, config_.unwritten_bytes_max, raft_,
                     wal_, state_.machine, state_.applied, node, node}),
       appender_({config_.request_timeout, config_.unwritten_bytes_max, raft_, wal_, state_.applied,
@@ -121,15 +124,17 @@ void Replication::on_frame(Frame& frame) {
     return upgrade_.on_request(frame.from, *request);
   if (const auto* reply = std::get_if<VersionReply>(&frame.body))
     return upgrade_.on_reply(frame.from, *reply);
-  if (std::holds_alternative<DiskLimit>(frame.body)) return;
+  if (const auto* limit = std::get_if<DiskLimit>(&frame.body))
+    return disk_limits_.on_limit(frame.from, *limit);
   auto& message = std::get<raft::Message>(frame.body);
   if (intake_.is_reloading() && extends_log(message)) return;  // see reload
-  if (!wal_.is_limited() || disk_health_.takes(message)) raft_.step(node_.now(), message);
+  if (disk_health_.takes(message)) raft_.step(node_.now(), message);
   if (raft_.contradiction()) stop_contradicted();
   if (raft_.doubt()) follow_doubt();  // recorded before the next message is answered
 }
 
 void Replication::on_disk_done(storage::DiskDone done) {
+  if (done.batch.ticket == kMeasureTicket) return disk_budget_.on_measured(done);
   if (done.batch.lane == storage::DiskLane::kBackground) disk_health_.end_background_wait();
   if (done.batch.ticket >= kSnapshotTickets) {
     const Status status = done.batch.ticket >= kIntakeTickets
@@ -215,9 +220,10 @@ void Replication::decide(Instant now) {
   disk_health_.run_turn(now);
 }
 
-std::optional<Answer> Replication::append(ByteView command, Instant now) {
+std::optional<Answer> Replication::append(Proposal proposal, Instant now) {
   if (auto refusal = upgrade_.append_raise(now)) return refusal;
-  return appender_.append(command, now);
+  if (auto refusal = disk_health_.admit(proposal)) return refusal;
+  return appender_.append(proposal.command, now);
 }
 
 // Follows the contract of core/raft/ready.h. Raft does not change until the committed entries are
@@ -289,6 +295,8 @@ Replication::StoreChange Replication::transfer_snapshots(Instant now) {
 void Replication::persist(Instant now) {
   members_.follow();
   if (doubt_ || raft_.doubt()) follow_doubt();
+  disk_budget_.run_turn(now);
+  disk_limits_.run_turn(now);
   flush_log(now);
   evict_entries(now);
   for (Snapshots::Part& part : snapshots_.take_parts())
@@ -378,6 +386,12 @@ void Replication::look_at_machine(NodeView& view) const {
 void Replication::add_memory(MemoryUse& use) const {
   use.log += raft_.log().memory() + wal_.pending_bytes() + reader_.memory();
   use.snapshots = snapshots_.memory() + intake_.memory() + raft_.chunk_memory();
+}
+
+DiskUse Replication::disk_use() const {
+  DiskUse use = disk_budget_.use();
+  use.store = store_limits();
+  return use;
 }
 
 Result<raft::Log> Replication::read_whole_log() const {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "core/node/consistency.h"
+#include "core/node/disk_limits.h"
 #include "core/node/freshness.h"
 #include "core/node/held_messages.h"
 #include "core/node/membership.h"
@@ -66,8 +67,9 @@ class Replication {
   raft::Raft& raft() { return raft_; }
   ReadIndex& read_index() { return read_index_; }
   const Freshness& freshness() const { return freshness_; }
+  const StoreLimits& store_limits() const { return disk_limits_.of_store(); }
   // As Appender::append.
-  std::optional<Answer> append(ByteView command, Instant now);
+  std::optional<Answer> append(Proposal proposal, Instant now);
   // The next entry waits for the disk, whose completion causes a turn.
   bool waits_for_disk() const {
     return waits_for_snapshot() || !freshness_.may_apply(state_.applied.next());
@@ -89,6 +91,7 @@ class Replication {
   std::size_t waiting_requests() const { return waiters_.size(); }
   void look(NodeView& view) const;
   void add_memory(MemoryUse& use) const;
+  DiskUse disk_use() const;
   Result<raft::Log> read_whole_log() const;
 
  private:
@@ -141,6 +144,8 @@ class Replication {
   Waiters waiters_{node_.answers()};
   Freshness freshness_;
   Membership members_;
+  DiskBudget disk_budget_;
+  DiskLimits disk_limits_;
   DiskHealth disk_health_;
   StateCheck state_check_;
   Appender appender_;

@@ -10,6 +10,10 @@ bool is_crossed(std::uint64_t before, std::uint64_t now, std::uint64_t step) {
   return before / step != now / step;
 }
 
+std::uint64_t keys_and_history(const kv::StateMachine& machine) {
+  return machine.store().memory() + machine.store().keys().history_memory();
+}
+
 }  // namespace
 
 // --- Start ---
@@ -47,6 +51,7 @@ Status Snapshots::recover(ClusterId cluster, kv::StateMachine& machine,
   recovered_memory_ = loader.memory();
   if (!loader.is_whole()) return Error{ErrorCode::kLimit, name + " does not fit into memory"};
   machine = loader.take_machine();
+  peak_memory_ = keys_and_history(machine);
   configuration = loader.take_configuration();
   log_bytes_ = loader.header().log_bytes;
   applied_ = id.last;
@@ -56,12 +61,22 @@ Status Snapshots::recover(ClusterId cluster, kv::StateMachine& machine,
 // --- Making one ---
 
 bool Snapshots::is_due(std::uint64_t entries, std::uint64_t bytes) const {
-  if (making_) return false;
+  if (making_ || !fits_) return false;
   if (!is_crossed(entries - 1, entries, options_.entries) &&
       !is_crossed(log_bytes_, bytes, options_.bytes)) {
     return false;
   }
   return files_.empty() || bytes - files_.back().log_bytes >= files_.back().id.bytes;
+}
+
+// A restart or a new member replays the log, and would need the memory of the store's peak. The
+// snapshot costs less than what was removed.
+bool Snapshots::has_shrunk(const kv::StateMachine& machine) {
+  const std::uint64_t memory = keys_and_history(machine);
+  peak_memory_ = std::max(peak_memory_, memory);
+  if (peak_memory_ - memory <= std::max(memory, options_.bytes / 8)) return false;
+  peak_memory_ = memory;
+  return true;
 }
 
 void Snapshots::on_applied(const raft::Entry& entry, const raft::Raft& raft,
@@ -71,6 +86,10 @@ void Snapshots::on_applied(const raft::Entry& entry, const raft::Raft& raft,
   const bool due = is_due(entries, bytes) || is_postponed_;
   log_bytes_ = bytes;
   applied_ = entry.position();
+  if (has_shrunk(machine)) {
+    want(entry.index());
+    shorten_trail(entry.index());
+  }
   is_postponed_ = due && !machine.can_capture();
   if (due && !is_postponed_)
     begin(entry.position(), raft.configurations().at(entry.index()), machine);
@@ -78,9 +97,11 @@ void Snapshots::on_applied(const raft::Entry& entry, const raft::Raft& raft,
 
 void Snapshots::begin(LogPosition last, const raft::Configuration& configuration,
                       kv::StateMachine& machine) {
+  is_postponed_ = false;
+  was_refused_ |= !fits_;
+  if (!fits_) return;
   const storage::SnapshotHeader end{.cluster = cluster_, .last = last, .log_bytes = log_bytes_};
   making_.emplace(Making{.writer = SnapshotWriter(end, configuration, machine)});
-  is_postponed_ = false;
   std::erase(leftovers_, storage::kSnapshotTemporary);  // creating the file replaces it
   // Reserves the whole file at once, so that a full disk is noticed before the work.
   making_ticket_ = submit({storage::CreateFile{.name = storage::kSnapshotTemporary,
@@ -258,7 +279,12 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
   go_on(raft, machine);
   if (files_.empty()) return;
   // Raft may not know the newest snapshot yet; its entries are durable, as compact requires.
-  if (!trail_) trail_ = trail_of(newest().last.index, log);
+  if (!trail_) {
+    trail_ = trail_of(newest().last.index, log);
+    sending_floor_ = log.reach_back(newest().last.index,
+                                    newest().bytes + limits::kSendingLogFactor * options_.bytes);
+    peak_memory_ = std::max(peak_memory_, keys_and_history(machine));  // it may be a leader's
+  }
   const Index step = raft.log().evicted().plus(options_.slice);
   raft.compact(newest(), std::min(cut(raft), step));
   remove_unused(now, raft);
@@ -280,16 +306,17 @@ std::uint64_t Snapshots::memory() const {
 }
 
 Index Snapshots::cut(const raft::Raft& raft) const {
-  Index to = trail_.value_or(Index(0));
+  if (!trail_) return Index(0);
+  const Index last = newest().last.index;
   // A follower that has installed a snapshot needs the entries after it, or it never catches up.
-  const std::uint64_t kept_max = limits::kSendingLogFactor * options_.bytes;
-  for (const File& file : files_) {
-    if (!raft.sends_snapshot(file.id)) continue;
-    if (log_bytes_ - file.log_bytes <= kept_max + file.id.bytes) {
-      to = std::min(to, file.id.last.index);
-    }
-  }
-  return to;
+  const Index floor = std::max(sending_floor_, std::min(served_from_, last));
+  return std::min({last, std::max(*trail_, trail_min_), raft.needed_after(floor)});
+}
+
+std::uint64_t Snapshots::file_bytes() const {
+  std::uint64_t sum = making_bytes();
+  for (const File& file : files_) sum += file.id.bytes;
+  return sum;
 }
 
 void Snapshots::remove_unused(Instant now, const raft::Raft& raft) {
@@ -299,7 +326,9 @@ void Snapshots::remove_unused(Instant now, const raft::Raft& raft) {
     const bool is_read = std::any_of(reads_.begin(), reads_.end(), [&](const auto& read) {
       return read.second.chunk && read.second.snapshot == id;
     });
-    if (is_read || now < files_[i].kept_until || raft.sends_snapshot(id)) {
+    // Raft gives up a snapshot that its log no longer follows.
+    const bool is_abandoned = id.last.index < std::min(served_from_, raft.log().base().index);
+    if (is_read || (!is_abandoned && (now < files_[i].kept_until || raft.sends_snapshot(id)))) {
       ++i;
       continue;
     }

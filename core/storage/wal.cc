@@ -175,6 +175,7 @@ void Wal::ask_for_next(std::uint64_t segment_bytes) {
 // The closing is durable before the first group of the next segment is written.
 void Wal::move_to_next(DiskBatch& batch) {
   VESPER_CHECK(next_.is_there);
+  spans_.push_back({.segment = at_.segment + 1, .begin = spans_.back().begin + at_.segment_bytes});
   const std::string name = format::segment_name(at_.segment);
   batch.ops.push_back(
       WriteFile{name, format::groups_end(at_.segment_bytes),
@@ -185,7 +186,6 @@ void Wal::move_to_next(DiskBatch& batch) {
          .offset = format::kGroupsBegin,
          .sequence = at_.sequence};
   next_ = {};
-  spans_.push_back({.segment = at_.segment});
 }
 
 // Repeats the state at the end of the earlier segments, because they may be removed or lost.
@@ -302,7 +302,7 @@ void Wal::flush() {
   if (!doubt_.cut.empty() && !doubt_.is_cutting) submit_cut();
   // The cut removes segments, so none may be created now.
   if (doubt_.is_cutting) return;
-  if (is_full() && !leftovers_.empty()) submit_beside(removal_of_leftovers());
+  if (!leftovers_.empty() && (is_full() || next_.is_there)) submit_beside(removal_of_leftovers());
   if (!flight_ && raise_.wanted > identity_.format && !raise_.waits) submit_raise();
   if (needs_next()) ask_for_next(options_.segment_bytes);
   if (flight_ || submit_refused()) return;
@@ -316,13 +316,13 @@ void Wal::flush() {
   // If a crash tore a segment's first group, the next group becomes its first.
   const bool is_first = at_.offset == format::kGroupsBegin && at_.segment != format::kFirstSegment;
   DiskBatch batch;
-  if (!fits_here(is_first ? framed_first : format::framed_bytes(body_bytes))) {
+  if (groups_.front().begins_segment ||
+      !fits_here(is_first ? framed_first : format::framed_bytes(body_bytes))) {
     if (is_first) return submit_beginning();
     if (!next_.is_there) return;
     // Only for an entry larger than a whole segment: a larger segment replaces the prepared one.
-    const std::uint64_t needed = std::max(
-        options_.segment_bytes, format::kGroupsBegin + framed_first + format::kClosingBytes);
-    if (needed > next_.bytes) return ask_for_next(needed);
+    const std::uint64_t needed = format::kGroupsBegin + framed_first + format::kClosingBytes;
+    if (needed > next_.bytes) return ask_for_next(std::max(options_.segment_bytes, needed));
     begin_segment_with(groups_.front());
     move_to_next(batch);
   } else if (is_first) {

@@ -143,7 +143,10 @@ Status WalRecovery::check_header(const Segment& segment) {
 Status WalRecovery::read_groups(const Segment& segment) {
   offset_ = format::kGroupsBegin;
   unmarked_.reset();
-  recovered_.wal.spans_.push_back({.segment = segment.number});
+  auto& spans = recovered_.wal.spans_;
+  const std::uint64_t begin =
+      spans.empty() ? 0 : spans.back().begin + sizes_.at(spans.back().segment);
+  spans.push_back({.segment = segment.number, .begin = begin});
   while (!is_to_be_cut(segment.number, offset_)) {
     const auto group = group_at(segment, offset_);
     if (!group) break;

@@ -389,7 +389,7 @@ Status WalRecovery::pass_by(std::uint64_t number, const Result<Segment>& segment
   if (segment.ok() && !first_used) {
     if (number == wal.at_.segment + 1) {
       wal.next_ = {.bytes = segment.value().bytes.size(), .is_there = true, .is_asked = false};
-    } else if (!wal.next_.is_there) {
+    } else {
       wal.leftovers_.push_back(format::segment_name(number));
     }
     return {};

@@ -68,6 +68,32 @@ std::uint64_t Wal::room() const {
   return held > taken ? held - taken : 0;
 }
 
+Wal::Footprint Wal::footprint() const {
+  const std::uint64_t closed = spans_.back().begin - spans_.front().begin;
+  const bool has_next = next_.is_there || (next_.is_asked && next_ticket_ != 0);
+  Footprint log{.allocated = closed + at_.segment_bytes + (has_next ? next_.bytes : 0),
+                .filled = closed + at_.offset,
+                .current = at_.segment_bytes,
+                .next = next_.is_there ? next_.bytes : 0};
+  for (const Group& group : groups_)
+    log.filled += format::framed_bytes(group.bytes.size() - format::kHeadBytes);
+  // Without a snapshot, even a segment without entries stays.
+  if (spans_.size() > 1 && spans_[1].has_group)
+    log.oldest_end = std::max(spans_[0].last_entry, Index(1));
+  return log;
+}
+
+// The next flush removes it first, and then makes the new one.
+void Wal::replace_next() {
+  if (!next_.is_there || pending_bytes() > 0) return;
+  leftovers_.insert(leftovers_.begin(), format::segment_name(at_.segment + 1));
+  next_ = {};
+}
+
+void Wal::end_current() {
+  if (next_.is_there && pending_bytes() == 0) open_group(0).begins_segment = true;
+}
+
 void Wal::try_again() {
   raise_.waits = false;
   repair_waits_ = false;

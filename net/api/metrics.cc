@@ -165,6 +165,16 @@ void add_memory_metrics(const MemoryReport& memory, MetricsText& to) {
     to.sample("", fmt::format(R"(account="{}")", name), bytes);
 }
 
+void add_disk_metrics(const node::DiskUse& disk, MetricsText& to) {
+  if (disk.capacity == 0) return;
+  to.number("vesper_disk_capacity_bytes", disk.capacity, "The free space, and this node's files.");
+  to.begin("vesper_disk_bytes", "gauge", "What counts against that capacity.");
+  to.sample("", R"(account="log")", disk.log);
+  to.sample("", R"(account="snapshots")", disk.snapshots);
+  to.sample("", R"(account="next_snapshot")", disk.next_snapshot);
+  to.number("vesper_early_snapshots_total", disk.early_snapshots, "Made for lack of disk space.");
+}
+
 void add_store_metrics(const kv::Store& store, service::StoreSizes sizes, MetricsText& to) {
   to.number("etcd_server_quota_backend_bytes", sizes.database_max(),
             "The limit of the store's size.");
@@ -220,6 +230,7 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
   add_machine_metrics(runtime, to);
   if (runtime.store()) add_store_metrics(*runtime.store(), service::store_sizes(runtime), to);
   add_memory_metrics(memory, to);
+  add_disk_metrics(runtime.disk_use(), to);
   to.number("vesper_connections", connections, "Open connections from clients and other nodes.");
   add_call_metrics(calls, to);
   return {.body = std::move(to.text), .content_type = "text/plain; version=0.0.4; charset=utf-8"};

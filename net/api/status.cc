@@ -56,6 +56,15 @@ void add_memory(const MemoryReport& memory, JsonObject& json) {
   json.end().end();
 }
 
+void add_disk(const node::DiskUse& disk, JsonObject& json) {
+  if (disk.capacity == 0) return;
+  json.object("disk").add("capacity", disk.capacity).add("log_limit", disk.log_max);
+  json.add("snapshot_limit", disk.snapshot_max).add("keys", disk.least_snapshot);
+  json.add("early_snapshots", disk.early_snapshots);
+  json.object("accounts").add("log", disk.log).add("snapshots", disk.snapshots);
+  json.add("next_snapshot", disk.next_snapshot).end().end();
+}
+
 // For each second, oldest first: the requests, and their median and p99 in ms.
 void add_recent(const Vitals& vitals, JsonObject& json) {
   json.array("recent");
@@ -108,6 +117,7 @@ HttpReply status_reply(const StatusFacts& facts) {
   json.add("doubt", doubt_json(view.doubt));
   add_machine(facts.runtime, json);
   add_memory(facts.memory, json);
+  add_disk(facts.runtime.disk_use(), json);
   if (facts.with_recent) add_recent(facts.runtime.vitals(), json);
   json.add("state_hash", hash_digits(view.state_hash));
   json.add("cluster", hash_digits(view.cluster.value()));

@@ -25,6 +25,23 @@ std::optional<std::string> Probe::try_member(NodeId member, bool is_full) {
   return std::nullopt;
 }
 
+std::optional<std::string> Probe::try_way_out(NodeId member, std::size_t bytes) {
+  constexpr int kTries = 5;
+  constexpr std::string_view kAll("\0", 1);
+  member_ = member;
+  for (int tries = 1; tries <= kTries && !is_over_; ++tries) {
+    if (execute({kv::Delete{{kAll, kAll}}})) {
+      // It fails if the leader has compacted first.
+      execute({kv::Compact{last_.as<service::Executed>()->outcome->revision}});
+      if (execute({kv::Put{"s/probe", unique_value(cluster_) + std::string(bytes, '.')}}))
+        return std::nullopt;
+    }
+    client_.crash({});
+    wait(election_ * tries, [] { return false; });
+  }
+  return is_over_ ? std::nullopt : std::optional(failure_);
+}
+
 bool Probe::wait(Duration most, const std::function<bool()>& is_done) {
   const Instant end = cluster_.world.now() + most;
   while (!is_over_ && !is_done() && cluster_.world.next_at() <= end) is_over_ = !step_();

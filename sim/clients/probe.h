@@ -14,6 +14,8 @@ class Probe {
 
   // Which call has failed in each of a few tries, and how. `is_full`: more than a write and a read.
   std::optional<std::string> try_member(NodeId member, bool is_full);
+  // The same for deleting all keys, compacting, and then writing about so many bytes.
+  std::optional<std::string> try_way_out(NodeId member, std::size_t bytes);
   // False: the time has passed, or the run is over.
   bool wait(Duration most, const std::function<bool()>& is_done);
   // The one that it has waited for last.

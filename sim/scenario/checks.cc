@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "sim/scenario/finite_disks.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -65,16 +67,26 @@ bool needs_model(const Scenario& scenario) {
   for (const Condition* condition : conditions_of(scenario)) {
     if (!condition->stored_values().empty()) return true;
   }
-  return has_service_clients(scenario);
+  return has_service_clients(scenario) || has_finite_disk(scenario);
+}
+
+// On a disk with a size, segments shrink with the free space.
+std::uint64_t least_segment_of(const Scenario& scenario) {
+  return has_finite_disk(scenario) ? storage::kSegmentBytesMin
+                                   : scenario.cluster.segment_bytes.value();
 }
 
 // Whether the quota may refuse the put of a client. The store's model checks each such refusal.
-bool is_nearly_full(const WorldConfig& config, const StoreModel& model) {
+bool is_nearly_full(const World& world, const StoreModel& model) {
+  const WorldConfig& config = world.config();
+  const std::optional<NodeId> leader = world.leader();
   constexpr std::uint64_t kKeyBytes = 64;  // also covers the numbers that make a short value unique
   return std::ranges::any_of(config.clients, [&](const ClientsSpec& clients) {
-    return model.memory() + kv::kRecordOverhead + kKeyBytes + clients.value_bytes.value() >
-           std::min(config.node.store.memory_max,
-                    config.node.store.quota == 0 ? UINT64_MAX : config.node.store.quota);
+    const std::uint64_t bytes = kv::kRecordOverhead + kKeyBytes + clients.value_bytes.value();
+    return model.memory() + bytes >
+               std::min(config.node.store.memory_max,
+                        config.node.store.quota == 0 ? UINT64_MAX : config.node.store.quota) ||
+           (leader && exceeds_disks(world.node(*leader), bytes));
   });
 }
 
@@ -89,7 +101,7 @@ Checks::Checks(const Scenario& scenario)
       reads_(scenario.cluster.machines(), scenario.cluster.lease_reads),
       promotions_(scenario.cluster.machines(), promotion_gap_of(scenario)),
       room_(scenario.cluster.machines(),
-            std::min(limits::kReserveBytes, scenario.cluster.segment_bytes.value() / 4)),
+            std::min(limits::kReserveBytes, least_segment_of(scenario) / 4)),
       progress_(scenario.cluster.machines(), bounds_of(scenario)),
       budget_(scenario.cluster.machines()),
       revisions_(scenario.cluster.machines(),
@@ -158,8 +170,8 @@ void Checks::observe(const World& world, bool disturbed) {
   Instant recovers_from = std::max(world.last_fault_at(), undisturbed_since_);
   if (capacity_.is_limited())
     recovers_from = recovers_from + capacity_.time_to_refill(recovers_from);
-  const bool refuses_puts = !calls_.model().alarms(calls_.model().now()).empty() ||
-                            is_nearly_full(world.config(), calls_.model());
+  const bool refuses_puts =
+      !calls_.model().alarms(calls_.model().now()).empty() || is_nearly_full(world, calls_.model());
   // Clients that repeat their refused puts do not get round to their gets.
   const bool are_clients_busy = refuses_puts && is_asked_to_put_;
   progress_.observe(

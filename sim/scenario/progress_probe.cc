@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "sim/scenario/budget.h"
+#include "sim/scenario/finite_disks.h"
 
 namespace vesper::sim {
 
@@ -21,6 +22,7 @@ std::uint64_t applied_by_all(const World& world) {
 
 // The probe's put may be refused then. The model of the store judges each refusal.
 bool is_over_quota(const node::Node& leader) {
+  if (exceeds_disks(leader, 2 * kv::kRecordOverhead)) return true;
   return leader.machine()->store().memory() + 2 * kv::kRecordOverhead >
          (leader.config().store.quota != 0 ? leader.memory().keys_max
                                            : leader.config().store.memory_max);
@@ -50,6 +52,10 @@ std::optional<std::string> disagreement(const World& world, const FaultLedger& f
       continue;
     if (has_broken_disk(world, faults, node)) continue;
     const node::NodeView& view = world.view(node);
+    // The store has outgrown this member's disk. It must catch up after the probe of way-out.
+    if (view.disk_full &&
+        world.node(leader).disk_use().next_snapshot > world.node(node).disk_use().snapshot_max)
+      continue;
     if (view.doubt) return fmt::format("n{} is in doubt about its log", node.value());
     if (view.applied != first.applied) {
       return fmt::format("n{} has applied {} and the leader n{} {}", node.value(),

@@ -245,8 +245,9 @@ class Run {
     if (!failed()) judge_values();
     if (failed()) return;
     if (const auto violation = checks_.at_end(world_)) return fail(*violation);
-    if (is_excused || script_.is_disturbing() || world_.had_disaster()) return;
-    service_.probe(probe);
+    if (!scenario_.at_end.progress || world_.had_disaster()) return;
+    if (!script_.is_disturbing_more_than_space()) service_.probe_way_out(probe);
+    if (!is_excused && !script_.is_disturbing()) service_.probe(probe);
     if (service_.violation()) fail(*service_.violation());
   }
 

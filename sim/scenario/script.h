@@ -47,6 +47,11 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   bool is_disturbing() const {
     return loses_frames_ || stage_.disturbed.any() || (!rules_.empty() && has_disturbing_rule());
   }
+  bool is_disturbing_more_than_space() const {
+    Disturbances others = stage_.disturbed;
+    others.full_disks.clear();
+    return loses_frames_ || others.any() || has_disturbing_rule();
+  }
   // When the step ran; nothing if it has not run.
   std::optional<Instant> ran_at(const std::string& step_name) const;
   // The first step that is not optional and has not run; nullptr if there is none.

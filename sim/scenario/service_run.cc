@@ -6,6 +6,7 @@
 #include "sim/clients/probe.h"
 #include "sim/clients/workloads.h"
 #include "sim/scenario/budget.h"
+#include "sim/scenario/finite_disks.h"
 #include "sim/scenario/named_clients.h"
 #include "sim/service/server.h"
 
@@ -18,6 +19,10 @@ struct ServiceRun::Parts {
         checker(make_service_checker(world, spec, calls, violations, marks)),
         cluster{world, spec, *checker, marks} {}
 
+  Probe& prober(const ProgressProbe& how) {
+    return probe ? *probe : probe.emplace(cluster, how.step);
+  }
+
   const Scenario& scenario;
   const ServiceSpec spec;
   const std::unique_ptr<ServiceObserver> checker;
@@ -29,8 +34,8 @@ struct ServiceRun::Parts {
 };
 
 ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& calls) {
-  if (!has_service_clients(scenario) && !has_step<actions::Stop>(scenario) &&
-      !has_step<actions::RollingRestart>(scenario))
+  if (!has_service_clients(scenario) && !has_finite_disk(scenario) &&
+      !has_step<actions::Stop>(scenario) && !has_step<actions::RollingRestart>(scenario))
     return;
   parts_ = std::make_unique<Parts>(scenario, world, calls, violations_, marks_);
   for (std::uint32_t id = 0; id < world.config().all_nodes(); ++id) {
@@ -67,6 +72,34 @@ void ServiceRun::stop_clients() {
   if (parts_) parts_->workloads->stop();
 }
 
+void ServiceRun::probe_way_out(const ProgressProbe& how) {
+  if (!parts_ || !has_finite_disk(parts_->scenario)) return;
+  World& world = parts_->cluster.world;
+  const std::vector<raft::Member> members = world.members().members();
+  std::vector<NodeId> order;
+  for (const raft::Member& each : members) {
+    const auto is_linked = [&](const auto& other) {
+      return other.id == each.id || world.stays_connected(each.id, other.id);
+    };
+    if (!can_vote(world, each.id) || !std::ranges::all_of(members, is_linked) ||
+        !leaves_a_way_out(parts_->scenario, world.disk(each.id)))
+      return;
+    // The leader is first: a member whose disk is too small may have to wait for the delete.
+    order.insert(world.leader() == each.id ? order.begin() : order.end(), each.id);
+  }
+  world.set_network({});
+  Probe& client = parts_->prober(how);
+  for (const NodeId id : order) {
+    const auto failure = client.try_way_out(id, 4096);
+    if (!failure) continue;
+    violations_.set_now(world.now());
+    return violations_.report(
+        "way-out",
+        fmt::format("at {}, deleting and compacting lead to no write: {}", name_of(id), *failure),
+        {.nodes = {id}, .witnesses = {{CallRef{client.last_call()}, "the last try"}}});
+  }
+}
+
 void ServiceRun::probe(const ProgressProbe& how) {
   if (!parts_ || !parts_->scenario.service) return;
   World& world = parts_->cluster.world;
@@ -84,7 +117,7 @@ void ServiceRun::probe(const ProgressProbe& how) {
                        {.nodes = {id}, .witnesses = witnesses});
   };
   world.set_network({});  // over slow links, a healthy call may time out
-  Probe& client = parts_->probe.emplace(parts_->cluster, how.step);
+  Probe& client = parts_->prober(how);
   for (NodeId id; id.value() < world.config().all_nodes() && !violation(); id = id.next()) {
     if (!must_serve(id)) continue;
     const Server& server = parts_->cluster.server(id);

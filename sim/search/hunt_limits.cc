@@ -142,6 +142,7 @@ constexpr void (*kFamilies[])(RandomStream&, Scenario&) = {
 
 void draw_hunt_limits(RandomStream draws, Scenario& scenario) {
   draw_quiet_cluster(draws, scenario);
+  if (is_seed_of_small_disks(scenario.seed)) return draw_small_disks(draws, scenario);
   kFamilies[scenario.seed / 8 % std::size(kFamilies)](draws, scenario);
 }
 

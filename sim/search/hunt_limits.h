@@ -3,11 +3,12 @@
 #pragma once
 
 #include "sim/search/hunt_chain.h"
+#include "sim/search/hunt_small_disks.h"
 
 namespace vesper::sim {
 
 constexpr bool is_seed_of_limits(std::uint64_t seed) {
-  return seed % 8 == 6;
+  return seed % 8 == 6 || is_seed_of_small_disks(seed);
 }
 
 // Fills a scenario that has only its name and seed. The families take turns.

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-from harness import CALM, ETCDCTL, PATIENCE, Cluster, check, check_equal, main, put, run, wait_until
+from harness import CALM, ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
 from members import add
 
 IN_NAMESPACE = "VESPER_TEST_MOUNTS"
@@ -140,8 +140,7 @@ def all_disks_are_full_then_have_room(programs, kind):
         check("disk is full" in refused.json["error"], f"it says why: {refused}")
         check_equal(refused.outcome, "rejected", "what the refusal promises")
         # All nodes still run and report a full disk, and reads work.
-        for node in range(5):
-            check(cluster.status(node)["disk_full"], f"node {node}: {cluster.status(node)}")
+        wait_until(lambda: all(cluster.status(node)["disk_full"] for node in range(5)), "all report a full disk")
         check_equal(cluster.get_until_answered("before").json["payload"]["value"], 1, "a read")
         said = run([programs.vesperctl, "status", cluster.addresses[0]]).stdout
         check_equal(said.count("disk full"), 5, f"vesperctl status: {said}")
@@ -214,6 +213,72 @@ def a_node_that_joined_starts_on_a_full_disk(programs, kind):
             if 1 in cluster.processes:
                 cluster.kill(1)
             run(["umount", disk])
+
+
+@contextlib.contextmanager
+def one_node_on(programs, kind):
+    """Yields the cluster, and the path for a data directory on a small file system."""
+    with Cluster(programs, nodes=1) as cluster:
+        disk = os.path.join(cluster.dir, "disk")
+        mount(kind, disk, disk + ".image")
+        try:
+            yield cluster, os.path.join(disk, "data")
+        finally:
+            if 0 in cluster.processes:
+                cluster.kill(0)
+            run(["umount", disk])
+
+
+def overwrite(cluster, keys, rounds):
+    for turn in rounds:
+        for key in range(keys):
+            cluster.put_until_done(f"key {key}", f"{turn:100000}")
+
+
+def check_overwritten(cluster, keys, turn):
+    for key in range(keys):
+        check_equal(int(cluster.get_until_answered(f"key {key}").json["payload"]["value"]), turn, f"key {key}")
+
+
+def overwriting_does_not_fill_the_disk(programs, kind):
+    with one_node_on(programs, kind) as (cluster, data):
+        cluster.start(0, data_dir=data)
+        overwrite(cluster, 70, range(8))
+        disk = cluster.status(0)["disk"]
+        check(disk["early_snapshots"] > 0 and 7_000_000 < disk["keys"] < disk["snapshot_limit"] < SIZE / 2, str(disk))
+        check('vesper_disk_bytes{account="log"}' in ask(cluster.addresses[0], "GET", "/metrics").body, "metrics")
+        check("disk_full" not in cluster.log(0), cluster.log(0))
+        cluster.kill(0)
+        cluster.start(0, data_dir=data)
+        check_overwritten(cluster, 70, 7)
+
+
+def a_directory_without_a_free_byte_has_a_way_out(programs, kind):
+    """As a release without a budget leaves it: large segments, no spare one, and no room for a snapshot."""
+    with one_node_on(programs, kind) as (cluster, data):
+        cluster.start(0, "--segment-size", "4")
+        overwrite(cluster, 20, range(8))
+        cluster.terminate(0)
+        shutil.copytree(cluster.data_dir(0), data)
+        oldest, *_, spare = sorted(name for name in os.listdir(data) if name.endswith(".log"))
+        os.remove(os.path.join(data, spare))
+        take_all(data + ".ballast")
+        cluster.start(0, data_dir=data)
+        wait_until(lambda: (cluster.status(0) or {}).get("disk_full"), "it reports the full disk")
+        for said in (cluster.log(0), run([programs.vesperctl, "doctor", cluster.addresses[0]]).stdout):
+            check("apps/DISK.md" in said, said)
+        cluster.terminate(0)
+
+        link = os.path.join(data, oldest)
+        run(["ln", "-sf", shutil.copy(link, cluster.dir), link], check=True)
+        cluster.start(0, data_dir=data)
+        wait_until(lambda: not os.path.lexists(link), "the node removes the link")
+        os.remove(os.path.join(cluster.dir, oldest))
+
+        cluster.kill(0)
+        cluster.start(0, data_dir=data)
+        check_overwritten(cluster, 20, 7)
+        overwrite(cluster, 20, range(12))
 
 
 def log_end(segment):
@@ -321,8 +386,10 @@ def in_namespace():
 if __name__ == "__main__":
     if in_namespace():
         main([skipping(test, kind)
-              for test in (all_disks_are_full_then_have_room, a_leader_alone_with_a_full_disk_hands_over)
+              for test in (all_disks_are_full_then_have_room, a_leader_alone_with_a_full_disk_hands_over,
+                           overwriting_does_not_fill_the_disk)
               for kind in ("tmpfs", "ext4")] +
              [skipping(a_node_that_joined_starts_on_a_full_disk, "tmpfs"),
+              skipping(a_directory_without_a_free_byte_has_a_way_out, "tmpfs"),
               skipping(a_snapshot_without_room_to_sort_is_refused, "tmpfs"),
               skipping(a_restart_forgets_what_a_failed_sync_lost, "ext4")])

@@ -19,7 +19,7 @@ groups:
         for: 0s
         annotations: {summary: "{{ $labels.instance }} has met a node with another state"}
       - alert: VesperLittleRoom
-        expr: vesper_disk_full == 1 or vesper_disk_free_bytes < 1e9 + 2 * etcd_mvcc_db_total_size_in_bytes
+        expr: vesper_disk_full == 1 or vesper_disk_capacity_bytes < 1e8 + 2.5 * etcd_mvcc_db_total_size_in_bytes
         for: 1m
         annotations: {summary: "{{ $labels.instance }} has little room on its disk"}
       - alert: VesperStoreNearlyFull

@@ -46,9 +46,11 @@ std::uint64_t MemoryBudget::keys_within(std::uint64_t size) const {
   return std::max<std::uint64_t>(size, 1) + (store.memory() - store.live_bytes());
 }
 
-// A full store keeps a little history too, or each write would need a compaction.
+// At its quota, a store keeps a little history too, or each write would need a compaction.
 std::uint64_t MemoryBudget::history_within(std::uint64_t size) const {
-  const std::uint64_t room = size - std::min(size - size / 16, in_.machine.store().live_bytes());
+  const std::uint64_t live = in_.machine.store().live_bytes();
+  const std::uint64_t room =
+      std::min(size - std::min(size - size / 16, live), disk_.all - std::min(disk_.all, live));
   return room + (table().history_memory() - table().history_bytes());
 }
 

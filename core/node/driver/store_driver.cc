@@ -33,7 +33,9 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
       lease_timers_({options_, clock_, raft_, machine_.store(), applied_, replication.read_index(),
                      *this, *this}),
       watches_(
-          {options_, raft_.config().election_timeout_max, clock_, machine_.store(), answers_}) {}
+          {options_, raft_.config().election_timeout_max, clock_, machine_.store(), answers_}) {
+  budget_.on_disk_room(replication_.store_limits().size);
+}
 
 void StoreDriver::on_pressure(MemoryPressure pressure) {
   reads_.delay_long_reads(pressure.has_unread_replies);
@@ -77,6 +79,10 @@ void StoreDriver::take(RequestId id, const Call& call) {
   if (std::holds_alternative<kv::SetAlarm>(operation.what) && machine_.version() < kVersion3)
     return answers_.add(id,
                         Impossible{"alarms need cluster version 3: run vesperctl raise-version"});
+  // The leader would drop it without an answer.
+  if (bytes.size() > replication_.store_limits().put && !raft_.is_leader() &&
+      kv::has_put(operation))
+    return answers_.add(id, DiskFull());
   const kv::Access access = kv::access_of(operation);
   if (access == kv::Access::kWrite)
     return writes_.add(id, {Writes::Kind::kCall, bytes, options_.call_timeout,
@@ -159,7 +165,7 @@ std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
                     (room_to_apply() == 0 || !raft_.has_more_committed());
   if ((lags || budget_.is_tight()) && proposal.has_put) return Overloaded();
   if (!budget_.reserve_copies(proposal.command, applied_)) return Overloaded();
-  return replication_.append(proposal.command, now);
+  return replication_.append(proposal, now);
 }
 
 // --- Applying ---
@@ -258,6 +264,7 @@ void StoreDriver::follow(Replication::StoreChange change) {
 // --- Serving ---
 
 void StoreDriver::serve(Instant now) {
+  budget_.on_disk_room(replication_.store_limits().size);
   expire(now);
   next_slice_ = Instant::never();
   if (replication_.is_reloading()) return watches_.expire(now);

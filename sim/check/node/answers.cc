@@ -31,6 +31,8 @@ class AnswerInvariants final : public NodeInvariants {
     }
     const std::size_t queued = asked.writes() ? facts_.write_bytes : 0;
     asked.met_overload |= asked.access && queued > config.store.waiting_write_bytes_max;
+    asked.met_full_disk |= (facts_.disk.size() && facts_.node.view().disk_full) ||
+                           asked.bytes > facts_.node.disk_use().store.put;
     if (asked.writes() && facts_.raft.is_leader()) {
       asked.met_full_disk |= facts_.directory.was_limited && facts_.node.view().log_full;
       if (asked.access) return;  // a call waits

@@ -1,6 +1,7 @@
 #include "sim/check/node/facts.h"
 
 #include "core/base/memory_plan.h"
+#include "core/storage/disk_plan.h"
 
 namespace vesper::sim {
 
@@ -16,11 +17,23 @@ bool NodeFacts::is_short_of_memory() const {
   return use.store() + use.replies > MemoryPlan(use.usable).store(use.keys);
 }
 
+bool NodeFacts::is_short_of_disk(std::size_t bytes) const {
+  if (!disk.size()) return false;
+  const node::DiskUse use = node.disk_use();
+  const std::uint64_t segment = storage::DiskPlan({*disk.size(), use.capacity}).segment();
+  const std::uint64_t unwritten = node.memory().log - raft.log().memory();
+  return use.log + 2 * (segment + bytes + unwritten) > use.log_max / 4 * 3 ||
+         use.next_snapshot > use.snapshot_max || node.view().disk_full;
+}
+
 bool NodeFacts::is_congested(std::size_t bytes) const {
   constexpr std::size_t kFramingBytes = 160;
   if (!raft.is_leader()) return false;
   const std::size_t uncommitted = as_leader()->uncommitted_bytes;
   if (uncommitted > 0 && uncommitted + bytes + kFramingBytes > config.raft.uncommitted_bytes_max)
+    return true;
+  if (is_short_of_disk(uncommitted + bytes) ||
+      (uncommitted > 0 && uncommitted + bytes + kFramingBytes > node.disk_use().store.uncommitted))
     return true;
   const Instant oldest = proposals.empty() ? last_turn : proposals.front().second;
   if (raft.commit() < raft.log().last_index() && now() - oldest > config.request_timeout * 3 / 4)

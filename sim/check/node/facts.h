@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "core/node/disk_use.h"
 #include "sim/check/violation.h"
 #include "sim/world/disk.h"
 #include "sim/world/marks.h"
@@ -79,6 +80,8 @@ struct NodeFacts {
   bool must_accept(const node::Frame& frame) const;
   // History has used up the store's share of the memory.
   bool is_short_of_memory() const;
+  // The WAL would pass three quarters of its share of a finite disk, or no snapshot fits.
+  bool is_short_of_disk(std::size_t bytes = 0) const;
   // A limit of the leader's Raft log leaves no room for a command of about this size.
   bool is_congested(std::size_t bytes) const;
   // It leads, and is not about to hand over.
@@ -145,6 +148,7 @@ class NodeInvariants {
 
 std::unique_ptr<NodeInvariants> answer_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> compaction_invariants(const NodeFacts& facts);
+std::unique_ptr<NodeInvariants> disk_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> forwarding_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> health_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> lease_invariants(const NodeFacts& facts);

@@ -35,16 +35,18 @@ class HealthInvariants final : public NodeInvariants {
   void on_event(const node::NodeEvent& event) override {
     if (is_any_of<node::DiskIsFull, node::DiskHasRoom>(event.body)) {
       const bool is_full = is_any_of<node::DiskIsFull>(event.body);
-      facts_.require(
-          std::exchange(is_told_full_, is_full) != is_full && event.view.disk_full == is_full,
-          "disk-full", "reports a change of its disk's space, but there is none");
+      const bool is_guess = std::exchange(may_have_told_, false);
+      facts_.require((std::exchange(is_told_full_, is_full) != is_full || is_guess) &&
+                         event.view.disk_full == is_full,
+                     "disk-full", "reports a change of its disk's space, but there is none");
     }
     const auto* handover = std::get_if<node::HandsOver>(&event.body);
     if (handover == nullptr) return;
     ++handovers_;
     if (handover->why == nullptr) return;
     const Instant now = facts_.now();
-    facts_.require((event.view.log_full || now - rested_at_ >= facts_.election * 4) &&
+    const bool is_full = facts_.disk.size() ? event.view.disk_full : event.view.log_full;
+    facts_.require((is_full || now - rested_at_ >= facts_.election * 4) &&
                        now - std::exchange(handed_over_at_, now) >= facts_.election,
                    "handover", "hands over too early or without a cause, and says: {}",
                    handover->why);
@@ -69,9 +71,10 @@ class HealthInvariants final : public NodeInvariants {
   }
 
   void on_sample(const node::NodeView& view) override {
-    facts_.require(!view.disk_full || facts_.directory.was_limited, "disk-full",
-                   "reports a full disk, which it has never had");
-    recovery_.check({view.disk_full && !facts_.disk.has_limit(), facts_.disk.is_idle()});
+    facts_.require(!view.disk_full || facts_.directory.was_limited || facts_.disk.size(),
+                   "disk-full", "reports a full disk, which it has never had");
+    recovery_.check(
+        {view.disk_full && !facts_.disk.has_limit() && !facts_.disk.size(), facts_.disk.is_idle()});
     notice_.check({(view.disk_full || view.log_full) != is_told_full_});
 
     const bool hangs = facts_.disk.is_stalled(storage::DiskLane::kLog) &&
@@ -118,7 +121,9 @@ class HealthInvariants final : public NodeInvariants {
   bool has_refused_ = false;
   bool is_stopping_ = false;
   std::uint64_t restored_ = 0;
-  bool is_told_full_ = false;
+  // A node with a budget may report a full disk in its first turn, which no checker sees.
+  bool may_have_told_ = facts_.disk.size().has_value();
+  bool is_told_full_ = may_have_told_ && facts_.node.view().disk_full;
   Overdue recovery_{facts_, "disk-full", "notice that its disk has space", facts_.election * 3};
   Overdue notice_{facts_, "disk-full", "report a change of its disk's space"};
   Overdue handover_{facts_, "handover", "leave the leadership to a node with a better disk",

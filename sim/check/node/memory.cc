@@ -45,7 +45,11 @@ class MemoryInvariants final : public NodeInvariants {
   std::uint64_t history_max(std::uint64_t limit) const {
     const kv::Store& store = facts_.machine.store();
     const std::uint64_t all = within_quota(facts_.node.memory().disk.all);
-    const std::uint64_t room = std::max(all / 16, all - std::min(all, store.live_bytes()));
+    const auto beside_keys = [&](std::uint64_t size) {
+      return size - std::min(size, store.live_bytes());
+    };
+    const std::uint64_t room =
+        std::min(std::max(all / 16, beside_keys(all)), beside_keys(facts_.node.memory().disk.all));
     return std::min({options_.history_memory_max, MemoryPlan(limit).history(store.memory()),
                      store.keys().history_memory() + room - store.keys().history_bytes()});
   }

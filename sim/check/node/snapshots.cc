@@ -1,5 +1,6 @@
 // When a node makes snapshots, and what it keeps (core/FAILURES.md).
-//   snapshot-due  it makes one exactly when the log has grown enough, or an operator asks
+//   snapshot-due  it makes one exactly when the log has grown enough, the store has shrunk to
+//                 half, a disk is short of space, or an operator asks
 //   retention     it keeps the trailing entries; it removes older ones, their segments, and old or
 //                 incomplete snapshots, unless a follower or an operator still reads them
 #include "core/storage/snapshot_format.h"
@@ -47,7 +48,9 @@ class SnapshotInvariants final : public NodeInvariants {
     if (part->block) served_.at = asked.at;
     const bool is_in_file =
         read.offset % storage::kSnapshotBlockBytes == 0 && read.offset < served_.bytes;
-    facts_.require(part->block || !is_in_file || asked.at - served_.at >= kKeptForOperator,
+    facts_.require(part->block || !is_in_file ||
+                       (facts_.disk.size() && may_shed_ > read.snapshot) ||
+                       asked.at - served_.at >= kKeptForOperator,
                    "retention", "has removed a snapshot that an operator is reading");
   }
 
@@ -61,8 +64,29 @@ class SnapshotInvariants final : public NodeInvariants {
     const bool is_step =
         entry.index().value() % options_.entries == 0 ||
         (knows_log_bytes_ && before / options_.bytes != log_bytes_ / options_.bytes);
-    is_due_ |= is_step && log_bytes_ >= newest_.log_bytes + newest_.bytes;
+    is_due_ |=
+        is_step && log_bytes_ >= newest_.log_bytes + newest_.bytes && !facts_.is_short_of_disk();
     if (is_step && knows_log_bytes_) step_ = {entry.index(), log_bytes_};
+    note_size();
+  }
+
+  std::uint64_t size() const {
+    return facts_.machine.store().memory() + facts_.table().history_memory();
+  }
+
+  // The node measures from the peak since its last such snapshot, which lies between these two.
+  void note_size() {
+    const auto has_shrunk = [&](std::uint64_t& peak) {
+      peak = std::max(peak, size());
+      return peak > 2 * size() && peak > size() + options_.bytes / 8;
+    };
+    if (has_shrunk(peak_of_life_)) may_shed_ = facts_.raft.commit();
+    if (has_shrunk(recent_peak_)) is_due_ = true;
+  }
+
+  void on_received(const node::Frame& frame) override {
+    const auto* limit = std::get_if<node::DiskLimit>(&frame.body);
+    if (limit != nullptr && limit->is_stuck) may_shed_ = facts_.raft.commit();
   }
 
   void on_event(const node::NodeEvent& event) override {
@@ -71,11 +95,12 @@ class SnapshotInvariants final : public NodeInvariants {
       return;
     const Snapshot before = std::exchange(newest_, newest_in(event.view));
     is_due_ = false;
+    recent_peak_ = 0;
     if (facts_.directory.was_damaged) return;
     facts_.require(step_.first != newest_.last || step_.second == newest_.log_bytes, "snapshot-due",
                    "miscounts the growth of its log");
     // A snapshot that a full disk has refused is made later.
-    if (promised_ > before.last || facts_.directory.was_limited) return;
+    if (std::max(promised_, may_shed_) > before.last || facts_.directory.was_limited) return;
     const bool has_step =
         before.last.value() / options_.entries != newest_.last.value() / options_.entries ||
         before.log_bytes / options_.bytes != newest_.log_bytes / options_.bytes;
@@ -85,12 +110,16 @@ class SnapshotInvariants final : public NodeInvariants {
   }
 
   void on_turn_end() override {
+    if (facts_.is_short_of_disk(facts_.node.disk_use().store.uncommitted))
+      may_shed_ = facts_.raft.commit();
     if (std::exchange(restored_, facts_.restored) == facts_.restored) return;
     newest_ = newest_in(facts_.node.view());
     log_bytes_ = newest_.log_bytes;
     given_base_ = newest_.last;
     knows_log_bytes_ = true;
     is_due_ = false;
+    recent_peak_ = 0;
+    peak_of_life_ = std::max(peak_of_life_, size());
   }
 
   void on_sample(const node::NodeView& view) override {
@@ -108,10 +137,11 @@ class SnapshotInvariants final : public NodeInvariants {
     const bool may_lack_room =
         2 * std::max(log_bytes_, newest_.log_bytes) + facts_.config.wal.read_bytes() >
         options_.trailing_bytes;
-    facts_.require(view.base <= std::max(trail, given_base_) || may_lack_room, "retention",
-                   "has discarded entry {}, but should keep those after entry {}",
+    facts_.require(view.base <= std::max({trail, given_base_, may_shed_}) || may_lack_room,
+                   "retention", "has discarded entry {}, but should keep those after entry {}",
                    view.base.value(), trail.value());
-    cutting_.check({view.base < trail && !sends, rests, view.base.value()});
+    cutting_.check({view.base < trail && facts_.raft.needed_after(view.base) >= trail, rests,
+                    view.base.value()});
     // Listing the files is expensive.
     if (rests && ++rests_ % 4 == 0)
       check_files(view, sends || facts_.now() - read_at_ <= kKeptForOperator);
@@ -149,6 +179,12 @@ class SnapshotInvariants final : public NodeInvariants {
       step_;  // the last entry that could begin a snapshot, and log_bytes_
   bool is_due_ = false;
   Index promised_;
+  // Up to here, it had a cause for an early snapshot, and for dropping trailing entries.
+  Index may_shed_ = knows_log_bytes_ ? Index() : facts_.applied;
+  // Of keys and history. The node's first turn may have passed a higher one.
+  std::uint64_t peak_of_life_ =
+      size() + facts_.table().compacted_memory() + facts_.table().freed_memory();
+  std::uint64_t recent_peak_ = 0;  // since its last snapshot
   Index incoming_;
   Instant read_at_;
   struct {

@@ -1,0 +1,44 @@
+// A node's budget on a disk with a size (apps/DISK.md).
+//   disk-budget  its accounts are those of its files; it goes by the space that is there; what it
+//                announces leaves room for two snapshots
+#include "core/storage/snapshot_format.h"
+#include "sim/check/node/facts.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class DiskInvariants final : public NodeInvariants {
+  using NodeInvariants::NodeInvariants;
+
+  void on_sent(const node::Frame& frame) override {
+    const auto* limit = std::get_if<node::DiskLimit>(&frame.body);
+    if (limit == nullptr) return;
+    facts_.require(
+        limit->bytes < facts_.disk.size().value_or(0) / 2 && facts_.machine.version() >= kVersion4,
+        "disk-budget", "announces {} bytes, which is too much, or does so before cluster version 4",
+        limit->bytes);
+  }
+
+  void on_sample(const node::NodeView& view) override {
+    if (!facts_.disk.size() || !facts_.disk.is_idle()) return;
+    const node::DiskUse use = facts_.node.disk_use();
+    std::vector<storage::FileInfo> files = facts_.disk.files();
+    const std::uint64_t capacity = *facts_.disk.size() - facts_.disk.used() + data_bytes(files);
+    measuring_.check({!facts_.disk.has_limit() && use.capacity != capacity});
+    std::erase_if(files, [](const auto& file) { return file.name == storage::kIncomingTemporary; });
+    counting_.check({use.log + use.snapshots != data_bytes(files) && !facts_.directory.was_damaged,
+                     !view.disk_full});
+  }
+
+  Overdue measuring_{facts_, "disk-budget", "measure its volume", Duration::seconds(2)};
+  Overdue counting_{facts_, "disk-budget", "count its files"};
+};
+
+}  // namespace
+
+std::unique_ptr<NodeInvariants> disk_invariants(const NodeFacts& facts) {
+  return std::make_unique<DiskInvariants>(facts);
+}
+
+}  // namespace vesper::sim
