@@ -8,7 +8,7 @@ core_sources = files(
   'node/lineage.cc', 'node/membership.cc', 'node/node.cc', 'node/outbox.cc', 'node/pacing.cc', 'node/ports.cc',
   'node/publisher.cc', 'node/replication.cc', 'node/running.cc', 'node/stored_state.cc', 'node/upgrade.cc',
   'node/waiters.cc', 'node/wire.cc',
-  'offline/flat_reader.cc', 'offline/flat_state.cc', 'offline/restoration.cc', 'offline/survivor.cc',
+  'offline/flat_state.cc', 'offline/restoration.cc', 'offline/survivor.cc',
   'raft/codec.cc', 'raft/configuration.cc', 'raft/doubt.cc', 'raft/durability.cc', 'raft/election.cc', 'raft/entry.cc',
   'raft/follower_reads.cc', 'raft/lease.cc', 'raft/log.cc', 'raft/membership.cc', 'raft/profile.cc', 'raft/progress.cc', 'raft/raft.cc',
   'raft/read_index.cc', 'raft/replication.cc', 'raft/snapshot.cc', 'raft/snapshot_sender.cc', 'raft/state_bytes.cc',
@@ -21,7 +21,7 @@ core_sources = files(
   'store/command.cc', 'store/cost.cc', 'store/execution.cc', 'store/key_tree.cc', 'store/operation.cc', 'store/operation_bytes.cc',
   'store/operation_words.cc', 'store/origins.cc', 'store/record.cc', 'store/sessions.cc', 'store/state_machine.cc',
   'store/alarms.cc', 'store/change_reader.cc', 'store/store.cc', 'store/table.cc', 'store/rights.cc', 'store/users.cc', 'store/version_1.cc', 'store/verifier.cc',
-  'offline/external_sort.cc',
+  'node/driver/backups.cc', 'snapshot/backup.cc', 'store/table_image.cc',
   'bootstrap/bootstrap.cc', 'bootstrap/directory.cc', 'bootstrap/place.cc',
 )
 core_lib = static_library('vesper_core', core_sources,

@@ -24,8 +24,8 @@ net_lib = static_library('vesper_net', cluster_page,
   'tls/session.cc',
   'peers/address_book.cc', 'peers/client.cc', 'peers/handshake.cc', 'peers/lanes.cc', 'peers/link.cc',
   'peers/links.cc', 'peers/member_list.cc', 'peers/seal.cc', 'peers/stream.cc',
-  'bolt/reader.cc', 'bolt/writer.cc', 'api/etcd/database_converter.cc', 'api/etcd/database_reader.cc',
-  'api/etcd/database_writer.cc', 'api/etcd/snapshot_form.cc', 'api/etcd/background_converter.cc', 'disk/temporary_file.cc',
+  'bolt/reader.cc', 'bolt/writer.cc', 'api/etcd/database_reader.cc',
+  'api/etcd/database_writer.cc', 'api/etcd/snapshot_form.cc',
   'api/etcd/database_loader.cc',
   dependencies: [core, openssl, libcrypt, httplib, nghttp2, rapidjson, threads, wslay, zlib])
 net = declare_dependency(link_with: net_lib, dependencies: [core, rapidjson, threads])

@@ -21,7 +21,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kPiecePause{50};
 constexpr std::chrono::milliseconds kPieceTimeout{5000};
-// How often a newer snapshot may replace the one that is being fetched.
+// How often the node may drop the snapshot that is being fetched.
 constexpr int kRoundsMax = 10;
 // It waits for a quorum for so long, and for two election timeouts: the first vote may be split.
 constexpr std::chrono::seconds kQuorumPatience{2};
@@ -31,6 +31,14 @@ struct Failed {
   int exit_status = kFail;
   std::string why;
 };
+
+// 0: it is missing.
+std::uint64_t number_in(const Reply& reply, const char* name) {
+  const std::string text = text_of(reply.body, name);
+  std::uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
 
 class Backup {
  public:
@@ -42,7 +50,9 @@ class Backup {
       if (fetch()) return options_.is_quiet ? kSuccess : report();
       if (!was_replaced_) return give_up();
     }
-    failed_ = {kFail, "newer snapshots replaced the requested one too often"};
+    failed_ = {kFail,
+               "the node dropped the snapshot too often before it was read. Use a faster link, "
+               "wait until fewer keys change, or give the node more memory"};
     return give_up();
   }
 
@@ -58,18 +68,19 @@ class Backup {
   }
   void made_progress() { until_ = Clock::now() + options_.timeout; }
 
-  // Sets `wanted_`, the entry up to which the snapshot will go at least. It contains only entries
+  // Sets `index_` and `bytes_`. The snapshot contains only entries
   // that the node knew to be committed. Unless it is local, it has all writes that were
   // acknowledged before.
   bool ask_for_snapshot() {
     made_progress();
-    const char* const path = options_.is_local ? "/snapshot?local" : "/snapshot";
+    const char* const path = options_.is_local ? "/snapshot?memory&local" : "/snapshot?memory";
+    // The node answers when it has listed all its keys.
+    Api patient(std::max<std::chrono::milliseconds>(kPieceTimeout, options_.timeout));
     for (Clock::time_point refused_since = Clock::now();;) {
-      const Reply reply = api_.send(options_.address, "POST", path, "");
+      const Reply reply = patient.send(options_.address, "POST", path, "");
       if (reply.is_success) {
-        const std::string index = text_of(reply.body, "index");
-        wanted_ = 0;
-        std::from_chars(index.data(), index.data() + index.size(), wanted_);
+        index_ = number_in(reply, "index");
+        bytes_ = number_in(reply, "bytes");
         return true;
       }
       std::string why = "no leader was found";
@@ -108,15 +119,24 @@ class Backup {
       return "the node makes no local copy: that needs release 0.3.0. Stop it, and use vesperctl "
              "recover-with-data-loss";
     }
+    if (status_.leader && status_.is_disk_full) {
+      return "the node's disk is full, so it may lack acknowledged writes. Ask another member. To "
+             "copy what it has, add --local";
+    }
     return "the node reaches no quorum, so it may lack acknowledged writes. To copy what it has, "
            "add --local";
   }
 
+  // Before 0.3.0, a node names no size: it writes a file, which goes at least up to `index_`.
   bool wait_for_snapshot() {
     made_progress();
     while (true) {
       status_ = ask_status(options_.address, kPieceTimeout);
-      if (status_.is_reachable && status_.snapshot >= wanted_) return true;
+      if (status_.is_reachable && bytes_ == 0 && status_.snapshot >= index_) {
+        index_ = status_.snapshot;
+        bytes_ = status_.snapshot_bytes;
+      }
+      if (status_.is_reachable && bytes_ > 0) return true;
       const char* const why = status_.is_disk_full ? "the node's disk has no space for a snapshot"
                                                    : "the node did not finish a snapshot in time";
       if (!may_go_on(status_.is_reachable ? why : "the node can no longer be reached")) {
@@ -130,13 +150,12 @@ class Backup {
     PartFile file(options_.file);
     if (const Status begun = file.begin(); !begun.ok()) return fails(begun.error().message);
     const std::uint64_t cluster = std::strtoull(status_.cluster.c_str(), nullptr, 16);
-    loader_ = std::make_unique<node::SnapshotLoader>(status_.snapshot_bytes, ClusterId(cluster),
+    loader_ = std::make_unique<node::SnapshotLoader>(bytes_, ClusterId(cluster),
                                                      kv::SessionBounds(), /*memory_max=*/0);
     made_progress();
-    Progress progress("fetching", status_.snapshot_bytes);
+    Progress progress("fetching", bytes_);
     while (!loader_->is_complete()) {
-      const std::string path =
-          fmt::format("/snapshot?index={}&offset={}", status_.snapshot, loader_->fed());
+      const std::string path = fmt::format("/snapshot?index={}&offset={}", index_, loader_->fed());
       const Reply reply = api_.send(options_.address, "GET", path.c_str(), "");
       if (reply.status == 404) {
         was_replaced_ = true;
@@ -183,7 +202,8 @@ class Backup {
   const BackupOptions& options_;
   Api api_;
   Clock::time_point until_;
-  std::uint64_t wanted_ = 0;
+  std::uint64_t index_ = 0;
+  std::uint64_t bytes_ = 0;
   NodeStatus status_;
   std::unique_ptr<node::SnapshotLoader> loader_;
   bool was_replaced_ = false;

@@ -235,6 +235,10 @@ kv::Revision Node::compaction_horizon() const {
   return running_->driver().compaction_horizon();
 }
 
+std::optional<BackupOpened> Node::offered_backup() const {
+  return running_ ? running_->driver().offered_backup() : std::nullopt;
+}
+
 Versions Node::versions() const {
   if (!running_) return {.format = forming_.version()};
   return {.cluster = machine()->version(), .format = running_->replication().format()};

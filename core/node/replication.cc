@@ -170,7 +170,7 @@ void Replication::take(RequestId id, const RaiseVersion& request) {
   upgrade_.take(id, request, node_.now());
 }
 
-void Replication::take(RequestId id, const ReadSnapshot& request) {
+void Replication::read_snapshot(RequestId id, const ReadSnapshot& request) {
   const Instant now = node_.now();
   if (!snapshots_.read_part(id, request.snapshot, request.offset, now)) {
     return node_.answers().add(id, SnapshotRead());

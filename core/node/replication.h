@@ -40,7 +40,6 @@ class Replication {
   void on_disk_done(storage::DiskDone done);
   void take(RequestId id, const PrepareStop& request);
   void take(RequestId id, const MoveLeader& request);
-  void take(RequestId id, const ReadSnapshot& request);
   void take(RequestId id, const RaiseVersion& request);
   void take(RequestId id, const ListMembers& request) { members_.take(id, request); }
   void take(RequestId id, const AddMember& request) { members_.take(id, request); }
@@ -77,6 +76,9 @@ class Replication {
   // The store was freed to make room for the leader's snapshot.
   bool is_reloading() const { return intake_.is_reloading(); }
   bool is_snapshot_postponed() const { return snapshots_.is_postponed(); }
+  void read_snapshot(RequestId id, const ReadSnapshot& request);
+  // Of all applied entries.
+  std::uint64_t log_bytes() const { return snapshots_.log_bytes(); }
   void want_snapshot(Index at_least) { snapshots_.want(at_least); }
   void on_applied(const raft::Entry& entry, kv::Verdict verdict);
   void stop_after_turn(Error error) { fatal_ = std::move(error); }

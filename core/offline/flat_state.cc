@@ -35,8 +35,7 @@ FlatState flatten(const kv::StateMachine& machine, const storage::SnapshotHeader
   VESPER_CHECK(machine.is_settled());
   const kv::Table& table = machine.store().keys();
   const kv::Revision compacted = table.compacted();
-  FlatState state{{source, table.revision(), compacted, machine.store().users()}};
-  machine.sessions().encode(state.head.sessions);
+  FlatState state{head_of(machine, source)};
 
   for (auto place = table.tree().find({}); place.get() != nullptr; place.advance()) {
     const kv::Record* const record = place.get()->at(compacted);

@@ -4,33 +4,9 @@
 
 #include <vector>
 
-#include "core/storage/snapshot_format.h"
-#include "core/store/state_machine.h"
+#include "core/snapshot/backup.h"
 
 namespace vesper::node {
-
-// The small parts.
-struct StateHead {
-  storage::SnapshotHeader source;  // only its cluster, last and log_bytes count
-  kv::Revision revision = 1;
-  kv::Revision compacted = 0;
-  kv::Users users;
-  std::vector<std::byte> sessions;  // encoded; may be empty
-};
-
-// How large the other parts are.
-struct StateSize {
-  std::uint64_t records = 0;
-  std::uint64_t record_bytes = 0;  // encoded
-  std::uint64_t json_records = 0;
-  std::uint64_t leases = 0;
-
-  void add_record(std::size_t bytes, kv::Form form) {
-    ++records;
-    record_bytes += bytes;
-    if (form == kv::Form::kJson) ++json_records;
-  }
-};
 
 struct FlatState {
   StateHead head;

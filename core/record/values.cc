@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "core/record/format.h"
+#include "core/snapshot/backup.h"
 
 namespace vesper::node {
 
@@ -341,7 +342,12 @@ struct HashFields {
   }
   void operator()(const LeaseTime& answer) const { fields(hash, answer.granted, answer.left); }
   void operator()(const BackupOpened& answer) const { fields(hash, answer.index, answer.bytes); }
-  void operator()(const BackupRead& answer) const { hash.field(answer != nullptr); }
+  void operator()(const BackupRead& answer) const {
+    if (!answer) return;
+    fields(hash, answer->blocks.view(), answer->is_last);
+    for (const kv::Record& each : answer->records) hash.field(each.hash());
+    for (const kv::Lease& each : answer->leases) hash.field(each.id);
+  }
   void operator()(const Polled& answer) const {
     hash.field(answer->progress);
     for (const auto& [id, events, until, compacted, refusal] : answer->deliveries) {

@@ -20,7 +20,10 @@ class AskNodeHandler final : public HandlerOf<node::Request> {
   // A local snapshot must work without a quorum. So the rules that it contains judge its caller.
   void on_node_ready() override {
     const auto* const snapshot = std::get_if<node::MakeSnapshot>(&request_);
-    if (snapshot == nullptr || !snapshot->is_local || !view().is_current) return authenticate();
+    const auto* const backup = std::get_if<node::OpenBackup>(&request_);
+    if (backup && !backup->is_local) return after_read_index([this] { authenticate(); });
+    const bool is_local = backup || (snapshot && snapshot->is_local);
+    if (!is_local || !view().is_current) return authenticate();
     authenticator().admit(options_.credentials, Need::kRoot, while_open([this](const auto& result) {
                             const auto* const error = std::get_if<RpcError>(&result);
                             error != nullptr ? on_refused(*error) : run();

@@ -36,11 +36,26 @@ class HashKeysHandler final : public HandlerOf<HashKeys> {
   std::uint64_t hash_ = 1;  // clients take 0 for none
 };
 
-// The store has no file with holes.
+// The store has no file with holes. But after a snapshot, a restart replays nothing that is gone.
 class DefragmentHandler final : public Handler {
   using Handler::Handler;
 
-  void run() override { reply(revision()); }
+  static constexpr Duration kPoll = Duration::milliseconds(20);
+
+  void run() override {
+    if (context_.replica.version() == kVersion1) return reply(revision());  // it makes none
+    ask<node::SnapshotPromised>(node::MakeSnapshot{.is_local = true},
+                                [this](auto promised) { await(promised.index); });
+  }
+
+  // With a full or slow disk, the snapshot follows later: etcdctl waits only five seconds.
+  void await(Index wanted) {
+    if (view().snapshot >= wanted || view().disk_full || context_.timers.now() >= until_)
+      return reply(revision());
+    after(kPoll, [this, wanted] { await(wanted); });
+  }
+
+  const Instant until_ = context_.timers.now() + context_.store_options.call_timeout / 2;
 };
 
 class MoveLeaderHandler final : public HandlerOf<MoveLeader> {

@@ -33,7 +33,7 @@ Status SnapshotLoader::feed(ByteView blocks) {
     return Error{ErrorCode::kMismatch, "at offset 0: the snapshot belongs to another cluster"};
   }
   machine_.raise(header().version);
-  machine_.limit_load(header().store_bytes > memory_max_ ? 0 : memory_max_);
+  machine_.limit_load(memory_max_);
   if (!configuration_) VESPER_TRY(load_configuration());
   if (!configuration_) return {};
   if (!has_sessions_) VESPER_TRY(load_sessions());

@@ -42,7 +42,7 @@ class SnapshotLoader {
   // What the keys and their history need. Requires: is_complete().
   std::uint64_t memory() const {
     const kv::Store& store = machine_.store();
-    return std::max({store.keys().loaded().memory, store.memory(), header().store_bytes});
+    return std::max(store.keys().loaded().memory, store.memory());
   }
   // False: records were left out, because memory() is above the limit.
   bool is_whole() const { return machine_.store().keys().loaded().is_whole; }

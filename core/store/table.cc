@@ -360,7 +360,9 @@ Result<Record> Table::next_to_load(ByteView& bytes) {
 bool Table::admit(const Record& record) {
   const bool has_its_past = record.revision() > compacted_;
   if (record.is_tombstone()) {
+    // With its past, it shares the key of the record that it deletes.
     if (has_its_past) --loaded_.keys;
+    if (!has_its_past) loaded_.memory += record.key().size();
   } else {
     if (!has_its_past || record.fields().version == 1) ++loaded_.keys;
     loaded_.memory += record.memory();

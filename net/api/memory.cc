@@ -18,7 +18,7 @@ MemoryReport report_memory(const node::MemoryUse& node, const service::Service& 
           {{"keys", node.keys},
            {"history", node.history + node.compacted},
            {"log", node.log},
-           {"snapshots", node.snapshots},
+           {"snapshots", node.snapshots + node.backups},
            {"requests", budgets.client_bodies.used() + budgets.peer_bodies.used()},
            {"replies", node.reads + service.result_memory() + budgets.replies.used()},
            {"watchers", service.stream_memory()}}};

@@ -142,8 +142,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
            .renews_tokens = options.renews_tokens,
            .stream_bytes = MemoryPlan(runtime.config().store.memory_limit).buffers(),
            .bcrypt_cost = options.snapshot_form == SnapshotForm::kEtcd ? options.bcrypt_cost : 0,
-           .choose_converter = etcd::converter_for(options.snapshot_form, runtime.data_directory(),
-                                                   runtime.logger()),
+           .choose_converter = etcd::converter_for(options.snapshot_form, runtime.logger()),
            .measure_fragmentation = options.measure_fragmentation},
           runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}),
       etcd_(service_, runtime, runtime.vitals(), runtime.config().store.request_limits()) {

@@ -4,7 +4,22 @@
 
 namespace vesper::net::api {
 
+MakeSnapshot MakeSnapshot::parse(std::string_view target) {
+  const bool has_both = target.ends_with("?memory&local") || target.ends_with("?local&memory");
+  return {.is_local = has_both || target.ends_with("?local"),
+          .is_from_memory = has_both || target.ends_with("?memory")};
+}
+
+node::Request MakeSnapshot::asked() const {
+  if (is_from_memory) return node::OpenBackup{.is_local = is_local};
+  return node::MakeSnapshot{.is_local = is_local};
+}
+
 HttpReply MakeSnapshot::reply(const node::Answer& answer, const AddressBook& addresses) const {
+  if (const auto* opened = std::get_if<node::BackupOpened>(&answer)) {
+    JsonBody json("success");
+    return {.body = json.add("index", opened->index).add("bytes", opened->bytes).finish()};
+  }
   const auto* promised = std::get_if<node::SnapshotPromised>(&answer);
   if (promised == nullptr) return not_done_reply(answer, addresses);
   return {.body = JsonBody("success").add("index", promised->index).finish()};

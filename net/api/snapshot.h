@@ -1,4 +1,4 @@
-// POST and GET /snapshot: make a snapshot, and read it in pieces. For backups.
+// POST and GET /snapshot: make a snapshot or open a backup, and read it in pieces.
 #pragma once
 
 #include "net/api/replies.h"
@@ -7,10 +7,11 @@ namespace vesper::net::api {
 
 struct MakeSnapshot {
   bool is_local = false;
+  bool is_from_memory = false;
 
-  // The query: none, or `local`.
-  static MakeSnapshot parse(std::string_view target) { return {target.ends_with("?local")}; }
-  node::Request asked() const { return node::MakeSnapshot{.is_local = is_local}; }
+  // The query: none, `local`, `memory`, or both with `&`.
+  static MakeSnapshot parse(std::string_view target);
+  node::Request asked() const;
   HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const;
 };
 

@@ -32,6 +32,14 @@ RawJson doubt_json(const std::optional<node::DoubtView>& doubt) {
   return {json.add("where", doubt->where).finish()};
 }
 
+// What a client of POST /snapshot waits for, and then reads.
+node::BackupOpened readable_snapshot(const Runtime& runtime) {
+  const node::NodeView& view = runtime.view();
+  const auto offered = runtime.offered_backup();
+  if (offered && offered->index > view.snapshot) return *offered;
+  return {view.snapshot, view.snapshot_bytes};
+}
+
 // What vesperctl doctor needs to know about the machine.
 void add_machine(const Runtime& runtime, JsonObject& json) {
   using namespace std::chrono;
@@ -89,19 +97,20 @@ std::uint64_t free_bytes(const std::string& directory) {
 HttpReply status_reply(const StatusFacts& facts) {
   const node::NodeView& view = facts.runtime.view();
   const AddressBook& book = facts.runtime.addresses();
+  const node::BackupOpened snapshot = readable_snapshot(facts.runtime);
   JsonBody json;
   json.add("id", view.id).add("address", null_if_empty(book.client_line_of(view.id)));
   json.add("phase", phase_name(view.phase)).add("role", node::role_name(view.role));
   json.add("term", view.term).add("vote", view.vote).add("leader", view.leader);
   json.add("leader_address", null_if_empty(book.client_line_of(view.leader)));
   json.add("commit", view.commit).add("applied", view.applied).add("last", view.last);
-  json.add("durable", view.durable).add("base", view.base).add("snapshot", view.snapshot);
+  json.add("durable", view.durable).add("base", view.base).add("snapshot", snapshot.index);
   json.add("restored", view.restored).add("keys", view.keys).add("sessions", view.sessions);
   json.add("configuration", view.configuration);
   json.add("joint", view.is_joint).add("voter", view.is_voter);
   json.add("lease_reads", view.lease_reads).add("follower_reads", view.follower_reads);
   json.add("disk_full", view.disk_full).add("log_room", view.log_room);
-  json.add("snapshot_bytes", view.snapshot_bytes);
+  json.add("snapshot_bytes", snapshot.bytes);
   json.add("checks", view.checks).add("differences", view.differences);
   if (const kv::Store* store = facts.runtime.store()) {
     json.add("revision", store->keys().revision()).add("compacted", store->keys().compacted());

@@ -63,6 +63,7 @@ class OperatorWorkload final : public Workload {
         node::MakeSnapshot{.is_local = true},
         node::ReadSnapshot{leader ? cluster_.world.view(*leader).snapshot : Index(),
                            std::uint64_t{256} << below(8)},
+        node::OpenBackup{.is_local = one_in(2)},
         node::AddMember{kLongAddress},
         node::MoveMember{NodeId(0), kLongAddress},
         node::MoveMember{nobody, "here,there"},

@@ -135,11 +135,10 @@ bool Probe::try_users() {
 bool Probe::try_maintenance() {
   using namespace service;
   const bool has_room = cluster_.spec.stream_bytes.value() >= 4 * limits::kSnapshotChunkBytes;
-  // After a write, the snapshot is a new one: a fault may have damaged the last.
   return call(CheckHealth()) && call(GetServing()) && call(GetStatus()) && call(ManageAlarms()) &&
          call(Defragment()) && call(AskNode{node::Get{"s/probe", true}}) &&
          is_any_of<node::Got>(*last_.as<node::Answer>()) &&
-         (!has_room || (call(HashKeys()) && try_keys() && call(SaveSnapshot())));
+         (!has_room || (call(HashKeys()) && call(SaveSnapshot())));
 }
 
 // A follower gets another address, which needs all voters; or the leader hands over.

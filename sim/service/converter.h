@@ -1,46 +1,37 @@
-// A stand-in for the converter of saved snapshots. It changes no byte, so a checker can still read
-// the result. Like a real one, it verifies its input, needs time, and may lack disk space.
+// A stand-in for the converter of saved snapshots. Its format is a snapshot of the records, as a
+// restore from etcd's format would make it, so a checker can still read the result.
 #pragma once
 
-#include "core/base/random.h"
+#include "core/offline/flat_state.h"
 #include "core/service/snapshot_converter.h"
-#include "core/storage/snapshot_format.h"
 
 namespace vesper::sim {
 
 class SimConverter final : public service::SnapshotConverter {
  public:
-  static constexpr const char* kFault = "the converter's disk has failed";
-
-  SimConverter(std::uint64_t file_bytes, RandomStream& draws)
-      : file_(file_bytes), left_(file_bytes), draws_(draws), fails_(draws.below(32) == 0) {}
-
-  std::optional<std::uint64_t> wanted() const override {
-    return held_.empty() ? std::optional(file_.fed()) : std::nullopt;
+  void feed(const node::BackupPart& part) override {
+    if (part.head) state_.head = *part.head;
+    state_.records.insert(state_.records.end(), part.records.begin(), part.records.end());
+    state_.leases.insert(state_.leases.end(), part.leases.begin(), part.leases.end());
+    if (!part.is_last) return;
+    const storage::SnapshotHeader source = state_.head.source;
+    Result<kv::StateMachine> machine = node::unflatten(std::move(state_));
+    VESPER_CHECK(machine.ok());
+    rest_ = node::whole_snapshot(source, raft::Configuration::of_founders({Incarnation(1)}),
+                                 machine.value());
   }
 
-  Status feed(ByteView blocks) override {
-    VESPER_CHECK(wanted());
-    held_.assign(blocks.begin(), blocks.end());
-    return file_.feed(blocks);
+  SharedBytes take() override {
+    if (rest_.empty()) return {};
+    const auto size = std::min<std::size_t>(rest_.size(), 8 * storage::kSnapshotBlockBytes);
+    return std::exchange(rest_, rest_.slice(size, rest_.size() - size)).slice(0, size);
   }
 
-  Result<SharedBytes> take() override {
-    VESPER_CHECK(!wanted());
-    if (draws_.below(3) == 0) return SharedBytes();
-    if (fails_) return Error{draws_.below(2) == 0 ? ErrorCode::kNoSpace : ErrorCode::kIo, kFault};
-    left_ -= held_.size();
-    return SharedBytes::copy_of(std::exchange(held_, {}));
-  }
-
-  std::uint64_t left() const override { return left_; }
+  std::uint64_t left() const override { return rest_.size(); }
 
  private:
-  storage::SnapshotDecoder file_;
-  std::vector<std::byte> held_;
-  std::uint64_t left_;
-  RandomStream& draws_;
-  const bool fails_;
+  node::FlatState state_;
+  SharedBytes rest_;
 };
 
 }  // namespace vesper::sim

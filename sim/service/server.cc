@@ -53,8 +53,8 @@ void Server::on_start() {
                          .bcrypt_cost = spec.bcrypt ? 4 : 0,
                          .remembered_max = size(spec.tokens_max)};
   if (spec.converts_snapshots) {
-    config.choose_converter = [this](const service::SnapshotToSave& snapshot) {
-      return std::make_unique<SimConverter>(snapshot.file_bytes, draws_);
+    config.choose_converter = [](const service::SnapshotToSave&) {
+      return std::make_unique<SimConverter>();
     };
   }
   if (is_fragmented(world_.config())) {

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import time
+import urllib.request
 
 from harness import CALM, ETCDCTL, PATIENCE, Cluster, ask, check, check_equal, main, put, run, wait_until
 from members import add
@@ -328,7 +329,7 @@ def a_restart_forgets_what_a_failed_sync_lost(programs, kind):
             run(["umount", disk, pool])
 
 
-def a_snapshot_without_room_to_sort_is_refused(programs, kind):
+def a_backup_needs_no_room(programs, kind):
     with Cluster(programs, nodes=1) as cluster:
         disk = os.path.join(cluster.dir, "disk")
         data, ballast = (os.path.join(disk, name) for name in ("data", "ballast"))
@@ -340,17 +341,25 @@ def a_snapshot_without_room_to_sort_is_refused(programs, kind):
                 cluster.put_done(f"key {number}", "x" * 100_000)
             etcdctl = [*ETCDCTL, "--endpoints", cluster.addresses[0]]
             run([*etcdctl, "compact", "21"], check=True)
-            save = [*etcdctl, "snapshot", "save", os.path.join(cluster.dir, "saved")]
-            with open(ballast, "wb") as file:  # leaves room for the snapshot
-                file.write(bytes(shutil.disk_usage(disk).free - 3 * MIB))
+            take_all(ballast)
+            at = cluster.addresses[0]
+            saved, backup, fetched = (os.path.join(cluster.dir, name) for name in ("saved", "backup", "fetched"))
 
-            done = run(save)
-            check(done.returncode != 0 and f"temporary file in {data}: No space left" in done.stderr, done.stderr)
-            cluster.put_done("after", 1)
-            os.remove(ballast)
-            run(save, check=True)
-            wait_until(lambda: "scratch-" not in run(["ls", "-l", data, f"/proc/{cluster.processes[0].pid}/fd"]).stdout,
-                       "the temporary files are gone")
+            run([*etcdctl, "snapshot", "save", saved], check=True)
+            run([programs.vesperctl, "backup", at, backup], check=True)
+            # As vesperctl 0.2.0 does it.
+            index = ask(at, "POST", "/snapshot").json["index"]
+            wait_until(lambda: cluster.status(0)["snapshot"] >= index, "a snapshot is offered")
+            status = cluster.status(0)
+            direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with open(fetched, "wb") as file:
+                while file.tell() < status["snapshot_bytes"]:
+                    with direct.open(f"{at}/snapshot?index={status['snapshot']}&offset={file.tell()}") as part:
+                        file.write(part.read())
+
+            for file in saved, backup, fetched:
+                run([programs.vesperctl, "restore", file, file + ".new", "--nodes", 1], check=True)
+                check(os.path.getsize(file) > 20 * 100_000, f"{file} lacks keys")
         finally:
             if 0 in cluster.processes:
                 cluster.kill(0)
@@ -391,5 +400,5 @@ if __name__ == "__main__":
               for kind in ("tmpfs", "ext4")] +
              [skipping(a_node_that_joined_starts_on_a_full_disk, "tmpfs"),
               skipping(a_directory_without_a_free_byte_has_a_way_out, "tmpfs"),
-              skipping(a_snapshot_without_room_to_sort_is_refused, "tmpfs"),
+              skipping(a_backup_needs_no_room, "tmpfs"),
               skipping(a_restart_forgets_what_a_failed_sync_lost, "ext4")])

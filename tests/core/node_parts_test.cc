@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "core/node/driver/auto_compactor.h"
+#include "core/node/driver/backups.h"
 #include "core/node/driver/reads.h"
 #include "core/node/driver/watches.h"
 #include "core/node/driver/writes.h"
@@ -44,9 +45,10 @@ struct Ports : Clock, Proposer, FrameSink, Reporter {
                   raft::Log({}, {}),
                   Instant()};
   kv::StateMachine machine;
-  MemoryBudget budget{{options, raft, machine, *this}};
-  Index applied;
   Answers answers;
+  Backups backups{{options, limits::kSnapshotBytesATurn, *this, machine, {}, answers}};
+  MemoryBudget budget{{options, raft, machine, backups, *this}};
+  Index applied;
   std::map<NodeId, std::string> forwarded;
 };
 

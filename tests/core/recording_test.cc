@@ -197,6 +197,9 @@ Request any_request(const std::string& key, const std::string& value) {
       return MakeSnapshot{.is_local = *rc::gen::arbitrary<bool>()};
     case 8:
       return MoveMember{NodeId(*rc::gen::inRange(0U, 1000U)), value};
+    case 9:
+      return OpenBackup{static_cast<OpenBackup::Form>(*rc::gen::inRange(0, 3)),
+                        *rc::gen::arbitrary<bool>()};
     default:
       return ReadSnapshot{.snapshot = Index(*rc::gen::arbitrary<std::uint64_t>()),
                           .offset = *rc::gen::arbitrary<std::uint64_t>()};

@@ -6,7 +6,6 @@
 #include "net/api/etcd/database_reader.h"
 #include "net/bolt/format.h"
 #include "tests/fuzz/targets.h"
-#include "tests/storage/memory_scratch.h"
 
 namespace vesper::fuzz {
 
@@ -32,20 +31,18 @@ std::string exported(const node::FlatState& state) {
   return file;
 }
 
-// Block by block, and with memory for three records.
-std::string converted(const SharedBytes& snapshot) {
-  database::Converter converter(snapshot.size(), 300, std::make_unique<node::MemoryScratch>(),
-                                kTinyPages);
-  std::string file;
-  for (database::Converter::Output last; last.left > 0; file += last.bytes.text()) {
-    SharedBytes block;
-    if (last.wanted)
-      block =
-          storage::source_of(snapshot).read({*last.wanted, storage::kSnapshotBlockBytes}).value();
-    const auto output = converter.step(block.view());
-    require(output.ok(), "a snapshot can be converted");
-    last = output.value();
+// A few records at a time.
+std::string converted(node::BackupImage backup) {
+  while (!backup.is_collected()) {
+    kv::Work work(3);
+    backup.collect(work);
   }
+  database::Converter converter(kTinyPages);
+  std::string file;
+  do {
+    converter.feed(backup.take(storage::kSnapshotBlockBytes));
+    for (SharedBytes next; !(next = converter.take()).empty();) file += next.text();
+  } while (converter.left() > 0);
   return file;
 }
 
@@ -72,7 +69,8 @@ bool check_database(std::string_view bytes) {
   require(loader.load(storage::source_of(snapshot), "snapshot").ok(), "a node loads the state");
 
   const std::string file = exported(node::flatten(machine, source));
-  require(converted(snapshot) == file, "a node sends what export writes");
+  require(converted({source, members, machine, node::BackupImage::Form::kRecords}) == file,
+          "a node sends what export writes");
   auto again = contents_of(file);
   require(again.ok(), "an export can be read");
   const auto twin = node::unflatten(std::move(again.value().state));

@@ -1,5 +1,6 @@
 #include "core/node/driver/memory_budget.h"
 
+#include "core/node/driver/backups.h"
 #include "core/node/steady.h"
 #include "core/store/cost.h"
 
@@ -96,7 +97,8 @@ bool MemoryBudget::reserve_copies(ByteView command, Index applied) {
 }
 
 std::uint64_t MemoryBudget::unfreed() const {
-  return table().compacted_memory() + pressure_.pinned;
+  return table().compacted_memory() + pressure_.pinned +
+         (in_.backups.empty() ? 0 : in_.backups.excess_memory());
 }
 
 std::uint64_t MemoryBudget::excess() const {

@@ -15,12 +15,15 @@
 
 namespace vesper::node {
 
+class Backups;
+
 class MemoryBudget {
  public:
   struct Inputs {
     const StoreOptions& options;
     const raft::Raft& raft;
     const kv::StateMachine& machine;
+    const Backups& backups;
     FrameSink& peers;
   };
   explicit MemoryBudget(const Inputs& inputs) : in_(inputs) {}

@@ -23,7 +23,9 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
       replication_(replication),
       machine_(state.machine),
       applied_(state.applied),
-      budget_({options_, raft_, machine_, node}),
+      backups_({options_, node.config().snapshots.io_bytes(), clock_, machine_,
+                [this](BackupImage::Form form) { return capture(form); }, answers_}),
+      budget_({options_, raft_, machine_, backups_, node}),
       writes_({options_, clock_, raft_, machine_, applied_, *this, node, node, answers_, budget_},
               node.environment().random),
       reads_({options_, raft_.config().heartbeat_interval, clock_, machine_, applied_,
@@ -103,18 +105,53 @@ void StoreDriver::take(RequestId id, const OpenStream& request) {
   watches_.take(id, request);
 }
 
+// --- Snapshots and backups ---
+
 void StoreDriver::take(RequestId id, const MakeSnapshot& request) {
   if (request.is_local) {
     if (!replication_.freshness().is_current()) return answers_.add(id, Rejected());
-    replication_.want_snapshot(applied_);
-    return answers_.add(id, SnapshotPromised{applied_});
+    return answers_.add(id, promise_snapshot(applied_));
   }
   // After any linearizable read, even one that the rules deny, the state is recent enough.
-  const auto promise = [this](kv::Execution&, Index applied) {
-    replication_.want_snapshot(applied);
-    return SnapshotPromised{applied};
-  };
+  const auto promise = [this](kv::Execution&, Index applied) { return promise_snapshot(applied); };
   reads_.add_without_retry(id, {kv::Transaction()}, {}, node_.config().request_timeout, promise);
+}
+
+SnapshotPromised StoreDriver::promise_snapshot(Index applied) {
+  replication_.want_snapshot(applied);
+  promised_ = applied;
+  return {applied};
+}
+
+void StoreDriver::take(RequestId id, const ReadSnapshot& request) {
+  if (!backups_.take(id, request)) replication_.read_snapshot(id, request);
+}
+
+void StoreDriver::take(RequestId id, const OpenBackup& request) {
+  if (!replication_.freshness().is_current() || machine_.version() == kVersion1)
+    return answers_.add(id, Rejected());
+  backups_.take(id, request);
+}
+
+BackupImage StoreDriver::capture(BackupImage::Form form) const {
+  const storage::SnapshotHeader end{.cluster = node_.identity().cluster,
+                                    .last = raft_.log().position_at(applied_),
+                                    .log_bytes = replication_.log_bytes()};
+  return {end, raft_.configurations().at(applied_), machine_, form};
+}
+
+StoreDriver::Urgency StoreDriver::serve_backups(Instant now) {
+  if (promised_ && node_.view().snapshot >= *promised_) promised_.reset();
+  if (promised_ && node_.view().disk_full && machine_.version() > kVersion1) {
+    promised_.reset();
+    backups_.offer();
+  }
+  if (backups_.empty()) return Urgency::kNone;
+  if (!raft_.is_leader() && unapplied_.empty()) backups_.on_write_admitted();
+  if (!unapplied_.empty() && budget_.must_pause(unapplied_.front().payload()))
+    backups_.on_write_delayed(now);
+  backups_.expire(now, budget_.is_tight());
+  return backups_.serve() ? Urgency::kAtOnce : Urgency::kNone;
 }
 
 // --- /request: its clients find the leader and retry by themselves ---
@@ -160,6 +197,8 @@ void StoreDriver::decide(Instant now) {
 }
 
 std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
+  if (proposal.has_put && !backups_.empty())
+    budget_.is_tight() ? backups_.on_write_delayed(now) : backups_.on_write_admitted();
   // A leader compacts only what it has applied, so its followers must not get far ahead of that.
   const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
                     (room_to_apply() == 0 || !raft_.has_more_committed());
@@ -203,7 +242,7 @@ void StoreDriver::apply_slice() {
   work_ += slice - work.left();
   // Freeing must keep up with the writes. But it does not delay a large change: others wait for it.
   kv::Work freeing(entries == 0 ? 0 : 2 * std::max<std::uint64_t>(entries, slice - work.left()));
-  machine_.free(oldest_revision(), freeing);
+  free(freeing);
   // The leader keeps the store within the memory of the voters, and this node may be none.
   const std::uint64_t limit = options_.memory_limit;
   const kv::Table& table = machine_.store().keys();
@@ -221,7 +260,8 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
       (replication_.is_snapshot_postponed() || !machine_.may_begin(entry.payload()))) {
     return false;
   }
-  if (!machine_.is_busy() && budget_.must_pause(entry.payload())) return false;
+  if (!machine_.is_busy() && (budget_.must_pause(entry.payload()) || backups_.await_state()))
+    return false;
   kv::Verdict verdict = kv::Verdict::kNone;
   if (entry.kind() == raft::EntryKind::kCommand && !machine_.is_busy()) {
     const auto begun = machine_.begin(entry.index(), entry.shared_payload());
@@ -254,6 +294,7 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
 
 void StoreDriver::follow(Replication::StoreChange change) {
   if (change == Replication::StoreChange::kNone) return;
+  backups_.on_restored();
   reads_.on_restored();
   if (change == Replication::StoreChange::kFreed) return;
   unapplied_.clear();
@@ -269,7 +310,8 @@ void StoreDriver::serve(Instant now) {
   next_slice_ = Instant::never();
   if (replication_.is_reloading()) return watches_.expire(now);
   // Watchers wait for the sweep, and the history is freed only after its readers have passed it.
-  const Urgency urgency = std::max({sweep(), answer_clients(now), free_history(now)});
+  const Urgency urgency =
+      std::max({sweep(), answer_clients(now), serve_backups(now), free_history(now)});
   const bool may_apply = !unapplied_.empty() && !replication_.waits_for_disk() &&
                          (machine_.is_busy() || !budget_.must_pause(unapplied_.front().payload()));
   if (urgency == Urgency::kLeisure) next_slice_ = now + kFreeingPause;
@@ -279,7 +321,7 @@ void StoreDriver::serve(Instant now) {
 // One more turn follows the end of a sweep, for a snapshot that has waited.
 StoreDriver::Urgency StoreDriver::sweep() {
   if (!machine_.store().keys().is_sweeping()) return Urgency::kNone;
-  const bool is_awaited = !unapplied_.empty() || watches_.has_streams();
+  const bool is_awaited = !unapplied_.empty() || watches_.has_streams() || backups_.await_state();
   machine_.sweep(kv::Work(is_awaited ? options_.slice_keys : options_.slice_keys / 8 + 1));
   return is_awaited ? Urgency::kAtOnce : Urgency::kLeisure;
 }
@@ -298,10 +340,18 @@ StoreDriver::Urgency StoreDriver::free_history(Instant now) {
   budget_.shortage() == Shortage::kLasting ? watches_.abandon_history()
                                            : watches_.release_history(now);
   kv::Work work(is_tight ? 2 * options_.slice_keys : options_.slice_keys / 16 + 1);
-  const bool has_garbage = machine_.free(oldest_revision(), work);
+  const bool has_garbage = free(work);
   budget_.note_shortage(now);
   if (is_tight && has_garbage) return Urgency::kAtOnce;
   return has_garbage ? Urgency::kLeisure : Urgency::kNone;
+}
+
+bool StoreDriver::free(kv::Work& work) {
+  const kv::Revision kept = std::min(reads_.oldest_revision(), watches_.oldest_revision());
+  if (backups_.empty()) return machine_.free(budget_.freeing_limit(kept), work);
+  const bool follows = backups_.follow(work);
+  const std::optional<kv::Revision> oldest = backups_.oldest_revision();
+  return (oldest && machine_.free(budget_.freeing_limit(std::min(kept, *oldest)), work)) || follows;
 }
 
 void StoreDriver::expire(Instant now) {
@@ -313,6 +363,7 @@ void StoreDriver::expire(Instant now) {
 void StoreDriver::end_requests() {
   expire(Instant::never());
   watches_.reject_polls();
+  backups_.end_requests();
 }
 
 Instant StoreDriver::next_deadline() const {
@@ -324,6 +375,7 @@ Instant StoreDriver::next_deadline() const {
 // Entries that are also in the log's cache count twice.
 MemoryUse StoreDriver::memory() const {
   MemoryUse use = budget_.use();
+  use.backups = backups_.kept_memory();
   use.log = unapplied_memory_;
   use.reads = reads_.memory();
   return use;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "core/node/driver/auto_compactor.h"
+#include "core/node/driver/backups.h"
 #include "core/node/driver/keep_alives.h"
 #include "core/node/driver/lease_timers.h"
 #include "core/node/driver/reads.h"
@@ -30,9 +31,10 @@ class StoreDriver final : private Proposer, private FrameSink {
   void take(RequestId id, const Cancel& cancel);
   void take(RequestId id, const Register& request);
   void take(RequestId id, const MakeSnapshot& request);
-  void take(RequestId id, const OpenBackup&) { answers_.add(id, Rejected()); }
-  void take(RequestId id, const ReadBackup&) { answers_.add(id, Rejected()); }
-  void take(RequestId id, const CloseBackup&) { answers_.add(id, Rejected()); }
+  void take(RequestId id, const ReadSnapshot& request);
+  void take(RequestId id, const OpenBackup& request);
+  void take(RequestId id, const ReadBackup& request) { backups_.take(id, request); }
+  void take(RequestId id, const CloseBackup& request) { backups_.take(id, request); }
   void take(RequestId id, const OpenStream& request);
   void take(RequestId id, const KeepAlive& request) { keep_alives_.add(id, request); }
   void take(RequestId id, const auto& for_stream) { watches_.take(id, for_stream); }
@@ -54,6 +56,7 @@ class StoreDriver final : private Proposer, private FrameSink {
 
   std::size_t waiting_requests() const { return writes_.size() + reads_.size(); }
   MemoryUse memory() const;
+  std::optional<BackupOpened> offered_backup() const { return backups_.offered(); }
   kv::Revision compaction_horizon() const { return compactor_.horizon(); }
   NodeCounts counts() const {
     return {.watches = watches_.counts(),
@@ -66,17 +69,20 @@ class StoreDriver final : private Proposer, private FrameSink {
   // For keep-alives, which a leader also sends to itself.
   void send_frame(NodeId to, FrameBody body) override;
 
+  SnapshotPromised promise_snapshot(Index applied);
+  BackupImage capture(BackupImage::Form form) const;
+
   void apply_slice();
   bool apply(const raft::Entry& entry, kv::Work& work);
   void expire(Instant now);
   // The slices of `serve`. Each returns how soon it needs another turn.
   enum class Urgency : std::uint8_t { kNone, kLeisure, kAtOnce };
   Urgency sweep();
+  Urgency serve_backups(Instant now);
   Urgency answer_clients(Instant now);
   Urgency free_history(Instant now);
-  kv::Revision oldest_revision() const {
-    return budget_.freeing_limit(std::min(reads_.oldest_revision(), watches_.oldest_revision()));
-  }
+  // Frees the compacted history that nobody reads. True: there is more.
+  bool free(kv::Work& work);
 
   Node& node_;
   const StoreOptions& options_ = node_.config().store;
@@ -90,6 +96,8 @@ class StoreDriver final : private Proposer, private FrameSink {
   std::size_t unapplied_memory_ = 0;
   std::uint64_t work_ = 0;                 // spent on applying
   Instant next_slice_ = Instant::never();  // of work on the store
+  std::optional<Index> promised_;          // a snapshot that is not durable yet
+  Backups backups_;
   MemoryBudget budget_;
   Writes writes_;
   Reads reads_;

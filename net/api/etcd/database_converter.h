@@ -1,35 +1,27 @@
-// Turns a node's snapshot into a database of etcd, for `etcdctl snapshot save`. Blocking.
+// Turns a backup's records into a database of etcd, for `etcdctl snapshot save`.
 #pragma once
 
-#include <memory>
-
-#include "core/offline/flat_reader.h"
+#include "core/service/snapshot_converter.h"
 #include "net/api/etcd/database_writer.h"
 
 namespace vesper::net::etcd::database {
 
-class Converter {
+class Converter final : public service::SnapshotConverter {
  public:
-  Converter(std::uint64_t file_bytes, std::size_t memory,
-            std::unique_ptr<node::ScratchFile> scratch, const bolt::Layout& layout = {})
-      : scratch_(std::move(scratch)), reader_(file_bytes, memory, *scratch_), layout_(layout) {}
+  explicit Converter(const bolt::Layout& layout = {}) : layout_(layout) {}
 
-  struct Output {
-    SharedBytes bytes;                    // the next of the database; perhaps none
-    std::uint64_t left = UINT64_MAX;      // after them; the highest number while it is unknown
-    std::optional<std::uint64_t> wanted;  // the offset of the blocks for the next step
-  };
-  // Works until it has a chunk, or needs blocks of the snapshot. Errors: as FlatReader.
-  Result<Output> step(ByteView wanted_blocks);
+  void feed(const node::BackupPart& part) override {
+    if (part.head) writer_.emplace(*part.head, part.size, layout_);
+    for (const kv::Record& each : part.records) writer_->add(each);
+    for (const kv::Lease& each : part.leases) writer_->add(each);
+    if (part.is_last) writer_->file().finish();
+  }
+  SharedBytes take() override { return writer_->file().take(limits::kSnapshotChunkBytes); }
+  std::uint64_t left() const override { return writer_->file().left(); }
 
  private:
-  bool needs_item() const;
-
-  const std::unique_ptr<node::ScratchFile> scratch_;
-  node::FlatReader reader_;
   const bolt::Layout layout_;
-  std::optional<Writer> writer_;  // after the reader's first pass
-  bool has_all_ = false;
+  std::optional<Writer> writer_;
 };
 
 }  // namespace vesper::net::etcd::database

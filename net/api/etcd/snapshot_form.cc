@@ -4,22 +4,12 @@
 
 #include <algorithm>
 
-#include "net/api/etcd/background_converter.h"
+#include "net/api/etcd/database_converter.h"
 #include "net/api/etcd/database_reader.h"
-#include "net/disk/temporary_file.h"
 
 namespace vesper::net::etcd {
 
 namespace {
-
-std::unique_ptr<database::Converter> make_converter(const service::SnapshotToSave& snapshot,
-                                                    const std::string& directory) {
-  // A backup must not take the room that the log needs meanwhile.
-  constexpr std::uint64_t kSpareBytesMax = std::uint64_t{64} * 1024 * 1024;
-  return std::make_unique<database::Converter>(
-      snapshot.file_bytes, snapshot.memory,
-      std::make_unique<TemporaryFile>(directory, std::min(snapshot.file_bytes, kSpareBytesMax)));
-}
 
 bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, Logger& logger) {
   const std::vector<std::string> locked = database::locked_users(snapshot.users);
@@ -42,13 +32,10 @@ bool gets_database(const service::SnapshotToSave& snapshot, SnapshotForm form, L
 
 }  // namespace
 
-service::ChooseConverter converter_for(SnapshotForm form, const std::string& directory,
-                                       Logger& logger) {
+service::ChooseConverter converter_for(SnapshotForm form, Logger& logger) {
   if (form == SnapshotForm::kVesper) return nullptr;
-  const auto thread = std::make_shared<ThreadPool>(std::size_t{1});
-  return [form, directory, thread, &logger](const service::SnapshotToSave& snapshot) {
-    return gets_database(snapshot, form, logger) ? std::make_unique<database::BackgroundConverter>(
-                                                       make_converter(snapshot, directory), thread)
+  return [form, &logger](const service::SnapshotToSave& snapshot) {
+    return gets_database(snapshot, form, logger) ? std::make_unique<database::Converter>()
                                                  : nullptr;
   };
 }

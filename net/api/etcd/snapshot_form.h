@@ -8,8 +8,7 @@
 
 namespace vesper::net::etcd {
 
-// `directory`: for temporary files. The logger must outlive the result.
-service::ChooseConverter converter_for(SnapshotForm form, const std::string& directory,
-                                       Logger& logger);
+// The logger must outlive the result.
+service::ChooseConverter converter_for(SnapshotForm form, Logger& logger);
 
 }  // namespace vesper::net::etcd

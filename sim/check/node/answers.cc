@@ -126,7 +126,8 @@ class AnswerInvariants final : public NodeInvariants {
     if (asked.writes() && asked.restored != facts_.restored) return true;
     if (is_any_of<KeepAlive>(asked.request))
       return facts_.open.size() >= facts_.config.store.lease_batch / 2;
-    if (is_any_of<Call, OpenStream, ListMembers, ReadSnapshot, PrepareStop>(asked.request))
+    if (is_any_of<Call, OpenStream, ListMembers, ReadSnapshot, OpenBackup, PrepareStop>(
+            asked.request))
       return false;
     // The checkers of the service know when a stream may end.
     if (is_any_of<Poll, Watch, Unwatch, WantProgress, StillReading, CloseStream>(asked.request))
@@ -147,8 +148,10 @@ class AnswerInvariants final : public NodeInvariants {
     if (facts_.open.empty()) return;
     const Instant next = facts_.node.next_deadline();
     for (const OpenRequest& each : facts_.open) {
-      // The leader's heartbeats wake it for a change that it has not begun.
-      if (next > each.at + timeout_of(each) && !is_any_of<node::ChangeMembers>(each.request))
+      // The leader's heartbeats wake it for a change that it has not begun. Opening a backup has
+      // no timeout.
+      if (next > each.at + timeout_of(each) &&
+          !is_any_of<node::ChangeMembers, node::OpenBackup>(each.request))
         facts_.report("wakeup", "would sleep through the timeout of a request",
                       {{each.id, "waits"}});
     }

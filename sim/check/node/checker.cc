@@ -51,6 +51,8 @@ class NodeDispatcher final : public NodeChecker {
       asked.bytes += put->key.size() + put->value.size() + put->caller.user.size();
     } else if (const auto* cancel = std::get_if<node::Cancel>(&request)) {
       for (OpenRequest& each : life->open) each.is_cancelled |= each.id == cancel->call;
+    } else if (const auto* close = std::get_if<node::CloseBackup>(&request)) {
+      for (OpenRequest& each : life->open) each.is_cancelled |= each.id == close->backup;
     }
     for (const auto& each : life->invariants) each->on_request(asked);
     if (asked.writes()) life->write_bytes += asked.bytes;
@@ -173,9 +175,10 @@ class NodeDispatcher final : public NodeChecker {
     const std::size_t id = node.config().id.value();
     lives_[id] = std::make_unique<Life>(
         NodeFacts{node, disk, directories_[id], highest_format_, violations_, marks_});
-    for (const auto make : {answer_invariants, compaction_invariants, disk_invariants,
-                            forwarding_invariants, health_invariants, memory_invariants,
-                            snapshot_invariants, upkeep_invariants, version_invariants})
+    for (const auto make :
+         {answer_invariants, backup_invariants, compaction_invariants, disk_invariants,
+          forwarding_invariants, health_invariants, memory_invariants, snapshot_invariants,
+          upkeep_invariants, version_invariants})
       lives_[id]->invariants.push_back(make(*lives_[id]));
   }
 

@@ -11,10 +11,15 @@ bool NodeFacts::must_accept(const node::Frame& frame) const {
          sender->incarnation == frame.incarnation;
 }
 
+std::uint64_t NodeFacts::backup_excess() const {
+  const node::MemoryUse use = node.memory();
+  return use.backups - std::min(use.backups, MemoryPlan(use.limit).buffers());
+}
+
 bool NodeFacts::is_short_of_memory() const {
   if (config.store.memory_limit == 0) return false;
   const node::MemoryUse use = node.memory();
-  return use.store() + use.replies > MemoryPlan(use.usable).store(use.keys);
+  return use.store() + use.replies + backup_excess() > MemoryPlan(use.usable).store(use.keys);
 }
 
 bool NodeFacts::is_short_of_disk(std::size_t bytes) const {

@@ -78,7 +78,9 @@ struct NodeFacts {
   }
   // Whether the node has no reason to ignore the frame.
   bool must_accept(const node::Frame& frame) const;
-  // History has used up the store's share of the memory.
+  // What backups keep beyond their own share of the memory.
+  std::uint64_t backup_excess() const;
+  // With that, history has used up the store's share of the memory.
   bool is_short_of_memory() const;
   // The WAL would pass three quarters of its share of a finite disk, or no snapshot fits.
   bool is_short_of_disk(std::size_t bytes = 0) const;
@@ -147,6 +149,7 @@ class NodeInvariants {
 };
 
 std::unique_ptr<NodeInvariants> answer_invariants(const NodeFacts& facts);
+std::unique_ptr<NodeInvariants> backup_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> compaction_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> disk_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> forwarding_invariants(const NodeFacts& facts);

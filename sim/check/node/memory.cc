@@ -161,17 +161,23 @@ class MemoryInvariants final : public NodeInvariants {
   }
 
   void on_answer(const OpenRequest& asked, const node::Answer& /*answer*/) override {
+    had_backup_ |= is_any_of<node::OpenBackup, node::MakeSnapshot>(asked.request);
     if (const auto* poll = std::get_if<node::Poll>(&asked.request))
       reading_[poll->stream] = facts_.now();
     if (const auto* still = std::get_if<node::StillReading>(&asked.request))
       reading_[still->stream] = facts_.now();
   }
 
-  // Watchers between two polls, or replies that may share the keys of a large delete.
+  // Watchers between two polls, or replies and backups that may share the keys of a large delete.
   bool may_have_steady_readers(const node::MemoryUse& use) {
     std::erase_if(reading_,
                   [&](auto each) { return facts_.now() - each.second >= node::kStallTime; });
     const kv::Table& table = facts_.table();
+    const auto has_long_key = [&](const kv::Change& each) {
+      return each.deleted_at == table.compacted() && each.record.key().size() > kv::kRecordOverhead;
+    };
+    if (had_backup_ && use.compacted > 0 && std::ranges::any_of(table.changes(), has_long_key))
+      return true;
     return use.shortage != node::Shortage::kLasting &&
            (!reading_.empty() ||
             table.tombstone_memory(table.compacted()) > MemoryPlan(use.usable).buffers());
@@ -240,6 +246,7 @@ class MemoryInvariants final : public NodeInvariants {
   // Since the leader's last turn: the cluster's limit, and the lowest quota of a forwarded write.
   Bounds in_turn_ = cluster_limit();
   std::uint64_t forwarded_ = UINT64_MAX;
+  bool had_backup_ = false;
   bool was_short_ = false;
   std::optional<std::uint64_t> over_at_;  // the freed bytes when an entry passed the bound
   std::uint64_t puts_ = 0;

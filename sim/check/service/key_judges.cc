@@ -97,6 +97,10 @@ class AskNodeJudge final : public Judge {
              (is_any_of<node::Rejected>(*answer) && is_any_of<node::Failed>(each.answer));
     };
     expect(has_answer(fits), reply, "which is not the node's answer for this user");
+    if (const auto* backup = std::get_if<node::BackupOpened>(answer)) {
+      expect(std::get<node::OpenBackup>(request_).is_local || backup->index >= opened_.newest,
+             reply, "of a backup that lacks acknowledged writes");
+    }
     if (const auto* get = std::get_if<node::Get>(&request_))
       judge_rights({kv::Range{{get->key, {}}}}, *answer);
     if (const auto* put = std::get_if<node::Put>(&request_))

@@ -1,7 +1,6 @@
 // An operator's calls: members, snapshots and maintenance.
 #include "core/storage/snapshot_format.h"
 #include "sim/check/service/judge.h"
-#include "sim/service/converter.h"
 
 namespace vesper::sim {
 
@@ -131,29 +130,24 @@ class SnapshotJudge final : public Judge {
 
   bool may_succeed() const override { return file_ && file_->is_complete(); }
   std::uint64_t memory() const override {
-    const std::uint64_t converter =
-        2 * limits::kSnapshotChunkBytes + 6 * facts_.world.view(member_.id).snapshot_bytes;
-    return Judge::memory() + 2 * limits::kSnapshotChunkBytes +
-           (facts_.spec.converts_snapshots ? converter : 0);
+    return Judge::memory() + 2 * limits::kSnapshotChunkBytes;
   }
 
   bool explains(const service::RpcError& error) const override {
-    if (error == service::error_of(kv::Failure::kNoSpace))
-      return facts_.world.view(member_.id).disk_full;
-    if (error.message.find(SimConverter::kFault) != std::string::npos) return true;
     if (error.message.find("restarted without a quorum") != std::string::npos)
       return was_alone() && !facts_.world.view(member_.id).is_current;
     return has_answer([&](const Exchange& each) {
-      const auto* read = std::get_if<node::SnapshotRead>(&each.answer);
-      return read && error.message.starts_with(read->block ? "the snapshot is damaged" : "a newer");
+      const auto* read = std::get_if<node::BackupRead>(&each.answer);
+      return read && !*read && error.message.starts_with("the member needed the memory");
     });
   }
 
-  // After its first part, it waits only for its client and for the disk.
+  // After its first part, it waits only for its client and for the node.
   void check_progress() override {
     const bool reads = std::ranges::any_of(member_.waiting, [](const auto& each) {
-      return is_any_of<node::ReadSnapshot>(each.second.request);
+      return is_any_of<node::ReadBackup>(each.second.request);
     });
+    was_full_ |= facts_.world.view(member_.id).log_full;
     if (reads || !file_) busy_at_ = member_.uptime;
     if (waited(busy_at_) > Duration::seconds(3)) report("call-hangs", "gets no further part");
   }
@@ -161,7 +155,10 @@ class SnapshotJudge final : public Judge {
   bool lacks_rights(Index since) const override {
     return Judge::lacks_rights(was_alone() ? opened_.own : since);
   }
+  // Or it could not store the entries of the others.
   bool was_alone() const {
+    if (was_full_ && facts_.now(member_.id) - opened_.at >= facts_.config.store.call_timeout)
+      return true;
     const Duration leaderless = facts_.now(member_.id) - member_.led_at.value_or(member_.started);
     return leaderless >= facts_.config.store.call_timeout || member_.alone_uptime >= opened_.uptime;
   }
@@ -169,6 +166,7 @@ class SnapshotJudge final : public Judge {
   std::optional<storage::SnapshotDecoder> file_;
   std::uint64_t total_ = 0;
   Duration busy_at_;
+  bool was_full_ = false;
 };
 
 class ServingJudge final : public Judge {

@@ -1,0 +1,179 @@
+#include "core/node/driver/backups.h"
+
+#include <algorithm>
+
+#include "core/base/memory_plan.h"
+
+namespace vesper::node {
+
+// --- Opening ---
+
+void Backups::take(RequestId id, const OpenBackup& request) {
+  if (!make_room()) return in_.answers.add(id, Overloaded());
+  open_.push_back({.id = id, .form = request.form});
+}
+
+void Backups::offer() {
+  if (make_room()) open_.emplace_back();
+}
+
+std::optional<BackupOpened> Backups::offered() const {
+  std::optional<BackupOpened> newest;
+  for (const Open& each : open_) {
+    if (!each.id) newest = each.opened;
+  }
+  return newest;
+}
+
+// Two are always possible: their references take no more than the table's list of changes took
+// before it was compacted.
+bool Backups::make_room() {
+  constexpr std::uint64_t kBackupsMax = 16;
+  const kv::Store& store = in_.machine.store();
+  const std::uint64_t each_needs =
+      kv::kReferenceBytes * (store.size() + store.lease_count()) + 2 * in_.part_bytes;
+  const std::uint64_t further = MemoryPlan(in_.options.memory_limit).buffers() / 2 / each_needs;
+  if (open_.size() < std::min(2 + further, kBackupsMax)) return true;
+  auto leaving = std::ranges::find_if(open_, &Open::is_done);
+  if (leaving == open_.end()) {
+    leaving = std::ranges::find_if(open_, [now = in_.clock.now()](const Open& each) {
+      return each.opened && now - each.read_at >= kBackupStalled;
+    });
+  }
+  if (leaving == open_.end()) return false;
+  open_.erase(leaving);
+  return true;
+}
+
+bool Backups::await_state() const {
+  return std::ranges::any_of(open_, [](const Open& each) { return !each.opened && !each.backup; });
+}
+
+bool Backups::serve() {
+  kv::Work work(4 * in_.options.slice_keys);  // faster than writes add keys
+  bool has_more = false;
+  for (Open& each : open_) {
+    if (each.opened || (!each.backup && !in_.machine.can_capture())) continue;
+    if (!each.backup) {
+      const bool has_records = each.form == OpenBackup::Form::kRecords;
+      each.backup.emplace(
+          in_.capture(has_records ? BackupImage::Form::kRecords : BackupImage::Form::kBlocks));
+    }
+    each.backup->collect(work);
+    if (!each.backup->is_collected()) {
+      has_more = true;
+      continue;
+    }
+    each.opened = {each.backup->header().last.index, each.backup->header().file_bytes()};
+    each.read_at = in_.clock.now();
+    if (each.id) in_.answers.add(*each.id, *each.opened);
+  }
+  return has_more;
+}
+
+// --- Reading ---
+
+BackupPart Backups::read(Open& open) {
+  open.read_at = in_.clock.now();
+  BackupPart part = open.backup->take(in_.part_bytes);
+  if (part.is_last) open.backup.reset();
+  return part;
+}
+
+void Backups::take(RequestId id, const ReadBackup& request) {
+  const auto open = std::ranges::find(open_, std::optional(request.backup), &Open::id);
+  if (open == open_.end() || !open->opened || open->is_done())
+    return in_.answers.add(id, BackupRead());
+  in_.answers.add(id, std::make_shared<const BackupPart>(read(*open)));
+  if (open->is_done()) open_.erase(open);
+}
+
+// Backups that end at the same entry have the same bytes, so it does not matter who reads which.
+bool Backups::take(RequestId id, const ReadSnapshot& request) {
+  Open* found = nullptr;
+  for (Open& each : open_) {
+    if (each.form != OpenBackup::Form::kByOffset || !each.opened) continue;
+    if (each.opened->index != request.snapshot) continue;
+    if (each.backup && each.offset == request.offset) {
+      each.last_part = read(each).blocks;
+      each.offset += each.last_part.size();
+      found = &each;
+      break;
+    }
+    if (each.offset - each.last_part.size() == request.offset) found = &each;
+  }
+  if (found != nullptr) in_.answers.add(id, SnapshotRead{found->last_part});
+  return found != nullptr;
+}
+
+// --- Memory ---
+
+bool Backups::follow(const kv::Work& work) {
+  bool has_more = false;
+  for (Open& each : open_) has_more |= each.backup && each.backup->follow(work);
+  return has_more;
+}
+
+std::optional<kv::Revision> Backups::oldest_revision() const {
+  std::optional<kv::Revision> oldest = INT64_MAX;
+  for (const Open& each : open_) {
+    if (each.backup) oldest = std::min(oldest, each.backup->oldest_revision());
+  }
+  return oldest;
+}
+
+std::uint64_t Backups::kept_memory() const {
+  std::uint64_t sum = 0;
+  for (const Open& each : open_) sum += each.kept_memory();
+  return sum;
+}
+
+std::uint64_t Backups::excess_memory() const {
+  const std::uint64_t kept = kept_memory();
+  return kept - std::min(kept, MemoryPlan(in_.options.memory_limit).buffers());
+}
+
+// --- Ends ---
+
+void Backups::expire(Instant now, bool is_memory_tight) {
+  open_.remove_if([&](const Open& each) {
+    return each.form == OpenBackup::Form::kByOffset && each.opened &&
+           now - each.read_at >= kBackupAbandoned;
+  });
+  const bool have_excess = excess_memory() > 0;
+  auto slowest = open_.end();
+  for (auto each = open_.begin(); is_memory_tight && each != open_.end(); ++each) {
+    const bool is_in_the_way =
+        (have_excess && each->kept_memory() > 0) || (each->backup && each->backup->awaits_reader());
+    if (each->opened && is_in_the_way &&
+        (slowest == open_.end() || each->read_at < slowest->read_at))
+      slowest = each;
+  }
+  if (slowest == open_.end()) return on_write_admitted();
+  // The writes that have waited must still succeed.
+  const bool is_late =
+      delayed_since_ <= now && now - delayed_since_ >= in_.options.call_timeout / 3;
+  if (is_late || now - slowest->read_at >= kBackupStalled) open_.erase(slowest);
+}
+
+void Backups::take(RequestId id, const CloseBackup& request) {
+  if (const auto open = std::ranges::find(open_, std::optional(request.backup), &Open::id);
+      open != open_.end()) {
+    if (!open->opened) in_.answers.add(request.backup, Rejected());
+    open_.erase(open);
+  }
+  in_.answers.add(id, Cancelled());
+}
+
+void Backups::on_restored() {
+  open_.remove_if([](const Open& each) { return each.opened.has_value(); });
+  for (Open& each : open_) each.backup.reset();
+}
+
+void Backups::end_requests() {
+  for (const Open& each : std::exchange(open_, {})) {
+    if (each.id && !each.opened) in_.answers.add(*each.id, Rejected());
+  }
+}
+
+}  // namespace vesper::node
