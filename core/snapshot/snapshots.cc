@@ -281,8 +281,11 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
   // Raft may not know the newest snapshot yet; its entries are durable, as compact requires.
   if (!trail_) {
     trail_ = trail_of(newest().last.index, log);
-    sending_floor_ = log.reach_back(newest().last.index,
-                                    newest().bytes + limits::kSendingLogFactor * options_.bytes);
+    const auto is_sent = [&](const File& file) { return raft.sends_snapshot(file.id); };
+    std::uint64_t kept = newest().bytes + limits::kSendingLogFactor * options_.bytes;
+    // A member that lags so far after its snapshot is better off with another one.
+    if (std::ranges::none_of(files_, is_sent)) kept = std::min(kept, 8 * newest().bytes);
+    sending_floor_ = log.reach_back(newest().last.index, kept);
     peak_memory_ = std::max(peak_memory_, keys_and_history(machine));  // it may be a leader's
   }
   const Index step = raft.log().evicted().plus(options_.slice);

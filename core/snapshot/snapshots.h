@@ -115,7 +115,7 @@ class Snapshots {
   void set_fits(bool fits) { fits_ = fits; }
   // Keeps no trailing entries up to this index, once a snapshot includes them.
   void shorten_trail(Index to) { trail_min_ = std::max(trail_min_, to); }
-  // Nor does it keep those entries, or older snapshots, for a member or an operator that reads them.
+  // Nor does it keep those entries, or older snapshots, for members or operators that read them.
   void abandon_readers(Index before) { served_from_ = std::max(served_from_, before); }
 
   // Whether the disk had no room for the last snapshot.
@@ -207,7 +207,7 @@ class Snapshots {
   Index trail_min_;
   Index served_from_;
   Index sending_floor_;  // earlier entries are too many to keep for the receiver of a snapshot
-  std::uint64_t peak_memory_ = 0;  // of keys and history, since the last snapshot began
+  std::uint64_t peak_memory_ = 0;  // of keys and history, since they last shrank to half
   Index wanted_;
   std::uint64_t log_bytes_ = 0;
   LogPosition applied_;                 // last applied entry; {0, 0}: none
