@@ -123,18 +123,12 @@ Result<StoredState> read_files(storage::Disk& disk, const storage::Identity& ide
 // because the last entries may not be committed.
 Status try_log(storage::Disk& disk, StoredState stored, std::uint64_t memory_limit) {
   const kv::Store& store = stored.machine.store();
-  const auto counted = [&store] { return store.memory() + store.keys().history_memory(); };
-  // The history counts tombstones, but a delete allocates none, and it is never refused.
-  std::uint64_t tombstones = counted() - std::min(counted(), stored.snapshots.recovered_memory());
   std::uint64_t held = stored.snapshots.recovered_memory();
   const auto fits = [&](const raft::Entry& entry) {
-    const std::uint64_t before = counted();
-    const std::size_t keys = store.size();
     if (!apply_at_once(entry, stored.machine).ok()) return false;  // the node stops there
-    if (store.size() < keys) tombstones += counted() - std::min(counted(), before);
-    tombstones = std::min(tombstones, store.keys().history_memory());
     stored.log_growth -= growth_by(entry);
-    held = counted() - tombstones;
+    // As a running node counts it: a delete allocates no tombstones, and is never refused.
+    held = store.memory() + store.keys().history_memory() - store.keys().tombstone_memory();
     return held <= store_room(memory_limit);
   };
   const storage::WalReader reader(disk, stored.log.wal);
