@@ -10,14 +10,15 @@ Duration Appender::longest_wait(Instant now) {
   return waiting_.empty() ? Duration() : now - waiting_.front().since;
 }
 
-std::optional<Answer> Appender::append(ByteView command, Instant now) {
+std::optional<Answer> Appender::append(Proposal proposal, Instant now) {
+  const ByteView command = proposal.command;
   // A new proposal would wait at least as long. With a longer queue, the leader would commit all
   // proposals and answer none in time, and the clients' retries would keep the queue full.
   const Duration wait = longest_wait(now);
   // The others may commit without this node's disk, so Raft's own limit is not enough here.
   const bool is_behind = in_.wal.pending_bytes() > in_.unwritten_bytes_max ||
                          in_.raft.commit() > in_.applied.plus(limits::kWaitingRequests);
-  if (is_behind || wait > in_.request_timeout * 3 / 4) return Overloaded();
+  if (is_behind || (proposal.is_urgent && wait > in_.request_timeout * 3 / 4)) return Overloaded();
   if (!in_.wal.has_room(storage::Wal::Use::kClientWrite, command.size())) {
     return in_.disk_health.refuse_write();
   }

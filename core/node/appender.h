@@ -20,7 +20,7 @@ class Appender {
   explicit Appender(const Inputs& inputs) : in_(inputs) {}
 
   // Returns why not. Requires: this node is the leader.
-  std::optional<Answer> append(ByteView command, Instant now);
+  std::optional<Answer> append(Proposal proposal, Instant now);
 
  private:
   // All proposals that were made at the same time.

@@ -223,7 +223,7 @@ void Replication::decide(Instant now) {
 std::optional<Answer> Replication::append(Proposal proposal, Instant now) {
   if (auto refusal = upgrade_.append_raise(now)) return refusal;
   if (auto refusal = disk_health_.admit(proposal)) return refusal;
-  return appender_.append(proposal.command, now);
+  return appender_.append(proposal, now);
 }
 
 // Follows the contract of core/raft/ready.h. Raft does not change until the committed entries are

@@ -48,6 +48,12 @@ std::uint64_t scan_cost(const Transaction& transaction, const Table& keys) {
   return cost;
 }
 
+std::uint64_t scan_cost(const Operation& write, const Table& keys) {
+  const auto* transaction = std::get_if<Transaction>(&write.what);
+  const std::uint64_t cost = transaction == nullptr ? 0 : scan_cost(*transaction, keys);
+  return cost > scan_allowance(keys) ? 0 : cost;
+}
+
 std::uint64_t copy_cost(const Operation& operation, const Table& keys) {
   if (const auto* put = std::get_if<Put>(&operation.what)) {
     const Record* const kept = put->keeps_value ? keys.get(put->key, keys.newest()) : nullptr;

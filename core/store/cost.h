@@ -13,6 +13,8 @@ std::uint64_t scan_allowance(const Table& keys);
 // The Work of its compares and ranges over the current keys, in the dearer of its branches. Deletes
 // are free: no key is deleted twice.
 std::uint64_t scan_cost(const Transaction& transaction, const Table& keys);
+// The same for a write of any kind; 0 if it fails for that cost.
+std::uint64_t scan_cost(const Operation& write, const Table& keys);
 
 // The bytes that its puts copy to keep their values, in the dearer branch.
 std::uint64_t copy_cost(const Operation& operation, const Table& keys);

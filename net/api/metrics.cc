@@ -73,6 +73,9 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "Entries that are not applied yet.");
   to.number("etcd_server_proposals_failed_total", counts.failed_writes,
             "Writes that timed out, were cancelled, or were lost with their leader.");
+  to.number("vesper_overload_refusals_total", counts.overloaded,
+            "Requests that the store refused without effect, because of overload.");
+  to.number("vesper_write_backlog", counts.backlog, "Writes that wait to be admitted to the log.");
   to.number("etcd_server_slow_apply_total", runtime.vitals().slow_applies(),
             "Batches of entries whose round took more than 100 ms.");
   to.number("etcd_server_heartbeat_send_failures_total", runtime.vitals().peers.late_heartbeats(),

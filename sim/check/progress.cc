@@ -57,7 +57,7 @@ void ProgressChecker::watch_requests(Instant at) {
   for (std::size_t node = 0; node < waiting_.size(); ++node) {
     const Waiting& waiting = waiting_[node];
     if (waiting.in_turn.empty()) continue;
-    const Duration age = at - waiting.in_turn.front().second;
+    const Duration age = at - waiting.since();
     if (age <= bounds_.request) continue;
     violations_.report(
         "request-hangs",
@@ -72,8 +72,16 @@ void ProgressChecker::find_oldest_request() {
   oldest_request_ = Instant::never();
   for (const Waiting& waiting : waiting_) {
     if (waiting.in_turn.empty()) continue;
-    oldest_request_ = std::min(oldest_request_, waiting.in_turn.front().second);
+    oldest_request_ = std::min(oldest_request_, waiting.since());
   }
+}
+
+// For the time in a backlog, the invariant `wakeup` has the exact rule.
+void ProgressChecker::on_turn_end(Instant at, const node::Node& node, const SimDisk& /*disk*/) {
+  Waiting& waiting = waiting_[node.config().id.value()];
+  if (waiting.open.empty() || node.counts().backlog == 0) return;
+  waiting.backlog_at = at;
+  find_oldest_request();
 }
 
 // The requests of a node are forgotten when it starts, stops or is paused, and when its clock stops

@@ -58,6 +58,7 @@ class ProgressChecker final : public Checker {
   void on_request_taken(Instant at, NodeId node, RequestId request) override;
   void on_request_answered(Instant at, NodeId node, RequestId request,
                            const node::Answer& answer) override;
+  void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
 
  private:
   // The open requests of one node. All have the same timeout, so only the oldest is checked.
@@ -66,6 +67,9 @@ class ProgressChecker final : public Checker {
     std::set<RequestId> open;
     std::vector<std::set<RequestId>::node_type> spare;  // nodes of `open`, for reuse
     bool has_no_time = false;  // its clock is stopped, so its timeouts never expire
+    Instant backlog_at;        // the timeout of a write may begin only when it leaves the backlog
+
+    Instant since() const { return std::max(in_turn.front().second, backlog_at); }
   };
   // Since when no request of a kind has succeeded, although some should.
   struct Idle {

@@ -146,17 +146,32 @@ TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, unt
   take_answer<Unknown>(RequestId(1));
 }
 
-TEST_CASE_FIXTURE(Ports, "a put of /request does not wait behind a full window of calls") {
+TEST_CASE_FIXTURE(Ports, "a small put of /request does not wait behind a full window of calls") {
+  Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
+                Random(1));
+  const auto large = encoded({kv::Put{"k", std::string(200'000, 'v')}});
+  for (const RequestId call : {RequestId(1), RequestId(2)})
+    writes.add(call, {Writes::Kind::kCall, large, options.call_timeout});
+
+  writes.add(RequestId(3), {Writes::Kind::kPut, {}, kTimeout});
+  writes.add(RequestId(4), {Writes::Kind::kCall, large, options.call_timeout});
+
+  take_answer<Rejected>(RequestId(3));  // what Ports::propose says
+  CHECK(writes.backlog() == 1);
+}
+
+TEST_CASE_FIXTURE(Ports, "a write whose client leaves the backlog has no effect") {
   options.forwarded_bytes_max = 1;
   Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
                 Random(1));
   for (const RequestId call : {RequestId(1), RequestId(2)})
     writes.add(call, {Writes::Kind::kCall, encoded({kv::Put{"k", "v"}}), options.call_timeout});
+  writes.send(now());
 
-  writes.add(RequestId(3), {Writes::Kind::kPut, {}, kTimeout});
+  writes.cancel(RequestId(2));
 
-  take_answer<Rejected>(RequestId(3));  // what Ports::propose says
-  CHECK(writes.size() == 2);
+  take_answer<Rejected>(RequestId(2));
+  CHECK(writes.size() == 1);
 }
 
 TEST_CASE_FIXTURE(Ports, "only the limits of voters go into a call") {

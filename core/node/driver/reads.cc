@@ -5,7 +5,8 @@
 
 namespace vesper::node {
 
-void Reads::add(RequestId request, ByteView operation, kv::Access access, kv::Caller caller) {
+void Reads::add(RequestId request, ByteView operation, kv::Access access, kv::Caller caller,
+                Requester requester) {
   const Instant now = in_.clock.now();
   Read read{request,
             SharedBytes::copy_of(operation),
@@ -13,6 +14,7 @@ void Reads::add(RequestId request, ByteView operation, kv::Access access, kv::Ca
             in_.read_index.next_id(),
             kv::KeptCaller::of(caller),
             answer_of};
+  read.requester = requester;
   expires_at_ = std::min(expires_at_, read.deadline);
   if (access == kv::Access::kLocalRead) return ready_.push_back(std::move(read));
   waiting_.push_back(std::move(read));
@@ -78,6 +80,7 @@ bool Reads::serve() {
     }
     work_ += slice - work.left();
   }
+  if (long_.size() > in_.options.long_reads_max) refuse_late();
   const bool has_worked = place || !ready_.empty();
   for (kv::Work work(slice); !ready_.empty() && work.is_left(); ready_.pop_front()) {
     begin(std::move(ready_.front()), work);
@@ -102,7 +105,27 @@ std::optional<std::size_t> Reads::next_long_read() {
   if ((++turns_ % 2 == 0 || is_delaying_) && first_new != long_.end() && !is_full)
     return static_cast<std::size_t>(first_new - long_.begin());
   if (is_delaying_) return std::nullopt;
-  return is_full ? 0 : turns_ / 2 % std::min(long_.size(), in_.options.long_reads_max);
+  if (is_full) return 0;
+  if (turns_ % 4 == 1 && long_.size() > in_.options.long_reads_max) return oldest_of_next_client();
+  return turns_ / 4 % std::min(long_.size(), in_.options.long_reads_max);
+}
+
+// So that no client waits for the whole queue of another.
+std::size_t Reads::oldest_of_next_client() {
+  const auto next = std::ranges::min_element(long_, {}, [this](const LongRead& each) {
+    return std::pair(each.requester.client <= last_client_, each.requester.client);
+  });
+  last_client_ = next->requester.client;
+  return static_cast<std::size_t>(next - long_.begin());
+}
+
+// Otherwise each read of a long queue would get its turns just before its client leaves.
+void Reads::refuse_late() {
+  const Instant now = in_.clock.now();
+  const auto first = long_.begin() + static_cast<std::ptrdiff_t>(in_.options.long_reads_max);
+  const auto end = std::find_if(first, long_.end(), [&](auto& each) { return now < each.late_at; });
+  for (auto late = first; late != end; ++late) in_.answers.add(late->request, Overloaded());
+  long_.erase(first, end);
 }
 
 void Reads::begin(Read read, kv::Work& work) {
@@ -117,7 +140,9 @@ void Reads::begin(Read read, kv::Work& work) {
   if (in_.machine.read(execution_, own)) {
     in_.answers.add(read.request, read.answer(execution_, in_.applied));
   } else {
-    long_.push_back({std::move(read), std::move(execution_), in_.applied});
+    const std::optional<Duration> patience = read.requester.timeout;
+    const Instant late_at = patience ? in_.clock.now() + *patience / 2 : Instant::never();
+    long_.push_back({std::move(read), std::move(execution_), in_.applied, late_at});
   }
   work.spend(share - own.left());
   work_ += share - own.left();

@@ -31,7 +31,8 @@ class Reads {
   explicit Reads(const Inputs& inputs) : in_(inputs) {}
 
   // Requires: the operation is valid and does not write.
-  void add(RequestId request, ByteView operation, kv::Access access, kv::Caller caller);
+  void add(RequestId request, ByteView operation, kv::Access access, kv::Caller caller,
+           Requester requester = {});
   // A linearizable read that does not wait for a leader. It asks for its own read index, and is
   // Rejected if Raft loses that.
   using AnswerOf = std::function<Answer(kv::Execution& done, Index applied)>;
@@ -68,13 +69,17 @@ class Reads {
     kv::KeptCaller caller;
     AnswerOf answer;
     bool retries = true;
+    Requester requester = {};
   };
   struct LongRead : Read {
     kv::Execution execution;
-    Index applied;  // when it began
+    Index applied;    // when it began
+    Instant late_at;  // if it still waits for older ones then
     bool is_new = true;
   };
   std::optional<std::size_t> next_long_read();
+  std::size_t oldest_of_next_client();
+  void refuse_late();
   void begin(Read read, kv::Work& work);
 
   const Inputs in_;
@@ -83,7 +88,8 @@ class Reads {
   std::deque<LongRead> long_;  // oldest first
   std::set<RequestId> cancelled_;
   std::size_t turns_ = 0;
-  std::uint64_t work_ = 0;  // spent so far
+  std::uint64_t last_client_ = 0;  // that had a turn of its own
+  std::uint64_t work_ = 0;         // spent so far
   bool is_delaying_ = false;
   std::deque<raft::GrantedRead> granted_;
   RequestId last_batch_;

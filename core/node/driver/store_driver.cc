@@ -1,5 +1,7 @@
 #include "core/node/driver/store_driver.h"
 
+#include "core/store/cost.h"
+
 namespace vesper::node {
 
 namespace {
@@ -87,11 +89,12 @@ void StoreDriver::take(RequestId id, const Call& call) {
     return answers_.add(id, DiskFull());
   const kv::Access access = kv::access_of(operation);
   if (access == kv::Access::kWrite)
-    return writes_.add(id, {Writes::Kind::kCall, bytes, options_.call_timeout,
-                            kv::has_put(operation), call.caller});
+    return writes_.add(
+        id, {Writes::Kind::kCall, bytes, options_.call_timeout, kv::has_put(operation), call.caller,
+             call.requester, kv::scan_cost(operation, machine_.store().keys())});
   // In version 1 a revision does not name a state, so every read waits for a leader.
   const bool has_revisions = machine_.version() > kVersion1;
-  reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller);
+  reads_.add(id, bytes, has_revisions ? access : kv::Access::kRead, call.caller, call.requester);
 }
 
 void StoreDriver::take(RequestId id, const Cancel& cancel) {
@@ -175,7 +178,12 @@ void StoreDriver::take(RequestId id, const Put& put) {
   kv::encode_put(as_bytes(put.key), as_bytes(put.value), scratch_, put.once,
                  put.is_json ? kv::Form::kJson : kv::Form::kText, store.users().for_log(put.caller),
                  quota);
-  writes_.add(id, {Writes::Kind::kPut, scratch_, node_.config().request_timeout, /*has_put=*/true});
+  writes_.add(id, {Writes::Kind::kPut,
+                   scratch_,
+                   node_.config().request_timeout,
+                   /*has_put=*/true,
+                   {},
+                   put.requester});
 }
 
 void StoreDriver::take(RequestId id, const Register& request) {

@@ -1,5 +1,7 @@
 #include "core/node/driver/writes.h"
 
+#include "core/store/cost.h"
+
 namespace vesper::node {
 
 Answer answer_of(kv::Execution& execution, Index applied) {
@@ -11,33 +13,125 @@ Answer answer_of(kv::Execution& execution, Index applied) {
 Writes::Writes(const Inputs& inputs, const Random& random)
     : in_(inputs), self_(in_.raft.id()), life_(random.draw({Purpose::kLife}, 0)) {}
 
+// --- Admission ---
+
 void Writes::add(RequestId request, const Arrival& arrival) {
+  constexpr std::size_t kEntryHeadBytes = 64;
   const Instant now = in_.clock.now();
-  Write write{.request = request, .kind = arrival.kind, .deadline = now + arrival.timeout};
+  const bool is_call = arrival.kind == Kind::kCall;
+  Write write{.request = request,
+              .kind = arrival.kind,
+              .cost = {kEntryHeadBytes + arrival.bytes.size(), arrival.scans},
+              .deadline = now + arrival.timeout,
+              .has_put = arrival.has_put,
+              .caller = kv::KeptCaller::of(arrival.caller)};
+  const FairQueue::FlowId flow{arrival.requester.client, write.cost.is_light()};
+  const std::optional<Duration> patience = is_call ? arrival.requester.timeout : arrival.timeout;
+  if (size() == 0) window_.end_overload(now);
+  // A third of the time is left for errors of the estimate.
+  if (patience && !window_.has_spare_room(write.cost) &&
+      window_.takes_longer(turns_.weight_before(flow), *patience / 3 * 2)) {
+    window_.on_crowded();
+    return in_.answers.add(request, Overloaded());
+  }
+  if (backlog_bytes_ > in_.options.waiting_write_bytes_max)
+    return in_.answers.add(request, Overloaded());
   expires_at_ = std::min(expires_at_, write.deadline);
-  if (arrival.kind != Kind::kCall)
-    return propose_once(std::move(write), {arrival.bytes, arrival.has_put}, now);
-  if (bytes_ > in_.options.waiting_write_bytes_max) return in_.answers.add(request, Overloaded());
-  write.operation = SharedBytes::copy_of(arrival.bytes);
-  write.has_put = arrival.has_put;
-  write.caller = kv::KeptCaller::of(arrival.caller);
-  bytes_ += write.operation.size();
+  const bool is_admitted = backlog_.empty() && has_room(write);
+  if (is_admitted && !is_call) return propose_once(std::move(write), arrival.bytes, now);
+  write.bytes = SharedBytes::copy_of(arrival.bytes);
+  if (is_admitted) return admit(std::move(write), now);
+  backlog_bytes_ += write.bytes.size();
+  turns_.push(flow, request, write.cost.weight());
+  backlog_.emplace(request, Waiting{std::move(write), flow, now, patience});
+}
+
+bool Writes::has_room(const Write& next) const {
+  return queue_.empty() || window_.has_room(next.cost, queue_.front().cost);
+}
+
+void Writes::admit_backlog(Instant now) {
+  while (may_admit()) {
+    const auto next = backlog_.find(turns_.front());
+    if (is_late(next->second, now)) {
+      in_.answers.add(take(next, FairQueue::Exit::kDropped).request, Overloaded());
+      continue;
+    }
+    Write write = take(next, FairQueue::Exit::kServed);
+    if (write.kind == Kind::kCall) {
+      admit(std::move(write), now);
+    } else if (in_.raft.is_leader()) {
+      const SharedBytes command = with_present_quota(std::exchange(write.bytes, {}));
+      propose_once(std::move(write), command.view(), now);
+    } else {
+      fail(write);
+    }
+  }
+  window_.on_crowded();
+}
+
+// The quota or the cluster version may have changed while a put has waited.
+SharedBytes Writes::with_present_quota(SharedBytes command) {
+  const auto decoded = kv::decode_put(command.view());
+  if (!decoded.ok() || in_.machine.version() < kVersion4) return command;
+  const kv::PutCommand& put = decoded.value();
+  const std::uint64_t quota = in_.budget.keys_max();
+  if (put.memory_max == quota) return command;
+  command_.clear();
+  kv::encode_put(put.key, command.view().subspan(put.value_offset), command_, put.once, put.form,
+                 put.caller, quota);
+  return SharedBytes::copy_of(command_);
+}
+
+// A write that has hardly waited is never late: no other would do better.
+bool Writes::is_late(const Waiting& waiting, Instant now) const {
+  if (!waiting.patience) return false;
+  const Duration needed = window_.overload_latency().value_or(Duration()) * 3 / 2;
+  const Duration left = *waiting.patience - (now - waiting.since);
+  return left < std::min(needed, *waiting.patience / 3 * 2);
+}
+
+// The timeout of a call is for a cluster that does not answer, not for a queue that moves.
+Instant Writes::deadline_of(const Waiting& waiting) const {
+  const Write& write = waiting.write;
+  if (write.kind != Kind::kCall || completed_at_ < waiting.since) return write.deadline;
+  return write.deadline + (completed_at_ - waiting.since);
+}
+
+Writes::Write Writes::take(Backlog::iterator waiting, FairQueue::Exit exit) {
+  const Instant deadline = deadline_of(waiting->second);
+  turns_.erase(waiting->second.flow, waiting->first, exit);
+  Write write = std::move(backlog_.extract(waiting).mapped().write);
+  write.deadline = deadline;
+  backlog_bytes_ -= write.bytes.size();
+  VESPER_CHECK(write.number == 0 && (!backlog_.empty() || backlog_bytes_ == 0));
+  return write;
+}
+
+void Writes::admit(Write write, Instant now) {
+  write.slot = window_.take(write.cost, now);
   queue_.push_back(std::move(write));
 }
 
 // Its client has little time, so it overtakes the calls that wait for their first turn. It cannot
 // overtake one that waits to be sent again: an earlier copy of that may be in the log.
-void Writes::propose_once(Write write, Proposal proposal, Instant now) {
-  send(now);
+void Writes::propose_once(Write write, ByteView command, Instant now) {
+  send_queue(now);
   const bool is_blocked = sent_ < queue_.size() && queue_[sent_].number != 0;
+  const Proposal proposal{.command = command, .has_put = write.has_put, .is_urgent = true};
   if (auto refusal = is_blocked ? Overloaded() : in_.log.propose(proposal, now))
     return in_.answers.add(write.request, std::move(*refusal));
   write.number = ++last_number_;
   write.position = {in_.raft.term(), in_.raft.log().last_index()};
+  write.slot = window_.take(write.cost, now);
   queue_.insert(queue_.begin() + static_cast<std::ptrdiff_t>(sent_++), std::move(write));
 }
 
+// --- Leaving the queue ---
+
 void Writes::cancel(RequestId request) {
+  if (const auto waiting = backlog_.find(request); waiting != backlog_.end())
+    return fail(take(waiting, FairQueue::Exit::kDropped));
   const auto write = std::find_if(queue_.begin(), queue_.end(),
                                   [&](const Write& each) { return each.request == request; });
   if (write == queue_.end()) return;
@@ -47,12 +141,9 @@ void Writes::cancel(RequestId request) {
 }
 
 void Writes::uncount(const Write& write, bool is_sent) {
-  bytes_ -= write.operation.size();
-  if (is_sent) {
-    --sent_;
-    sent_bytes_ -= write.operation.size();
-  }
-  VESPER_CHECK(sent_bytes_ <= bytes_ && sent_ <= queue_.size());
+  window_.give_back(write.cost);
+  if (is_sent) --sent_;
+  VESPER_CHECK(sent_ <= queue_.size());
 }
 
 Writes::Write Writes::take(std::size_t place) {
@@ -62,6 +153,13 @@ Writes::Write Writes::take(std::size_t place) {
   return write;
 }
 
+void Writes::complete(Answer answer) {
+  const Write write = take(0);
+  window_.on_applied(write.slot, write.cost, turn_at_);
+  completed_at_ = turn_at_;
+  in_.answers.add(write.request, std::move(answer));
+}
+
 void Writes::fail(const Write& write) {
   ++failed_;
   in_.answers.add(write.request, write.number == 0 ? Answer(Rejected()) : Unknown());
@@ -69,26 +167,42 @@ void Writes::fail(const Write& write) {
 
 // --- To the leader ---
 
-bool Writes::may_send() const {
-  return leader_.second && sent_ < queue_.size() &&
-         (sent_bytes_ < in_.options.forwarded_bytes_max || queue_[sent_].position);
+void Writes::send(Instant now) {
+  turn_at_ = now;
+  lag_.follow(in_.raft.commit(), in_.applied, now);
+  send_queue(now);
+  if (backlog_.empty()) return;
+  admit_backlog(now);
+  send_queue(now);
 }
 
-void Writes::send(Instant now) {
+void Writes::send_queue(Instant now) {
   if (queue_.empty()) return;
   const raft::RaftConfig& times = in_.raft.config();
   const std::pair leader(in_.raft.term(), in_.raft.leader());
-  if (std::exchange(leader_, leader) != leader || now >= repeat_at_) sent_ = sent_bytes_ = 0;
-  if (sent_ == 0) repeat_at_ = Instant::never();
+  if (std::exchange(leader_, leader) != leader) {
+    window_.end_overload(now);
+    sent_ = 0;
+    repeats_ = 0;
+  } else if (sent_ > 0 && now >= repeat_at()) {
+    sent_ = 0;
+    ++repeats_;
+  }
+  if (sent_ == 0) silent_since_.reset();
   send_at_ = std::max(send_at_, now);
   while (send_at_ == now && may_send()) {
     if (!send_next()) send_at_ = now + times.heartbeat_interval / 4;
   }
-  if (sent_ > 0 && leader.second != self_) {
-    // Long writes take longer, and their copies would overflow the buffer of the link.
-    const auto rounds = static_cast<std::int64_t>(1 + sent_bytes_ / (2 * limits::kAppendBytes));
-    repeat_at_ = std::min(repeat_at_, now + times.election_timeout_min / 2 * rounds);
-  }
+  if (sent_ > 0 && leader.second != self_ && !silent_since_) silent_since_ = now;
+}
+
+// Copies of writes that are merely slow would make their link slower. A few bytes do no harm.
+Instant Writes::repeat_at() const {
+  if (!silent_since_) return Instant::never();
+  const Instant earliest = *silent_since_ + in_.raft.config().election_timeout_min / 2;
+  if (window_.used().bytes < WriteCost::kLight) return earliest;
+  return earliest +
+         std::min(window_.drain_time() * 2 * (1 + repeats_), in_.options.call_timeout / 2);
 }
 
 // False: this node is the leader, and cannot take the write now.
@@ -107,7 +221,7 @@ bool Writes::send_next() {
   const kv::CallCommand call{
       .origin = kv::Origin{self_, life_, number, write.applied, write.request},
       .memory_max = in_.budget.keys_max(),
-      .operation = write.operation.view(),
+      .operation = write.bytes.view(),
       .caller = in_.machine.store().users().for_log(write.caller.view())};
   if (leader_.second != self_) {
     in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(encode(call))});
@@ -119,7 +233,6 @@ bool Writes::send_next() {
   }
   write.number = number;
   ++sent_;
-  sent_bytes_ += write.operation.size();
   return true;
 }
 
@@ -128,6 +241,14 @@ ByteView Writes::encode(const kv::CallCommand& call) {
   command_.clear();
   kv::encode_call(call, command_);
   return command_;
+}
+
+void Writes::ApplyLag::follow(Index commit, Index applied, Instant now) {
+  const bool is_slow = applied < commit && now - since > WriteWindow::kBytesTime;
+  is_long = is_slow || (is_long && applied < awaited);
+  if (applied < awaited) return;
+  awaited = commit;
+  since = now;
 }
 
 // A command that cannot be taken is dropped: its node sends it again.
@@ -144,6 +265,9 @@ void Writes::on_forward(NodeId from, ByteView command) {
   Proposed& last = proposed_[from];
   // It would have no effect. A slow cluster must not fill its log with repetitions.
   if (last.term == raft.term() && last.life == origin.life && origin.number <= last.number) return;
+  // The window of a faster member does not show how far this one is behind.
+  if (lag_.is_long && kv::scan_cost(operation, in_.machine.store().keys()) > in_.options.slice_keys)
+    return;
   const Proposal proposal{encode(in_.budget.with_limits(*call)), kv::has_put(operation)};
   if (in_.log.propose(proposal, in_.clock.now())) return;
   last = {raft.term(), origin.life, origin.number};
@@ -155,7 +279,8 @@ void Writes::on_forward(NodeId from, ByteView command) {
 void Writes::on_judged(const kv::Origin& origin, kv::Verdict verdict) {
   if (!is_own(origin) || verdict == kv::Verdict::kRepeated) return;
   number_anew(verdict == kv::Verdict::kApplied ? origin.number - 1 : origin.number);
-  repeat_at_ = Instant::never();
+  silent_since_.reset();
+  repeats_ = 0;
 }
 
 // These numbers can no longer take effect.
@@ -165,8 +290,7 @@ void Writes::number_anew(std::uint64_t up_to) {
     if (queue_.front().position) {
       give_up(0);
     } else {
-      bytes_ += queue_.front().operation.size();
-      queue_.push_back(take(0));
+      admit(take(0), turn_at_);
     }
   }
 }
@@ -177,15 +301,14 @@ void Writes::on_done(Answer answer) {
   if (failed && failed->why == kv::Failure::kNoUser && !queue_.front().caller.user.empty()) {
     return number_anew(queue_.front().number);
   }
-  in_.answers.add(take(0).request, std::move(answer));
+  complete(std::move(answer));
 }
 
 void Writes::on_applied(LogPosition position, kv::Verdict verdict) {
   while (!queue_.empty() && queue_.front().position) {
     const Write& write = queue_.front();
     if (write.position == position) {
-      in_.answers.add(write.request, answer_to(write, verdict));
-      take(0);
+      complete(answer_to(write, verdict));
     } else if (write.position->index <= position.index || write.position->term < position.term) {
       number_anew(write.number);  // another leader's entries were committed in its place
     } else {
@@ -235,11 +358,20 @@ void Writes::expire(Instant now) {
     fail(write);
     return true;
   });
+  for (auto next = backlog_.begin(); next != backlog_.end();) {
+    const auto waiting = next++;
+    if (const Instant deadline = deadline_of(waiting->second); now < deadline) {
+      expires_at_ = std::min(expires_at_, deadline);
+    } else {
+      fail(take(waiting, FairQueue::Exit::kDropped));
+    }
+  }
 }
 
 Instant Writes::next_deadline() const {
+  if (may_admit()) return turn_at_;
   if (queue_.empty()) return Instant::never();
-  return std::min({expires_at_, repeat_at_, may_send() ? send_at_ : Instant::never()});
+  return std::min({expires_at_, repeat_at(), may_send() ? send_at_ : Instant::never()});
 }
 
 }  // namespace vesper::node

@@ -1,12 +1,16 @@
-// The requests that change the store, from their arrival to their answer. They wait in one queue,
-// go to the leader in its order, and are answered when this node applies their entry. So the next
-// one that can take effect is always the first. StoreDriver owns it.
+// The requests that change the store, from their arrival to their answer. While the window is full
+// they wait in the backlog, where clients take turns and a write can still end without effect.
+// Admitted writes are in one queue, go to the leader in its order, and are answered when this node
+// applies their entry. So the next one that can take effect is always the first. StoreDriver
+// owns it.
 #pragma once
 
 #include <deque>
 #include <map>
 
+#include "core/node/driver/fair_queue.h"
 #include "core/node/driver/memory_budget.h"
+#include "core/node/driver/write_window.h"
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
 #include "core/raft/raft.h"
@@ -48,6 +52,8 @@ class Writes {
     Duration timeout;
     bool has_put = false;
     kv::Caller caller;  // of a call
+    Requester requester = {};
+    std::uint64_t scans = 0;  // kv::scan_cost
   };
   // Requires: it is a call, or this node is the leader.
   void add(RequestId request, const Arrival& arrival);
@@ -72,7 +78,8 @@ class Writes {
 
   void expire(Instant now);
   Instant next_deadline() const;
-  std::size_t size() const { return queue_.size(); }
+  std::size_t size() const { return queue_.size() + backlog_.size(); }
+  std::size_t backlog() const { return backlog_.size(); }
   // Those that have timed out, were cancelled, or were lost with their leader.
   std::uint64_t failed() const { return failed_; }
 
@@ -80,7 +87,8 @@ class Writes {
   struct Write {
     RequestId request;
     Kind kind = Kind::kCall;
-    SharedBytes operation;  // of a call
+    SharedBytes bytes;  // as in Arrival
+    WriteCost cost;
     Instant deadline;
     bool has_put = false;
     kv::KeptCaller caller;
@@ -88,24 +96,53 @@ class Writes {
     Index applied;                        // when it got its number
     std::optional<LogPosition> position;  // unless it is a call
     bool is_cancelled = false;
+    WriteWindow::Slot slot;
   };
+  struct Waiting {
+    Write write;
+    FairQueue::FlowId flow;
+    Instant since;
+    std::optional<Duration> patience;  // of its client
+  };
+  using Backlog = std::map<RequestId, Waiting>;
   // The newest write of a node that this leader has in its log.
   struct Proposed {
     Term term;
     std::uint64_t life = 0;
     std::uint64_t number = 0;
   };
+  // How long this node needs to apply what is committed. It times one index after the other.
+  struct ApplyLag {
+    Index awaited;
+    Instant since;
+    bool is_long = false;
+
+    void follow(Index commit, Index applied, Instant now);
+  };
 
   bool is_own(const kv::Origin& origin) const {
     return origin.node == self_ && origin.life == life_;
   }
-  bool may_send() const;
+  bool has_room(const Write& next) const;
+  bool may_admit() const {
+    return !backlog_.empty() && has_room(backlog_.at(turns_.front()).write);
+  }
+  void admit(Write write, Instant now);
+  void admit_backlog(Instant now);
+  SharedBytes with_present_quota(SharedBytes command);
+  bool is_late(const Waiting& waiting, Instant now) const;
+  Instant deadline_of(const Waiting& waiting) const;
+  Write take(Backlog::iterator waiting, FairQueue::Exit exit);
+  void send_queue(Instant now);
+  Instant repeat_at() const;
+  bool may_send() const { return leader_.second && sent_ < queue_.size(); }
   bool send_next();
-  void propose_once(Write write, Proposal proposal, Instant now);
+  void propose_once(Write write, ByteView command, Instant now);
   Answer answer_to(const Write& write, kv::Verdict verdict) const;
   ByteView encode(const kv::CallCommand& call);
   Write take(std::size_t place);
   void uncount(const Write& write, bool is_sent);
+  void complete(Answer answer);
   void fail(const Write& write);
   void give_up(std::size_t place) { fail(take(place)); }
   void number_anew(std::uint64_t up_to);
@@ -114,16 +151,22 @@ class Writes {
   const NodeId self_;
   const std::uint64_t life_;
   std::uint64_t last_number_ = 0;
-  std::deque<Write> queue_;  // by rising number, then those without one
-  std::size_t bytes_ = 0;    // of their operations
+  std::deque<Write> queue_;          // by rising number, then those without one
+  WriteWindow window_{in_.options};  // counts these
+  Backlog backlog_;
+  FairQueue turns_;  // of the backlog
+  std::size_t backlog_bytes_ = 0;
+  Instant turn_at_;
+  Instant completed_at_;  // the last write
   // So many at the front were sent to this leader.
   std::size_t sent_ = 0;
-  std::size_t sent_bytes_ = 0;
   std::pair<Term, std::optional<NodeId>> leader_;
   Instant send_at_;                        // not before
-  Instant repeat_at_ = Instant::never();   // unless a write takes effect
+  std::optional<Instant> silent_since_;    // no forwarded write has taken effect
+  std::int64_t repeats_ = 0;               // since one did
   Instant expires_at_ = Instant::never();  // no deadline is earlier
   std::map<NodeId, Proposed> proposed_;
+  ApplyLag lag_;
   std::uint64_t failed_ = 0;
   std::vector<std::byte> command_;
 };

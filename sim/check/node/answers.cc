@@ -1,6 +1,6 @@
 // A node's answers that are not results.
 //   refusal  each refusal, redirect and timeout has its cause, at the arrival or at the answer;
-//            a leader refuses new writes while its earlier ones are about to time out
+//            a leader refuses new puts while its earlier ones are about to time out
 //   wakeup   a node asks for a turn at the timeout of each request
 //   status   it counts its streams and its failed writes
 #include "sim/check/node/facts.h"
@@ -28,6 +28,11 @@ class AnswerInvariants final : public NodeInvariants {
       const std::size_t most = config.raft.waiting_reads_max;
       asked.met_overload |= facts_.raft.is_leader() ? facts_.as_leader()->reads.size() >= most
                                                     : facts_.node.view().follower_reads + 1 >= most;
+    }
+    if (const auto* call = std::get_if<node::Call>(&asked.request); call && !asked.writes()) {
+      const std::optional<Duration> patience = call->requester.timeout;
+      asked.met_overload |= patience && facts_.now() - asked.at >= *patience / 2 &&
+                            facts_.open.size() >= config.store.long_reads_max;
     }
     const std::size_t queued = asked.writes() ? facts_.write_bytes : 0;
     asked.met_overload |= asked.access && queued > config.store.waiting_write_bytes_max;
@@ -70,6 +75,8 @@ class AnswerInvariants final : public NodeInvariants {
       ++failed_writes_max_;
       if (asked.access || is_any_of<node::Unknown>(answer)) ++failed_writes_min_;
     }
+    if (asked.writes() && !is_any_of<node::Rejected, node::Overloaded, node::Unknown>(answer))
+      written_at_ = facts_.now();
     if (const auto* news = std::get_if<node::Polled>(&answer)) judge_news(asked, **news);
     if (unexplained(asked, answer) == nullptr) return;
     OpenRequest by_now = asked;
@@ -79,15 +86,17 @@ class AnswerInvariants final : public NodeInvariants {
   }
 
   void on_proposed(const raft::Entry& entry, const kv::DecodedCall* call) override {
-    if (call == nullptr) return;
+    const bool is_put =
+        entry.kind() == raft::EntryKind::kCommand && kv::decode_put(entry.payload()).ok();
+    if (call == nullptr && !is_put) return;
     if (oldest_.term != entry.term() || oldest_.index <= facts_.raft.commit()) {
       oldest_ = {.term = entry.term(), .index = entry.index()};
       oldest_at_ = facts_.now();
     }
-    facts_.require(facts_.last_turn - oldest_at_ <= facts_.config.request_timeout * 3 / 4,
-                   "refusal",
-                   "appends entry {}, although entry {} has waited too long for its commit",
-                   entry.index().value(), oldest_.index.value());
+    facts_.require(
+        !is_put || facts_.last_turn - oldest_at_ <= facts_.config.request_timeout * 3 / 4,
+        "refusal", "appends entry {}, although entry {} has waited too long for its commit",
+        entry.index().value(), oldest_.index.value());
   }
 
   void judge_news(const OpenRequest& poll, const node::News& news) {
@@ -148,9 +157,12 @@ class AnswerInvariants final : public NodeInvariants {
     if (facts_.open.empty()) return;
     const Instant next = facts_.node.next_deadline();
     for (const OpenRequest& each : facts_.open) {
+      // A call may wait for as long as the writes before it move.
+      const Instant since =
+          each.access == kv::Access::kWrite ? std::max(each.at, written_at_) : each.at;
       // The leader's heartbeats wake it for a change that it has not begun. Opening a backup has
       // no timeout.
-      if (next > each.at + timeout_of(each) &&
+      if (next > since + timeout_of(each) &&
           !is_any_of<node::ChangeMembers, node::OpenBackup>(each.request))
         facts_.report("wakeup", "would sleep through the timeout of a request",
                       {{each.id, "waits"}});
@@ -159,6 +171,7 @@ class AnswerInvariants final : public NodeInvariants {
 
   LogPosition oldest_;  // an uncommitted write of this leader
   Instant oldest_at_;
+  Instant written_at_;
   std::set<RequestId> wants_progress_;
   std::uint64_t streams_ = 0;
   std::uint64_t failed_writes_min_ = 0;

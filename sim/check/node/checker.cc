@@ -176,9 +176,9 @@ class NodeDispatcher final : public NodeChecker {
     lives_[id] = std::make_unique<Life>(
         NodeFacts{node, disk, directories_[id], highest_format_, violations_, marks_});
     for (const auto make :
-         {answer_invariants, backup_invariants, compaction_invariants, disk_invariants,
-          forwarding_invariants, health_invariants, memory_invariants, snapshot_invariants,
-          upkeep_invariants, version_invariants})
+         {admission_invariants, answer_invariants, backup_invariants, compaction_invariants,
+          disk_invariants, forwarding_invariants, health_invariants, memory_invariants,
+          snapshot_invariants, upkeep_invariants, version_invariants})
       lives_[id]->invariants.push_back(make(*lives_[id]));
   }
 

@@ -148,6 +148,7 @@ class NodeInvariants {
   const NodeFacts& facts_;
 };
 
+std::unique_ptr<NodeInvariants> admission_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> answer_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> backup_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> compaction_invariants(const NodeFacts& facts);

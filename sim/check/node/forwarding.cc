@@ -2,6 +2,7 @@
 //   forwarding        it does so at once, and again after a new election or a silence
 //   needless-message  it repeats them no sooner, and only while a client waits
 //   needless-entry    a leader appends a repeated write only once
+#include "core/node/driver/write_window.h"
 #include "sim/check/node/facts.h"
 
 namespace vesper::sim {
@@ -99,13 +100,19 @@ class ForwardingInvariants final : public NodeInvariants {
                    "does not send a keep-alive to its leader");
   }
 
-  bool is_held(const Flow& flow) const { return flow.waiting > 0 && flow.epoch != facts_.epoch; }
+  bool is_held(const Flow& flow) const {
+    if (flow.waiting == 0 || flow.epoch == facts_.epoch) return false;
+    // Puts of /request may fill the window.
+    return &flow != &writes_ || facts_.node.counts().backlog < flow.waiting;
+  }
 
   void on_sample(const node::NodeView& view) override {
     const bool follows = view.leader && view.leader != view.id;
     const std::size_t bytes = facts_.write_bytes;
-    lost_write_.check({follows && writes_.waiting > 0,
-                       bytes < limits::kAppendBytes && view.applied == view.commit, writes_.steps});
+    const bool awaits = follows && writes_.waiting > facts_.node.counts().backlog;
+    const bool is_idle = view.applied == view.commit;
+    lost_write_.check({awaits, is_idle && 2 * bytes < node::WriteCost::kLight, writes_.steps});
+    lost_bulk_.check({awaits, is_idle, writes_.steps});
     lost_keep_alive_.check({follows && keep_alives_.waiting > 0, true, keep_alives_.steps});
     own_write_.check({is_held(writes_) && facts_.can_append(bytes) && !facts_.is_short_of_memory(),
                       true, writes_.steps + view.last.value()});
@@ -119,6 +126,9 @@ class ForwardingInvariants final : public NodeInvariants {
   std::map<NodeId, std::pair<Term, kv::Origin>> proposed_;
   Overdue lost_write_{facts_, "forwarding", "repeat a write",
                       facts_.config.raft.election_timeout_min / 2};
+  Overdue lost_bulk_{
+      facts_, "forwarding", "repeat a long write",
+      (facts_.config.raft.election_timeout_min + facts_.config.store.call_timeout) / 2};
   Overdue lost_keep_alive_{facts_, "forwarding", "repeat a keep-alive"};
   Overdue own_write_{facts_, "forwarding", "append a write of its own client"};
 };

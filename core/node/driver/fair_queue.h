@@ -1,0 +1,44 @@
+// Orders requests so that all flows get the same weight of service, however much each has queued
+// (self-clocked fair queueing). Within a flow, the lowest request id comes first.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "core/base/types.h"
+
+namespace vesper::node {
+
+class FairQueue {
+ public:
+  // Many programs may share an address or a user, so a client's light requests are a flow apart.
+  struct FlowId {
+    std::uint64_t client = 0;
+    bool is_light = false;
+    auto operator<=>(const FlowId&) const = default;
+  };
+
+  void push(FlowId id, RequestId request, std::uint64_t weight);
+  // Requires: it is not empty.
+  RequestId front() const;
+  enum class Exit : std::uint8_t { kServed, kDropped };  // only the first uses up the flow's turn
+  void erase(FlowId id, RequestId request, Exit exit);
+  // About so much is served before a new request of this flow.
+  std::uint64_t weight_before(FlowId id) const;
+
+ private:
+  struct Flow {
+    std::map<RequestId, std::uint64_t> requests;  // with their weights; not empty
+    std::uint64_t weight = 0;
+    std::uint64_t start = 0;  // of the first, in virtual time
+
+    std::uint64_t finish() const { return start + requests.begin()->second; }
+  };
+
+  std::map<FlowId, Flow> flows_;
+  std::set<std::pair<std::uint64_t, FlowId>> turns_;  // by Flow::finish
+  std::uint64_t virtual_time_ = 0;
+  std::uint64_t weight_ = 0;
+};
+
+}  // namespace vesper::node

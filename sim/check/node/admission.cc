@@ -1,0 +1,110 @@
+// How a member admits the writes of its clients to the log.
+//   admission  it has a bounded amount on its way, and proposes none whose client has left
+//   fairness   while one client's write waits, no other client gets much more than a turn
+#include "core/node/driver/write_window.h"
+#include "core/store/cost.h"
+#include "sim/check/node/facts.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class AdmissionInvariants final : public NodeInvariants {
+  using NodeInvariants::NodeInvariants;
+
+  using FlowId = std::pair<std::uint64_t, bool>;  // the client, and whether its writes are light
+  struct Write {
+    FlowId flow;
+    node::WriteCost cost;
+    bool is_passed = false;  // forwarded or proposed
+    bool is_cancelled = false;
+    std::map<FlowId, std::uint64_t> overtaken = {};  // by these bytes, as the first of its flow
+  };
+
+  void on_request(OpenRequest& asked) override {
+    if (const auto* cancel = std::get_if<node::Cancel>(&asked.request)) {
+      // A put of /request sends the calls before it at once, and this checker sees them only later.
+      const auto write = writes_.find(cancel->call);
+      if (write != writes_.end() && !has_puts()) write->second.is_cancelled = true;
+    }
+    const auto* call = std::get_if<node::Call>(&asked.request);
+    if (!asked.writes()) return;
+    asked.met_overload |= (call == nullptr || call->requester.timeout) && may_be_crowded();
+    if (call == nullptr) return;
+    kv::Operation operation;
+    VESPER_CHECK(
+        !kv::decode_operation(as_bytes(call->operation), operation, RequestLimits::widest()));
+    const node::WriteCost cost{asked.bytes - call->caller.user.size(),
+                               kv::scan_cost(operation, facts_.table())};
+    heaviest_ = std::max(heaviest_, cost.weight());
+    scans_ += cost.scans;
+    writes_.emplace(asked.id, Write{{call->requester.client, cost.is_light()}, cost});
+  }
+
+  bool has_puts() const { return facts_.has_open<node::Put, node::Register>(); }
+  // The open writes may fill the smallest window, or did so a moment ago.
+  bool may_be_crowded() const {
+    return 2 * facts_.write_bytes > options_.forwarded_bytes_max / 32 ||
+           scans_ >= options_.slice_keys * 32 || facts_.node.counts().backlog > 0;
+  }
+  // With the room for light writes, and the one that fills it.
+  std::uint64_t window_max() const { return options_.forwarded_bytes_max * 9 / 8 + heaviest_; }
+
+  void on_answer(const OpenRequest& asked, const node::Answer& /*answer*/) override {
+    const auto gone = writes_.extract(asked.id);
+    if (!gone) return;
+    const Write& write = gone.mapped();
+    scans_ -= write.cost.scans;
+    if (write.is_passed) passed_bytes_ -= write.cost.bytes;
+  }
+
+  void on_sent(const node::Frame& frame) override {
+    if (const auto* forward = std::get_if<node::Forward>(&frame.body))
+      on_passed(kv::decode_call(forward->command.view()).value().origin.value().request);
+  }
+
+  void on_proposed(const raft::Entry& /*entry*/, const kv::DecodedCall* call) override {
+    if (call != nullptr && call->call.origin && call->call.origin->node == facts_.config.id)
+      on_passed(call->call.origin->request);
+  }
+
+  void on_passed(RequestId id) {
+    const auto found = writes_.find(id);
+    if (found == writes_.end() || std::exchange(found->second.is_passed, true)) return;
+    const Write& passed = found->second;
+    facts_.require(!passed.is_cancelled, "admission", "admits a write whose client has left");
+    passed_bytes_ += passed.cost.bytes;
+    if (facts_.node.counts().backlog == 0 || has_puts()) return;  // their turns are not visible
+    std::set<FlowId> flows{passed.flow};
+    for (auto& [other, each] : writes_) {
+      if (each.is_passed || !flows.insert(each.flow).second) continue;
+      // Counted at the end of the turn, because the write may be refused in it.
+      each.overtaken[passed.flow] += passed.cost.bytes;
+      if (each.overtaken[passed.flow] > window_max() + 2 * heaviest_) starved_.push_back(other);
+    }
+  }
+
+  void on_turn_end() override {
+    facts_.require(passed_bytes_ <= window_max(), "admission",
+                   "has {} bytes of writes on their way", passed_bytes_);
+    for (const RequestId id : std::exchange(starved_, {})) {
+      if (writes_.contains(id))
+        facts_.report("fairness", "lets a write wait for many of another client", {{id, "waits"}});
+    }
+  }
+
+  const node::StoreOptions& options_ = facts_.config.store;
+  std::map<RequestId, Write> writes_;  // the open calls
+  std::uint64_t scans_ = 0;            // of all these
+  std::uint64_t passed_bytes_ = 0;
+  std::uint64_t heaviest_ = 0;  // so far
+  std::vector<RequestId> starved_;
+};
+
+}  // namespace
+
+std::unique_ptr<NodeInvariants> admission_invariants(const NodeFacts& facts) {
+  return std::make_unique<AdmissionInvariants>(facts);
+}
+
+}  // namespace vesper::sim
