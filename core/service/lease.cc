@@ -9,10 +9,16 @@ namespace vesper::service {
 
 namespace {
 
-constexpr std::int64_t kLeastLeaseSeconds = 2;  // as in etcd
 // A question about a lease counts so much that the clients' budget is used up before the node's
 // limit is reached: the budget is fair, and the limit is not.
 const std::size_t kAskedBytes = Config().stream_bytes / limits::kWaitingKeepAlives;
+
+// A lease must outlast an election: one and a half election timeouts, as in etcd.
+std::int64_t least_lease_seconds(const raft::Raft* raft) {
+  constexpr std::int64_t kSecond = Duration::seconds(1).nanoseconds();
+  const Duration time = raft ? raft->config().election_timeout_min * 3 / 2 : Duration();
+  return std::max<std::int64_t>(2, (time.nanoseconds() + kSecond - 1) / kSecond);
+}
 
 Records listed_in(const std::shared_ptr<kv::Outcome>& outcome) {
   return {outcome, &std::get<kv::Ranged>(outcome->parts.front()).records};
@@ -158,8 +164,9 @@ SharedHandler handler_for(Opening&& opening, OpenKeepAliveStream /*request*/) {
 }
 
 SharedHandler handler_for(Opening&& opening, GrantLease request) {
-  const kv::Grant grant{request.lease != 0 ? request.lease : new_lease_id(opening.context.crypto),
-                        std::max(request.seconds, kLeastLeaseSeconds)};
+  const kv::Grant grant{
+      request.lease != 0 ? request.lease : new_lease_id(opening.context.crypto),
+      std::max(request.seconds, least_lease_seconds(opening.context.replica.raft()))};
   return handler_for(std::move(opening), Execute({grant}));
 }
 

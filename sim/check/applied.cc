@@ -102,7 +102,7 @@ void AppliedChecker::on_first_applied(const node::NodeView& view, const raft::En
                                       kv::Verdict verdict) {
   if (kv::is_check_point(entry.payload())) return;
   if (kv::is_call(entry.payload())) return;  // see calls.h
-  if (kv::raises_to(entry.payload())) return;
+  if (kv::raises_to(entry.payload()) || kv::decode_lease_checkpoint(entry.payload())) return;
   const auto owner = kv::registers(entry.payload());
   if (!owner) return on_first_put(view, entry, verdict);
   sessions_.on_opened(entry.index(), *owner);

@@ -64,6 +64,9 @@ void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft
   term_ = entry.term();
   violations_.set_now(at);
   moments_.push_back(model_.now());
+  if (const auto checkpoint = kv::decode_lease_checkpoint(entry.payload());
+      checkpoint && entry.kind() == raft::EntryKind::kCommand)
+    return model_.apply(*checkpoint);
   const bool is_denied = applied.verdict == kv::Verdict::kDenied;
   if (is_denied || (model_.now().rules > 0 && !kv::is_call(entry.payload()))) {
     if (const auto put = kv::decode_put(entry.payload()); put.ok()) {

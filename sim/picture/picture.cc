@@ -34,6 +34,7 @@ std::string text_of(const raft::Entry& entry) {
   if (entry.kind() != raft::EntryKind::kCommand) return "start of the term";
   if (kv::registers(entry.payload())) return "register";
   if (kv::is_check_point(entry.payload())) return "check point";
+  if (kv::decode_lease_checkpoint(entry.payload())) return "lease checkpoint";
   if (const auto to = kv::raises_to(entry.payload())) return fmt::format("version {}", to->value());
   if (const auto call = kv::decode_call(entry.payload())) return shortened(kv::describe(*call));
   const auto put = kv::decode_put(entry.payload());

@@ -269,6 +269,23 @@ def a_size_beyond_its_share_of_memory_gets_a_warning(programs):
                     [("quota-backend-bytes", "8"), ("max-store-size", "8"), ("history-size", "5")], "the warnings")
 
 
+def a_flag_or_a_gate_enables_lease_checkpoints(programs):
+    with Deployment(programs) as cluster:
+        for flag, starts in (("--feature-gates=LeaseCheckpoint=false,LeaseCheckpointPersist=true", 0),
+                             ("--feature-gates=InitialCorruptCheck=true, LeaseCheckpoint=true", 1),
+                             ("--experimental-enable-lease-checkpoint", 2)):
+            cluster.serve(flag)
+            cluster.terminate(0)
+            check_equal(cluster.log(0).count("leases get a checkpoint"), starts, flag)
+        check("InitialCorruptCheck is ignored" in cluster.log(0), "other gates are named")
+
+
+def the_shortest_lease_outlasts_an_election(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve("--election-timeout=3000")
+        check("TTL(5s)" in cluster.ctl(0, "lease", "grant", "1"), "4.5 s are rounded up")
+
+
 def the_manual_names_every_flag(programs):
     with Deployment(programs) as cluster:
         known = set(re.findall(r" --([\w-]+)", must([cluster.etcd, "--help"])))
@@ -588,6 +605,8 @@ if __name__ == "__main__":
         what_cannot_be_honoured_is_refused_by_name,
         no_empty_store_is_founded_inside_a_data_directory,
         a_size_beyond_its_share_of_memory_gets_a_warning,
+        a_flag_or_a_gate_enables_lease_checkpoints,
+        the_shortest_lease_outlasts_an_election,
         the_manual_names_every_flag,
         a_plain_peer_port_beyond_loopback_needs_the_variable,
         plain_ports_are_no_way_around_the_tls_of_clients,

@@ -107,6 +107,11 @@ TEST_CASE("every command has its bytes") {
       {call(Origin{NodeId(1), 2, 3, Index(4), RequestId(5)}, {"u", 7}),
        "08 03 01 0200000000000000 04 05 06 0175 07 0409"},
       {put({}, Form::kJson, {"u", 7}), "09 0175 07 01 01000000 6b 31"},
+      {bytes_of([](Bytes& out) {
+         encode_lease_checkpoint({Duration::nanoseconds(2), {{3, 4, Duration::nanoseconds(5)}}},
+                                 out);
+       }),
+       "0d 02 0300000000000000 04 05"},
       {bytes_of([](Bytes& out) { encode_raise(kVersion3, out); }), "0a 03000000"},
       {bytes_of([](Bytes& out) {
          encode_call({{}, 6, as_bytes("\4\11"), {}, 7}, out);

@@ -127,6 +127,32 @@ Status adapt_timing(const Values& values, node::NodeConfig& node) {
   return {};
 }
 
+// Checkpoints are always durable, so the options that persist them have nothing to add.
+void adapt_lease_checkpoints(const Values& values, VesperdOptions& options) {
+  bool is_on = values.is_on("enable-lease-checkpoint");
+  std::string gates = values.text("feature-gates");
+  std::erase(gates, ' ');
+  for (const std::string& gate : split(gates)) {
+    const std::string name = gate.substr(0, gate.find('='));
+    const std::string value = spell_boolean(gate.substr(std::min(gate.size(), name.size() + 1)));
+    if (name != "LeaseCheckpoint" && name != "LeaseCheckpointPersist") {
+      options.notes.push_back(
+          {net::LogLevel::kInfo,
+           values.about("feature-gates",
+                        name + " is ignored, because it switches etcd's internals")});
+    } else if (value.empty()) {
+      options.warn(values.about("feature-gates", name + " is ignored; set it to true or false"));
+    } else if (name == "LeaseCheckpoint") {
+      is_on = value == "true";
+    }
+  }
+  if (!is_on) return;
+  options.node.store.lease_checkpoint_interval = Duration::seconds(300);
+  options.notes.push_back(
+      {net::LogLevel::kInfo,
+       "from cluster version 4 on, leases get a checkpoint after 5 minutes without a renewal"});
+}
+
 Status adapt_history(const Values& values, node::StoreOptions& store) {
   const std::string name = "auto-compaction-retention";
   const std::string mode = values.text("auto-compaction-mode", "periodic");
@@ -211,6 +237,7 @@ Status adapt(const Values& values, VesperdOptions& options) {
   VESPER_TRY(adapt_identity(values, options));
   VESPER_TRY(adapt_security(values, options));
   VESPER_TRY(adapt_timing(values, options.node));
+  adapt_lease_checkpoints(values, options);
   VESPER_TRY(adapt_history(values, options.node.store));
   VESPER_TRY(adapt_limits(values, options));
   options.service.snapshot_form = net::SnapshotForm::kEtcd;

@@ -21,7 +21,8 @@ constexpr Group kGroups[] = {
      "listen-client-http-urls listen-metrics-urls heartbeat-interval=N election-timeout=N "
      "quota-backend-bytes=N max-request-bytes=N max-txn-ops=N auto-compaction-mode "
      "auto-compaction-retention watch-progress-notify-interval=D unsafe-no-fsync=B log-level "
-     "force-new-cluster=B "
+     "force-new-cluster=B enable-lease-checkpoint=B enable-lease-checkpoint-persist=B "
+     "feature-gates "
      "log-format log-outputs log-output logger debug=B enable-log-rotation=B"},
     {Treatment::kProtects, "",
      "cert-file key-file trusted-ca-file client-cert-auth=B auto-tls=B client-crl-file "
@@ -41,11 +42,6 @@ constexpr Group kGroups[] = {
     {Treatment::kIgnored, "the members always compare their states (--check-interval)",
      "initial-corrupt-check=B corrupt-check-time=D compact-hash-check-enabled=B "
      "compact-hash-check-time=D"},
-    {Treatment::kIgnored,
-     "the gates switch etcd's internals, and the members always compare their states",
-     "feature-gates"},
-    {Treatment::kIgnored, "a new leader always gives each lease its full time",
-     "enable-lease-checkpoint=B enable-lease-checkpoint-persist=B"},
     {Treatment::kIgnored, "vesper always uses pre-vote, and checks each change of the members",
      "pre-vote=B initial-election-tick-advance=B strict-reconfig-check=B max-learners=N"},
     {Treatment::kIgnored,

@@ -23,14 +23,13 @@ bool has_control_character(std::string_view text) {
   return std::ranges::any_of(text, [](unsigned char letter) { return letter < ' '; });
 }
 
-// Those of Go and of YAML 1.1. Empty: none of them.
+}  // namespace
+
 std::string spell_boolean(std::string_view text) {
   const std::string word = ascii_lower_case(text);
   if (std::ranges::count(split("true,t,1,yes,y,on"), word) > 0) return "true";
   return std::ranges::count(split("false,f,0,no,n,off"), word) > 0 ? "false" : "";
 }
-
-}  // namespace
 
 // Helm writes large numbers with an exponent. 0100 and 1.000 could be meant in two ways.
 std::optional<std::int64_t> parse_number(std::string text) {

@@ -10,6 +10,8 @@
 
 namespace vesper::etcd_start {
 
+// "true" or "false", for the booleans of Go and of YAML 1.1. Empty: it is none of them.
+std::string spell_boolean(std::string_view text);
 std::optional<std::int64_t> parse_number(std::string text);
 // As in Go: 1h30m, 0.5s. Not negative, and at most 30 years.
 std::optional<Duration> parse_duration(std::string_view text);

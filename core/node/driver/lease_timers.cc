@@ -18,18 +18,34 @@ bool LeaseTimers::leads() {
     if (!leading_->timers.empty()) retired_.push_back(std::move(*leading_));
     leading_.reset();
   }
-  if (raft.is_leader() && !leading_)
-    leading_ = Leading{.term = raft.term(), .last_turn = in_.clock.now()};
+  if (raft.is_leader() && !leading_) {
+    const Instant now = in_.clock.now();
+    tenures_.observe(raft, now);
+    leading_ = Leading{raft.term(), now, tenures_.of_predecessor(raft)};
+    leading_->awaited = std::get<raft::Leader>(raft.role()).first_of_term;
+  }
   return raft.is_leader();
 }
 
 // --- Timers ---
 
 LeaseTimers::Timer& LeaseTimers::start(const kv::Lease& lease, Instant now) {
-  const Instant ends = end_of(lease, now);
-  const auto [place, is_new] = leading_->timers.try_emplace(lease.id, Timer{lease, ends, ends});
-  if (is_new) leading_->due.emplace(ends, lease.id);
-  return place->second;
+  VESPER_CHECK(leading_->clock.has_value());
+  const auto [place, is_new] = leading_->timers.try_emplace(lease.id);
+  Timer& timer = place->second;
+  if (!is_new) return timer;
+  timer = {lease, end_of(lease, now), checkpoint_time(lease, !leading_->has_all, now)};
+  if (timer.has_deadline()) {
+    timer.ends = std::min(timer.ends, leading_->clock->instant(lease.deadline));
+    ++leading_->deadlines;
+  }
+  schedule(timer, timer.next_event());
+  return timer;
+}
+
+void LeaseTimers::schedule(Timer& timer, Instant at) {
+  if (timer.due) leading_->due.erase({*timer.due, timer.lease.id});
+  leading_->due.emplace(*(timer.due = at), timer.lease.id);
 }
 
 // Nullptr: there is no such lease.
@@ -37,37 +53,46 @@ LeaseTimers::Timer* LeaseTimers::timer_of(kv::LeaseId id, Instant now) {
   if (const auto found = leading_->timers.find(id); found != leading_->timers.end()) {
     return &found->second;
   }
-  const auto lease = in_.store.lease(id);  // a new leader may not have listed it
+  const auto lease = in_.machine.store().lease(id);  // a new leader may not have listed it
   return lease ? &start(*lease, now) : nullptr;
 }
 
 void LeaseTimers::on_lease(kv::LeaseId id) {
-  if (!leads()) return;
-  if (in_.applied.next() == leading_->last_end) has_work_ = true;  // more may be due
-  if (const auto lease = in_.store.lease(id)) {
+  if (!leads() || !leading_->clock) return;
+  if (const auto lease = in_.machine.store().lease(id)) {
     start(*lease, in_.clock.now());
-  } else if (const auto gone = leading_->timers.extract(id); gone && gone.mapped().due) {
-    leading_->due.erase({*gone.mapped().due, id});
+  } else if (const auto gone = leading_->timers.extract(id)) {
+    if (gone.mapped().due) leading_->due.erase({*gone.mapped().due, id});
+    if (gone.mapped().has_deadline()) --leading_->deadlines;
+    leading_->renewed.erase(id);
   }
 }
 
 // --- Renewals ---
 
-// Nullopt: its end is proposed, and the answer must wait for the outcome.
+// Nullopt: the answer must wait for an entry, which ends the lease or removes its deadline.
 std::optional<LeaseTime> LeaseTimers::answer(KeepAlive asked, Instant now) {
   Timer* const timer = timer_of(asked.lease, now);
   if (timer == nullptr) return LeaseTime();
   if (!timer->due) return std::nullopt;
-  if (asked.renews) timer->ends = std::max(timer->ends, end_of(timer->lease, now));
+  if (asked.renews) {
+    timer->ends = std::max(timer->ends, end_of(timer->lease, now));
+    timer->checkpoint_at = checkpoint_time(timer->lease, /*is_inherited=*/false, now);
+    if (timer->has_deadline()) leading_->renewed.insert(asked.lease);
+  }
+  if (leading_->renewed.contains(asked.lease) || timer->removal > in_.applied) return std::nullopt;
   const std::int64_t left = std::max(timer->ends - now, Duration()).nanoseconds() / 1'000'000'000;
   return LeaseTime{timer->lease.seconds, left};
 }
 
+// So that no lease ends while its keep-alive waits for the check.
+void LeaseTimers::renew_at_once(const LeaseRequest& request, Instant now) {
+  for (const KeepAlive asked : request.questions) answer(asked, now);
+}
+
 void LeaseTimers::on_request(NodeId from, LeaseRequest request) {
   if (!leads()) return;
-  // Renewed already now, so that no lease ends while its keep-alive waits for the check.
-  const Instant now = in_.clock.now();
-  for (const KeepAlive asked : request.questions) answer(asked, now);
+  if (leading_->clock) renew_at_once(request, in_.clock.now());
   std::erase_if(leading_->requests, [from](const auto& each) { return each.first == from; });
   leading_->requests.emplace_back(from, std::move(request));
 }
@@ -84,8 +109,11 @@ void LeaseTimers::on_lost(RequestId read) {
 
 bool LeaseTimers::serve(Instant now) {
   if (!leads()) return has_work_;
+  // The entry that it has waited for is applied, and more may be due.
+  if (leading_->awaited && *leading_->awaited <= in_.applied) has_work_ = true;
   std::optional<Check>& check = leading_->check;
   if (!check || !check->index || *check->index > in_.applied) return has_work_;
+  if (check->removal.entry > in_.applied && now < check->removal.overdue) return has_work_;
   for (const auto& [from, request] : check->requests) {
     LeaseReply reply{.batch = request.batch};
     for (const KeepAlive asked : request.questions) reply.times.push_back(answer(asked, now));
@@ -95,7 +123,57 @@ bool LeaseTimers::serve(Instant now) {
   leading_->checked = check->began;
   check.reset();
   const bool is_due = !leading_->due.empty() && leading_->due.begin()->first <= now;
-  return has_work_ || is_due || !leading_->requests.empty();
+  return has_work_ || is_due || is_clock_due(now) || !leading_->requests.empty();
+}
+
+// --- Checkpoints ---
+
+// For a lease whose time begins now.
+Instant LeaseTimers::checkpoint_time(const kv::Lease& lease, bool is_inherited, Instant now) const {
+  const Duration time = Duration::seconds(lease.seconds);
+  if (in_.machine.version() < kVersion4 || time > kv::kLeaseClockMax / 2) return Instant::never();
+  // This term may be too short as well. The keep-alives that have waited for a leader come first.
+  if (is_inherited && leading_->previous_term / 2 < time)
+    return now + in_.raft.config().heartbeat_interval;
+  const Duration interval = in_.options.lease_checkpoint_interval;
+  return interval == Duration() ? Instant::never() : now + interval;
+}
+
+bool LeaseTimers::is_clock_due(Instant by) const {
+  return leading_->deadlines > 0 && leading_->clock->is_due(served_until(by));
+}
+
+bool LeaseTimers::propose(kv::LeaseCheckpoint checkpoint, Instant now) {
+  Leading& own = *leading_;
+  std::ranges::sort(checkpoint.deadlines, {}, &kv::LeaseDeadline::lease);
+  std::vector<std::byte> command;
+  kv::encode_lease_checkpoint(checkpoint, command);
+  const bool is_taken = kv::decode_lease_checkpoint(command) && !in_.log.propose({command}, now);
+  if (!is_taken) own.rests_until = now + in_.raft.config().heartbeat_interval;
+  for (const kv::LeaseDeadline& each : checkpoint.deadlines) {
+    Timer& timer = own.timers.at(each.lease);
+    VESPER_CHECK(timer.has_deadline() == (each.at == Duration()));
+    if (is_taken) {
+      timer.lease.deadline = each.at;
+      timer.has_deadline() ? ++own.deadlines : --own.deadlines;
+      if (own.renewed.erase(each.lease) == 1) timer.removal = in_.raft.log().last_index();
+    }
+    if (timer.due) schedule(timer, timer.next_event());
+  }
+  return is_taken;
+}
+
+void LeaseTimers::remove_deadlines(Instant now) {
+  Leading& own = *leading_;
+  while (!own.renewed.empty() && now >= own.rests_until) {
+    kv::LeaseCheckpoint removal;
+    for (const kv::LeaseId id : own.renewed) {
+      removal.deadlines.push_back({id, own.timers.at(id).lease.serial, {}});
+      if (removal.deadlines.size() == in_.options.lease_batch) break;
+    }
+    if (!propose(std::move(removal), now)) return;
+    own.last_removal = {in_.raft.log().last_index(), now + in_.raft.config().election_timeout_min};
+  }
 }
 
 // --- Ends ---
@@ -109,38 +187,59 @@ void LeaseTimers::note_stall(Instant since, Instant now) {
     stall = Stall{since, now + times.election_timeout_min};
 }
 
-// Nullptr: no lease has ended by then, or the work is used up.
-LeaseTimers::Timer* LeaseTimers::first_ended(Instant by, kv::Work& work) {
-  if (leading_->stall) by = std::min(by, leading_->stall->began);
+Instant LeaseTimers::served_until(Instant at) const {
+  return leading_->stall ? std::min(at, leading_->stall->began) : at;
+}
+
+// Nullptr: no end or checkpoint is due by then, or the work is used up.
+LeaseTimers::Timer* LeaseTimers::first_due(Instant by, kv::Work& work) {
   for (auto& due = leading_->due; work.is_left() && !due.empty() && due.begin()->first <= by;) {
     Timer& timer = leading_->timers.at(due.begin()->second);
-    if (timer.ends == timer.due) return &timer;
-    due.erase(due.begin());
-    due.emplace(*(timer.due = timer.ends), timer.lease.id);
+    if (timer.next_event() == timer.due) return &timer;
+    schedule(timer, timer.next_event());
     work.spend();
   }
   return nullptr;
 }
 
 // A few at a time, so that the clients' writes do not wait behind many thousands.
-void LeaseTimers::revoke_ended(Instant by, Instant now) {
+void LeaseTimers::propose_due(Instant by, Instant now) {
+  Leading& own = *leading_;
+  VESPER_CHECK(own.renewed.empty());  // or the clock would approach their deadlines
+  // With time for the holder to find the next leader.
+  const Duration grace = in_.raft.config().election_timeout_max;
+  kv::LeaseCheckpoint checkpoint{.clock = own.clock->reading(by)};
   kv::Work work(in_.options.slice_keys);
-  for (std::uint64_t count = 0; count <= in_.options.slice_keys / 4; ++count) {
-    Timer* const timer = first_ended(by, work);
-    if (timer == nullptr) return;
+  std::uint64_t ends = 0;
+  while (ends <= in_.options.slice_keys / 4 &&
+         checkpoint.deadlines.size() < in_.options.lease_batch) {
+    Timer* const timer = first_due(by, work);
+    if (timer == nullptr) break;
+    if (timer->ends > by) {
+      checkpoint.deadlines.push_back(
+          {timer->lease.id, timer->lease.serial, own.clock->reading(timer->ends) + grace});
+      schedule(*timer, timer->ends);
+      continue;
+    }
     // With the serial: the log may already have another lease with this id.
     if (!in_.log.propose_own({kv::Revoke{timer->lease.id, timer->lease.serial}}, now)) {
-      leading_->rests_until = now + in_.raft.config().heartbeat_interval;
-      return;
+      own.rests_until = now + in_.raft.config().heartbeat_interval;
+      break;
     }
-    leading_->last_end = in_.raft.log().last_index();
-    leading_->due.erase(leading_->due.begin());
+    ++ends;
+    own.awaited = in_.raft.log().last_index();
+    own.due.erase(own.due.begin());
     timer->due.reset();
   }
+  if (checkpoint.deadlines.empty() && !is_clock_due(by)) return;
+  if (!propose(std::move(checkpoint), now)) return;
+  own.awaited = in_.raft.log().last_index();
+  own.clock->on_stored(by);
 }
 
 void LeaseTimers::run_turn(Instant now) {
   kv::Work work(in_.options.slice_keys);
+  tenures_.observe(in_.raft, now);
   if (leads()) lead(now, work);
   for (; !retired_.empty() && work.is_left(); work.spend()) {
     Leading& old = retired_.front();
@@ -154,19 +253,28 @@ void LeaseTimers::run_turn(Instant now) {
 void LeaseTimers::lead(Instant now, kv::Work& work) {
   Leading& own = *leading_;
   note_stall(std::exchange(own.last_turn, now), now);
+  if (own.awaited <= in_.applied) own.awaited.reset();
+  if (!own.clock) {
+    if (own.awaited) return;
+    own.clock.emplace(in_.machine.store().lease_clock(), now, in_.raft.config().heartbeat_interval);
+    for (const auto& [from, request] : own.requests) renew_at_once(request, now);
+  }
   if (!own.has_all) {
     std::vector<kv::Record> found;
-    own.has_all = !in_.store.list_leases(own.listed, work, found);
+    const bool has_more = in_.machine.store().list_leases(own.listed, work, found);
     for (const kv::Record& each : found) start(kv::lease_in(each), now);
+    own.has_all = !has_more;
   }
-  const auto may_revoke = [&] { return own.last_end <= in_.applied && now >= own.rests_until; };
+  remove_deadlines(now);
+  const auto may_propose = [&] { return !own.awaited && now >= own.rests_until; };
   // Only after a check: a leader that was paused or cut off first hears the waiting keep-alives.
-  if (own.checked && may_revoke()) revoke_ended(*own.checked, now);
+  if (own.checked && may_propose()) propose_due(served_until(*own.checked), now);
   own.checked.reset();
-  if (own.check || (own.requests.empty() && !(may_revoke() && first_ended(now, work)))) return;
+  const auto is_due = [&] { return first_due(served_until(now), work) || is_clock_due(now); };
+  if (own.check || (own.requests.empty() && !(may_propose() && is_due()))) return;
   const RequestId read = in_.read_index.next_id();
   if (!in_.read_index.ask(in_.clock.now())) return;
-  own.check = Check{read, now, std::exchange(own.requests, {}), {}};
+  own.check = Check{read, now, std::exchange(own.requests, {}), {}, own.last_removal};
 }
 
 }  // namespace vesper::node

@@ -1,18 +1,24 @@
-// The leader counts the time of the store's leases, on its own clock, and proposes their ends. A
-// new leader gives each lease its full time again. StoreDriver owns it.
+// The leader counts the time of the store's leases, on its own clock, and proposes their ends.
+// StoreDriver owns it.
 //
 // A renewal is answered like a linearizable read. So every end that an earlier leader proposed is
 // applied or will never be, and every later leader begins to count after the client has asked.
+//
+// A new leader gives a lease its full time again, unless a checkpoint has given it a deadline on
+// the lease clock (lease_clock.h). A renewal of such a lease is answered only after an entry has
+// removed the deadline. To keep that rare, a leader checkpoints only the leases that it inherits
+// from a short term, and those that were not renewed for StoreOptions::lease_checkpoint_interval.
 #pragma once
 
 #include <deque>
 #include <map>
 #include <set>
 
+#include "core/node/driver/lease_clock.h"
 #include "core/node/ports.h"
 #include "core/node/read_index.h"
 #include "core/node/store_options.h"
-#include "core/store/store.h"
+#include "core/store/state_machine.h"
 
 namespace vesper::node {
 
@@ -22,7 +28,7 @@ class LeaseTimers {
     const StoreOptions& options;
     const Clock& clock;
     const raft::Raft& raft;
-    const kv::Store& store;
+    const kv::StateMachine& machine;
     const Index& applied;
     ReadIndex& read_index;
     Proposer& log;
@@ -43,18 +49,29 @@ class LeaseTimers {
 
  private:
   struct Timer {
-    kv::Lease lease;
+    kv::Lease lease;  // with the deadline that was proposed last
     Instant ends;
+    Instant checkpoint_at;
     // Its place in Leading::due, which a renewal does not move. None: its end is proposed.
     std::optional<Instant> due;
+    Index removal;  // the entry that removes its deadline
+
+    bool has_deadline() const { return lease.deadline != Duration(); }
+    Instant next_event() const { return has_deadline() ? ends : std::min(ends, checkpoint_at); }
   };
   using Requests = std::vector<std::pair<NodeId, LeaseRequest>>;
+  // An entry that removes deadlines. Replies wait for it, but not for long: they have other leases.
+  struct Removal {
+    Index entry;
+    Instant overdue;
+  };
   // Asks the majority whether this node still leads.
   struct Check {
     RequestId read;
     Instant began;
     Requests requests;  // that came before
     std::optional<Index> index;
+    Removal removal;
   };
   // The leader was paused, or slow to answer. Keep-alives may wait at the members, so leases that
   // have ended since then get time for them.
@@ -66,15 +83,20 @@ class LeaseTimers {
   struct Leading {
     Term term;
     Instant last_turn;
+    Duration previous_term;           // its length
+    std::optional<LeaseClock> clock;  // and timers, once the entries of earlier terms are applied
     std::optional<Stall> stall;
     bool has_all = false;
     kv::Record listed;  // up to here
     std::map<kv::LeaseId, Timer> timers;
     std::set<std::pair<Instant, kv::LeaseId>> due;
+    std::uint64_t deadlines = 0;    // timers that have one
+    std::set<kv::LeaseId> renewed;  // their deadlines must be removed
+    Removal last_removal;
     Requests requests;  // for the next check
     std::optional<Check> check;
     std::optional<Instant> checked;      // leases that ended by then may be revoked
-    Index last_end;                      // the entry of the last end that it proposed
+    std::optional<Index> awaited;        // its first entry, or its last end or checkpoint
     std::optional<Instant> rests_until;  // after a proposal was refused
   };
 
@@ -84,10 +106,18 @@ class LeaseTimers {
   Timer* timer_of(kv::LeaseId id, Instant now);
   Timer& start(const kv::Lease& lease, Instant now);
   std::optional<LeaseTime> answer(KeepAlive asked, Instant now);
-  Timer* first_ended(Instant by, kv::Work& work);
-  void revoke_ended(Instant by, Instant now);
+  void renew_at_once(const LeaseRequest& request, Instant now);
+  void schedule(Timer& timer, Instant at);
+  Instant served_until(Instant at) const;
+  Timer* first_due(Instant by, kv::Work& work);
+  void propose_due(Instant by, Instant now);
+  Instant checkpoint_time(const kv::Lease& lease, bool is_inherited, Instant now) const;
+  bool is_clock_due(Instant by) const;
+  bool propose(kv::LeaseCheckpoint checkpoint, Instant now);
+  void remove_deadlines(Instant now);
 
   const Inputs in_;
+  Tenures tenures_;
   std::optional<Leading> leading_;
   std::deque<Leading> retired_;  // they are freed in slices
   bool has_work_ = false;        // for run_turn

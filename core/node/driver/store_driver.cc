@@ -34,8 +34,8 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
               replication.freshness(), replication.read_index(), answers_}),
       compactor_({options_, raft_, machine_.store(), applied_, *this, budget_}),
       keep_alives_({options_, clock_, raft_, *this, answers_}, node.environment().random),
-      lease_timers_({options_, clock_, raft_, machine_.store(), applied_, replication.read_index(),
-                     *this, *this}),
+      lease_timers_(
+          {options_, clock_, raft_, machine_, applied_, replication.read_index(), *this, *this}),
       watches_(
           {options_, raft_.config().election_timeout_max, clock_, machine_.store(), answers_}) {
   budget_.on_disk_room(replication_.store_limits().size);
@@ -279,6 +279,10 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
     }
     verdict = begun.value();
     if (origin) writes_.on_judged(*origin, verdict);
+    if (verdict == kv::Verdict::kNone) {
+      const auto checkpoint = kv::decode_lease_checkpoint(entry.payload());
+      if (checkpoint) work.spend(checkpoint->deadlines.size());
+    }
   }
   if (machine_.is_busy()) {
     const bool is_awaited = origin && writes_.awaits(*origin);

@@ -83,7 +83,9 @@ class GrantJudge final : public Judge {
     const auto is_it = [&](const Facts::Lease& each) {
       return each.id == granted->lease && each.granted > opened_.newest;
     };
-    expect(granted && granted->seconds == std::max<std::int64_t>(asked.seconds, 2) &&
+    std::int64_t least = 2;
+    while (Duration::seconds(least) < facts_.config.raft.election_timeout_min * 3 / 2) ++least;
+    expect(granted && granted->seconds == std::max(asked.seconds, least) &&
                (asked.lease == 0 ? granted->lease > 0 : granted->lease == asked.lease) &&
                std::any_of(facts_.leases.rbegin(), facts_.leases.rend(), is_it),
            reply, "which is not the lease that it has asked for");

@@ -1,0 +1,61 @@
+// Time that outlasts a leader. LeaseTimers owns both classes.
+#pragma once
+
+#include <algorithm>
+
+#include "core/raft/raft.h"
+
+namespace vesper::node {
+
+// The store's lease clock, as one leader continues it. It begins with the last committed reading,
+// so it loses the time without a leader, and never gains on the leaders' own clocks.
+class LeaseClock {
+ public:
+  LeaseClock(Duration stored, Instant now, Duration least_pause)
+      : zero_(now - stored), began_(now), least_pause_(least_pause), due_(now + least_pause) {}
+
+  Duration reading(Instant at) const { return std::max(at, began_) - zero_; }
+  Instant instant(Duration reading) const { return zero_ + reading; }
+
+  // Whether a reading should be stored. The pauses grow with the term: a long one writes little,
+  // and a short one loses at most a fifth of its time.
+  bool is_due(Instant at) const { return at >= due_; }
+  void on_stored(Instant at) {
+    due_ = at + std::max(least_pause_, std::min((at - began_) / 4, kLongestPause));
+  }
+
+ private:
+  static constexpr Duration kLongestPause = Duration::seconds(60);
+
+  Instant zero_;
+  Instant began_;
+  Duration least_pause_;
+  Instant due_;
+};
+
+// For how long this node has known each of the last two leaders.
+class Tenures {
+ public:
+  void observe(const raft::Raft& raft, Instant now) {
+    if (!raft.leader()) return;
+    if (current_.term != raft.term()) previous_ = std::exchange(current_, {raft.term(), now, now});
+    current_.until = now;
+  }
+  // Zero: it has missed that leader. Requires: this node is the leader.
+  Duration of_predecessor(const raft::Raft& raft) const {
+    const Index last = std::get<raft::Leader>(raft.role()).first_of_term.previous();
+    return raft.log().contains({previous_.term, last}) ? previous_.until - previous_.from
+                                                       : Duration();
+  }
+
+ private:
+  struct Tenure {
+    Term term;
+    Instant from;
+    Instant until;
+  };
+  Tenure previous_;
+  Tenure current_;
+};
+
+}  // namespace vesper::node
