@@ -69,6 +69,7 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
                     wal_, snapshots_, intake_, state_.machine, state_.applied}),
       disk_limits_({disk_budget_, raft_, state_.machine, state_.applied, snapshots_, node}),
       disk_health_({raft_, wal_, snapshots_, intake_, disk_budget_, store_limits(), node}),
+      link_health_({config_.request_timeout, raft_, state_.machine, disk_health_, node, node}),
       state_check_({config_.check_interval, config_.scrub_pairs, config_.unwritten_bytes_max, raft_,
                     wal_, state_.machine, state_.applied, node, node}),
       appender_({config_.request_timeout, config_.unwritten_bytes_max, raft_, wal_, state_.applied,
@@ -102,6 +103,7 @@ void Replication::begin(std::vector<std::string> notes, bool is_doubt_new) {
 
 bool Replication::admits(const Frame& frame) {
   const bool is_ours = frame.cluster == frame_cluster();
+  if (const auto* forward = std::get_if<Forward>(&frame.body)) link_health_.on_forward(*forward);
   if (const auto* hello = std::get_if<Hello>(&frame.body)) {
     members_.on_hello(frame, *hello);
   } else if (const auto* publish = std::get_if<Publish>(&frame.body)) {
@@ -126,6 +128,8 @@ void Replication::on_frame(Frame& frame) {
     return upgrade_.on_reply(frame.from, *reply);
   if (const auto* limit = std::get_if<DiskLimit>(&frame.body))
     return disk_limits_.on_limit(frame.from, *limit);
+  if (const auto* probe = std::get_if<LinkProbe>(&frame.body))
+    return link_health_.on_probe(frame.from, *probe, node_.now());
   auto& message = std::get<raft::Message>(frame.body);
   if (intake_.is_reloading() && extends_log(message)) return;  // see reload
   if (disk_health_.takes(message)) raft_.step(node_.now(), message);
@@ -218,9 +222,11 @@ void Replication::decide(Instant now) {
   members_.begin_confirmed_change(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
+  link_health_.run_turn(now);
 }
 
 std::optional<Answer> Replication::append(Proposal proposal, Instant now) {
+  if (link_health_.is_draining(now)) return Rejected();  // as during a transfer
   if (auto refusal = upgrade_.append_raise(now)) return refusal;
   if (auto refusal = disk_health_.admit(proposal)) return refusal;
   return appender_.append(proposal, now);

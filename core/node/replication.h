@@ -7,6 +7,7 @@
 #include "core/node/disk_limits.h"
 #include "core/node/freshness.h"
 #include "core/node/held_messages.h"
+#include "core/node/link_health.h"
 #include "core/node/membership.h"
 #include "core/node/node.h"
 #include "core/node/pacing.h"
@@ -149,6 +150,7 @@ class Replication {
   DiskBudget disk_budget_;
   DiskLimits disk_limits_;
   DiskHealth disk_health_;
+  LinkHealth link_health_;
   StateCheck state_check_;
   Appender appender_;
   Upgrade upgrade_;

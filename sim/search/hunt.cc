@@ -51,6 +51,7 @@ enum Concern : std::uint64_t {
   kMemory = 40,
   kNamedMembers = 41,
   kDisasters = 42,
+  kLeaders = 45,
   kKnobs = 50,
   kStoreLimits = 51,
   kLongValues = 52,
@@ -329,6 +330,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_hunt_sparse_tears(stream(seed, kSparseTears), window, scenario);
   draw_hunt_wiped_founders(stream(seed, kWipedFounders), calm_at, scenario);
   draw_hunt_service(stream(seed, kService), window, scenario);
+  draw_hunt_leaders(stream(seed, kLeaders), window, scenario);
   draw_memory(stream(seed, kMemory), scenario);
   draw_store_limits(stream(seed, kStoreLimits), scenario);
   draw_knobs(stream(seed, kKnobs), scenario.cluster);

@@ -58,6 +58,8 @@ actions::Network lossless(const Scenario& scenario);
 // hunt_service.cc: every run ends with calls at each member. Some have clients of the service all
 // the time, graceful stops and rolling restarts. Call it last.
 void draw_hunt_service(RandomStream draws, FaultWindow window, Scenario& scenario);
+// Lease checkpoints, leaders that keep changing, and leaders whose links grow slow.
+void draw_hunt_leaders(RandomStream draws, FaultWindow window, Scenario& scenario);
 
 // hunt_disasters.cc: after the end of the run, a backup is restored, often more than once, or a
 // node forces a new cluster. Old members return. Makes the run longer. Call it after all others.

@@ -4,6 +4,7 @@
 #include "sim/check/node/checker.h"
 
 #include "sim/check/node/facts.h"
+#include "sim/check/node/leases.h"
 
 namespace vesper::sim {
 
@@ -89,6 +90,9 @@ class NodeDispatcher final : public NodeChecker {
     if (life == nullptr || !node::decode_frame(SharedBytes::copy_of(step.bytes), frame).ok())
       return;
     if (is_sent && frame.cluster != life->cluster) return;  // the simulator has made it up
+    const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
+    if (probe && !is_sent && probe->step == node::LinkProbe::Step::kOffer)
+      life->drains_until = life->now() + life->slow_round_trip() * 10;
     for (const auto& each : life->invariants)
       is_sent ? each->on_sent(frame) : each->on_received(frame);
   }
@@ -178,8 +182,9 @@ class NodeDispatcher final : public NodeChecker {
     for (const auto make :
          {admission_invariants, answer_invariants, backup_invariants, compaction_invariants,
           disk_invariants, forwarding_invariants, health_invariants, memory_invariants,
-          snapshot_invariants, upkeep_invariants, version_invariants})
+          slow_link_invariants, snapshot_invariants, upkeep_invariants, version_invariants})
       lives_[id]->invariants.push_back(make(*lives_[id]));
+    lives_[id]->invariants.push_back(lease_invariants(*lives_[id], leases_));
   }
 
   // Nullptr: the node does not run as a member.
@@ -191,6 +196,7 @@ class NodeDispatcher final : public NodeChecker {
     if (std::exchange(life->leadership, leadership) != leadership) {
       ++life->epoch;
       life->proposals.clear();
+      life->drains_until.reset();
     }
     return life;
   }
@@ -205,6 +211,7 @@ class NodeDispatcher final : public NodeChecker {
   std::vector<std::unique_ptr<Life>> lives_;
   std::vector<DirectoryFacts> directories_;
   ClusterVersion highest_format_;
+  LeaseLedger leases_;
 };
 
 }  // namespace

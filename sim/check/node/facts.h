@@ -66,7 +66,7 @@ struct NodeFacts {
   // The leader's uncommitted entries up to each index were proposed at this time or later.
   std::deque<std::pair<Index, Instant>> proposals;
   // A voter has offered to take over, so the leader may hold writes back until then.
-  Instant drains_until = {};
+  std::optional<Instant> drains_until = {};
 
   Instant now() const { return node.now(); }
   const kv::Table& table() const { return machine.store().keys(); }
@@ -86,6 +86,10 @@ struct NodeFacts {
   bool is_short_of_disk(std::size_t bytes = 0) const;
   // A limit of the leader's Raft log leaves no room for a command of about this size.
   bool is_congested(std::size_t bytes) const;
+  // A leader cannot serve with a longer one.
+  Duration slow_round_trip() const {
+    return std::max(config.request_timeout * 3 / 4, config.raft.election_timeout_min);
+  }
   // It leads, and is not about to hand over.
   bool is_in_office() const;
   bool can_append(std::size_t bytes = 0) const { return is_in_office() && !is_congested(bytes); }
@@ -148,6 +152,8 @@ class NodeInvariants {
   const NodeFacts& facts_;
 };
 
+bool is_for_slow_links(const node::HandsOver& handover);
+
 std::unique_ptr<NodeInvariants> admission_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> answer_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> backup_invariants(const NodeFacts& facts);
@@ -155,8 +161,8 @@ std::unique_ptr<NodeInvariants> compaction_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> disk_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> forwarding_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> health_invariants(const NodeFacts& facts);
-std::unique_ptr<NodeInvariants> lease_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> memory_invariants(const NodeFacts& facts);
+std::unique_ptr<NodeInvariants> slow_link_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> snapshot_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> upkeep_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> version_invariants(const NodeFacts& facts);

@@ -1,0 +1,122 @@
+#include "sim/check/node/leases.h"
+
+namespace vesper::sim {
+
+namespace {
+
+class LeaseInvariants final : public NodeInvariants {
+ public:
+  LeaseInvariants(const NodeFacts& facts, LeaseLedger& ledger)
+      : NodeInvariants(facts), ledger_(ledger) {}
+
+ private:
+  // From the turn in which a leader applies its first entry.
+  struct Office {
+    Term term;
+    Instant began;
+    Duration clock;
+    std::int64_t samples = 0;
+    Round round;                                      // at the last one
+    std::map<kv::Revision, Instant> checkpointed_at;  // by the serial of the lease
+  };
+
+  const kv::Store& store() const { return facts_.machine.store(); }
+  bool leads() const { return facts_.raft.is_leader() && office_.term == facts_.raft.term(); }
+
+  std::vector<kv::Record> all_leases() const {
+    std::vector<kv::Record> all;
+    kv::Record passed;
+    kv::Work work = kv::Work::unlimited();
+    store().list_leases(passed, work, all);
+    return all;
+  }
+
+  void touch(const node::KeepAlive* asked) {
+    if (asked != nullptr && asked->renews) ledger_.idle.erase(asked->lease);
+  }
+  void on_request(OpenRequest& asked) override {
+    touch(std::get_if<node::KeepAlive>(&asked.request));
+  }
+  void on_answer(const OpenRequest& asked, const node::Answer& /*answer*/) override {
+    touch(std::get_if<node::KeepAlive>(&asked.request));
+  }
+  void on_received(const node::Frame& frame) override {
+    if (const auto* request = std::get_if<node::LeaseRequest>(&frame.body)) {
+      for (const node::KeepAlive& each : request->questions) touch(&each);
+    }
+  }
+
+  void on_applied(const raft::Entry& entry, kv::Verdict /*verdict*/) override {
+    if (facts_.raft.is_leader() && entry.term() == facts_.raft.term() && !leads())
+      office_ = {.term = entry.term(), .began = facts_.last_turn, .clock = store().lease_clock()};
+  }
+
+  void on_proposed(const raft::Entry& entry, const kv::DecodedCall* call) override {
+    if (call != nullptr && !call->call.origin) {
+      const auto* end = std::get_if<kv::Revoke>(&call->operation.what);
+      const auto lease = end ? store().lease(end->lease) : std::nullopt;
+      if (lease && lease->deadline != Duration() &&
+          !office_.checkpointed_at.contains(lease->serial))
+        facts_.marks.hit("lease ended at an inherited deadline");
+    }
+    const auto checkpoint = kv::decode_lease_checkpoint(entry.payload());
+    if (entry.kind() != raft::EntryKind::kCommand || !checkpoint) return;
+    facts_.require(leads() && checkpoint->clock - office_.clock <= facts_.now() - office_.began,
+                   "lease-clock", "counts time in entry {} in which it did not lead",
+                   entry.index().value());
+    const auto has_deadline = [](const kv::Record& each) {
+      return kv::lease_in(each).deadline != Duration();
+    };
+    facts_.require(
+        !checkpoint->deadlines.empty() || std::ranges::any_of(all_leases(), has_deadline),
+        "needless-entry", "stores the lease clock, although no lease has a deadline");
+    for (const kv::LeaseDeadline& each : checkpoint->deadlines) judge(each);
+  }
+
+  void judge(const kv::LeaseDeadline& deadline) {
+    if (deadline.at == Duration()) return facts_.marks.hit("checkpointed lease renewed");
+    facts_.marks.hit("lease checkpointed");
+    const Duration interval = facts_.config.store.lease_checkpoint_interval;
+    const auto [last, is_first] = office_.checkpointed_at.try_emplace(deadline.serial);
+    facts_.require(is_first || (interval != Duration() && facts_.now() - last->second >= interval),
+                   "needless-entry", "checkpoints lease {} too often", deadline.lease);
+    last->second = facts_.last_turn;
+  }
+
+  void on_sample(const node::NodeView& /*view*/) override {
+    constexpr std::int64_t kSamplesToSettle = 4;
+    if (store().lease_count() == 0 || !leads() || facts_.machine.version() < kVersion4) return;
+    const Round earlier = std::exchange(office_.round, facts_.as_leader()->last_round);
+    const bool commits = facts_.proposals.empty() ||
+                         facts_.now() - facts_.proposals.front().second <= facts_.heartbeat * 2;
+    if (!commits || !facts_.raft.is_confirmed_by(facts_.raft.configuration(), earlier) ||
+        !facts_.can_append() || ++office_.samples <= kSamplesToSettle)
+      return;
+    ledger_.served = ledger_.served + facts_.heartbeat;
+    if (office_.samples % kSamplesToSettle != 1) return;
+    for (const kv::Record& each : all_leases()) check_age(kv::lease_in(each));
+  }
+
+  // Two leaders may each let almost its whole time pass before a third gives it a deadline.
+  void check_age(const kv::Lease& lease) {
+    LeaseLedger::Idle& idle = ledger_.idle[lease.id];
+    if (idle.cluster != facts_.cluster || idle.serial != lease.serial)
+      idle = {facts_.cluster, lease.serial, ledger_.served};
+    const Duration age = ledger_.served - idle.since;
+    facts_.require((age - facts_.election * 4) / 4 <= Duration::seconds(lease.seconds),
+                   "lease-abandoned",
+                   "keeps lease {} of {} s, although leaders have served for {} ms since a renewal",
+                   lease.id, lease.seconds, age.nanoseconds() / 1'000'000);
+  }
+
+  LeaseLedger& ledger_;
+  Office office_;
+};
+
+}  // namespace
+
+std::unique_ptr<NodeInvariants> lease_invariants(const NodeFacts& facts, LeaseLedger& ledger) {
+  return std::make_unique<LeaseInvariants>(facts, ledger);
+}
+
+}  // namespace vesper::sim
