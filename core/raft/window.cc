@@ -41,7 +41,7 @@ void Window::adapt(const Request& request, Duration took) {
   const bool measures = request.ahead < kLeastWindowBytes &&
                         (request.bytes < kLeastWindowBytes || limit_ == kLeastWindowBytes);
   if (measures || took < round_trip_ || round_trip_ == Duration()) round_trip_ = took;
-  const Duration target = round_trip_ * 2 + kUsualDelay;
+  const Duration target = round_trip_ * 3 + kUsualDelay;
   const auto scaled = [&](std::uint64_t bytes) {
     return static_cast<std::size_t>(
         std::clamp<std::uint64_t>(bytes * microseconds_above(target) / microseconds_above(took),
