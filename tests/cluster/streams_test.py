@@ -70,8 +70,7 @@ def a_client_that_does_not_read_delays_nobody_and_learns_of_the_compaction(progr
         for _ in range(40):
             check_equal(last := client.put(b"k", bytes(500_000)), next(fast).events[0].kv.mod_revision, "the fast watcher")
         client.kv.Compact(pb.CompactionRequest(revision=last))
-        client.lease.LeaseGrant(pb.LeaseGrantRequest(TTL=2))
-        wait_until(lambda: not post(client, "lease/leases").get("leases"), "a lease outlasts the grace of watchers")
+        wait_until(lambda: cluster.status(node)["memory"]["accounts"]["history"] == 0, "the watcher has stalled")
         revisions = []
         while "canceled" not in (result := json.loads(slow.readline())["result"]):
             revisions += [int(each["kv"]["mod_revision"]) for each in result.get("events", [])]
