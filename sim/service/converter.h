@@ -9,14 +9,18 @@ namespace vesper::sim {
 
 class SimConverter final : public service::SnapshotConverter {
  public:
+  explicit SimConverter(kv::SessionBounds bounds) : bounds_(bounds) {}
+
   void feed(const node::BackupPart& part) override {
     if (part.head) state_.head = *part.head;
     state_.records.insert(state_.records.end(), part.records.begin(), part.records.end());
     state_.leases.insert(state_.leases.end(), part.leases.begin(), part.leases.end());
     if (!part.is_last) return;
     const storage::SnapshotHeader source = state_.head.source;
+    const std::vector<std::byte> sessions = std::exchange(state_.head.sessions, {});
     Result<kv::StateMachine> machine = node::unflatten(std::move(state_));
     VESPER_CHECK(machine.ok());
+    VESPER_CHECK(machine.value().load_sessions(sessions, bounds_, source.last.index).ok());
     rest_ = node::whole_snapshot(source, raft::Configuration::of_founders({Incarnation(1)}),
                                  machine.value());
   }
@@ -30,6 +34,7 @@ class SimConverter final : public service::SnapshotConverter {
   std::uint64_t left() const override { return rest_.size(); }
 
  private:
+  const kv::SessionBounds bounds_;
   node::FlatState state_;
   SharedBytes rest_;
 };

@@ -53,8 +53,8 @@ void Server::on_start() {
                          .bcrypt_cost = spec.bcrypt ? 4 : 0,
                          .remembered_max = size(spec.tokens_max)};
   if (spec.converts_snapshots) {
-    config.choose_converter = [](const service::SnapshotToSave&) {
-      return std::make_unique<SimConverter>();
+    config.choose_converter = [this](const service::SnapshotToSave&) {
+      return std::make_unique<SimConverter>(world_.config().node.sessions);
     };
   }
   if (is_fragmented(world_.config())) {
