@@ -37,6 +37,7 @@ sim_cold_sources = files(
   'scenario/disaster_rules.cc', 'scenario/parser.cc', 'scenario/reader.cc', 'scenario/rules.cc', 'scenario/scenario.cc',
   'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc', 'scenario/world_config.cc',
   'scenario/knobs.cc', 'search/explore/to_scenario.cc', 'search/hunt.cc', 'search/hunt_disasters.cc', 'search/hunt_disks.cc',
+  'search/hunt_backups.cc',
   'search/hunt_faults.cc', 'search/hunt_limits.cc', 'search/hunt_links.cc', 'search/hunt_members.cc', 'search/hunt_returns.cc',
   'search/hunt_service.cc', 'service/invalid_operations.cc', 'search/shrink.cc', 'search/shrink_frames.cc', 'search/shrink_settings.cc',
   'search/hunt_small_disks.cc',

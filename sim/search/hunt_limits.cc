@@ -132,10 +132,8 @@ void draw_slow_readers(RandomStream& draws, Scenario& scenario) {
 
 // Each adds limits, clients and steps to a quiet cluster.
 constexpr void (*kFamilies[])(RandomStream&, Scenario&) = {
-    draw_slow_links,
-    draw_far_member,
-    draw_slow_cpus,
-    draw_slow_readers,
+    draw_slow_links,   draw_far_member, draw_slow_cpus,
+    draw_slow_readers, draw_backups,    draw_shrinking_store,
 };
 
 }  // namespace

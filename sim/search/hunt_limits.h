@@ -16,4 +16,9 @@ void draw_hunt_limits(RandomStream draws, Scenario& scenario);
 // Limits that delay the scenario's clients, but do not overload the cluster.
 void draw_hunt_mild_limits(RandomStream draws, Scenario& scenario);
 
+// Two clients pause in their backups while all keys are overwritten, sometimes at a full disk.
+void draw_backups(RandomStream& draws, Scenario& scenario);
+// Nodes restart after a large delete with the same memory, or after its compaction with less.
+void draw_shrinking_store(RandomStream& draws, Scenario& scenario);
+
 }  // namespace vesper::sim
