@@ -4,7 +4,7 @@ core_sources = files(
   'node/disk_limits.cc', 'node/divergence_note.cc',
   'node/driver/auto_compactor.cc', 'node/driver/keep_alives.cc', 'node/driver/lease_timers.cc',
   'node/driver/memory_budget.cc', 'node/driver/reads.cc', 'node/driver/store_driver.cc', 'node/driver/watches.cc',
-  'node/driver/fair_queue.cc', 'node/driver/write_window.cc',
+  'node/driver/fair_queue.cc', 'node/driver/forwards.cc', 'node/driver/write_window.cc',
   'node/driver/writes.cc', 'node/events.cc', 'node/forming.cc', 'node/freshness.cc', 'node/initial_cluster.cc',
   'node/lineage.cc', 'node/link_health.cc',
   'node/membership.cc', 'node/node.cc', 'node/outbox.cc', 'node/pacing.cc', 'node/ports.cc',

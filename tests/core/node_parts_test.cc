@@ -132,8 +132,7 @@ TEST_CASE_FIXTURE(Ports, "a leader compacts to the kept number of revisions ever
 }
 
 TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, until its timeout") {
-  Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
-                Random(1));
+  Writes writes({options, *this, raft, machine, applied, *this, *this, answers, budget}, Random(1));
   writes.add(RequestId(1),
              {Writes::Kind::kCall, encoded({kv::Put{"k", "v"}}), options.call_timeout});
 
@@ -147,8 +146,7 @@ TEST_CASE_FIXTURE(Ports, "each new leader gets the same command for a write, unt
 }
 
 TEST_CASE_FIXTURE(Ports, "a small put of /request does not wait behind a full window of calls") {
-  Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
-                Random(1));
+  Writes writes({options, *this, raft, machine, applied, *this, *this, answers, budget}, Random(1));
   const auto large = encoded({kv::Put{"k", std::string(200'000, 'v')}});
   for (const RequestId call : {RequestId(1), RequestId(2)})
     writes.add(call, {Writes::Kind::kCall, large, options.call_timeout});
@@ -162,8 +160,7 @@ TEST_CASE_FIXTURE(Ports, "a small put of /request does not wait behind a full wi
 
 TEST_CASE_FIXTURE(Ports, "a write whose client leaves the backlog has no effect") {
   options.forwarded_bytes_max = 1;
-  Writes writes({options, *this, raft, machine, applied, *this, *this, *this, answers, budget},
-                Random(1));
+  Writes writes({options, *this, raft, machine, applied, *this, *this, answers, budget}, Random(1));
   for (const RequestId call : {RequestId(1), RequestId(2)})
     writes.add(call, {Writes::Kind::kCall, encoded({kv::Put{"k", "v"}}), options.call_timeout});
   writes.send(now());

@@ -210,6 +210,19 @@ TEST_CASE("patient writers are slowed beyond the call timeout, and each write is
   CHECK(bench.forwards.count <= load.tally.in_time + 2);
 }
 
+TEST_CASE("a forwarded put that finds no room waits at the leader") {
+  WorldConfig config = machines();
+  config.node.raft.uncommitted_bytes_max = 100'000;
+  Bench bench(config);
+  bench.forwards.from = bench.member(1);
+  Load load{.operation = put_of(60'000), .members = {1}};
+  for (int writer = 0; writer < 4; ++writer) bench.send(load);
+  bench.run(kSecond * 2);
+
+  CHECK(load.tally.in_time > 50);
+  CHECK(bench.forwards.count <= load.tally.in_time + 4);
+}
+
 TEST_CASE("a pause of a busy cluster causes no refusal") {
   Bench bench(slow_links());
   Load load{.operation = put_of(25'000), .timeout = kSecond * 5, .members = {1}};

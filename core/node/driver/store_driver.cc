@@ -28,8 +28,9 @@ StoreDriver::StoreDriver(Node& node, AppliedState& state, Replication& replicati
       backups_({options_, node.config().snapshots.io_bytes(), clock_, machine_,
                 [this](BackupImage::Form form) { return capture(form); }, answers_}),
       budget_({options_, raft_, machine_, backups_, node}),
-      writes_({options_, clock_, raft_, machine_, applied_, *this, node, node, answers_, budget_},
+      writes_({options_, clock_, raft_, machine_, applied_, *this, node, answers_, budget_},
               node.environment().random),
+      forwards_({options_, clock_, raft_, machine_, applied_, *this, node, budget_}),
       reads_({options_, raft_.config().heartbeat_interval, clock_, machine_, applied_,
               replication.freshness(), replication.read_index(), answers_}),
       compactor_({options_, raft_, machine_.store(), applied_, *this, budget_}),
@@ -50,7 +51,7 @@ void StoreDriver::on_pressure(MemoryPressure pressure) {
 
 bool StoreDriver::on_frame(NodeId from, FrameBody& body) {
   if (const auto* forward = std::get_if<Forward>(&body)) {
-    writes_.on_forward(from, forward->command.view());
+    forwards_.on_forward(from, forward->command.view());
   } else if (auto* request = std::get_if<LeaseRequest>(&body)) {
     lease_timers_.on_request(from, std::move(*request));
   } else if (const auto* reply = std::get_if<LeaseReply>(&body)) {
@@ -200,6 +201,7 @@ void StoreDriver::decide(Instant now) {
   compactor_.run_turn(now);
   keep_alives_.send(now);
   lease_timers_.run_turn(now);
+  forwards_.run_turn(now);
   writes_.send(now);
   reads_.ask(now);
 }
@@ -380,8 +382,8 @@ void StoreDriver::end_requests() {
 
 Instant StoreDriver::next_deadline() const {
   if (raft_.has_more_committed() && room_to_apply() > 0) return node_.now();
-  return std::min({writes_.next_deadline(), reads_.next_deadline(), keep_alives_.next_deadline(),
-                   watches_.next_deadline(), next_slice_});
+  return std::min({writes_.next_deadline(), forwards_.next_deadline(), reads_.next_deadline(),
+                   keep_alives_.next_deadline(), watches_.next_deadline(), next_slice_});
 }
 
 // Entries that are also in the log's cache count twice.

@@ -5,6 +5,7 @@
 
 #include "core/node/driver/auto_compactor.h"
 #include "core/node/driver/backups.h"
+#include "core/node/driver/forwards.h"
 #include "core/node/driver/keep_alives.h"
 #include "core/node/driver/lease_timers.h"
 #include "core/node/driver/reads.h"
@@ -102,6 +103,7 @@ class StoreDriver final : private Proposer, private FrameSink {
   Backups backups_;
   MemoryBudget budget_;
   Writes writes_;
+  Forwards forwards_;
   Reads reads_;
   AutoCompactor compactor_;
   KeepAlives keep_alives_;

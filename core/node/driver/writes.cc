@@ -1,7 +1,5 @@
 #include "core/node/driver/writes.h"
 
-#include "core/store/cost.h"
-
 namespace vesper::node {
 
 Answer answer_of(kv::Execution& execution, Index applied) {
@@ -169,7 +167,6 @@ void Writes::fail(const Write& write) {
 
 void Writes::send(Instant now) {
   turn_at_ = now;
-  lag_.follow(in_.raft.commit(), in_.applied, now);
   send_queue(now);
   if (backlog_.empty()) return;
   admit_backlog(now);
@@ -241,37 +238,6 @@ ByteView Writes::encode(const kv::CallCommand& call) {
   command_.clear();
   kv::encode_call(call, command_);
   return command_;
-}
-
-void Writes::ApplyLag::follow(Index commit, Index applied, Instant now) {
-  const bool is_slow = applied < commit && now - since > WriteWindow::kBytesTime;
-  is_long = is_slow || (is_long && applied < awaited);
-  if (applied < awaited) return;
-  awaited = commit;
-  since = now;
-}
-
-// A command that cannot be taken is dropped: its node sends it again.
-void Writes::on_forward(NodeId from, ByteView command) {
-  const std::optional<kv::CallCommand> call = kv::decode_call(command);
-  kv::Operation operation;
-  if (!call || !call->origin || call->origin->node != from ||
-      kv::decode_operation(call->operation, operation, RequestLimits::widest())) {
-    return in_.reporter.ignore("an invalid write from " + name_of(from));
-  }
-  raft::Raft& raft = in_.raft;
-  if (!raft.is_leader()) return;
-  const kv::Origin& origin = *call->origin;
-  Proposed& last = proposed_[from];
-  // It would have no effect. A slow cluster must not fill its log with repetitions.
-  if (last.term == raft.term() && last.life == origin.life && origin.number <= last.number) return;
-  // The window of a faster member does not show how far this one is behind.
-  if (lag_.is_long && kv::scan_cost(operation, in_.machine.store().keys()) > in_.options.slice_keys)
-    return;
-  const Proposal proposal{encode(in_.budget.with_limits(*call)), kv::has_put(operation)};
-  if (in_.log.propose(proposal, in_.clock.now())) return;
-  last = {raft.term(), origin.life, origin.number};
-  raft.tell_commit(from, raft.log().last_index());
 }
 
 // --- From the log ---

@@ -31,7 +31,6 @@ class Writes {
     const Index& applied;
     Proposer& log;
     FrameSink& peers;
-    Reporter& reporter;
     Answers& answers;
     const MemoryBudget& budget;
   };
@@ -59,8 +58,6 @@ class Writes {
   void add(RequestId request, const Arrival& arrival);
   // From now on the write is not sent, or not again.
   void cancel(RequestId request);
-  // A command that another node has sent to this one.
-  void on_forward(NodeId from, ByteView command);
   // Call it before Raft's work is collected.
   void send(Instant now);
 
@@ -105,20 +102,6 @@ class Writes {
     std::optional<Duration> patience;  // of its client
   };
   using Backlog = std::map<RequestId, Waiting>;
-  // The newest write of a node that this leader has in its log.
-  struct Proposed {
-    Term term;
-    std::uint64_t life = 0;
-    std::uint64_t number = 0;
-  };
-  // How long this node needs to apply what is committed. It times one index after the other.
-  struct ApplyLag {
-    Index awaited;
-    Instant since;
-    bool is_long = false;
-
-    void follow(Index commit, Index applied, Instant now);
-  };
 
   bool is_own(const kv::Origin& origin) const {
     return origin.node == self_ && origin.life == life_;
@@ -165,8 +148,6 @@ class Writes {
   std::optional<Instant> silent_since_;    // no forwarded write has taken effect
   std::int64_t repeats_ = 0;               // since one did
   Instant expires_at_ = Instant::never();  // no deadline is earlier
-  std::map<NodeId, Proposed> proposed_;
-  ApplyLag lag_;
   std::uint64_t failed_ = 0;
   std::vector<std::byte> command_;
 };

@@ -60,6 +60,7 @@ class MemoryInvariants final : public NodeInvariants {
       if (facts_.must_accept(frame)) heard_[frame.from] = {limit->bytes, limit->bytes};
       in_turn_.include(cluster_limit());
     } else if (const auto* forward = std::get_if<node::Forward>(&frame.body)) {
+      forwarded_at_ = facts_.now();
       forwarded_ =
           std::min(forwarded_, kv::decode_call(forward->command.view()).value().memory_max);
       in_turn_.include(cluster_limit());
@@ -186,7 +187,8 @@ class MemoryInvariants final : public NodeInvariants {
   void on_turn_end() override {
     if (options_.memory_limit == 0 || !facts_.raft.is_leader()) return;
     in_turn_ = cluster_limit();
-    forwarded_ = UINT64_MAX;
+    // So long may a forwarded put wait for room.
+    if (facts_.now() - forwarded_at_ >= facts_.config.store.call_timeout) forwarded_ = UINT64_MAX;
     was_short_ = awaits_freeing();
   }
 
@@ -245,6 +247,7 @@ class MemoryInvariants final : public NodeInvariants {
   std::map<NodeId, Told> told_;
   // Since the leader's last turn: the cluster's limit, and the lowest quota of a forwarded write.
   Bounds in_turn_ = cluster_limit();
+  Instant forwarded_at_;
   std::uint64_t forwarded_ = UINT64_MAX;
   bool had_backup_ = false;
   bool was_short_ = false;

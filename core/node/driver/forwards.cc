@@ -1,0 +1,75 @@
+#include "core/node/driver/forwards.h"
+
+#include "core/node/driver/write_window.h"
+#include "core/store/cost.h"
+
+namespace vesper::node {
+
+void Forwards::ApplyLag::follow(Index commit, Index applied, Instant now) {
+  const bool is_slow = applied < commit && now - since > WriteWindow::kBytesTime;
+  is_long = is_slow || (is_long && applied < awaited);
+  if (applied < awaited) return;
+  awaited = commit;
+  since = now;
+}
+
+void Forwards::on_forward(NodeId from, ByteView command) {
+  const std::optional<kv::CallCommand> call = kv::decode_call(command);
+  kv::Operation operation;
+  if (!call || !call->origin || call->origin->node != from ||
+      kv::decode_operation(call->operation, operation, RequestLimits::widest())) {
+    return in_.reporter.ignore("an invalid write from " + name_of(from));
+  }
+  if (!in_.raft.is_leader()) return;
+  // The window of a faster member does not show how far this one is behind.
+  if (lag_.is_long && kv::scan_cost(operation, in_.machine.store().keys()) > in_.options.slice_keys)
+    return;
+  const Instant now = in_.clock.now();
+  // A delete or a compaction overtakes the puts: it may make room for them.
+  if (!kv::has_put(operation)) return void(settle(*call, /*has_put=*/false, now));
+  if (!held_.contains(from) && settle(*call, /*has_put=*/true, now)) return;
+  Queue& queue = held_[from];
+  const std::uint64_t number = call->origin->number;
+  if (queue.bytes >= in_.options.forwarded_bytes_max || queue.by_number.contains(number)) return;
+  queue.by_number[number] = {SharedBytes::copy_of(command), now + in_.options.call_timeout};
+  queue.bytes += command.size();
+  retry_at_ = std::min(retry_at_, now + retry_interval());
+}
+
+// Appends or drops the write. False: neither, because there may be room soon.
+bool Forwards::settle(const kv::CallCommand& call, bool has_put, Instant now) {
+  raft::Raft& raft = in_.raft;
+  const kv::Origin& origin = *call.origin;
+  Proposed& last = proposed_[origin.node];
+  // It would have no effect. A slow cluster must not fill its log with repetitions.
+  if (last.term == raft.term() && last.life == origin.life && origin.number <= last.number)
+    return true;
+  command_.clear();
+  kv::encode_call(in_.budget.with_limits(call), command_);
+  if (const auto refusal = in_.log.propose({command_, has_put}, now))
+    return !std::holds_alternative<Overloaded>(*refusal);
+  last = {raft.term(), origin.life, origin.number};
+  raft.tell_commit(origin.node, raft.log().last_index());
+  return true;
+}
+
+void Forwards::run_turn(Instant now) {
+  lag_.follow(in_.raft.commit(), in_.applied, now);
+  if (now < retry_at_) return;
+  if (!in_.raft.is_leader()) held_.clear();
+  for (auto& [member, queue] : held_) retry(queue, now);
+  std::erase_if(held_, [](const auto& each) { return each.second.by_number.empty(); });
+  retry_at_ = held_.empty() ? Instant::never() : now + retry_interval();
+}
+
+void Forwards::retry(Queue& queue, Instant now) {
+  for (auto& all = queue.by_number; !all.empty(); all.erase(all.begin())) {
+    const auto& [command, until] = all.begin()->second;
+    if (now < until && !settle(kv::decode_call(command.view()).value(), /*has_put=*/true, now))
+      return;
+    queue.bytes -= command.size();
+  }
+  VESPER_CHECK(queue.bytes == 0);
+}
+
+}  // namespace vesper::node

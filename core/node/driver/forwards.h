@@ -1,0 +1,71 @@
+// The leader's side of the writes that other members forward. It appends each once. One that finds
+// no room for now waits here, because its member would notice a loss only after a long silence.
+// StoreDriver owns it.
+#pragma once
+
+#include <map>
+
+#include "core/node/driver/memory_budget.h"
+#include "core/node/ports.h"
+#include "core/raft/raft.h"
+#include "core/store/state_machine.h"
+
+namespace vesper::node {
+
+class Forwards {
+ public:
+  struct Inputs {
+    const StoreOptions& options;
+    const Clock& clock;
+    raft::Raft& raft;
+    const kv::StateMachine& machine;
+    const Index& applied;
+    Proposer& log;
+    Reporter& reporter;
+    const MemoryBudget& budget;
+  };
+  explicit Forwards(const Inputs& inputs) : in_(inputs) {}
+
+  // A command that can neither be taken nor wait is dropped: its member sends it again.
+  void on_forward(NodeId from, ByteView command);
+  // Call it before Raft's work is collected.
+  void run_turn(Instant now);
+  Instant next_deadline() const { return retry_at_; }
+
+ private:
+  // The newest write of a node that this leader has in its log.
+  struct Proposed {
+    Term term;
+    std::uint64_t life = 0;
+    std::uint64_t number = 0;
+  };
+  struct Held {
+    SharedBytes command;  // it has a put
+    Instant until;
+  };
+  struct Queue {
+    std::map<std::uint64_t, Held> by_number;
+    std::size_t bytes = 0;
+  };
+  // How long this node needs to apply what is committed. It times one index after the other.
+  struct ApplyLag {
+    Index awaited;
+    Instant since;
+    bool is_long = false;
+
+    void follow(Index commit, Index applied, Instant now);
+  };
+
+  bool settle(const kv::CallCommand& call, bool has_put, Instant now);
+  void retry(Queue& queue, Instant now);
+  Duration retry_interval() const { return in_.raft.config().heartbeat_interval / 4; }
+
+  const Inputs in_;
+  std::map<NodeId, Proposed> proposed_;
+  std::map<NodeId, Queue> held_;  // none is empty
+  Instant retry_at_ = Instant::never();
+  ApplyLag lag_;
+  std::vector<std::byte> command_;
+};
+
+}  // namespace vesper::node
