@@ -62,7 +62,7 @@ std::optional<DiskDone> MemoryDisk::step(DiskLane lane) {
 }
 
 Status MemoryDisk::run(DiskOp& op) {
-  return std::visit([this](auto& one) { return run(one); }, op);
+  return std::visit([this](auto& one) { return this->run(one); }, op);
 }
 
 Status MemoryDisk::run(const storage::CreateFile& op) {
