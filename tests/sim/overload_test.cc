@@ -213,6 +213,7 @@ TEST_CASE("patient writers are slowed beyond the call timeout, and each write is
 TEST_CASE("a forwarded put that finds no room waits at the leader") {
   WorldConfig config = machines();
   config.node.raft.uncommitted_bytes_max = 100'000;
+  config.network.bandwidth = Bandwidth{1'000'000'000};  // so frames stay in order
   Bench bench(config);
   bench.forwards.from = bench.member(1);
   Load load{.operation = put_of(60'000), .members = {1}};
@@ -221,6 +222,20 @@ TEST_CASE("a forwarded put that finds no room waits at the leader") {
 
   CHECK(load.tally.in_time > 50);
   CHECK(bench.forwards.count <= load.tally.in_time + 4);
+}
+
+TEST_CASE("a delete overtakes the puts that wait for room") {
+  WorldConfig config = slow_links();
+  config.node.raft.uncommitted_bytes_max = 15'000;
+  Bench bench(config);
+  Load puts{.operation = put_of(10'000)};
+  Load deletes{.operation = bytes_of({kv::Delete{{"z", {}}}})};
+  for (int writer = 0; writer < 10; ++writer) bench.send(puts);
+  bench.send(deletes);
+  bench.run(kSecond * 3);
+
+  CHECK(puts.tally.slowest > kSecond);
+  CHECK(deletes.tally.in_time > 15);
 }
 
 TEST_CASE("a pause of a busy cluster causes no refusal") {

@@ -224,12 +224,23 @@ bool Writes::send_next() {
     in_.peers.send_frame(*leader_.second, Forward{SharedBytes::copy_of(encode(call))});
   } else if (const auto refusal =
                  in_.log.propose({encode(in_.budget.with_limits(call)), write.has_put}, send_at_)) {
-    if (write.number != 0 || !std::holds_alternative<DiskFull>(*refusal)) return false;
+    if (write.number != 0) return false;
+    if (!std::holds_alternative<DiskFull>(*refusal)) return write.has_put && overtake_puts();
     in_.answers.add(take(sent_).request, *refusal);
     return true;
   }
   write.number = number;
   ++sent_;
+  return true;
+}
+
+// A delete or a compaction may make the room for which the puts wait. False: there is none.
+bool Writes::overtake_puts() {
+  const auto unsent = queue_.begin() + static_cast<std::ptrdiff_t>(sent_);
+  const auto other = std::ranges::find(unsent, queue_.end(), false, &Write::has_put);
+  if (other == queue_.end()) return false;
+  VESPER_CHECK(other->number == 0);
+  std::rotate(unsent, other, other + 1);
   return true;
 }
 

@@ -16,6 +16,7 @@ class AdmissionInvariants final : public NodeInvariants {
   struct Write {
     FlowId flow;
     node::WriteCost cost;
+    bool has_put = false;
     bool is_passed = false;  // forwarded or proposed
     bool is_cancelled = false;
     std::map<FlowId, std::uint64_t> overtaken = {};  // by these bytes, as the first of its flow
@@ -38,7 +39,8 @@ class AdmissionInvariants final : public NodeInvariants {
                                kv::scan_cost(operation, facts_.table())};
     heaviest_ = std::max(heaviest_, cost.weight());
     scans_ += cost.scans;
-    writes_.emplace(asked.id, Write{{call->requester.client, cost.is_light()}, cost});
+    writes_.emplace(asked.id,
+                    Write{{call->requester.client, cost.is_light()}, cost, kv::has_put(operation)});
   }
 
   bool has_puts() const { return facts_.has_open<node::Put, node::Register>(); }
@@ -78,6 +80,7 @@ class AdmissionInvariants final : public NodeInvariants {
     std::set<FlowId> flows{passed.flow};
     for (auto& [other, each] : writes_) {
       if (each.is_passed || !flows.insert(each.flow).second) continue;
+      if (each.has_put && !passed.has_put) continue;  // it may wait for memory or disk space
       // Counted at the end of the turn, because the write may be refused in it.
       each.overtaken[passed.flow] += passed.cost.bytes;
       if (each.overtaken[passed.flow] > window_max() + 2 * heaviest_) starved_.push_back(other);
