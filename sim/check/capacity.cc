@@ -31,6 +31,10 @@ std::vector<NodeId> all_machines(const WorldConfig& config) {
 
 }  // namespace
 
+std::uint64_t LogAmount::framed_bytes() const {
+  return bytes + entries * kFramingBytes;
+}
+
 Capacity::Capacity(const WorldConfig& config) : Capacity(config, all_machines(config)) {}
 
 Capacity::Capacity(const WorldConfig& config, NodeId a, NodeId b)
@@ -74,7 +78,7 @@ Duration Capacity::time_to_pass(std::uint64_t bytes) const {
 
 Duration Capacity::time_for(LogAmount amount) const {
   const raft::RaftConfig& raft = config_.node.raft;
-  const std::uint64_t bytes = amount.bytes + amount.entries * kFramingBytes;
+  const std::uint64_t bytes = amount.framed_bytes();
   const std::uint64_t appends = std::min<std::uint64_t>(
       amount.entries, amount.entries / raft.append_entries_max + 2 * bytes / raft.append_bytes_max);
   const std::uint64_t windows =
@@ -89,6 +93,17 @@ Duration Capacity::time_for_snapshot(std::uint64_t bytes) const {
   return time_to_pass(bytes + pieces * kFramingBytes) +
          times(round_trip(), pieces) / kPromisedPieces + times(sync_, bytes / options.sync_bytes) +
          times(turn_delay_, disk_steps);
+}
+
+// The smallest window of a member has 32 slices of scans, and a 32nd of the largest one's bytes.
+Duration Capacity::time_to_apply() const {
+  constexpr std::uint64_t kShortWriteBytes = 32;
+  const node::StoreOptions& store = config_.node.store;
+  std::uint64_t keys = (32 * store.slice_keys + store.forwarded_bytes_max / 32 / kShortWriteBytes) *
+                       config_.all_nodes();
+  for (const ClientsSpec& each : config_.clients) keys += each.keys.value();
+  return std::max(times(per_key_, keys),
+                  times(store.slice_pause + turn_delay_, keys / store.slice_keys));
 }
 
 bool Capacity::carries_heartbeats() const {

@@ -10,6 +10,7 @@ namespace vesper::sim {
 struct LogAmount {
   std::uint64_t entries = 0;
   std::uint64_t bytes = 0;  // of their payloads
+  std::uint64_t framed_bytes() const;
 };
 
 // The slowest links, disks and processors among some machines.
@@ -27,6 +28,8 @@ class Capacity {
   // Until a member has stored this, if the leader keeps its window full.
   Duration time_for(LogAmount amount) const;
   Duration time_for_snapshot(std::uint64_t bytes) const;
+  // To apply the writes that all members admit even in an overload, and one scan of all keys.
+  Duration time_to_apply() const;
 
   // Whether heartbeats and their replies can be in time beside any other work.
   bool carries_heartbeats() const;

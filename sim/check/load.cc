@@ -58,6 +58,7 @@ void LoadChecker::excuse(Instant at) {
   renewals_.clear();
   kept_.clear();
   races_.clear();
+  installed_.clear();
 }
 
 // A leader needs up to two timeouts to notice that a fault has taken its quorum.
@@ -74,7 +75,8 @@ void LoadChecker::observe(const World& world, Instant undisturbed_since) {
   if (has_lasting_fault(world)) excuse(now);
   watch_leader(world);
   if (excused_at_ == now) return;
-  base_ = world.view(reign_->leader).base;
+  newest_snapshot_ = world.view(reign_->leader).snapshot;
+  snapshot_bytes_ = snapshot_bytes_on(world.disk(reign_->leader));
   for (const raft::Member& each : world.members().members()) {
     if (each.id != reign_->leader && is_running(world, each.id)) watch_member(world, each.id);
   }
@@ -125,10 +127,23 @@ void LoadChecker::on_submitted(Instant at, NodeId node, RequestId id, const node
   const auto found = kept_.find(asked->lease);
   if (found == kept_.end()) return;
   Kept& kept = found->second;
-  if (at - kept.renewed_at <= kept.gap_max) kept = {kept.gap_max, at, id};
+  if (at - kept.renewed_at > kept.gap_max) return;
+  // etcd's client gives a lease up after its time without an answer. A renewal may wait for the
+  // batch before it, the check before its own, and its own; each waits until the log is applied.
+  if (at - kept.answered_at >
+      std::max(kept.gap_max * 2, kept.gap_max + Capacity(config_).time_to_apply() * 3)) {
+    violations_.set_now(at);
+    violations_.report(
+        "load-lease",
+        fmt::format("no renewal of lease {} has been answered for {} ms, without a fault",
+                    asked->lease, whole_ms(at - kept.answered_at)),
+        {.nodes = {node}, .witnesses = {{kept.renewal, "gets no time"}}});
+  }
+  kept.renewed_at = at;
+  kept.renewal = id;
 }
 
-void LoadChecker::on_request_answered(Instant /*at*/, NodeId /*node*/, RequestId id,
+void LoadChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
                                       const node::Answer& answer) {
   const auto renewal = renewals_.extract(id);
   const auto* time = std::get_if<node::LeaseTime>(&answer);
@@ -138,6 +153,7 @@ void LoadChecker::on_request_answered(Instant /*at*/, NodeId /*node*/, RequestId
   if (half < config_.node.raft.election_timeout_min) return;
   Kept& kept = kept_[renewal.mapped().lease];
   if (kept.renewed_at < renewal.mapped().at) kept = {half, renewal.mapped().at, id};
+  kept.answered_at = at;
 }
 
 void LoadChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
@@ -167,16 +183,24 @@ void LoadChecker::on_applied(Instant at, const node::NodeView& view, const raft:
 
 // --- Catching up ---
 
+LogAmount LoadChecker::between(Index from, Index to) const {
+  const auto place = [&](Index index) {
+    return static_cast<std::size_t>(
+        std::min<std::uint64_t>(index.value(), bytes_up_to_.size() - 1));
+  };
+  return {place(to) - place(from), bytes_up_to_[place(to)] - bytes_up_to_[place(from)]};
+}
+
 // There is always time for a snapshot: the leader may cut the log that the member is fetching.
 LoadChecker::Race LoadChecker::begin_race(const World& world, NodeId member) {
   const NodeId leader = reign_->leader;
-  const std::uint64_t snapshot = snapshot_bytes_on(world.disk(leader));
+  const Index base = world.view(leader).base;
   return {.began = world.now(),
-          .from = std::max(world.view(member).commit, base_),
-          .ahead = Capacity(config_, leader, member).time_for_snapshot(snapshot) +
+          .from = std::max(world.view(member).commit, base),
+          .ahead = Capacity(config_, leader, member).time_for_snapshot(snapshot_bytes_) +
                    world.backlog(leader, member),
           .busy = busy_[leader] + busy_[member],
-          .needs_snapshot = world.view(member).last < base_};
+          .needs_snapshot = world.view(member).last < base};
 }
 
 void LoadChecker::watch_member(const World& world, NodeId member) {
@@ -186,13 +210,11 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
   const NodeId leader = reign_->leader;
   if (race.due == Instant::never()) {
     const Capacity capacity(config_, leader, member);
-    const std::size_t last = bytes_up_to_.size() - 1;
-    const auto from = static_cast<std::size_t>(std::min<std::uint64_t>(race.from.value(), last));
-    const Duration needed =
-        race.ahead + (busy_[leader] + busy_[member] - race.busy) / 2 +
-        capacity.time_for({last - from, bytes_up_to_[last] - bytes_up_to_[from]});
+    const Index last(bytes_up_to_.size() - 1);
+    const Duration needed = race.ahead + (busy_[leader] + busy_[member] - race.busy) / 2 +
+                            capacity.time_for(between(race.from, last));
     if (now - race.began < needed * 2) return;
-    race.goal = Index(last);
+    race.goal = last;
     // The leader must first notice what is missing.
     race.due = now + config_.node.raft.election_timeout_max + capacity.round_trip() * 4;
   }
@@ -210,23 +232,25 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
   }
 }
 
-// Otherwise the member needs another snapshot, and then perhaps another.
+// Within its budget, the leader must keep the log from a member's snapshot up to its own newest,
+// unless that is far more than another snapshot.
 void LoadChecker::on_restored(Instant at, const node::NodeView& view, LogPosition last,
                               std::uint64_t /*state_hash*/) {
   const auto race = races_.find(view.id);
-  if (race == races_.end() || !is_settled(at) || last.index < race->second.from ||
-      last.index >= base_)
+  if (race == races_.end() || last.index < race->second.from) return;  // sent before a fault
+  const Installed before = std::exchange(installed_[view.id], {last.index, newest_snapshot_});
+  if (last.index <= before.snapshot || last.index > before.newest) return;
+  const std::uint64_t needed = between(before.snapshot, newest_snapshot_).framed_bytes();
+  const bool has_size = own_or(config_.disks, reign_->leader, config_.disk).size.value() != Size();
+  if (has_size ||
+      needed > std::min<std::uint64_t>(config_.node.snapshots.bytes, 2 * snapshot_bytes_))
     return;
-  const std::uint64_t needed =
-      bytes_up_to_.back() - bytes_up_to_.at(static_cast<std::size_t>(last.index.value()));
-  const bool has_budget =
-      own_or(config_.disks, reign_->leader, config_.disk).size.value() != Size();
-  if (has_budget || needed > config_.node.snapshots.bytes) return;
   violations_.set_now(at);
   violations_.report(
       "catch-up",
-      fmt::format("{} has got a snapshot up to entry {}, but meanwhile {} has cut its log up to {}",
-                  name_of(view.id), last.index.value(), name_of(reign_->leader), base_.value()),
+      fmt::format("{} needs a second snapshot, because {} has not kept the entries {} to {}",
+                  name_of(view.id), name_of(reign_->leader), before.snapshot.next().value(),
+                  last.index.value()),
       {.nodes = {view.id, reign_->leader}});
 }
 

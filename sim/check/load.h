@@ -1,8 +1,9 @@
 // What a cluster owes its clients under any load, while its links, disks or processors stay slow:
 //   load-election  the leader stays
-//   load-lease     a lease that is renewed within each half of its time does not expire
+//   load-lease     a lease that is renewed within each half of its time does not expire, and its
+//                  client hears so before it has to give the lease up
 //   catch-up       a member gets the log no later than a transfer at half of the possible speed,
-//                  and the leader keeps the entries that follow the member's snapshot
+//                  and needs only one snapshot for that
 // They apply while there is no other cause: no recent fault, no loss, and machines that can carry
 // the heartbeats (capacity.h).
 #pragma once
@@ -56,6 +57,7 @@ class LoadChecker final : public Checker {
     Duration gap_max;
     Instant renewed_at;
     RequestId renewal;
+    Instant answered_at;
   };
   struct Renewal {
     kv::LeaseId lease = 0;
@@ -73,10 +75,17 @@ class LoadChecker final : public Checker {
     Instant due = Instant::never();
   };
 
+  struct Installed {
+    Index snapshot;
+    Index newest;  // the leader's at that time
+  };
+
   // Something else than load has happened.
   void excuse(Instant at);
   bool is_settled(Instant at) const;
   void watch_leader(const World& world);
+  // The entries after `from` up to `to`, as far as any node has applied them.
+  LogAmount between(Index from, Index to) const;
   Race begin_race(const World& world, NodeId member);
   void watch_member(const World& world, NodeId member);
 
@@ -86,13 +95,15 @@ class LoadChecker final : public Checker {
   Instant next_look_;
   Instant excused_at_;
   std::optional<Reign> reign_;
-  Index base_;                             // of its log, at the last look
+  Index newest_snapshot_;                  // of the leader, at the last look
+  std::uint64_t snapshot_bytes_ = 0;       // likewise
   std::uint64_t waits_ = 0;                // of frames and turns, at the last look
   std::map<RequestId, Renewal> renewals_;  // without an answer
   std::map<kv::LeaseId, Kept> kept_;
   std::vector<std::uint64_t> bytes_up_to_{0};  // by index, of all payloads
   std::map<NodeId, Duration> busy_;
   std::map<NodeId, Race> races_;
+  std::map<NodeId, Installed> installed_;
 };
 
 }  // namespace vesper::sim

@@ -98,7 +98,7 @@ function describeResult() {
   $("led").disabled = !hasCauses();
   const sentences = [...(isHistory ? explainHistory() : [run.brief(run.detail)]), run.found && `Found: ${run.found}`,
                      !run.violation && run.stuck && `The cluster is stuck: ${run.stuck}`,
-                     run.limits && `Limits of the ${run.limits}.`,
+                     run.limits && `Limited ${run.limits}.`,
                      run.skipped && `The picture leaves out the first ${run.skipped} events.`];
   $("why").innerHTML = (run.violation && `<b class="bad">${escaped(run.violation)}</b>`) +
       sentences.filter(Boolean).map(text => `<p>${escaped(text)}</p>`).join("");

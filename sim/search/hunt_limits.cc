@@ -7,7 +7,7 @@ namespace vesper::sim {
 namespace {
 
 // The first leader has settled by then, and the load begins.
-constexpr Duration kLoadBegins = Duration::seconds(6);
+constexpr Duration kLoadBegins = Duration::seconds(4);
 
 DelaySpec up_to_a_tenth_more(Duration least) {
   return {.distribution = Distribution::kUniform, .min = least, .max = least * 11 / 10};
@@ -31,15 +31,15 @@ void draw_quiet_cluster(RandomStream& draws, Scenario& scenario) {
 // A client at any member renews a lease to the end.
 void keep_a_lease(RandomStream& draws, Scenario& scenario) {
   auto& step = add_step<actions::ByClient>(scenario, Trigger::kAt, Duration::seconds(2));
-  const auto seconds = static_cast<std::int64_t>(draws.between(2, 4));
+  const auto seconds = static_cast<std::int64_t>(draws.between(3, 4));
   step.client = "holder";
   step.verb = verbs::Grant{{}, "kept", Duration::seconds(seconds), true};
   step.expect.may_fail = true;
 }
 
-// In half of the seeds, the load comes suddenly.
+// In most seeds, the load comes suddenly.
 void add_load(RandomStream& draws, Scenario& scenario, ClientsSpec clients) {
-  if (draws.chance_ppm(500'000)) {
+  if (draws.chance_ppm(750'000)) {
     add_step<actions::Clients>(scenario, Trigger::kAt, kLoadBegins).rate = clients.rate;
     clients.rate = Rate();
   }
@@ -67,50 +67,57 @@ void draw_slow_links(RandomStream& draws, Scenario& scenario) {
 void draw_far_member(RandomStream& draws, Scenario& scenario) {
   const std::uint64_t speed = draws.between(40, 60) * 1000;
   const std::uint64_t value = draws.between(1500, 2500);
-  const std::uint64_t writes = speed * draws.between(15, 50) / 100;
+  const std::uint64_t writes = speed * draws.between(18, 40) / 100;
+  const std::uint64_t keys = speed * draws.between(3, 4) / value;
   scenario.network.bandwidth = Bandwidth::of_bytes(speed);
   scenario.network.delay = up_to_a_tenth_more(ms(draws.between(40, 70)));
   ClusterSpec& cluster = scenario.cluster;
   cluster.nodes = 3;
-  cluster.snapshot_entries = draws.between(5, 15);
+  cluster.snapshot_entries = keys;
   cluster.trailing_entries = draws.below(4);
   cluster.snapshot_chunk_bytes = 512 * draws.between(2, 4);
   if (draws.chance_ppm(300'000)) cluster.log_cache_bytes = 8192;
   scenario.clients.push_back({.count = 4,
-                              .keys = speed * draws.between(2, 4) / value,
+                              .keys = keys,
                               .rate = Rate{writes * 1000 / value},
                               .put = Parts{1'000'000},
                               .value_bytes = value,
                               .delay = DelaySpec{.min = ms(1)}});
-  const Duration comes_at = ms(draws.between(10'000, 20'000));
-  scenario.duration = comes_at + Duration::seconds(30);
+  const std::uint64_t comes_at = 2 * keys - writes * draws.between(500, 2500) / 1000 / value;
+  scenario.duration = ms(comes_at * value * 1000 / writes) + Duration::seconds(35);
   if (draws.chance_ppm(300'000)) {
     cluster.spares = 1;
-    add_step<actions::Members>(scenario, Trigger::kAt, comes_at).nodes = {
+    add_step<actions::Members>(scenario, Trigger::kWhen, {}).nodes = {
         node_number(0), node_number(1), node_number(2), node_number(3)};
-    return;
+  } else {
+    const Selector away = node_number(draws.below(3));
+    add_step<actions::Crash>(scenario, Trigger::kAt, ms(2000)).nodes = {away};
+    add_step<actions::Restart>(scenario, Trigger::kWhen, {}).nodes = {away};
   }
-  const Selector away = node_number(draws.below(3));
-  add_step<actions::Crash>(scenario, Trigger::kAt, ms(2000)).nodes = {away};
-  add_step<actions::Restart>(scenario, Trigger::kAt, comes_at).nodes = {away};
+  scenario.steps.back().when =
+      Condition::parse(fmt::format("leader.commit >= {}", comes_at)).value();
 }
 
-// Ranges and transactions cost more than the processors have. A slice takes up to 40 ms.
+// Ranges and transactions cost more than the processors have. Keys are thousands of times as costly
+// as real ones, so slices and the window of writes shrink too.
 void draw_slow_cpus(RandomStream& draws, Scenario& scenario) {
-  const std::uint64_t slice = draws.between(2, 8);
-  scenario.cluster.store.slice_keys = slice;
-  scenario.cpu = {.per_input = us(draws.between(20, 300)),
+  scenario.cluster.store.slice_keys = 2;
+  for (std::size_t i = 0; i < all_knobs().size(); ++i) {
+    if (std::string_view(all_knobs()[i].key.name) == "forwarded_bytes_max")
+      scenario.cluster.knobs[i] = 4096;
+  }
+  scenario.cpu = {.per_input = us(draws.between(20, 200)),
                   .per_kib = us(draws.between(5, 50)),
-                  .per_key = us(draws.between(15'000, 40'000) / slice)};
-  if (draws.chance_ppm(200'000)) scenario.cluster.nodes = 1;
-  scenario.duration = Duration::seconds(18);
+                  .per_key = us(draws.between(2000, 3200))};
+  scenario.cluster.nodes = draws.chance_ppm(300'000) ? 1U : 3U;
+  scenario.duration = Duration::seconds(13);
   keep_a_lease(draws, scenario);
   add_load(draws, scenario,
-           {.count = draws.between(16, 64),
-            .keys = 200,
-            .rate = Rate{draws.between(60'000, 200'000)},
-            .put = Parts{draws.between(600'000, 950'000)},
-            .timeout = ms(draws.between(500, 5000)),
+           {.count = draws.between(100, 180),
+            .keys = 100,
+            .rate = Rate{draws.between(350'000, 600'000)},
+            .put = Parts{draws.between(800'000, 950'000)},
+            .timeout = ms(draws.between(200, 500)),
             .calls = true});
 }
 
