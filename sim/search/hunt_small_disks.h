@@ -7,7 +7,7 @@
 namespace vesper::sim {
 
 constexpr bool is_seed_of_small_disks(std::uint64_t seed) {
-  return seed % 12 == 11;
+  return seed % 12 == 7;
 }
 
 // Adds sizes, clients and faults to a cluster that has none.
