@@ -31,7 +31,10 @@ void DiskBudget::run_turn(Instant now) {
     measure_at_ = now + kMeasureInterval;
     in_.disk.submit({storage::DiskLane::kBackground, kMeasureTicket, {storage::MeasureVolume()}});
   }
-  if (!in_.intake.is_reloading()) relieve(account());
+  if (!in_.intake.is_reloading()) {
+    relieve(account());
+    replace_large_snapshot();
+  }
   has_waiters_ = false;
 }
 
@@ -136,6 +139,17 @@ void DiskBudget::share_room(const Footprint& log, std::uint64_t taken, Relief re
   const std::uint64_t overdraft = left_of(use_.capacity, use_.snapshots + *overdraft_from_) / 2;
   room_ = left_of(*overdraft_from_ + overdraft, log.filled);
   reserve_ = overdraft / 2;
+}
+
+// After a delete, a member with less room than this node may need the smaller one.
+void DiskBudget::replace_large_snapshot() {
+  const raft::SnapshotId& newest = in_.snapshots.newest();
+  if (newest.bytes <= 2 * use_.next_snapshot + DiskPlan(volume_).segment()) return;
+  if (use_.next_snapshot > use_.snapshot_max || in_.applied == newest.last.index) return;
+  const Index later = newest.last.index.next();
+  in_.snapshots.want(later);
+  in_.snapshots.shorten_trail(later);
+  in_.snapshots.abandon_readers(later);
 }
 
 // A member that receives a snapshot must begin again if it loses that, or the entries after it. So

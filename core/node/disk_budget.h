@@ -66,6 +66,7 @@ class DiskBudget {
   Relief relief_for(const Footprint& log, bool fits) const;
   void share_room(const Footprint& log, std::uint64_t taken, Relief relief);
   void relieve(Relief relief);
+  void replace_large_snapshot();
   bool is_blocked() const {
     return has_waiters_ || in_.snapshots.was_refused() || in_.intake.was_refused();
   }

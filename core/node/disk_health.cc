@@ -14,6 +14,14 @@ Use use_of(const raft::Entry& entry) {
   return entry.kind() == raft::EntryKind::kCommand ? Use::kEntry : Use::kProtocolEntry;
 }
 
+// Clients repeat these with each refused put, and would use up the room of deletes.
+bool adds_lease_or_session(ByteView bytes) {
+  const Result<kv::Command> command = kv::decode_command(bytes);
+  if (const auto* call = std::get_if<kv::DecodedCall>(&command.value()))
+    return std::holds_alternative<kv::Grant>(call->operation.what);
+  return std::holds_alternative<kv::RegisterCommand>(command.value());
+}
+
 }  // namespace
 
 void DiskHealth::run_turn(Instant now) {
@@ -43,7 +51,8 @@ std::optional<Answer> DiskHealth::admit(const Proposal& proposal) {
   const std::size_t bytes = proposal.command.size();
   const std::size_t uncommitted = std::get<raft::Leader>(in_.raft.role()).uncommitted_bytes;
   DiskBudget::Room room = kNone;
-  if (!proposal.has_put) {
+  const bool is_full = in_.budget.is_full() || in_.limits.put == 0;
+  if (!proposal.has_put && !(is_full && adds_lease_or_session(proposal.command))) {
     room = in_.budget.claim(DiskBudget::Need::kOther, bytes);
   } else if (bytes <= in_.limits.put && !in_.budget.lacks_room_for_keys()) {
     const bool waits = uncommitted > 0 && uncommitted + bytes > in_.limits.uncommitted;
@@ -87,7 +96,7 @@ bool DiskHealth::takes(const raft::Entry& entry) {
   if (use_of(entry) == Use::kEntry &&
       in_.budget.claim(DiskBudget::Need::kOther, bytes) != DiskBudget::Room::kNow) {
     // The leader sends entries, so a part of an earlier leader's snapshot only takes room.
-    if (in_.snapshots.was_refused()) in_.intake.give_up(Index(UINT64_MAX));
+    if (in_.snapshots.was_refused()) in_.intake.abandon(in_.raft);
     return false;
   }
   if (in_.wal.is_limited()) in_.wal.promise(bytes);

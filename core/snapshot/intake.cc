@@ -120,6 +120,12 @@ void SnapshotIntake::give_up(Index reached) {
   was_refused_ = false;
 }
 
+void SnapshotIntake::abandon(raft::Raft& raft) {
+  if (!incoming_) return;
+  raft.chunk_refused(incoming_->id);
+  give_up(incoming_->id.last.index);
+}
+
 SnapshotIntake::Whole SnapshotIntake::take_whole() {
   VESPER_CHECK(has_whole());
   Incoming& incoming = complete_.front().incoming;

@@ -36,6 +36,8 @@ class SnapshotIntake {
 
   // The log has reached this index by itself: forgets an unfinished snapshot up to there.
   void give_up(Index reached);
+  // Forgets any unfinished snapshot, because its room is needed.
+  void abandon(raft::Raft& raft);
 
   // A complete snapshot, durable and loaded.
   struct Whole {

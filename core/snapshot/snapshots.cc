@@ -14,6 +14,20 @@ std::uint64_t keys_and_history(const kv::StateMachine& machine) {
   return machine.store().memory() + machine.store().keys().history_memory();
 }
 
+// At most `most`. A follower that is only a little behind must not need a snapshot.
+Index held_by_live_members(const raft::Raft& raft, Index most) {
+  const auto* leader = std::get_if<raft::Leader>(&raft.role());
+  if (leader == nullptr) return most;
+  Instant latest;
+  for (const raft::Progress& each : leader->progress) latest = std::max(latest, each.heard_at);
+  for (const raft::Progress& each : leader->progress) {
+    if (each.member() != raft.id() && each.match() > raft.log().base().index &&
+        latest - each.heard_at < raft.config().election_timeout_min)
+      most = std::min(most, each.match());
+  }
+  return most;
+}
+
 }  // namespace
 
 // --- Start ---
@@ -88,7 +102,7 @@ void Snapshots::on_applied(const raft::Entry& entry, const raft::Raft& raft,
   applied_ = entry.position();
   if (has_shrunk(machine)) {
     want(entry.index());
-    shorten_trail(entry.index());
+    shorten_trail(held_by_live_members(raft, entry.index()));
   }
   is_postponed_ = due && !machine.can_capture();
   if (due && !is_postponed_)
@@ -281,12 +295,14 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
   // Raft may not know the newest snapshot yet; its entries are durable, as compact requires.
   if (!trail_) {
     trail_ = trail_of(newest().last.index, log);
+    peak_memory_ = std::max(peak_memory_, keys_and_history(machine));  // it may be a leader's
+  }
+  if (raft.needed_after(Index(0)) < newest().last.index) {
     const auto is_sent = [&](const File& file) { return raft.sends_snapshot(file.id); };
     std::uint64_t kept = newest().bytes + limits::kSendingLogFactor * options_.bytes;
     // A member that lags so far after its snapshot is better off with another one.
     if (std::ranges::none_of(files_, is_sent)) kept = std::min(kept, 8 * newest().bytes);
     sending_floor_ = log.reach_back(newest().last.index, kept);
-    peak_memory_ = std::max(peak_memory_, keys_and_history(machine));  // it may be a leader's
   }
   const Index step = raft.log().evicted().plus(options_.slice);
   raft.compact(newest(), std::min(cut(raft), step));

@@ -7,6 +7,8 @@
 #include "core/store/command.h"
 #include "sim/world/world.h"
 
+#include "core/node/disk_use.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -222,6 +224,8 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
   if (reached >= race.goal) {
     if (race.needs_snapshot) marks_.hit("member caught up over a slow link");
     race = begin_race(world, member);
+  } else if (reached > race.from && world.node(member).disk_use().early_snapshots > 0) {
+    race = begin_race(world, member);  // its disk sets the pace: entries wait for its snapshots
   } else if (now > race.due) {
     violations_.report("catch-up",
                        fmt::format("{} has reached entry {} after {} ms, but half of its link's "

@@ -21,8 +21,8 @@ class DiskInvariants final : public NodeInvariants {
   }
 
   void on_sample(const node::NodeView& view) override {
-    if (!facts_.disk.size() || !facts_.disk.is_idle()) return;
     const node::DiskUse use = facts_.node.disk_use();
+    if (use.capacity == 0 || !facts_.disk.size() || !facts_.disk.is_idle()) return;
     std::vector<storage::FileInfo> files = facts_.disk.files();
     const std::uint64_t capacity = *facts_.disk.size() - facts_.disk.used() + data_bytes(files);
     measuring_.check({!facts_.disk.has_limit() && use.capacity != capacity});

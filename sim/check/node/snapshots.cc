@@ -110,7 +110,9 @@ class SnapshotInvariants final : public NodeInvariants {
   }
 
   void on_turn_end() override {
-    if (facts_.is_short_of_disk(facts_.node.disk_use().store.uncommitted))
+    if (const node::DiskUse use = facts_.node.disk_use();
+        facts_.is_short_of_disk(use.store.uncommitted) ||
+        (facts_.disk.size() && use.snapshots > 2 * use.next_snapshot))
       may_shed_ = facts_.raft.commit();
     if (std::exchange(restored_, facts_.restored) == facts_.restored) return;
     newest_ = newest_in(facts_.node.view());
