@@ -43,7 +43,7 @@ class SnapshotHandler final : public Handler {
       count_request(false);
       if (is_read(answer)) return open({});
       // It cannot store the entries that it lacks.
-      if (is_any_of<node::Rejected>(answer) && view().log_full) return open({.is_local = true});
+      if (is_any_of<node::Rejected>(answer) && view().disk_full) return open({.is_local = true});
       is_any_of<node::Rejected>(answer) && !view().leader ? await_leader() : fail(answer);
     });
   }

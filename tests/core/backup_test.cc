@@ -162,6 +162,18 @@ TEST_CASE("with little memory, a third backup can only replace one that has stal
   CHECK(!member.read(stalled));
 }
 
+TEST_CASE("a backup is rejected if the node has no state to capture in time") {
+  Member member;
+  member.backups.take(RequestId(1), OpenBackup());
+  member.backups.expire_requests(member.time);
+  REQUIRE(member.backups.await_state());
+
+  member.backups.expire_requests(member.backups.next_deadline());
+
+  REQUIRE(member.backups.empty());
+  CHECK(is_any_of<Rejected>(member.answers.list.back().second));
+}
+
 TEST_CASE("two clients read by offset, and each may ask again for its last part") {
   Member member;
   member.fill(100);

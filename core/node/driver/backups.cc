@@ -10,7 +10,8 @@ namespace vesper::node {
 
 void Backups::take(RequestId id, const OpenBackup& request) {
   if (!make_room()) return in_.answers.add(id, Overloaded());
-  open_.push_back({.id = id, .form = request.form});
+  open_.push_back(
+      {.id = id, .form = request.form, .deadline = in_.clock.now() + in_.options.call_timeout});
 }
 
 void Backups::offer() {
@@ -46,7 +47,7 @@ bool Backups::make_room() {
 }
 
 bool Backups::await_state() const {
-  return std::ranges::any_of(open_, [](const Open& each) { return !each.opened && !each.backup; });
+  return std::ranges::any_of(open_, &Open::awaits_state);
 }
 
 bool Backups::serve() {
@@ -165,15 +166,26 @@ void Backups::take(RequestId id, const CloseBackup& request) {
   in_.answers.add(id, Cancelled());
 }
 
-void Backups::on_restored() {
+void Backups::release_store() {
   open_.remove_if([](const Open& each) { return each.opened.has_value(); });
   for (Open& each : open_) each.backup.reset();
 }
 
-void Backups::end_requests() {
-  for (const Open& each : std::exchange(open_, {})) {
-    if (each.id && !each.opened) in_.answers.add(*each.id, Rejected());
+void Backups::expire_requests(Instant now) {
+  if (open_.empty()) return;
+  open_.remove_if([&](const Open& each) {
+    const bool ends = each.id && each.awaits_state() && now >= each.deadline;
+    if (ends) in_.answers.add(*each.id, Rejected());
+    return ends;
+  });
+}
+
+Instant Backups::next_deadline() const {
+  Instant first = Instant::never();
+  for (const Open& each : open_) {
+    if (each.awaits_state()) first = std::min(first, each.deadline);
   }
+  return first;
 }
 
 }  // namespace vesper::node

@@ -48,9 +48,11 @@ class Backups {
   bool follow(const kv::Work& work);
   // As in BackupImage.
   std::optional<kv::Revision> oldest_revision() const;
-  // A snapshot replaces the store. Those that are being read end.
-  void on_restored();
-  void end_requests();
+  // A snapshot replaces the store, or the node stops. Those that are being read end.
+  void release_store();
+  // Rejects those that have waited for the state as long as a Call may.
+  void expire_requests(Instant now);
+  Instant next_deadline() const;
 
   // Of the records that only backups keep alive.
   std::uint64_t kept_memory() const;
@@ -65,13 +67,15 @@ class Backups {
   struct Open {
     std::optional<RequestId> id;  // none: it is offered
     OpenBackup::Form form = OpenBackup::Form::kByOffset;
-    std::optional<BackupImage> backup;   // from the capture to the last part
-    std::optional<BackupOpened> opened;  // when it can be read
+    std::optional<BackupImage> backup;    // from the capture to the last part
+    std::optional<BackupOpened> opened;   // when it can be read
+    Instant deadline = Instant::never();  // for the capture
     Instant read_at;
     // For ReadSnapshot.
     std::uint64_t offset = 0;
     SharedBytes last_part;  // its reply may get lost
 
+    bool awaits_state() const { return !opened && !backup; }
     bool is_done() const { return opened && !backup; }
     std::uint64_t kept_memory() const { return backup ? backup->kept_memory() : 0; }
   };

@@ -308,7 +308,7 @@ bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
 
 void StoreDriver::follow(Replication::StoreChange change) {
   if (change == Replication::StoreChange::kNone) return;
-  backups_.on_restored();
+  backups_.release_store();
   reads_.on_restored();
   if (change == Replication::StoreChange::kFreed) return;
   unapplied_.clear();
@@ -371,19 +371,21 @@ bool StoreDriver::free(kv::Work& work) {
 void StoreDriver::expire(Instant now) {
   writes_.expire(now);
   reads_.expire(now);
+  backups_.expire_requests(now);
   keep_alives_.expire(now);
 }
 
 void StoreDriver::end_requests() {
+  backups_.release_store();
   expire(Instant::never());
   watches_.reject_polls();
-  backups_.end_requests();
 }
 
 Instant StoreDriver::next_deadline() const {
   if (raft_.has_more_committed() && room_to_apply() > 0) return node_.now();
   return std::min({writes_.next_deadline(), forwards_.next_deadline(), reads_.next_deadline(),
-                   keep_alives_.next_deadline(), watches_.next_deadline(), next_slice_});
+                   keep_alives_.next_deadline(), watches_.next_deadline(), backups_.next_deadline(),
+                   next_slice_});
 }
 
 // Entries that are also in the log's cache count twice.

@@ -62,7 +62,8 @@ class AnswerInvariants final : public NodeInvariants {
     const node::StoreOptions& store = facts_.config.store;
     if (is_any_of<node::Poll>(asked.request) && store.progress_interval != Duration())
       return std::min(store.call_timeout, store.progress_interval);
-    const bool is_call = is_any_of<node::Call, node::KeepAlive, node::Poll>(asked.request);
+    const bool is_call =
+        is_any_of<node::Call, node::KeepAlive, node::Poll, node::OpenBackup>(asked.request);
     return is_call ? store.call_timeout : facts_.config.request_timeout;
   }
 
@@ -160,8 +161,8 @@ class AnswerInvariants final : public NodeInvariants {
       // A call may wait for as long as the writes before it move.
       const Instant since =
           each.access == kv::Access::kWrite ? std::max(each.at, written_at_) : each.at;
-      // The leader's heartbeats wake it for a change that it has not begun. Opening a backup has
-      // no timeout.
+      // The leader's heartbeats wake it for a change that it has not begun. A backup may list its
+      // keys for longer.
       if (next > since + timeout_of(each) &&
           !is_any_of<node::ChangeMembers, node::OpenBackup>(each.request))
         facts_.report("wakeup", "would sleep through the timeout of a request",

@@ -147,7 +147,7 @@ class SnapshotJudge final : public Judge {
     const bool reads = std::ranges::any_of(member_.waiting, [](const auto& each) {
       return is_any_of<node::ReadBackup>(each.second.request);
     });
-    was_full_ |= facts_.world.view(member_.id).log_full;
+    was_full_ |= facts_.world.view(member_.id).disk_full;
     if (reads || !file_) busy_at_ = member_.uptime;
     if (waited(busy_at_) > Duration::seconds(3)) report("call-hangs", "gets no further part");
   }
