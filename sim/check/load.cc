@@ -60,7 +60,7 @@ void LoadChecker::excuse(Instant at) {
   renewals_.clear();
   kept_.clear();
   races_.clear();
-  installed_.clear();
+  pieces_.clear();
 }
 
 // A leader needs up to two timeouts to notice that a fault has taken its quorum.
@@ -238,13 +238,19 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
 
 // Within its budget, the leader must keep the log from a member's snapshot up to its own newest,
 // unless that is far more than another snapshot.
-void LoadChecker::on_restored(Instant at, const node::NodeView& view, LogPosition last,
-                              std::uint64_t /*state_hash*/) {
-  const auto race = races_.find(view.id);
-  if (race == races_.end() || last.index < race->second.from) return;  // sent before a fault
-  const Installed before = std::exchange(installed_[view.id], {last.index, newest_snapshot_});
-  if (last.index <= before.snapshot || last.index > before.newest) return;
-  const std::uint64_t needed = between(before.snapshot, newest_snapshot_).framed_bytes();
+void LoadChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
+  // Right after a fault, the leader may still take the member for silent.
+  if (ready.chunks_received.empty() || !races_.contains(view.id) ||
+      at - excused_at_ < config_.node.raft.election_timeout_min)
+    return;
+  const LogPosition last = ready.chunks_received.back().snapshot.last;
+  const Piece before = pieces_[view.id];
+  if (last.index < std::max(before.snapshot, races_[view.id].from)) return;  // it was delayed
+  pieces_[view.id] = {last.index, newest_snapshot_};
+  const bool is_abandoned = view.commit < before.snapshot;
+  if (last.index == before.snapshot || (!is_abandoned && last.index > before.newest)) return;
+  const std::uint64_t needed =
+      between(before.snapshot, std::max(last.index, newest_snapshot_)).framed_bytes();
   const bool has_size = own_or(config_.disks, reign_->leader, config_.disk).size.value() != Size();
   if (has_size ||
       needed > std::min<std::uint64_t>(config_.node.snapshots.bytes, 2 * snapshot_bytes_))

@@ -40,8 +40,7 @@ class LoadChecker final : public Checker {
                            const node::Answer& answer) override;
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                   const node::Applied& applied) override;
-  void on_restored(Instant at, const node::NodeView& view, LogPosition last,
-                   std::uint64_t state_hash) override;
+  void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override;
   void on_busy(Instant /*at*/, NodeId node, Duration lasts) override {
     busy_[node] = busy_[node] + lasts;
   }
@@ -75,7 +74,8 @@ class LoadChecker final : public Checker {
     Instant due = Instant::never();
   };
 
-  struct Installed {
+  // The last piece that a member has received.
+  struct Piece {
     Index snapshot;
     Index newest;  // the leader's at that time
   };
@@ -103,7 +103,7 @@ class LoadChecker final : public Checker {
   std::vector<std::uint64_t> bytes_up_to_{0};  // by index, of all payloads
   std::map<NodeId, Duration> busy_;
   std::map<NodeId, Race> races_;
-  std::map<NodeId, Installed> installed_;
+  std::map<NodeId, Piece> pieces_;
 };
 
 }  // namespace vesper::sim
