@@ -10,7 +10,7 @@ constexpr std::uint64_t kSamplesBeforeQuestion = 4;
 constexpr std::uint64_t kSamplesBetweenQuestions = 8;
 constexpr int kPingsOfTrial = 3;
 // Both are multiples of the limit.
-constexpr std::int64_t kLongestDrain = 10;
+constexpr std::int64_t kLongestDrain = 16;
 constexpr std::int64_t kBetweenDrains = 32;
 // A drain does not stop what followers forward. More than this in each sample may fill a link.
 constexpr std::size_t kLightForwarding = std::size_t{64} * 1024;
@@ -57,27 +57,23 @@ void LinkHealth::run_turn(Instant now) {
   Sample& sample = leading_->sample;
   // A late turn says nothing about the links.
   const Duration gap = now - std::exchange(leading_->last_turn, now);
-  sample.due = sample.due + std::max(gap - raft.config().heartbeat_interval, Duration());
+  const Duration lateness = std::max(gap - raft.config().heartbeat_interval, Duration());
+  sample.due = sample.due + lateness;
+  if (is_draining(now)) drain(now, lateness);
   if (now < sample.due) return;
   if (raft.is_confirmed_by(raft.configuration(), sample.round)) {
     leading_->slowness = {};
   } else if (in_.machine.version() >= kVersion4) {
     on_late_sample(now);
   }
-  sample = {std::get<raft::Leader>(raft.role()).last_round, now + limit_, {}};
-  if (is_draining(now) && is_unloaded(now)) sample.unloaded_at = raft.log().last_index();
+  sample = {std::get<raft::Leader>(raft.role()).last_round, now + limit_};
 }
 
 void LinkHealth::on_late_sample(Instant now) {
   Slowness& slow = leading_->slowness;
   slow.forwarded_bytes -= std::min(slow.forwarded_bytes, kLightForwarding);
   const bool may_ask = ++slow.samples % kSamplesBetweenQuestions == kSamplesBeforeQuestion;
-  if (is_draining(now)) {
-    if (leading_->sample.unloaded_at != in_.raft.log().last_index() || !is_unloaded(now)) return;
-    const NodeId successor = std::exchange(slow.drain, std::nullopt)->successor;
-    if (in_.raft.transfer(now, successor).ok())
-      in_.reporter.emit(HandsOver{successor, "this node's links are slow"});
-  } else if (may_ask && now >= leading_->rests_until && slow.forwarded_bytes == 0) {
+  if (may_ask && now >= leading_->rests_until && slow.forwarded_bytes == 0) {
     slow.question = probe_id(now);
     tell_voters({LinkProbe::Step::kAsk, *slow.question, limit_ * 2 / 3});
   }
@@ -91,10 +87,45 @@ void LinkHealth::on_offer(NodeId from, std::uint64_t question, Instant now) {
   leading_->rests_until = now + limit_ * kBetweenDrains;
 }
 
-void LinkHealth::on_forward(const Forward& forward) {
+// Times heartbeats on empty links. They may have queued up beside the data, and that queue outlasts
+// it. So a round trip counts only if it is no shorter than the one before.
+void LinkHealth::drain(Instant now, Duration lateness) {
+  raft::Raft& raft = in_.raft;
+  Drain& own = *leading_->slowness.drain;
+  const Round newest = std::get<raft::Leader>(raft.role()).last_round;
+  const bool is_just_sent = std::exchange(own.newest, newest) != newest;
+  if (!is_unloaded(now)) return own.timed.reset();
+  if (!own.timed && is_just_sent) own.timed = Sample{newest, now + limit_};
+  if (!own.timed) return;
+  own.timed->due = own.timed->due + lateness;
+  if (!raft.is_confirmed_by(raft.configuration(), own.timed->round)) return;
+  const Duration excess = now - std::exchange(own.timed, std::nullopt)->due;
+  const std::optional<Duration> before = std::exchange(own.excess, excess);
+  const bool is_slow = excess > Duration();
+  if (is_slow && (!before || excess < *before - limit_ / 100)) return;
+  if (is_slow && raft.transfer(now, own.successor).ok())
+    in_.reporter.emit(HandsOver{own.successor, "this node's links are slow"});
+  leading_->slowness.drain.reset();
+}
+
+void LinkHealth::on_traffic(const FrameBody& body) {
   if (!leading_) return;
-  std::size_t& bytes = leading_->slowness.forwarded_bytes;
-  bytes = std::min(bytes + forward.command.size(), 32 * kLightForwarding);
+  Slowness& slow = leading_->slowness;
+  if (const auto* forward = std::get_if<Forward>(&body)) {
+    slow.forwarded_bytes =
+        std::min(slow.forwarded_bytes + forward->command.size(), 32 * kLightForwarding);
+  }
+  // Requests without entries may still be queued when all entries have arrived.
+  const auto* message = std::get_if<raft::Message>(&body);
+  if (slow.drain && message && std::holds_alternative<raft::AppendReply>(message->body))
+    slow.drain->timed.reset();
+}
+
+// Keep-alives wait for a checkpoint that only removes deadlines.
+bool LinkHealth::holds_back(ByteView command, Instant now) const {
+  if (!is_draining(now)) return false;
+  const auto checkpoint = kv::decode_lease_checkpoint(command);
+  return !checkpoint || checkpoint->clock != Duration();
 }
 
 bool LinkHealth::is_draining(Instant now) const {
@@ -107,7 +138,8 @@ bool LinkHealth::is_unloaded(Instant now) const {
     return each.member() != raft.id() && each.counts() && now - each.heard_at < limit_ &&
            each.match() < raft.log().last_index();
   };
-  return leading_->slowness.forwarded_bytes == 0 && raft.commit() == raft.log().last_index() &&
+  return leading_->slowness.forwarded_bytes <= kLightForwarding &&
+         raft.commit() == raft.log().last_index() &&
          std::ranges::none_of(std::get<raft::Leader>(raft.role()).progress, receives);
 }
 

@@ -6,7 +6,7 @@
 // 2. After several late ones, it asks the voters. Each pings the others, and offers to take over if
 //    a quorum answers much faster. If all links are slow, or a quorum is busy, nobody offers.
 // 3. The delay may come from the leader's own data, and would then follow the leadership. So it
-//    holds writes back until its links are empty, and hands over only if one more sample is late.
+//    holds writes back until its links are empty, and hands over only if the delay stays.
 #pragma once
 
 #include <optional>
@@ -29,21 +29,24 @@ class LinkHealth {
   explicit LinkHealth(const Inputs& inputs);
 
   void on_probe(NodeId from, const LinkProbe& probe, Instant now);
-  void on_forward(const Forward& forward);
+  // Any frame that arrives.
+  void on_traffic(const FrameBody& body);
   // A leader's heartbeats cause enough turns.
   void run_turn(Instant now);
-  // The leader must append no command.
-  bool is_draining(Instant now) const;
+  // The leader must not append it now.
+  bool holds_back(ByteView command, Instant now) const;
 
  private:
   struct Sample {
     Round round;
     Instant due;
-    std::optional<Index> unloaded_at;  // the last entry, if it began on drained links
   };
   struct Drain {
     NodeId successor;
     Instant ends;
+    Round newest;  // at the last turn
+    std::optional<Sample> timed;
+    std::optional<Duration> excess;  // of the last timed round trip over the limit
   };
   // Since the last timely sample.
   struct Slowness {
@@ -71,9 +74,11 @@ class LinkHealth {
   bool leads() const {
     return leading_ && leading_->term == in_.raft.term() && in_.raft.is_leader();
   }
+  bool is_draining(Instant now) const;
   bool is_unloaded(Instant now) const;
   void on_late_sample(Instant now);
   void on_offer(NodeId from, std::uint64_t question, Instant now);
+  void drain(Instant now, Duration lateness);
   void ping(Instant now);
   void on_pong(NodeId from, std::uint64_t id, Instant now);
   void tell_voters(const LinkProbe& probe);

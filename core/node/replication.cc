@@ -103,7 +103,7 @@ void Replication::begin(std::vector<std::string> notes, bool is_doubt_new) {
 
 bool Replication::admits(const Frame& frame) {
   const bool is_ours = frame.cluster == frame_cluster();
-  if (const auto* forward = std::get_if<Forward>(&frame.body)) link_health_.on_forward(*forward);
+  link_health_.on_traffic(frame.body);
   if (const auto* hello = std::get_if<Hello>(&frame.body)) {
     members_.on_hello(frame, *hello);
   } else if (const auto* publish = std::get_if<Publish>(&frame.body)) {
@@ -226,7 +226,7 @@ void Replication::decide(Instant now) {
 }
 
 std::optional<Answer> Replication::append(Proposal proposal, Instant now) {
-  if (link_health_.is_draining(now)) return Rejected();  // as during a transfer
+  if (link_health_.holds_back(proposal.command, now)) return Rejected();  // as during a transfer
   if (auto refusal = upgrade_.append_raise(now)) return refusal;
   if (auto refusal = disk_health_.admit(proposal)) return refusal;
   return appender_.append(proposal, now);

@@ -31,7 +31,7 @@ class LeaderTroubles : public StepChain {
     constexpr std::int64_t kSteps = 6;
     for (std::int64_t step = 1; step <= kSteps; ++step)
       set(timeout / 4, {.min = slowest * step / kSteps});
-    set(timeout * 12, scenario_.network.delay);
+    set(timeout * 15, scenario_.network.delay);
   }
 };
 

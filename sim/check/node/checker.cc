@@ -92,7 +92,7 @@ class NodeDispatcher final : public NodeChecker {
     if (is_sent && frame.cluster != life->cluster) return;  // the simulator has made it up
     const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
     if (probe && !is_sent && probe->step == node::LinkProbe::Step::kOffer)
-      life->drains_until = life->now() + life->slow_round_trip() * 10;
+      life->drains_until = life->now() + life->slow_round_trip() * 16;
     for (const auto& each : life->invariants)
       is_sent ? each->on_sent(frame) : each->on_received(frame);
   }

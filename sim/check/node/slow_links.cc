@@ -68,7 +68,8 @@ class SlowLinkInvariants final : public NodeInvariants {
     const auto* handover = std::get_if<node::HandsOver>(&event.body);
     if (handover == nullptr || !is_for_slow_links(*handover)) return;
     facts_.marks.hit("slow leader handed over");
-    facts_.require(offers_.contains(handover->to) && delay() >= limit_, "handover",
+    const bool is_slow = !rounds_.empty() && facts_.now() - rounds_.front().second >= limit_;
+    facts_.require(offers_.contains(handover->to) && is_slow, "handover",
                    "hands over, although it does not know that n{} has faster links",
                    handover->to.value());
     facts_.require(facts_.now() - loaded_at_ >= limit_, "handover",
