@@ -120,9 +120,13 @@ bool MemoryBudget::must_pause(ByteView command) const {
               : std::holds_alternative<kv::PutCommand>(decoded.value());
 }
 
-void MemoryBudget::note_shortage(Instant now) {
+void MemoryBudget::note_shortage(Instant now, Index applied) {
   if (shortage_ == Shortage::kNone) short_since_ = now;
   shortage_ = now - short_since_ < kBlockingTime ? Shortage::kBrief : Shortage::kLasting;
+  // No lease is renewed until a new leader has applied its log, so it pauses for no reader.
+  const auto* leader = std::get_if<raft::Leader>(&in_.raft.role());
+  if (leader && applied < leader->first_of_term && excess() > MemoryPlan(usable()).buffers())
+    shortage_ = Shortage::kLasting;
   if (unfreed() == 0 || excess() == 0) shortage_ = Shortage::kNone;
 }
 

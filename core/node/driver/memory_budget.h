@@ -51,7 +51,7 @@ class MemoryBudget {
   // until the snapshot or the reader that keeps them has moved on.
   bool must_pause(ByteView command) const;
   // Call it in each turn, after freeing.
-  void note_shortage(Instant now);
+  void note_shortage(Instant now, Index applied);
   Shortage shortage() const { return shortage_; }
   // How far the store may free, if no reader needs more than `kept`.
   kv::Revision freeing_limit(kv::Revision kept) const;

@@ -355,7 +355,7 @@ StoreDriver::Urgency StoreDriver::free_history(Instant now) {
                                            : watches_.release_history(now);
   kv::Work work(is_tight ? 2 * options_.slice_keys : options_.slice_keys / 16 + 1);
   const bool has_garbage = free(work);
-  budget_.note_shortage(now);
+  budget_.note_shortage(now, applied_);
   if (is_tight && has_garbage) return Urgency::kAtOnce;
   return has_garbage ? Urgency::kLeisure : Urgency::kNone;
 }
