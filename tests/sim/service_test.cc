@@ -126,7 +126,7 @@ TEST_CASE_FIXTURE(Single, "wrong replies, repeated writes and silence break rule
     rule = "at-most-once";
   }
   SUBCASE("an event that never was") {
-    rules->on_watched({{"k", {}}}, 1, {{kv::Record::tombstone("k", 2), {}}}, 1000, 0);
+    rules->on_watched({{"k", {}}}, 1, {{{kv::Record::tombstone("k", 2)}, {}}}, 1000, 0);
     rule = "watch-resume";
   }
   SUBCASE("no reply") {

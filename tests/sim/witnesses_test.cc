@@ -89,7 +89,7 @@ TEST_CASE_FIXTURE(Observed,
   call(bob, service::Execute({kv::Put{"k", "missed"}}));
   call(bob, service::Execute({kv::Delete{{"k", {}}}}));
 
-  rules->on_watched({{"k", {}}}, 1, {{kv::Record::tombstone("k", 3), {}}}, stream, 5);
+  rules->on_watched({{"k", {}}}, 1, {{{kv::Record::tombstone("k", 3)}, {}}}, stream, 5);
 
   CHECK(named_by(violations.first()) == Lines{"ann: watch 'k' from now", "bob: put 'k' 'missed'"});
 }
