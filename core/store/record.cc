@@ -79,20 +79,6 @@ Result<Record> Record::decode(ByteView bytes) {
   return Error{ErrorCode::kInvalid, "a record with invalid numbers"};
 }
 
-std::optional<Record::Outline> Record::outline(ByteView bytes) {
-  ByteReader in(bytes);
-  Outline found{.revision = static_cast<Revision>(in.u64())};
-  const std::uint32_t key = in.u32();
-  const std::uint32_t value = in.u32();
-  found.form = static_cast<Form>(in.u8());
-  const std::uint8_t count = in.u8();
-  found.key = as_text(in.bytes(key));
-  in.bytes(value);
-  in.bytes(count);
-  found.bytes = in.offset();
-  return in.ok() ? std::optional(found) : std::nullopt;
-}
-
 KeyValue Record::fields() const {
   KeyValue all{.key = key(), .value = value(), .form = form(), .revision = revision()};
   read_numbers(encoded().last(number_bytes()), all);

@@ -64,14 +64,6 @@ class Record {
   static Weight weight_of_tombstone(std::string_view key, Revision revision);
   // The record at the start of `bytes`; none if it is not complete yet. Errors: kInvalid.
   static Result<Record> decode(ByteView bytes);
-  // The same without a copy or a check.
-  struct Outline {
-    Revision revision = 0;
-    std::string_view key;
-    Form form = Form::kText;
-    std::size_t bytes = 0;  // of its encoding
-  };
-  static std::optional<Outline> outline(ByteView bytes);
 
   explicit operator bool() const { return !bytes_.empty(); }
   Revision revision() const { return static_cast<Revision>(load_little<std::uint64_t>(head())); }

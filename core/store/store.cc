@@ -199,6 +199,13 @@ std::vector<std::byte> Store::encode_lease_clock() const {
   return bytes;
 }
 
+std::uint64_t Store::capture_bytes() const {
+  const std::uint64_t clock =
+      lease_clock_ == Duration() ? 0 : sizeof(kLeaseClockMark) + sizeof(std::uint64_t);
+  return keys_.capture_bytes() + leases_.capture_bytes() + clock + alarms_.encode().size() +
+         users_.encoded().size();
+}
+
 void Store::begin_capture() {
   keys_.begin_capture();
   leases_.begin_capture();

@@ -113,10 +113,7 @@ class Store {
     return keys_.state_hash() + 3 * leases_.state_hash() + users_.state_hash() +
            alarms_.state_hash() + 5 * static_cast<std::uint64_t>(lease_clock_.nanoseconds());
   }
-  std::uint64_t capture_bytes() const {
-    return keys_.capture_bytes() + leases_.capture_bytes() + encode_lease_clock().size() +
-           alarms_.encode().size() + users_.encoded().size();
-  }
+  std::uint64_t capture_bytes() const;
   void begin_capture();
   bool capture_next(std::size_t bytes, std::vector<std::byte>& out);
   void end_capture();
