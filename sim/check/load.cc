@@ -4,10 +4,9 @@
 
 #include <algorithm>
 
+#include "core/node/disk_use.h"
 #include "core/store/command.h"
 #include "sim/world/world.h"
-
-#include "core/node/disk_use.h"
 
 namespace vesper::sim {
 
@@ -111,7 +110,9 @@ void LoadChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   // Among equal machines, no other leader would do better.
   const bool are_equal = config_.links.empty() && config_.disks.empty() && config_.cpus.empty();
   const auto* handover = std::get_if<node::HandsOver>(&event.body);
-  if ((handover != nullptr && (handover->why == nullptr || !are_equal)) ||
+  // A write that a fault has delayed counts as hung after four timeouts.
+  const bool follows_fault = at - excused_at_ <= config_.node.raft.election_timeout_max * 5;
+  if ((handover != nullptr && (handover->why == nullptr || !are_equal || follows_fault)) ||
       (std::holds_alternative<node::MembersInForce>(event.body) &&
        event.view.role == node::Role::kLeader) ||
       std::holds_alternative<node::DiskIsFull>(event.body))
@@ -221,11 +222,13 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
     race.due = now + config_.node.raft.election_timeout_max + capacity.round_trip() * 4;
   }
   const Index reached = world.node(member).raft()->commit();
+  const auto lacks_space = [&](NodeId id) { return world.node(id).disk_use().early_snapshots > 0; };
   if (reached >= race.goal) {
     if (race.needs_snapshot) marks_.hit("member caught up over a slow link");
     race = begin_race(world, member);
-  } else if (reached > race.from && world.node(member).disk_use().early_snapshots > 0) {
-    race = begin_race(world, member);  // its disk sets the pace: entries wait for its snapshots
+  } else if (reached > race.from && (lacks_space(member) || lacks_space(leader))) {
+    // Entries wait for the member's snapshots, or the leader cannot keep them.
+    race = begin_race(world, member);
   } else if (now > race.due) {
     violations_.report("catch-up",
                        fmt::format("{} has reached entry {} after {} ms, but half of its link's "

@@ -35,11 +35,12 @@ class UnsentLists {
     on_change();
   }
   // While the share is full, the node knows it, and no stalled list stays.
-  void check_after_run(node::MemoryPressure reported) const {
+  void check_after_run(node::MemoryPressure reported) {
     constexpr Duration kDelay = Duration::milliseconds(10);
     VESPER_CHECK(reported.has_unread_replies == service_.results().is_full());
     VESPER_CHECK(reported.pinned == 0 || !lists_.empty());
-    if (!reported.has_unread_replies && reported.pinned == 0) return;
+    if (!reported.has_unread_replies && reported.pinned == 0) had_room_at_ = clock_.now();
+    if (clock_.now() < had_room_at_ + kDelay) return;
     for (const auto& [id, list] : lists_)
       VESPER_CHECK(!list.outcome || clock_.now() < list.read_at + node::kStallTime + kDelay);
   }
@@ -91,6 +92,7 @@ class UnsentLists {
   const node::Clock& clock_;
   const std::uint64_t share_;
   Sizes held_;  // at the last change
+  Instant had_room_at_;
   std::map<RequestId, List> lists_;
 };
 

@@ -51,6 +51,12 @@ TEST_CASE("the checkers of causes accept rare correct runs") {
   CHECK_MESSAGE(run_seed(192879413043).passed, "a wrong password is that of another user");
   CHECK_MESSAGE(run_seed(20309).passed, "a frame arrives before the log is replayed");
   CHECK_MESSAGE(run_seed(19081158500).passed, "a password changes in the last turn of a login");
+  CHECK_MESSAGE(run_seed(621).passed, "the store peaks between two entries");
+  CHECK_MESSAGE(run_seed(961).passed, "a new list fills the share beside a stalled one");
+  CHECK_MESSAGE(run_seed(1708).passed, "a disk hangs for longer than its fault");
+  CHECK_MESSAGE(run_seed(2261).passed, "a token is newer than a local snapshot");
+  CHECK_MESSAGE(run_seed(3010).passed, "a leader crashes while it sends a raise");
+  CHECK_MESSAGE(run_seed(5551).passed, "a leader has no space for the log after its snapshot");
 }
 
 TEST_CASE("a drawn scenario has no ranges, and is the same after it is written and read back") {
@@ -113,13 +119,13 @@ TEST_CASE("seeds pass, with a minute, ten faults and 500 operations on average")
 }
 
 TEST_CASE("a failing seed's file fails in the same way at the same event") {
-  Scenario scenario = hunt_scenario(7);
+  Scenario scenario = hunt_scenario(8);
   scenario.expectations.push_back({.kind = Expectation::Kind::kNever,
                                    .within = {},
                                    .that = Condition::parse("operations >= 300").value(),
                                    .after = {},
                                    .until = {}});
-  const RunResult first = run_scenario(scenario, {.seed = 7, .observers = {}});
+  const RunResult first = run_scenario(scenario, {.seed = 8, .observers = {}});
   const Scenario again = parse_scenario(serialize_scenario(scenario), "again").value();
 
   const RunResult second = run_scenario(again, {.seed = again.seed, .observers = {}});

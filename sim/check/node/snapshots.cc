@@ -114,6 +114,7 @@ class SnapshotInvariants final : public NodeInvariants {
         facts_.is_short_of_disk(use.store.uncommitted) ||
         (facts_.disk.size() && use.snapshots > 2 * use.next_snapshot))
       may_shed_ = facts_.raft.commit();
+    peak_of_life_ = std::max(peak_of_life_, size());
     if (std::exchange(restored_, facts_.restored) == facts_.restored) return;
     newest_ = newest_in(facts_.node.view());
     log_bytes_ = newest_.log_bytes;
@@ -121,7 +122,6 @@ class SnapshotInvariants final : public NodeInvariants {
     knows_log_bytes_ = true;
     is_due_ = false;
     recent_peak_ = 0;
-    peak_of_life_ = std::max(peak_of_life_, size());
   }
 
   void on_sample(const node::NodeView& view) override {

@@ -81,6 +81,7 @@ class VersionInvariants final : public NodeInvariants {
     if (entry.kind() != raft::EntryKind::kCommand) return;
     const std::optional<ClusterVersion> to = kv::raises_to(entry.payload());
     if (!to) return;
+    check_format();  // it may crash before the end of this turn
     const std::pair raise(entry.term(), *to);
     facts_.require(*to > facts_.machine.version() && std::exchange(proposed_, raise) != raise,
                    "needless-entry", "raises the version to {} again", to->value());

@@ -2,6 +2,14 @@
 
 namespace vesper::sim {
 
+static bool is_local_copy(const ClientCall& call) {
+  const auto* asked = call.as<service::AskNode>();
+  if (asked == nullptr) return false;
+  const auto* snapshot = std::get_if<node::MakeSnapshot>(&asked->request);
+  const auto* backup = std::get_if<node::OpenBackup>(&asked->request);
+  return (snapshot && snapshot->is_local) || (backup && backup->is_local);
+}
+
 Judge::Judge(const Case& of)
     : facts_(of.facts),
       member_(of.member),
@@ -194,6 +202,8 @@ void Judge::judge_refusal(const service::RpcError& error) const {
   const bool is_of_token = error.code == service::Code::kUnauthenticated;
   if (is_of_token) facts_.marks.hit("token refused");
   if (needs_ && may_be_unknown(since)) return;
+  // A local copy waits for no entry, not even for one that completes the verifier of this token.
+  if (is_of_token && is_local_copy(call_) && opened_.own < opened_.newest) return;
   if (error.code == service::Code::kPermissionDenied && lacks_rights(since)) return;
   report(is_of_token ? "token" : "access",
          fmt::format(
