@@ -143,10 +143,12 @@ struct Damage : OnNodes {
                   part);
   }
   // If a node loses a file before it has recorded earlier damage, its disk may show neither fault.
-  // Only steps that are not optional may cause that.
+  // A damaged founder blocks the bootstrap. Only steps that are not optional may cause either.
   void strike(Stage& stage, NodeId node) const {
     const bool takes_file = part == DamagePart::kName || part == DamagePart::kOldName;
-    if (stage.is_optional && takes_file && stage.world.is_struck(node)) return;
+    const bool is_forming =
+        stage.world.is_up(node) && stage.world.view(node).phase == node::Phase::kForming;
+    if (stage.is_optional && (is_forming || (takes_file && stage.world.is_struck(node)))) return;
     stage.world.damage(node, part);
   }
   bool operator==(const Damage&) const = default;

@@ -46,6 +46,10 @@ TEST_CASE("two restored members do not flood each other while they store their l
   CHECK(run_seed(19081160497).passed);
 }
 
+TEST_CASE("the hunt damages no founder before the bootstrap") {
+  CHECK(run_seed(6450).passed);
+}
+
 TEST_CASE("the checkers of causes accept rare correct runs") {
   CHECK_MESSAGE(run_seed(192879413003).passed, "truncated entries keep a segment");
   CHECK_MESSAGE(run_seed(192879413043).passed, "a wrong password is that of another user");
