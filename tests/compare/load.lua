@@ -82,6 +82,11 @@ function request()
   return request_of(count and (sent - 1) % key_count or math.random(key_count) - 1)
 end
 
+-- Any bytes, in a form that fits into a JSON string.
+local function hex(text)
+  return (text:gsub(".", function(byte) return string.format("%02x", byte:byte()) end))
+end
+
 local function is_success(status, body)
   for _, words in ipairs(success) do
     if not body:find(words, 1, true) then return false end
@@ -97,7 +102,7 @@ function response(status, _, body)
     if told == "" then told = status .. " " .. body:sub(1, 200) end
   end
   if count and good + bad == count then  -- the only way to end wrk early
-    print(string.format('{"ok":%d,"errors":%d,"told":"%s"}', good, bad, base64(told)))
+    print(string.format('{"ok":%d,"errors":%d,"told":"%s"}', good, bad, hex(told)))
     io.stdout:flush()
     os.exit(0)
   end
@@ -118,5 +123,5 @@ function done(summary, latency)
   local ok = summary.requests - failed
   print(string.format('{"per_second":%.1f,"p50_ms":%.3f,"p99_ms":%.3f,"ok":%d,"errors":%d,"told":"%s"}',
                       ok / (summary.duration / 1e6), latency:percentile(50) / 1000, latency:percentile(99) / 1000,
-                      ok, failed + broken, base64(first)))
+                      ok, failed + broken, hex(first)))
 end

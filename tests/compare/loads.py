@@ -1,6 +1,5 @@
 """Loads at /request, and their programs."""
 
-import base64
 import json
 import pathlib
 import resource
@@ -57,7 +56,7 @@ def wrk(address, op, clients, seconds, *, keys=KEYS, value_size=VALUE_SIZE, made
     command = ["wrk", f"-t{threads}", f"-c{clients}", f"-d{seconds}s", "--timeout", "5s", "--latency", "-s", SCRIPT,
                address, "--", op, keys, value_size, made, *([count] if count else [])]
     result = last_json(run(command, timeout=seconds + 60), "wrk")
-    result["told"] = base64.b64decode(result["told"]).decode(errors="replace")
+    result["told"] = bytes.fromhex(result["told"]).decode(errors="replace")
     return result
 
 
