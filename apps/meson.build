@@ -18,12 +18,18 @@ if get_option('b_sanitize') == 'none'
   sim_allocator = declare_dependency(sources: 'vesper-sim/allocator.cc', dependencies: jemalloc)
 endif
 
+# vesper-sim finds the scenarios here once it is installed, and through this link in a build folder.
+data_dir = get_option('datadir') / 'vesper'
+run_command('ln', '-sfnrT', meson.project_source_root() / 'scenarios', meson.project_build_root() / 'scenarios',
+  check: false)
 sim_commands = static_library('sim_commands',
   'vesper-sim/bench.cc', 'vesper-sim/check.cc', 'vesper-sim/explore.cc', 'vesper-sim/hunt.cc', 'vesper-sim/jobs.cc',
   'vesper-sim/junit.cc', 'vesper-sim/main.cc', 'vesper-sim/matrix.cc', 'vesper-sim/merge.cc', 'vesper-sim/picture.cc',
   'vesper-sim/plan.cc', 'vesper-sim/replay.cc', 'vesper-sim/report.cc', 'vesper-sim/result.cc', 'vesper-sim/run.cc',
   'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc', 'vesper-sim/shrink.cc', 'vesper-sim/trail.cc',
-  'vesper-sim/verify.cc', 'vesper-sim/watch.cc', 'vesper-sim/words.cc',
+  'vesper-sim/verify.cc', 'vesper-sim/watch.cc', 'vesper-sim/words.cc', 'vesper-sim/catalog.cc',
+  cpp_args: ['-DVESPER_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
+             '-DVESPER_DATADIR="@0@"'.format(get_option('prefix') / data_dir)],
   dependencies: [sim, cli11, rapidjson], override_options: cold)
 vesper_sim = executable('vesper-sim',
   link_whole: [core_lib, service_lib, sim_libs, sim_commands], link_with: [source_id, usage, version],

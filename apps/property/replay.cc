@@ -6,6 +6,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "apps/shell_word.h"
 #include "apps/source_id.h"
 #include "core/base/hash.h"
 #include "core/base/version.h"
@@ -19,16 +20,6 @@ constexpr std::size_t kFileNameMax = 80;
 bool is_letter_or_digit(char each) {
   return (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z') ||
          (each >= '0' && each <= '9');
-}
-
-std::string shell_word(const std::string& word) {
-  const auto is_plain = [](char each) {
-    return is_letter_or_digit(each) || each == '/' || each == '.' || each == '-' || each == '_';
-  };
-  if (!word.empty() && std::all_of(word.begin(), word.end(), is_plain)) return word;
-  std::string quoted = "'";
-  for (const char each : word) quoted += each == '\'' ? "'\\''" : std::string(1, each);
-  return quoted + '\'';
 }
 
 }  // namespace
@@ -64,7 +55,8 @@ std::string command_for(const Replay& replay) {
                                     replay.version, replay.input_sum, replay.seed, replay.size);
   for (const std::size_t place : replay.shrinks) command += fmt::format(":{}", place);
   std::ifstream arguments("/proc/self/cmdline");
-  for (std::string word; std::getline(arguments, word, '\0');) command += ' ' + shell_word(word);
+  for (std::string word; std::getline(arguments, word, '\0');)
+    command += ' ' + app::shell_word(word);
   return command;
 }
 

@@ -109,17 +109,16 @@ struct ReplayCommand {
 };
 int replay_command(const ReplayCommand& command);
 
+// Prints the name and title of each scenario that has this text in them.
+int list_command(const std::string& text);
+
 // Lists what the steps of scenarios can do; for one action, also its keys.
 int words_command(const std::string& action);
 
 // Checks a client history, one JSON object per line, for linearizability.
 int check_command(const std::string& history_file);
 
-// The files of the scenarios folder, sorted. The folder is in the current folder, or beside the
-// program's folder or its parent.
-std::vector<std::string> scenario_files();
-std::vector<std::string> scenario_files_in(const std::string& folder);
-// Reads a scenario from a file, or by its name in the scenarios folder.
+// Reads a scenario from a file, or by its name (catalog.h).
 Result<sim::Scenario> load_scenario(const std::string& name);
 // The same. Without a name: the random scenario of a hunt for this seed.
 Result<sim::Scenario> load_or_draw(const std::string& name, std::optional<std::uint64_t> seed);

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "apps/shell_word.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/picture.h"
 #include "sim/search/explore/explorer.h"
@@ -57,9 +58,10 @@ int write_path(explore::Explorer& explorer, const std::string& file) {
     fmt::print(
         "replay: vesper-sim run {} passes: complete nodes do not behave like this (they write "
         "several Readys together, and their elections need pre-votes: try --pre-votes at-once)\n",
-        file);
+        shell_word(file));
   } else {
-    fmt::print("{}\nreplay: vesper-sim run {}\n", fail_line(scenario.value().name, result), file);
+    fmt::print("{}\nreplay: vesper-sim run {}\n", fail_line(scenario.value().name, result),
+               shell_word(file));
     write_picture_beside(scenario.value(), result, file);
   }
   return kExitViolation;

@@ -37,9 +37,9 @@ void add_run(CLI::App& app, Work& work) {
   auto command = std::make_shared<RunCommand>();
   CLI::App& run = *app.add_subcommand("run", "Runs scenarios, and prints one line for each");
   run.add_option("SCENARIO", command->scenarios,
-                 "Scenario files, or their names in the folder scenarios. Without one: the random "
+                 "Scenario files, or names that the command list shows. Without one: the random "
                  "scenario that hunt draws for --seed");
-  run.add_flag("--all", command->all, "Runs every file of the folder scenarios");
+  run.add_flag("--all", command->all, "Runs all of ./scenarios, or else all bundled ones");
   run.add_option("--seed", command->seed, "Seed to use instead of the one in the file")
       ->check(kSeeds);
   run.add_option("--trace", command->trace_file,
@@ -59,7 +59,7 @@ void add_hunt(CLI::App& app, Work& work) {
                           "Searches for bugs: runs the scenarios with many seeds. Without a "
                           "scenario, each seed gives a random cluster, workload and mix of faults");
   hunt.add_option("SCENARIO", command->scenarios,
-                  "Scenario files, or their names in the folder scenarios");
+                  "Scenario files, or names that the command list shows");
   CLI::Option& seeds =
       *hunt.add_option("--seeds", command->seeds, "Range of seeds, A..B, both included");
   seeds.capture_default_str();
@@ -118,7 +118,7 @@ void add_shrink(CLI::App& app, Work& work) {
       "shrink",
       "Makes a failing scenario small, and writes it to a file that violates the same invariant");
   shrink.add_option("SCENARIO", command->scenario,
-                    "Scenario file, or its name in the folder scenarios. Without it: the random "
+                    "Scenario file, or a name that the command list shows. Without it: the random "
                     "scenario that hunt draws for --seed");
   shrink.add_option("--seed", command->seed, "Seed to use instead of the one in the file")
       ->check(kSeeds);
@@ -137,9 +137,9 @@ void add_verify(CLI::App& app, Work& work) {
                                          "Runs each scenario twice, in two processes or two "
                                          "builds, and prints the first event that differs");
   verify.add_option("SCENARIO", command->scenarios,
-                    "Scenario files, or their names in the folder scenarios. Without one: the "
+                    "Scenario files, or names that the command list shows. Without one: the "
                     "random scenarios that hunt draws for --seeds");
-  verify.add_flag("--all", command->all, "Runs every file of the folder scenarios");
+  verify.add_flag("--all", command->all, "Runs all of ./scenarios, or else all bundled ones");
   verify.add_option("--seeds", command->seeds,
                     "Range of seeds, A..B, both included (default: the seed in each file)");
   verify.add_option("--against", command->against,
@@ -152,7 +152,7 @@ void add_trail(CLI::App& app, Work& work) {
   CLI::App& trail = *app.add_subcommand(
       "trail", "Prints the trace and a hash of each event of a run. verify compares them");
   trail.add_option("SCENARIO", command->scenario,
-                   "Scenario file, or its name in the folder scenarios. Without it: the random "
+                   "Scenario file, or a name that the command list shows. Without it: the random "
                    "scenario that hunt draws for --seed");
   trail.add_option("--seed", command->seed, "Seed to use instead of the one in the file")
       ->check(kSeeds);
@@ -200,6 +200,17 @@ void add_check(CLI::App& app, Work& work) {
   check.callback([history, &work] { work = [history] { return check_command(*history); }; });
 }
 
+void add_list(CLI::App& app, Work& work) {
+  auto text = std::make_shared<std::string>();
+  CLI::App& list = *app.add_subcommand(
+      "list", "Lists the bundled scenarios and those in ./scenarios, one per line");
+  list.add_option("TEXT", *text, "Shows only the lines with this text, such as incident");
+  list.footer(
+      "A command that is given NAME takes the first that exists: the file NAME, NAME.toml, "
+      "scenarios/NAME.toml, the bundled scenario.");
+  list.callback([text, &work] { work = [text] { return list_command(*text); }; });
+}
+
 void add_words(CLI::App& app, Work& work) {
   auto action = std::make_shared<std::string>();
   CLI::App& words = *app.add_subcommand("words", "Lists what a step of a scenario can do");
@@ -215,11 +226,11 @@ int run_main(int argc, char** argv) {
   app.set_version_flag("--version", version_text("vesper-sim"));
   app.require_subcommand(1);
   Work work;
-  for (const auto add : {add_run, add_hunt, add_merge, add_shrink, add_explore, add_verify,
-                         add_trail, add_bench, add_replay, add_check, add_words}) {
+  for (const auto add : {add_list, add_run, add_hunt, add_merge, add_shrink, add_explore,
+                         add_verify, add_trail, add_bench, add_replay, add_check, add_words}) {
     add(app, work);
   }
-  group(app, "Simulation commands", {"run", "hunt", "merge", "shrink", "explore", "words"});
+  group(app, "Simulation commands", {"list", "run", "hunt", "merge", "shrink", "explore", "words"});
   group(app, "Self-test commands", {"verify", "trail", "bench"});
   group(app, "Recording commands", {"replay", "check"});
   try {

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "apps/shell_word.h"
 #include "apps/vesper-sim/commands.h"
 #include "core/base/hash.h"
 #include "sim/picture/operation_log.h"
@@ -77,7 +78,7 @@ sim::Scenario HuntPlan::scenario_of(std::size_t run) const {
 std::string HuntPlan::replay_of(std::size_t run) const {
   const std::uint64_t seed = seed_of(run);
   if (names_.empty()) return fmt::format("vesper-sim run --seed {}", seed);
-  return fmt::format("vesper-sim run {} --seed {}", name_of(run), seed);
+  return fmt::format("vesper-sim run {} --seed {}", shell_word(name_of(run)), seed);
 }
 
 std::size_t HuntPlan::number_of(const HuntPlan& part, std::size_t run) const {

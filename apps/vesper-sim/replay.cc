@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "apps/shell_word.h"
 #include "apps/source_id.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/picture.h"
@@ -68,7 +69,8 @@ void say_end(const ReplayCommand& command, const sim::Replayed& replayed) {
         "stopped after {} {}; to debug it: gdb -ex 'break vesper_replay_stop' -ex run --args "
         "vesper-sim replay {} --until{} {}\n",
         by_turn ? "turn" : "event", by_turn ? *command.until_turn : *command.until,
-        command.recording, by_turn ? "-turn" : "", by_turn ? *command.until_turn : *command.until);
+        shell_word(command.recording), by_turn ? "-turn" : "",
+        by_turn ? *command.until_turn : *command.until);
   } else if (replayed.is_cut && command.unfinished) {
     fmt::print("the recording ends during turn {}, which was replayed up to there\n",
                replayed.turns + 1);

@@ -11,7 +11,9 @@
 #include <fstream>
 #include <sstream>
 
+#include "apps/shell_word.h"
 #include "apps/source_id.h"
+#include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/junit.h"
@@ -106,7 +108,7 @@ void print_warnings(const std::string& file, const sim::Scenario& scenario) {
   fmt::print(stderr,
              "{}: warning: written by version {:?}, and this is {:?}. The seed may give another "
              "run now, so try more: vesper-sim hunt {} --seeds 1..100\n",
-             file, writer, own_version(), file);
+             file, writer, own_version(), shell_word(file));
 }
 
 // For a run that fails on a line of its own file.
@@ -119,20 +121,6 @@ void print_hint(const sim::Scenario& scenario, const sim::RunResult& result) {
                "note: a line of the scenario failed, not a built-in rule. Timing differs "
                "between seeds, and between versions\n");
   }
-}
-
-fs::path scenarios_folder() {
-  std::error_code error;
-  const fs::path program = fs::read_symlink("/proc/self/exe", error).parent_path();
-  for (const fs::path& folder :
-       {fs::path("scenarios"), program / "../scenarios", program / "../../scenarios"}) {
-    // A build folder also has this folder, but without files in it.
-    if (!fs::is_directory(folder, error)) continue;
-    for (const auto& entry : fs::directory_iterator(folder, error)) {
-      if (entry.path().extension() == ".toml") return folder;
-    }
-  }
-  return "scenarios";
 }
 
 // How the result of a run is printed.
@@ -229,11 +217,11 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone, J
   }
   const std::uint64_t seed = command.seed.value_or(loaded.value().seed);
   const bool is_drawn = name.empty();
-  const Form form{
-      .scenario = is_drawn ? "hunt" : fs::path(name).stem().string(),
-      .replay = fmt::format("vesper-sim run {}{}--seed {}", name, is_drawn ? "" : " ", seed),
-      .json = command.json,
-      .is_alone = is_alone};
+  const Form form{.scenario = is_drawn ? "hunt" : fs::path(name).stem().string(),
+                  .replay = fmt::format("vesper-sim run {}--seed {}",
+                                        is_drawn ? "" : shell_word(name) + " ", seed),
+                  .json = command.json,
+                  .is_alone = is_alone};
   sim::RunResult result;
   result.seed = seed;
   const double start = wall_seconds();
@@ -292,28 +280,11 @@ std::string read_line(std::FILE* file) {
   return line;
 }
 
-std::vector<std::string> scenario_files() {
-  return scenario_files_in(scenarios_folder().string());
-}
-
-std::vector<std::string> scenario_files_in(const std::string& folder) {
-  std::vector<std::string> files;
-  std::error_code error;
-  for (const auto& entry : fs::directory_iterator(folder, error)) {
-    if (entry.path().extension() == ".toml")
-      files.push_back(entry.path().lexically_normal().string());
-  }
-  std::sort(files.begin(), files.end());
-  return files;
-}
-
 Result<sim::Scenario> load_scenario(const std::string& name) {
-  fs::path path = name;
+  const Result<std::string> found = find_scenario(name);
+  if (!found.ok()) return found.error();
+  const fs::path path = found.value();
   std::error_code error;
-  if (!fs::is_regular_file(path, error)) path = scenarios_folder() / (name + ".toml");
-  if (!fs::is_regular_file(path, error)) {
-    return Error{ErrorCode::kInvalid, name + ": neither a file nor a name in the folder scenarios"};
-  }
   const std::uintmax_t bytes = fs::file_size(path, error);
   if (!error && bytes > sim::bounds::kTextBytes) {
     return Error{ErrorCode::kInvalid,

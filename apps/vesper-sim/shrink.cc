@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "apps/shell_word.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/picture.h"
@@ -167,7 +168,8 @@ int shrink_and_write(const ShrinkJob& job) {
              size_of(job.scenario), deliveries_of(wanted), size_of(small),
              deliveries_of(twice[0]) + listed_turns_of(small), shrunk.tried,
              wall_seconds() - start);
-  fmt::print("{}\nreplay: vesper-sim run {}\n", fail_line(small.name, twice[0]), job.file);
+  fmt::print("{}\nreplay: vesper-sim run {}\n", fail_line(small.name, twice[0]),
+             shell_word(job.file));
   return write_picture_beside(small, twice[0], job.file) ? kExitViolation : kExitBadInput;
 }
 

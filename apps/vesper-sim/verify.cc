@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/plan.h"
 
@@ -47,7 +48,11 @@ class Told {
 Told::Told(const std::string& program, const Item& item, std::uint64_t heap) {
   const std::string heap_text = std::to_string(heap);
   std::vector<std::string> words{program, "trail", "--heap", heap_text};
-  if (!item.scenario.empty()) words.push_back(item.scenario);
+  if (!item.scenario.empty()) {
+    // Given the name, another build would take its own file.
+    const Result<std::string> file = find_scenario(item.scenario);
+    words.push_back(file.ok() ? file.value() : item.scenario);
+  }
   if (item.seed) words.insert(words.end(), {"--seed", std::to_string(*item.seed)});
   std::vector<char*> arguments;
   for (std::string& word : words) arguments.push_back(word.data());
