@@ -30,6 +30,8 @@ endif
 # linked after the optimised code: of several copies of an inline function, the linker takes the first.
 cold = ['optimization=0']
 
+data_dir = get_option('datadir') / 'vesper'
+
 root = include_directories('.')
 threads = dependency('threads')
 fmt = dependency('fmt')
@@ -53,3 +55,19 @@ subdir('sim')
 subdir('net')
 subdir('apps')
 subdir('tests')
+
+# The manual and what it links to, laid out as in the source. Not in share/doc, which some systems leave out or compress.
+foreach folder : ['scenarios', 'tests/property/examples']
+  install_subdir(folder, install_dir: data_dir / folder, strip_directory: true, install_tag: 'runtime')
+endforeach
+install_data(
+  'README.md', 'apps/CONTAINERS.md', 'apps/DISK.md', 'apps/ETCD_FLAGS.md', 'apps/IMPORT.md', 'apps/INSTALL.md',
+  'apps/MEMBERS.md', 'apps/MEMORY.md', 'apps/OPERATIONS.md', 'apps/PRODUCTION.md', 'apps/README.md', 'apps/RECOVERY.md',
+  'apps/REPLACE_ETCD.md', 'apps/RUNNING.md', 'apps/SECURITY.md', 'apps/SNAPSHOTS.md', 'apps/UPGRADE.md',
+  'apps/packaging/etc/alerts.yml', 'apps/packaging/etc/vesperd.conf', 'apps/packaging/statefulset.yaml',
+  'apps/playground/screenshot.png', 'core/CONTRIBUTING.md', 'core/FAILURES.md', 'core/FORMATS.md', 'core/README.md',
+  'core/STORE.md', 'net/ADMIN.md', 'net/ETCD.md', 'net/INTERNALS.md', 'net/README.md', 'sim/PROPERTIES.md',
+  'sim/README.md', 'sim/REPLAY.md', 'sim/property/vesper/property.h', 'tests/README.md', 'tests/compare/README.md',
+  'tests/compare/goodput.svg', 'tests/compare/workloads.svg', 'tests/planted_bugs/EQUIVALENT.md',
+  'tests/planted_bugs/README.md', 'tests/property/cluster_test.cc',
+  install_dir: data_dir, preserve_path: true, install_tag: 'doc')

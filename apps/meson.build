@@ -18,8 +18,7 @@ if get_option('b_sanitize') == 'none'
   sim_allocator = declare_dependency(sources: 'vesper-sim/allocator.cc', dependencies: jemalloc)
 endif
 
-# vesper-sim finds the scenarios here once it is installed, and through this link in a build folder.
-data_dir = get_option('datadir') / 'vesper'
+# vesper-sim finds the scenarios in data_dir once it is installed, and through this link in a build folder.
 run_command('ln', '-sfnrT', meson.project_source_root() / 'scenarios', meson.project_build_root() / 'scenarios',
   check: false)
 sim_commands = static_library('sim_commands',

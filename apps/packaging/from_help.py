@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Writes a manual page and a completion for bash from a program's --help: from_help.py PROGRAM VERSION PAGE COMPLETION."""
+"""Writes a manual page and a completion for bash from a program's --help: from_help.py PROGRAM VERSION PAGE COMPLETION [DATA].
+
+DATA is the folder of the installed manual."""
 
 import pathlib
 import re
@@ -8,6 +10,8 @@ import sys
 
 SUMMARIES = {"vesperd": "one node of a replicated key-value store", "vesperctl": "use and operate a vesper cluster",
              "vesper-sim": "run vesper clusters in a deterministic simulator"}
+FILES = {"README.md": "The first page of the manual.", "scenarios": "The scenarios and incidents.",
+         "tests/property/examples": "Examples of property tests."}
 SECTION = re.compile(r"^([A-Z][\w ,-]*):\n((?:  .*\n)+)", re.MULTILINE)
 # The text begins in the same line after two spaces, or in the next one, and continues in indented lines.
 ITEM = re.compile(r"^  (\S+(?: \S+)*)(.*(?:\n {4,}.*)*)", re.MULTILINE)
@@ -31,7 +35,21 @@ def roff(text):
     return "\n".join("\\&" + line for line in text.replace("\\", "\\e").replace("-", "\\-").splitlines())
 
 
-def page(name, version, found):
+def examples() -> list[str]:
+    """The sections of INSTALL.md."""
+    text = (pathlib.Path(__file__).parent / "../INSTALL.md").read_text()
+    lines = [".SH EXAMPLES"]
+    for part in text[text.index("## "):].split("\n\n"):
+        if part.startswith("## "):
+            lines += [".SS " + part[3:]]
+        elif part.startswith("```"):
+            lines += [".PP", ".nf", *map(roff, part.splitlines()[1:-1]), ".fi"]
+        else:
+            lines += [".PP", roff(re.sub(r"[`\[]|\]\(.*?\)", "", part))]
+    return lines
+
+
+def page(name, version, data, found):
     lines = [f'.TH {name.upper()} 1 "" "vesper {version}"', ".SH NAME", f"{name} \\- {SUMMARIES[name]}"]
     for words, text, sections in found:
         lines.append(f".SH {' '.join(words).upper() or 'DESCRIPTION'}")
@@ -41,6 +59,8 @@ def page(name, version, found):
         for title, items in sections.items():
             entries = [f".TP\n.B {roff(item)}\n{roff(what)}" for item, what in items if not item.startswith("-h,")]
             lines += [f".SS {title}", *entries] if entries else []
+    lines += examples() if name == "vesper-sim" else []
+    lines += [".SH FILES", *(f".TP\n{roff(f'{data}/{path}')}\n{what}" for path, what in FILES.items())]
     return "\n".join([*lines, ".SH SEE ALSO", ", ".join(f"{other}(1)" for other in SUMMARIES if other != name), ""])
 
 
@@ -64,9 +84,9 @@ complete -o default -F {function} {name}
 
 
 def main():
-    program, version, page_file, completion_file = sys.argv[1:]
+    program, version, page_file, completion_file, data = [*sys.argv, "/usr/share/vesper"][1:6]
     name, found = pathlib.Path(program).name, list(commands(program))
-    pathlib.Path(page_file).write_text(page(name, version, found))
+    pathlib.Path(page_file).write_text(page(name, version, data, found))
     pathlib.Path(completion_file).write_text(completion(name, found))
 
 

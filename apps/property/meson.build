@@ -4,12 +4,21 @@ property_lib = static_library('vesper_property', property_sources, 'check.cc', '
   link_whole: [core_lib, service_lib, sim_libs, source_id],
   include_directories: root, dependencies: [fmt, rapidjson], install: true)
 install_headers(property_header, subdir: 'vesper')
+# Relative to the pkg-config file, so that an installation can be moved.
+places = {}
+foreach name, folder : {'headers': get_option('includedir'), 'archives': get_option('libdir'),
+                        'examples': data_dir / 'tests/property/examples'}
+  relative = run_command('realpath', '-ms', '--relative-to', get_option('prefix') / get_option('libdir') / 'pkgconfig',
+    get_option('prefix') / folder, check: true)
+  places += {name: '${pcfiledir}' / relative.stdout().strip()}
+endforeach
 # The `uninstalled` values let a program use the library in the build folder.
 import('pkgconfig').generate(name: 'vesper-property',
   description: 'Property tests against a simulated vesper cluster',
   libraries: ['-L${archives}', '-lvesper_property', '-lrapidcheck'], requires: [fmt, isal, xxhash, tomlplusplus],
-  extra_cflags: '-I${headers}', variables: {'headers': '${includedir}', 'archives': '${libdir}'},
-  uninstalled_variables: {'headers': '${srcdir}/sim/property', 'archives': '${prefix}/apps/property'})
+  extra_cflags: '-I${headers}', variables: places,
+  uninstalled_variables: {'headers': '${srcdir}/sim/property', 'archives': '${prefix}/apps/property',
+                          'examples': '${srcdir}/tests/property/examples'})
 # All that `meson install --no-rebuild --tags devel` needs.
 alias_target('property', property_lib)
 

@@ -233,6 +233,9 @@ int run_main(int argc, char** argv) {
   group(app, "Simulation commands", {"list", "run", "hunt", "merge", "shrink", "explore", "words"});
   group(app, "Self-test commands", {"verify", "trail", "bench"});
   group(app, "Recording commands", {"replay", "check"});
+  app.footer(  // set last, or each command would inherit it
+      "Begin with the command list. The man page has examples, and the manual is in share/vesper "
+      "under the installation's prefix, such as /usr.");
   try {
     refuse_ambiguous_values(app, {argv, argv + argc});
     app.parse(argc, argv);

@@ -61,7 +61,7 @@ def must(command, what, **options):
 
 def sync_copy():
     """Makes the copy equal to the source. Writes only files that differ, so that little is built again."""
-    wanted = {pathlib.Path("meson.build")}
+    wanted = {pathlib.Path("meson.build"), pathlib.Path("README.md")}
     for folder in FOLDERS:
         wanted |= {path.relative_to(ROOT) for path in (ROOT / folder).rglob("*") if path.is_file()}
     for path in wanted:

@@ -1,0 +1,148 @@
+#!/usr/bin/python3
+"""Installs a build, or unpacks the Debian package, in a temporary folder. Then uses it from an empty folder."""
+
+import argparse
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path += [str(ROOT / "tests" / folder) for folder in ("cluster", "house", "sim")]
+
+import browser  # noqa: E402
+import house_rules  # noqa: E402
+from documents_test import Shell, commands_of  # noqa: E402
+
+NAME = "uncommitted_tail_returns"
+NAMES = sorted(file.stem for file in ROOT.glob("scenarios/*.toml"))
+FALSE = '[[expect]]\nalways = "1 == 2"\n'
+
+
+def write_scenario(file, seed, more=""):
+    file = pathlib.Path(file)
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(f'version = 1\nname = "mine"\nseed = {seed}\nduration = "1s"\n{more}')
+
+
+class Installed(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.tree = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        unpack = ["dpkg-deb", "--extract", ARGUMENTS.package]
+        install = ["meson", "install", "-C", ARGUMENTS.build, "--quiet", "--no-rebuild", "--destdir"]
+        subprocess.run([*(unpack if ARGUMENTS.package else install), cls.tree], check=True)
+        for folder in list(cls.tree.rglob("share/doc")):
+            shutil.rmtree(folder)  # as in most container images
+        [cls.program] = cls.tree.rglob("vesper-sim")
+        [cls.scenarios] = cls.tree.rglob("scenarios")
+        [description] = cls.tree.rglob("vesper-property.pc")
+        os.environ.update(PATH=f"{cls.program.parent}:{os.environ['PATH']}", PKG_CONFIG_PATH=str(description.parent))
+
+    def setUp(self):
+        os.chdir(self.enterContext(tempfile.TemporaryDirectory()))
+        self.addCleanup(os.chdir, ROOT)
+
+    def sim(self, *words, status=0, program="vesper-sim"):
+        done = subprocess.run([program, *words], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, status, done)
+        return done
+
+    def listed(self, *words, **options):
+        return [tuple(line.split(maxsplit=1)) for line in self.sim("list", *words, **options).stdout.splitlines()]
+
+    def other_installation(self):
+        """Its only scenario fails, and its path needs quotes."""
+        top = pathlib.Path("it's moved")
+        program = top / self.program.relative_to(self.tree)
+        program.parent.mkdir(parents=True)
+        shutil.copy(self.program, program)
+        write_scenario(top / self.scenarios.relative_to(self.tree) / f"{NAME}.toml", 9, FALSE)
+        return program
+
+    def test_the_first_steps_of_the_manual(self):
+        [file] = self.tree.rglob("vesper-sim.1*")
+        man_page = subprocess.check_output(["zcat", "--force", file], text=True).replace("\\-", "-")
+        control = (ROOT / "apps/packaging/debian/control").read_text()
+        suggested = re.search(r"Suggests:(.*(?:\n .*)*)", control)[1].replace(",", " ").split()
+        with Shell(".") as shell:
+            for command in commands_of(self.scenarios.parent / "apps/INSTALL.md", "shell-session"):
+                self.assertIn(command.text, man_page)
+                if packages := command.text.partition("apt-get install -y")[2].split():
+                    self.assertLessEqual(set(packages), set(suggested))
+                    continue
+                command.text = re.sub(r"^c\+\+", shlex.join(ARGUMENTS.compiler), command.text)
+                shell.run(command)
+        self.assertLessEqual({"lock", "lock.html"}, set(os.listdir()))
+        if ARGUMENTS.package:
+            self.assertTrue(browser.PROGRAM, "run apps/install-packages browser")
+            with browser.Browser() as tab:
+                browser.check_picture(tab, "lock.html")
+
+    def test_every_link_of_the_manual_has_its_target(self):
+        self.assertTrue((self.scenarios.parent / "README.md").is_file())
+        broken = [each for each in house_rules.documents(self.scenarios.parent) if "the link" in each]
+        self.assertEqual(broken, [], "add the file to install_data in meson.build")
+
+    def test_list_has_one_line_for_each(self):
+        self.assertEqual([name for name, _ in self.listed()], NAMES)
+        self.assertEqual(list(dict(self.listed("INCIDENT_"))), [name for name in NAMES if "incident_" in name])
+        self.assertIn("no scenario has this", self.sim("list", "zebra", status=2).stderr)
+
+    def test_every_command_finds_a_name(self):
+        for words in (["run"], ["trail"], ["verify"], ["hunt", "--seeds", "4..4", "--shard", "0/1", "--out", "shard"]):
+            self.sim(*words, NAME)
+        self.sim("merge", "shard", "--shrink")
+        self.sim("shrink", NAME, "--out", "small.toml", program=self.other_installation(), status=1)
+        self.sim("run", "small", status=1)
+
+    def test_a_link_and_the_build_folder(self):
+        os.symlink(self.program, "link")
+        self.assertIn(str(self.scenarios), self.sim("list", program="./link").stderr)
+        if ARGUMENTS.build:
+            built = f"{ARGUMENTS.build}/apps/vesper-sim"
+            self.assertIn(str(ROOT / "scenarios"), self.sim("list", program=built).stderr)
+
+    def test_own_files_win_and_hide_no_others(self):
+        for seed, file in enumerate((f"scenarios/{NAME}.toml", f"{NAME}.toml", NAME), 100):
+            write_scenario(file, seed)
+            self.assertIn(f"seed={seed} ", self.sim("run", NAME).stdout)
+        self.assertEqual(re.findall(r"PASS .* seed=(\d+)", self.sim("run", "--all").stdout), ["100"])
+        self.sim("run", "incident_paused_lock_holder")
+        pathlib.Path("scenarios/broken.toml").write_text("[")
+        listed = self.listed()
+        self.assertEqual(len(listed), len(NAMES) + 1)
+        self.assertIn((NAME, "mine"), listed)
+        self.assertIn("scenarios/broken.toml:1:", dict(listed)["broken"])
+
+    def test_a_wrong_name_gets_a_suggestion(self):
+        for typed, meant in (("uncomitted_tail_return", NAME), (f"scenarios/{NAME}.toml", NAME),
+                             ("partial_switch", "incident_partial_switch")):
+            self.assertIn(f"did you mean '{meant}'?", self.sim("run", typed, status=2).stderr)
+
+    def test_replay_lines_repeat_the_failure(self):
+        program = self.other_installation()
+        write_scenario("my file.toml", 1, FALSE)
+        for words in (["run", "--all"], ["run", NAME], ["hunt", "my file", "--seeds", "3..3"]):
+            first = self.sim(*words, program=program, status=1).stdout
+            again = self.sim(*shlex.split(re.search("replay: vesper-sim (.*)", first)[1]), program=program, status=1)
+            self.assertIn(re.search("FAIL .*", again.stdout)[0], first)
+
+    def test_verify_gives_both_programs_the_same_file(self):
+        self.assertIn("SAME", self.sim("verify", NAME, "--against", self.other_installation()).stdout)
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    source = parser.add_mutually_exclusive_group(required=True)
+    source.add_argument("--build", type=os.path.abspath, metavar="DIR")
+    source.add_argument("--package", type=os.path.abspath, metavar="FILE")
+    parser.add_argument("compiler", nargs="*", default=["c++"])
+    ARGUMENTS = parser.parse_args()
+    unittest.main(argv=sys.argv[:1], warnings="ignore")
