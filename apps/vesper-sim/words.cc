@@ -43,7 +43,7 @@ int words_command(const std::string& name) {
     for (const sim::Action& action : sim::all_actions()) {
       const sim::ActionWord& word = sim::word_of(action);
       const bool is_named = std::holds_alternative<sim::actions::ByClient>(action);
-      fmt::print("{:<17}{}{}\n", word.name, is_named ? "a named client " : "", word.effect);
+      fmt::print("{:<19}{}{}\n", word.name, is_named ? "a named client " : "", word.effect);
     }
     fmt::print("\nvesper-sim words ACTION shows an example and all keys.\n");
     return kExitPassed;
