@@ -22,7 +22,7 @@ sim_sources = files(
   'scenario/blame.cc', 'scenario/budget.cc', 'scenario/checks.cc', 'scenario/condition.cc', 'scenario/expectations.cc',
   'scenario/named_clients.cc', 'scenario/progress_probe.cc', 'scenario/quantity.cc', 'scenario/quorum_probe.cc',
   'scenario/runner.cc', 'scenario/script.cc', 'scenario/service_run.cc', 'scenario/text.cc', 'scenario/text_guard.cc',
-  'scenario/trace.cc', 'scenario/trail.cc',
+  'scenario/effects.cc', 'scenario/trace.cc', 'scenario/trail.cc',
   'search/explore/catalog.cc', 'search/explore/explorer.cc', 'search/explore/ledger.cc', 'search/explore/machine.cc',
   'search/explore/state.cc',
   'service/call.cc', 'service/connection.cc', 'service/server.cc',

@@ -187,7 +187,7 @@ def step(report, result):
 
 def scenarios(build, report):
     """Every scenario passes. verify() checks that it runs identically in every build."""
-    output = step(report, run([build.program("vesper-sim"), "run", "--all"], "every scenario"))
+    output = step(report, run([build.program("vesper-sim"), "run", "--all", "--strict"], "every scenario"))
     passed = len(re.findall(r"^PASS scenario=", output or "", re.MULTILINE))
     wanted = len(list((ROOT / "scenarios").glob("*.toml")))
     step(report, passed == wanted)

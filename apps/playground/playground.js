@@ -62,7 +62,7 @@ async function play(next) {
     openRun({...result.run, nodes: result.machines, isFutureOpen: true});
     if (!run.violation) goTo(now);
     $("text").scrollTop = $("text").scrollHeight;
-    report([`vesper-sim run playground.toml repeats this run: hash=${run.hash}`, run.idle && `No effect: ${run.idle}`,
+    report([`vesper-sim run playground.toml repeats this run: hash=${run.hash}`, run.idle && `Note: ${run.idle}`,
             ...result.warnings].filter(Boolean).join("\n"));
   } catch (error) {
     report(String(error), true);

@@ -27,6 +27,7 @@ struct RunCommand {
   std::string picture_file;
   std::string junit_file;
   bool json = false;
+  bool strict = false;
 };
 int run_command(const RunCommand& command);
 // Runs each of them, and prints the total.
@@ -40,6 +41,7 @@ struct HuntCommand {
   std::size_t jobs = 1;
   bool json = false;
   bool matrix = false;
+  bool strict = false;
   bool stop_at_first = false;
   std::string write_failures;  // a folder for the scenarios of failed seeds
   bool shrink = false;         // also shrink these scenarios
@@ -144,6 +146,8 @@ double cpu_seconds();
 
 // "FAIL scenario=... seed=... violation=... at=... event=..."
 std::string fail_line(const std::string& scenario, const sim::RunResult& result);
+// "no effect: the step heal at 3s changed nothing (line 8)"
+std::string remark_line(const sim::Remark& remark);
 // Makes a file name from a scenario's name.
 std::string slug(const std::string& name);
 

@@ -40,7 +40,8 @@ int run_known_failures(const HuntCommand& command, Junit& junit) {
     fmt::print(stderr, "--known-failures: {} is not a folder\n", folder);
     return kExitBadInput;
   }
-  return run_several(scenario_files_in(folder), {.json = command.json}, junit);
+  return run_several(scenario_files_in(folder), {.json = command.json, .strict = command.strict},
+                     junit);
 }
 
 int hunt_all(const HuntCommand& command, const HuntPlan& plan, Junit& junit) {
@@ -97,7 +98,7 @@ int hunt_command(const HuntCommand& command) {
                    : fmt::format("--seeds: expected A..B with A <= B, not \"{}\"", command.seeds));
     return kExitBadInput;
   }
-  const Result<HuntPlan> plan = HuntPlan::make(command.scenarios, *seeds);
+  const Result<HuntPlan> plan = HuntPlan::make(command.scenarios, *seeds, command.strict);
   if (!plan.ok()) {
     fmt::print(stderr, "{}\n", plan.error().message);
     return kExitBadInput;

@@ -33,8 +33,9 @@ void Junit::add(std::string_view name, double seconds, std::string_view content)
       xml_text(name), seconds, content);
 }
 
-void Junit::add_passed(std::string_view name, double seconds) {
-  add(name, seconds, "");
+void Junit::add_passed(std::string_view name, double seconds, std::string_view output) {
+  add(name, seconds,
+      output.empty() ? "" : fmt::format("<system-out>{}</system-out>", xml_text(output)));
 }
 
 void Junit::add_failed(std::string_view name, double seconds, std::string_view text) {

@@ -8,7 +8,7 @@ namespace vesper::app {
 
 class Junit {
  public:
-  void add_passed(std::string_view name, double seconds);
+  void add_passed(std::string_view name, double seconds, std::string_view output);
   // The first line of `text` is the summary.
   void add_failed(std::string_view name, double seconds, std::string_view text);
   // Writes the file, unless its name is empty. Returns the command's exit status: `status`, or that

@@ -26,6 +26,11 @@ CLI::Option& add_junit(CLI::App& app, std::string& file) {
   return *app.add_option("--junit", file, "Also writes the results to this file, as JUnit XML");
 }
 
+void add_strict(CLI::App& app, bool& strict) {
+  app.add_flag("--strict", strict,
+               "Also fails if a step changes nothing, or an expectation holds only by accident");
+}
+
 void add_matrix(CLI::App& app, bool& matrix) {
   app.add_flag("--matrix", matrix,
                "Also prints how often each fault was injected, and in how many of its runs the "
@@ -46,6 +51,7 @@ void add_run(CLI::App& app, Work& work) {
                  "Writes every event to this file, or with - to standard output");
   run.add_option("--html", command->picture_file,
                  "Writes a picture of the run to this file, a page for a browser");
+  add_strict(run, command->strict);
   add_junit(run, command->junit_file);
   run.add_flag("--json", command->json, "Prints the last line as JSON");
   group(run, "Output", {"--trace", "--html", "--junit", "--json"});
@@ -67,6 +73,7 @@ void add_hunt(CLI::App& app, Work& work) {
       "--minutes", command->minutes,
       "Instead of --seeds: runs new random seeds for this many minutes, and prints their range");
   minutes.check(CLI::Range(0.01, 100'000.0))->excludes(&seeds);
+  add_strict(hunt, command->strict);
   add_jobs(hunt, command->jobs);
   hunt.add_flag("--json", command->json, "Prints the last line as JSON");
   add_matrix(hunt, command->matrix);
@@ -88,7 +95,8 @@ void add_hunt(CLI::App& app, Work& work) {
                   "only if all pass")
       ->excludes(&shard);
   add_junit(hunt, command->junit_file).excludes(&shard);
-  group(hunt, "Search", {"--seeds", "--minutes", "--jobs", "--stop-at-first", "--known-failures"});
+  group(hunt, "Search",
+        {"--seeds", "--minutes", "--strict", "--jobs", "--stop-at-first", "--known-failures"});
   group(hunt, "Output", {"--json", "--matrix", "--write-failures", "--shrink", "--junit"});
   group(hunt, "Sharding", {"--shard", "--out"});
   hunt.callback([command, &work] { work = [command] { return hunt_command(*command); }; });

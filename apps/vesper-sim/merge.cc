@@ -154,7 +154,7 @@ class Merge {
     if (command_.write_failures.empty() && !command_.shrink) return {};
     std::vector<std::string> names;
     for (const NamedScenario& scenario : header_->scenarios) names.push_back(scenario.name);
-    Result<HuntPlan> loaded = HuntPlan::make(names, header_->seeds);
+    Result<HuntPlan> loaded = HuntPlan::make(names, header_->seeds, header_->strict);
     if (!loaded.ok()) return loaded.error();
     if (auto other = difference(header_of(loaded.value(), header_->shard), *header_)) {
       return Error{ErrorCode::kMismatch,

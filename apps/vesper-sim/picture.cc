@@ -65,7 +65,9 @@ bool write_page(const sim::Scenario& scenario, const sim::RunResult& known,
   const sim::RunResult result =
       sim::run_scenario(scenario, {.seed = known.seed,
                                    .observers = {&picture, &last},
-                                   .events_most = is_cut ? known.event : UINT64_MAX});
+                                   .events_most = is_cut ? known.event : UINT64_MAX,
+                                   .strict = known.violation == sim::kStrict,
+                                   .of_rehearsal = {&last}});
   unwatch_run();
   dup2(errors, STDERR_FILENO);
   return write_json(file, picture.json(scenario.name, is_cut ? known : result));

@@ -45,8 +45,9 @@ std::optional<Shard> parse_shard(const std::string& text) {
   return Shard{.index = *index, .count = *count};
 }
 
-Result<HuntPlan> HuntPlan::make(const std::vector<std::string>& scenarios, Seeds seeds) {
-  HuntPlan plan({}, seeds);
+Result<HuntPlan> HuntPlan::make(const std::vector<std::string>& scenarios, Seeds seeds,
+                                bool strict) {
+  HuntPlan plan({}, seeds, strict);
   for (const std::string& name : scenarios) {
     Result<sim::Scenario> loaded = load_scenario(name);
     if (!loaded.ok()) return loaded.error();
@@ -78,7 +79,8 @@ sim::Scenario HuntPlan::scenario_of(std::size_t run) const {
 std::string HuntPlan::replay_of(std::size_t run) const {
   const std::uint64_t seed = seed_of(run);
   if (names_.empty()) return fmt::format("vesper-sim run --seed {}", seed);
-  return fmt::format("vesper-sim run {} --seed {}", shell_word(name_of(run)), seed);
+  return fmt::format("vesper-sim run {} --seed {}{}", shell_word(name_of(run)), seed,
+                     is_strict_ ? " --strict" : "");
 }
 
 std::size_t HuntPlan::number_of(const HuntPlan& part, std::size_t run) const {
@@ -88,8 +90,9 @@ std::size_t HuntPlan::number_of(const HuntPlan& part, std::size_t run) const {
 RunItem runner_of(const HuntPlan& plan, std::size_t first) {
   return [&plan, first](std::size_t item, LastEvent& last) {
     const std::size_t run = first + item;
-    return sim::run_with_witnesses(plan.scenario_of(run),
-                                   {.seed = plan.seed_of(run), .observers = {&last}}, {&last});
+    return sim::run_with_witnesses(
+        plan.scenario_of(run),
+        {.seed = plan.seed_of(run), .observers = {&last}, .strict = plan.is_strict()}, {&last});
   };
 }
 

@@ -45,20 +45,23 @@ struct NamedScenario {
 class HuntPlan {
  public:
   // Reads the scenarios; none: a random one for each seed.
-  static Result<HuntPlan> make(const std::vector<std::string>& scenarios, Seeds seeds);
+  static Result<HuntPlan> make(const std::vector<std::string>& scenarios, Seeds seeds, bool strict);
   // Without the scenarios' content: scenario_of must not be called.
-  HuntPlan(std::vector<NamedScenario> names, Seeds seeds)
-      : seeds_(seeds), names_(std::move(names)) {}
+  HuntPlan(std::vector<NamedScenario> names, Seeds seeds, bool strict)
+      : seeds_(seeds), names_(std::move(names)), is_strict_(strict) {}
 
   HuntPlan part(Shard shard) const;
 
   std::size_t size() const { return groups() * seeds_.count(); }
+  bool is_strict() const { return is_strict_; }
   const Seeds& seeds() const { return seeds_; }
   const std::vector<NamedScenario>& scenarios() const { return names_; }
 
   std::uint64_t seed_of(std::size_t run) const {
     return seeds_.first + run % seeds_.count() * seeds_.step;
   }
+  // The place of its scenario.
+  std::size_t group_of(std::size_t run) const { return run / seeds_.count(); }
   std::string name_of(std::size_t run) const;
   sim::Scenario scenario_of(std::size_t run) const;
   // The command that repeats the run; printed with a failure.
@@ -68,10 +71,10 @@ class HuntPlan {
 
  private:
   std::size_t groups() const { return names_.empty() ? 1 : names_.size(); }
-  std::size_t group_of(std::size_t run) const { return run / seeds_.count(); }
 
   Seeds seeds_;
   std::vector<NamedScenario> names_;
+  bool is_strict_;
   std::vector<sim::Scenario> scenarios_;
 };
 

@@ -11,6 +11,7 @@
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/shrink.h"
 #include "core/base/hash.h"
 
@@ -24,7 +25,6 @@ constexpr std::size_t kFailedSeedsNamed = 100;
 constexpr std::size_t kShrunkMost = 10;
 // At most this many stuck runs are listed.
 constexpr std::size_t kStuckRunsNamed = 20;
-static_assert(kShrunkMost <= kFailedSeedsNamed);
 
 }  // namespace
 
@@ -70,6 +70,10 @@ void HuntReport::count(std::size_t run, const sim::RunResult& result) {
   coverage_.add(result.marks);
   matrix_.add(result);
   recoveries_.add(result.recovery);
+  for (const sim::Remark& remark : result.remarks) {
+    Remarked& known = remarks_[{plan_.group_of(run), remark.line, remark.kind}];
+    if (++known.runs == 1 || run < known.first_run) known = {known.runs, run, remark};
+  }
   if (result.stuck.empty()) return;
   ++stuck_;
   stuck_runs_.emplace(run, result.stuck);
@@ -83,6 +87,9 @@ void HuntReport::add_hash(std::uint64_t hash) {
 void HuntReport::add_failure(std::size_t run, const sim::RunResult& result) {
   const std::string text =
       fmt::format("{}\nreplay: {}", fail_line(plan_.name_of(run), result), plan_.replay_of(run));
+  // Shrinking would itself make steps idle.
+  if (result.violation != sim::kStrict && runs_to_shrink_.size() < kShrunkMost)
+    runs_to_shrink_.push_back(run);
   if (failed_runs_.size() < kFailedSeedsNamed) {
     failed_runs_.push_back(run);
     if (options_.junit != nullptr) {
@@ -110,18 +117,17 @@ void HuntReport::write_failure(std::size_t run, const sim::RunResult& result) co
 }
 
 void HuntReport::shrink_failed() const {
-  const std::size_t count = std::min(failed_runs_.size(), kShrunkMost);
-  for (std::size_t i = 0; i < count; ++i) {
-    const sim::Scenario scenario = plan_.scenario_of(failed_runs_[i]);
+  for (const std::size_t run : runs_to_shrink_) {
+    const sim::Scenario scenario = plan_.scenario_of(run);
     const std::string file = small_file_of(scenario);
     const std::string& folder = options_.write_failures;
     const int status =
         shrink_and_write({.scenario = scenario,
-                          .name = plan_.name_of(failed_runs_[i]),
+                          .name = plan_.name_of(run),
                           .processes = options_.jobs,
                           .file = folder.empty() ? file : fmt::format("{}/{}", folder, file)});
     if (status == kExitBadInput) {
-      fmt::print(stderr, "seed {} was not made small\n", plan_.seed_of(failed_runs_[i]));
+      fmt::print(stderr, "seed {} was not made small\n", plan_.seed_of(run));
     }
   }
 }
@@ -135,6 +141,18 @@ std::string HuntReport::rate_report() const {
     const double rate = static_cast<double>(count) / static_cast<double>(tried);
     text += fmt::format("{}: seen in {} of {} seeds; {:.0f} clean seeds make a fix 99 % sure\n",
                         violation, count, runs_, std::ceil(std::log(0.01) / std::log1p(-rate)));
+  }
+  return text;
+}
+
+std::string HuntReport::remark_report() const {
+  std::string text;
+  const std::uint64_t seeds = plan_.seeds().count();
+  for (const auto& [key, each] : remarks_) {
+    const std::uint64_t tried = std::min(seeds, runs_ - plan_.group_of(each.first_run) * seeds);
+    text +=
+        fmt::format("{} in {} of {} seeds, first in scenario={} seed={}\n", remark_line(each.first),
+                    each.runs, tried, plan_.name_of(each.first_run), plan_.seed_of(each.first_run));
   }
   return text;
 }
@@ -157,6 +175,12 @@ void HuntReport::add_details(JsonObject& json) const {
     json.add("why", why).end();
   }
   json.end().end().add("coverage", RawJson{coverage_.json()});
+  json.array("remarks");
+  for (const auto& [key, each] : remarks_) {
+    add_remark(each.first, json.object().add("scenario", plan_.name_of(each.first_run)));
+    json.add("seeds", each.runs).add("first_seed", plan_.seed_of(each.first_run)).end();
+  }
+  json.end();
   if (options_.matrix) json.add("matrix", RawJson{matrix_.json()});
 }
 
@@ -195,9 +219,10 @@ int HuntReport::finish(double wall) {
   if (options_.shrink) shrink_failed();
   if (!options_.json) fmt::print("{}", coverage_.report());
   if (!options_.json && options_.matrix) fmt::print("{}", matrix_.report());
-  if (!options_.json) fmt::print("{}{}{}", recoveries_.report(), stuck_report(), rate_report());
+  if (!options_.json)
+    fmt::print("{}{}{}{}", recoveries_.report(), stuck_report(), remark_report(), rate_report());
   if (options_.junit != nullptr && runs_ > failures_) {
-    options_.junit->add_passed(fmt::format("{} seeds", runs_ - failures_), wall);
+    options_.junit->add_passed(fmt::format("{} seeds", runs_ - failures_), wall, remark_report());
   }
   fmt::print("{}\n", last_line(wall));
   return failures_ > 0 ? kExitViolation : kExitPassed;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "apps/vesper-sim/junit.h"
@@ -67,6 +68,7 @@ class HuntReport {
  private:
   std::string last_line(double wall) const;
   std::string rate_report() const;
+  std::string remark_report() const;
   std::string stuck_report() const;
   void add_details(JsonObject& json) const;
   void write_failure(std::size_t run, const sim::RunResult& result) const;
@@ -89,6 +91,14 @@ class HuntReport {
   std::map<std::size_t, std::string> stuck_runs_;  // the first ones, by run
   std::uint64_t hash_ = 0;                         // over the runs' hashes, in their order
   std::vector<std::size_t> failed_runs_;           // the first ones
+  std::vector<std::size_t> runs_to_shrink_;
+  struct Remarked {
+    std::uint64_t runs = 0;
+    std::size_t first_run = 0;
+    sim::Remark first;
+  };
+  // By scenario, line and kind.
+  std::map<std::tuple<std::size_t, std::uint32_t, std::string>, Remarked> remarks_;
 };
 
 }  // namespace vesper::app

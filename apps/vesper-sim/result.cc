@@ -78,6 +78,19 @@ void JsonMembers::fail(const char* name, std::string_view what) {
 
 // --- Results ---
 
+void add_remark(const sim::Remark& remark, JsonObject& json) {
+  json.add("kind", remark.kind).add("line", remark.line).add("text", remark.text);
+}
+
+void add_remarks(const sim::RunResult& result, JsonObject& json) {
+  json.array("remarks");
+  for (const sim::Remark& remark : result.remarks) {
+    add_remark(remark, json.object());
+    json.end();
+  }
+  json.end();
+}
+
 void add_result(const sim::RunResult& result, JsonObject& json) {
   const sim::WorldCounts& counts = result.counts;
   json.add("seed", result.seed).add("passed", result.passed).add("at", result.at.nanoseconds());
@@ -86,7 +99,9 @@ void add_result(const sim::RunResult& result, JsonObject& json) {
   json.add("hash", hash_digits(result.hash));
   json.add("marks", result.marks.times()).add("recovery", result.recovery.after);
   if (!result.stuck.empty()) json.add("stuck", result.stuck);
+  if (!result.remarks.empty()) add_remarks(result, json);
   if (result.passed) return;
+  if (result.line != 0) json.add("line", result.line);
   if (!result.witnesses.empty()) json.add("witnesses", result.witnesses);
   json.add("violation", result.violation).add("detail", result.detail).add("found", result.found);
 }
@@ -113,7 +128,16 @@ sim::RunResult read_result(JsonMembers& in) {
     ++step;
   }
   if (in.has("stuck")) result.stuck = in.text("stuck");
+  if (in.has("remarks")) {
+    for (const auto& each : in.list("remarks", "a list of remarks")) {
+      const std::uint64_t line = in.number_of(JsonMembers::find_in(each, "line"), "line");
+      result.remarks.push_back({.kind = in.text_of(JsonMembers::find_in(each, "kind"), "kind"),
+                                .line = static_cast<std::uint32_t>(line),
+                                .text = in.text_of(JsonMembers::find_in(each, "text"), "text")});
+    }
+  }
   if (!result.passed) {
+    if (in.has("line")) result.line = static_cast<std::uint32_t>(in.number("line"));
     result.violation = in.text("violation");
     result.detail = in.text("detail");
     result.found = in.text("found");

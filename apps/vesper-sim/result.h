@@ -46,6 +46,8 @@ class JsonMembers {
   std::string error_;
 };
 
+void add_remark(const sim::Remark& remark, JsonObject& json);
+void add_remarks(const sim::RunResult& result, JsonObject& json);
 void add_result(const sim::RunResult& result, JsonObject& json);
 sim::RunResult read_result(JsonMembers& in);
 

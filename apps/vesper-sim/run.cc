@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <span>
 #include <sstream>
 
 #include "apps/shell_word.h"
@@ -18,6 +19,7 @@
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/result.h"
 #include "core/base/json_object.h"
 #include "core/base/text.h"
 #include "sim/picture/operation_log.h"
@@ -92,9 +94,12 @@ void print_story(const sim::RunResult& result) {
     fmt::print(", transfer won by another node {}", counts.missed_transfers);
   fmt::print("\n");
   for (const std::string& request : result.failed_requests) fmt::print("request: {}\n", request);
-  for (const std::string& step : result.idle_steps) {
-    fmt::print("no effect: the step {} changed nothing\n", step);
-  }
+}
+
+std::string remark_lines(std::span<const sim::Remark> remarks) {
+  std::string text;
+  for (const sim::Remark& remark : remarks) text += remark_line(remark) + '\n';
+  return text;
 }
 
 std::string own_version() {
@@ -116,7 +121,7 @@ void print_hint(const sim::Scenario& scenario, const sim::RunResult& result) {
   if (scenario.seed_dependent && result.seed != scenario.seed) {
     fmt::print(stderr, "note: this scenario says that it depends on its own seed, {}\n",
                scenario.seed);
-  } else if (result.violation != "answer") {
+  } else if (result.violation != "answer" && result.violation != sim::kStrict) {
     fmt::print(stderr,
                "note: a line of the scenario failed, not a built-in rule. Timing differs "
                "between seeds, and between versions\n");
@@ -129,6 +134,7 @@ struct Form {
   std::string replay;  // the command that repeats the run
   bool json = false;
   bool is_alone = false;  // with a summary
+  bool strict = false;
 };
 
 void print_json(const std::string& scenario, const sim::RunResult& result, double wall) {
@@ -142,7 +148,8 @@ void print_json(const std::string& scenario, const sim::RunResult& result, doubl
   json.add("at", at).add("event", result.event).add("events", result.counts.events);
   json.add("faults", result.counts.faults).add("operations", result.counts.operations);
   json.add("simulated", at).add("wall", with_decimals(wall, 3));
-  fmt::print("{}\n", json.add("hash", hash_digits(result.hash)).finish());
+  add_remarks(result, json.add("hash", hash_digits(result.hash)));
+  fmt::print("{}\n", json.finish());
 }
 
 void print_result(const Form& form, const sim::RunResult& result, double wall) {
@@ -155,6 +162,7 @@ void print_result(const Form& form, const sim::RunResult& result, double wall) {
              form.scenario, result.seed, result.counts.events, seconds_text(result.at), wall,
              result.hash);
   if (form.is_alone) print_story(result);
+  fmt::print("{}", remark_lines(result.remarks));
   if (!result.stuck.empty()) fmt::print("stuck: {}\n", result.stuck);
 }
 
@@ -165,7 +173,7 @@ int cannot_write(const std::string& file) {
 
 int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Shared& shared,
              std::uint64_t seed, const std::string& trace_file) {
-  sim::RunOptions options{.seed = seed, .observers = {&shared.last}};
+  sim::RunOptions options{.seed = seed, .observers = {&shared.last}, .strict = form.strict};
   std::optional<TraceFile> file;
   std::optional<sim::Trace> trace;
   if (!trace_file.empty()) {
@@ -177,7 +185,9 @@ int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Sh
   const sim::RunResult result = sim::run_with_witnesses(scenario, options, {&shared.last});
   if (result.line != 0 && !form.json) print_hint(scenario, result);
   print_result(form, result, wall_seconds() - start);
-  if (!result.passed) {
+  if (result.passed) {
+    shared.set_message(remark_lines(result.remarks));
+  } else {
     const std::string failure = fail_line(form.scenario, result);
     shared.set_message(failure);
     if (file) file->write(failure + '\n');
@@ -187,9 +197,9 @@ int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Sh
 }
 
 // In a separate process: however it ends, this one prints the result, and the next scenario runs.
-// `result` becomes what write_picture needs, and `failure` the text of a violation.
+// `result` becomes what write_picture needs, and `text` the violation or the remarks.
 int run_apart(const sim::Scenario& scenario, const Form& form, const std::string& trace_file,
-              sim::RunResult& result, std::string& failure) {
+              sim::RunResult& result, std::string& text) {
   const double start = wall_seconds();
   const std::uint64_t seed = result.seed;
   WatchedProcess process([&](WatchedProcess::Shared& shared) {
@@ -198,12 +208,13 @@ int run_apart(const sim::Scenario& scenario, const Form& form, const std::string
   if (const std::optional<int> status = process.wait()) {
     result.at = process.shared().last.at();
     result.event = process.shared().last.event();
-    failure = process.shared().message.data();
+    text = process.shared().message.data();
+    if (text.starts_with(sim::kStrict)) result.violation = sim::kStrict;
     return *status;
   }
   result = process.failure();
   result.seed = seed;
-  failure = fail_line(form.scenario, result);
+  text = fail_line(form.scenario, result);
   print_result(form, result, wall_seconds() - start);
   return kExitViolation;
 }
@@ -217,20 +228,22 @@ int run_one(const std::string& name, const RunCommand& command, bool is_alone, J
   }
   const std::uint64_t seed = command.seed.value_or(loaded.value().seed);
   const bool is_drawn = name.empty();
-  const Form form{.scenario = is_drawn ? "hunt" : fs::path(name).stem().string(),
-                  .replay = fmt::format("vesper-sim run {}--seed {}",
-                                        is_drawn ? "" : shell_word(name) + " ", seed),
-                  .json = command.json,
-                  .is_alone = is_alone};
+  const Form form{
+      .scenario = is_drawn ? "hunt" : fs::path(name).stem().string(),
+      .replay = fmt::format("vesper-sim run {}--seed {}{}", is_drawn ? "" : shell_word(name) + " ",
+                            seed, command.strict ? " --strict" : ""),
+      .json = command.json,
+      .is_alone = is_alone,
+      .strict = command.strict};
   sim::RunResult result;
   result.seed = seed;
   const double start = wall_seconds();
-  std::string failure;
-  const int status = run_apart(loaded.value(), form, command.trace_file, result, failure);
+  std::string text;
+  const int status = run_apart(loaded.value(), form, command.trace_file, result, text);
   if (status == kExitPassed) {
-    junit.add_passed(form.scenario, wall_seconds() - start);
+    junit.add_passed(form.scenario, wall_seconds() - start, text);
   } else {
-    junit.add_failed(form.scenario, wall_seconds() - start, failure + "\nreplay: " + form.replay);
+    junit.add_failed(form.scenario, wall_seconds() - start, text + "\nreplay: " + form.replay);
   }
   if (command.picture_file.empty() || status == kExitBadInput) return status;
   return write_picture(loaded.value(), result, command.picture_file) ? status : kExitBadInput;
@@ -321,9 +334,17 @@ double cpu_seconds() {
 std::string fail_line(const std::string& scenario, const sim::RunResult& result) {
   const std::string found = result.found.empty() ? "" : fmt::format("found: {}\n", result.found);
   const std::string line = result.line == 0 ? "" : fmt::format(" (line {})", result.line);
+  // The first remark of a strict run is its violation.
+  const bool is_told = result.violation == sim::kStrict && !result.remarks.empty();
+  const std::string remarks = remark_lines(std::span(result.remarks).subspan(is_told ? 1 : 0));
   return fmt::format("{}: {}{}\n{}FAIL scenario={} seed={} violation={} at={}s event={}",
-                     result.violation, result.detail, line, found + result.witnesses, scenario,
-                     result.seed, result.violation, seconds_text(result.at), result.event);
+                     result.violation, result.detail, line, found + result.witnesses + remarks,
+                     scenario, result.seed, result.violation, seconds_text(result.at),
+                     result.event);
+}
+
+std::string remark_line(const sim::Remark& remark) {
+  return fmt::format("{}: {} (line {})", remark.kind, remark.text, remark.line);
 }
 
 std::string slug(const std::string& name) {

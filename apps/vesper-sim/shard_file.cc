@@ -65,6 +65,7 @@ ShardHeader read_header(JsonMembers& in) {
   const std::optional<Shard> shard =
       parse_shard(fmt::format("{}/{}", in.number("shard"), in.number("shards")));
   if (!shard) in.fail("shard", "less than \"shards\"");
+  header.strict = in.has("strict") && in.truth("strict");
   header.seeds = seeds.value_or(Seeds());
   header.shard = shard.value_or(Shard());
   return header;
@@ -79,7 +80,8 @@ ShardHeader header_of(const HuntPlan& whole, Shard shard) {
           .source = std::string(run_source_id()),
           .seeds = whole.seeds(),
           .scenarios = whole.scenarios(),
-          .shard = shard};
+          .shard = shard,
+          .strict = whole.is_strict()};
 }
 
 std::optional<std::string> difference(const ShardHeader& found, const ShardHeader& wanted) {
@@ -93,6 +95,8 @@ std::optional<std::string> difference(const ShardHeader& found, const ShardHeade
   if (found.scenarios != wanted.scenarios) {
     return differ("scenarios", scenarios_text(found.scenarios), scenarios_text(wanted.scenarios));
   }
+  if (found.strict != wanted.strict)
+    return found.strict ? "with --strict, not without" : "without --strict, not with it";
   if (found.shard.count == wanted.shard.count) return std::nullopt;
   return differ("shards", std::to_string(found.shard.count), std::to_string(wanted.shard.count));
 }
@@ -106,6 +110,7 @@ std::string header_line(const ShardHeader& header) {
   for (const NamedScenario& scenario : header.scenarios)
     json.object().add("name", scenario.name).add("hash", hash_digits(scenario.hash)).end();
   json.end().add("shard", header.shard.index).add("shards", header.shard.count);
+  if (header.strict) json.add("strict", true);
   json.add("runs", header.whole().part(header.shard).size()).add("marks", sim::kMarkNames);
   return sealed(json);
 }

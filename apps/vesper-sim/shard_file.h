@@ -14,6 +14,8 @@
 //   vesper-sim shard  format version
 //   program, source   version and source hash of the program (source_id.h)
 //   scenarios         empty: random ones; the hash is of the scenario's content
+//   strict            in the first line, only with --strict
+//   remarks           only in a run that has some (sim/scenario/remark.h)
 //   runs              number of runs in this shard
 //   at, event         time in ns and event number of the run's end, or of its violation
 //   marks             sim/world/marks.h: their names; in a run, how often each was reached
@@ -43,8 +45,9 @@ struct ShardHeader {
   Seeds seeds;  // of the whole hunt
   std::vector<NamedScenario> scenarios;
   Shard shard;
+  bool strict = false;
 
-  HuntPlan whole() const { return HuntPlan(scenarios, seeds); }
+  HuntPlan whole() const { return HuntPlan(scenarios, seeds, strict); }
 };
 ShardHeader header_of(const HuntPlan& whole, Shard shard);
 // Why the files belong to different hunts or programs, e.g. "seeds 1..200, not 1..300". nullopt if

@@ -48,7 +48,8 @@ std::vector<sim::RunResult> run_all(const std::vector<sim::Scenario>& scenarios,
       {.items = scenarios.size(), .processes = processes},
       [&](std::size_t item, LastEvent& last) {
         const sim::Scenario& scenario = scenarios[item];
-        return runner(scenario, {.seed = scenario.seed, .observers = {&last}});
+        return runner(scenario,
+                      {.seed = scenario.seed, .observers = {&last}, .of_rehearsal = {&last}});
       },
       [&](std::size_t item, const sim::RunResult& result) {
         results.push_back(result);

@@ -54,8 +54,8 @@ std::vector<std::unique_ptr<char[]>> scatter_heap(std::uint64_t draw) {
 int write_trail(const sim::Scenario& scenario, std::uint64_t seed, LastEvent& last) {
   TrailWriter writer;
   sim::Trail trail(writer);
-  const sim::RunResult result =
-      sim::run_scenario(scenario, {.seed = seed, .observers = {&trail, &last}});
+  const sim::RunResult result = sim::run_scenario(
+      scenario, {.seed = seed, .observers = {&trail, &last}, .of_rehearsal = {&last}});
   writer.add(fmt::format("{}{} events={} hash={:016x}\n", kTrailEnds,
                          result.passed ? "PASS" : "FAIL", result.counts.events, result.hash));
   writer.flush();

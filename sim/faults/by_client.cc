@@ -159,7 +159,7 @@ std::optional<RuleProblem> ByClient::check() const {
 bool ByClient::run(Stage& stage) const {
   const std::optional<NodeId> member = node ? stage.find(*node) : std::nullopt;
   if (node.has_value() != member.has_value() || stage.clients->obstacle(stage.step)) return false;
-  stage.clients->begin(stage.step, member);
+  stage.is_idle = !stage.clients->begin(stage.step, member);
   return true;
 }
 

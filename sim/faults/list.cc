@@ -124,14 +124,9 @@ bool decides_on_messages(const Action& action) {
   return std::visit([]<class Each>(const Each&) { return kDecides<Each>; }, action);
 }
 
-bool is_fault(const Action& action) {
-  return !std::holds_alternative<actions::Put>(action) &&
-         !std::holds_alternative<actions::Get>(action) &&
-         !std::holds_alternative<actions::Clients>(action) &&
-         !std::holds_alternative<actions::ByClient>(action) &&
-         !std::holds_alternative<actions::Snapshot>(action) &&
-         !std::holds_alternative<actions::Calm>(action) &&
-         !std::holds_alternative<actions::Note>(action) && !decides_on_messages(action);
+bool sends_at_once(const Action& action) {
+  return node::is_any_of<actions::Transfer, actions::Timeout, actions::Resume, actions::Restart,
+                         actions::RaiseVersion, actions::Calm>(action);
 }
 
 bool is_disaster(const Action& action) {

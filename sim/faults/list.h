@@ -63,8 +63,8 @@ std::optional<Action> find_client_action(std::string_view name);
 // The nodes that the action works on; nullptr: it does not work on nodes.
 const OnNodes* nodes_of(const Action& action);
 bool decides_on_messages(const Action& action);
-// Whether the action is meant to change the cluster. The run reports it if it changes nothing.
-bool is_fault(const Action& action);
+// Whether a node may take a turn, and so send messages, while the action runs.
+bool sends_at_once(const Action& action);
 // Whether it makes a new cluster.
 bool is_disaster(const Action& action);
 // Whether it takes the key `for`.

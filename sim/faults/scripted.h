@@ -23,8 +23,8 @@ class ScriptedClients {
 
   // Why the step cannot begin yet.
   virtual std::optional<std::string> obstacle(std::size_t step) const = 0;
-  // Requires: there is no obstacle.
-  virtual void begin(std::size_t step, std::optional<NodeId> member) = 0;
+  // False: it changes nothing. Requires: there is no obstacle.
+  virtual bool begin(std::size_t step, std::optional<NodeId> member) = 0;
   // Whether the next step may follow. Requires: it has begun.
   virtual bool is_done(std::size_t step) const = 0;
   virtual void resume(const std::string& client) = 0;

@@ -46,6 +46,7 @@ struct Stage {
   std::size_t step = 0;                 // its place in the scenario
   std::string_view step_name;
   std::optional<Instant> until;  // when its fault ends by itself
+  bool is_idle = false;          // its action has found nothing to change
   ScriptedClients* clients = nullptr;
   std::map<OperationId, std::size_t> requests;  // of `put` and `get` without a client: their steps
   // By step: the rest of an action that takes time. It is called after each event until it is true.

@@ -492,7 +492,9 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   text("hash", fmt::format("{:016x}", result.hash));
   number("skipped", begin_);
   if (recorded) number("recorded", recorded->value());
-  text("idle", fmt::to_string(fmt::join(result.idle_steps, ", ")));
+  std::vector<std::string_view> remarks;
+  for (const Remark& each : result.remarks) remarks.push_back(each.text);
+  text("idle", fmt::to_string(fmt::join(remarks, "; ")));
   number("nodes", nodes_.size());
   text("violation", result.violation);
   text("detail", result.detail);

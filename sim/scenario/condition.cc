@@ -7,6 +7,7 @@
 #include <array>
 #include <utility>
 
+#include "core/base/text.h"
 #include "core/node/environment.h"
 #include "sim/scenario/text.h"
 
@@ -64,6 +65,16 @@ std::string describe_value(const ConditionValue& value, std::optional<std::uint6
   const bool is_node = value.kind == Kind::kNode || field == "leader" || field == "vote";
   if (is_node) return fmt::format("{} is n{}", what, *is);
   return fmt::format("{} is {}", what, *is);
+}
+
+// A running node that follows nobody, or has not voted, certainly does not follow a given node.
+bool is_nobody(const std::vector<ConditionValue>& sum, const ConditionContext& context) {
+  const ConditionValue& value = sum.front();
+  if (sum.size() > 1 || value.kind != ConditionValue::Kind::kField || !value.at.empty())
+    return false;
+  if (value.field->name != "leader" && value.field->name != "vote") return false;
+  const std::optional<NodeId> node = context.find(value.node);
+  return node && context.field(*node, *find_field("up")) == 1U;
 }
 
 bool is_word_char(char c) {
@@ -167,6 +178,7 @@ class ConditionParser {
       return;
     }
     Op op;
+    const std::size_t begin = token_at_;
     const Value first = value(false);
     op.left = {first};
     if ((first.kind == Value::Kind::kNode || is_key_or_lease(first)) && take("exists")) {
@@ -178,6 +190,7 @@ class ConditionParser {
     op.compare = compare(first.kind == Value::Kind::kNode);
     op.right = {value(is_role(first))};
     complete(op.right);
+    op.text = trim_blanks(text_.substr(begin, token_at_ - begin));
     ops_.push_back(std::move(op));
   }
 
@@ -356,10 +369,14 @@ std::optional<std::uint64_t> Condition::evaluate(const Sum& sum, const Condition
   return total;
 }
 
-bool Condition::compare(const Op& op, const ConditionContext& context) {
+std::optional<bool> Condition::compare(const Op& op, const ConditionContext& context) {
   std::optional<std::uint64_t> left = evaluate(op.left, context);
   std::optional<std::uint64_t> right = evaluate(op.right, context);
-  if (!left || !right) return false;
+  if (!left || !right) {
+    const bool differs = op.compare == Compare::kEqual && (left || right) &&
+                         is_nobody(left ? op.right : op.left, context);
+    return differs ? std::optional(false) : std::nullopt;
+  }
   if (std::any_of(op.left.begin(), op.left.end(), is_signed_term) ||
       std::any_of(op.right.begin(), op.right.end(), is_signed_term)) {
     constexpr std::uint64_t kSign = std::uint64_t{1} << 63;
@@ -383,30 +400,51 @@ bool Condition::compare(const Op& op, const ConditionContext& context) {
   VESPER_UNREACHABLE();
 }
 
-bool Condition::holds(const ConditionContext& context) const {
-  if (program_.empty()) return false;
-  // A stack of booleans as bits, with the top in the lowest bit. kOpsMax fit.
-  std::uint64_t stack = 0;
-  for (const Op& op : program_) {
+Condition::Outcome Condition::judge(const ConditionContext& context) const {
+  if (program_.empty()) return {};
+  struct Truth {
+    bool holds = false;
+    bool is_certain = false;
+  };
+  std::array<Truth, kOpsMax> stack;
+  std::size_t size = 0;
+  Comparisons undefined = 0;
+  for (std::size_t i = 0; i < program_.size(); ++i) {
+    const Op& op = program_[i];
     switch (op.kind) {
-      case Op::Kind::kCompare:
-        stack = stack << 1 | (compare(op, context) ? 1U : 0U);
+      case Op::Kind::kCompare: {
+        const std::optional<bool> result = compare(op, context);
+        if (!result) undefined |= Comparisons{1} << i;
+        stack[size++] = {result.value_or(false), result.has_value()};
         break;
+      }
       case Op::Kind::kExists:
-        stack = stack << 1 | (evaluate(op.left, context) ? 1U : 0U);
+        stack[size++] = {evaluate(op.left, context).has_value(), true};
         break;
       case Op::Kind::kNot:
-        stack ^= 1;
+        stack[size - 1].holds = !stack[size - 1].holds;
         break;
       case Op::Kind::kAnd:
-        stack = (stack >> 1) & (stack | ~std::uint64_t{1});
+      case Op::Kind::kOr: {
+        const bool is_or = op.kind == Op::Kind::kOr;
+        const auto decides = [&](Truth side) { return side.is_certain && side.holds == is_or; };
+        const Truth right = stack[--size];
+        Truth& left = stack[size - 1];
+        left = {is_or ? left.holds || right.holds : left.holds && right.holds,
+                (left.is_certain && right.is_certain) || decides(left) || decides(right)};
         break;
-      case Op::Kind::kOr:
-        stack = (stack >> 1) | (stack & 1);
-        break;
+      }
     }
   }
-  return (stack & 1) != 0;
+  return {stack[0].holds, stack[0].is_certain, undefined};
+}
+
+std::string Condition::text_of(Comparisons comparisons) const {
+  std::vector<std::string_view> texts;
+  for (std::size_t i = 0; i < program_.size(); ++i) {
+    if ((comparisons >> i & 1) != 0) texts.push_back(program_[i].text);
+  }
+  return fmt::format("\"{}\"", fmt::join(texts, "\", \""));
 }
 
 std::vector<ConditionValue> Condition::all_values() const {

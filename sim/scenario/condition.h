@@ -78,7 +78,17 @@ class Condition {
   // Errors: kInvalid; the message names what was expected and the column in `text`, counted from 1.
   static Result<Condition> parse(std::string_view text);
 
-  bool holds(const ConditionContext& context) const;
+  // A bit for each comparison.
+  using Comparisons = std::uint64_t;
+  struct Outcome {
+    bool holds = false;
+    bool is_certain = true;  // the undefined comparisons make no difference
+    Comparisons undefined = 0;
+  };
+  Outcome judge(const ConditionContext& context) const;
+  bool holds(const ConditionContext& context) const { return judge(context).holds; }
+  // As they are written, each in quotes.
+  std::string text_of(Comparisons comparisons) const;
   // The values that it compares, as text: "leader does not exist, n0.commit is 57".
   std::string values(const ConditionContext& context) const;
   const std::string& text() const { return text_; }
@@ -112,11 +122,13 @@ class Condition {
     Compare compare = Compare::kEqual;
     Sum left;
     Sum right;
+    std::string text;  // kCompare
   };
   static std::optional<std::uint64_t> evaluate(const Value& value, const ConditionContext& context);
   static std::optional<std::uint64_t> evaluate(const Sum& sum, const ConditionContext& context);
   std::vector<Value> all_values() const;
-  static bool compare(const Op& op, const ConditionContext& context);
+  // Nothing if a value is undefined.
+  static std::optional<bool> compare(const Op& op, const ConditionContext& context);
 
   std::string text_;
   std::vector<Op> program_;

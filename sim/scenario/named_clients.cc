@@ -83,16 +83,21 @@ class NamedClients final : public ScriptedClients {
     return std::nullopt;
   }
 
-  void begin(std::size_t step, std::optional<NodeId> member) override {
+  bool begin(std::size_t step, std::optional<NodeId> member) override {
     const actions::ByClient& action = action_of(step);
     Process& process = process_of(step);
-    if (action.is<verbs::Local>()) return act_locally(action, process);
+    if (action.is<verbs::Local>()) {
+      const bool has_effect = finds_work(action, process);
+      act_locally(action, process);
+      return has_effect;
+    }
     Open& open = process.open[step] = {.expected = action.expect};
     if (auto& revision = open.expected.revision)
       revision = {{}, static_cast<std::uint64_t>(learned_.resolve(revision))};
     if (member) process.client.prefer(*member);
     if (action.is<verbs::Stream>()) open.events.emplace();
     action.is<verbs::Watch>() ? watch(step, open) : call(step, open, member);
+    return true;
   }
 
   bool is_done(std::size_t step) const override {
@@ -131,6 +136,18 @@ class NamedClients final : public ScriptedClients {
   const std::optional<WrongAnswer>& wrong_answer() const override { return wrong_; }
 
   // --- Verbs ---
+
+  bool finds_work(const actions::ByClient& action, const Process& process) const {
+    if (const auto* of = std::get_if<verbs::LetExpire>(&action.verb)) {
+      return std::ranges::any_of(processes_, [&](const auto& each) {
+        return each.second.keeper->leases().contains(*lease(of->lease.text));
+      });
+    }
+    if (action.is<verbs::Pause>()) return !process.client.is_paused();
+    if (action.is<verbs::Resume>()) return process.client.is_paused();
+    if (action.is<verbs::Progress>()) return !process.streams.empty();
+    return !action.is<verbs::Cancel>() || !process.open.empty();
+  }
 
   void act_locally(const actions::ByClient& action, Process& process) {
     if (const auto* of = std::get_if<verbs::LetExpire>(&action.verb)) {

@@ -438,10 +438,11 @@ class Parser {
     word(reader, "type", types, match.type);
     reader.field("from", match.from);
     reader.field("to", match.to);
-    check_end(reader, "from", match.from);
-    check_end(reader, "to", match.to);
+    for (const Selector& each : match.from) check_end(reader, "from", each);
+    for (const Selector& each : match.to) check_end(reader, "to", each);
     reader.field("nth", match.nth);
     reader.field("count", match.count);
+    reader.field("same_instant", match.same_instant);
     reader.finish();
   }
 

@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "sim/check/marker.h"
 #include "sim/faults/scripted.h"
 #include "sim/scenario/blame.h"
 #include "sim/scenario/checks.h"
+#include "sim/scenario/effects.h"
 #include "sim/scenario/expectations.h"
 #include "sim/scenario/progress_probe.h"
 #include "sim/scenario/quorum_probe.h"
@@ -24,20 +26,22 @@ namespace {
 constexpr std::uint64_t kEventsMost = 1'000'000;
 constexpr Duration kEventsWithin = Duration::milliseconds(1);
 
-class Run {
+class Run final : private StepWatcher {
  public:
   Run(Scenario scenario, const RunOptions& options)
       : scenario_(std::move(scenario)),
         checks_(scenario_),
         marker_(scenario_.cluster.machines()),
         faults_(scenario_.cluster.machines()),
+        effects_(scenario_),
         recovery_(scenario_.cluster.election_timeout_max.value()),
         world_(world_config_of(scenario_), all_observers(options)),
         service_(scenario_, world_, checks_.calls()),
         crowd_(world_, service_.cluster()),
-        script_(scenario_, world_, crowd_, named_, &checks_.calls().model()),
+        script_(scenario_, world_, crowd_, named_, &checks_.calls().model(), this),
         expectations_(scenario_, script_),
-        events_most_(options.events_most) {
+        events_most_(options.events_most),
+        is_strict_(options.strict) {
     result_.seed = scenario_.seed;
     world_.dismiss_at_disaster(checks_.of_one_history());
     requests_.follow(script_.requests());
@@ -50,18 +54,18 @@ class Run {
       driver_ = options.make_driver(*service_.cluster(), checks_.calls().model());
   }
 
+  // Whether one of these steps passes over a message, and a line of the file fails.
+  bool rehearse(const std::vector<std::size_t>& steps) {
+    const auto is_armed = [&](std::size_t step) { return script_.ran_at(step - 1).has_value(); };
+    play([&] { return script_.passed_over().empty() && std::ranges::all_of(steps, is_armed); });
+    return !script_.passed_over().empty() && result_.line != 0;
+  }
+
   RunResult run() {
-    world_.start();
-    service_.start_clients();
-    script_.start();
-    after_change();
-    const Instant end = Instant() + scenario_.duration;
-    while (!failed() && !is_cut() && !ends_early() && go_on(end)) {
-    }
-    if (!failed() && !is_cut()) {
-      if (world_.now() < end && !ends_early()) world_.advance_to(end);
-      judge_end();
-    }
+    play([this] { return is_cut(); });
+    complete_remarks();
+    if (is_strict_ && !result_.remarks.empty())
+      fail(kStrict, result_.remarks.front().text, {}, {result_.remarks.front().line});
     result_.passed = !failed();
     if (result_.passed) {
       result_.at = world_.now();
@@ -72,10 +76,6 @@ class Run {
     result_.marks.add(service_.marks());
     result_.marks.add(checks_.marks());
     result_.recovery = recovery_.recovery();
-    for (const auto& [step, at] : script_.idle()) {
-      result_.idle_steps.push_back(
-          fmt::format("{} at {}", describe_step(*step), format_duration(at - Instant())));
-    }
     for (const auto& [step, how] : requests_.failures())
       result_.failed_requests.push_back(describe_failure(scenario_.steps[step], how));
     result_.hash = world_.hash();
@@ -83,11 +83,79 @@ class Run {
   }
 
  private:
+  void play(const auto& is_enough) {
+    world_.start();
+    service_.start_clients();
+    script_.start();
+    after_change();
+    const Instant end = Instant() + scenario_.duration;
+    while (!failed() && !is_enough() && !ends_early() && go_on(end)) {
+    }
+    if (failed() || is_enough()) return;
+    if (world_.now() < end && !ends_early()) world_.advance_to(end);
+    judge_end();
+  }
+
+  void before_step(const Stage& stage, const std::vector<NodeId>& nodes) override {
+    expectations_.glance(world_.now());
+    effects_.before(stage, nodes);
+    const Condition& when = scenario_.steps[stage.step].when;
+    undefined_trigger_ = when.judge(script_).is_certain ? "" : when.values(script_);
+  }
+
+  void after_step(const Stage& stage) override {
+    effects_.after(stage);
+    if (undefined_trigger_.empty()) return;
+    remark(Remark::kUndefined, stage.step, world_.now(),
+           "was triggered only by undefined values: " + undefined_trigger_);
+  }
+
+  void remark(const char* kind, std::size_t place, Instant at, std::string_view what) {
+    const Step& step = scenario_.steps[place];
+    if (step.optional) return;
+    result_.remarks.push_back({kind, step.line.value,
+                               fmt::format("the step {} at {} {}", describe_step(step),
+                                           format_duration(at - Instant()), what)});
+  }
+
+  void complete_remarks() {
+    for (const auto& [step, at] : effects_.idle())
+      remark(Remark::kNoEffect, step, at, "changed nothing");
+    for (std::size_t step = 0; step < scenario_.steps.size(); ++step) {
+      const std::optional<Instant> at = script_.ran_at(step);
+      if (!at) continue;
+      if (decides_on_messages(scenario_.steps[step].action) && !script_.has_decided(step))
+        remark(Remark::kNoEffect, step, *at, "changed nothing");
+      if (!script_.passed_over().contains(step)) continue;
+      remark(Remark::kSameInstant, step, *at,
+             "did not count a message sent during the previous step: set same_instant to true or "
+             "false in its on_message");
+    }
+    std::erase_if(result_.remarks, [](const Remark& each) { return each.line == 0; });
+    std::ranges::stable_sort(result_.remarks, {}, &Remark::line);
+  }
+
+  void remark_on_final() {
+    const FinalSpec& wanted = scenario_.at_end;
+    const auto add = [&](const std::string& text) {
+      result_.remarks.push_back({Remark::kUndefined, wanted.line.value, text});
+    };
+    const auto runs = [&](const raft::Member& each) {
+      return world_.is_up(each.id) && !world_.has_stopped(each.id);
+    };
+    if (wanted.that && !wanted.that->judge(script_).is_certain) {
+      add("[final] held only on undefined values: " + wanted.that->values(script_));
+    } else if (!wanted.values.empty() && std::ranges::none_of(world_.members().members(), runs)) {
+      add("the values of [final] were never compared, because no member runs");
+    }
+  }
+
   Observers all_observers(const RunOptions& options) {
     checks_.calls().set_audience(options.observers);
     Observers observers = checks_.observers();
     observers.add(marker_);
     observers.add(faults_);
+    observers.add(effects_);
     if (has_step<actions::Put>(scenario_) || has_step<actions::Get>(scenario_))
       observers.add(requests_);
     observers.add_all(options.observers);
@@ -219,6 +287,7 @@ class Run {
     judge_steps();
     if (failed()) return;
     if (auto failed = expectations_.check_end(world_.now())) return fail(std::move(*failed));
+    for (Remark& each : expectations_.remarks()) result_.remarks.push_back(std::move(each));
     script_.stop_crashing();
     service_.stop_clients();
     crowd_.stop_store_clients();
@@ -244,6 +313,7 @@ class Run {
     }
     if (!failed()) judge_values();
     if (failed()) return;
+    remark_on_final();
     if (const auto violation = checks_.at_end(world_)) return fail(*violation);
     if (!scenario_.at_end.progress || world_.had_disaster()) return;
     if (!script_.is_disturbing_more_than_space()) service_.probe_way_out(probe);
@@ -300,6 +370,7 @@ class Run {
   Marker marker_;
   FaultLedger faults_;
   SingleRequests requests_;
+  StepEffects effects_;
   RecoveryWatch recovery_;
   bool had_majority_ = true;
   Instant paced_at_;
@@ -311,6 +382,8 @@ class Run {
   Script script_;
   Expectations expectations_;
   const std::uint64_t events_most_;
+  const bool is_strict_;
+  std::string undefined_trigger_;  // the values in the `when` of the current step; empty: certain
   std::unique_ptr<Driver> driver_;
   std::set<std::string> numeric_keys_;
   RunResult result_;
@@ -319,7 +392,18 @@ class Run {
 }  // namespace
 
 RunResult run_scenario(const Scenario& scenario, const RunOptions& options) {
-  return Run(drawn(scenario, options.seed), options).run();
+  Scenario chosen = drawn(scenario, options.seed);
+  std::vector<std::size_t> open;
+  for (std::size_t step = 0; step < chosen.steps.size(); ++step) {
+    if (follows_sender(chosen, step) && !chosen.steps[step].message.same_instant.has_value())
+      open.push_back(step);
+  }
+  // A driver runs a user's code, which cannot be rehearsed.
+  if (!open.empty() && !options.make_driver &&
+      Run(chosen, {.observers = options.of_rehearsal}).rehearse(open)) {
+    for (const std::size_t step : open) chosen.steps[step].message.same_instant = true;
+  }
+  return Run(std::move(chosen), options).run();
 }
 
 }  // namespace vesper::sim

@@ -10,6 +10,7 @@
 #include "sim/check/recovery.h"
 #include "sim/check/violation.h"
 #include "sim/scenario/driver.h"
+#include "sim/scenario/remark.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/marks.h"
 #include "sim/world/world.h"
@@ -24,12 +25,16 @@ struct RunOptions {
   std::uint64_t events_most = UINT64_MAX;
   // Optional. Requires: the scenario has a service.
   MakeDriver make_driver;
+  // A run with remarks fails.
+  bool strict = false;
+  // The observers of a rehearsal (see run_scenario), such as a watchdog.
+  Observers of_rehearsal;
 };
 
 struct RunResult {
   std::uint64_t seed = 0;
   bool passed = false;
-  // An id from sim/check, "expectation", "answer", "step", "final" or "hang". Empty: it passed.
+  // An id from sim/check, "expectation", "answer", "step", "final", "strict" or "hang"; or empty.
   std::string violation;
   std::string detail;
   // For a failed condition: the values that it compared (Condition::values).
@@ -42,8 +47,8 @@ struct RunResult {
   Recovery recovery;  // after the last fault
   // Why the cluster cannot work at the end of a run that passed (Blame::text); otherwise empty.
   std::string stuck;
-  // Steps that ran and changed nothing, such as damage to a part that the disk does not have.
-  std::vector<std::string> idle_steps;
+  // By line. There are none on optional steps, or on what is not from a file.
+  std::vector<Remark> remarks;
   std::uint64_t hash = 0;
   // A line for each operation in `evidence`. Only run_with_witnesses fills it (sim/picture).
   std::string witnesses;
@@ -54,6 +59,10 @@ struct RunResult {
 };
 
 // The same scenario and seed give the same result on every machine, including the hash.
+//
+// In 0.2.0, `on_message` did not count what the previous step sent at once, and a file that passes
+// in that way keeps its run. So if `same_instant` is missing where it may matter, a rehearsal comes
+// first. The messages count if a line of the file fails without them.
 RunResult run_scenario(const Scenario& scenario, const RunOptions& options);
 
 }  // namespace vesper::sim

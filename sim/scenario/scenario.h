@@ -125,11 +125,13 @@ struct DiskMatch {
 };
 
 struct MessageMatch {
-  std::string type;              // of kMessageTypes or kCallFrameTypes; empty: any of the former
-  std::optional<Selector> from;  // none: any
-  std::optional<Selector> to;
+  std::string type;            // of kMessageTypes or kCallFrameTypes; empty: any of the former
+  std::vector<Selector> from;  // none: any
+  std::vector<Selector> to;
   std::uint64_t nth = 1;    // counted from when the step is armed
   std::uint64_t count = 1;  // how many messages, including the nth
+  // Whether messages count that are sent while the previous step happens. None: see run_scenario.
+  std::optional<bool> same_instant;
   bool operator==(const MessageMatch&) const = default;
 };
 
@@ -155,7 +157,7 @@ struct Step {
   MessageMatch message;  // kOnMessage
   DiskMatch disk;        // kOnDisk
   Action action;         // default: a Note
-  // The run does not fail if this step never runs.
+  // The step need not run, or have an effect.
   bool optional = false;
   // `for`: the fault ends by itself after this time.
   std::optional<Range<Duration>> lasts;

@@ -51,11 +51,19 @@ std::optional<std::uint64_t> whole_number_in(std::string_view text) {
 
 }  // namespace
 
+bool follows_sender(const Scenario& scenario, std::size_t step) {
+  if (step == 0 || step >= scenario.steps.size()) return false;
+  const Action& previous = scenario.steps[step - 1].action;
+  return scenario.steps[step].trigger == Trigger::kOnMessage &&
+         (sends_at_once(previous) || decides_on_messages(previous));
+}
+
 Script::Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedClients* clients,
-               const StoreModel* model)
+               const StoreModel* model, StepWatcher* watcher)
     : scenario_(scenario),
       world_(world),
       model_(model),
+      watcher_(watcher),
       stage_{.world = world, .crowd = crowd, .clients = clients},
       loses_frames_(std::any_of(scenario.links.begin(), scenario.links.end(),
                                 [](const LinkOverride& link) { return !link.lose.empty(); })),
@@ -85,12 +93,28 @@ void Script::arm(std::size_t step) {
       return;
     case Trigger::kOnMessage:
     case Trigger::kOnDisk:
-      rules_.push_back({.step = step});
+      rules_.push_back(take_rule(step));
       aim_rules();
       armed.trigger == Trigger::kOnDisk ? world_.watch_disks(this) : world_.intercept(this);
       return;
   }
   VESPER_UNREACHABLE();
+}
+
+void Script::arm_early(std::size_t step) {
+  if (!follows_sender(scenario_, step) || scenario_.steps[step].message.same_instant == false)
+    return;
+  rules_.push_back({.step = step, .is_early = true});
+  world_.intercept(this);
+}
+
+Script::Rule Script::take_rule(std::size_t step) {
+  const auto early = std::ranges::find_if(
+      rules_, [&](const Rule& each) { return each.step == step && each.is_early; });
+  if (early == rules_.end()) return {.step = step};
+  const Rule rule{.step = step, .seen = early->seen, .spent = early->spent};
+  rules_.erase(early);
+  return rule;
 }
 
 void Script::mark_done(std::size_t step) {
@@ -118,6 +142,7 @@ void Script::run_steps() {
     polled_.push_back(step);
   }
   if (!triggered_.empty()) run_triggered();
+  run_triggered_by_steps();
   // A step may make others due at once, so start again until none can run.
   for (std::size_t i = 0; i < polled_.size();) {
     const std::size_t index = polled_[i];
@@ -133,6 +158,7 @@ void Script::run_steps() {
                     [&](std::size_t waiting) { return scenario_.steps[waiting].optional; });
     }
     mark_done(index);
+    run_triggered_by_steps();
     i = 0;
   }
   const auto can_rest = [this](std::size_t step) { return waits_for_roles(scenario_.steps[step]); };
@@ -167,6 +193,14 @@ void Script::run_triggered() {
       polled_.push_back(one.step);
     }
   }
+}
+
+// Without `same_instant`, a step that another step's message triggers runs after the next event.
+void Script::run_triggered_by_steps() {
+  const auto is_urgent = [this](const Triggered& one) {
+    return scenario_.steps[one.step].message.same_instant == true;
+  };
+  while (std::ranges::any_of(triggered_, is_urgent)) run_triggered();
 }
 
 // A rule counts from the first message that it decides on.
@@ -238,16 +272,28 @@ std::string Script::why_waiting(const Step& step) const {
 
 // --- Messages ---
 
+void Script::aim(Rule& rule) const {
+  // The previous step may have its message, and has not named its ends yet.
+  const auto previous = std::ranges::find(triggered_, rule.step - 1, &Triggered::step);
+  const auto node_of = [&](const Selector& selector) -> std::optional<NodeId> {
+    if (previous != triggered_.end() && selector.name == "sender") return previous->sender;
+    if (previous != triggered_.end() && selector.name == "receiver") return previous->receiver;
+    return stage_.find(selector);
+  };
+  const auto matched_by = [&](std::span<const Selector> selectors) {
+    std::bitset<limits::kNodes> nodes;
+    for (const Selector& each : selectors) {
+      if (const std::optional<NodeId> node = node_of(each)) nodes.set(node->value());
+    }
+    return selectors.empty() ? ~nodes : nodes;
+  };
+  const Step& step = scenario_.steps[rule.step];
+  rule.from = step.disk.node ? matched_by({&*step.disk.node, 1}) : matched_by(step.message.from);
+  rule.to = matched_by(step.message.to);
+}
+
 void Script::aim_rules() {
-  for (Rule& rule : rules_) {
-    const Step& step = scenario_.steps[rule.step];
-    const auto& from = step.trigger == Trigger::kOnDisk ? step.disk.node : step.message.from;
-    const auto& to = step.message.to;
-    rule.from = from ? stage_.find(*from) : std::nullopt;
-    rule.to = to ? stage_.find(*to) : std::nullopt;
-    rule.can_match =
-        from.has_value() == rule.from.has_value() && to.has_value() == rule.to.has_value();
-  }
+  for (Rule& rule : rules_) aim(rule);
 }
 
 Fate Script::fate_of(std::size_t step, std::uint64_t count) const {
@@ -260,12 +306,18 @@ Fate Script::fate_of(std::size_t step, std::uint64_t count) const {
 Fate Script::on_frame(const node::Frame& frame) {
   Fate fate;
   bool ends_turn = false;
+  const std::size_t triggered_before = triggered_.size();
   for (Rule& rule : rules_) {
     const Step& step = scenario_.steps[rule.step];
     const MessageMatch& match = step.message;
-    if (rule.spent || !rule.can_match || step.trigger != Trigger::kOnMessage) continue;
+    if (rule.spent || step.trigger != Trigger::kOnMessage) continue;
     if (!is_of_type(frame.body, match.type)) continue;
-    if ((rule.from && *rule.from != frame.from) || (rule.to && *rule.to != frame.to)) continue;
+    if (rule.is_early) aim(rule);
+    if (!rule.from[frame.from.value()] || !rule.to[frame.to.value()]) continue;
+    if (rule.is_early && !match.same_instant.has_value()) {
+      passed_over_.insert(rule.step);
+      continue;
+    }
     ++rule.seen;
     if (rule.seen < match.nth) continue;
     if (rule.seen == match.nth) {
@@ -274,8 +326,13 @@ Fate Script::on_frame(const node::Frame& frame) {
     }
     rule.spent = rule.seen + 1 >= match.nth + match.count;
     if (rule.spent) settled_roles_.reset();
-    if (fate.kind == Fate::Kind::kSend) fate = fate_of(rule.step, rule.seen - match.nth);
+    if (fate.kind != Fate::Kind::kSend) continue;
+    fate = fate_of(rule.step, rule.seen - match.nth);
+    if (fate.kind != Fate::Kind::kDelay || fate.delay > Duration()) deciders_.insert(rule.step);
     if (fate.kind == Fate::Kind::kHold) stage_.disturbed.holds_messages = true;
+  }
+  for (const Triggered& one : std::span(triggered_).subspan(triggered_before)) {
+    if (decides_on_messages(scenario_.steps[one.step].action)) arm_early(one.step + 1);
   }
   fate.ends_turn = ends_turn;
   return fate;
@@ -285,8 +342,8 @@ DiskStop Script::on_disk_op(NodeId node, storage::DiskLane lane, const storage::
   for (Rule& rule : rules_) {
     const Step& step = scenario_.steps[rule.step];
     const DiskMatch& match = step.disk;
-    if (rule.spent || !rule.can_match || step.trigger != Trigger::kOnDisk) continue;
-    if (rule.from && *rule.from != node) continue;
+    if (rule.spent || step.trigger != Trigger::kOnDisk) continue;
+    if (!rule.from[node.value()]) continue;
     if (!match.op.empty() && match.op != kDiskOps[op.index()]) continue;
     if (match.lane && *match.lane != lane) continue;
     if (++rule.seen < match.nth) continue;
@@ -367,11 +424,14 @@ bool Script::run(const Step& step) {
   stage_.step = place_of(step);
   stage_.step_name = step.name;
   stage_.until = step.lasts ? std::optional(world_.now() + step.lasts->value()) : std::nullopt;
-  const std::uint64_t faults = world_.counts().faults;
-  if (!carry_out(step.action, stage_, nodes)) return false;
-  if (is_fault(step.action) && world_.counts().faults == faults) {
-    idle_.push_back({&step, world_.now()});
+  stage_.is_idle = false;
+  if (watcher_ != nullptr) watcher_->before_step(stage_, nodes);
+  arm_early(stage_.step + 1);
+  if (!carry_out(step.action, stage_, nodes)) {
+    take_rule(stage_.step + 1);
+    return false;
   }
+  if (watcher_ != nullptr) watcher_->after_step(stage_);
   return true;
 }
 
@@ -383,7 +443,7 @@ void Script::give_up_optional() {
   }
   // run_steps is going through polled_ now, and removes them itself.
   gives_up_optional_ = true;
-  for (Rule& rule : rules_) rule.spent = rule.spent || is_optional(rule.step);
+  for (Rule& rule : rules_) rule.spent = rule.spent || (!rule.is_early && is_optional(rule.step));
 }
 
 void Script::stop_crashing() {

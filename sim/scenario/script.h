@@ -4,6 +4,7 @@
 // event the world asks it about each frame; a step that a frame triggers runs after the event.
 #pragma once
 
+#include <bitset>
 #include <optional>
 #include <set>
 #include <string>
@@ -18,12 +19,23 @@ namespace vesper::sim {
 
 class StoreModel;
 
+class StepWatcher {
+ public:
+  virtual ~StepWatcher() = default;
+  // Before each try of the action of `stage.step`, and after the one that succeeds.
+  virtual void before_step(const Stage& stage, const std::vector<NodeId>& nodes) = 0;
+  virtual void after_step(const Stage& stage) = 0;
+};
+
+// Whether the step waits for a message, and one may be sent while the previous step happens.
+bool follows_sender(const Scenario& scenario, std::size_t step);
+
 class Script : public ConditionContext, public Interceptor, public DiskWatcher {
  public:
   // Requires: the scenario is drawn; all outlive the script. Only steps of named clients need
   // `clients`, and only conditions on keys and leases need `model`.
   Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedClients* clients = nullptr,
-         const StoreModel* model = nullptr);
+         const StoreModel* model = nullptr, StepWatcher* watcher = nullptr);
 
   // Arms the first steps. Call it once, after the world's start.
   void start();
@@ -61,12 +73,11 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // Whether it has begun, and waits for its client or its node.
   bool is_awaited(const Step& step) const;
   const std::map<OperationId, std::size_t>& requests() const { return stage_.requests; }
-  // Steps that ran and should have changed something, but did not.
-  struct Idle {
-    const Step* step = nullptr;
-    Instant at;
-  };
-  const std::vector<Idle>& idle() const { return idle_; }
+  std::optional<Instant> ran_at(std::size_t step) const { return ran_[step]; }
+  // Whether the step has changed the fate of a message.
+  bool has_decided(std::size_t step) const { return deciders_.contains(step); }
+  // The steps that would have counted another message with `same_instant`, and do not have the key.
+  const std::set<std::size_t>& passed_over() const { return passed_over_; }
 
   std::optional<NodeId> find(const Selector& selector) const override {
     return stage_.find(selector);
@@ -82,9 +93,9 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
  private:
   struct Rule {
     std::size_t step = 0;
-    std::optional<NodeId> from;  // for a disk operation: the disk's owner
-    std::optional<NodeId> to;
-    bool can_match = false;  // its selectors match nodes
+    std::bitset<limits::kNodes> from;  // for a disk operation: the disk's owner
+    std::bitset<limits::kNodes> to;
+    bool is_early = false;  // the previous step is still happening
     std::uint64_t seen = 0;
     bool spent = false;
   };
@@ -94,6 +105,9 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   }
   std::string why_waiting(const Step& step) const;
   void arm(std::size_t step);
+  void arm_early(std::size_t step);
+  // Removes the rule that arm_early made, and returns it; or a new one.
+  Rule take_rule(std::size_t step);
   // The step of a client counts as done only when it has its answer.
   void mark_done(std::size_t step);
   void remember(const Step& step);
@@ -105,6 +119,8 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   bool waits_for_roles(const Step& step) const;
   void run_steps();
   void run_triggered();
+  void run_triggered_by_steps();
+  void aim(Rule& rule) const;
   void aim_rules();
   // What happens to the message with number `count`, from 0, among those that the step decides on.
   Fate fate_of(std::size_t step, std::uint64_t count) const;
@@ -112,10 +128,12 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   const Scenario& scenario_;
   World& world_;
   const StoreModel* const model_;
+  StepWatcher* const watcher_;
   Stage stage_;
   const bool loses_frames_;                  // a [[link]] loses some by number
   std::vector<std::optional<Instant>> ran_;  // by step
-  std::vector<Idle> idle_;
+  std::set<std::size_t> deciders_;
+  std::set<std::size_t> passed_over_;
   std::set<std::pair<Instant, std::size_t>> timed_;  // armed by time
   std::vector<std::size_t> polled_;                  // armed `when` steps and due steps that wait
   std::vector<std::size_t> awaited_;                 // steps that have begun, and take time

@@ -213,10 +213,11 @@ std::string text_of_match(const MessageMatch& match) {
     text += fmt::format("{} {} = {}", text.empty() ? "" : ",", key, value);
   };
   if (!match.type.empty()) add("type", sim::quoted(match.type));
-  if (match.from) add("from", text_of(*match.from));
-  if (match.to) add("to", text_of(*match.to));
+  if (!match.from.empty()) add("from", text_of(match.from));
+  if (!match.to.empty()) add("to", text_of(match.to));
   if (match.nth != 1) add("nth", text_of(match.nth));
   if (match.count != 1) add("count", text_of(match.count));
+  if (match.same_instant) add("same_instant", text_of(*match.same_instant));
   return "{" + text + " }";
 }
 

@@ -92,6 +92,7 @@ class StepChain {
   template <class Does>
   Does& on_message(MessageMatch message) {
     Does& action = add_step<Does>(scenario_, Trigger::kOnMessage, Duration());
+    message.same_instant = false;  // saves the rehearsal
     scenario_.steps.back().message = std::move(message);
     return action;
   }

@@ -138,9 +138,10 @@ class Chains : public StepChain {
   // One follower misses entries for a while, so logs get different tails and rejections need hints.
   void starve_follower() {
     first<actions::Note>();
-    on_message<actions::Drop>({.type = "AppendRequest",
-                               .to = follower(draws_.below(std::max<std::uint64_t>(nodes_ - 1, 1))),
-                               .count = draws_.between(5, 60)});
+    on_message<actions::Drop>(
+        {.type = "AppendRequest",
+         .to = {follower(draws_.below(std::max<std::uint64_t>(nodes_ - 1, 1)))},
+         .count = draws_.between(5, 60)});
   }
 
   void slow_disk() {
@@ -210,7 +211,7 @@ class Chains : public StepChain {
     const Selector target = follower(draws_.below(std::max<std::uint64_t>(nodes_ - 1, 1)));
     first<actions::Note>();
     on_message<actions::Drop>(
-        {.type = "AppendRequest", .to = target, .count = draws_.between(2, 30)});
+        {.type = "AppendRequest", .to = {target}, .count = draws_.between(2, 30)});
     then<actions::Transfer>(ms(draws_.between(1, 100))).to = target;
   }
 

@@ -24,7 +24,7 @@ class ReturnChains : public StepChain {
     const Duration age = draws_.between(election_ / 4, election_ * 3);
     then<actions::Note>(age);
     const char* const type = kTypes[draws_.below(kTypes.size())];
-    on_message<actions::Hold>({.type = type, .to = old, .count = draws_.between(2, 30)});
+    on_message<actions::Hold>({.type = type, .to = {old}, .count = draws_.between(2, 30)});
     then<actions::Transfer>(about(election_) / 2);
     hand_back(old);
     auto& cut = then<actions::Cut>(about(age));
@@ -43,7 +43,7 @@ class ReturnChains : public StepChain {
     const Selector with = choose(then<actions::Note>(Duration()), follower(0));
     then<actions::Partition>(Duration()).groups = {{old, with}, {the_rest()}};
     on_message<actions::Hold>(
-        {.type = "AppendReply", .from = with, .to = old, .count = draws_.between(2, 30)});
+        {.type = "AppendReply", .from = {with}, .to = {old}, .count = draws_.between(2, 30)});
     const std::uint64_t puts = draws_.between(2, 12);
     for (std::uint64_t i = 0; i < puts; ++i) {
       auto& put = then<actions::Put>(ms(draws_.below(20)));

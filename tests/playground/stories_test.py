@@ -32,7 +32,8 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         for story in STORIES.glob("*.toml"):
             pathlib.Path(folder, story.name).write_text(scenario_of(tomllib.loads(story.read_text())))
-        return subprocess.run([sys.argv[1], "run", *sorted(pathlib.Path(folder).iterdir())], check=False).returncode
+        files = sorted(pathlib.Path(folder).iterdir())
+        return subprocess.run([sys.argv[1], "run", "--strict", *files], check=False).returncode
 
 
 if __name__ == "__main__":

@@ -178,7 +178,7 @@ void add_step(Page& page) {
   step.add({"do", "the action"}, {"text"}, true);
   step.may({"name", "lets others refer to the step"}, usual.name);
   step.may({"for", "ends the fault after this time"}, usual.lasts);
-  step.may({"optional", "the step need not happen"}, usual.optional);
+  step.may({"optional", "the step need not happen, or change anything"}, usual.optional);
   Names accepted = offered("step = [{at = '1s', do = 'pause', node = 'n0', zz = 1}]");
   for (const std::string_view trigger : kNames<Trigger>) accepted.emplace(trigger);
   page.table("## `[[step]]`\n\nThe first five keys are [triggers](README.md#steps).", step,
@@ -187,10 +187,12 @@ void add_step(Page& page) {
   KeyList message{"[[step]].on_message"};
   message.add({"type", "default: any except the last three, which are not Raft's"},
               {key_list::words(kMessageTypes) + ", " + key_list::words(kCallFrameTypes)});
-  message.may({"from", "its sender"}, usual.message.from);
-  message.may({"to", "its receiver"}, usual.message.to);
+  message.may({"from", "its sender is one of these"}, usual.message.from);
+  message.may({"to", "its receiver is one of these"}, usual.message.to);
   message.may({"nth", "which match triggers the step"}, usual.message.nth);
   message.may({"count", "messages to hold, drop, duplicate or delay"}, usual.message.count);
+  message.may({"same_instant", "counts [what the previous step sends](README.md#the-same-instant)"},
+              usual.message.same_instant);
   page.table("### `on_message`", message, offered("[[step]]\non_message.zz = 1"));
 
   KeyList disk{"[[step]].on_disk"};

@@ -155,15 +155,5 @@ TEST_CASE("a failed expectation reports the values that it found") {
   CHECK(result.found.starts_with("n0.last is 1, leader is n"));
 }
 
-TEST_CASE("a step that changed nothing is reported") {
-  const Scenario scenario = scenario_of(
-      "[cluster]\nnodes = 3\n[[step]]\nat = \"2s\"\ndo = \"resume\"\nnode = \"n0\"\n"
-      "[[step]]\nname = \"x\"\nat = \"2s\"\ndo = \"pause\"\nnode = \"n0\"\n"
-      "[[step]]\nname = \"y\"\nat = \"2s\"\ndo = \"damage\"\nnode = \"n1\"\n"
-      "part = \"snapshot\"\n");
-  const RunResult result = run_scenario(scenario, {.seed = 1, .observers = {}});
-  CHECK(result.idle_steps == std::vector<std::string>{"resume at 2s", "damage (y) at 2s"});
-}
-
 }  // namespace
 }  // namespace vesper::sim::scenario_meaning_test

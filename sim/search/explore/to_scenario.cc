@@ -122,8 +122,8 @@ class Translation {
     for (std::size_t i = 0; i < sent.size(); ++i) {
       const raft::Message& message = system_.catalog().message(sent[i]);
       MessageMatch match{.type = raft::message_name(message.body),
-                         .from = node_of(message.from.value()),
-                         .to = node_of(message.to.value())};
+                         .from = {node_of(message.from.value())},
+                         .to = {node_of(message.to.value())}};
       for (std::size_t before = 0; before < i; ++before) {
         const raft::Message& other = system_.catalog().message(sent[before]);
         if (other.to == message.to && other.body.index() == message.body.index()) ++match.nth;
@@ -225,8 +225,8 @@ class Translation {
     const raft::Raft& raft = system_.catalog().machine(moments_[at].before.machines[node]).raft;
     if (!raft.leader() || raft.is_leader()) return;
     add_on_message<actions::Drop>(time_of(at) - kAhead * 3, {.type = "PreVoteRequest",
-                                                             .from = node_of(node),
-                                                             .to = std::nullopt,
+                                                             .from = {node_of(node)},
+                                                             .to = {},
                                                              .nth = 1,
                                                              .count = system_.bounds().nodes - 1});
     add_on_node<actions::Timeout>(time_of(at) - kAhead * 2, node);

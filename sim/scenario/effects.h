@@ -1,0 +1,62 @@
+// Finds the steps that changed nothing. Most actions have an effect if the world reports a fault
+// while they run. But it also reports requests for what is so already, and faults that wait for a
+// disk operation which may never come.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/faults/stage.h"
+#include "sim/scenario/scenario.h"
+
+namespace vesper::sim {
+
+class StepEffects final : public WorldObserver {
+ public:
+  // Requires: the scenario is drawn, and outlives this.
+  explicit StepEffects(const Scenario& scenario);
+
+  // Around each action. `after` is left out if the action cannot run yet.
+  void before(const Stage& stage, const std::vector<NodeId>& nodes);
+  void after(const Stage& stage);
+  // The steps without an effect so far, and when they ran.
+  const std::map<std::size_t, Instant>& idle() const { return idle_; }
+
+  void on_fault(Instant at, const Fault& fault) override;
+  void on_disk_error(Instant at, NodeId node, DiskOperation operation) override;
+
+ private:
+  // A fault that waits for an operation of a disk.
+  struct Trap {
+    std::size_t step = 0;
+    NodeId node;
+    std::optional<DiskOperation> refused;  // none: a write goes wrong
+  };
+  struct ClockState {
+    std::int64_t drift_ppm = 0;
+    bool stands_still = false;
+    bool operator==(const ClockState&) const = default;
+  };
+
+  bool is_change(const Fault& fault);
+  bool acts_without_fault(const Stage& stage, const std::vector<NodeId>& nodes);
+  bool keeps_capacities(const actions::DiskFull& full, const World& world,
+                        const std::vector<NodeId>& nodes);
+  void spring(NodeId node, std::optional<DiskOperation> refused);
+
+  const Scenario& scenario_;
+  std::map<std::size_t, Instant> idle_;
+  std::vector<Trap> traps_;
+  std::vector<ClockState> clocks_;              // by node
+  std::vector<Rate> rates_;                     // by group of clients
+  std::map<NodeId, SimDisk::Room> capacities_;  // by the last `disk-full`, with the used bytes
+  // Of the latest step.
+  std::size_t step_ = 0;
+  bool is_futile_ = false;
+  bool has_changed_ = false;
+  std::map<std::string, Instant> endings_;  // before it
+};
+
+}  // namespace vesper::sim

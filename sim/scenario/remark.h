@@ -1,0 +1,22 @@
+// A line of a scenario file that did not test what it says. Only a strict run fails for it.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace vesper::sim {
+
+struct Remark {
+  static constexpr const char* kNoEffect = "no effect";
+  static constexpr const char* kUndefined = "undefined";
+  static constexpr const char* kSameInstant = "same instant";
+
+  std::string kind;  // one of the above
+  std::uint32_t line = 0;
+  std::string text;
+};
+
+// The violation of a strict run that has remarks.
+inline constexpr const char* kStrict = "strict";
+
+}  // namespace vesper::sim

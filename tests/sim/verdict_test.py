@@ -1,0 +1,245 @@
+#!/usr/bin/env python3
+"""No verdict by accident: vesper-sim names the lines of a scenario that tested nothing. verdict_test.py VESPER-SIM"""
+
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+from xml.etree import ElementTree
+
+PROGRAM = pathlib.Path(sys.argv[1]).resolve()
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+FIRST_LINE = 6  # of the steps that a test gives
+
+
+def step(action, keys="", trigger="after='100ms'"):
+    return ", ".join(filter(None, [trigger, f"do='{action}'", keys]))
+
+
+def on(action, keys=""):
+    return step(action, ", ".join(filter(None, ["node='n1'", keys])))
+
+
+def link(action, keys=""):
+    return step(action, ", ".join(filter(None, ["from='n0', to='n1'", keys])))
+
+
+def client(verb, keys=""):
+    return step(verb, keys, "client='a'")
+
+
+def message(action, match, keys=""):
+    return step(action, keys, f"on_message={{{match}}}")
+
+
+def twice(one):
+    return [one, one]
+
+
+def shadowed(action, keys=""):
+    """The rule of an earlier step takes the message."""
+    return [message(action, "type='HeartbeatRequest', count=9", keys), step("note", trigger="after='1ms'"),
+            message(action, "type='HeartbeatRequest'", keys)]
+
+
+def never_hit(fault):
+    return [fault, PUT, PUT.replace("1'", "2'"), on("crash"), fault]
+
+
+PUT = step("put", "node='leader', key='k', value='1'")
+GRANT = client("grant", "lease='l', ttl='9s', keep_alive=true")
+# In each row the last step changes nothing, and all others do.
+IDLE = [
+    twice(step("partition", "groups=[['n1'], ['rest']]")),
+    twice(link("cut")),
+    twice(link("clog")),
+    twice(link("link", "drop=0.1")),
+    twice(step("network", "drop=0.1")),
+    [link("cut"), *twice(link("mend"))],
+    [link("clog"), *twice(link("unclog"))],
+    [link("cut"), *twice(step("heal"))],
+    [link("cut"), *twice(step("calm"))],
+    [link("cut", "for='1s'"), link("cut", "for='2s'"), *twice(link("cut"))],
+    [link("replay"), link("replay", "type='TimeoutNow'")],
+    [link("stray"), on("crash"), link("stray")],
+    [message("hold", ""), *twice(step("release"))],
+    shadowed("hold"),
+    shadowed("drop"),
+    shadowed("duplicate"),
+    shadowed("delay", "delay='1ms'"),
+    [message("delay", "", "delay='0s'")],
+    twice(on("crash")),
+    twice(on("wipe")),
+    twice(on("pause")),
+    twice(on("slow", "delay='5ms'")),
+    [on("crash"), *twice(on("restart"))],
+    [on("pause"), *twice(on("resume"))],
+    [on("stop"), step("stop", "node='n1'", "when='n1.up == 0'")],
+    [step("rolling-restart", "node='down'")],
+    [on("timeout"), on("pause"), on("timeout")],
+    [*twice(on("clock", "jump='1ms'")), *twice(on("clock", "drift_ppm=50"))],
+    [on("clock", "stands_still=false")],
+    twice(step("transfer", "to='n1'")),
+    twice(step("members", "node=['n0', 'n1']", "after='400ms'")),
+    [step("members", "node='n0'"), step("transfer", trigger="when='n0.members == 1'")],
+    twice(step("raise-version", trigger="after='400ms'")),
+    twice(on("disk", "sync='20ms'")),
+    twice(on("disk-full")),
+    [on("disk-full"), *twice(on("disk-room"))],
+    [on("disk-stall", "lane='log'"), *twice(on("disk-stall"))],
+    [on("disk-stall"), *twice(on("disk-mend"))],
+    [on("fail-sync"), PUT, step("fail-sync", "node='n2'")],
+    never_hit(on("disk-error", "operation='write'")),
+    never_hit(on("damage", "part='lost-write'")),
+    [on("damage", "part='record'"), on("damage", "part='snapshot'")],
+    [step("alter", "node='down', key='k'")],
+    [on("snapshot", "name='b'"), step("restore", "node='down', from='b'")],
+    [on("get", "key='k'"), step("get", "node='down', key='k'")],
+    [step("note", "node='down', as='x'")],
+    [step("clients", "rate='5/s'")],
+    [GRANT, *twice(client("let-expire", "lease='l'"))],
+    [GRANT, *twice(client("pause"))],
+    [GRANT, client("pause"), *twice(client("resume"))],
+    [GRANT, client("progress")],
+    [client("watch", "key='w'"), client("progress"), *twice(client("cancel"))],
+]
+# n1 is down from the step "down" on. Whether each passes only on undefined values.
+EXPECTATIONS = {
+    "never='leader.term > leader.term at start'": True,
+    "never='leader.term > leader.term at down'": False,
+    "never='n1.term > 9', after='down'": True,
+    "never='n1.term > 9'": False,
+    "never='n0.term > 9 or n1.term > 9', after='down'": True,
+    "never='n0.term > 9 and value(x) > 1'": True,
+    "never='n1.term > 9 or n0.term at later > 9'": True,
+    "never='key(x) exists'": False,
+    "never='leader == n1', until='elect'": True,
+    "never='n2.vote == n1', until='elect'": False,
+    "never='n1.vote == n2', after='down'": True,
+    "always='not version(x) > 1'": True,
+    "always='n1.up == 0 or n1.term > 9', after='down'": True,
+    "eventually='not leader.term > 0'": True,
+    "eventually='not leader.term > 9'": False,
+    "eventually='leader exists or value(x) == 1'": False,
+    "eventually='not (running == 9 and value(x) == 1)'": False,
+    "within='1ms', that='not leader.term > 9'": True,
+}
+
+
+class Verdicts(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = pathlib.Path(folder.name)
+
+    def sim(self, *arguments, status=0):
+        done = subprocess.run([PROGRAM, *arguments], cwd=self.folder, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout
+
+    def write(self, steps, expectations=(), final=""):
+        """Each step and expectation takes one line. They begin when n0 leads."""
+        (self.folder / "a.toml").write_text(
+            "version = 1\nname = 'a'\nduration = '2s'\nstep = [{at='0s', do='note', name='start'},\n"
+            "{at='50ms', do='timeout', node='n0', name='elect'}, {at='200ms', do='note'},\n"
+            + "".join(f"{{{each}}},\n" for each in steps) + "]\n"
+            + ("expect = [" + "".join(f"{{{each}}},\n" for each in expectations) + "]\n" if expectations else "")
+            + f"[final]\nprogress = false\n{final}\n[cluster]\nnodes = 3\nversion = 3\n")
+
+    def result(self, *scenario, status=0):
+        self.write(*scenario)
+        return json.loads(self.sim("run", "a.toml", "--json", status=status))
+
+    def remarks(self, *scenario):
+        return [(each["kind"], each["line"] - FIRST_LINE) for each in self.result(*scenario)["remarks"]]
+
+    def test_each_action_is_named_when_it_changes_nothing(self):
+        for steps in IDLE:
+            with self.subTest(steps):
+                self.assertEqual(self.remarks(steps), [("no effect", len(steps) - 1)])
+
+    def test_the_table_has_each_action_that_can_be_idle(self):
+        actions = set(re.findall(r"^([a-z-]+) +(?! |a named client|words)", self.sim("words"), re.MULTILINE))
+        tried = {re.search("do='(.*?)'", steps[-1])[1] for steps in IDLE}
+        self.assertEqual(actions - tried, {"put", "snapshot", "force-new-cluster"})
+
+    def test_undefined_expectations(self):
+        found = self.remarks([on("crash", "name='down'"), step("note", "name='later'")], EXPECTATIONS)
+        self.assertEqual([(kind, list(EXPECTATIONS)[line - 3]) for kind, line in found],
+                         [("undefined", text) for text, is_named in EXPECTATIONS.items() if is_named])
+
+    def test_undefined_triggers_and_final_values(self):
+        steps = [on("crash"), step("note", trigger="when='not n1.term > 0'")]
+        self.assertEqual(self.remarks(steps, [], "that = 'not n1.term > 0'"), [("undefined", 1), ("undefined", 3)])
+        self.assertEqual(self.remarks([step("crash", "node='all'")], [], "value = {k = '1'}"), [("undefined", 2)])
+
+    def test_expectations_see_the_state_that_a_step_ends_at_once(self):
+        steps = [step("transfer", "to='n1'"), step("crash", "node='n1', name='end'", "when='leader == n1'")]
+        expectations = ["never='leader == n1'", "never='leader == n1', until='end'", "eventually='leader == n1'"]
+        self.assertEqual(self.remarks(steps, expectations), [("same instant", 3)])
+
+    def test_a_step_sees_what_the_previous_one_sends(self):
+        transfer = step("transfer", "to='n1'")
+        for action, keys in ("drop", ""), ("hold", ""), ("delay", "delay='5s'"), ("crash", "node='receiver'"):
+            with self.subTest(action):
+                steps = [transfer, message(action, "type='TimeoutNow'", keys + ", " * bool(keys) + "name='hit'"),
+                         step("note", "name='end'", "after='30ms'")]
+                self.assertEqual(self.remarks(steps, ["never='n0.term > n0.term at hit', until='end'"]), [])
+        self.result([transfer, message("drop", "type='TimeoutNow', same_instant=false")], status=1)
+        self.assertEqual(self.remarks([on("timeout"), message("drop", "type='PreVoteRequest', to='n0'"),
+                                       message("drop", "type='PreVoteRequest', from='sender', to='n2'")]), [])
+
+    def test_a_file_that_passes_with_a_later_message_keeps_its_run(self):
+        unsaid, later, at_once = (
+            self.result([step("transfer"), message("drop", "type='TimeoutNow'" + key), step("transfer", "", "at='1s'")])
+            for key in ("", ", same_instant=false", ", same_instant=true"))
+        self.assertEqual(unsaid["hash"], later["hash"])
+        self.assertNotEqual(unsaid["hash"], at_once["hash"])
+        self.assertEqual([each["kind"] for each in unsaid["remarks"]], ["same instant"])
+        self.assertEqual(later["remarks"] + at_once["remarks"], [])
+
+    def test_the_ends_of_a_message_take_lists(self):
+        self.result([message("drop", "from=['n1', 'n2'], to=['n1', 'n0'], count=1000", "name='deaf'")],
+                    ["eventually='role(n0) != leader', after='deaf'"])
+        self.result([message("drop", "from=['n1', 'n2'], to=['n1', 'n2']")], status=1)
+
+    def test_every_output_names_the_lines(self):
+        self.write([step("heal"), step("heal", "optional=true"), on("resume")])
+        named = ["the step heal at 300ms changed nothing (line 6)", "the step resume at 500ms changed nothing (line 8)"]
+        for command in ["run"], ["hunt", "--seeds", "1..3", "--jobs", "2"]:
+            for status, strict in enumerate([[], ["--strict"]]):
+                text = self.sim(*command, "a.toml", *strict, "--junit", "a.xml", status=status)
+                for output in text, "".join(ElementTree.parse(self.folder / "a.xml").getroot().itertext()):
+                    self.assertEqual(sorted(set(re.findall(r"the step .*\)", output))), named)
+                    self.assertEqual("replay: vesper-sim run a.toml --seed 1 --strict" in output, bool(strict))
+        self.assertIn("(line 6) in 3 of 3 seeds", text)
+
+    def test_shards_keep_remarks_and_strictness(self):
+        self.write([step("heal")])
+        hunt = ["hunt", "a.toml", "--seeds", "1..3", "--out", "shards/", "--shard"]
+        for shard in "0/2", "1/2":
+            self.sim(*hunt, shard, "--strict", status=1)
+        self.sim(*hunt, "0/2", status=2)
+        merged = self.sim("merge", "shards", "--json", status=1)
+        self.assertIn("--seed 3 --strict", merged)
+        self.assertEqual(json.loads(merged.splitlines()[-1])["remarks"], [
+            {"scenario": "a.toml", "kind": "no effect", "line": 6, "text": "the step heal at 300ms changed nothing",
+             "seeds": 3, "first_seed": 1}])
+
+    def test_random_scenarios_have_no_remarks(self):
+        self.assertEqual(json.loads(self.sim("hunt", "--seeds", "1..2", "--strict", "--json"))["remarks"], [])
+
+    def test_the_examples_of_the_manual_are_strict(self):
+        for page in "README.md", "scenarios/README.md":
+            examples = re.findall(r"^```toml\n(version = 1\n.*?)^```", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL)
+            self.assertTrue(examples, page)
+            for example in examples:
+                (self.folder / "a.toml").write_text(example)
+                self.sim("run", "--strict", "a.toml")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
