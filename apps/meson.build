@@ -47,8 +47,9 @@ vesperctl_commands = static_library('vesperctl_commands',
   dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
 # These files run for each request or key, so they are optimised.
 vesperctl = executable('vesperctl',
-  'vesperctl/api.cc', 'vesperctl/backup_file.cc', 'vesperctl/bench.cc', 'vesperctl/cluster_client.cc',
-  'vesperctl/export.cc', 'vesperctl/grpc_client.cc', 'vesperctl/import.cc', 'vesperctl/new_cluster.cc',
+  'vesperctl/api.cc', 'vesperctl/async_api.cc', 'vesperctl/backup_file.cc', 'vesperctl/bench.cc',
+  'vesperctl/bench_crew.cc', 'vesperctl/bench_worker.cc', 'vesperctl/cluster_client.cc', 'vesperctl/export.cc',
+  'vesperctl/grpc_client.cc', 'vesperctl/http_reply.cc', 'vesperctl/import.cc', 'vesperctl/new_cluster.cc',
   'vesperctl/request.cc', 'vesperctl/wal.cc',
   link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)

@@ -18,8 +18,6 @@ namespace vesper::ctl {
 
 namespace {
 
-constexpr std::chrono::milliseconds kConnectTimeout{500};
-
 // Reads numbers as strings, so that they keep all digits. null: it is not JSON.
 rapidjson::Document parse(const std::string& body) {
   rapidjson::Document document;
@@ -42,24 +40,25 @@ std::optional<std::string> text(const rapidjson::Value& value) {
   return std::string(value.GetString(), value.GetStringLength());
 }
 
-// Sets what a client needs from the body.
+net::TlsContext tls_of_process;
+std::string authorization_of_process;
+
+}  // namespace
+
 void read_body(Reply& reply) {
   const rapidjson::Document document = parse(reply.body);
   reply.is_success = reply.status == 200 && text(member(document, "code")) == "success";
   if (!reply.is_success) reply.redirect = text(member(member(document, "payload"), "message"));
 }
 
-net::TlsContext tls_of_process;
-std::string authorization_of_process;
-
-void say_once(const std::string& text) {
+void report_tls_problem(const std::string& address, const std::string& problem) {
+  if (problem.empty()) return;
+  const std::string text = "TLS: " + address + ' ' + problem;
   static std::mutex mutex;
   static std::set<std::string> said;
   const std::lock_guard lock(mutex);
   if (said.insert(text).second) fmt::print(stderr, "{}\n", text);
 }
-
-}  // namespace
 
 struct Api::Connection {
   Connection(const net::NodeAddress& to, std::chrono::milliseconds answer_timeout)
@@ -75,7 +74,7 @@ struct Api::Connection {
   httplib::Result send(httplib::Request& request) {
     if (!authorization().empty()) request.set_header("Authorization", authorization());
     httplib::Result result = client->send(request);
-    if (!result && !client.problem().empty()) say_once("TLS: " + address + ' ' + client.problem());
+    if (!result) report_tls_problem(address, client.problem());
     return result;
   }
   std::string address;

@@ -36,8 +36,15 @@ struct Reply {
   bool is_denied() const { return status == 401 || status == 403; }
 };
 
+// Sets what a client needs from the body.
+void read_body(Reply& reply);
+// On standard error, once, unless `problem` is empty.
+void report_tls_problem(const std::string& address, const std::string& problem);
+
 class Api {
  public:
+  static constexpr std::chrono::milliseconds kConnectTimeout{500};
+
   explicit Api(std::chrono::milliseconds answer_timeout);
   ~Api();
   Api(const Api&) = delete;

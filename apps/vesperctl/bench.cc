@@ -1,301 +1,42 @@
 #include <fmt/core.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <chrono>
-#include <condition_variable>
 #include <cstdio>
-#include <deque>
 #include <fstream>
-#include <memory>
-#include <mutex>
-#include <optional>
-#include <thread>
+#include <string>
 #include <vector>
 
-#include "apps/vesperctl/api.h"
+#include "apps/vesperctl/bench_crew.h"
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
-#include "apps/vesperctl/status.h"
-#include "core/base/random.h"
 
 namespace vesper::ctl {
 
+namespace bench {
+
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
-constexpr std::chrono::milliseconds kTryTimeout{3000};
-constexpr std::chrono::milliseconds kPauseAfterFailure{20};
 constexpr std::chrono::milliseconds kInterval{500};
-// How long one put is retried in a session.
-constexpr std::chrono::seconds kTryTime{30};
+// If a thread is busy for this share of the time, replies queue up before it.
+constexpr double kSaturated = 0.9;
+// For the event loops, the history and the resolver.
+constexpr std::uint64_t kOtherDescriptors = 64;
 
-enum class Kind : std::size_t { kOk, kRejected, kUnknown, kOverloaded, kRefused, kUnreachable };
-constexpr std::array<const char*, 6> kKindNames{"ok",         "rejected", "unknown",
-                                                "overloaded", "refused",  "unreachable"};
-
-std::int64_t nanoseconds(Clock::time_point at) {
-  return std::chrono::duration_cast<std::chrono::nanoseconds>(at.time_since_epoch()).count();
+void raise_file_limit(std::uint64_t clients) {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  const rlimit most{limit.rlim_max, limit.rlim_max};
+  if (::setrlimit(RLIMIT_NOFILE, &most) == 0) limit = most;
+  if (limit.rlim_cur >= clients + kOtherDescriptors) return;
+  fmt::print(stderr,
+             "vesperctl: with a limit of {} open files, some clients may count nodes as "
+             "unreachable: raise ulimit -n to {}, or use fewer --clients\n",
+             limit.rlim_cur, clients + kOtherDescriptors);
 }
-
-// The current members. During a long run, all of them may be replaced.
-class KnownNodes {
- public:
-  // False: this node does not answer.
-  bool ask(const std::string& address, std::chrono::milliseconds timeout) {
-    std::vector<std::string> now = ask_status(address, timeout).nodes;
-    if (now.empty()) return false;
-    const std::lock_guard lock(mutex_);
-    nodes_ = std::move(now);
-    return true;
-  }
-  std::string one_of(std::uint64_t drawn) const {
-    const std::lock_guard lock(mutex_);
-    return nodes_[drawn % nodes_.size()];
-  }
-
- private:
-  mutable std::mutex mutex_;
-  std::vector<std::string> nodes_;
-};
-
-// Shared by all clients. Each has its own counters, so that none waits for another.
-struct Run {
-  BenchOptions options;
-  KnownNodes nodes;
-  std::string name;  // of this run; part of its values and, with a history, of its keys
-  std::atomic<bool> is_over{false};
-
-  std::string key_name(std::uint64_t key) const {
-    return options.history_file.empty() ? fmt::format("bench{}", key)
-                                        : fmt::format("{}-{}", name, key);
-  }
-};
-
-// One line of the history; sim/check/history.h describes the format. Both times are from the same
-// clock.
-struct Operation {
-  std::uint64_t client = 0;
-  bool is_put = false;
-  std::string key;
-  // The value of a put, or the result of a get; nullopt for a missing key.
-  std::optional<std::string> value;
-  std::int64_t start_ns = 0;
-  std::int64_t end_ns = 0;
-  const char* outcome = "unknown";
-};
-
-struct Tally {
-  std::atomic<std::uint64_t> done{0};  // for the progress line
-  std::array<std::uint64_t, kKindNames.size()> by_kind{};
-  std::vector<std::uint32_t> latencies_us;  // of successful operations
-  std::deque<Operation> history;            // grows without copying
-};
-
-// One client, through the whole run.
-class Worker {
- public:
-  Worker(Run& run, std::uint64_t number)
-      : run_(run),
-        number_(number),
-        api_(kTryTimeout),
-        draws_(Random(hash64(as_bytes(run.name))), {Purpose::kClient, number}),
-        node_(run.options.address) {}
-
-  void work(Tally& tally) {
-    tally_ = &tally;
-    while (!run_.is_over.load(std::memory_order_relaxed)) operate();
-  }
-  // Puts this client's share of the keys, with retries, so that gets find them. Sets `is_over` if
-  // that fails or is not done by `end`.
-  void fill(Tally& tally, Clock::time_point end);
-
- private:
-  void operate();
-  Kind put(const std::string& key);
-  Kind request(const char* method, const std::string& body, Operation& operation);
-  Reply put_until_known(const std::string& body, Kind& kind);
-  bool open_session(Clock::time_point end);
-  Kind judge(const Reply& reply, bool is_put) const;
-  void go_on_after(const Reply& reply, Kind kind);
-  std::string next_value();
-
-  Run& run_;
-  std::uint64_t number_;
-  Tally* tally_ = nullptr;
-  Api api_;
-  RandomStream draws_;
-  std::string node_;  // the presumed leader
-  std::uint64_t puts_ = 0;
-  std::string session_;  // empty: none
-  std::uint64_t session_puts_ = 0;
-};
-
-void Worker::fill(Tally& tally, Clock::time_point end) {
-  tally_ = &tally;
-  for (std::uint64_t key = number_; key < run_.options.keys; key += run_.options.clients) {
-    Kind kind = Kind::kUnreachable;
-    while (kind != Kind::kOk) {
-      if (kind == Kind::kRefused || Clock::now() >= end) run_.is_over = true;
-      if (run_.is_over.load(std::memory_order_relaxed)) return;
-      kind = put(run_.key_name(key));
-    }
-  }
-}
-
-void Worker::operate() {
-  const std::string key = run_.key_name(draws_.below(run_.options.keys));
-  const bool is_mixed = run_.options.op == "mixed";
-  const bool is_put = is_mixed ? draws_.below(2) == 0 : run_.options.op == "put";
-  if (is_put) {
-    put(key);
-    return;
-  }
-  Operation operation;
-  operation.key = key;
-  request("GET", get_body(key), operation);
-}
-
-Kind Worker::put(const std::string& key) {
-  Operation operation;
-  operation.is_put = true;
-  operation.key = key;
-  operation.value = next_value();
-  return request("PUT", put_body(key, *operation.value), operation);
-}
-
-// A JSON string that no other put uses.
-std::string Worker::next_value() {
-  std::string value = fmt::format("\"{}.{}.{}.", run_.name, number_, ++puts_);
-  const std::uint64_t least = run_.options.value_bytes;
-  if (value.size() + 1 < least) value.append(least - value.size() - 1, 'x');
-  return value + '"';
-}
-
-Kind Worker::request(const char* method, const std::string& body, Operation& operation) {
-  const bool is_put = operation.is_put;
-  const Clock::time_point start = Clock::now();
-  Kind kind = Kind::kUnreachable;
-  Reply reply;
-  if (is_put && run_.options.sessions) {
-    reply = put_until_known(body, kind);
-  } else {
-    reply = api_.send(node_, method, "/request", body);
-    kind = judge(reply, is_put);
-  }
-  const Clock::time_point end = Clock::now();
-
-  ++tally_->by_kind[static_cast<std::size_t>(kind)];
-  tally_->done.fetch_add(kind == Kind::kOk ? 1 : 0, std::memory_order_relaxed);
-  if (kind == Kind::kOk) {
-    const auto took = std::chrono::duration_cast<std::chrono::microseconds>(end - start).count();
-    tally_->latencies_us.push_back(static_cast<std::uint32_t>(took));
-  }
-  if (!run_.options.history_file.empty()) {
-    operation.client = number_;
-    operation.start_ns = nanoseconds(start);
-    operation.end_ns = nanoseconds(end);
-    if (kind != Kind::kUnknown) operation.outcome = kind == Kind::kOk ? "ok" : "fail";
-    if (!is_put && kind == Kind::kOk) operation.value = string_value_of(reply.body);
-    tally_->history.push_back(std::move(operation));
-  }
-  go_on_after(reply, kind);
-  return kind;
-}
-
-// All attempts are the same put. `kind` is the outcome of the put, not of the last attempt.
-Reply Worker::put_until_known(const std::string& body, Kind& kind) {
-  const Clock::time_point end = Clock::now() + kTryTime;
-  kind = Kind::kRejected;
-  if (session_.empty() && !open_session(end)) return {};
-  const std::string idempotency_key = fmt::format("{}/{}", session_, ++session_puts_);
-  bool may_have_effect = false;
-  while (true) {
-    Reply reply = api_.send(node_, "PUT", "/request", body, idempotency_key);
-    kind = judge(reply, true);
-    if (kind == Kind::kOk) return reply;
-    may_have_effect = may_have_effect || kind == Kind::kUnknown || reply.outcome == "unknown";
-    const bool is_final = kind == Kind::kRefused;
-    if (is_final) session_.clear();  // expired: the next put opens another
-    if (is_final || Clock::now() >= end) {
-      if (may_have_effect) kind = Kind::kUnknown;
-      return reply;
-    }
-    go_on_after(reply, kind);
-  }
-}
-
-bool Worker::open_session(Clock::time_point end) {
-  while (Clock::now() < end && !run_.is_over.load(std::memory_order_relaxed)) {
-    const Reply reply = api_.send(node_, "POST", "/session", {});
-    session_ = reply.is_success ? client_of(reply.body).value_or("") : "";
-    session_puts_ = 0;
-    if (!session_.empty()) return true;
-    go_on_after(reply, Kind::kRejected);
-  }
-  return false;
-}
-
-Kind Worker::judge(const Reply& reply, bool is_put) const {
-  if (reply.delivery == Delivery::kNotSent) return Kind::kUnreachable;
-  if (reply.delivery == Delivery::kBroken) return is_put ? Kind::kUnknown : Kind::kUnreachable;
-  if (reply.is_success) return Kind::kOk;
-  if (reply.status == 503) return Kind::kOverloaded;
-  if (reply.status == 507) return Kind::kRejected;
-  if (reply.status != 200) return Kind::kRefused;
-  if (reply.outcome == "unknown") return Kind::kUnknown;
-  if (reply.outcome == "rejected" || reply.redirect) return Kind::kRejected;
-  return is_put ? Kind::kRefused : Kind::kOk;  // the reply to a get of a missing key
-}
-
-// After a redirect, asks the leader next; after a failure, any node, as the leader is unknown.
-void Worker::go_on_after(const Reply& reply, Kind kind) {
-  if (kind == Kind::kOk) return;
-  if (reply.redirect && Api::is_address(*reply.redirect)) {
-    node_ = *reply.redirect;
-    return;
-  }
-  if (kind != Kind::kOverloaded) node_ = run_.nodes.one_of(draws_.next());
-  std::this_thread::sleep_for(kPauseAfterFailure);
-}
-
-// --- The whole run ---
-
-// The threads of a phase, one per client.
-class Crew {
- public:
-  template <class Task>
-  Crew(std::uint64_t size, Task task) : busy_(size) {
-    for (std::uint64_t i = 0; i < size; ++i) {
-      threads_.emplace_back([this, task, i] {
-        task(i);
-        leave();
-      });
-    }
-  }
-  ~Crew() {
-    for (std::thread& thread : threads_) thread.join();
-  }
-  // True once all have ended.
-  bool wait_until(Clock::time_point end) {
-    std::unique_lock lock(mutex_);
-    return left_.wait_until(lock, end, [this] { return busy_ == 0; });
-  }
-
- private:
-  void leave() {
-    const std::lock_guard lock(mutex_);
-    if (--busy_ == 0) left_.notify_one();
-  }
-
-  std::mutex mutex_;
-  std::condition_variable left_;
-  std::uint64_t busy_;  // guarded by mutex_
-  std::vector<std::thread> threads_;
-};
 
 Clock::duration of_seconds(double seconds) {
   return std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(seconds));
@@ -328,31 +69,29 @@ void clear_progress() {
   if (isatty(STDERR_FILENO) != 0) fmt::print(stderr, "\r{:70}\r", "");
 }
 
-using Workers = std::vector<std::unique_ptr<Worker>>;
-
-void run_fill(Run& run, Workers& workers, std::vector<Tally>& tallies) {
-  const Clock::time_point end = Clock::now() + of_seconds(run.options.fill_seconds);
-  const std::string what = fmt::format("at most {:.0f} s to put {} keys first",
-                                       run.options.fill_seconds, run.options.keys);
-  Crew crew(workers.size(), [&](std::uint64_t i) { workers[i]->fill(tallies[i], end); });
-  watch(run, crew, tallies, what, end);
-  clear_progress();
-}
-
-void run_load(Run& run, Workers& workers, std::vector<Tally>& tallies) {
-  const Clock::time_point end = Clock::now() + of_seconds(run.options.seconds);
-  const std::string what = fmt::format("{:.0f} s", run.options.seconds);
-  Crew crew(workers.size(), [&](std::uint64_t i) { workers[i]->work(tallies[i]); });
-  watch(run, crew, tallies, what, end);
+// Operations that are in progress when the time is up still end.
+void run_phase(Run& run, Crew& crew, Phase phase, std::vector<Tally>& tallies) {
+  const bool fills = phase == Phase::kFill;
+  const double seconds = fills ? run.options.fill_seconds : run.options.seconds;
+  const std::string what =
+      fills ? fmt::format("at most {:.0f} s to put {} keys first", seconds, run.options.keys)
+            : fmt::format("{:.0f} s", seconds);
+  run.is_over = false;
+  crew.begin(phase, tallies);
+  watch(run, crew, tallies, what, Clock::now() + of_seconds(seconds));
   run.is_over = true;
+  crew.wait();
+  clear_progress();
 }
 
 struct Summary {
   double seconds = 0;
+  double tool_busy = 0;  // the share of that time, for the busiest thread
   std::array<std::uint64_t, kKindNames.size()> by_kind{};
   std::vector<std::uint32_t> latencies_us;  // sorted
 
   std::uint64_t ok() const { return by_kind[0]; }
+  bool is_tool_limited() const { return tool_busy >= kSaturated; }
   double per_second() const { return static_cast<double>(ok()) / seconds; }
   double milliseconds_at(std::uint64_t per_mille) const {
     if (latencies_us.empty()) return 0;
@@ -383,6 +122,8 @@ void print_result(const BenchOptions& options, const Summary& result) {
     json.add("p99_ms", with_decimals(result.milliseconds_at(990), 3));
     json.add("p999_ms", with_decimals(result.milliseconds_at(999), 3));
     for (std::size_t i = 0; i < kKindNames.size(); ++i) json.add(kKindNames[i], result.by_kind[i]);
+    json.add("tool_busy", with_decimals(result.tool_busy, 3));
+    json.add("tool_limited", result.is_tool_limited());
     fmt::print("{}\n", json.finish());
     return;
   }
@@ -392,6 +133,13 @@ void print_result(const BenchOptions& options, const Summary& result) {
   for (std::size_t i = 1; i < kKindNames.size(); ++i) {
     if (result.by_kind[i] > 0) fmt::print("  {} {}\n", result.by_kind[i], kKindNames[i]);
   }
+  if (!result.is_tool_limited()) return;
+  std::fflush(stdout);
+  fmt::print(
+      stderr,
+      "vesperctl: this tool was the limit: one of its threads was busy {:.0f} % of the time. The "
+      "cluster may be faster: give the tool more cores of its own, or run it on several machines\n",
+      100 * result.tool_busy);
 }
 
 void write_history(std::ofstream& out, const std::vector<Tally>& tallies) {
@@ -417,9 +165,7 @@ std::string why_not_filled(const BenchOptions& options, const std::vector<Tally>
       result.ok(), options.keys, options.fill_seconds);
 }
 
-}  // namespace
-
-int run_bench(const BenchOptions& options) {
+int measure(const BenchOptions& options) {
   Run run;
   run.options = options;
   run.name = fmt::format("b{:x}", nanoseconds(Clock::now()));
@@ -432,21 +178,21 @@ int run_bench(const BenchOptions& options) {
   const std::string unwritten = options.history_file + " could not be written";
   if (!history.good()) return fail(unwritten);  // now, not after the whole run
 
-  Workers workers;
-  for (std::uint64_t i = 0; i < options.clients; ++i) {
-    workers.push_back(std::make_unique<Worker>(run, i));
-  }
+  raise_file_limit(options.clients);
+  Crew crew(run);
+  if (const Status started = crew.start(); !started.ok()) return fail(started.error().message);
   std::vector<Tally> filled(options.clients);
-  if (options.op == "get") run_fill(run, workers, filled);
-  const bool is_filled = !run.is_over;
+  if (options.op == "get") run_phase(run, crew, Phase::kFill, filled);
+  const bool is_filled = options.op != "get" || done_in(filled) == options.keys;
 
   std::vector<Tally> tallies(options.clients);
   const Clock::time_point start = Clock::now();
-  if (is_filled) run_load(run, workers, tallies);
+  if (is_filled) run_phase(run, crew, Phase::kLoad, tallies);
   const double seconds = std::chrono::duration<double>(Clock::now() - start).count();
-  clear_progress();
+  const double busy_seconds = std::chrono::duration<double>(crew.busy_time()).count();
 
-  const Summary result = sum_up(tallies, seconds);
+  Summary result = sum_up(tallies, seconds);
+  result.tool_busy = std::min(1.0, busy_seconds / seconds);
   if (is_filled) print_result(options, result);
   write_history(history, filled);
   write_history(history, tallies);
@@ -454,6 +200,14 @@ int run_bench(const BenchOptions& options) {
   if (!history.good()) return fail(unwritten);
   if (!is_filled) return fail(why_not_filled(options, filled));
   return result.ok() > 0 ? kSuccess : kFail;
+}
+
+}  // namespace
+
+}  // namespace bench
+
+int run_bench(const BenchOptions& options) {
+  return bench::measure(options);
 }
 
 }  // namespace vesper::ctl

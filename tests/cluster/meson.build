@@ -5,10 +5,10 @@ faulty_machine = shared_module('faulty_machine', 'faulty_machine.cc')
 # `tests/run` runs these, and `--ci` also under ASan. `--full` runs the second list under TSan.
 over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls', 'users', 'memory',
                  'admission']
-with_threads = ['document', 'users', 'maintenance']
+with_threads = ['document', 'bench', 'users', 'maintenance']
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
-                'named_members', 'request_limits',
+                'named_members', 'request_limits', 'bench',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'release_data',
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum',
