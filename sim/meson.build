@@ -6,7 +6,7 @@ sim_sources = files(
   'check/node/leases.cc', 'check/node/slow_links.cc', 'search/hunt_leaders.cc',
   'check/node/facts.cc', 'check/node/forwarding.cc', 'check/node/health.cc', 'check/node/memory.cc',
   'check/node/snapshots.cc', 'check/node/upkeep.cc', 'check/node/versions.cc',
-  'check/capacity.cc', 'check/load.cc', 'check/progress.cc',
+  'check/capacity.cc', 'check/load.cc', 'check/progress.cc', 'check/reach.cc',
   'check/promotions.cc', 'check/quorums.cc', 'check/reads.cc', 'check/recovery.cc', 'check/revisions.cc',
   'check/room.cc', 'check/rules_model.cc', 'check/safety.cc', 'check/service/checker.cc', 'check/service/effects.cc', 'check/service/election_judges.cc', 'check/service/identity.cc', 'check/service/judge.cc',
   'check/service/key_judges.cc', 'check/service/lease_judges.cc', 'check/service/locks.cc',

@@ -6,6 +6,7 @@
 
 #include "core/node/disk_use.h"
 #include "core/store/command.h"
+#include "sim/check/reach.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -20,11 +21,6 @@ bool is_running(const World& world, NodeId node) {
   return world.is_up(node) && !world.has_stopped(node) && world.node(node).raft() != nullptr;
 }
 
-bool loses_frames(const LinkSpec& link) {
-  return std::max({link.drop.value(), link.burst.drop.value(), link.corrupt.value(),
-                   link.replay.value()}) > Parts();
-}
-
 // A member that is down is no excuse: the others are a quorum.
 bool has_lasting_fault(const World& world) {
   for (const raft::Member& each : world.members().members()) {
@@ -32,8 +28,7 @@ bool has_lasting_fault(const World& world) {
     const node::NodeView& view = world.view(each.id);
     if (world.is_paused(each.id) || view.disk_full || view.doubt) return true;
     for (const raft::Member& other : world.members().members()) {
-      if (!world.is_connected(each.id, other.id) || loses_frames(world.link(each.id, other.id)))
-        return true;
+      if (reach_between(world, each.id, other.id) != Reach::kClear) return true;
     }
   }
   return false;

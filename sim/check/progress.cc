@@ -34,7 +34,7 @@ void ProgressChecker::watch_leader(Instant at, const Situation& situation) {
   const Instant since = std::max(*leaderless_since_, situation.last_fault_at);
   be_quiet_until(since + bounds_.elect);
   if (at - since <= bounds_.elect) return;
-  violations_.report("progress", fmt::format("a majority has been up and connected for {} ms and "
+  violations_.report("progress", fmt::format("a majority has been up for {} ms and "
                                              "has elected no leader",
                                              (at - since).nanoseconds() / 1'000'000));
 }
@@ -48,7 +48,7 @@ void ProgressChecker::watch_kind(Instant at, Instant last_fault_at, const Situat
   const Duration bound = bounds_.elect + bounds_.answer;
   be_quiet_until(since + bound);
   if (at - since <= bound) return;
-  violations_.report("progress", fmt::format("a majority has been up and connected for {} ms and "
+  violations_.report("progress", fmt::format("a majority has been up for {} ms and "
                                              "no {} has succeeded",
                                              (at - since).nanoseconds() / 1'000'000, idle.kind));
 }

@@ -89,15 +89,6 @@ LinkSpec LinkChanges::applied_to(LinkSpec link) const {
   return link;
 }
 
-bool LinkChanges::is_worse_than(const LinkSpec& usual) const {
-  return (delay && !(*delay == usual.delay)) || (drop && drop->value() > usual.drop.value()) ||
-         (duplicate && duplicate->value() > usual.duplicate.value()) ||
-         (burst && burst->drop.value() > Parts() && !(*burst == usual.burst)) ||
-         (corrupt && corrupt->value() > usual.corrupt.value()) ||
-         (replay && replay->value() > usual.replay.value()) ||
-         (bandwidth && bandwidth->value().is_limited());
-}
-
 std::optional<RuleProblem> Link::check() const {
   if (auto problem = check_any(kWord.name)) return problem;
   return check_ends();
@@ -106,21 +97,13 @@ std::optional<RuleProblem> Link::check() const {
 void Link::strike(Stage& stage, NodeId a, NodeId b) const {
   const WorldConfig& config = stage.world.config();
   const LinkSpec usual = own_or(config.links, std::pair(a, b), config.network);
-  const LinkSpec link = applied_to(usual);
-  if (link == usual) {
-    stage.disturbed.links.erase({a, b});
-  } else {
-    stage.disturbed.links.insert({a, b});
-  }
-  stage.world.set_link(a, b, link);
+  stage.world.set_link(a, b, applied_to(usual));
 }
 
 bool Network::run(Stage& stage) const {
   LinkSpec usual = stage.world.config().network;
   usual.bandwidth = {};  // each link keeps its own
   stage.world.set_network(applied_to(usual));
-  stage.disturbed.network = is_worse_than(stage.world.config().network);
-  stage.disturbed.links.clear();
   return true;
 }
 

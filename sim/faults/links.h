@@ -81,7 +81,6 @@ struct LinkChanges {
   }
   std::optional<RuleProblem> check_any(std::string_view action) const;
   LinkSpec applied_to(LinkSpec link) const;
-  bool is_worse_than(const LinkSpec& usual) const;
   bool operator==(const LinkChanges&) const = default;
 };
 

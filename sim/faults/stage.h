@@ -16,10 +16,9 @@
 
 namespace vesper::sim {
 
-// While any of these lasts, the cluster is not required to make progress.
+// While any of these lasts, the cluster is not required to make progress. For the state of
+// the links, see sim/check/reach.h.
 struct Disturbances {
-  bool network = false;                       // every link
-  std::set<std::pair<NodeId, NodeId>> links;  // from, to
   bool holds_messages = false;
   std::set<NodeId> slow_nodes;
   std::set<NodeId> slow_disks;
@@ -28,8 +27,8 @@ struct Disturbances {
   std::set<NodeId> clocks;
 
   bool any() const {
-    return network || !links.empty() || holds_messages || !slow_nodes.empty() ||
-           !slow_disks.empty() || !full_disks.empty() || !stalled_disks.empty() || !clocks.empty();
+    return holds_messages || !slow_nodes.empty() || !slow_disks.empty() || !full_disks.empty() ||
+           !stalled_disks.empty() || !clocks.empty();
   }
 };
 

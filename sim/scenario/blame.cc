@@ -53,6 +53,7 @@ std::optional<Reason> reason_of(const World& world, const FaultLedger& faults, N
                     of.damaged ? "; its disk was damaged at " + time_text(*of.damaged) : ""),
         of.damaged.has_value()};
   }
+  if (const auto slow = why_too_slow(world, node)) return Reason{*slow, true};
   if (!has_broken_disk(world, faults, node)) return std::nullopt;
   return of.stalled ? Reason{"its disk has been stalled since " + time_text(*of.stalled), true}
                     : Reason{"its disk has been full since " + time_text(*of.full), true};
@@ -63,6 +64,36 @@ std::string needed_of(const std::vector<NodeId>& voters) {
   std::vector<std::string> names;
   for (const NodeId node : voters) names.push_back(name_of(node));
   return fmt::format("{} of {{{}}}", raft::majority_of(voters.size()), fmt::join(names, ", "));
+}
+
+// Requires: they need not cooperate.
+std::string why_apart(const World& world, const FaultLedger& faults, NodeId a, NodeId b) {
+  const Reach reach = reach_between(world, a, b);
+  return fmt::format("{} and {} do not hear each other{}, {}", name_of(a), name_of(b),
+                     reach == Reach::kPoor ? " well enough" : "",
+                     reach == Reach::kCut ? "since " + time_text(faults.links_changed_at())
+                                          : "because " + obstacles_between(world, a, b));
+}
+
+bool reaches_majorities(const World& world, const FaultLedger& faults, NodeId leader) {
+  const auto follows = [&](NodeId node) {
+    return !reason_of(world, faults, node) && must_cooperate(world, leader, node);
+  };
+  return std::ranges::all_of(voters_in_force(world), [&](const std::vector<NodeId>& voters) {
+    return static_cast<std::size_t>(std::ranges::count_if(voters, follows)) >=
+           raft::majority_of(voters.size());
+  });
+}
+
+// Whether a step that picks single messages takes the leader's majority. Between two leaders, any
+// node may be the one.
+bool is_leader_filtered(const World& world, const FaultLedger& faults,
+                        const std::vector<NodeId>& working) {
+  return std::ranges::any_of(working, [&](NodeId node) {
+    const auto filters = [&](NodeId other) { return is_filtered(world, node, other); };
+    return world.leader().value_or(node) == node && std::ranges::any_of(working, filters) &&
+           !reaches_majorities(world, faults, node);
+  });
 }
 
 }  // namespace
@@ -138,16 +169,13 @@ Blame find_blame(const World& world, const FaultLedger& faults) {
     reasons.back() += " (no fault explains it)";
     is_explained = false;
   }
-  if (are_connected_majority(world, working, &World::stays_connected)) return {};
+  if (are_connected_majority(world, working) && !is_leader_filtered(world, faults, working))
+    return {};
   // Only a network fault can separate working nodes.
   for (std::size_t i = 0; i < working.size(); ++i) {
     for (std::size_t j = i + 1; j < working.size(); ++j) {
-      if (world.stays_connected(working[i], working[j])) continue;
-      const bool is_cut = !world.is_connected(working[i], working[j]);
-      reasons.push_back(fmt::format("{} and {} do not hear each other, {}", name_of(working[i]),
-                                    name_of(working[j]),
-                                    is_cut ? "since " + time_text(faults.links_changed_at())
-                                           : "because frame after frame is lost"));
+      if (!must_cooperate(world, working[i], working[j]))
+        reasons.push_back(why_apart(world, faults, working[i], working[j]));
     }
   }
   std::vector<std::string> texts;
@@ -159,16 +187,28 @@ Blame find_blame(const World& world, const FaultLedger& faults) {
 
 bool has_working_leader(const World& world, const FaultLedger& faults) {
   const std::optional<NodeId> leader = world.leader();
-  if (!leader || reason_of(world, faults, *leader)) return false;
-  const auto follows = [&](NodeId node) {
-    return !reason_of(world, faults, node) &&
-           (node == *leader || world.stays_connected(*leader, node));
-  };
-  for (const std::vector<NodeId>& voters : voters_in_force(world)) {
-    const auto count = std::count_if(voters.begin(), voters.end(), follows);
-    if (static_cast<std::size_t>(count) < raft::majority_of(voters.size())) return false;
+  return leader && !reason_of(world, faults, *leader) && reaches_majorities(world, faults, *leader);
+}
+
+std::string lasting_hindrances(const World& world) {
+  constexpr std::size_t kNamed = 4;
+  std::vector<std::string> all;
+  for (NodeId a; a.value() < world.config().all_nodes(); a = a.next()) {
+    if (!takes_part(world, a)) continue;
+    if (!world.is_clock_as_usual(a))
+      all.push_back(
+          fmt::format("a step has stopped the clock of {}, or changed its speed", name_of(a)));
+    if (const auto slow = why_too_slow(world, a)) all.push_back(name_of(a) + ": " + *slow);
+    for (NodeId b; b < a; b = b.next()) {
+      if (takes_part(world, b)) all.push_back(obstacles_between(world, b, a));
+    }
   }
-  return true;
+  std::erase(all, "");
+  if (all.size() > kNamed) {
+    all[kNamed] = fmt::format("and {} more", all.size() - kNamed);
+    all.resize(kNamed + 1);
+  }
+  return all.empty() ? "" : fmt::format(" ({})", fmt::join(all, "; "));
 }
 
 std::optional<std::string> why_not_formed(const World& world, const FaultLedger& faults) {
@@ -182,8 +222,7 @@ std::optional<std::string> why_not_formed(const World& world, const FaultLedger&
     if (world.view(node).phase != node::Phase::kForming) return std::nullopt;
     is_forming = true;
     for (NodeId other; other < node && missing.empty(); other = other.next()) {
-      if (!world.stays_connected(other, node))
-        missing = fmt::format("{} and {} do not hear each other", name_of(other), name_of(node));
+      if (!must_cooperate(world, other, node)) missing = why_apart(world, faults, other, node);
     }
   }
   if (!is_forming || missing.empty()) return std::nullopt;

@@ -5,8 +5,8 @@
 // node, the cluster is excused; otherwise the run fails. The runner asks when a majority is lost,
 // and the probe at the end of a run (progress_probe.h) asks again.
 //
-// Two faults do not excuse a cluster: a stopped clock, because the node can still vote, and a link
-// that loses many frames but not all.
+// sim/check/reach.h says which links and machines are too poor to count. A stopped clock does not
+// excuse a cluster, because the node can still vote.
 #pragma once
 
 #include <map>
@@ -75,6 +75,8 @@ Blame find_blame(const World& world, const FaultLedger& faults);
 
 // Whether the leader reaches working majorities, even if their nodes do not reach each other.
 bool has_working_leader(const World& world, const FaultLedger& faults);
+// What still hinders the cluster without excusing it, as the end of a failure's text; or empty.
+std::string lasting_hindrances(const World& world);
 // Why the cluster has not formed, if a fault keeps a founder away.
 std::optional<std::string> why_not_formed(const World& world, const FaultLedger& faults);
 

@@ -30,7 +30,7 @@ std::vector<Majority> majorities_of(const World& world) {
 
 // Whether `taken` and some working nodes from `next` on can form all majorities. All of them must
 // reach each other.
-bool can_take(const World& world, Reaches reaches, const std::vector<NodeId>& working, NodeId next,
+bool can_take(const World& world, Reach least, const std::vector<NodeId>& working, NodeId next,
               std::vector<NodeId>& taken, std::vector<Majority> majorities) {
   const auto is_there = [](const Majority& each) { return each.taken >= each.needed(); };
   if (std::all_of(majorities.begin(), majorities.end(), is_there)) return true;
@@ -44,16 +44,17 @@ bool can_take(const World& world, Reaches reaches, const std::vector<NodeId>& wo
     --each.left;
   }
   const bool reaches_all = counts && std::binary_search(working.begin(), working.end(), next) &&
-                           std::all_of(taken.begin(), taken.end(),
-                                       [&](NodeId other) { return (world.*reaches)(next, other); });
+                           std::all_of(taken.begin(), taken.end(), [&](NodeId other) {
+                             return reach_between(world, next, other) >= least;
+                           });
   if (reaches_all) {
     taken.push_back(next);
     std::vector<Majority> with = majorities;
     for (Majority& each : with) each.taken += each.has(next) ? 1U : 0U;
-    if (can_take(world, reaches, working, after, taken, std::move(with))) return true;
+    if (can_take(world, least, working, after, taken, std::move(with))) return true;
     taken.pop_back();
   }
-  return can_take(world, reaches, working, after, taken, std::move(majorities));
+  return can_take(world, least, working, after, taken, std::move(majorities));
 }
 
 }  // namespace
@@ -81,18 +82,17 @@ bool can_vote(const World& world, NodeId node) {
   return takes_part(world, node) && !world.view(node).doubt;
 }
 
-bool has_connected_majority(const World& world) {
+bool has_connected_majority(const World& world, Reach least) {
   std::vector<NodeId> working;
   for (std::uint32_t i = 0; i < world.config().all_nodes(); ++i) {
     if (can_vote(world, NodeId(i))) working.emplace_back(i);
   }
-  return are_connected_majority(world, working);
+  return are_connected_majority(world, working, least);
 }
 
-bool are_connected_majority(const World& world, const std::vector<NodeId>& working,
-                            Reaches reaches) {
+bool are_connected_majority(const World& world, const std::vector<NodeId>& working, Reach least) {
   std::vector<NodeId> taken;
-  return can_take(world, reaches, working, NodeId(0), taken, majorities_of(world));
+  return can_take(world, least, working, NodeId(0), taken, majorities_of(world));
 }
 
 bool may_be_swamped(const Scenario& scenario) {
@@ -137,7 +137,7 @@ bool FaultBudget::must_work(const World& world) const {
   if (!std::all_of(whole.begin(), whole.end(), runs)) return false;
   return std::all_of(whole.begin(), whole.end(), [&](NodeId a) {
     return std::all_of(whole.begin(), whole.end(),
-                       [&](NodeId b) { return a == b || world.is_connected(a, b); });
+                       [&](NodeId b) { return must_cooperate(world, a, b); });
   });
 }
 

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/check/reach.h"
 #include "sim/check/violation.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/world.h"
@@ -32,12 +33,12 @@ std::vector<std::vector<NodeId>> voters_in_force(const World& world);
 bool takes_part(const World& world, NodeId node);
 // It takes part and its log is not in doubt. A node in doubt does not vote.
 bool can_vote(const World& world, NodeId node);
-// Whether nodes that can vote and reach each other are a majority of each configuration in force.
-bool has_connected_majority(const World& world);
-// The same for `working`, which must be sorted. `reaches` says which nodes reach each other.
-using Reaches = bool (World::*)(NodeId, NodeId) const;
+// Whether nodes that can vote, and reach each other at least so well, are a majority of each
+// configuration in force.
+bool has_connected_majority(const World& world, Reach least = Reach::kFair);
+// The same for `working`, which must be sorted.
 bool are_connected_majority(const World& world, const std::vector<NodeId>& working,
-                            Reaches reaches = &World::is_connected);
+                            Reach least = Reach::kFair);
 
 // Whether a follower may get only one entry per round trip. Clients can then write faster than the
 // cluster replicates: every put times out, and no client reaches its next get.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sim/scenario/finite_disks.h"
+#include "sim/world/draws.h"
 
 namespace vesper::sim {
 
@@ -42,6 +43,13 @@ bool asks_steadily(const ClientsSpec& clients, Parts share) {
                         clients.lose_answers.value().per_million == 0;
   if (!is_heard || clients.uses_store() || clients.only) return false;
   return clients.rate.value().per_kilosecond / 1'000 * share.per_million >= kLeast * 1'000'000;
+}
+
+// Whether these clients wait long enough for a put that meets no fault.
+bool waits_for_answers(const Scenario& scenario, const ClientsSpec& clients) {
+  const DelaySpec& link = scenario.network.delay;
+  return (mean_of(clients.delay.value_or(link)) + mean_of(link)) * 2 + mean_of(scenario.disk.sync) <
+         clients.timeout.value();
 }
 
 // Two rounds of one election timeout each, on a leader's clock that may be slow. If a clock stops
@@ -110,7 +118,7 @@ Checks::Checks(const Scenario& scenario)
   if (may_be_swamped(scenario)) return;
   const bool is_steady = !has_step<actions::Clients>(scenario);
   for (const ClientsSpec& clients : scenario.clients) {
-    if (!capacity_.carries_put(clients)) continue;
+    if (!capacity_.carries_put(clients) || !waits_for_answers(scenario, clients)) continue;
     const Parts puts = clients.put.value();
     const Parts gets{1'000'000 - puts.per_million};
     is_asked_to_put_ = is_asked_to_put_ || (is_steady && asks_steadily(clients, puts));
@@ -145,7 +153,7 @@ Marks Checks::marks() const {
 
 void Checks::observe_one_cluster(const World& world) {
   if (!is_majority_known_ || members_version_ != world.members_version()) {
-    has_majority_ = has_connected_majority(world);
+    has_majority_ = has_connected_majority(world, Reach::kPoor);
     budget_.observe(world);
     is_majority_known_ = true;
     members_version_ = world.members_version();
@@ -155,7 +163,8 @@ void Checks::observe_one_cluster(const World& world) {
 
 void Checks::observe_quorums(const World& world) {
   on_clients_end();  // they may ask any cluster
-  quorums_.observe(world.now(), [&](NodeId a, NodeId b) { return world.is_connected(a, b); });
+  quorums_.observe(world.now(),
+                   [&](NodeId a, NodeId b) { return reach_between(world, a, b) >= Reach::kPoor; });
   has_majority_ = !quorums_.quorums().empty();
   has_leader_ = has_majority_ && std::ranges::all_of(quorums_.quorums(), [&](const auto& each) {
                   return quorums_.leader_of(each).has_value();
@@ -164,7 +173,9 @@ void Checks::observe_quorums(const World& world) {
 
 void Checks::observe(const World& world, bool disturbed) {
   world.had_disaster() ? observe_quorums(world) : observe_one_cluster(world);
-  if (disturbed || !scenario_.at_end.progress) undisturbed_since_ = world.now();
+  if (!disturbed && !is_degraded_.has_value()) is_degraded_ = is_degraded(world);
+  if (disturbed || is_degraded_ == true || !scenario_.at_end.progress)
+    undisturbed_since_ = world.now();
   if (load_.applies() && !world.had_disaster())
     load_.observe(world, has_majority_ ? undisturbed_since_ : world.now());
   Instant recovers_from = std::max(world.last_fault_at(), undisturbed_since_);
@@ -211,7 +222,7 @@ std::optional<Violation> Checks::unnoticed_alteration(const World& world) const 
   for (std::uint32_t i = 0; i < world.config().all_nodes(); ++i) {
     if (takes_part(world, NodeId(i)) && altered.is_witness(NodeId(i), late)) sound.emplace_back(i);
   }
-  if (!are_connected_majority(world, sound, &World::stays_connected)) return std::nullopt;
+  if (!are_connected_majority(world, sound)) return std::nullopt;
   const Instant quiet_since = std::max(world.last_fault_at(), undisturbed_since_);
   for (std::uint32_t i = 0; i < world.config().nodes; ++i) {
     const auto since = altered.unnoticed(NodeId(i), quiet_since, late);

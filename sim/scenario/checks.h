@@ -65,7 +65,10 @@ class Checks final : public WorldObserver {
   void on_start(Instant, NodeId, std::uint64_t) override { is_majority_known_ = false; }
   void on_crash(Instant, NodeId) override { is_majority_known_ = false; }
   void on_stopped(Instant, NodeId, const Error&) override { is_majority_known_ = false; }
-  void on_fault(Instant, const Fault&) override { is_majority_known_ = false; }
+  void on_fault(Instant, const Fault&) override {
+    is_majority_known_ = false;
+    is_degraded_.reset();
+  }
   void on_node_event(Instant, const node::NodeEvent& event) override {
     if (is_of_doubt(event)) is_majority_known_ = false;
   }
@@ -92,6 +95,7 @@ class Checks final : public WorldObserver {
   LineageChecker lineages_{scenario_.cluster.machines()};
   QuorumChecker quorums_{scenario_.cluster.machines(), lineages_};
   bool is_majority_known_ = false;
+  std::optional<bool> is_degraded_;  // nothing: not known
   bool has_majority_ = false;
   bool has_leader_ = false;
   std::uint64_t members_version_ = 0;

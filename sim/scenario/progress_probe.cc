@@ -39,18 +39,20 @@ std::optional<std::string> wrong_profile(const World& world, NodeId leader, Node
                      known->profile.name, raft::joined(known->profile.client_urls));
 }
 
-// Which working, reachable node disagrees with the leader, and how; nothing if all agree.
+// Which working node disagrees with the leader, and how; nothing if all agree. Only nodes count that
+// the leader reaches at least so well.
 std::optional<std::string> disagreement(const World& world, const FaultLedger& faults,
-                                        NodeId leader) {
+                                        NodeId leader, Reach least) {
   const node::NodeView& first = world.view(leader);
   if (first.applied != first.last)
     return fmt::format("n{} has not applied its whole log", leader.value());
   if (auto wrong = wrong_profile(world, leader, leader)) return wrong;
   for (const raft::Member& member : world.members().members()) {
     const NodeId node = member.id;
-    if (node == leader || !takes_part(world, node) || !world.stays_connected(leader, node))
+    if (node == leader || !takes_part(world, node) || reach_between(world, leader, node) < least)
       continue;
     if (has_broken_disk(world, faults, node)) continue;
+    if (least > Reach::kPoor && why_too_slow(world, node)) continue;
     const node::NodeView& view = world.view(node);
     // The store has outgrown this member's disk. It must catch up after the probe of way-out.
     if (view.disk_full &&
@@ -78,7 +80,8 @@ Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
   crowd.set_rate(Rate{0});
   // Clients retry open operations until they get an answer. With losses, that could take forever.
   crowd.end_losses();
-  if (!has_connected_majority(world)) {
+  // Losses and delays are an excuse only after the cluster has had its time.
+  if (!has_connected_majority(world, Reach::kDead)) {
     const Blame blame = find_blame(world, *probe.faults);
     if (!probe.must_work && blame.is_proved) return {.missing = {}, .stuck = blame.text};
     return {.missing =
@@ -109,7 +112,8 @@ Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
       found = world.counts().found;
       crowd.get(*leader, kProbeKey, probe.bound);
     } else {
-      const std::optional<std::string> differs = disagreement(world, *probe.faults, *leader);
+      const std::optional<std::string> differs = disagreement(
+          world, *probe.faults, *leader, world.next_at() > end ? Reach::kFair : Reach::kPoor);
       if (!differs) return {};
       missing = *differs;
     }

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "sim/check/reach.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -23,6 +25,13 @@ std::optional<NodeId> laggard_in(const World& world, const QuorumChecker::Quorum
   return std::nullopt;
 }
 
+bool is_hindered(const World& world, const QuorumChecker::Quorum& quorum) {
+  return std::ranges::any_of(quorum, [&](NodeId a) {
+    return why_too_slow(world, a) ||
+           !std::ranges::all_of(quorum, [&](NodeId b) { return must_cooperate(world, a, b); });
+  });
+}
+
 }  // namespace
 
 Probed probe_quorums(World& world, Crowd& crowd, const QuorumChecker& quorums,
@@ -35,17 +44,21 @@ Probed probe_quorums(World& world, Crowd& crowd, const QuorumChecker& quorums,
     const bool is_due = world.now() >= put_at;
     if (is_due) put_at = world.now() + kQuorumPutInterval;
     std::optional<NodeId> waited_for;
+    bool is_excused = true;
     for (const QuorumChecker::Quorum& quorum : quorums.quorums()) {
       const std::optional<NodeId> laggard = laggard_in(world, quorum, *probe.faults);
       if (!laggard) continue;
       waited_for = laggard;
+      is_excused = is_excused && world.next_at() > end && is_hindered(world, quorum);
       const std::optional<NodeId> leader = quorums.leader_of(quorum);
       if (is_due && leader)
         crowd.put(*leader, kProbeKey, fmt::format("\"{}\"", ++puts), kQuorumPutInterval);
     }
     if (!waited_for) return {};
+    if (is_excused)
+      return {.stuck = name_of(*waited_for) + " has applied no put" + lasting_hindrances(world)};
     if (world.next_at() > end) {
-      return {.missing = fmt::format("{} is in a connected quorum, but has applied no put in {} ms",
+      return {.missing = fmt::format("{} is in a quorum, but has applied no put in {} ms",
                                      name_of(*waited_for), probe.bound.nanoseconds() / 1'000'000)};
     }
     if (!probe.step()) return {};

@@ -168,7 +168,8 @@ class Run final : private StepWatcher {
 
   void fail(std::string id, std::string detail, std::string found = {}, Line line = {}) {
     if (failed()) return;
-    if (id == "progress") detail = why_not_formed(world_, faults_).value_or(detail);
+    if (id == "progress")
+      detail = why_not_formed(world_, faults_).value_or(detail + lasting_hindrances(world_));
     result_.found = std::move(found);
     result_.line = line.value;
     result_.violation = std::move(id);
@@ -315,7 +316,7 @@ class Run final : private StepWatcher {
     if (failed()) return;
     remark_on_final();
     if (const auto violation = checks_.at_end(world_)) return fail(*violation);
-    if (!scenario_.at_end.progress || world_.had_disaster()) return;
+    if (!scenario_.at_end.progress || world_.had_disaster() || is_degraded(world_)) return;
     if (!script_.is_disturbing_more_than_space()) service_.probe_way_out(probe);
     if (!is_excused && !script_.is_disturbing()) service_.probe(probe);
     if (service_.violation()) fail(*service_.violation());

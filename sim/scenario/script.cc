@@ -65,8 +65,6 @@ Script::Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedCli
       model_(model),
       watcher_(watcher),
       stage_{.world = world, .crowd = crowd, .clients = clients},
-      loses_frames_(std::any_of(scenario.links.begin(), scenario.links.end(),
-                                [](const LinkOverride& link) { return !link.lose.empty(); })),
       ran_(scenario.steps.size()) {
   for (const Condition* condition : conditions_of(scenario)) {
     for (ConditionValue& value : condition->past_values()) pasts_.push_back({std::move(value), {}});

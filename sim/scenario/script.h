@@ -55,14 +55,14 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // middle of an operation, because no step could complete the crash. Ends a rolling restart.
   void stop_crashing();
 
-  // Whether steps or lost frames still disturb messages, disks or clocks.
+  // Whether steps still disturb messages, disks or clocks.
   bool is_disturbing() const {
-    return loses_frames_ || stage_.disturbed.any() || (!rules_.empty() && has_disturbing_rule());
+    return stage_.disturbed.any() || (!rules_.empty() && has_disturbing_rule());
   }
   bool is_disturbing_more_than_space() const {
     Disturbances others = stage_.disturbed;
     others.full_disks.clear();
-    return loses_frames_ || others.any() || has_disturbing_rule();
+    return others.any() || has_disturbing_rule();
   }
   // When the step ran; nothing if it has not run.
   std::optional<Instant> ran_at(const std::string& step_name) const;
@@ -114,7 +114,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // Returns false if the step cannot run yet.
   bool run(const Step& step);
   void give_up_optional();
-  bool has_disturbing_rule() const;
+  bool has_disturbing_rule() const override;
   // Whether only a change of World::roles_version can let this polled step run.
   bool waits_for_roles(const Step& step) const;
   void run_steps();
@@ -130,7 +130,6 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   const StoreModel* const model_;
   StepWatcher* const watcher_;
   Stage stage_;
-  const bool loses_frames_;                  // a [[link]] loses some by number
   std::vector<std::optional<Instant>> ran_;  // by step
   std::set<std::size_t> deciders_;
   std::set<std::size_t> passed_over_;

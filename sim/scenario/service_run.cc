@@ -79,7 +79,7 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
   std::vector<NodeId> order;
   for (const raft::Member& each : members) {
     const auto is_linked = [&](const auto& other) {
-      return other.id == each.id || world.stays_connected(each.id, other.id);
+      return must_cooperate(world, each.id, other.id);
     };
     if (!can_vote(world, each.id) || !std::ranges::all_of(members, is_linked) ||
         !leaves_a_way_out(parts_->scenario, world.disk(each.id)))
@@ -107,7 +107,7 @@ void ServiceRun::probe(const ProgressProbe& how) {
     const std::optional<NodeId> leader = world.leader();
     return world.members().find(id) != nullptr && can_vote(world, id) &&
            !has_broken_disk(world, *how.faults, id) &&
-           (!leader || leader == id || world.stays_connected(*leader, id)) &&
+           (!leader || must_cooperate(world, *leader, id)) &&
            !find_blame(world, *how.faults).is_stuck;
   };
   const auto report = [&](const char* rule, NodeId id, const std::string& what,

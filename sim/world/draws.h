@@ -1,6 +1,8 @@
 // Random durations for the simulated world.
 #pragma once
 
+#include <algorithm>
+
 #include "core/base/random.h"
 #include "sim/world/config.h"
 #include "sim/world/log2.h"
@@ -24,6 +26,11 @@ inline Duration exponential(RandomStream& stream, Duration mean) {
 inline bool happens(const Range<Parts>& share, RandomStream& stream) {
   const std::uint64_t parts = share.value().per_million;
   return parts > 0 && stream.chance_ppm(parts);
+}
+
+inline Duration mean_of(const DelaySpec& delay) {
+  if (delay.distribution == Distribution::kExponential) return delay.mean.value();
+  return (delay.min.value() + std::max(delay.min.value(), delay.max.value())) / 2;
 }
 
 inline Duration draw_delay(const DelaySpec& delay, RandomStream& stream) {

@@ -6,6 +6,17 @@
 
 namespace vesper::sim {
 
+namespace {
+
+// Without the settings that do nothing.
+LinkSpec in_effect(LinkSpec link) {
+  if (link.burst.drop.value() == Parts()) link.burst = {};
+  if (link.replay.value() == Parts()) link.replay_age = {};
+  return link;
+}
+
+}  // namespace
+
 Links::Links(const WorldConfig& config)
     : nodes_(config.all_nodes()), group_of_(config.all_nodes(), 0) {
   const Random random(config.seed);
@@ -103,12 +114,18 @@ bool Links::partition(const std::vector<std::vector<NodeId>>& groups) {
   for (std::uint32_t group = 0; group < groups.size(); ++group) {
     for (const NodeId node : groups[group]) group_of_[node.value()] = group;
   }
-  return group_of_ != before;
+  for (std::uint32_t a = 0; a < nodes_; ++a) {
+    for (std::uint32_t b = 0; b < a; ++b) {
+      if ((before[a] == before[b]) != (group_of_[a] == group_of_[b])) return true;
+    }
+  }
+  return false;
 }
 
 bool Links::heal() {
   bool is_change = false;
-  for (std::uint32_t& group : group_of_) is_change |= std::exchange(group, group_of_[0]) != group;
+  for (std::uint32_t& group : group_of_)
+    is_change |= std::exchange(group, group_of_[0]) != group_of_[0];
   for (Link& link : links_) is_change |= std::exchange(link.is_cut, false);
   return is_change;
 }
@@ -129,7 +146,7 @@ bool Links::set(NodeId from, NodeId to, LinkSpec config) {
   // Otherwise a fault's long delay would hold up frames that are sent after its end.
   if (link.config.delay != config.delay) link.last_arrival = {};
   if (link.config.burst != config.burst) link.state_until.reset();
-  return std::exchange(link.config, config) != config;
+  return in_effect(std::exchange(link.config, config)) != in_effect(config) && from != to;
 }
 
 }  // namespace vesper::sim

@@ -40,6 +40,13 @@ class Links {
   bool is_clogged(NodeId from, NodeId to) const { return at(from, to).is_clogged; }
   // Whether the next frame is one of many in a row that are lost by number.
   bool is_silent(NodeId from, NodeId to) const;
+  // When an interceptor last let a frame pass, and when it last dropped, held or long delayed one.
+  struct Intercepted {
+    std::optional<Instant> passed;
+    std::optional<Instant> withheld;
+  };
+  Intercepted& intercepted(NodeId from, NodeId to) { return at(from, to).intercepted; }
+  const Intercepted& intercepted(NodeId from, NodeId to) const { return at(from, to).intercepted; }
 
   // Each returns whether it changed anything.
   bool partition(const std::vector<std::vector<NodeId>>& groups);
@@ -71,6 +78,7 @@ class Links {
     std::optional<Instant> state_until;
     Bandwidth bandwidth_max = config.bandwidth.value();
     std::array<Instant, 2> last_arrival{};  // by lane
+    Intercepted intercepted{};
   };
   static bool is_lost_by_number(Link& link);
   static bool is_lost_in_burst(Instant now, Link& link);

@@ -269,8 +269,4 @@ bool World::is_connected(NodeId a, NodeId b) const {
          !links.is_clogged(b, a);
 }
 
-bool World::stays_connected(NodeId a, NodeId b) const {
-  return is_connected(a, b) && !links.is_silent(a, b) && !links.is_silent(b, a);
-}
-
 }  // namespace vesper::sim

@@ -228,16 +228,18 @@ class World : private WorldImpl {
   const node::NodeView& view(NodeId node) const;
   const node::Node& node(NodeId node) const;
   const SimDisk& disk(NodeId node) const { return member(node).disk; }
-  const LinkSpec& link(NodeId from, NodeId to) const { return links.config(from, to); }
+  Duration turn_delay_max(NodeId node) const { return member(node).turn_delay_max; }
+  const Links& network() const { return links; }
+  bool is_intercepting() const {
+    return interceptor != nullptr && interceptor->has_disturbing_rule();
+  }
   // How long the link needs, at most, for the frames in its queues.
   Duration backlog(NodeId from, NodeId to) const {
     const auto found = member(from).uplinks.find(to);
     return found == member(from).uplinks.end() ? Duration() : found->second.pipe.backlog();
   }
-  // Whether frames that are sent now would arrive, in both directions.
+  // Whether neither direction is cut, partitioned or clogged. Checkers ask sim/check/reach.h.
   bool is_connected(NodeId a, NodeId b) const;
-  // Whether this lasts: neither direction is in a long run of frames lost by number (FrameSpan).
-  bool stays_connected(NodeId a, NodeId b) const;
   // The leader of the highest term among nodes that are up and not paused.
   std::optional<NodeId> leader() const {
     const Member* const leader = leading_member();

@@ -43,6 +43,11 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
   node::Frame decoded;
   VESPER_CHECK(node::decode_frame(frame.bytes, decoded).ok());
   const Fate fate = interceptor->on_frame(decoded);
+  const bool withholds = fate.kind == Fate::Kind::kDrop || fate.kind == Fate::Kind::kHold ||
+                         fate.delay * 2 >= std::min(config.node.raft.election_timeout_min,
+                                                    config.node.request_timeout);
+  Links::Intercepted& last = links.intercepted(from, to);
+  (withholds ? last.withheld : last.passed) = now;
   if (fate.ends_turn) {
     ++counts.turn_stops;
     members[from.value()]->is_silenced = true;

@@ -99,6 +99,8 @@ class Interceptor {
  public:
   virtual ~Interceptor() = default;
   virtual Fate on_frame(const node::Frame& frame) = 0;
+  // Whether it has begun to decide on messages, and goes on.
+  virtual bool has_disturbing_rule() const { return false; }
 };
 
 // Whether a node crashes before or after this operation of its disk.

@@ -1,0 +1,177 @@
+#include "sim/check/reach.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "sim/world/draws.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// Shares of messages that arrive, in parts per million.
+constexpr std::uint64_t kAllArrive = 1'000'000;
+constexpr std::uint64_t kFairRoundTrips = 600'000;
+constexpr std::uint64_t kHardlyAnyArrive = 100;
+
+// A small append, and the heartbeats beside it.
+constexpr std::uint64_t kExchangeBytes = 512;
+constexpr std::int64_t kExchangeInputs = 8;
+
+Duration shortest_timeout(const World& world) {
+  const node::NodeConfig& node = world.config().node;
+  return std::min(node.raft.election_timeout_min, node.request_timeout);
+}
+
+std::string percent_lost(std::uint64_t arriving) {
+  const std::uint64_t lost = kAllArrive - arriving;
+  std::string text = fmt::format("{}.{:04}", lost / 10'000, lost % 10'000);
+  text.erase(text.find_last_not_of('0') + 1);
+  if (text.back() == '.') text.pop_back();
+  return text + '%';
+}
+
+// One direction of a link.
+class OneWay {
+ public:
+  OneWay(const World& world, NodeId from, NodeId to)
+      : world_(world), from_(from), to_(to), link_(world.network().config(from, to)) {}
+
+  std::uint64_t arriving_on_average() const {
+    const auto bad = static_cast<std::uint64_t>(link_.burst.mean_bad.value().nanoseconds()) / 1000;
+    const auto good =
+        static_cast<std::uint64_t>(link_.burst.mean_good.value().nanoseconds()) / 1000;
+    return arriving(
+        {link_.burst.drop.value().per_million * bad / std::max<std::uint64_t>(bad + good, 1)});
+  }
+  // Bursts that outlast a timeout do not average out.
+  std::uint64_t arriving_at_worst() const {
+    const bool are_long = link_.burst.mean_bad.value() >= shortest_timeout(world_);
+    return are_long ? arriving(link_.burst.drop.value()) : arriving_on_average();
+  }
+  Duration time() const {
+    return mean_of(link_.delay) + link_.bandwidth.value().time_for(kExchangeBytes);
+  }
+  bool is_withheld() const { return is_recent(world_.network().intercepted(from_, to_).withheld); }
+  bool is_filtered() const {
+    return is_withheld() && is_recent(world_.network().intercepted(from_, to_).passed);
+  }
+
+  // The best that a round trip with this direction can be.
+  Reach reach() const {
+    if (world_.network().is_silent(from_, to_) || arriving_on_average() <= kHardlyAnyArrive)
+      return Reach::kDead;
+    if (is_withheld()) return Reach::kPoor;
+    const bool is_clear =
+        arriving(link_.burst.drop.value()) == kAllArrive && link_.replay.value() == Parts();
+    return is_clear ? Reach::kClear : Reach::kFair;
+  }
+
+  bool is_worse_than_configured() const {
+    const WorldConfig& config = world_.config();
+    const LinkSpec usual = own_or(config.links, std::pair(from_, to_), config.network);
+    return link_.delay != usual.delay || link_.bandwidth != usual.bandwidth ||
+           link_.drop.value() > usual.drop.value() ||
+           link_.duplicate.value() > usual.duplicate.value() ||
+           link_.corrupt.value() > usual.corrupt.value() ||
+           link_.replay.value() > usual.replay.value() ||
+           (link_.burst.drop.value() > Parts() && link_.burst != usual.burst);
+  }
+
+  // Empty: it loses nothing.
+  std::string losses() const {
+    const std::string ends = fmt::format("from {} to {}", name_of(from_), name_of(to_));
+    if (world_.network().is_silent(from_, to_)) return "frame after frame is lost " + ends;
+    if (is_withheld()) return "a step drops, holds or delays messages " + ends;
+    if (arriving_at_worst() == kAllArrive) return {};
+    return fmt::format("the link {} loses {} of its messages{}", ends,
+                       percent_lost(arriving_at_worst()),
+                       arriving_at_worst() == arriving_on_average() ? "" : " in long bursts");
+  }
+
+ private:
+  std::uint64_t arriving(Parts lost_in_bursts) const {
+    std::uint64_t share = kAllArrive;
+    for (const Parts lost : {link_.drop.value(), link_.corrupt.value(), lost_in_bursts})
+      share = share * (kAllArrive - lost.per_million) / kAllArrive;
+    return share;
+  }
+  // A node repeats in this time what it still needs, so an older loss explains no stall.
+  bool is_recent(std::optional<Instant> at) const {
+    return at && world_.is_intercepting() &&
+           world_.now() - *at <= world_.config().node.raft.election_timeout_max * 10;
+  }
+
+  const World& world_;
+  NodeId from_;
+  NodeId to_;
+  const LinkSpec& link_;
+};
+
+}  // namespace
+
+Reach reach_between(const World& world, NodeId a, NodeId b) {
+  if (!world.is_connected(a, b)) return Reach::kCut;
+  const OneWay out(world, a, b);
+  const OneWay back(world, b, a);
+  const bool is_poor =
+      out.arriving_at_worst() * back.arriving_at_worst() < kFairRoundTrips * kAllArrive ||
+      out.time() + back.time() >= shortest_timeout(world);
+  return std::min({out.reach(), back.reach(), is_poor ? Reach::kPoor : Reach::kClear});
+}
+
+std::string obstacles_between(const World& world, NodeId a, NodeId b) {
+  const OneWay out(world, a, b);
+  const OneWay back(world, b, a);
+  std::vector<std::string> all{out.losses(), back.losses()};
+  std::erase(all, "");
+  if (const Duration time = out.time() + back.time(); time * 2 >= shortest_timeout(world)) {
+    all.push_back(fmt::format("a round trip between {} and {} takes {} ms, with a timeout of {} ms",
+                              name_of(a), name_of(b), time.nanoseconds() / 1'000'000,
+                              shortest_timeout(world).nanoseconds() / 1'000'000));
+  }
+  return fmt::format("{}", fmt::join(all, " and "));
+}
+
+bool is_filtered(const World& world, NodeId a, NodeId b) {
+  return OneWay(world, a, b).is_filtered() || OneWay(world, b, a).is_filtered();
+}
+
+std::optional<std::string> why_too_slow(const World& world, NodeId node) {
+  const DiskSpec& disk = world.disk(node).config();
+  const CpuSpec cpu = own_or(world.config().cpus, node, world.config().cpu);
+  const Duration spike =
+      mean_of(disk.spike) / 1'000'000 * static_cast<std::int64_t>(disk.spikes.value().per_million);
+  // A write waits for the sync before its own.
+  const Duration of_disk =
+      (mean_of(disk.sync) + spike + disk.throughput.value().time_for(kExchangeBytes)) * 2;
+  const Duration of_cpu = world.turn_delay_max(node) + cpu.per_input.value() * kExchangeInputs +
+                          cpu.per_kib.value() + cpu.per_key.value();
+  if (of_disk + of_cpu < shortest_timeout(world)) return std::nullopt;
+  return fmt::format("its {} is so slow that a write takes {} ms, with a timeout of {} ms",
+                     of_disk > of_cpu ? "disk" : "processor",
+                     (of_disk + of_cpu).nanoseconds() / 1'000'000,
+                     shortest_timeout(world).nanoseconds() / 1'000'000);
+}
+
+bool is_degraded(const World& world) {
+  if (!world.config().lost_frames.empty()) return true;
+  for (NodeId a; a.value() < world.config().all_nodes(); a = a.next()) {
+    if (why_too_slow(world, a)) return true;
+    for (NodeId b; b < a; b = b.next()) {
+      const Reach reach = reach_between(world, a, b);
+      if (reach <= Reach::kDead) continue;
+      if (reach == Reach::kPoor || OneWay(world, a, b).is_worse_than_configured() ||
+          OneWay(world, b, a).is_worse_than_configured())
+        return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace vesper::sim
