@@ -61,8 +61,8 @@ struct NoKeys {
 };
 
 struct OnLinks {
-  Selector from;
-  Selector to;
+  std::vector<Selector> from;
+  std::vector<Selector> to;
   bool both = false;  // also the opposite direction
 
   void keys(auto& visitor) {

@@ -8,8 +8,8 @@
 namespace vesper::sim {
 
 std::optional<RuleProblem> OnLinks::check_ends() const {
-  if (!(from == to)) return std::nullopt;
-  if (!from.is_one() && from.kind != Selector::Kind::kRest) return std::nullopt;
+  if (from != to || from.size() != 1) return std::nullopt;
+  if (!from[0].is_one() && from[0].kind != Selector::Kind::kRest) return std::nullopt;
   return RuleProblem{"to", "must not be the same as \"from\""};
 }
 

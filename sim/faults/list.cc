@@ -1,5 +1,6 @@
 #include "sim/faults/list.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "sim/faults/scripted.h"
@@ -37,14 +38,27 @@ void plan_ending(const Each& action, Stage& stage, Nodes... nodes) {
   }
 }
 
-// Applies the action to each direction. "rest" means every node except the other end.
+// The nodes at one end of some links. "rest" means all that the other end does not name singly.
+std::optional<std::vector<NodeId>> find_end(const Stage& stage, const std::vector<Selector>& end,
+                                            const std::vector<Selector>& other) {
+  auto found = stage.find_all(end);
+  if (!found || std::ranges::count(end, Selector::Kind::kRest, &Selector::kind) == 0) return found;
+  for (const NodeId node : stage.all()) {
+    const auto names_it = [&](const Selector& each) { return stage.find(each) == node; };
+    if (std::ranges::none_of(other, names_it) && std::ranges::count(*found, node) == 0)
+      found->push_back(node);
+  }
+  return found;
+}
+
+// Applies the action to each direction.
 bool strike_links(const auto& action, Stage& stage) {
   const OnLinks& ends = action;
-  const auto from = stage.find_all({ends.from});
-  const auto to = stage.find_all({ends.to});
+  const auto from = find_end(stage, ends.from, ends.to);
+  const auto to = find_end(stage, ends.to, ends.from);
   if (!from || !to) return false;
-  for (const NodeId a : ends.from.kind == Selector::Kind::kRest ? stage.all() : *from) {
-    for (const NodeId b : ends.to.kind == Selector::Kind::kRest ? stage.all() : *to) {
+  for (const NodeId a : *from) {
+    for (const NodeId b : *to) {
       if (a == b) continue;
       action.strike(stage, a, b);
       plan_ending(action, stage, a, b);

@@ -185,16 +185,39 @@ class Parser {
     check_node(reader, key, out);
   }
 
+  // One node, or a list.
+  std::vector<std::uint32_t> node_ids(TableReader& reader, std::string_view key) {
+    std::vector<std::uint32_t> ids;
+    const toml::node* node = reader.take(key);
+    if (node == nullptr || !node->is_array()) {
+      node_id(reader, key, ids.emplace_back());
+      return ids;
+    }
+    for (const toml::node& item : *node->as_array()) {
+      reader.read_node_id(item, key, ids.emplace_back());
+      check_node(reader, key, ids.back());
+    }
+    if (ids.empty()) reader.problem_at(key, "expected at least one node");
+    return ids;
+  }
+
+  // With lists, it stands for one table for each direction.
   void link(const toml::table& table) {
     TableReader reader(table, "[[link]]", problems_);
-    LinkOverride& link = scenario_.links.emplace_back();
-    link.link = scenario_.network;
-    node_id(reader, "from", link.from);
-    node_id(reader, "to", link.to);
-    visit_fields(reader, link.link);
-    reader.field("lose", link.lose);
+    const std::vector<std::uint32_t> senders = node_ids(reader, "from");
+    const std::vector<std::uint32_t> receivers = node_ids(reader, "to");
+    LinkOverride all{.link = scenario_.network};
+    visit_fields(reader, all.link);
+    reader.field("lose", all.lose);
     reader.finish();
-    report(reader, rules_.check(link));
+    for (const std::uint32_t from : senders) {
+      for (const std::uint32_t to : receivers) {
+        if (problems_.any()) return;
+        if (from == to && senders.size() * receivers.size() > 1) continue;
+        scenario_.links.push_back({from, to, all.link, all.lose});
+        report(reader, rules_.check(scenario_.links.back()));
+      }
+    }
   }
 
   // [disk] applies to all nodes, and [disk.n3] changes it for one.
@@ -300,11 +323,10 @@ class Parser {
         for (const Selector& selector : group) check(key, selector);
       }
     }
-    // In these lists, "rest" has no meaning.
     void check(std::string_view key, const std::vector<Selector>& nodes) {
       for (const Selector& node : nodes) {
         check(key, node);
-        if (node.kind != Selector::Kind::kRest) continue;
+        if (node.kind != Selector::Kind::kRest || key == "from" || key == "to") continue;
         reader_.problem_at(key, "\"rest\" is allowed only in groups, from and to");
       }
     }

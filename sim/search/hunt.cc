@@ -208,8 +208,8 @@ void draw_strays(RandomStream draws, FaultWindow window, Scenario& scenario) {
     const Duration latest = draws.chance_ppm(600'000) ? window.from : window.to;
     const Duration at = draws.between(Duration(), latest);
     auto& step = add_step<actions::Stray>(scenario, Trigger::kAt, at);
-    step.from = stranger;
-    step.to = the_rest();
+    step.from = {stranger};
+    step.to = {the_rest()};
   }
 }
 

@@ -74,8 +74,8 @@ class Chains : public StepChain {
     const bool one_way = draws_.chance_ppm(400'000);
     if (one_way) {
       auto& cut = then<actions::Cut>(Duration());
-      cut.from = the_rest();
-      cut.to = old;
+      cut.from = {the_rest()};
+      cut.to = {old};
     } else {
       then<actions::Partition>(Duration()).groups = {{old}, {the_rest()}};
     }
@@ -100,8 +100,8 @@ class Chains : public StepChain {
 
   void cut_one_way() {
     auto& cut = first<actions::Cut>();
-    cut.from = draws_.chance_ppm(500'000) ? the_leader() : any_node();
-    cut.to = draws_.chance_ppm(500'000) ? the_rest() : any_node();
+    cut.from = {draws_.chance_ppm(500'000) ? the_leader() : any_node()};
+    cut.to = {draws_.chance_ppm(500'000) ? the_rest() : any_node()};
     if (draws_.chance_ppm(500'000)) std::swap(cut.from, cut.to);
     then<actions::Heal>(some_time() * 2);
   }

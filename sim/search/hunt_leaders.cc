@@ -21,8 +21,8 @@ class LeaderTroubles : public StepChain {
     const Selector leader = choose(first<actions::Note>(), the_leader());
     const auto set = [&](Duration after, const DelaySpec& delay) {
       auto& link = then<actions::Link>(after);
-      link.from = of_all ? everybody() : leader;
-      link.to = of_all ? everybody() : the_rest();
+      link.from = {of_all ? everybody() : leader};
+      link.to = {of_all ? everybody() : the_rest()};
       link.both = !of_all;
       link.delay = delay;
     };

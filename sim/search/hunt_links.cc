@@ -22,14 +22,14 @@ class LinkChains : public StepChain {
     const auto both_ends = [&]<class Does>(Duration after, Does /*action*/) {
       if (way != 1) {
         auto& out = then<Does>(after);
-        out.from = who;
-        out.to = other;
+        out.from = {who};
+        out.to = {other};
         after = Duration();
       }
       if (way == 0 || way == 3) return;
       auto& in = then<Does>(after);
-      in.from = other;
-      in.to = who;
+      in.from = {other};
+      in.to = {who};
     };
     both_ends(Duration(), actions::Clog());
     both_ends(some_time() * 2, actions::Unclog());
@@ -104,8 +104,8 @@ class LinkChains : public StepChain {
       auto& replay = then<actions::Replay>(some_time() / 2);
       replay.type = kTypes[draws_.below(kTypes.size())];
       replay.count = draws_.between(1, 10);
-      replay.from = everybody();
-      replay.to = who;
+      replay.from = {everybody()};
+      replay.to = {who};
       if (draws_.chance_ppm(500'000)) std::swap(replay.from, replay.to);
     }
   }
@@ -208,11 +208,11 @@ class LinkChains : public StepChain {
   template <class Does>
   void on_both_ways(Duration after, std::uint64_t node) {
     auto& out = then<Does>(after);
-    out.from = node_number(node);
-    out.to = the_rest();
+    out.from = {node_number(node)};
+    out.to = {the_rest()};
     auto& in = then<Does>(Duration());
-    in.from = the_rest();
-    in.to = node_number(node);
+    in.from = {the_rest()};
+    in.to = {node_number(node)};
   }
 
   // Restores the scenario's own network settings.

@@ -28,8 +28,8 @@ class ReturnChains : public StepChain {
     then<actions::Transfer>(about(election_) / 2);
     hand_back(old);
     auto& cut = then<actions::Cut>(about(age));
-    cut.from = old;
-    cut.to = the_rest();
+    cut.from = {old};
+    cut.to = {the_rest()};
     get(about(election_) / 3, old);
     then<actions::Release>(ms(draws_.below(20)));
     get(ms(draws_.below(20)), old);
@@ -54,8 +54,8 @@ class ReturnChains : public StepChain {
     when<actions::Heal>(condition(fmt::format("leader exists and leader != {}", old.name)));
     hand_back(old);
     auto& cut = then<actions::Cut>(ms(draws_.below(50)));
-    cut.from = old;
-    cut.to = with;
+    cut.from = {old};
+    cut.to = {with};
     then<actions::Release>(about(election_));
     then<actions::Heal>(about(election_) * 2);
   }

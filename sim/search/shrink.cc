@@ -116,6 +116,8 @@ class Shrinker {
       remove_each(Grain::kCall, "single calls");
       remove_chains();
       remove_steps();
+      while (remove_an_end()) {
+      }
       // A removal changes the indexes of what follows, so the list is made again each time.
       for (place_ = 0; simplify(fewer_machines(shrunk_.scenario));) {
       }
@@ -196,6 +198,15 @@ class Shrinker {
   }
   void remove_steps() {
     remove_by([](const Scenario& s) { return single_steps_of(s.steps); }, "that are independent");
+  }
+
+  bool remove_an_end() {
+    std::vector<Candidate> candidates;
+    for (std::vector<Step>& steps : with_fewer_ends(shrunk_.scenario.steps)) {
+      candidates.push_back({shrunk_.scenario, "nodes at the ends of links"});
+      candidates.back().scenario.steps = std::move(steps);
+    }
+    return try_all(std::move(candidates));
   }
 
   // Large groups first, then smaller ones, down to one: most unneeded steps are neighbours.

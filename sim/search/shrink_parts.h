@@ -28,6 +28,9 @@ std::set<std::string> named_clients_of(const std::vector<Step>& steps);
 // An `after` step behind the removed ones keeps its time, if it is known.
 std::vector<Step> without(const std::vector<Step>& steps, StepSpan span);
 
+// The steps without one node of a list in `from` or `to`, for each such node.
+std::vector<std::vector<Step>> with_fewer_ends(const std::vector<Step>& steps);
+
 // Rounds times to the nearest multiple of `unit`.
 std::vector<Step> rounded(std::vector<Step> steps, Duration unit);
 

@@ -43,6 +43,30 @@ std::vector<Step> without(const std::vector<Step>& steps, StepSpan span) {
   return left;
 }
 
+std::vector<std::vector<Step>> with_fewer_ends(const std::vector<Step>& steps) {
+  std::vector<std::vector<Step>> all;
+  std::vector<Step> changed = steps;
+  const auto shorten = [&](const OnLinks& links, std::vector<Selector>& end) {
+    const std::vector<Selector> whole = end;
+    for (const Selector& node : whole) {
+      std::erase(end, node);
+      if (!end.empty() && !links.check_ends()) all.push_back(changed);
+      end = whole;
+    }
+  };
+  for (Step& step : changed) {
+    std::visit(
+        [&]<class Each>(Each& action) {
+          if constexpr (std::derived_from<Each, OnLinks>) {
+            shorten(action, action.from);
+            shorten(action, action.to);
+          }
+        },
+        step.action);
+  }
+  return all;
+}
+
 std::vector<Step> rounded(std::vector<Step> steps, Duration unit) {
   for (Step& step : steps) {
     if (step.trigger != Trigger::kAt && step.trigger != Trigger::kAfter) continue;

@@ -123,8 +123,8 @@ void add_world(Page& page) {
   add("[cluster]", "", usual.cluster);
   add("[network]", "", usual.network);
   KeyList link{"[[link]]"};
-  link.add({"from", "the sender"}, {"n0, n1, ..."}, true);
-  link.add({"to", "the receiver"}, {"n0, n1, ..."}, true);
+  link.add({"from", "the sender, or a list"}, {"n0, n1, ..."}, true);
+  link.add({"to", "the receiver, or a list"}, {"n0, n1, ..."}, true);
   link.may({"lose", "numbers of lost messages, from 1"}, LinkOverride().lose);
   page.table("## `[[link]]`\n\nThis table overrides any key of `[network]` for one direction.",
              link, offered("link = [{from = 'n0', to = 'n1', zz = 1}]"), offered("network.zz = 1"));
