@@ -12,6 +12,21 @@
 
 namespace vesper::sim {
 
+namespace {
+
+// What follows "expected ..." if a number or a boolean is in quotes.
+std::string hint_if_quoted(const toml::node& node, bool wants_number = true) {
+  const std::string_view text = node.value_or(std::string_view());
+  const bool is_number = text.find_first_not_of("0123456789+-._e") == std::string_view::npos &&
+                         text.find_first_of("0123456789") != std::string_view::npos;
+  const bool is_boolean = text == "true" || text == "false";
+  if (wants_number ? is_number : is_boolean)
+    return fmt::format(", but \"{0}\" is text: write {0} without quotes", text);
+  return node.is_string() ? ", without quotes: this is text" : "";
+}
+
+}  // namespace
+
 void Problems::report(const toml::source_region& where, std::string_view what) {
   if (!any()) first_ = located(where, what);
 }
@@ -59,7 +74,8 @@ void TableReader::read(const toml::node& node, std::string_view key, std::string
 
 void TableReader::read(const toml::node& node, std::string_view key, bool& out) {
   const auto value = node.value_exact<bool>();
-  if (!value) return wanted(node, key, "true or false");
+  if (!value)
+    return wanted(node, key, "true or false" + hint_if_quoted(node, /*wants_number=*/false));
   out = *value;
 }
 
@@ -68,11 +84,12 @@ void TableReader::read(const toml::node& node, std::string_view key, std::uint64
   const bool is_there = value && *value >= 0;
   const auto* bound = bounds::find(bounds::kNumbers, name_, key);
   if (bound == nullptr) {
-    if (!is_there) return wanted(node, key, "a whole number, not negative");
+    if (!is_there) return wanted(node, key, "a whole number, not negative" + hint_if_quoted(node));
   } else if (!is_there || static_cast<std::uint64_t>(*value) < bound->least ||
              static_cast<std::uint64_t>(*value) > bound->most) {
     return wanted(node, key,
-                  fmt::format("a whole number from {} to {}", bound->least, bound->most));
+                  fmt::format("a whole number from {} to {}", bound->least, bound->most) +
+                      hint_if_quoted(node));
   }
   out = static_cast<std::uint64_t>(*value);
 }
@@ -108,7 +125,7 @@ void TableReader::read(const toml::node& node, std::string_view key, Span& out) 
 void TableReader::read(const toml::node& node, std::string_view key, Parts& out) {
   const auto value = node.value<double>();
   if (!value || !(*value >= 0.0 && *value <= 1.0)) {
-    return wanted(node, key, "a probability from 0.0 to 1.0");
+    return wanted(node, key, "a probability from 0.0 to 1.0" + hint_if_quoted(node));
   }
   out.per_million = static_cast<std::uint64_t>(std::llround(*value * 1e6));
 }
@@ -149,7 +166,9 @@ void TableReader::read(const toml::node& node, std::string_view key, Bandwidth& 
 void TableReader::read(const toml::node& node, std::string_view key, Drift& out) {
   const auto value = node.value_exact<std::int64_t>();
   if (!value || *value < -bounds::kDriftPpm || *value > bounds::kDriftPpm) {
-    return wanted(node, key, fmt::format("parts in a million from -{0} to {0}", bounds::kDriftPpm));
+    return wanted(node, key,
+                  fmt::format("parts in a million from -{0} to {0}", bounds::kDriftPpm) +
+                      hint_if_quoted(node));
   }
   out.ppm = *value;
 }

@@ -88,6 +88,9 @@ std::optional<RuleProblem> Rules::check_references(const actions::ByClient& acti
   }
   for (const std::string& name : needed.steps) {
     if (calls_.contains(name)) continue;
+    if (name.find_first_not_of("0123456789") == std::string::npos)
+      return RuleProblem{"revision",
+                         fmt::format("\"{0}\" is text: write {0} without quotes", name)};
     return RuleProblem{
         "revision",
         fmt::format("no earlier call with a revision (not a watch) has the name \"{}\"", name)};

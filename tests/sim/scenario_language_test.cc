@@ -32,7 +32,16 @@ constexpr BadCase kBadCases[] = {
     {"duration = \n", "f:3:12: "},
     {"[cluster]\nnodes = 0\n", "f:4:9: [cluster]: nodes: expected a whole number from 1 to 64"},
     {"[cluster]\nnodes = \"five\"\n",
-     "f:4:9: [cluster]: nodes: expected a whole number from 1 to 64"},
+     "f:4:9: [cluster]: nodes: expected a whole number from 1 to 64, without quotes: this is text"},
+    {"seed = '1'\n",
+     "f:3:8: scenario: seed: expected a whole number, not negative, but \"1\" is text: write 1 "
+     "without quotes"},
+    {"[network]\ndrop = '0.5'\n",
+     "f:4:8: [network]: drop: expected a probability from 0.0 to 1.0, but \"0.5\" is text: write "
+     "0.5 without quotes"},
+    {"[final]\nprogress = 'false'\n",
+     "f:4:12: [final]: progress: expected true or false, but \"false\" is text: write false "
+     "without quotes"},
     {"[cluster]\nnodes = [5, 3]\n",
      "f:4:9: [cluster]: nodes: expected a range [low, high] with low <= high"},
     {"[cluster]\nnodes = [3, 4, 5]\n",
