@@ -39,8 +39,8 @@ std::optional<std::string> wrong_profile(const World& world, NodeId leader, Node
                      known->profile.name, raft::joined(known->profile.client_urls));
 }
 
-// Which working node disagrees with the leader, and how; nothing if all agree. Only nodes count that
-// the leader reaches at least so well.
+// Which working node disagrees with the leader, and how; nothing if all agree. Only nodes count
+// that the leader reaches at least so well.
 std::optional<std::string> disagreement(const World& world, const FaultLedger& faults,
                                         NodeId leader, Reach least) {
   const node::NodeView& first = world.view(leader);

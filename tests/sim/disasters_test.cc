@@ -57,12 +57,14 @@ TEST_CASE("a run without a quorum after a disaster says so") {
   CHECK(result.marks["directory restored"] == 3);
 }
 
-TEST_CASE("a restored quorum that cannot work fails the run") {
-  // Links that lose nearly everything are no excuse.
-  const RunResult result =
-      run_text(kThreeNodes + kSave + kRestore + step_at("3s", "do = 'network'\ndrop = 0.999"));
+TEST_CASE("a restored quorum that cannot work fails the run, unless its links explain it") {
+  const std::string restored = kThreeNodes + kSave + kRestore;
+  const std::string stall = step_at("3s", "do = 'clock'\nnode = 'all'\nstands_still = true");
+  CHECK(run_text(restored + stall).violation == "progress");
 
-  CHECK(result.violation == "progress");
+  const RunResult lossy = run_text(restored + step_at("3s", "do = 'network'\ndrop = 0.999"));
+  CHECK(lossy.passed);
+  CHECK(lossy.stuck.find("loses 99.9%") != std::string::npos);
 }
 
 }  // namespace

@@ -6,7 +6,7 @@ names = ['altered', 'blame', 'budget', 'check_damage', 'check_lineages', 'check_
          'check_sessions', 'check_settled', 'check_snapshots', 'coverage',
          'disasters', 'disk', 'disk_faults', 'draws',
          'event_queue', 'explore', 'history', 'history_checker', 'limits', 'linearizability', 'links', 'memory_budget', 'observers',
-         'overload', 'progress', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
+         'overload', 'progress', 'reach', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'store', 'turns', 'witnesses', 'world', 'world_nodes']
 sources = [playground_source, '../../apps/vesper-sim/jobs.cc', '../../apps/vesper-sim/result.cc',
