@@ -129,6 +129,7 @@ std::string obstacles_between(const World& world, NodeId a, NodeId b) {
   const OneWay out(world, a, b);
   const OneWay back(world, b, a);
   std::vector<std::string> all{out.losses(), back.losses()};
+  if (out.arriving_at_worst() == 0) all.pop_back();  // it adds nothing
   std::erase(all, "");
   if (const Duration time = out.time() + back.time(); time * 2 >= shortest_timeout(world)) {
     all.push_back(fmt::format("a round trip between {} and {} takes {} ms, with a timeout of {} ms",

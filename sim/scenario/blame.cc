@@ -66,6 +66,15 @@ std::string needed_of(const std::vector<NodeId>& voters) {
   return fmt::format("{} of {{{}}}", raft::majority_of(voters.size()), fmt::join(names, ", "));
 }
 
+std::string first_few_of(std::vector<std::string> all) {
+  constexpr std::size_t kNamed = 4;
+  if (all.size() > kNamed) {
+    all[kNamed] = fmt::format("and {} more", all.size() - kNamed);
+    all.resize(kNamed + 1);
+  }
+  return fmt::format("{}", fmt::join(all, "; "));
+}
+
 // Requires: they need not cooperate.
 std::string why_apart(const World& world, const FaultLedger& faults, NodeId a, NodeId b) {
   const Reach reach = reach_between(world, a, b);
@@ -172,12 +181,14 @@ Blame find_blame(const World& world, const FaultLedger& faults) {
   if (are_connected_majority(world, working) && !is_leader_filtered(world, faults, working))
     return {};
   // Only a network fault can separate working nodes.
+  std::vector<std::string> pairs;
   for (std::size_t i = 0; i < working.size(); ++i) {
     for (std::size_t j = i + 1; j < working.size(); ++j) {
       if (!must_cooperate(world, working[i], working[j]))
-        reasons.push_back(why_apart(world, faults, working[i], working[j]));
+        pairs.push_back(why_apart(world, faults, working[i], working[j]));
     }
   }
+  if (!pairs.empty()) reasons.push_back(first_few_of(pairs));
   std::vector<std::string> texts;
   for (const std::vector<NodeId>& each : all) texts.push_back(needed_of(each));
   return {.is_stuck = true,
@@ -191,7 +202,6 @@ bool has_working_leader(const World& world, const FaultLedger& faults) {
 }
 
 std::string lasting_hindrances(const World& world) {
-  constexpr std::size_t kNamed = 4;
   std::vector<std::string> all;
   for (NodeId a; a.value() < world.config().all_nodes(); a = a.next()) {
     if (!takes_part(world, a)) continue;
@@ -204,11 +214,7 @@ std::string lasting_hindrances(const World& world) {
     }
   }
   std::erase(all, "");
-  if (all.size() > kNamed) {
-    all[kNamed] = fmt::format("and {} more", all.size() - kNamed);
-    all.resize(kNamed + 1);
-  }
-  return all.empty() ? "" : fmt::format(" ({})", fmt::join(all, "; "));
+  return all.empty() ? "" : " (" + first_few_of(all) + ")";
 }
 
 std::optional<std::string> why_not_formed(const World& world, const FaultLedger& faults) {
