@@ -1,8 +1,6 @@
 #include "net/http1/reply.h"
 
-#include <fmt/format.h>
-
-#include <iterator>
+#include <string>
 #include <string_view>
 
 namespace vesper::net {
@@ -16,8 +14,8 @@ void append_header(std::string_view name, std::string_view value, std::string& o
 }  // namespace
 
 void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
-  fmt::format_to(std::back_inserter(out), "HTTP/1.1 {} {}\r\n", reply.status,
-                 reason_of(reply.status));
+  out.append("HTTP/1.1 ").append(std::to_string(reply.status)).append(" ");
+  out.append(reason_of(reply.status)).append("\r\n");
   for (const auto& [name, value] : reply.headers) append_header(name, value, out);
   if (form.close) {
     append_header("Connection", "close", out);
@@ -27,9 +25,10 @@ void append_reply(const HttpReply& reply, ReplyForm form, std::string& out) {
   // Without either header (RFC 9110 section 8.6).
   if (reply.status != 101) {
     append_header("Content-Type", reply.content_type, out);
-    fmt::format_to(std::back_inserter(out), "Content-Length: {}\r\n",
-                   reply.long_body ? reply.long_body->left()
-                                   : reply.body.size() + reply.value.size() + reply.rest.size());
+    const std::size_t length = reply.long_body
+                                   ? reply.long_body->left()
+                                   : reply.body.size() + reply.value.size() + reply.rest.size();
+    append_header("Content-Length", std::to_string(length), out);
   }
   out.append("\r\n");
   if (!form.is_head) out.append(reply.body);
