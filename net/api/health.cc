@@ -4,6 +4,7 @@
 
 #include "core/service/answers.h"
 #include "core/service/health.h"
+#include "net/http/query.h"
 #include "net/json/json.h"
 
 namespace vesper::net::api {
@@ -13,18 +14,6 @@ namespace {
 // By Check. Only /health has the first.
 constexpr std::string_view kCheckNames[] = {"", "data_corruption", "serializable_read",
                                             "linearizable_read", "non_learner"};
-
-// Without `value`, any value counts.
-bool has_parameter(std::string_view target, std::string_view name,
-                   std::optional<std::string_view> value = {}) {
-  for (target.remove_prefix(path_of(target).size()); !target.empty();) {
-    const std::string_view pair = target.substr(1, target.find('&', 1) - 1);
-    target.remove_prefix(1 + pair.size());
-    if (value ? pair == fmt::format("{}={}", name, *value) : pair.substr(0, pair.find('=')) == name)
-      return true;
-  }
-  return false;
-}
 
 std::string read_failure(const service::RpcError& error) {
   return error == too_many_requests() ? "RANGE ERROR:" + error.message : "RAFT NO LEADER";

@@ -6,6 +6,7 @@
 
 #include "core/base/limits.h"
 #include "core/store/version_1.h"
+#include "net/http/query.h"
 #include "net/json/json.h"
 
 namespace vesper::net::api {
@@ -96,13 +97,29 @@ std::string why_refused(const ClientKey& once, kv::Verdict verdict) {
   VESPER_UNREACHABLE();
 }
 
-std::string_view query_of(std::string_view target) {
-  const std::size_t at = target.find('?');
-  return at == std::string_view::npos ? std::string_view() : target.substr(at + 1);
+constexpr std::string_view kGetExample =
+    R"(GET /request?key=name, or GET /request with the body {"payload":{"key":"name"}})";
+constexpr std::string_view kPutExample =
+    R"(PUT /request with the body {"payload":{"key":"name","value":"text"}})";
+
+Error with_example(std::string_view problem, bool is_put) {
+  return invalid(fmt::format("{}: send {}", problem, is_put ? kPutExample : kGetExample));
 }
-Error unknown_query(std::string_view query) {
-  return invalid(fmt::format(
-      "unknown query \"{}\": only a GET can have one, and it must be read=follower", query));
+
+Status check_key_size(std::string_view key) {
+  if (key.size() <= limits::kKeyBytes) return {};
+  return Error{ErrorCode::kLimit, fmt::format("the key has {} bytes; the maximum is {}", key.size(),
+                                              limits::kKeyBytes)};
+}
+
+Result<std::string> key_in_query(std::string_view encoded) {
+  std::optional<std::string> key = form_decoded(encoded);
+  if (!key) return invalid("the key in the query has a % without two hex digits: write % as %25");
+  if (key->empty()) return with_example("the key in the query is empty", false);
+  if (!is_utf8(*key))
+    return invalid("the key in the query is not UTF-8: read it with POST /v3/kv/range");
+  VESPER_TRY(check_key_size(*key));
+  return std::move(*key);
 }
 
 std::optional<SharedBytes> escaped(const SharedBytes& text) {
@@ -115,20 +132,18 @@ std::optional<SharedBytes> escaped(const SharedBytes& text) {
 }  // namespace
 
 Result<KeyAndValue> parse_body(std::string_view body, bool needs_value) {
+  if (body.empty()) return with_example("the request has no body", needs_value);
   JsonReader reader(body);
   std::optional<Payload> payload;
   if (const Status read = read_request(reader, payload); !read.ok()) {
     // An error in the JSON itself takes precedence.
     return reader.ok() ? read.error() : invalid("not JSON: " + reader.error());
   }
-  if (!payload) return invalid("no payload in the body");
+  if (!payload) return with_example("no payload in the body", needs_value);
   if (!payload->key) return invalid("no key in the payload");
   if (payload->key->empty()) return invalid("the key in the payload is empty");
   if (needs_value && !payload->value) return invalid("no value in the payload of a PUT");
-  if (payload->key->size() > limits::kKeyBytes) {
-    return Error{ErrorCode::kLimit, fmt::format("the key has {} bytes; the maximum is {}",
-                                                payload->key->size(), limits::kKeyBytes)};
-  }
+  VESPER_TRY(check_key_size(*payload->key));
   const std::string_view value = payload->value.value_or(std::string_view());
   if (value.size() > limits::kValueBytes) {
     return Error{ErrorCode::kLimit, fmt::format("the value has {} bytes; the maximum is {}",
@@ -161,21 +176,51 @@ std::optional<SharedBytes> EscapedTexts::of(const SharedBytes& text) {
 }
 
 Result<GetKey> GetKey::parse(const HttpRequest& request) {
+  GetKey get;
+  for (const auto& [name, value] : parameters_of(request.target)) {
+    if (name == "read" && value == "follower") {
+      get.at_follower = true;
+    } else if (name != "key") {
+      return invalid(
+          fmt::format("unknown query \"{}={}\": a GET takes key=... and read=follower; in a key, "
+                      "write & as %26",
+                      name, value));
+    } else if (request.body.empty()) {
+      if (std::exchange(get.is_by_url, true)) return invalid("a second key in the query");
+      auto key = key_in_query(value);
+      if (!key.ok()) return key.error();
+      get.key = std::move(key.value());
+    }
+  }
+  if (get.is_by_url) return get;
   auto said = parse_body(request.body, false);
   if (!said.ok()) return said.error();
-  const std::string_view query = query_of(request.target);
-  if (!query.empty() && query != "read=follower") return unknown_query(query);
-  return GetKey{.key = std::move(said.value().key), .at_follower = !query.empty()};
+  get.key = std::move(said.value().key);
+  return get;
 }
 
 HttpReply GetKey::reply(const node::Answer& answer, const AddressBook& addresses) const {
+  HttpReply reply = content(answer, addresses);
+  reply.headers.emplace_back("Cache-Control", "no-store");
+  // Any page can load a URL as a script or an image. The browser then sends no Origin.
+  if (is_by_url) {
+    reply.headers.emplace_back("Cross-Origin-Resource-Policy", "same-origin");
+    reply.headers.emplace_back("X-Content-Type-Options", "nosniff");
+  }
+  return reply;
+}
+
+HttpReply GetKey::content(const node::Answer& answer, const AddressBook& addresses) const {
   if (const auto* elsewhere = std::get_if<node::Elsewhere>(&answer)) {
     return elsewhere_reply(addresses.client_line_of(elsewhere->leader), key);
   }
   const auto* got = std::get_if<node::Got>(&answer);
   if (got == nullptr) return not_done_reply(answer, addresses);
   if (!got->value) return {.body = R"({"code":"fail"})"};
-  HttpReply reply{.body = R"({"code":"success","payload":{"key":)"};
+  constexpr std::size_t kFrameBytes = 64;
+  HttpReply reply;
+  reply.body.reserve(kFrameBytes + key.size() + std::min(got->value->size(), kCopiedBytes));
+  reply.body = R"({"code":"success","payload":{"key":)";
   append_json_string(key, reply.body);
   reply.body += R"(,"value":)";
   if (got->is_json) {
@@ -200,9 +245,7 @@ Result<PutKey> PutKey::parse(HttpRequest request, const ClientNumbers& clients) 
   if (put.said.value.starts_with('"') && put.said.value.find('\\') != std::string_view::npos) {
     VESPER_CHECK(JsonReader(put.said.value).string(put.unescaped));
   }
-  if (const std::string_view query = query_of(request.target); !query.empty()) {
-    return unknown_query(query);
-  }
+  if (!parameters_of(request.target).empty()) return with_example("a PUT takes no query", true);
   if (!request.idempotency_key) return put;
   const auto once = parse_idempotency_key(*request.idempotency_key);
   if (!once.ok()) return once.error();

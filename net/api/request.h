@@ -43,11 +43,16 @@ struct GetKey {
   std::string key;
   bool at_follower = false;
   EscapedTexts* texts = nullptr;  // optional
+  bool is_by_url = false;
 
+  // The key is in the body, or else in the query ?key=.
   // With the query ?read=follower, this node answers even if it is a follower.
   static Result<GetKey> parse(const HttpRequest& request);
   node::Request asked() const { return node::Get{.key = key, .at_follower = at_follower}; }
   HttpReply reply(const node::Answer& answer, const AddressBook& addresses) const;
+
+ private:
+  HttpReply content(const node::Answer& answer, const AddressBook& addresses) const;
 };
 
 struct PutKey {

@@ -193,6 +193,9 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
   if (const char* const why = why_not_served(path, arrival.audience)) return error_reply(404, why);
   if (is_of_client && !has_http_api_ && why_not_served(path, Audience::kMonitors))
     return error_reply(404, "the HTTP API of this node is switched off: use gRPC");
+  // Even the time of a reply would tell it something about a key.
+  if (head.is_of_foreign_page && !head.origin && path == "/request")
+    return error_reply(403, "a page of another site sent this request");
   // Other nodes may know this one by a name of their own. They send no Origin.
   const bool is_of_peer =
       (is_from_peer(path) || arrival.audience == Audience::kPeers) && !head.origin;

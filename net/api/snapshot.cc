@@ -2,12 +2,13 @@
 
 #include <fmt/format.h>
 
+#include "net/http/query.h"
+
 namespace vesper::net::api {
 
 MakeSnapshot MakeSnapshot::parse(std::string_view target) {
-  const bool has_both = target.ends_with("?memory&local") || target.ends_with("?local&memory");
-  return {.is_local = has_both || target.ends_with("?local"),
-          .is_from_memory = has_both || target.ends_with("?memory")};
+  return {.is_local = has_parameter(target, "local", ""),
+          .is_from_memory = has_parameter(target, "memory", "")};
 }
 
 node::Request MakeSnapshot::asked() const {

@@ -67,6 +67,8 @@ class Framing {
     } else if (equals_ignoring_case(name, "origin")) {
       if (origin_) return invalid("two Origin headers");
       origin_ = value;
+    } else if (equals_ignoring_case(name, "sec-fetch-site")) {
+      is_of_foreign_page_ |= value == "cross-site" || value == "same-site";
     } else if (equals_ignoring_case(name, "connection")) {
       close_ = close_ || list_has(value, "close");
       keep_ = keep_ || list_has(value, "keep-alive");
@@ -113,6 +115,7 @@ class Framing {
     head.needs_leader = needs_leader_;
     head.proof = proof_;
     head.origin = origin_;
+    head.is_of_foreign_page = is_of_foreign_page_;
     head.authorization = token_.empty() ? authorization_ : token_;
     head.timeout = timeout_;
     head.idempotency_key = idempotency_key_;
@@ -145,6 +148,7 @@ class Framing {
   std::string_view proof_;
   bool is_chunked_ = false;
   bool needs_leader_ = false;
+  bool is_of_foreign_page_ = false;
   bool close_ = false;
   bool keep_ = false;
   bool upgrades_ = false;
@@ -179,9 +183,10 @@ Status parse_request_line(std::string_view line, HttpHead& head) {
   if (!is_token(head.method)) return invalid("a bad method");
   const bool is_visible = std::all_of(head.target.begin(), head.target.end(),
                                       [](char c) { return c > 0x20 && c < 0x7f; });
-  if (head.target.empty() || !is_visible || !remove_authority(head.target)) {
-    return invalid("a bad target");
-  }
+  if (!is_visible) return invalid("a bad target: percent-encode spaces and non-ASCII characters");
+  if (head.target.empty() || !remove_authority(head.target)) return invalid("a bad target");
+  // A client has added a path to an address that ends in a slash.
+  while (head.target.starts_with("//")) head.target.remove_prefix(1);
   // Only CONNECT uses another form, and only proxies support CONNECT.
   if (head.target.front() != '/' && head.target != "*") {
     return invalid("the target is not a path");

@@ -34,6 +34,8 @@ struct HttpHead {
   // It asks for a WebSocket. Empty: without a key, or not of version 13.
   std::optional<std::string_view> websocket_key;
   std::string_view proof;  // Vesper-Proof, of another member
+  // By Sec-Fetch-Site, which browsers also send with links, scripts and images.
+  bool is_of_foreign_page = false;
 };
 
 // Returns the length of the head with its empty line; npos if it is incomplete. `from`: where an

@@ -1,12 +1,19 @@
 """Every rule of the documented REST API, tested with a real cluster."""
 
+import ast
 import concurrent.futures
 import contextlib
 import http.client
 import json
 import os
+import pathlib
 import socket
+import subprocess
+import sys
+import tempfile
+import urllib.parse
 
+from documents_test import files_of
 from harness import PATIENCE, PATIENCE_MS, Cluster, ask, check, check_equal, get, main, put, run, wait_until
 
 # As JSON text, because Python's numbers would lose digits.
@@ -103,6 +110,60 @@ def an_absent_key_and_an_election_differ(programs):
                       put(cluster.addresses[leader], "nobody", 1)):
             check_equal((reply.status, reply.json, reply.outcome), (200, {"code": "fail"}, "rejected"),
                         "without a leader")
+
+
+def a_get_may_name_its_key_in_the_query(programs):
+    with Cluster(programs, 3) as cluster:
+        cluster.start_all()
+        place = cluster.wait_settled()
+        leader, follower = cluster.addresses[place], cluster.addresses[(place + 1) % 3]
+
+        def read(query, address=leader, body=None):
+            reply = ask(address, "GET", "/request?" + query, body)
+            check_equal((reply.status, reply.headers.get("Cache-Control")), (200, "no-store"), query)
+            return reply.json.get("payload")
+
+        for value, key in enumerate(["a b", "a+b", "/é/🙂", "a&read=follower#?", "%41", "\0\r\n", "é" * 2048]):
+            check_equal(put(leader, key, value).code, "success", key)
+            for quote in (urllib.parse.quote, urllib.parse.quote_plus):
+                check_equal(read("key=" + quote(key)), {"key": key, "value": value}, key)
+        check_equal(read("key=absent"), None, "an absent key")
+        check_equal(read("key=a+b", follower), {"key": "a b", "message": leader}, "a redirect")
+        for query in ("key=a%2bb&read=follower", "read=follower&key=a%2Bb&"):
+            check_equal(read(query, follower)["value"], 1, query)
+        for query in ("key=a+b", "key=%"):
+            check_equal(read(query, body={"payload": {"key": "a+b"}})["value"], 1, "the body wins")
+
+        for method, query, status, words in [
+                ("GET", "", 400, "GET /request?key="), ("GET", "key=", 400, "empty"), ("GET", "key", 400, "empty"),
+                ("GET", "key=5%", 400, "%25"), ("GET", "key=%4", 400, "%25"), ("GET", "key=%-1", 400, "%25"),
+                ("GET", "key=%ff", 400, "UTF-8"), ("GET", "key=a&key=b", 400, "second"), ("GET", "key=a&b", 400, "%26"),
+                ("GET", "key=" + "k" * 4097, 413, "4096"), ("PUT", "key=a&value=b", 400, '{"payload":')]:
+            reply = ask(leader, method, "/request?" + query)
+            check(reply.status == status and words in reply.json["error"], f"{method} {query}: {reply.body}")
+
+        for path in ("/request?key=a+b", "//request?key=a+b"):
+            for name, value, status in [("Origin", "http://other.example", 403), ("Host", "other.example", 421),
+                                        ("Sec-Fetch-Site", "cross-site", 403), ("Sec-Fetch-Site", "same-site", 403),
+                                        ("Sec-Fetch-Site", "same-origin", 200), ("Sec-Fetch-Site", "none", 200)]:
+                reply = ask(leader, "GET", path, headers={name: value})
+                check_equal(reply.status, status, f"{path} with {name}: {value}")
+            check_equal(reply.headers["Cross-Origin-Resource-Policy"], "same-origin", "for browsers that send neither")
+
+
+def the_clients_of_the_manual_work_through_a_follower(programs):
+    with Cluster(programs, 3) as cluster, tempfile.TemporaryDirectory() as folder:
+        cluster.start_all()
+        follower = cluster.addresses[(cluster.wait_settled() + 1) % 3]
+        texts, key = dict(files_of("net/README.md")), 'a b+c/größe 世界&"\\%'
+        for program, name in (("sh", "client.sh"), (sys.executable, "client.py"), ("node", "client.mjs")):
+            pathlib.Path(folder, name).write_text(texts[name])
+            for address in (follower, follower + "/"):
+                value = f"{name} at {address}"
+                said = subprocess.check_output([program, name, address, key, value], cwd=folder, timeout=PATIENCE,
+                                               encoding="utf-8")
+                check_equal([ast.literal_eval(line) for line in said.splitlines()],
+                            [{"code": "success"}, {"code": "success", "payload": {"key": key, "value": value}}], value)
 
 
 def a_follower_names_the_leader_by_its_line(programs):
@@ -291,6 +352,8 @@ main([
     keys_are_any_text_up_to_four_kibibytes,
     type_is_optional_and_the_method_rules,
     an_absent_key_and_an_election_differ,
+    a_get_may_name_its_key_in_the_query,
+    the_clients_of_the_manual_work_through_a_follower,
     a_follower_names_the_leader_by_its_line,
     a_leader_cut_off_from_its_majority_answers_with_a_failure,
     bad_input_is_refused_and_changes_nothing,

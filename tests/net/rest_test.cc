@@ -202,7 +202,7 @@ TEST_CASE("bad input is an error that says what and where") {
                                R"(\udc00)"
                                R"(")";
   const std::vector<Row> rows = {
-      {"", "at byte 0"},
+      {"", "no body: send PUT /request with the body {"},
       {"x", "at byte 0"},
       {"[]", "not a JSON object"},
       {"null", "not a JSON object"},

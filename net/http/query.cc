@@ -1,0 +1,45 @@
+#include "net/http/query.h"
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "net/http/message.h"
+
+namespace vesper::net {
+
+std::vector<Parameter> parameters_of(std::string_view target) {
+  std::vector<Parameter> all;
+  for (target.remove_prefix(path_of(target).size()); !target.empty();) {
+    const std::string_view pair = target.substr(1, target.find('&', 1) - 1);
+    target.remove_prefix(1 + pair.size());
+    const std::string_view name = pair.substr(0, pair.find('='));
+    if (!pair.empty()) all.push_back({name, pair.substr(std::min(name.size() + 1, pair.size()))});
+  }
+  return all;
+}
+
+bool has_parameter(std::string_view target, std::string_view name,
+                   std::optional<std::string_view> value) {
+  return std::ranges::any_of(parameters_of(target), [&](const Parameter& each) {
+    return each.name == name && (!value || each.value == *value);
+  });
+}
+
+// The decoder of cpp-httplib is internal, and lets a broken escape pass: that would be another key.
+std::optional<std::string> form_decoded(std::string_view text) {
+  std::string decoded;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] != '%') {
+      decoded += text[at] == '+' ? ' ' : text[at];
+      continue;
+    }
+    const std::string_view digits = text.substr(at + 1, 2);
+    const auto byte = parse_integer<unsigned>(digits, 16);
+    if (!byte || digits.size() < 2) return std::nullopt;
+    decoded += static_cast<char>(*byte);
+    at += 2;
+  }
+  return decoded;
+}
+
+}  // namespace vesper::net
