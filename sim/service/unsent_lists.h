@@ -21,8 +21,8 @@ class UnsentLists {
     std::uint64_t own = 0;
     std::uint64_t shared = 0;
   };
-  void add(RequestId id, std::shared_ptr<const kv::Outcome> outcome, Sizes sizes) {
-    lists_.try_emplace(id, *this, std::move(outcome), sizes);
+  void add(RequestId id, const std::shared_ptr<const kv::Outcome>& outcome, Sizes sizes) {
+    lists_.try_emplace(id, *this, outcome, sizes);
     on_change();
   }
   // Its client makes progress.
