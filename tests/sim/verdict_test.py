@@ -234,7 +234,8 @@ class Verdicts(unittest.TestCase):
 
     def test_the_examples_of_the_manual_are_strict(self):
         for page in "README.md", "scenarios/README.md":
-            examples = re.findall(r"^```toml\n(version = 1\n.*?)^```", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL)
+            examples = re.findall(r"^```toml\n(version = 1\n.*?)^```", (ROOT / page).read_text(),
+                                  re.MULTILINE | re.DOTALL)
             self.assertTrue(examples, page)
             for example in examples:
                 (self.folder / "a.toml").write_text(example)
