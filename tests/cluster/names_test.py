@@ -14,7 +14,8 @@ from help_texts import help_as_etcd, help_texts, listed_flags
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OTHER_PROGRAMS = "chown ctr curl docker etcdctl etcdutl gdb git kubectl meson pkg-config systemctl".split()
 # Flags of other programs that appear apart from the program's name.
-OTHER_FLAGS = {"etcdctl": "--endpoints --learner --no-password --peer-urls", "meson": "--libdir"}
+OTHER_FLAGS = {"etcdctl": "--endpoints --learner --no-password --peer-urls", "meson": "--libdir",
+               "curl": "--data-urlencode", "jq": "--arg"}
 # Scripts that pass their arguments on to another file.
 WRAPPERS = {"tests/run": "tests/suite.py"}
 # Phrases that only look like commands. The last one names a file format.
