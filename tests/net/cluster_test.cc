@@ -215,7 +215,7 @@ TEST_CASE("bad requests change nothing and are refused with a reason") {
   };
   const std::string long_key = std::string(limits::kKeyBytes + 1, 'k');
   const std::vector<Row> rows = {
-      {"GET", "/request", "", 400, "at byte 0"},
+      {"GET", "/request", "", 400, "send GET /request?key="},
       {"PUT", "/request", kGetK, 400, "no value"},
       {"PUT", "/request", R"({"payload":{"key":")" + long_key + R"(","value":1}})", 413, "key"},
       {"PUT", "/request", std::string(1024 * 1024 + 1, ' '), 413, "body"},
