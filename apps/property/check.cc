@@ -9,6 +9,7 @@
 #include <fstream>
 #include <set>
 
+#include "apps/property/guard.h"
 #include "apps/property/replay.h"
 #include "core/base/hash.h"
 #include "sim/picture/pack.h"
@@ -23,24 +24,39 @@ namespace {
 constexpr int kShrinkRunsMax = 5000;
 constexpr int kOtherCasesMax = 100;
 constexpr int kOtherFailuresMax = 3;
-constexpr std::size_t kHistoryLinesMax = 60;
 
 // A case that has run.
 struct Trial {
   Replay replay;
   rc::Shrinkable<detail::Case> input;
-  CaseReport report = run_case(input.value().property);
+  CaseReport report;
 };
 
 std::uint32_t sum_of(const detail::Case& one) {
   return crc32c(as_bytes(one.input));
 }
 
+// Runs the cases of one property.
+struct Trials {
+  const std::string& name;
+  const Guard guard{};
+  std::string shrinking;  // a line that replays the first failure, should a later case never return
+
+  Trial run(Replay replay, const rc::Shrinkable<detail::Case>& input,
+            const sim::Observers& observers = {}) const {
+    const detail::Case one = input.value();
+    replay.version = this_version();
+    replay.input_sum = sum_of(one);
+    const std::string lines = fmt::format("replay: {}\n{}", command_for(replay), shrinking);
+    return {replay, input, guard.run(name, one, lines, observers)};
+  }
+};
+
 std::string seconds_of(Time time) {
   return fmt::format("{}.{:03}s", time / 1s, (time % 1s).count());
 }
 
-void shrink(Trial& failed) {
+void shrink(const Trials& trials, Trial& failed) {
   auto candidates = failed.input.shrinks();
   std::size_t place = 0;
   for (int runs = 0; runs < kShrinkRunsMax; ++runs) {
@@ -49,7 +65,7 @@ void shrink(Trial& failed) {
     Replay replay = failed.replay;
     replay.shrinks.push_back(place++);
     try {
-      Trial trial{replay, *candidate};
+      Trial trial = trials.run(replay, *candidate);
       if (!trial.report.fails_like(failed.report)) continue;
       failed = std::move(trial);
     } catch (const rc::GenerationFailure&) {
@@ -62,25 +78,22 @@ void shrink(Trial& failed) {
 
 // Shrinking can end in a local minimum. So this also shrinks a few other cases that fail in the
 // same way, and keeps the one with the shortest history.
-void shrink_best_of_several(Trial& best, const std::function<Trial()>& draw) {
-  shrink(best);
+void shrink_best_of_several(const Trials& trials, Trial& best, const std::function<Trial()>& draw) {
+  shrink(trials, best);
   for (int drawn = 0, found = 0; drawn < kOtherCasesMax && found < kOtherFailuresMax; ++drawn) {
     Trial other = draw();
     if (!other.report.fails_like(best.report)) continue;
     ++found;
-    shrink(other);
+    shrink(trials, other);
     if (other.report.history.lines.size() < best.report.history.lines.size())
       best = std::move(other);
   }
 }
 
 void print_case(const std::string& name, const Trial& trial) {
-  fmt::print("\n{}\n\n", trial.input.value().input);
   const History& history = trial.report.history;
-  const std::size_t skipped = std::max(history.lines.size(), kHistoryLinesMax) - kHistoryLinesMax;
-  if (skipped > 0) fmt::print("({} earlier lines)\n", skipped);
-  for (const History::Line& line : std::span(history.lines).subspan(skipped))
-    fmt::print("{:>9}  {:<9} {:.300}\n", seconds_of(line.at), line.who, line.text);
+  std::fflush(stdout);
+  print_story(trial.input.value().input, history);
   const sim::RunResult& result = trial.report.result;
   const bool has_failed = trial.report.has_failed();
   if (has_failed)
@@ -94,11 +107,11 @@ void print_case(const std::string& name, const Trial& trial) {
 }
 
 // Runs the case again, and records it.
-void write_picture(const std::string& name, const Trial& failed) {
+void write_picture(const Trials& trials, const Trial& failed) {
   const sim::RunResult& known = failed.report.result;
   if (known.event == 0) return;  // it has failed before its run
   sim::Picture picture(known.event - std::min(known.event, sim::Picture::kEventsMost));
-  const CaseReport again = run_case(failed.input.value().property, {&picture});
+  const CaseReport again = trials.run(failed.replay, failed.input, {&picture}).report;
   if (!again.fails_like(failed.report) || again.result.hash != known.hash) {
     return fmt::print(
         "picture: none, because the case ran differently the second time. Declare all variables "
@@ -106,18 +119,16 @@ void write_picture(const std::string& name, const Trial& failed) {
   }
   const std::string file = failed.replay.property + ".html";
   std::ofstream out(file, std::ios::binary);
-  out << sim::page_with(sim::pack(picture.json(name, again.result))) << std::flush;
+  out << sim::page_with(sim::pack(picture.json(trials.name, again.result))) << std::flush;
   if (!out) return fmt::print("picture: cannot write {}: {}\n", file, std::strerror(errno));
   fmt::print("picture: {}\n", file);
 }
 
 // Returns whether the case has passed.
-bool report_case(const std::string& name, Trial& trial) {
-  print_case(name, trial);
+bool report_case(const Trials& trials, const Trial& trial) {
+  print_case(trials.name, trial);
   if (!trial.report.has_failed()) return true;
-  write_picture(name, trial);
-  trial.replay.version = this_version();
-  trial.replay.input_sum = sum_of(trial.input.value());
+  write_picture(trials, trial);
   fmt::print("replay: {}\n", command_for(trial.replay));
   return false;
 }
@@ -135,20 +146,21 @@ bool replay_case(const std::string& name, const rc::Gen<detail::Case>& cases,
         "the generators no longer make the case in {}; give the printed plan to rc::gen::just",
         kReplayVariable));
   }
-  Trial trial{replay, *input};
-  return report_case(name, trial);
+  const Trials trials{name};
+  return report_case(trials, trials.run(replay, *input));
 }
 
 bool search(const std::string& name, const rc::Gen<detail::Case>& cases) {
   const rc::detail::TestParams& params = rc::detail::configuration().testParams;
   rc::Random seeds(params.seed);
+  Trials trials{name};
   std::int64_t drawn = 0;
   const auto draw = [&] {
     const auto size =
         std::min<std::int64_t>(++drawn, params.maxSuccess) * params.maxSize / params.maxSuccess;
     const Replay replay{
         .property = file_name_of(name), .seed = seeds.next(), .size = static_cast<int>(size)};
-    return Trial{replay, cases(rc::Random(replay.seed), replay.size)};
+    return trials.run(replay, cases(rc::Random(replay.seed), replay.size));
   };
   History sum;
   std::int64_t discarded = 0;
@@ -156,13 +168,13 @@ bool search(const std::string& name, const rc::Gen<detail::Case>& cases) {
     Trial trial = draw();
     if (trial.report.has_failed()) {
       fmt::print("{} fails in case {}. After shrinking:\n", quote(name), passed + 1);
-      std::fflush(stdout);
+      trials.shrinking = fmt::format("while shrinking: {}\n", command_for(trial.replay));
       try {
-        if (!params.disableShrinking) shrink_best_of_several(trial, draw);
+        if (!params.disableShrinking) shrink_best_of_several(trials, trial, draw);
       } catch (const rc::GenerationFailure&) {
         // The failure that was found matters more.
       }
-      return report_case(name, trial);
+      return report_case(trials, trial);
     }
     if (trial.report.is_discarded) {
       if (++discarded / params.maxSuccess < params.maxDiscardRatio) continue;

@@ -1,6 +1,6 @@
 # The library for property tests (sim/PROPERTIES.md). It is one archive with all of vesper that it needs.
 rapidcheck = cpp.find_library('rapidcheck', has_headers: 'rapidcheck.h')
-property_lib = static_library('vesper_property', property_sources, 'check.cc', 'replay.cc',
+property_lib = static_library('vesper_property', property_sources, 'check.cc', 'guard.cc', 'replay.cc',
   link_whole: [core_lib, service_lib, sim_libs, source_id],
   include_directories: root, dependencies: [fmt, rapidjson], install: true)
 install_headers(property_header, subdir: 'vesper')

@@ -177,6 +177,7 @@ class PlanDriver final : public sim::Driver {
     for (Revision at = std::min(checked_ + 1, newest); at <= newest; ++at) {
       for (const Rule& rule : settings_.always) {
         const ObservedState state(world_, model_, at);
+        const Running running(report_.history.running, rule.name);
         if (!rule.holds(state)) return blame(rule, state, "always", "is false");
       }
     }
@@ -198,6 +199,7 @@ class PlanDriver final : public sim::Driver {
     std::vector<Rule>& open = settings_.eventually;
     for (auto rule = open.begin(); rule != open.end();) {
       const ObservedState state(world_, model_, checked_);
+      const Running running(report_.history.running, rule->name);
       const bool holds = rule->holds(state);
       if (!holds && is_late) {
         return blame(*rule, state, "eventually",
@@ -344,19 +346,24 @@ class CaseSimulation final : public Simulation {
 CaseReport run_case(const std::function<void(Simulation&)>& property,
                     const sim::Observers& observers) {
   CaseReport report;
+  run_case(property, observers, report);
+  return report;
+}
+
+void run_case(const std::function<void(Simulation&)>& property, const sim::Observers& observers,
+              CaseReport& report) {
   CaseSimulation simulation(observers, report);
   try {
     property(simulation);
     if (!simulation.has_run())
       throw std::logic_error("the property does not call run(); to skip a case, use RC_PRE");
   } catch (...) {
-    if (!report.result.violation.empty()) return report;
+    if (!report.result.violation.empty()) return;
     const sim::Violation thrown = judge_exception(std::current_exception(), report);
     report.result.passed = false;
     report.result.violation = thrown.invariant;
     report.result.detail = thrown.detail;
   }
-  return report;
 }
 
 }  // namespace vesper::property

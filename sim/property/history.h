@@ -2,6 +2,7 @@
 // failure.
 #pragma once
 
+#include "sim/property/running.h"
 #include "sim/property/values.h"
 
 namespace vesper::property {
@@ -17,6 +18,7 @@ struct History {
     int client;
     std::vector<Keys> keys;
   };
+  const Running* running = nullptr;
   std::vector<Line> lines;
   std::vector<Call> calls;
   std::uint64_t operations = 0;  // that began

@@ -82,6 +82,7 @@ void Process::plan_operation(Duration delay) {
 }
 
 void Process::wake() {
+  const Running running(shared_.history.running, name_, &last_call_);
   shared_.running = this;
   std::exchange(suspended_, {}).resume();
   shared_.running = nullptr;
@@ -99,6 +100,7 @@ void Process::wake() {
 }
 
 void Process::end_operation(Duration down_for) {
+  const Running running(shared_.history.running, name_, &last_call_);
   program_.reset();
   while (keeper_ && !keeper_->leases().empty()) keeper_->remove(*keeper_->leases().begin());
   shared_.changes_at(world_.now());

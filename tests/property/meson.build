@@ -10,6 +10,10 @@ test('property_release_5c59629',
   executable('release_5c59629', 'release_5c59629.cc', dependencies: property, override_options: cold),
   suite: 'sim', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
 
+test('property_fatal', find_program('python3'),
+  args: [files('fatal_test.py'), executable('fatal', 'fatal.cc', dependencies: property, override_options: cold)],
+  suite: 'sim', timeout: 300)
+
 # The test itself builds 'examples/lock.cc', from the installed files.
 compiler = cpp.cmd_array() + get_option('cpp_link_args')
 if get_option('b_sanitize') != 'none'
