@@ -3,7 +3,7 @@
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^(drawBelowNodes|heightBelowNodes)$"}] */
 
 const LOOKS = {done: "#b5dcc3", failed: "#d9d9d9", unknown: "#f3d98f", open: "#e6e6f0", mark: "#f6cdd3", change: "#555", lease: "#c5ddf2",
-               holds: "#c9b0e4", waits: "#ece4f5", watcher: "#bfe5e5"};
+               holds: "#c9b0e4", waits: "#ece4f5", watcher: "#bfe5e5", missed: "#ffd54d"};
 const AXIS = 24, WITNESS = 42, LINE = 17, FAULT_RED = "#c4001d", WITNESS_BLUE = "#1d4f91";
 const rowsShown = {first: 0, count: 0, boxes: []};  // boxes: for tooltips
 
@@ -110,6 +110,7 @@ function drawRow(c, row, boxes, top) {
     rowsShown.boxes.push(box);
     c.fillStyle = LOOKS[item.look];
     c.fillRect(from, y, to - from, LINE - 3);
+    if (item.look === "missed") c.fillRect(box.low, y, box.high - box.low, LINE - 3);
     if (!text) continue;
     if (isWitness) drawBadge(c, item.operation, x + 11, y + 7);
     c.fillStyle = isWitness ? witnessColour(item.operation) : "#222";

@@ -95,6 +95,7 @@ void OperationLog::on_call_step(Instant at, const CallStep& step) {
     Summary asked = summary_of(**message);
     if (asked.topic == Topic::kOther) return void(call->notes.emplace_back(stamp(at), asked.text));
     Logged& part = add(at, call->client, call->node, std::move(asked));
+    call->newest_part = &part;
     part.caller = call->caller;
     unanswered_[step.call].push_back(&part);
     if (const auto* renew = std::get_if<service::RenewLease>(*message))
@@ -161,7 +162,8 @@ OperationLog::Logged* OperationLog::served_by(NodeId node, const Summary& asked)
   std::vector<Logged*> found;
   for (const auto& [call, open] : unanswered_) {
     std::copy_if(open.begin(), open.end(), std::back_inserter(found), [&](const Logged* each) {
-      return each->node == node && each->asked.text == asked.text;
+      return each->node == node && each->asked.topic == asked.topic &&
+             each->asked.text == asked.text;
     });
   }
   return found.size() == 1 ? found.front() : nullptr;
@@ -234,12 +236,12 @@ void OperationLog::on_store_change(Instant at, const StoreChange& change) {
     lease.end = stamp(at);
     lease.text += revoke->serial == 0 ? ", until it is revoked" : ", until it expires";
   } else if (is_any_of<kv::Compact, kv::Skip, kv::ChangeRules>(change.operation.what)) {
-    changes_.push_back({stamp(at), change.entry, 0, kv::describe(change.operation)});
+    changes_.push_back({stamp(at), change.entry, 0, summary_of(change.operation).text});
   }
   if (change.events.empty()) return;
   std::vector<std::string> texts;
   for (const kv::Event& event : change.events) {
-    texts.push_back(in_brief(event));
+    texts.push_back(ClientWords().of(event));
     const std::string key(event.key());
     if (event.change.is_deletion()) {
       if (const auto leased = leased_keys_.extract(key)) leased.mapped()->end = stamp(at);
@@ -249,7 +251,7 @@ void OperationLog::on_store_change(Instant at, const StoreChange& change) {
     }
   }
   changes_.push_back({stamp(at), change.entry, change.revision,
-                      shortened(fmt::to_string(fmt::join(texts, ", ")))});
+                      shortened(fmt::to_string(fmt::join(texts, ", ")), 160)});
 }
 
 // --- Witnesses ---
@@ -257,7 +259,9 @@ void OperationLog::on_store_change(Instant at, const StoreChange& change) {
 const OperationLog::Logged* OperationLog::find(const OperationRef& name) const {
   if (entries_.contains(name)) return named(entries_.at(name));
   const auto* call = std::get_if<CallRef>(&name);
-  return call && !named(name) ? named(CallRef{call->call}) : named(name);
+  const Logged* const found = named(name);
+  if (call && !found) return named(CallRef{call->call});
+  return found && found->newest_part ? found->newest_part : found;
 }
 
 std::vector<OperationLog::Named> OperationLog::witnesses(const Evidence& evidence) const {

@@ -44,7 +44,8 @@ class OperationLog final : public WorldObserver {
     Outcome outcome = Outcome::kUnknown;
     std::string answer;  // before the end: what is on its way to the client
     std::vector<std::pair<Stamp, std::string>> notes;  // replies of a stream, and further attempts
-    Duration lasts;                                    // of a mark
+    const Logged* newest_part = nullptr;  // of a stream, which it stands for as a witness
+    Duration lasts;                       // of a mark
   };
   struct Change {
     Stamp when;

@@ -6,7 +6,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "core/store/command.h"
+#include "core/node/wire.h"
+#include "sim/picture/summaries.h"
 #include "sim/scenario/trace.h"
 #include "sim/world/disk.h"
 
@@ -36,11 +37,19 @@ std::string text_of(const raft::Entry& entry) {
   if (kv::is_check_point(entry.payload())) return "check point";
   if (kv::decode_lease_checkpoint(entry.payload())) return "lease checkpoint";
   if (const auto to = kv::raises_to(entry.payload())) return fmt::format("version {}", to->value());
-  if (const auto call = kv::decode_call(entry.payload())) return shortened(kv::describe(*call));
+  if (const auto call = kv::decode_call(entry.payload())) return in_brief(*call);
   const auto put = kv::decode_put(entry.payload());
   if (!put.ok()) return "unknown";
-  return fmt::format("put {} {}", shortened(as_text(put.value().key)),
-                     shortened(as_text(entry.payload().subspan(put.value().value_offset))));
+  const ByteView value = entry.payload().subspan(put.value().value_offset);
+  return summary_of(node::Put{as_text(put.value().key), as_text(value)}).text;
+}
+
+std::string text_of_frame(ByteView bytes) {
+  const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(bytes));
+  const auto* forward = frame.ok() ? std::get_if<node::Forward>(&frame.value().body) : nullptr;
+  const auto call = forward ? kv::decode_call(forward->command.view()) : std::nullopt;
+  if (!call || !call->origin) return describe_frame(bytes);
+  return fmt::format("Forward write {}: {}", call->origin->number, shortened(in_brief(*call)));
 }
 
 std::vector<NodeId> nodes_of(const Fault& fault) {
@@ -352,7 +361,7 @@ void Picture::on_frame(Instant at, const FrameStep& step) {
   add_value(step.from);
   add_value(step.to);
   add_value(step.original);
-  add_pattern(describe_frame(step.bytes));
+  add_pattern(text_of_frame(step.bytes));
   json_.EndArray();
 }
 

@@ -18,8 +18,9 @@ function grouped(list, keyOf) {
 }
 
 function revisionRow(run) {
-  return {name: "revisions", items: run.changes.map(({m, revision, text, operation}) =>
-    ({start: m, end: m, text, brief: revision ? "r" + revision : text, look: "change", operation: run.asked.get(operation)}))};
+  return {name: "revisions", items: run.changes.map(({m, revision, text, operation, isMissed}) =>
+    ({start: m, end: m, text: isMissed ? "missed: " + text : text, brief: revision ? "r" + revision : text,
+      look: isMissed ? "missed" : "change", operation: run.asked.get(operation)}))};
 }
 
 function leaseRows(run, operations) {
@@ -27,7 +28,7 @@ function leaseRows(run, operations) {
   const asked = operations.map(each => ({...itemOf(each, withAnswer(each).replace(/ lease \w+/, "").replace("time of", "time left")), lease: each.key}))
                           .filter(item => !item.text.startsWith("grant"));
   return [...grouped([...lives, ...asked], each => each.lease)].map(([lease, items]) =>
-    ({name: "lease " + run.brief(lease), title: "lease " + lease, items}));
+    ({name: "lease " + run.brief(lease), title: `lease ${BigInt(lease).toString(16)}, in decimal ${lease}`, items}));
 }
 
 // The keys of a lock form a queue, in the order of their creation.

@@ -169,6 +169,7 @@ class Run {
   storeChange([, event, time, revision, words, witness]) {
     const change = {m: this.momentOfStamp(event, time), revision, text: (revision ? `r${revision} ` : "") + this.brief(words),
                     operation: this.operations[witness - 1]};
+    change.isMissed = /\bmisses\b/.test(this.asked.get(change.operation)?.role?.replace(/".*"/, "") ?? "");
     this.changes.push(change);
     this.lines.push({...change, text: "the store: " + change.text});
   }

@@ -1,6 +1,8 @@
 // Requests and answers in few words. A request reads the same at a service and at its node.
 #pragma once
 
+#include "core/store/command.h"
+#include "sim/picture/client_words.h"
 #include "sim/picture/operation_log.h"
 #include "sim/service/call.h"
 
@@ -14,7 +16,7 @@ Summary summary_of(const service::Message& message);
 std::string caller_in(const node::Request& request);
 std::string caller_in(const Attempt& attempt);
 
-std::string in_brief(const kv::Event& event);
+std::string in_brief(const kv::CallCommand& call);
 std::string in_brief(const node::Answer& answer);
 std::string in_brief(const service::Reply& reply);
 

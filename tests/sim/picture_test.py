@@ -101,7 +101,7 @@ class Pictures(unittest.TestCase):
         for _ in range(self.tab.value("run.rows.length")):
             texts.update(browser.painted(self.tab))
             self.tab.press("ArrowDown")
-        for wanted in (r"\d\.\d+ s", "revisions", r"r\d+", "lock s/vote", r"candidate 40\d holds it", "watch '.*",
+        for wanted in (r"\d\.\d+ s", "revisions", r"r\d+", "lock s/vote", r"candidate 40\d holds it", "watch .*",
                        r"lease L\d", r"granted for \d s.*", "writer 100"):
             self.assertRegex("\n".join(texts), f"(?m)^{wanted}$")
 
@@ -109,9 +109,9 @@ class Pictures(unittest.TestCase):
         scenario = self.folder / "answer.toml"
         scenario.write_text(WRONG_ANSWER)
         self.check(self.draw(scenario, status=1), "answer")
-        self.assertRegex(self.tab.text("#why"), r"bob at n\d: range '<img>'")
+        self.assertRegex(self.tab.text("#why"), r'bob at n\d: get "<img>"')
         done = subprocess.run([self.program, "run", scenario], text=True, capture_output=True, check=False)
-        self.assertRegex(done.stdout, r"(?m)^witness: 3\.\d+s bob at n\d: range '<img>' -> ")
+        self.assertRegex(done.stdout, r'(?m)^witness: 3\.\d+s bob at n\d: get "<img>" -> "<img>" = "1" at revision 2')
 
     def test_a_run_of_100000_events_is_a_small_page(self):
         busy = self.folder / "busy.toml"

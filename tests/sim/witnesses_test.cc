@@ -78,7 +78,7 @@ TEST_CASE_FIXTURE(Observed, "a second holder of a lock names the first") {
   rules->on_reply(waiter, {3, service::Locked{"door/2"}});
 
   CHECK(named_by(violations.first()) ==
-        Lines{"bob: lock 'door' with lease 2", "ann: lock 'door' with lease 1"});
+        Lines{"bob: lock \"door\" with lease 2", "ann: lock \"door\" with lease 1"});
 }
 
 TEST_CASE_FIXTURE(Observed,
@@ -91,7 +91,43 @@ TEST_CASE_FIXTURE(Observed,
 
   rules->on_watched({{"k", {}}}, 1, {{{kv::Record::tombstone("k", 3)}, {}}}, stream, 5);
 
-  CHECK(named_by(violations.first()) == Lines{"ann: watch 'k' from now", "bob: put 'k' 'missed'"});
+  CHECK(named_by(violations.first()) ==
+        Lines{"ann: watch the key \"k\" from now", "bob: put \"k\" = \"missed\""});
+}
+
+TEST_CASE_FIXTURE(Observed, "a stream as a witness is its newest watcher") {
+  const std::uint64_t stream = call(ann, service::OpenWatchStream()).call->id;
+  ann.send(stream, service::CreateWatch{.key = "other"});
+  ann.send(stream, service::CreateWatch{.key = "leader", .end = "leades", .from = 5});
+  run();
+
+  CHECK(log.find(CallRef{stream})->asked.text == R"(watch "leader" after revision 4)");
+}
+
+TEST_CASE_FIXTURE(Observed, "calls and answers have the words of a client") {
+  using namespace std::string_view_literals;
+  const auto told = [this](const kv::Operation& operation) {
+    const auto& logged = *log.find(CallRef{call(ann, service::Execute(operation)).call->id});
+    return logged.asked.text + " -> " + logged.answer;
+  };
+  const kv::Transaction claim{{{{"k/a"}}}, {{kv::Put{"k/a", "1"}}}, {{kv::Range{{"k/a"}}}}};
+  const std::string commit =
+      R"(commit Txn().if_absent("k/a").put("k/a", "1").otherwise().get("k/a"))";
+  const std::string xs(40, 'x');
+  const std::string longer = xs + 'y';
+  const std::vector<std::pair<kv::Operation, std::string>> all{
+      {{kv::Range{{"k/", "k0"}}}, R"(list "k/" -> nothing at revision 1)"},
+      {{claim}, commit + " -> true at revision 2"},
+      {{claim}, commit + R"( -> false; "k/a" = "1" at revision 2)"},
+      {{kv::Put{"k/\xff\n", longer}},
+       R"(put "k/\377\012" = ")" + xs + R"("... -> done at revision 3)"},
+      {{kv::Range{{kv::kNoEnd, kv::kNoEnd}, 1}},
+       R"(list "", limit 1 -> "k/a" = "1", out of 2 keys at revision 3)"},
+      {{kv::Range{{"k/a\0"sv, "k0"}, 0, 2}},
+       R"(list "k/" after "k/a" at revision 2 -> nothing at revision 3)"},
+      {{kv::Delete{{"a", "c"}}}, R"(erase from "a" up to "c" -> nothing erased at revision 3)"},
+      {{kv::Delete{{"k/\xff", "k0"}}}, R"(erase_prefix "k/\377" -> 1 key erased at revision 4)"}};
+  for (const auto& each : all) CHECK(told(each.first) == each.second);
 }
 
 TEST_CASE("a long value is not cut inside a character") {

@@ -1,0 +1,36 @@
+// Operations and their results as the author of a client knows them, for pictures, witnesses and
+// the reports of property tests. kv::describe has every field instead, and programs read its text.
+#pragma once
+
+#include "core/store/change_reader.h"
+
+namespace vesper::sim {
+
+// As a string literal of C++. Dots after it mean that the text has more than `most` bytes.
+std::string quote(std::string_view text, std::size_t most = std::string_view::npos);
+// "lease 7". An id that a member has chosen is hexadecimal, as in the keys of locks.
+std::string name_of_lease(kv::LeaseId lease);
+
+class ClientWords {
+ public:
+  explicit ClientWords(std::size_t value_bytes = 40) : value_bytes_(value_bytes) {}
+
+  // A key, a prefix, or: from "a" up to "c".
+  static std::string of(kv::KeyRange keys);
+  std::string of(const kv::Operation& operation) const;
+  // As the code that builds it with <vesper/property.h>.
+  std::string of(const kv::Transaction& transaction) const;
+  std::string of(const kv::Outcome& outcome) const;
+  std::string of(const kv::Event& event) const;
+
+ private:
+  std::string of(const kv::Compare& compare) const;
+  std::string of(const kv::Ranged& found) const;
+  std::string of(const kv::Record& record) const;
+  std::string step(const kv::Operation& operation) const;
+  std::string put(const kv::Put& write, const char* before_value, const char* before_lease) const;
+
+  const std::size_t value_bytes_;  // longer values are cut
+};
+
+}  // namespace vesper::sim
