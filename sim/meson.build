@@ -26,6 +26,7 @@ sim_sources = files(
   'scenario/effects.cc', 'scenario/trace.cc', 'scenario/trail.cc',
   'search/explore/catalog.cc', 'search/explore/explorer.cc', 'search/explore/ledger.cc', 'search/explore/machine.cc',
   'search/explore/state.cc',
+  'service/call_fault.cc', 'service/connection_faults.cc', 'service/injector.cc', 'service/target.cc',
   'service/call.cc', 'service/connection.cc', 'service/server.cc',
   'world/answers.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc', 'world/links.cc',
   'world/named.cc', 'world/old_frames.cc', 'world/starter.cc', 'world/tamper.cc', 'world/world.cc',
@@ -35,6 +36,7 @@ sim_sources = files(
 # These read, draw, shrink and write scenarios, or run once for a step.
 sim_cold_sources = files(
   'faults/by_client.cc', 'faults/by_name.cc', 'faults/clients.cc', 'faults/disasters.cc', 'faults/links.cc',
+  'scenario/call_fault_reader.cc',
   'scenario/disaster_rules.cc', 'scenario/parser.cc', 'scenario/reader.cc', 'scenario/rules.cc', 'scenario/scenario.cc',
   'scenario/scripted_calls.cc', 'scenario/serializer.cc', 'scenario/unused_keys.cc', 'scenario/world_config.cc',
   'scenario/knobs.cc', 'search/explore/to_scenario.cc', 'search/hunt.cc', 'search/hunt_disasters.cc', 'search/hunt_disks.cc',

@@ -20,7 +20,7 @@ Client::Client(Cluster& cluster, std::uint64_t id, ClientOptions options)
 void Client::tell(std::uint64_t id, const CallStep::What& what) const {
   const Observers& audience = cluster_.world.audience();
   if (!audience.is_heard<&WorldObserver::on_call_step>()) return;
-  const std::string name = own_or(cluster_.client_names, id_, "client " + std::to_string(id_));
+  const std::string name = cluster_.client_name(id_);
   audience.tell<&WorldObserver::on_call_step>(cluster_.world.now(), CallStep{id, what, name});
 }
 
@@ -183,7 +183,8 @@ bool Client::connect(Open& open) {
   const NodeId member = open.attempt.member = open.settings.member.value_or(*member_);
   std::shared_ptr<Connection>& connection = connections_[member];
   if (!connection || !connection->takes_calls()) {
-    if (!cluster_.server(member).is_listening()) {
+    if (!cluster_.server(member).is_listening() ||
+        !cluster_.faults.connects(cluster_.client_name(id_), member)) {
       member_.reset();
       return false;
     }

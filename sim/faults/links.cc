@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <set>
 
+#include "sim/faults/scripted.h"
+#include "sim/service/injector.h"
+
 namespace vesper::sim {
 
 std::optional<RuleProblem> OnLinks::check_ends() const {
@@ -65,6 +68,12 @@ void Partition::undo(Stage& stage) const {
   std::vector<NodeId> machines;
   for (std::uint32_t i = 0; i < stage.world.config().all_nodes(); ++i) machines.emplace_back(i);
   stage.world.partition({machines});
+}
+
+bool Heal::run(Stage& stage) const {
+  stage.world.heal();
+  if (stage.clients != nullptr) stage.clients->faults().heal();
+  return true;
 }
 
 // --- Settings ---

@@ -1,4 +1,4 @@
-// Actions on the links between nodes.
+// Actions on the links between nodes. Cuts and clogs also take a named client as one end.
 #pragma once
 
 #include "sim/faults/action.h"
@@ -21,10 +21,7 @@ struct Partition {
 struct Heal : NoKeys {
   static constexpr ActionWord kWord{"heal", "ends every partition, cut and clog", ""};
 
-  bool run(Stage& stage) const {
-    stage.world.heal();
-    return true;
-  }
+  bool run(Stage& stage) const;
 };
 
 // Cut and Mend do not check their ends: the random search may choose the same node for both.

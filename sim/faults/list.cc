@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sim/faults/scripted.h"
+#include "sim/service/injector.h"
 
 namespace vesper::sim {
 
@@ -51,12 +52,45 @@ std::optional<std::vector<NodeId>> find_end(const Stage& stage, const std::vecto
   return found;
 }
 
+// Removes the named clients from an end, and returns them.
+std::vector<std::string> take_clients(const Stage& stage, std::vector<Selector>& end) {
+  std::vector<std::string> clients;
+  std::erase_if(end, [&](const Selector& each) {
+    const bool is_client = stage.clients && stage.clients->has(each.name) && !stage.find(each);
+    if (is_client) clients.push_back(each.name);
+    return is_client;
+  });
+  return clients;
+}
+
+void strike_clients(std::string_view word, Stage& stage, const std::vector<std::string>& clients,
+                    const std::vector<NodeId>& members, bool is_to_client) {
+  const auto fault = word.ends_with("clog") ? ClientLink::Fault::kClog : ClientLink::Fault::kCut;
+  for (const std::string& client : clients) {
+    for (const NodeId member : members) {
+      const auto set = [&stage, fault, link = ClientLink{client, member, is_to_client}](
+                           bool is_on) { stage.clients->faults().set_link(link, fault, is_on); };
+      set(word == "cut" || word == "clog");
+      const std::string name = client + (is_to_client ? '<' : '>') + name_of(member).append(word);
+      stage.endings.erase(name);
+      if (stage.until) stage.endings[name] = {*stage.until, [set] { set(false); }};
+    }
+  }
+}
+
 // Applies the action to each direction.
 bool strike_links(const auto& action, Stage& stage) {
-  const OnLinks& ends = action;
+  OnLinks ends{action.from, action.to, action.both};
+  const std::vector<std::string> senders = take_clients(stage, ends.from);
+  const std::vector<std::string> receivers = take_clients(stage, ends.to);
   const auto from = find_end(stage, ends.from, ends.to);
   const auto to = find_end(stage, ends.to, ends.from);
   if (!from || !to) return false;
+  for (const bool is_opposite : {false, true}) {
+    if (is_opposite && !ends.both) break;
+    strike_clients(action.kWord.name, stage, senders, *to, is_opposite);
+    strike_clients(action.kWord.name, stage, receivers, *from, !is_opposite);
+  }
   for (const NodeId a : *from) {
     for (const NodeId b : *to) {
       if (a == b) continue;
@@ -79,7 +113,7 @@ namespace actions {
 bool Calm::run(Stage& stage) const {
   World& world = stage.world;
   const WorldConfig& calm = world.config();
-  world.heal();
+  Heal().run(stage);
   world.set_network(calm.network);
   for (const auto& [ends, link] : calm.links) world.set_link(ends.first, ends.second, link);
   world.release_held();

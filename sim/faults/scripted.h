@@ -10,6 +10,8 @@
 
 namespace vesper::sim {
 
+class Injector;
+
 struct WrongAnswer {
   std::size_t step = 0;
   std::uint64_t call = 0;  // ClientCall::id
@@ -31,6 +33,9 @@ class ScriptedClients {
   virtual void resume_all() = 0;
   // All vanish. An answer or an event that is still missing counts as wrong.
   virtual void stop() = 0;
+
+  virtual bool has(const std::string& client) const = 0;
+  virtual Injector& faults() = 0;
 
   // Nothing until its grant has succeeded.
   virtual std::optional<kv::LeaseId> lease(const std::string& name) const = 0;

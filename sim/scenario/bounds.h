@@ -44,7 +44,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 44> kNumbers = {{
+inline constexpr std::array<Bound<std::uint64_t>, 45> kNumbers = {{
     // The limits of a real node.
     {"[cluster]", "sessions_max", 1, limits::kSessions},
     {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
@@ -98,6 +98,7 @@ inline constexpr std::array<Bound<std::uint64_t>, 44> kNumbers = {{
     {"[[step]].on_message", "nth", 1, kBillion},
     {"[[step]].on_message", "count", 1, kBillion},
     {"[[step]].on_disk", "nth", 1, kBillion},
+    {"[[fault]].on_call", "nth", 1, kBillion},
     {"[[step]]", "nth", 1, kBillion},
     // For each link, which remembers fewer frames.
     {"[[step]]", "count", 1, 1'000},

@@ -17,8 +17,8 @@ namespace {
 
 constexpr std::size_t kOpsMax = 32;
 constexpr int kDepthMax = 16;
-constexpr std::string_view kStoredNames[] = {"key",     "lease",   "value",
-                                             "version", "created", "modified"};
+constexpr std::string_view kStoredNames[] = {"key",     "lease",    "value", "version",
+                                             "created", "modified", "count"};
 
 // Its sums may be negative, in two's complement.
 bool is_signed_term(const ConditionValue& value) {

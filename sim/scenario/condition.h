@@ -9,6 +9,7 @@
 //   value      = number | role | known [ "at" step ]
 //   known      = counter | node "." field | field "(" node ")" | node | stored "(" key ")"
 //   stored     = "value" (if it is a whole number) | "version" | "created" | "modified"
+//                | "count" (of the keys with this prefix)
 //   field      = the name of a value of a node, such as "commit" (see quantity.cc)
 //   role       = "follower" | "pre-candidate" | "candidate" | "leader" (on the right of a role)
 //   counter    = the name of a counter of the world, such as "operations" (see quantity.cc)
@@ -32,7 +33,7 @@
 
 namespace vesper::sim {
 
-enum class Stored : std::uint8_t { kKey, kLease, kValue, kVersion, kCreated, kModified };
+enum class Stored : std::uint8_t { kKey, kLease, kValue, kVersion, kCreated, kModified, kCount };
 
 // One term of a sum.
 struct ConditionValue {

@@ -74,11 +74,17 @@ void StepEffects::before(const Stage& stage, const std::vector<NodeId>& nodes) {
   const auto* full = std::get_if<actions::DiskFull>(&action);
   is_futile_ = full ? keeps_capacities(*full, stage.world, nodes) : is_futile(action, stage, nodes);
   has_changed_ = acts_without_fault(stage, nodes);
+  faults_before_ = stage.world.counts().faults;
   endings_.clear();
   for (const auto& [fault, ending] : stage.endings) endings_[fault] = ending.at;
 }
 
 void StepEffects::after(const Stage& stage) {
+  // The world counts the faults of clients' links, but does not tell of them.
+  using namespace actions;
+  if (node::is_any_of<Cut, Mend, Clog, Unclog, Heal, Calm>(scenario_.steps[step_].action) &&
+      stage.clients != nullptr && stage.world.counts().faults != faults_before_)
+    return;
   if (has_changed_ && !is_futile_ && !stage.is_idle) return;
   // To move the end of an earlier fault is an effect too.
   for (const auto& [fault, at] : endings_) {

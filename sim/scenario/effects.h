@@ -55,6 +55,7 @@ class StepEffects final : public WorldObserver {
   // Of the latest step.
   std::size_t step_ = 0;
   bool is_futile_ = false;
+  std::uint64_t faults_before_ = 0;
   bool has_changed_ = false;
   std::map<std::string, Instant> endings_;  // before it
 };

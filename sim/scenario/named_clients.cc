@@ -17,7 +17,8 @@ constexpr Duration kScriptedTimeout = Duration::seconds(5);
 
 class NamedClients final : public ScriptedClients {
  public:
-  NamedClients(const Scenario& scenario, Cluster& cluster) : scenario_(scenario) {
+  NamedClients(const Scenario& scenario, Cluster& cluster)
+      : scenario_(scenario), faults_(cluster.faults) {
     for (const Step& step : scenario.steps) {
       const auto* action = std::get_if<actions::ByClient>(&step.action);
       references_.push_back(action ? action->references() : References());
@@ -124,6 +125,9 @@ class NamedClients final : public ScriptedClients {
       crash(process);
     }
   }
+
+  bool has(const std::string& client) const override { return processes_.contains(client); }
+  Injector& faults() override { return faults_; }
 
   std::optional<kv::LeaseId> lease(const std::string& name) const override {
     const auto found = learned_.leases.find(name);
@@ -302,6 +306,7 @@ class NamedClients final : public ScriptedClients {
   }
 
   const Scenario& scenario_;
+  Injector& faults_;
   std::vector<References> references_;  // by step
   std::map<std::string, Process> processes_;
   Learned learned_;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sim/scenario/bounds.h"
+#include "sim/scenario/call_fault_reader.h"
 #include "sim/scenario/disaster_rules.h"
 #include "sim/scenario/fields.h"
 #include "sim/scenario/reader.h"
@@ -42,6 +43,9 @@ class Parser {
     }
     for_each(reader, "preset", [&](const toml::table& table) { preset(table); });
     for_each(reader, "step", [&](const toml::table& table) { step(table); });
+    for_each(reader, "fault", [&](const toml::table& table) {
+      scenario_.call_faults.push_back(read_call_fault(table, scenario_, problems_));
+    });
     for_each(reader, "expect", [&](const toml::table& table) { expectation(table); });
     if (const toml::table* table = sub_table(reader, "final")) at_end(*table);
     reader.finish();
@@ -313,7 +317,12 @@ class Parser {
 
    private:
     void check(std::string_view key, const Selector& selector) {
-      parser_.check_selector(reader_, key, selector);
+      if (parser_.names_.contains(selector.name) || !has_client(parser_.scenario_, selector.name))
+        return parser_.check_selector(reader_, key, selector);
+      if (action_ != "cut" && action_ != "mend" && !action_.ends_with("clog"))
+        reader_.problem_at(key, "expected a node: only cut, mend, clog and unclog take a client");
+      if (std::exchange(end_of_clients_, key) == "from" && key == "to")
+        reader_.problem_at(key, "expected a node: there is no link between two clients");
     }
     void check(std::string_view key, const std::optional<Selector>& selector) {
       if (selector) check(key, *selector);
@@ -336,6 +345,7 @@ class Parser {
     Parser& parser_;
     TableReader& reader_;
     std::string_view action_;
+    std::string_view end_of_clients_;
   };
 
   void step(const toml::table& table) {

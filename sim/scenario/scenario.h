@@ -15,6 +15,7 @@
 #include "sim/faults/values.h"
 #include "sim/scenario/condition.h"
 #include "sim/scenario/knobs.h"
+#include "sim/service/call_fault.h"
 #include "sim/service/spec.h"
 
 namespace vesper::sim {
@@ -216,6 +217,7 @@ struct Scenario {
   std::optional<ServiceSpec> service;
   std::vector<PresetSpec> presets;
   std::vector<Step> steps;
+  std::vector<CallFault> call_faults;
   std::vector<Expectation> expectations;
   FinalSpec at_end;
   // Its steps or expectations need the timing of its own seed. The rules hold for any seed.

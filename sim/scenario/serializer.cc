@@ -285,6 +285,13 @@ class Writer {
     if (step.optional) line("optional", "true");
   }
 
+  void call_fault(const CallFault& fault) {
+    table("[[fault]]");
+    line("on_call", inline_table(pairs_of(fault.aim)));
+    line("do", text_of(fault.kind));
+    if (fault.length) line("for", text_of(fault.length));
+  }
+
   void expectation(const Expectation& expect) {
     table("[[expect]]");
     if (expect.kind == Expectation::Kind::kWithin) {
@@ -368,6 +375,7 @@ std::string serialize_scenario(const Scenario& scenario) {
   }
   for (const PresetSpec& preset : scenario.presets) writer.preset(preset);
   for (const Step& step : scenario.steps) writer.step(step);
+  for (const CallFault& fault : scenario.call_faults) writer.call_fault(fault);
   for (const Expectation& expect : scenario.expectations) writer.expectation(expect);
   writer.at_end(scenario.at_end);
   return writer.take();

@@ -43,6 +43,7 @@ ServiceRun::ServiceRun(const Scenario& scenario, World& world, CallChecker& call
     parts_->cluster.servers.push_back(&server);
     world.attach(NodeId(id), server);
   }
+  for (const CallFault& each : scenario.call_faults) parts_->cluster.faults.add(each);
   if (has_step<actions::ByClient>(scenario))
     parts_->named = make_named_clients(scenario, parts_->cluster);
 }
@@ -69,7 +70,9 @@ void ServiceRun::disarm_alarms() {
 }
 
 void ServiceRun::stop_clients() {
-  if (parts_) parts_->workloads->stop();
+  if (!parts_) return;
+  parts_->workloads->stop();
+  parts_->cluster.faults.stop();
 }
 
 void ServiceRun::probe_way_out(const ProgressProbe& how) {

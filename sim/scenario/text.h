@@ -73,6 +73,8 @@ template <>
 inline constexpr std::string_view kNames<kv::Compare::Relation>[] = {"==", ">", "<", "!="};
 template <>
 inline constexpr std::string_view kNames<kv::Rights>[] = {"none", "read", "write", "readwrite"};
+template <>
+inline constexpr std::span<const std::string_view> kNames<CallFault::Kind> = kCallFaultWords;
 
 template <class Enum>
 constexpr std::string_view name_in_file(Enum value) {

@@ -1,6 +1,7 @@
 // The servers of a world, and what they share with their clients.
 #pragma once
 
+#include "sim/service/injector.h"
 #include "sim/service/observer.h"
 #include "sim/service/spec.h"
 #include "sim/world/marks.h"
@@ -29,10 +30,14 @@ struct Cluster {
   std::uint64_t last_id = 0;                          // of calls and attempts
   std::map<std::uint64_t, std::string> client_names;  // by the client's id, for pictures
   ServiceObserver nobody;
+  Injector faults{*this};
 
   // The rules know only one history.
   ServiceObserver& observer() { return world.had_disaster() ? nobody : rules; }
   Server& server(NodeId member) const { return *servers[member.value()]; }
+  std::string client_name(std::uint64_t id) const {
+    return own_or(client_names, id, "client " + std::to_string(id));
+  }
 
   enum class Draws : std::uint8_t { kServer = 100, kCrypto, kClient, kClientFaults };
   RandomStream draws(Draws kind, std::uint64_t whose) const {

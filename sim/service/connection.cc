@@ -84,43 +84,66 @@ Duration Connection::delay(Instant& last_arrival) {
   return last_arrival - cluster_.world.now();
 }
 
-void Connection::to_server(Server::Input input) {
+void Connection::carry_to_server(Input input) {
   if (is_closed_) return;
   cluster_.server(member_).post(
-      delay(at_server_), [self = shared_from_this(),
-                          input = std::move(input)](service::Service& running) { input(running); });
+      delay(up_.last_arrival),
+      [self = shared_from_this(), input = std::move(input)](service::Service& running) {
+        if (!self->is_closed_) input(running);
+      });
 }
 
-void Connection::to_stream(std::uint64_t id,
-                           std::function<void(service::Service&, Stream&)> input) {
-  if (!listeners_.contains(id)) return;
-  to_server([this, id, input = std::move(input)](service::Service& running) {
-    if (const SharedStream stream = own_or(streams_, id, {})) input(running, *stream);
-  });
-}
-
-void Connection::to_client(std::function<void()> output) {
-  cluster_.world.after(delay(at_client_),
+void Connection::carry_to_client(Output output) {
+  cluster_.world.after(delay(down_.last_arrival),
                        [self = shared_from_this(), output = std::move(output)] { output(); });
+}
+
+Connection::Input Connection::for_stream(std::uint64_t id, StreamInput input) {
+  return [this, id, input = std::move(input)](service::Service& running) {
+    if (const SharedStream stream = own_or(streams_, id, {})) input(running, *stream);
+  };
+}
+
+void Connection::to_server(std::uint64_t id, Input input) {
+  pass(up_, id, [this, input = std::move(input)]() mutable { carry_to_server(std::move(input)); });
+}
+
+void Connection::to_stream(std::uint64_t id, StreamInput input) {
+  if (listeners_.contains(id)) to_server(id, for_stream(id, std::move(input)));
+}
+
+void Connection::to_client(std::uint64_t id, Output output) {
+  pass(down_, id,
+       [this, output = std::move(output)]() mutable { carry_to_client(std::move(output)); });
 }
 
 // --- The client's side ---
 
 void Connection::open(const Attempt& attempt, Listener listener) {
-  listeners_.emplace(attempt.id, std::move(listener));
-  to_server([this, attempt](service::Service& running) {
+  if (client_.empty() && !attempt.is_relayed)
+    client_ = cluster_.client_name(attempt.options.credentials.client);
+  listeners_.emplace(attempt.id, Awaited{std::move(listener), attempt});
+  Input input = [this, attempt](service::Service& running) {
     streams_.emplace(attempt.id, std::make_shared<Stream>(Stream{attempt}));
     waiting_.insert(attempt.id);
     if (is_going_away_) return refuse_waiting();
     if (free_slots_ == 0) cluster_.marks.hit("call waited for a slot");
     begin_calls(running);
-  });
+  };
+  if (!faults_.is_aiming()) return to_server(attempt.id, std::move(input));
+  pass(up_, attempt.id,
+       [this, attempt, input] { send_aimed(attempt, target_of(*attempt.call), input); });
 }
 
 void Connection::send(std::uint64_t id, const service::Message& message) {
-  to_stream(id, [this, message](service::Service& running, Stream& stream) {
+  if (!listeners_.contains(id)) return;
+  Input input = for_stream(id, [this, message](service::Service& running, Stream& stream) {
     stream.early.push_back(message);
     pass_on(running, stream);
+  });
+  if (!faults_.is_aiming()) return to_server(id, std::move(input));
+  pass(up_, id, [this, attempt = listeners_.at(id).attempt, message, input] {
+    send_aimed(attempt, target_of(message), input);
   });
 }
 
@@ -146,11 +169,8 @@ void Connection::cancel(std::uint64_t id) {
 }
 
 void Connection::reset(Duration silence) {
-  at_server_ = std::max(at_server_, cluster_.world.now() + silence);
-  to_server([this](service::Service& running) {
-    is_closed_ = true;
-    for (const auto& [id, stream] : std::exchange(streams_, {})) drop(running, *stream);
-  });
+  up_.last_arrival = std::max(up_.last_arrival, cluster_.world.now() + silence);
+  to_server(kAllCalls, [this](service::Service& running) { break_at_server(running); });
   break_at_client();
 }
 
@@ -159,6 +179,7 @@ void Connection::end_at_client(std::uint64_t id, const service::Ending& ending, 
 }
 
 void Connection::break_at_client() {
+  is_broken_ = true;
   takes_calls_ = false;
   const service::RpcError error{service::Code::kUnavailable, "the connection is broken"};
   while (!listeners_.empty())
@@ -166,6 +187,11 @@ void Connection::break_at_client() {
 }
 
 // --- The server's side ---
+
+void Connection::break_at_server(service::Service& running) {
+  is_closed_ = true;
+  for (const auto& [id, stream] : std::exchange(streams_, {})) drop(running, *stream);
+}
 
 void Connection::begin_calls(service::Service& running) {
   while (free_slots_ > 0 && !waiting_.empty()) {
@@ -207,19 +233,24 @@ void Connection::free_slot(Stream& stream) {
 
 void Connection::flush(Stream& stream) {
   const std::uint64_t id = stream.attempt.id;
+  const auto deliver = [&](const service::Reply* reply, Output output) {
+    faults_.is_aiming() ? reply_aimed(stream.attempt, reply, output)
+                        : to_client(id, std::move(output));
+  };
   for (; !stream.unsent.empty() && stream.unread_bytes < cluster_.spec.window_bytes.value();
        stream.unsent.pop_front()) {
     const std::size_t size = size_of(stream.unsent.front());
     stream.unsent_bytes -= size;
     stream.unread_bytes += size;
-    to_client([this, id, reply = std::move(stream.unsent.front())] {
+    deliver(&stream.unsent.front(), [this, id, reply = stream.unsent.front()] {
       // A copy, because the client may cancel the call.
-      if (listeners_.contains(id)) Listener(listeners_.at(id)).on_reply(reply);
+      if (listeners_.contains(id)) std::function{listeners_.at(id).on_reply}(reply);
     });
   }
   cluster_.observer().on_unsent(stream.attempt, stream.unsent_bytes);
   if (!stream.unsent.empty() || !stream.ending) return;
-  to_client([this, id, ending = *stream.ending] { end_at_client(id, ending, Cause::kStatus); });
+  deliver(nullptr,
+          [this, id, ending = *stream.ending] { end_at_client(id, ending, Cause::kStatus); });
   streams_.erase(id);
 }
 
@@ -236,7 +267,7 @@ void Connection::drop(service::Service& running, Stream& stream) {
 
 void Connection::go_away() {
   is_going_away_ = true;
-  to_client([this] { takes_calls_ = false; });
+  to_client(kAllCalls, [this] { takes_calls_ = false; });
   refuse_waiting();
 }
 
@@ -244,7 +275,7 @@ void Connection::refuse_waiting() {
   for (const std::uint64_t id : std::exchange(waiting_, {})) {
     streams_.erase(id);
     cluster_.marks.hit("call refused by GOAWAY");
-    to_client([this, id] {
+    to_client(id, [this, id] {
       end_at_client(id,
                     {service::RpcError{service::Code::kUnavailable, "the connection is draining"}},
                     Cause::kRefused);
@@ -255,7 +286,7 @@ void Connection::refuse_waiting() {
 void Connection::close() {
   is_closed_ = true;
   streams_.clear();
-  to_client([this] { break_at_client(); });
+  to_client(kAllCalls, [this] { break_at_client(); });
 }
 
 bool Connection::is_sending() const {

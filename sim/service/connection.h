@@ -24,6 +24,15 @@ class Connection : public std::enable_shared_from_this<Connection> {
   };
   // Instead of the usual delay, in each direction.
   void set_delay(const std::optional<DelaySpec>& delay) { delay_ = delay; }
+  // For a real program. Otherwise the name is Cluster::client_name of its first call.
+  void set_outside_client(std::string name) {
+    client_ = std::move(name);
+    is_outside_ = true;
+  }
+  // The client has seen it break.
+  bool is_broken() const { return is_broken_; }
+  // Not even a ping would be answered.
+  bool is_silent() const;
   bool takes_calls() const { return takes_calls_; }
   // Requires: takes_calls().
   void open(const Attempt& attempt, Listener listener);
@@ -56,13 +65,50 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::optional<service::Ending> ending;  // follows the unsent replies
   };
   using SharedStream = std::shared_ptr<Stream>;
+  struct Awaited : Listener {
+    Attempt attempt;
+    std::list<Injector::Hit> at_reply;
+  };
+  static constexpr std::uint64_t kAllCalls = 0;
+  struct Direction {
+    Instant last_arrival;
+    std::multiset<std::uint64_t> holds;  // an id for each fault that makes it wait
+    std::vector<std::pair<std::uint64_t, std::function<void()>>> held;
+  };
+  using Input = std::function<void(service::Service&)>;
+  using StreamInput = std::function<void(service::Service&, Stream&)>;
+  using Output = std::function<void()>;
 
+  // Runs the step now, when the faults in its way are over, or never.
+  void pass(Direction& way, std::uint64_t id, auto step) {
+    if (!is_blocked(way, id)) return step();
+    if (!is_lost_) way.held.emplace_back(id, std::move(step));
+  }
   Duration delay(Instant& last_arrival);
-  void to_server(std::function<void(service::Service&)> input);
-  void to_stream(std::uint64_t id, std::function<void(service::Service&, Stream&)> input);
-  void to_client(std::function<void()> output);
+  // These two ignore faults.
+  void carry_to_server(Input input);
+  void carry_to_client(Output output);
+  Input for_stream(std::uint64_t id, StreamInput input);
+  void to_server(std::uint64_t id, Input input);
+  void to_stream(std::uint64_t id, StreamInput input);
+  void to_client(std::uint64_t id, Output output);
   void end_at_client(std::uint64_t id, const service::Ending& ending, Cause cause);
   void break_at_client();
+  void break_at_server(service::Service& running);
+
+  // In connection_faults.cc:
+  bool is_blocked(Direction& way, std::uint64_t id);
+  // The result ends the hold, and keeps the connection alive.
+  Injector::Then hold(Direction& way, std::uint64_t id);
+  // The same for a stream's replies, which are then lost with the stream.
+  Injector::Then interrupt(std::uint64_t id);
+  void sever();
+  std::optional<Injector::Hit> aim(const Attempt& attempt, Target target);
+  void send_aimed(const Attempt& attempt, const Target& target, const Input& input);
+  void send_late(const Injector::Hit& hit, const Input& input);
+  // No reply: the call ends.
+  void reply_aimed(const Attempt& attempt, const service::Reply* reply, const Output& output);
+  void strike(const Injector::Hit& hit, Direction& way, std::uint64_t id, bool has_committed);
 
   void begin_calls(service::Service& running);
   void pass_on(service::Service& running, Stream& stream);
@@ -74,14 +120,19 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void note(const Stream& stream, const char* verb, const auto&... what) const;
 
   Cluster& cluster_;
+  Injector& faults_ = cluster_.faults;
   const NodeId member_;
   RandomStream draws_;
   std::optional<DelaySpec> delay_;
-  Instant at_server_;  // when the last thing arrives
-  Instant at_client_;
+  Direction up_;  // to the server
+  Direction down_;
+  bool is_lost_ = false;  // nothing passes any more
 
+  std::string client_;
+  bool is_outside_ = false;
+  bool is_broken_ = false;
   bool takes_calls_ = true;
-  std::map<std::uint64_t, Listener> listeners_;
+  std::map<std::uint64_t, Awaited> listeners_;
 
   std::map<std::uint64_t, SharedStream> streams_;
   std::set<std::uint64_t> waiting_;  // for a slot

@@ -116,6 +116,7 @@ void Server::after_turn() {
   if (!service_) return;
   cluster_.observer().before_run(id_);
   service_->run();
+  cluster_.faults.end_waits();
   VESPER_CHECK(pressure_.fragmentation ==
                (is_fragmented(world_.config()) && store() ? kAllowedGaps : 0));
   if (lists_) lists_->check_after_run(pressure_);

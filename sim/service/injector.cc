@@ -1,0 +1,327 @@
+#include "sim/service/injector.h"
+
+#include <algorithm>
+
+#include "sim/service/server.h"
+
+namespace vesper::sim {
+
+namespace {
+
+constexpr std::size_t kFiredKept = 10'000;
+constexpr std::size_t kKeySetsCounted = 512;
+constexpr std::size_t kLeaseUsesKept = 128;
+// After a lease's time to live: for its revocation, and for a rival to act.
+constexpr Duration kRivalTime = Duration::seconds(2);
+constexpr std::uint64_t kCompactorId = 899;
+constexpr const char* kCompactorName = "the compactor";
+constexpr std::string_view kCompactorKey = "~vesper-sim/compact";
+
+std::string_view before_digits(std::string_view key) {
+  key = key.substr(0, 100);
+  const auto varies = [](char c) { return c < ' ' || c > '~' || (c >= '0' && c <= '9'); };
+  return {key.begin(), std::ranges::find_if(key, varies)};
+}
+
+// An id may begin with letters, so the whole word goes.
+std::string_view stable_prefix(std::string_view key) {
+  const std::string_view head = before_digits(key);
+  if (head == key) return key;
+  const std::size_t separator = head.find_last_of("/-_:.");
+  return head.substr(0, (separator == head.npos ? head.find_last_not_of("abcdef") : separator) + 1);
+}
+
+bool any_starts_with(const auto& keys, std::string_view prefix) {
+  return prefix.empty() ||
+         std::ranges::any_of(keys, [&](const auto& key) { return key.starts_with(prefix); });
+}
+
+bool is_aimed_at(const CallFault& fault, const Target& target) {
+  const CallAim& aim = fault.aim;
+  return (aim.method.empty() || aim.method == target.method) && fits(fault.kind, target.method) &&
+         (aim.client.empty() || aim.client == target.client) &&
+         any_starts_with(target.keys, aim.key);
+}
+
+// Those that own the oldest key of a directory, as the holder of a lock does.
+std::set<kv::LeaseId> holders_among(const std::set<kv::LeaseId>& leases, const kv::Store& store) {
+  std::map<std::string, std::map<kv::Revision, kv::LeaseId>> queues;
+  for (const kv::LeaseId lease : leases) {
+    std::vector<kv::Record> keys;
+    kv::Work work(8);
+    store.list_keys(lease, work, keys);
+    for (const kv::Record& each : keys)
+      queues[std::string(each.key().substr(0, each.key().rfind('/')))][each.fields().created] =
+          lease;
+  }
+  std::set<kv::LeaseId> holders;
+  for (const auto& [directory, queue] : queues) holders.insert(queue.begin()->second);
+  return holders;
+}
+
+std::vector<const kv::Store*> running_stores(const World& world) {
+  std::vector<const kv::Store*> stores;
+  for (const raft::Member& each : world.members().members()) {
+    if (each.id.value() >= world.config().all_nodes() || !world.is_up(each.id)) continue;
+    if (const auto* machine = world.node(each.id).machine()) stores.push_back(&machine->store());
+  }
+  return stores;
+}
+
+Duration usual_length(CallFault::Kind kind, Duration lease_time) {
+  using enum CallFault::Kind;
+  if (kind == kLoseRequest || kind == kLoseReply || kind == kReset) return {};
+  if (kind == kLateRequest) return Duration::seconds(1);
+  if (kind == kCompact) return Duration::milliseconds(300);
+  return kind == kWithholdKeepAlives ? lease_time : lease_time + kRivalTime;
+}
+
+}  // namespace
+
+// --- Aiming ---
+
+void Injector::count(Target& target) {
+  Counts& counts = counts_[target.method];
+  target.nth = target.nth_of_method = ++counts.all;
+  if (target.keys.empty() || counts.by_keys.size() == kKeySetsCounted) return;
+  std::set<std::string> heads;
+  for (const std::string_view key : target.keys) heads.emplace(before_digits(key));
+  ++counts.by_keys[heads];
+  target.prefix = stable_prefix(target.keys.front());
+  if (target.prefix.empty()) return;
+  target.nth = 0;
+  for (const auto& [keys, calls] : counts.by_keys)
+    target.nth += any_starts_with(keys, target.prefix) ? calls : 0;
+}
+
+std::optional<Injector::Hit> Injector::aim(Target target) {
+  if (target.method.empty() || target.client == kCompactorName) return std::nullopt;
+  if (target.lease != 0) on_lease(target.lease, target.client);
+  std::optional<Hit> hit;
+  for (std::size_t place = 0; place < listed_.size(); ++place) {
+    Listed& each = listed_[place];
+    if (is_aimed_at(each.fault, target) && ++each.seen == each.fault.aim.nth && !hit)
+      hit = {each.fault, target, place};
+  }
+  if (chooser_) count(target);
+  if (chooser_ && !hit) {
+    target.lease_time = leases_of(target).longest;
+    const std::optional<FaultChoice> choice = chooser_(target);
+    const CallAim here{std::string(target.method), target.prefix, target.nth};
+    if (choice && fits(choice->kind, target.method))
+      hit = {{choice->kind, here, choice->length}, target};
+  }
+  if (hit) hit->target.keys.clear();
+  return hit;
+}
+
+Duration Injector::fire(const Hit& hit, bool has_committed) {
+  using enum CallFault::Kind;
+  const auto& [fault, target, listed] = hit;
+  const Leases leases = leases_of(target);
+  const Duration lasts = fault.length.value_or(usual_length(fault.kind, leases.longest));
+  FiredFault fired{fault,         cluster_.world.now(), tell_of(fault, lasts, has_committed),
+                   target.client, target.call,          lasts};
+  if (fault.kind == kWithholdKeepAlives) {
+    if (leases.ids.empty()) return {};
+    withhold(leases, fault.length);
+  } else if (fault.kind >= kHoldRequest && fault.kind <= kStallReply && !leases.ids.empty()) {
+    withhold(leases, lasts);
+    fired.sentence += ", as were the keep-alives";
+  }
+  if (listed) listed_[*listed].has_fired = true;
+  ++cluster_.world.counts().faults;
+  note(target.client, target.member, fired.sentence, lasts, target.call);
+  if (fired_.size() < kFiredKept) fired_.push_back(fired);
+  if (listener_) listener_(fired);
+  return lasts;
+}
+
+void Injector::note(const std::string& client, NodeId member, const std::string& text,
+                    Duration lasts, std::uint64_t call) const {
+  const World& world = cluster_.world;
+  world.note(member, [&] { return "fault of " + client + ": " + text; });
+  world.audience().tell<&WorldObserver::on_call_step>(
+      world.now(), CallStep{call, CallStep::Noted{text, lasts}, client});
+}
+
+std::vector<CallFault> Injector::unfired() const {
+  std::vector<CallFault> faults;
+  for (const Listed& each : listed_) {
+    if (!each.has_fired) faults.push_back(each.fault);
+  }
+  return faults;
+}
+
+// --- Waiting ---
+
+void Injector::wait(std::optional<Duration> most, Then then, std::function<bool()> is_over) {
+  waits_.push_back({most ? cluster_.world.now() + *most : Instant::never(), std::move(then),
+                    std::move(is_over)});
+  if (most) cluster_.world.after(*most, [this] { end_waits(); });
+  end_waits();
+}
+
+void Injector::end_waits() {
+  if (waits_.empty()) return;
+  waits_.remove_if([this](const Wait& each) {
+    const bool ends =
+        is_stopped_ || each.until <= cluster_.world.now() || (each.is_over && each.is_over());
+    if (ends) cluster_.world.after({}, each.then);
+    return ends;
+  });
+}
+
+void Injector::stop() {
+  is_stopped_ = true;
+  heal();
+  end_waits();
+}
+
+// --- Links ---
+
+bool Injector::set_link(const ClientLink& link, ClientLink::Fault fault, bool is_on) {
+  if (has(link, fault) == is_on) return false;
+  is_on ? void(links_.insert({link, fault})) : void(links_.erase({link, fault}));
+  ++cluster_.world.counts().faults;
+  note(link.client, link.member,
+       (link.is_to_client ? "the link from " : "the link to ") + name_of(link.member) +
+           (is_on ? " is " : " is no longer ") +
+           (fault == ClientLink::Fault::kCut ? "cut" : "clogged"));
+  end_waits();
+  return true;
+}
+
+bool Injector::heal() {
+  const auto all = links_;
+  for (const auto& [link, fault] : all) set_link(link, fault, false);
+  return !all.empty();
+}
+
+void Injector::cut_off(const std::string& client, ClientLink::Fault fault, Duration length) {
+  note(client, NodeId(), "is cut off from all members", length);
+  for (NodeId member; member.value() < cluster_.servers.size(); member = member.next()) {
+    for (const bool is_to_client : {false, true}) {
+      wait(length, [this, one = *links_.insert({{client, member, is_to_client}, fault})] {
+        links_.extract(one);
+        end_waits();
+      });
+    }
+  }
+}
+
+bool Injector::connects(const std::string& client, NodeId member) const {
+  return std::ranges::none_of(links_, [&](const auto& each) {
+    return each.first.client == client && each.first.member == member;
+  });
+}
+
+// --- Leases ---
+
+const kv::Store* Injector::newest_store() const {
+  const std::vector<const kv::Store*> stores = running_stores(cluster_.world);
+  const auto age = [](const kv::Store* of) {
+    return of->keys().revision() + of->leases().revision();
+  };
+  return stores.empty() ? nullptr : std::ranges::max(stores, {}, age);
+}
+
+void Injector::on_lease(kv::LeaseId lease, const std::string& client) {
+  lease_uses_.remove({lease, client});
+  lease_uses_.emplace_back(lease, client);
+  if (lease_uses_.size() > kLeaseUsesKept) lease_uses_.pop_front();
+}
+
+// A real program may spread one client over several connections, as etcd's Go client does, or share
+// one among rivals, as gRPC for Python does. So there, the holders of locks are the best guess.
+Injector::Leases Injector::leases_of(const Target& target) const {
+  const kv::Store* const store = newest_store();
+  if (store == nullptr) return {};
+  const bool is_of_lease = target.lease != 0 && target.method.starts_with("Lease");
+  std::set<kv::LeaseId> all;
+  std::set<kv::LeaseId> chosen;
+  for (const auto& [lease, client] : lease_uses_) {
+    if (!store->lease(lease) || (is_of_lease && lease != target.lease)) continue;
+    all.insert(lease);
+    if (client == target.client) chosen.insert(lease);
+  }
+  if (const auto holders = target.is_outside ? holders_among(all, *store) : chosen;
+      !holders.empty()) {
+    std::erase_if(chosen, [&](kv::LeaseId lease) { return !holders.contains(lease); });
+    if (chosen.empty()) chosen = holders;
+  }
+  constexpr std::int64_t kDay = std::int64_t{24} * 3600;
+  std::int64_t seconds = 0;
+  for (const kv::LeaseId lease : chosen) seconds = std::max(seconds, store->lease(lease)->seconds);
+  return {{chosen.begin(), chosen.end()}, Duration::seconds(std::min(seconds, kDay))};
+}
+
+void Injector::withhold(const Leases& leases, std::optional<Duration> length) {
+  for (const kv::LeaseId lease : leases.ids) {
+    withheld_.insert(lease);
+    const auto release = [this, lease] {
+      withheld_.extract(lease);
+      end_waits();
+    };
+    wait(length, release, [this, lease, length] {
+      const kv::Store* const store = length ? nullptr : newest_store();
+      return store != nullptr && !store->lease(lease);
+    });
+  }
+}
+
+// --- Compaction ---
+
+kv::Revision Injector::revision() const {
+  const kv::Store* const store = newest_store();
+  return store == nullptr ? 0 : store->keys().revision();
+}
+
+// Until it is done, or refused for good.
+void Injector::execute(const kv::Operation& operation, const Then& then) {
+  if (is_stopped_) return then();
+  World& world = cluster_.world;
+  const auto again = [this, operation, then] {
+    wait(Duration::milliseconds(100), [this, operation, then] { execute(operation, then); });
+  };
+  const std::optional<NodeId> leader = world.leader();
+  if (!leader || !cluster_.server(*leader).is_listening()) return again();
+  const service::Execute request(operation);
+  const auto call = std::make_shared<ClientCall>(
+      ClientCall{++cluster_.last_id, request, {}, copy_call(as_text(request.operation), {})});
+  const auto tell = [&world, id = call->id](const CallStep::What& what) {
+    world.audience().tell<&WorldObserver::on_call_step>(world.now(),
+                                                        CallStep{id, what, kCompactorName});
+  };
+  const auto on_end = [tell, again, then](const service::Ending& ending, Connection::Cause) {
+    tell(CallStep::Finished{ending.error});
+    ending.error&& ending.error->code == service::Code::kUnavailable ? again() : then();
+  };
+  tell(CallStep::Began{*call});
+  cluster_.client_names[kCompactorId] = kCompactorName;
+  const service::Credentials root{{}, std::string(kv::kRoot), kCompactorId};
+  const std::shared_ptr<Connection> connection = cluster_.server(*leader).accept();
+  connection->open({++cluster_.last_id, call, {root}, *leader},
+                   {[](const service::Reply&) {}, on_end});
+  world.after(Duration::seconds(2), [connection] { connection->reset(); });
+}
+
+void Injector::compact_beyond(kv::Revision needed, const Then& then) {
+  const auto compact = [this, then] {
+    const kv::Revision to = revision();
+    const auto is_everywhere = [this, to] {
+      return std::ranges::all_of(running_stores(cluster_.world), [&](const kv::Store* each) {
+        return each->keys().compacted() >= to;
+      });
+    };
+    execute({kv::Compact{to}},
+            [this, then, is_everywhere] { wait(Duration::seconds(1), then, is_everywhere); });
+  };
+  if (revision() > needed) return compact();
+  // Only the past can be compacted, and a watcher may need the next revision.
+  execute({kv::Put{kCompactorKey}}, [this, compact] {
+    execute({kv::Delete{{kCompactorKey, {}}}}, compact);
+  });
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,33 @@
+// What a fault can be aimed at: a request, a message of a stream, or a watcher's events.
+#pragma once
+
+#include "sim/service/call.h"
+
+namespace vesper::sim {
+
+struct Target {
+  std::string_view method;             // of kCallMethods; empty: nothing is aimed at this
+  std::vector<std::string_view> keys;  // a written one is first. Views into the call or message
+  bool writes = false;                 // in any branch
+  kv::LeaseId lease = 0;               // that it renews, or gives to a key
+  kv::Revision revision = 0;           // the first that a watcher asks for or gets; 0: the next
+
+  // The connection adds these:
+  std::uint64_t call = 0;  // ClientCall::id
+  std::string client;
+  bool is_outside = false;  // a real program, whose other connections are not known
+  NodeId member;
+  std::optional<Duration> timeout;
+
+  // The injector adds these:
+  std::string prefix;               // of the first key, without what looks like an id
+  std::uint64_t nth = 0;            // of this method and prefix
+  std::uint64_t nth_of_method = 0;  // with any key
+  Duration lease_time;              // the longest time to live that a fault here has to outlast
+};
+
+Target target_of(const ClientCall& call);
+Target target_of(const service::Message& message);
+Target target_of(const service::Reply& reply);
+
+}  // namespace vesper::sim
