@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "net/api/debug_vars.h"
+#include "net/api/etcd/counted_reply.h"
 #include "net/api/etcd/snapshot_form.h"
 #include "net/api/metrics.h"
 #include "net/api/status.h"
@@ -15,18 +16,6 @@
 namespace vesper::net {
 
 namespace {
-
-// A redirect contains the value of a put only if the put's body is not longer than this.
-constexpr std::size_t kEchoedBytes = 64 * 1024;
-// The maximum for a client's request.
-constexpr std::size_t kBodyBytes = 1024 * 1024;
-
-HttpReply version_reply(const HttpRequest& request) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
-  JsonBody json;
-  json.add("etcdserver", etcd::kEtcdVersion).add("etcdcluster", etcd::kEtcdMinorVersion);
-  return {.body = json.finish()};
-}
 
 bool is_probe(std::string_view path) {
   const std::string_view first = path.substr(0, path.find('/', 1));
@@ -62,77 +51,22 @@ HttpReply page_reply(const HttpRequest& request) {
           .content_type = "text/html; charset=utf-8"};
 }
 
-// Proxies check a backend in this way. The reply allows no page of another site anything.
-bool takes_options(std::string_view path) {
-  return path == "/" || path == "*" || path == "/version" || path == "/metrics" ||
-         api::CheckHealth::parse(path) || etcd::find_json_method(path) != nullptr;
-}
-
 HttpReply variables_reply(const HttpRequest& request, const node::NodeView& view) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   return api::debug_vars_reply(view);
 }
 
-class RouteResponder final : public service::Responder {
- public:
-  RouteResponder(Runtime& runtime, HttpServer& server, HttpTicket ticket, api::Call call)
-      : runtime_(runtime), server_(server), ticket_(ticket), call_(std::move(call)) {}
-
-  // It has views into this object.
-  service::AskNode request() const {
-    return {std::visit([](const auto& each) { return each.asked(); }, call_)};
-  }
-
-  void send(const service::Reply& reply) override {
-    if (service::is_any_of<api::GetKey, api::PutKey, api::OpenSession>(call_))
-      runtime_.vitals().on_request(std::chrono::steady_clock::now() - began_);
-    const auto encode = [&](const auto& each) {
-      return each.reply(std::get<node::Answer>(reply.body), runtime_.addresses());
-    };
-    server_.answer(ticket_, std::visit(encode, call_));
-  }
-  void end(const service::Ending& ending) override {
-    if (!ending.error) return;
-    const bool is_unknown = ending.effect == Effect::kPossible;
-    server_.answer(ticket_,
-                   is_unknown ? api::unknown_reply() : api::not_admitted_reply(*ending.error));
-  }
-
- private:
-  Runtime& runtime_;
-  HttpServer& server_;
-  const HttpTicket ticket_;
-  const api::Call call_;
-  const LoopTime began_ = runtime_.loop().now();
-};
-
-class HealthResponder final : public service::Responder {
- public:
-  HealthResponder(const Runtime& runtime, HttpServer& server, HttpTicket ticket,
-                  api::CheckHealth check)
-      : runtime_(runtime), server_(server), ticket_(ticket), check_(check) {}
-
-  void send(const service::Reply& /*reply*/) override {}
-  void end(const service::Ending& ending) override {
-    server_.answer(ticket_, check_.reply(runtime_, ending.error));
-  }
-
- private:
-  const Runtime& runtime_;
-  HttpServer& server_;
-  const HttpTicket ticket_;
-  const api::CheckHealth check_;
-};
-
 }  // namespace
 
 Router::Router(Runtime& runtime, RouterOptions options)
-    : runtime_(runtime),
+    : ClientApi({runtime.loop(), runtime.addresses(), runtime.vitals(),
+                 runtime.config().store.request_limits()},
+                runtime.own().secret),
+      runtime_(runtime),
       names_(std::move(options.names)),
       has_http_api_(options.has_http_api),
       peer_client_(runtime.loop(), runtime.own().tls),
       body_bytes_max_(options.body_bytes_max),
-      clients_(runtime.own().secret),
       started_(std::chrono::steady_clock::now()),
       hasher_(runtime.loop(), [this](const auto& key) { service_.on_hashed(key); }),
       relay_(runtime, peer_client_,
@@ -144,8 +78,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
            .bcrypt_cost = options.snapshot_form == SnapshotForm::kEtcd ? options.bcrypt_cost : 0,
            .choose_converter = etcd::converter_for(options.snapshot_form, runtime.logger()),
            .measure_fragmentation = options.measure_fragmentation},
-          runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}),
-      etcd_(service_, runtime, runtime.vitals(), runtime.config().store.request_limits()) {
+          runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}) {
   if (options.takes_internal_names) names_.add_internal_names();
   names_.add(runtime.own_address().host);
 }
@@ -170,21 +103,7 @@ bool Router::is_from_peer(std::string_view path) const {
 
 std::size_t Router::body_bytes_max(std::string_view target) const {
   if (is_from_peer(path_of(target))) return 0;
-  const bool is_etcds = etcd::find_json_method(path_of(target)) != nullptr;
-  return body_bytes_max_.value_or(
-      is_etcds ? etcd::json_bytes(runtime_.config().store.request_limits()) : kBodyBytes);
-}
-
-// A follower redirects a long put without reading it: reading and repeating its value would cost
-// both sides more than the put itself.
-std::optional<HttpReply> Router::reply_without_body(std::string_view method,
-                                                    std::string_view target, std::size_t bytes) {
-  if (bytes <= kEchoedBytes || method != "PUT" || path_of(target) != "/request")
-    return std::nullopt;
-  const node::NodeView view = runtime_.view();
-  if (view.role == node::Role::kLeader) return std::nullopt;
-  return api::elsewhere_reply(view.leader ? runtime_.addresses().client_line_of(view.leader)
-                                          : std::string());
+  return body_bytes_max_ ? *body_bytes_max_ : ClientApi::body_bytes_max(target);
 }
 
 std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arrival) {
@@ -214,43 +133,29 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
   if (request.audience == Audience::kPeers && !is_any_call) {
     if (auto refused = peer_access_.admit(request)) return refused;
   }
-  if (request.method == "OPTIONS" && takes_options(path)) return api::text_reply(200, {});
+  if (is_proxy_check(request)) return api::text_reply(200, {});
   if (path == "/debug/vars") return variables_reply(request, runtime_.view());
   if (path == "/status") return on_status(request);
   if (path == "/") return page_reply(request);
   if (path == "/cluster") return on_cluster(ticket, request);
-  if (path == "/version") return version_reply(request);
   if (path == "/metrics") return on_metrics(request);
   if (path == "/peer") return on_peer(request);
-  const etcd::Method* const method = etcd::find_json_method(path);
-  if (method == nullptr) return on_route(ticket, std::move(request));
-  if (request.method != "POST" && !request.websocket_key)
-    return api::method_not_allowed(request.method, "POST");
-  return etcd_.on_json(*method, request, *server_, ticket);
+  return serve(*server_, ticket, std::move(request));
 }
 
-std::optional<HttpReply> Router::on_route(HttpTicket ticket, HttpRequest request) {
-  service::CallOptions options{auth::parse_credentials(request.credentials)};
-  auto begun = api::begin(std::move(request), clients_);
-  if (auto* reply = std::get_if<HttpReply>(&begun)) return std::move(*reply);
-  if (const auto* check = std::get_if<api::CheckHealth>(&begun)) {
-    if (!check->needs_read()) return check->reply(runtime_, std::nullopt);
-    service_.open(service::CheckHealth(), std::move(options),
-                  std::make_unique<HealthResponder>(runtime_, *server_, ticket, *check));
-    return std::nullopt;
-  }
-  auto& call = std::get<api::Call>(begun);
-  if (const auto* change = std::get_if<api::ChangeMembers>(&call)) {
-    const Status fits = runtime_.addresses().check_scheme(change->new_address());
-    if (!fits.ok()) return error_reply(400, fits.error().message);
-  }
-  if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
-  if (auto* put = std::get_if<api::PutKey>(&call); put && put->once)
-    put->last_index = runtime_.view().last;
-  auto responder = std::make_unique<RouteResponder>(runtime_, *server_, ticket, std::move(call));
-  service::AskNode asked = responder->request();
-  service_.open(std::move(asked), std::move(options), std::move(responder));
-  return std::nullopt;
+const node::NodeView& Router::view() const {
+  return runtime_.view();
+}
+
+HttpReply Router::health(const api::CheckHealth& check,
+                         const std::optional<service::RpcError>& read_error) const {
+  return check.reply(runtime_, read_error);
+}
+
+std::unique_ptr<LongReply> Router::count(std::unique_ptr<LongReply> reply,
+                                         const std::shared_ptr<kv::Outcome>& outcome) {
+  return std::make_unique<etcd::CountedReply>(std::move(reply), outcome, service_,
+                                              runtime_.memory().store());
 }
 
 HttpReply Router::on_status(const HttpRequest& request) {
@@ -278,7 +183,7 @@ std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest
 
 HttpReply Router::on_metrics(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
-  return api::metrics_reply(runtime_, etcd_.totals(), server_->connections(),
+  return api::metrics_reply(runtime_, totals(), server_->connections(),
                             api::report_memory(runtime_.memory(), service_, server_->budgets()));
 }
 

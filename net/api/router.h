@@ -3,19 +3,18 @@
 // it, on the loop's thread.
 #pragma once
 
-#include "net/api/etcd/calls.h"
+#include "net/api/client_api.h"
 #include "net/api/own_names.h"
 #include "net/api/peer_access.h"
 #include "net/api/relay.h"
 #include "net/api/router_options.h"
-#include "net/api/routes.h"
 #include "net/api/survey.h"
 #include "net/auth/cryptography.h"
 #include "net/auth/hasher.h"
 
 namespace vesper::net {
 
-class Router : public HttpHandler, private service::WallClock {
+class Router : public ClientApi, private service::WallClock {
  public:
   // The runtime must outlive the router.
   explicit Router(Runtime& runtime, RouterOptions options = {});
@@ -26,22 +25,27 @@ class Router : public HttpHandler, private service::WallClock {
 
   bool is_from_peer(std::string_view path) const override;
   std::size_t body_bytes_max(std::string_view target) const override;
-  std::optional<HttpReply> reply_without_body(std::string_view method, std::string_view target,
-                                              std::size_t bytes) override;
   std::optional<HttpReply> refusal_at(const HttpHead& head, Arrival arrival) override;
   std::string user_of(const Credentials& credentials) override;
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
-  bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
-  std::shared_ptr<ServerStream> open_stream(const GrpcCall& call) override {
-    return etcd_.open_stream(call);
-  }
-  void on_call(const std::shared_ptr<GrpcCall>& call) override { etcd_.on_grpc(call); }
-  void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }
-  void on_grpc_received(std::size_t bytes) override { etcd_.on_grpc_received(bytes); }
-  void on_grpc_sent(std::size_t bytes) override { etcd_.on_grpc_sent(bytes); }
 
  private:
-  std::optional<HttpReply> on_route(HttpTicket ticket, HttpRequest request);
+  service::CallId open(service::Request&& request, service::CallOptions&& options,
+                       std::unique_ptr<service::Responder> responder) override {
+    return service_.open(std::move(request), std::move(options), std::move(responder));
+  }
+  void on_message(service::CallId id, const service::Message& message) override {
+    service_.on_message(id, message);
+  }
+  void on_half_close(service::CallId id) override { service_.on_half_close(id); }
+  void on_written(service::CallId id) override { service_.on_written(id); }
+  void cancel(service::CallId id) override { service_.cancel(id); }
+  const node::NodeView& view() const override;
+  HttpReply health(const api::CheckHealth& check,
+                   const std::optional<service::RpcError>& read_error) const override;
+  std::unique_ptr<LongReply> count(std::unique_ptr<LongReply> reply,
+                                   const std::shared_ptr<kv::Outcome>& outcome) override;
+
   HttpReply on_status(const HttpRequest& request);
   std::optional<HttpReply> on_cluster(HttpTicket ticket, const HttpRequest& request);
   HttpReply on_metrics(const HttpRequest& request);
@@ -54,16 +58,13 @@ class Router : public HttpHandler, private service::WallClock {
   PeerClient peer_client_;
   api::PeerAccess peer_access_{runtime_, peer_client_};
   const std::optional<std::size_t> body_bytes_max_;
-  const api::ClientNumbers clients_;
   HttpServer* server_ = nullptr;
   std::chrono::steady_clock::time_point started_;
-  api::EscapedTexts texts_;
   api::Survey survey_{runtime_, peer_client_};
   auth::OpenSslCryptography crypto_;
   auth::Hasher hasher_;
   api::Relay relay_;
   service::Service service_;
-  etcd::Calls etcd_;
 };
 
 }  // namespace vesper::net

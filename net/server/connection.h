@@ -34,6 +34,8 @@ class Connection : private Reactor::Source {
   HttpStreams* http2() { return grpc() ? grpc()->http() : nullptr; }
   const HttpClients::Client& client() const { return *transport_.client(); }
   bool is_closed() const { return std::holds_alternative<Closed>(protocol_); }
+  // A request may still wait for its reply without one.
+  bool has_socket() { return transport_.channel().is_open(); }
   // Whether another node has proved itself on it.
   bool is_trusted() const;
   // Whether it has an ordinary seat, and the server has waited so long for its client.

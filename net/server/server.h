@@ -41,6 +41,7 @@ class HttpServer : private Reactor::User {
 
   // --- The loop's thread ---
   std::size_t connections() const { return connections_.size() - context_.closed.size(); }
+  bool has_socket(ConnectionId id) { return find(id) != nullptr && find(id)->has_socket(); }
   const HttpBudgets& budgets() const { return context_.budgets; }
   HttpClients& clients() { return context_.clients; }
   // Serves a connection. Requires: the budget for such seats admits the client.

@@ -1,6 +1,5 @@
 #include "net/api/etcd/calls.h"
 
-#include "net/api/etcd/counted_reply.h"
 #include "net/api/etcd/errors.h"
 #include "net/api/etcd/saved_snapshot.h"
 #include "net/auth/authorization.h"
@@ -37,13 +36,12 @@ bool is_about_keys(const Method& method) {
 
 std::unique_ptr<LongReply> Calls::encode(const service::Reply& reply, Encoding encoding,
                                          bool is_in_stream) {
-  const node::NodeView& view = replica_.view();
+  const node::NodeView& view = backend_.view();
   const Responder responder{view.cluster.value(), member_id(view.id), view.term.value()};
   auto rest = etcd::encode(reply, {encoding, is_in_stream, responder}, text_, event_texts_);
   if (!rest || std::holds_alternative<service::WatchEvents>(reply.body)) return rest;
   const auto* const executed = std::get_if<service::Executed>(&reply.body);
-  return std::make_unique<CountedReply>(std::move(rest), executed ? executed->outcome : nullptr,
-                                        service_, replica_.memory().store());
+  return backend_.count(std::move(rest), executed ? executed->outcome : nullptr);
 }
 
 class Calls::GrpcResponder final : public service::Responder {
@@ -94,14 +92,14 @@ class Calls::Stream final : public ServerStream {
  public:
   Stream(Calls& calls, const Method& method, Encoding encoding, service::CallOptions options)
       : calls_(calls), method_(method), encoding_(encoding), options_(std::move(options)) {}
-  ~Stream() override { calls_.service_.cancel(id_); }
+  ~Stream() override { calls_.backend_.cancel(id_); }
 
   void on_request(std::string_view message) override {
     encoding_ == Encoding::kJson ? take_json(message) : take(message);
   }
   void on_requests_end() override {
     if (!has_request_ && method_.shape != Shape::kBidiStream) finish(not_one_message());
-    calls_.service_.on_half_close(id_);
+    calls_.backend_.on_half_close(id_);
   }
 
   bool keeps_deadline() const override { return id_ != service::CallId(); }
@@ -134,8 +132,8 @@ class Calls::Stream final : public ServerStream {
   void on_begin() override {
     if (method_.shape == Shape::kBidiStream) pass_on(method_.open({}), 0);
   }
-  void on_written() override { calls_.service_.on_written(id_); }
-  void on_finish() override { calls_.service_.cancel(id_); }
+  void on_written() override { calls_.backend_.on_written(id_); }
+  void on_finish() override { calls_.backend_.cancel(id_); }
 
   void take(std::string_view protobuf) {
     const bool is_first = !std::exchange(has_request_, true);
@@ -163,11 +161,11 @@ class Calls::Stream final : public ServerStream {
     if (const auto* error = std::get_if<RpcError>(&parsed)) {
       finish(*error);
     } else if (const auto* message = std::get_if<service::Message>(&parsed)) {
-      calls_.service_.on_message(id_, *message);
+      calls_.backend_.on_message(id_, *message);
     } else if (auto* request = std::get_if<service::Request>(&parsed)) {
       auto counted = count_request(bytes);
       if (!counted) return finish(too_many_requests());
-      id_ = calls_.service_.open(std::move(*request), std::move(options_),
+      id_ = calls_.backend_.open(std::move(*request), std::move(options_),
                                  std::make_unique<Output>(*this, std::move(counted)));
     }
   }
@@ -209,9 +207,9 @@ void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
   Parsed parsed = read_request(*find_grpc_method(call->method()), call->request(), limits_);
   if (const auto* error = std::get_if<RpcError>(&parsed)) return call->fail(*error);
   const service::CallId id =
-      service_.open(std::get<service::Request>(std::move(parsed)), options_of(*call),
+      backend_.open(std::get<service::Request>(std::move(parsed)), options_of(*call),
                     std::make_unique<GrpcResponder>(*this, call));
-  call->on_cancel = [this, id] { service_.cancel(id); };
+  call->on_cancel = [this, id] { backend_.cancel(id); };
 }
 
 void Calls::on_grpc_end(const GrpcCall& call) {
@@ -241,7 +239,7 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
   if (!protobuf.ok()) return json_error({Code::kInvalidArgument, protobuf.error().message});
   Parsed parsed = read_request(method, protobuf.value(), limits_);
   if (const auto* error = std::get_if<RpcError>(&parsed)) return json_error(*error);
-  service_.open(std::get<service::Request>(std::move(parsed)), std::move(options),
+  backend_.open(std::get<service::Request>(std::move(parsed)), std::move(options),
                 std::make_unique<JsonResponder>(*this, method, server, ticket));
   return std::nullopt;
 }

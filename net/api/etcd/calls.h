@@ -1,10 +1,10 @@
 // Connects calls of etcd's API, over gRPC and JSON, to the service (core/service/service.h). It
-// decodes, encodes and counts them, and decides nothing. Router owns it.
+// decodes, encodes and counts them, and decides nothing. ClientApi owns it.
 #pragma once
 
 #include <map>
 
-#include "core/service/service.h"
+#include "net/api/backend.h"
 #include "net/api/etcd/replies.h"
 #include "net/api/etcd/requests.h"
 #include "net/server/server.h"
@@ -20,9 +20,8 @@ constexpr std::size_t json_bytes(RequestLimits most) {
 
 class Calls {
  public:
-  Calls(service::Service& service, const service::Replica& replica, Vitals& vitals,
-        RequestLimits most = {})
-      : service_(service), replica_(replica), vitals_(vitals), limits_(most) {
+  Calls(Backend& backend, Vitals& vitals, RequestLimits most = {})
+      : backend_(backend), vitals_(vitals), limits_(most) {
     for (const Method* const each : all_methods()) totals_.try_emplace(each);
   }
 
@@ -54,8 +53,7 @@ class Calls {
   std::unique_ptr<LongReply> encode(const service::Reply& reply, Encoding encoding,
                                     bool is_in_stream = false);
 
-  service::Service& service_;
-  const service::Replica& replica_;
+  Backend& backend_;
   Vitals& vitals_;
   const RequestLimits limits_;
   Totals totals_;

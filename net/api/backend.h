@@ -1,0 +1,30 @@
+// The member behind the clients' API. In vesperd, that is the service itself (router.h). In
+// `vesper-sim serve`, it is a simulated connection to one.
+#pragma once
+
+#include "core/service/service.h"
+#include "net/api/health.h"
+
+namespace vesper::net {
+
+class Backend {
+ public:
+  virtual ~Backend() = default;
+
+  // As in service::Service.
+  virtual service::CallId open(service::Request&& request, service::CallOptions&& options,
+                               std::unique_ptr<service::Responder> responder) = 0;
+  virtual void on_message(service::CallId id, const service::Message& message) = 0;
+  virtual void on_half_close(service::CallId id) = 0;
+  virtual void on_written(service::CallId id) = 0;
+  virtual void cancel(service::CallId id) = 0;
+
+  virtual const node::NodeView& view() const = 0;
+  virtual HttpReply health(const api::CheckHealth& check,
+                           const std::optional<service::RpcError>& read_error) const = 0;
+  // Makes the reply count in the member's memory. `outcome`: what it is made of, or null.
+  virtual std::unique_ptr<LongReply> count(std::unique_ptr<LongReply> reply,
+                                           const std::shared_ptr<kv::Outcome>& outcome) = 0;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,136 @@
+#include "net/api/client_api.h"
+
+#include "net/auth/authorization.h"
+
+namespace vesper::net {
+
+namespace {
+
+// A redirect contains the value of a put only if the put's body is not longer than this.
+constexpr std::size_t kEchoedBytes = 64 * 1024;
+// The maximum for a client's request.
+constexpr std::size_t kBodyBytes = 1024 * 1024;
+
+HttpReply version_reply(const HttpRequest& request) {
+  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+  JsonBody json;
+  json.add("etcdserver", etcd::kEtcdVersion).add("etcdcluster", etcd::kEtcdMinorVersion);
+  return {.body = json.finish()};
+}
+
+class RouteResponder final : public service::Responder {
+ public:
+  RouteResponder(const ClientApi::Context& context, HttpServer& server, HttpTicket ticket,
+                 api::Call call)
+      : context_(context), server_(server), ticket_(ticket), call_(std::move(call)) {}
+
+  // It has views into this object.
+  service::AskNode request() const {
+    return {std::visit([](const auto& each) { return each.asked(); }, call_)};
+  }
+
+  void send(const service::Reply& reply) override {
+    if (service::is_any_of<api::GetKey, api::PutKey, api::OpenSession>(call_))
+      context_.vitals.on_request(std::chrono::steady_clock::now() - began_);
+    const auto encode = [&](const auto& each) {
+      return each.reply(std::get<node::Answer>(reply.body), context_.addresses);
+    };
+    server_.answer(ticket_, std::visit(encode, call_));
+  }
+  void end(const service::Ending& ending) override {
+    if (!ending.error) return;
+    const bool is_unknown = ending.effect == Effect::kPossible;
+    server_.answer(ticket_,
+                   is_unknown ? api::unknown_reply() : api::not_admitted_reply(*ending.error));
+  }
+
+ private:
+  const ClientApi::Context& context_;
+  HttpServer& server_;
+  const HttpTicket ticket_;
+  const api::Call call_;
+  const LoopTime began_ = context_.loop.now();
+};
+
+class HealthResponder final : public service::Responder {
+ public:
+  HealthResponder(const Backend& backend, HttpServer& server, HttpTicket ticket,
+                  api::CheckHealth check)
+      : backend_(backend), server_(server), ticket_(ticket), check_(check) {}
+
+  void send(const service::Reply& /*reply*/) override {}
+  void end(const service::Ending& ending) override {
+    server_.answer(ticket_, backend_.health(check_, ending.error));
+  }
+
+ private:
+  const Backend& backend_;
+  HttpServer& server_;
+  const HttpTicket ticket_;
+  const api::CheckHealth check_;
+};
+
+}  // namespace
+
+ClientApi::ClientApi(const Context& context, const Secret& secret)
+    : context_(context), clients_(secret), etcd_(*this, context.vitals, context.limits) {}
+
+std::size_t ClientApi::body_bytes_max(std::string_view target) const {
+  return etcd::find_json_method(path_of(target)) ? etcd::json_bytes(context_.limits) : kBodyBytes;
+}
+
+// A follower redirects a long put without reading it: reading and repeating its value would cost
+// both sides more than the put itself.
+std::optional<HttpReply> ClientApi::reply_without_body(std::string_view method,
+                                                       std::string_view target, std::size_t bytes) {
+  if (bytes <= kEchoedBytes || method != "PUT" || path_of(target) != "/request")
+    return std::nullopt;
+  const node::NodeView& now = view();
+  if (now.role == node::Role::kLeader) return std::nullopt;
+  return api::elsewhere_reply(now.leader ? context_.addresses.client_line_of(now.leader)
+                                         : std::string());
+}
+
+bool ClientApi::is_proxy_check(const HttpRequest& request) {
+  if (request.method != "OPTIONS") return false;
+  const std::string_view path = path_of(request.target);
+  return path == "/" || path == "*" || path == "/version" || path == "/metrics" ||
+         api::CheckHealth::parse(path) || etcd::find_json_method(path) != nullptr;
+}
+
+std::optional<HttpReply> ClientApi::serve(HttpServer& server, HttpTicket ticket,
+                                          HttpRequest&& request) {
+  const std::string_view path = path_of(request.target);
+  if (path == "/version") return version_reply(request);
+  const etcd::Method* const method = etcd::find_json_method(path);
+  if (method == nullptr) return on_route(server, ticket, std::move(request));
+  if (request.method != "POST" && !request.websocket_key)
+    return api::method_not_allowed(request.method, "POST");
+  return etcd_.on_json(*method, request, server, ticket);
+}
+
+std::optional<HttpReply> ClientApi::on_route(HttpServer& server, HttpTicket ticket,
+                                             HttpRequest&& request) {
+  service::CallOptions options{auth::parse_credentials(request.credentials)};
+  auto begun = api::begin(std::move(request), clients_);
+  if (auto* reply = std::get_if<HttpReply>(&begun)) return std::move(*reply);
+  if (const auto* check = std::get_if<api::CheckHealth>(&begun)) {
+    if (!check->needs_read()) return health(*check, std::nullopt);
+    open(service::CheckHealth(), std::move(options),
+         std::make_unique<HealthResponder>(static_cast<Backend&>(*this), server, ticket, *check));
+    return std::nullopt;
+  }
+  auto& call = std::get<api::Call>(begun);
+  if (const auto* change = std::get_if<api::ChangeMembers>(&call)) {
+    const Status fits = context_.addresses.check_scheme(change->new_address());
+    if (!fits.ok()) return error_reply(400, fits.error().message);
+  }
+  if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
+  if (auto* put = std::get_if<api::PutKey>(&call); put && put->once) put->last_index = view().last;
+  auto responder = std::make_unique<RouteResponder>(context_, server, ticket, std::move(call));
+  service::AskNode asked = responder->request();
+  open(std::move(asked), std::move(options), std::move(responder));
+  return std::nullopt;
+}
+
+}  // namespace vesper::net

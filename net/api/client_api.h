@@ -1,0 +1,49 @@
+// The part of a member's API that needs only a Backend: etcd's calls over gRPC and JSON, the routes
+// of routes.h, and /version. A derived class is that backend, and adds its own paths and guards.
+#pragma once
+
+#include "net/api/etcd/calls.h"
+#include "net/api/routes.h"
+
+namespace vesper::net {
+
+class ClientApi : public HttpHandler, protected Backend {
+ public:
+  // The references must outlive this.
+  struct Context {
+    const Reactor& loop;
+    const AddressBook& addresses;
+    Vitals& vitals;
+    RequestLimits limits;
+  };
+  ClientApi(const Context& context, const Secret& secret);
+
+  std::size_t body_bytes_max(std::string_view target) const override;
+  std::optional<HttpReply> reply_without_body(std::string_view method, std::string_view target,
+                                              std::size_t bytes) override;
+  bool has_method(std::string_view path) const override { return etcd::Calls::has_method(path); }
+  std::shared_ptr<ServerStream> open_stream(const GrpcCall& call) override {
+    return etcd_.open_stream(call);
+  }
+  void on_call(const std::shared_ptr<GrpcCall>& call) override { etcd_.on_grpc(call); }
+  void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }
+  void on_grpc_received(std::size_t bytes) override { etcd_.on_grpc_received(bytes); }
+  void on_grpc_sent(std::size_t bytes) override { etcd_.on_grpc_sent(bytes); }
+
+ protected:
+  // As HttpHandler::handle.
+  std::optional<HttpReply> serve(HttpServer& server, HttpTicket ticket, HttpRequest&& request);
+  // Proxies check a backend with OPTIONS. The reply allows no page of another site anything.
+  static bool is_proxy_check(const HttpRequest& request);
+  const etcd::Calls::Totals& totals() const { return etcd_.totals(); }
+
+ private:
+  std::optional<HttpReply> on_route(HttpServer& server, HttpTicket ticket, HttpRequest&& request);
+
+  const Context context_;
+  const api::ClientNumbers clients_;
+  api::EscapedTexts texts_;
+  etcd::Calls etcd_;
+};
+
+}  // namespace vesper::net
