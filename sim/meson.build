@@ -28,6 +28,7 @@ sim_sources = files(
   'search/explore/state.cc',
   'service/call_fault.cc', 'service/connection_faults.cc', 'service/injector.cc', 'service/target.cc',
   'service/call.cc', 'service/connection.cc', 'service/server.cc',
+  'serve/recording.cc', 'serve/remote_clients.cc',
   'world/answers.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc', 'world/links.cc',
   'world/named.cc', 'world/old_frames.cc', 'world/starter.cc', 'world/tamper.cc', 'world/world.cc',
   'world/world_disasters.cc', 'world/world_faults.cc', 'world/world_frames.cc', 'world/world_nodes.cc',

@@ -1,51 +1,19 @@
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
 
 #include "apps/shell_word.h"
 #include "apps/source_id.h"
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/mapped_file.h"
 #include "apps/vesper-sim/picture.h"
+#include "apps/vesper-sim/serve/live_replay.h"
 #include "core/base/version.h"
 #include "sim/replay/replay.h"
 
 namespace vesper::app {
 
 namespace {
-
-// Recordings may be larger than memory.
-class MappedFile {
- public:
-  static Result<MappedFile> open(const std::string& path) {
-    const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (file < 0) return error(path);
-    struct stat info {};
-    MappedFile mapped;
-    if (::fstat(file, &info) == 0 && info.st_size > 0) {
-      mapped.size_ = static_cast<std::size_t>(info.st_size);
-      mapped.data_ = ::mmap(nullptr, mapped.size_, PROT_READ, MAP_PRIVATE, file, 0);
-    }
-    const Error failed = error(path);
-    ::close(file);
-    if (mapped.data_ == MAP_FAILED) return failed;
-    return mapped;
-  }
-  // Never unmapped: the process ends after the command.
-  ByteView bytes() const { return {static_cast<const std::byte*>(data_), size_}; }
-
- private:
-  static Error error(const std::string& path) {
-    return {ErrorCode::kIo, path + ": " + std::strerror(errno)};
-  }
-  void* data_ = nullptr;
-  std::size_t size_ = 0;
-};
 
 class PrintedTrace final : public sim::TraceSink {
  public:
@@ -92,6 +60,35 @@ int bad_input(const ReplayCommand& command, const Error& error) {
   return kExitBadInput;
 }
 
+int replay_served(const ReplayCommand& command, ByteView file) {
+  if (command.until || command.until_turn || command.unfinished) {
+    return bad_input(command,
+                     {ErrorCode::kInvalid,
+                      "--until, --until-turn and --unfinished are only for recordings of vesperd"});
+  }
+  const auto reader = sim::recording::Reader::open(file);
+  if (!reader.ok()) return bad_input(command, reader.error());
+  PrintedTrace sink;
+  sim::Trace trace(sink);
+  const auto replayed =
+      replay_live(reader.value(), command.trace ? sim::Observers(&trace) : sim::Observers());
+  if (!replayed.ok()) {
+    if (replayed.error().code != ErrorCode::kDiverged) return bad_input(command, replayed.error());
+    fmt::print("{}\nFAIL record={}\n", replayed.error().message, command.recording);
+    return kExitViolation;
+  }
+  if (!command.picture_file.empty()) {
+    const Status drawn = draw_recording(command.recording, command.picture_file);
+    if (!drawn.ok()) return bad_input(command, drawn.error());
+    fmt::print("picture: {}\n", command.picture_file);
+  }
+  const sim::RunResult& run = replayed.value();
+  if (!run.passed) fmt::print("as recorded, the run fails: {}: {}\n", run.violation, run.detail);
+  fmt::print("PASS record={} seed={} events={} hash={:016x}\n", command.recording, run.seed,
+             run.counts.events, run.hash);
+  return kExitPassed;
+}
+
 }  // namespace
 
 int replay_command(const ReplayCommand& command) {
@@ -100,6 +97,8 @@ int replay_command(const ReplayCommand& command) {
     fmt::print(stderr, "{}\n", file.error().message);
     return kExitBadInput;
   }
+  if (sim::recording::has_magic(file.value().bytes()))
+    return replay_served(command, file.value().bytes());
   PrintedTrace trace;
   const sim::ReplayOptions options{.program = kVesperVersion,
                                    .until_event = command.until,

@@ -45,16 +45,7 @@ std::string Relay::address_of(const raft::Member& member) const {
 }
 
 std::optional<std::string> Relay::normalize(std::string_view address) const {
-  const AddressBook& book = runtime_.addresses();
-  auto urls = parse_urls(address);
-  if (!urls.ok()) return std::nullopt;
-  // Scripts for etcd often have TLS only for clients.
-  if (runtime_.own().tls) {
-    for (std::string& url : urls.value()) url = book.spelt(url);
-  }
-  std::sort(urls.value().begin(), urls.value().end());
-  const std::string line = raft::joined(urls.value());
-  return book.check_scheme(line).ok() ? std::optional(line) : std::nullopt;
+  return runtime_.addresses().normalize(address);
 }
 
 RequestId Relay::relay(NodeId leader, const node::Request& change,

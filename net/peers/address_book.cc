@@ -50,6 +50,18 @@ Status AddressBook::check_scheme(std::string_view line) const {
                std::string("the addresses of this cluster begin with ") + spelt("://")};
 }
 
+std::optional<std::string> AddressBook::normalize(std::string_view address) const {
+  auto urls = parse_urls(address);
+  if (!urls.ok()) return std::nullopt;
+  // Scripts for etcd often have TLS only for clients.
+  if (is_tls_) {
+    for (std::string& url : urls.value()) url = spelt(url);
+  }
+  std::sort(urls.value().begin(), urls.value().end());
+  const std::string line = raft::joined(urls.value());
+  return check_scheme(line).ok() ? std::optional(line) : std::nullopt;
+}
+
 std::string AddressBook::spelt(std::string_view line) const {
   const std::size_t rest = line.find("://");
   if (rest == std::string_view::npos) return std::string(line);

@@ -36,6 +36,8 @@ class AddressBook {
 
   // Whether a new member can have this address. Errors: kInvalid.
   Status check_scheme(std::string_view line) const;
+  // As in service::Peers.
+  std::optional<std::string> normalize(std::string_view address) const;
   // With the scheme of this cluster. The log may have an address from before it got TLS.
   std::string spelt(std::string_view line) const;
   // Of a member of any configuration.

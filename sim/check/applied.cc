@@ -100,7 +100,7 @@ void AppliedChecker::on_applied(const node::NodeView& view, const raft::Entry& e
 
 void AppliedChecker::on_first_applied(const node::NodeView& view, const raft::Entry& entry,
                                       kv::Verdict verdict) {
-  if (kv::is_check_point(entry.payload())) return;
+  if (!are_puts_unique_ || kv::is_check_point(entry.payload())) return;
   if (kv::is_call(entry.payload())) return;  // see calls.h
   if (kv::raises_to(entry.payload()) || kv::decode_lease_checkpoint(entry.payload())) return;
   const auto owner = kv::registers(entry.payload());
@@ -148,7 +148,7 @@ void AppliedChecker::on_first_put(const node::NodeView& view, const raft::Entry&
 void AppliedChecker::on_invoke(const Operation& operation) {
   VESPER_CHECK(operation.id.value() == first_open_ + operations_.size());
   Open& open = operations_.emplace_back();
-  if (operation.kind != OperationKind::kPut) return;
+  if (operation.kind != OperationKind::kPut || !are_puts_unique_) return;
   open.name = name_of(as_bytes(operation.key), as_bytes(operation.value));
   puts_.add(open.name).once = operation.once;
 }

@@ -43,6 +43,9 @@ class AppliedChecker {
   Altered& altered() { return altered_; }
   const Altered& altered() const { return altered_; }
 
+  // Clients may write a value twice, so puts cannot be told apart, and their rules are off.
+  void allow_equal_puts() { are_puts_unique_ = false; }
+
   // A node has started with the state of its snapshot. In its first life, `log` contains the preset
   // entries.
   void on_recovered(const node::NodeView& view, std::uint64_t life, const raft::Log* log);
@@ -108,6 +111,7 @@ class AppliedChecker {
   // The last settled entry that a node applied again, because it had lost its data. It may have
   // made snapshots up to there that no other node had.
   Index applied_again_;
+  bool are_puts_unique_ = true;
   NameTable<Put> puts_;
   std::uint64_t first_open_ = 1;
   std::deque<Open> operations_;  // by id, from first_open_ on

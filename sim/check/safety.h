@@ -26,6 +26,7 @@ class SafetyChecker final : public Checker {
                          std::size_t sessions_max = limits::kSessions);
 
   const AppliedChecker& applied() const { return applied_; }
+  void allow_equal_puts() { applied_.allow_equal_puts(); }
   // The number of entries and puts in memory.
   std::uint64_t kept() const { return logs_.kept() + applied_.kept(); }
 

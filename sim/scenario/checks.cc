@@ -100,8 +100,9 @@ bool is_nearly_full(const World& world, const StoreModel& model) {
 
 }  // namespace
 
-Checks::Checks(const Scenario& scenario)
+Checks::Checks(const Scenario& scenario, bool is_live)
     : scenario_(scenario),
+      is_live_(is_live),
       safety_(scenario.cluster.nodes.value(), scenario.cluster.spares.value(),
               scenario.cluster.sessions_max.value()),
       calls_(safety_.applied().altered(), scenario.cluster.store.bytes_max.value(),
@@ -115,6 +116,7 @@ Checks::Checks(const Scenario& scenario)
       revisions_(scenario.cluster.machines(),
                  {.sessions = scenario.cluster.sessions_max.value(),
                   .numbers = scenario.cluster.session_numbers_max.value()}) {
+  if (is_live) safety_.allow_equal_puts();
   if (may_be_swamped(scenario)) return;
   const bool is_steady = !has_step<actions::Clients>(scenario);
   for (const ClientsSpec& clients : scenario.clients) {
@@ -127,6 +129,7 @@ Checks::Checks(const Scenario& scenario)
 }
 
 Observers Checks::observers() {
+  if (is_live_) return {&safety_};
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_, &progress_, &budget_, this};
   all.add_all(nodes_->observers());
   all.add(revisions_);

@@ -28,8 +28,8 @@ namespace vesper::sim {
 
 class Checks final : public WorldObserver {
  public:
-  // Requires: the scenario is drawn and outlives this.
-  explicit Checks(const Scenario& scenario);
+  // Requires: the scenario is drawn and outlives this. `is_live`: as in RunOptions.
+  explicit Checks(const Scenario& scenario, bool is_live = false);
 
   Observers observers();
   // Those of them that know only one history.
@@ -41,6 +41,7 @@ class Checks final : public WorldObserver {
   void on_clients_end() { is_asked_to_put_ = is_asked_to_get_ = false; }
   // The first invariant broken so far; nullptr if none is.
   const Violation* violation() const {
+    if (is_live_) return safety_.violation() ? &*safety_.violation() : nullptr;
     const std::array<const Checker*, 12> checkers = {
         &safety_, &reads_,      &promotions_, &room_,     &progress_, &budget_,
         &calls_,  nodes_.get(), &revisions_,  &lineages_, &quorums_,  &load_};
@@ -79,6 +80,7 @@ class Checks final : public WorldObserver {
   std::optional<Violation> unnoticed_alteration(const World& world) const;
 
   const Scenario& scenario_;
+  const bool is_live_;
   const WorldConfig config_ = world_config_of(scenario_);
   const Capacity capacity_{config_};
   LoadChecker load_{config_};

@@ -20,6 +20,10 @@ class Driver {
   virtual std::optional<Violation> after_event() = 0;
   // The run then goes to its final checks, whatever its duration is.
   virtual bool is_done() const = 0;
+  // Called before each event or step, which is due at `next`. True: instead, it has advanced the
+  // time at most so far, and has passed in something from outside.
+  virtual bool take_input(Instant /*next*/) { return false; }
+  virtual void on_step(std::size_t /*step*/) {}
 };
 
 using MakeDriver = std::function<std::unique_ptr<Driver>(Cluster&, const StoreModel&)>;

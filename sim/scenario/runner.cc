@@ -11,12 +11,14 @@
 #include "sim/scenario/checks.h"
 #include "sim/scenario/effects.h"
 #include "sim/scenario/expectations.h"
+#include "sim/scenario/named_keys.h"
 #include "sim/scenario/progress_probe.h"
 #include "sim/scenario/quorum_probe.h"
 #include "sim/scenario/script.h"
 #include "sim/scenario/service_run.h"
 #include "sim/scenario/single_requests.h"
 #include "sim/scenario/text.h"
+#include "sim/service/cluster.h"
 
 namespace vesper::sim {
 
@@ -30,12 +32,13 @@ class Run final : private StepWatcher {
  public:
   Run(Scenario scenario, const RunOptions& options)
       : scenario_(std::move(scenario)),
-        checks_(scenario_),
+        is_live_(options.is_live),
+        checks_(scenario_, is_live_),
         marker_(scenario_.cluster.machines()),
         faults_(scenario_.cluster.machines()),
         effects_(scenario_),
         recovery_(scenario_.cluster.election_timeout_max.value()),
-        world_(world_config_of(scenario_), all_observers(options)),
+        world_(world_config(), all_observers(options)),
         service_(scenario_, world_, checks_.calls()),
         crowd_(world_, service_.cluster()),
         script_(scenario_, world_, crowd_, named_, &checks_.calls().model(), this),
@@ -49,6 +52,10 @@ class Run final : private StepWatcher {
       for (const ConditionValue& value : condition->stored_values()) {
         if (value.stored == Stored::kValue) numeric_keys_.insert(value.name);
       }
+    }
+    if (is_live_) {
+      script_.read_keys_in(named_keys_);
+      service_.cluster()->has_rules = false;
     }
     if (options.make_driver)
       driver_ = options.make_driver(*service_.cluster(), checks_.calls().model());
@@ -105,6 +112,7 @@ class Run final : private StepWatcher {
 
   void after_step(const Stage& stage) override {
     effects_.after(stage);
+    if (driver_) driver_->on_step(stage.step);
     if (undefined_trigger_.empty()) return;
     remark(Remark::kUndefined, stage.step, world_.now(),
            "was triggered only by undefined values: " + undefined_trigger_);
@@ -150,9 +158,23 @@ class Run final : private StepWatcher {
     }
   }
 
+  WorldConfig world_config() const {
+    WorldConfig config = world_config_of(scenario_);
+    Duration& timeout = config.node.store.call_timeout;
+    if (is_live_) timeout = std::max(timeout, node::StoreOptions().call_timeout);
+    return config;
+  }
+
   Observers all_observers(const RunOptions& options) {
     checks_.calls().set_audience(options.observers);
     Observers observers = checks_.observers();
+    if (is_live_) {
+      observers.add(named_keys_);
+      // Only the model knows leases by name, and what a picture shows of the store.
+      if (has_step<actions::ByClient>(scenario_) ||
+          options.observers.is_heard<&WorldObserver::on_store_change>())
+        observers.add(checks_.calls());
+    }
     observers.add(marker_);
     observers.add(faults_);
     observers.add(effects_);
@@ -228,7 +250,9 @@ class Run final : private StepWatcher {
     const Instant step = script_.next_at();
     const Instant event = world_.next_at();
     if (step > end && event > end) return false;
-    if (step <= event) {
+    if (driver_ && driver_->take_input(std::min(step, event))) {
+      paced_events_ = world_.counts().events;  // an input explains further events
+    } else if (step <= event) {
       world_.advance_to(step);
     } else {
       world_.step();
@@ -258,13 +282,13 @@ class Run final : private StepWatcher {
   // Fails the run if an invariant is broken. Returns whether the run has failed.
   bool is_broken() {
     check_pace();
-    checks_.observe(world_, script_.is_disturbing() || awaits_founder());
+    if (!is_live_) checks_.observe(world_, script_.is_disturbing() || awaits_founder());
     if (const Violation* violation = checks_.violation()) fail(*violation);
     if (service_.violation()) fail(*service_.violation());
     check_answers();
     check_numeric_keys();
     // Only at the moment when the majority is lost, not as long as it is missing.
-    if (std::exchange(had_majority_, checks_.has_majority()) && !had_majority_ &&
+    if (!is_live_ && std::exchange(had_majority_, checks_.has_majority()) && !had_majority_ &&
         !world_.had_disaster()) {
       const Blame blame = find_blame(world_, faults_);
       if (!blame.is_proved) {
@@ -285,10 +309,11 @@ class Run final : private StepWatcher {
 
   void judge_end() {
     if (is_broken()) return;  // by a step at the very end
-    judge_steps();
+    if (!is_live_) judge_steps();
     if (failed()) return;
     if (auto failed = expectations_.check_end(world_.now())) return fail(std::move(*failed));
     for (Remark& each : expectations_.remarks()) result_.remarks.push_back(std::move(each));
+    if (is_live_) return judge_values();
     script_.stop_crashing();
     service_.stop_clients();
     crowd_.stop_store_clients();
@@ -328,6 +353,10 @@ class Run final : private StepWatcher {
                   scenario_.at_end.line);
     }
     for (const auto& [key, value] : scenario_.at_end.values) {
+      if (is_live_) {
+        judge_newest_value(key, value);
+        continue;
+      }
       for (const raft::Member& member : world_.members().members()) {
         const NodeId node = member.id;
         if (!world_.is_up(node) || world_.has_stopped(node)) continue;
@@ -341,6 +370,17 @@ class Run final : private StepWatcher {
             failure_of_put(key, value), scenario_.at_end.line);
       }
     }
+  }
+
+  // A live run may end while a member is behind.
+  void judge_newest_value(const std::string& key, const std::string& value) {
+    const std::vector<kv::KeyValue> held = named_keys_.find(key);
+    if (!held.empty() && (held[0].value == value || fmt::format("\"{}\"", held[0].value) == value))
+      return;
+    fail("final",
+         fmt::format("the cluster holds {} for \"{}\", not {}",
+                     held.empty() ? "nothing" : held[0].value, key, value),
+         {}, scenario_.at_end.line);
   }
 
   // Empty: no such put has failed.
@@ -367,7 +407,9 @@ class Run final : private StepWatcher {
   }
 
   const Scenario scenario_;
+  const bool is_live_;
   Checks checks_;
+  NamedKeys named_keys_{scenario_};
   Marker marker_;
   FaultLedger faults_;
   SingleRequests requests_;

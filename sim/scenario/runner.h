@@ -29,6 +29,9 @@ struct RunOptions {
   bool strict = false;
   // The observers of a rehearsal (see run_scenario), such as a watchdog.
   Observers of_rehearsal;
+  // The driver brings the calls of any program, and ends the run at any time. So only Raft's
+  // invariants and the scenario's expectations are checked, and steps need not run.
+  bool is_live = false;
 };
 
 struct RunResult {

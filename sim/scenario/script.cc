@@ -7,6 +7,7 @@
 
 #include "sim/check/store_model.h"
 #include "sim/faults/scripted.h"
+#include "sim/scenario/named_keys.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim {
@@ -368,7 +369,8 @@ std::optional<std::uint64_t> Script::stored(Stored what, const std::string& name
     const std::optional<kv::LeaseId> lease = stage_.clients->lease(name);
     return lease && model_->has_lease(*lease) ? std::optional<std::uint64_t>(1) : std::nullopt;
   }
-  const std::vector<kv::KeyValue> found = model_->find({name, {}}, model_->now().revision);
+  const std::vector<kv::KeyValue> found =
+      keys_ ? keys_->find(name) : model_->find({name, {}}, model_->now().revision);
   if (found.empty()) return std::nullopt;
   const kv::KeyValue& key = found.front();
   if (what == Stored::kValue) return whole_number_in(key.value);

@@ -17,6 +17,7 @@
 
 namespace vesper::sim {
 
+class NamedKeys;
 class StoreModel;
 
 class StepWatcher {
@@ -37,6 +38,8 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedClients* clients = nullptr,
          const StoreModel* model = nullptr, StepWatcher* watcher = nullptr);
 
+  // Instead of the model. They must outlive the script.
+  void read_keys_in(const NamedKeys& keys) { keys_ = &keys; }
   // Arms the first steps. Call it once, after the world's start.
   void start();
   // When the next timed step or the end of a fault is due; Instant::never() if there is none.
@@ -128,6 +131,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   const Scenario& scenario_;
   World& world_;
   const StoreModel* const model_;
+  const NamedKeys* keys_ = nullptr;
   StepWatcher* const watcher_;
   Stage stage_;
   std::vector<std::optional<Instant>> ran_;  // by step

@@ -31,9 +31,10 @@ struct Cluster {
   std::map<std::uint64_t, std::string> client_names;  // by the client's id, for pictures
   ServiceObserver nobody;
   Injector faults{*this};
+  bool has_rules = true;  // they know only what simulated clients do
 
   // The rules know only one history.
-  ServiceObserver& observer() { return world.had_disaster() ? nobody : rules; }
+  ServiceObserver& observer() { return !has_rules || world.had_disaster() ? nobody : rules; }
   Server& server(NodeId member) const { return *servers[member.value()]; }
   std::string client_name(std::uint64_t id) const {
     return own_or(client_names, id, "client " + std::to_string(id));

@@ -52,7 +52,9 @@ void Server::on_start() {
                          .short_event_bytes = spec.short_event_bytes.value(),
                          .bcrypt_cost = spec.bcrypt ? 4 : 0,
                          .remembered_max = size(spec.tokens_max)};
-  if (spec.converts_snapshots) {
+  if (facade_ != nullptr) {
+    config.choose_converter = facade_->choose_converter;
+  } else if (spec.converts_snapshots) {
     config.choose_converter = [this](const service::SnapshotToSave&) {
       return std::make_unique<SimConverter>(world_.config().node.sessions);
     };
@@ -187,7 +189,13 @@ const kv::Store* Server::store() const {
   return machine == nullptr ? nullptr : &machine->store();
 }
 
+std::string Server::address_of(const raft::Member& member) const {
+  const bool needs_url = facade_ != nullptr && member.address.find("://") == std::string::npos;
+  return needs_url ? facade_->urls.at(member.id.value()) : sim::address_of(member);
+}
+
 std::optional<std::string> Server::normalize(std::string_view address) const {
+  if (facade_ != nullptr) return facade_->normalize(address);
   if (address.empty()) return std::nullopt;
   return std::string(address);
 }

@@ -8,6 +8,13 @@
 
 namespace vesper::sim {
 
+// What real clients must see instead of the simulator's stand-ins.
+struct Facade {
+  std::vector<std::string> urls;                                          // by the member's id
+  std::function<std::optional<std::string>(std::string_view)> normalize;  // as in service::Peers
+  service::ChooseConverter choose_converter;
+};
+
 class Server final : public Frontend,
                      service::Replica,
                      service::Peers,
@@ -16,6 +23,11 @@ class Server final : public Frontend,
  public:
   Server(Cluster& cluster, NodeId id);
 
+  // Call it before the start. The facade must outlive this.
+  void set_facade(const Facade& facade) { facade_ = &facade; }
+  // Nullptr: the process is down.
+  const service::Replica* replica() const { return service_ ? this : nullptr; }
+  bool is_ready() const { return service_ && service_->is_ready(); }
   bool is_listening() const { return service_ && !service_->is_draining(); }
   // Requires: is_listening().
   std::shared_ptr<Connection> accept();
@@ -48,9 +60,7 @@ class Server final : public Frontend,
   ClusterVersion version() const override {
     return world_.node(id_).versions().cluster.value_or(kVersion2);
   }
-  std::string address_of(const raft::Member& member) const override {
-    return sim::address_of(member);
-  }
+  std::string address_of(const raft::Member& member) const override;
   std::optional<std::string> normalize(std::string_view address) const override;
   RequestId relay(NodeId leader, const node::Request& change,
                   const service::Authorization& authorization) override;
@@ -66,6 +76,7 @@ class Server final : public Frontend,
   const NodeId id_;
   RandomStream draws_;
   SimCrypto crypto_;
+  const Facade* facade_ = nullptr;
   std::optional<service::Service> service_;
   std::optional<UnsentLists> lists_;  // only with a memory limit
   node::MemoryPressure pressure_;     // as the service has reported it

@@ -52,7 +52,8 @@ Member::Member(WorldImpl& world, NodeId member_id)
 // --- Calls of a node, forwarded to the world ---
 
 void Member::send(NodeId to, ByteView frame) {
-  if (is_silenced) return;
+  // A real client may add a member that has no machine.
+  if (is_silenced || to.value() >= world_.members.size()) return;
   cpu.count_bytes(frame.size());
   world_.send_frame(id, to, frame);
 }

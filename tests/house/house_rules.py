@@ -10,7 +10,8 @@ FUNCTION_LINES_MAX = 70
 
 # From the bottom to the top.
 CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "bootstrap", "record", "service")
-SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "picture", "replay", "search", "property")
+SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "picture", "replay", "search", "serve",
+              "property")
 NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "peer_vitals.", "vitals.", "disk/", "address/", "tls/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
@@ -29,6 +30,8 @@ ARROWS = {
     "apps": ("core/", "apps/", "sim/", "net/"),
     "tests": ("core/", "sim/", "net/", "apps/", "tests/"),
 }
+# Only here does a program use both sim/ and net/: simulated members answer on real sockets.
+JOINS_BOTH = "apps/vesper-sim/serve/"
 
 # Banned in core and sim, because results would depend on time, chance, threads or the operating system.
 BANNED_HEADERS = {
@@ -87,7 +90,7 @@ def include_arrows(root):
             if not found.group(1).startswith(ARROWS[folder]):
                 complaints.append(f"{name}:{number}: {folder} must not include {found.group(1)}")
             for world in ("sim", "net"):
-                if folder == "apps" and found.group(1).startswith(world + "/"):
+                if folder == "apps" and not name.startswith(JOINS_BOTH) and found.group(1).startswith(world + "/"):
                     programs.setdefault(name.split("/")[1], {})[world] = f"{name}:{number}"
     for program, worlds in programs.items():
         if len(worlds) > 1:

@@ -1,0 +1,101 @@
+#include "apps/vesper-sim/serve/live_replay.h"
+
+#include <fmt/core.h>
+
+#include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/mapped_file.h"
+#include "net/api/etcd/snapshot_form.h"
+#include "net/peers/address_book.h"
+#include "sim/picture/pack.h"
+#include "sim/picture/page.h"
+#include "sim/picture/picture.h"
+#include "sim/scenario/parser.h"
+#include "sim/serve/remote_clients.h"
+
+namespace vesper::app {
+
+namespace {
+
+class RecordedClients final : public sim::RemoteClients {
+ public:
+  RecordedClients(sim::Cluster& cluster, const sim::Facade& facade, sim::recording::Reader reader)
+      : RemoteClients(cluster, facade), reader_(std::move(reader)) {
+    cluster.faults.set_chooser([this](const sim::Target& /*target*/) {
+      const auto choice = take(&sim::recording::Choice::nth, ++questions_);
+      return choice ? std::optional(choice->fault) : std::nullopt;
+    });
+  }
+
+ private:
+  std::optional<sim::recording::Arrival> await(std::uint64_t turn, Instant /*next*/) override {
+    return take(&sim::recording::Arrival::turn, turn);
+  }
+
+  template <class Wanted>
+  std::optional<Wanted> take(std::uint64_t Wanted::*place, std::uint64_t now) {
+    const auto* const next = std::get_if<Wanted>(&reader_.next());
+    if (next == nullptr || next->*place != now) return std::nullopt;
+    Wanted taken = *next;
+    reader_.pass();
+    return taken;
+  }
+
+  sim::recording::Reader reader_;
+  std::uint64_t questions_ = 0;
+};
+
+}  // namespace
+
+sim::Facade facade_of(std::vector<std::string> urls) {
+  static net::Logger silent(std::nullopt, net::LogLevel::kOff);
+  return {std::move(urls),
+          [](std::string_view address) { return net::AddressBook({}).normalize(address); },
+          net::etcd::converter_for(net::SnapshotForm::kAutomatic, silent)};
+}
+
+Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
+                                   const sim::Observers& observers) {
+  const sim::recording::Head& head = recording.head();
+  const auto scenario = sim::parse_scenario(head.scenario, "its scenario");
+  if (!scenario.ok()) return scenario.error();
+  const sim::Facade facade = facade_of(raft::split_urls(head.urls));
+  const auto make = [&](sim::Cluster& cluster, const sim::StoreModel& /*model*/) {
+    return std::make_unique<RecordedClients>(cluster, facade, recording);
+  };
+  sim::RunResult result =
+      sim::run_for_remote_clients(scenario.value(), {.seed = head.seed,
+                                                     .observers = observers,
+                                                     .events_most = recording.end().events + 1,
+                                                     .make_driver = make});
+  if (result.hash == recording.end().hash) return result;
+  return Error{ErrorCode::kDiverged,
+               fmt::format("the replay has the hash {:016x}, but the run had {:016x}: use the "
+                           "build of vesper-sim {} that recorded it",
+                           result.hash, recording.end().hash, head.program)};
+}
+
+Status draw_recording(const std::string& recording, const std::string& picture_file,
+                      const std::string& violation, const std::string& detail) {
+  const auto named = [&](const Error& error) {
+    return Error{error.code, recording + ": " + error.message};
+  };
+  const auto file = MappedFile::open(recording);
+  if (!file.ok()) return file.error();
+  const auto reader = sim::recording::Reader::open(file.value().bytes());
+  if (!reader.ok()) return named(reader.error());
+  const std::uint64_t events = reader.value().end().events;
+  sim::Picture picture(events - std::min(events, sim::Picture::kEventsMost));
+  auto replayed = replay_live(reader.value(), {&picture});
+  if (!replayed.ok()) return named(replayed.error());
+  sim::RunResult& result = replayed.value();
+  if (result.passed && !violation.empty()) {
+    result.passed = false;
+    result.violation = violation;
+    result.detail = detail;
+  }
+  const std::string name = sim::parse_scenario(reader.value().head().scenario, {}).value().name;
+  if (write_file(picture_file, sim::page_with(sim::pack(picture.json(name, result))))) return {};
+  return Error{ErrorCode::kIo, "the picture " + picture_file + " is not written"};
+}
+
+}  // namespace vesper::app

@@ -1,0 +1,22 @@
+// Repeats the cluster's side of a live run from its recording.
+#pragma once
+
+#include "sim/scenario/runner.h"
+#include "sim/serve/recording.h"
+#include "sim/service/server.h"
+
+namespace vesper::app {
+
+// The same for a run and its replay.
+sim::Facade facade_of(std::vector<std::string> urls);
+
+// Errors: kInvalid (its scenario), kDiverged (the replay has another hash).
+Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
+                                   const sim::Observers& observers);
+
+// Writes the picture of a recording. It shows this violation, unless that is empty or the cluster's
+// side has one of its own. Errors name the file.
+Status draw_recording(const std::string& recording, const std::string& picture_file,
+                      const std::string& violation = {}, const std::string& detail = {});
+
+}  // namespace vesper::app

@@ -1,0 +1,41 @@
+// The keys that a scenario's conditions name, as of the last entry that any member has applied. A
+// live run asks this instead of the store's model, which forgets nothing.
+#pragma once
+
+#include "sim/scenario/scenario.h"
+#include "sim/world/observer.h"
+
+namespace vesper::sim {
+
+class NamedKeys final : public WorldObserver {
+ public:
+  explicit NamedKeys(const Scenario& scenario) {
+    for (const Condition* condition : conditions_of(scenario)) {
+      for (const ConditionValue& value : condition->stored_values()) keys_.try_emplace(value.name);
+    }
+    for (const auto& [key, value] : scenario.at_end.values) keys_.try_emplace(key);
+  }
+
+  // Empty: it does not exist. Requires: the scenario names it.
+  std::vector<kv::KeyValue> find(const std::string& key) const {
+    const kv::Record& record = keys_.at(key);
+    return record ? std::vector{record.fields()} : std::vector<kv::KeyValue>();
+  }
+
+  void on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) override {
+    if (keys_.empty() || node.machine() == nullptr) return;
+    Index& newest = applied_[node.view().cluster];
+    if (node.view().applied <= newest) return;
+    newest = node.view().applied;
+    for (auto& [key, record] : keys_) {
+      const kv::Record* const held = node.machine()->store().get(key);
+      record = held != nullptr ? *held : kv::Record();
+    }
+  }
+
+ private:
+  std::map<std::string, kv::Record> keys_;
+  std::map<ClusterId, Index> applied_;
+};
+
+}  // namespace vesper::sim

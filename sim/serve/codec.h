@@ -1,0 +1,112 @@
+// Encodes plain structs field by field, in the order of their declaration. Numbers are varints, and
+// a text, list or variant begins with its size or index. So a recording cannot miss a new field.
+#pragma once
+
+#include "core/record/values.h"
+#include "core/service/answers.h"
+
+namespace vesper::sim::codec {
+
+struct AnyField {
+  template <class T>
+  operator T() const;
+};
+
+template <class T, class... Fields>
+constexpr std::size_t field_count() {
+  if constexpr (requires { T{Fields()..., AnyField()}; })
+    return field_count<T, Fields..., AnyField>();
+  return sizeof...(Fields);
+}
+
+template <class T>
+auto fields_of(T& value) {
+  constexpr std::size_t kCount = field_count<std::remove_const_t<T>>();
+  // clang-format off
+  if constexpr (std::is_empty_v<T>) { return std::tie(); }
+  else if constexpr (kCount == 1) { auto& [a] = value; return std::tie(a); }
+  else if constexpr (kCount == 2) { auto& [a, b] = value; return std::tie(a, b); }
+  else if constexpr (kCount == 3) { auto& [a, b, c] = value; return std::tie(a, b, c); }
+  else if constexpr (kCount == 4) { auto& [a, b, c, d] = value; return std::tie(a, b, c, d); }
+  else { auto& [a, b, c, d, e, f, g] = value; return std::tie(a, b, c, d, e, f, g); }
+  // clang-format on
+}
+
+template <class T>
+void write(const T& value, ByteWriter& out) {
+  if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
+    out.varint(static_cast<std::uint64_t>(value));
+  } else if constexpr (std::is_same_v<T, NodeId>) {
+    write(value.value(), out);
+  } else if constexpr (std::is_same_v<T, Duration>) {
+    write(value.nanoseconds(), out);
+  } else if constexpr (std::is_convertible_v<T, std::string_view>) {
+    out.sized(vesper::as_bytes(value));
+  } else if constexpr (std::is_same_v<T, service::Execute>) {
+    out.sized(value.operation);
+    write(value.access, out);
+  } else if constexpr (std::is_same_v<T, service::AskNode>) {
+    std::vector<std::byte> bytes;
+    node::encode_request(value.request, bytes);
+    out.sized(bytes);
+  } else if constexpr (std::is_same_v<T, service::Key>) {
+    for (const char each : value) out.u8(static_cast<std::uint8_t>(each));
+  } else if constexpr (requires { value.has_value(); }) {
+    write(value.has_value(), out);
+    if (value) write(*value, out);
+  } else if constexpr (requires { value.index(); }) {
+    write(value.index(), out);
+    std::visit([&](const auto& each) { write(each, out); }, value);
+  } else {
+    std::apply([&](const auto&... field) { (write(field, out), ...); }, fields_of(value));
+  }
+}
+
+// False: the bytes are not such a value. It may get views into them.
+template <class T>
+bool read(T& value, ByteReader& in);
+
+template <class... Each>
+bool read_variant(std::variant<Each...>& value, ByteReader& in) {
+  const auto read_as = [&]<class T>(T* /*type*/) {
+    if constexpr (std::is_same_v<T, service::Execute>) {
+      return read(value.template emplace<T>(kv::Operation()), in);
+    } else {
+      return read(value.template emplace<T>(), in);
+    }
+  };
+  std::uint64_t index = in.varint();
+  return ((index-- == 0 && read_as(static_cast<Each*>(nullptr))) || ...);
+}
+
+template <class T>
+bool read(T& value, ByteReader& in) {
+  if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
+    value = static_cast<T>(in.varint());
+  } else if constexpr (std::is_same_v<T, NodeId>) {
+    value = NodeId(static_cast<std::uint32_t>(in.varint()));
+  } else if constexpr (std::is_same_v<T, Duration>) {
+    value = Duration::nanoseconds(static_cast<std::int64_t>(in.varint()));
+  } else if constexpr (std::is_convertible_v<T, std::string_view>) {
+    value = as_text(in.sized());
+  } else if constexpr (std::is_same_v<T, service::Execute>) {
+    const ByteView bytes = in.sized();
+    value.operation.assign(bytes.begin(), bytes.end());
+    return read(value.access, in);
+  } else if constexpr (std::is_same_v<T, service::AskNode>) {
+    const std::optional<node::Request> request = node::decode_request(in.sized());
+    if (!request) return false;
+    value.request = *request;
+  } else if constexpr (std::is_same_v<T, service::Key>) {
+    for (char& each : value) each = static_cast<char>(in.u8());
+  } else if constexpr (requires { value.has_value(); }) {
+    if (in.varint() != 0) return read(value.emplace(), in);
+  } else if constexpr (requires { value.index(); }) {
+    return read_variant(value, in);
+  } else {
+    return std::apply([&](auto&... field) { return (read(field, in) && ...); }, fields_of(value));
+  }
+  return in.ok();
+}
+
+}  // namespace vesper::sim::codec

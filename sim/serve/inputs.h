@@ -1,0 +1,37 @@
+// What real clients do in a live run. They number their connections and calls from 1.
+#pragma once
+
+#include "core/service/requests.h"
+
+namespace vesper::sim {
+
+namespace inputs {
+
+struct Connect {
+  NodeId member;
+};
+struct Open {
+  service::Request request = service::CheckHealth();
+  service::CallOptions options;
+};
+struct HalfClose {};
+// The client has read so much of the replies (size_of).
+struct Read {
+  std::uint64_t bytes = 0;
+};
+struct Cancel {};
+struct Disconnect {};
+// Ends the run.
+struct Stop {};
+
+}  // namespace inputs
+
+struct Input {
+  using What = std::variant<inputs::Stop, inputs::Connect, inputs::Open, service::Message,
+                            inputs::HalfClose, inputs::Read, inputs::Cancel, inputs::Disconnect>;
+  std::uint64_t connection = 0;
+  std::uint64_t call = 0;
+  What what;
+};
+
+}  // namespace vesper::sim
