@@ -44,7 +44,7 @@ sim_cold_sources = files(
   'search/hunt_backups.cc',
   'search/hunt_faults.cc', 'search/hunt_limits.cc', 'search/hunt_links.cc', 'search/hunt_members.cc', 'search/hunt_returns.cc',
   'search/hunt_service.cc', 'service/invalid_operations.cc', 'search/shrink.cc', 'search/shrink_frames.cc', 'search/shrink_settings.cc',
-  'search/hunt_small_disks.cc',
+  'search/hunt_small_disks.cc', 'serve/plan.cc',
   'search/shrink_steps.cc', 'search/shrink_turns.cc',
 )
 # The page of a picture, as C++.

@@ -105,6 +105,7 @@ std::optional<Injector::Hit> Injector::aim(Target target) {
   }
   if (chooser_) count(target);
   if (chooser_ && !hit) {
+    target.at = cluster_.world.now();
     target.lease_time = leases_of(target).longest;
     const std::optional<FaultChoice> choice = chooser_(target);
     const CallAim here{std::string(target.method), target.prefix, target.nth};

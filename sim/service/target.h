@@ -20,6 +20,7 @@ struct Target {
   std::optional<Duration> timeout;
 
   // The injector adds these:
+  Instant at;
   std::string prefix;               // of the first key, without what looks like an id
   std::uint64_t nth = 0;            // of this method and prefix
   std::uint64_t nth_of_method = 0;  // with any key
