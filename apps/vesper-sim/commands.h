@@ -56,6 +56,24 @@ int hunt_command(const HuntCommand& command);
 class HuntPlan;
 int hunt_shard(const HuntCommand& command, const HuntPlan& whole);
 
+struct ServeCommand {
+  std::string scenario;            // empty: three members
+  std::vector<std::string> words;  // the user's command; none: serve until a signal
+  std::optional<std::uint64_t> seed;
+  std::optional<std::string> seeds;  // A..B
+  bool no_faults = false;
+  bool keep_going = false;
+  std::size_t jobs = 1;
+  std::optional<double> timeout;  // of one run, in seconds
+  std::optional<double> shrink_seconds;
+  std::uint16_t port = 0;  // of the first member; 0: any
+  std::string out = "vesper-failures";
+  std::string recording;
+  std::string picture_file;
+  std::string junit_file;
+};
+int serve_command(const ServeCommand& command);
+
 struct MergeCommand {
   std::vector<std::string> files;  // the files of all shards of a hunt, or their folders
   std::size_t jobs = 1;            // for `shrink`

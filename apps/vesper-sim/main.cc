@@ -1,5 +1,5 @@
 // vesper-sim: runs scenarios, hunts with random ones, explores small clusters, measures the
-// simulator, replays recordings of nodes, checks histories.
+// simulator, replays recordings of nodes, checks histories, serves other programs.
 #include <CLI/CLI.hpp>
 #include <functional>
 #include <memory>
@@ -8,6 +8,7 @@
 #include "apps/version.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/explore.h"
+#include "sim/scenario/text.h"
 
 namespace vesper::app {
 namespace {
@@ -100,6 +101,70 @@ void add_hunt(CLI::App& app, Work& work) {
   group(hunt, "Output", {"--json", "--matrix", "--write-failures", "--shrink", "--junit"});
   group(hunt, "Sharding", {"--shard", "--out"});
   hunt.callback([command, &work] { work = [command] { return hunt_command(*command); }; });
+}
+
+// Turns "2m" into "120".
+std::string to_seconds(std::string& text) {
+  Result<Duration> time = sim::parse_duration(text);
+  if (!time.ok()) time = sim::parse_duration(text + 's');
+  if (!time.ok() || time.value() <= Duration()) return "needs a time, such as 30, 30s or 5m";
+  text = std::to_string(time.value().nanoseconds()) + "e-9";
+  return {};
+}
+
+// `words`: those after "--".
+void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words) {
+  auto command = std::make_shared<ServeCommand>(ServeCommand{.words = words});
+  CLI::App& serve = *app.add_subcommand("serve",
+                                        "Tests any program against a simulated cluster with "
+                                        "faults, on loopback ports: serve [OPTIONS] -- COMMAND...");
+  serve.add_option("SCENARIO", command->scenario,
+                   "Scenario file with the cluster, faults and expectations. If it has no fault, "
+                   "--seed and --seeds draw some");
+  serve.add_option("--seed", command->seed, "Runs only this seed, and shows the command's output")
+      ->check(kSeeds);
+  serve
+      .add_option("--seeds", command->seeds,
+                  "Range of seeds, A..B, both included (default: 1..20, or the seed in the file)")
+      ->excludes("--seed");
+  serve.add_flag("--no-faults", command->no_faults, "Injects no fault, and by default runs once");
+  serve.add_flag("--keep-going", command->keep_going, "Does not stop at the first failed seed");
+  add_jobs(serve, command->jobs, "Number of runs at the same time, each with its own cluster");
+  serve
+      .add_option("--timeout", command->timeout,
+                  "Ends a run after this time, such as 30s or 5m (default: 2m, or 20s more than "
+                  "three times the run without faults; faults and leases extend it)")
+      ->transform(CLI::Validator(to_seconds, ""))
+      ->type_name("TIME");
+  serve
+      .add_option("--shrink-seconds", command->shrink_seconds,
+                  "Starts reruns with fewer faults for this time (default: 30, or four times the "
+                  "failed run)")
+      ->check(CLI::Range(0, 1'000'000))
+      ->type_name("INT");
+  serve
+      .add_option("--port", command->port,
+                  "Port of the first member; the others follow it (default: free ones)")
+      ->check(CLI::Range(0, 65535));
+  serve.add_option("--out", command->out, "Folder for the files of each failed seed")
+      ->capture_default_str();
+  serve.add_option("--record", command->recording,
+                   "Writes the recording of the failed run, or else the last one, to this file");
+  serve.add_option("--html", command->picture_file, "Writes a picture of that run to this file");
+  add_junit(serve, command->junit_file);
+  group(serve, "Output", {"--out", "--record", "--html", "--junit"});
+  serve.footer(
+      "The command runs once for each seed; a range of seeds begins with a run without faults. It "
+      "gets the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS, the first member in "
+      "ETCD_HOST and ETCD_PORT, and VESPER_SEED. Without a command, the cluster serves until "
+      "Ctrl-C, with faults only from a seed or a scenario.\n"
+      "Exit status: 0 passed, 1 the command or an expectation failed, 2 bad input, or the command "
+      "cannot start or passes without connecting.");
+  serve.allow_extras()->callback([command, &work, &serve] {
+    if (serve.remaining_size() > 0)
+      throw CLI::ValidationError("the command to test must come after --");
+    work = [command] { return serve_command(*command); };
+  });
 }
 
 void add_merge(CLI::App& app, Work& work) {
@@ -238,7 +303,13 @@ int run_main(int argc, char** argv) {
                          add_verify, add_trail, add_bench, add_replay, add_check, add_words}) {
     add(app, work);
   }
-  group(app, "Simulation commands", {"list", "run", "hunt", "merge", "shrink", "explore", "words"});
+  // CLI11 would take the first word of the command for the scenario.
+  char** const end = argv + argc;
+  const bool is_serve = argc > 1 && argv[1] == std::string_view("serve");
+  char** const dashes = is_serve ? std::find(argv, end, std::string_view("--")) : end;
+  add_serve(app, work, {dashes == end ? end : dashes + 1, end});
+  group(app, "Simulation commands",
+        {"list", "run", "hunt", "merge", "shrink", "explore", "words", "serve"});
   group(app, "Self-test commands", {"verify", "trail", "bench"});
   group(app, "Recording commands", {"replay", "check"});
   app.footer(  // set last, or each command would inherit it
@@ -246,7 +317,8 @@ int run_main(int argc, char** argv) {
       "under the installation's prefix, such as /usr.");
   try {
     refuse_ambiguous_values(app, {argv, argv + argc});
-    app.parse(argc, argv);
+    app.parse(static_cast<int>(dashes - argv), argv);
+    if (end - dashes == 1) throw CLI::ValidationError("a command must follow --");
   } catch (const CLI::ParseError& error) {
     return report_parsing(app, error);
   }

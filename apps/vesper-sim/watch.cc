@@ -57,14 +57,18 @@ std::string describe_end(int wait_status) {
                        WEXITSTATUS(wait_status));
   }
   const int number = WTERMSIG(wait_status);
-  const char* const name = sigabbrev_np(number);
   const bool is_from_outside = number == SIGKILL || number == SIGTERM;
-  return fmt::format("{} ({}) ended the process{}",
-                     name != nullptr ? std::string("SIG") + name : "a signal", strsignal(number),
+  return fmt::format("{} ended the process{}", signal_text(number),
                      is_from_outside ? " from outside, so the replay may pass" : "");
 }
 
 }  // namespace
+
+std::string signal_text(int number) {
+  const char* const name = sigabbrev_np(number);
+  return fmt::format("{} ({})", name != nullptr ? std::string("SIG") + name : "a signal",
+                     strsignal(number));
+}
 
 void watch_run(const LastEvent& last, ReportEnd report) {
   watched = &last;

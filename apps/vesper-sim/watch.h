@@ -48,6 +48,9 @@ inline constexpr Ended kHangs{.violation = "hang",
 // The violation of a run whose process ends in any other way.
 inline constexpr std::string_view kCrash = "crash";
 
+// "SIGSEGV (Segmentation fault)"
+std::string signal_text(int number);
+
 // Called in a signal handler with kAborted or kHangs, maybe during an allocation. Must end the
 // process.
 using ReportEnd = void (*)(const Ended& why);

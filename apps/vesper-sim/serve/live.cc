@@ -258,8 +258,10 @@ Result<LiveResult> run_live(const LiveOptions& options) {
   const auto make = [&](sim::Cluster& cluster, const sim::StoreModel& /*model*/) {
     return std::make_unique<LiveClients>(cluster, run);
   };
+  sim::Observers observers = options.observers;
+  observers.add(run);
   run.result.run = sim::run_for_remote_clients(
-      options.scenario, {.seed = options.seed, .observers = {&run}, .make_driver = make});
+      options.scenario, {.seed = options.seed, .observers = observers, .make_driver = make});
   run.recording.write(sim::recording::End{run.result.run.counts.events, run.result.run.hash});
   VESPER_TRY(run.status);
   VESPER_TRY(run.recording.flush());

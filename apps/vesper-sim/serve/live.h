@@ -19,6 +19,7 @@ struct LiveOptions {
   std::function<void(const std::vector<std::string>&)> on_ready;
   // Optional. Gets each fault of a node or a call as it happens.
   std::function<void(Instant, const std::string&)> on_fault;
+  sim::Observers observers;
 };
 
 struct LiveResult {

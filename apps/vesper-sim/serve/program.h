@@ -1,0 +1,52 @@
+// Runs the user's command so that none of its processes outlives it. A keeper process starts it,
+// adopts its orphans, and ends them all when the command or this process ends, even by SIGKILL.
+#pragma once
+
+#include <poll.h>
+#include <sys/types.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "net/loop/file_descriptor.h"
+
+namespace vesper::app {
+
+// Both ends of a socket to a child process. Each becomes readable when the other is closed.
+struct Channel {
+  Channel();
+  net::FileDescriptor parent;
+  net::FileDescriptor child;
+};
+
+// Appends what has arrived, without waiting. False: nothing more will.
+bool read_some(int file, std::string& text);
+
+class Program {
+ public:
+  using Variables = std::map<std::string, std::string>;
+  struct End {
+    int start_error = 0;  // an errno
+    int wait_status = 0;
+  };
+
+  // Its standard input is empty. Requires: `words` is not.
+  Program(const std::vector<std::string>& words, const Variables& variables);
+  ~Program() { stop(); }
+
+  void add_files(std::vector<pollfd>& polled) const;
+  // The next part of its standard output and error, without waiting.
+  std::string read();
+  bool has_ended() const;
+  // Sends SIGTERM, later SIGKILL, and waits until all of its processes are gone.
+  End stop();
+
+ private:
+  Channel channel_;
+  net::FileDescriptor output_;
+  pid_t keeper_ = -1;
+  End end_;
+};
+
+}  // namespace vesper::app

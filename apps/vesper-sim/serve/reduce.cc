@@ -1,0 +1,205 @@
+#include "apps/vesper-sim/serve/reduce.h"
+
+#include <algorithm>
+#include <span>
+
+#include "sim/scenario/parser.h"
+#include "sim/scenario/serializer.h"
+#include "sim/search/shrink_parts.h"
+
+namespace vesper::app {
+
+namespace {
+
+constexpr std::size_t kTries = 3;  // of a scenario, before it counts as passing or as certain
+constexpr std::size_t kSinglesFirst = 6;  // then halves are the better guess
+
+template <class... Actions>
+bool does_one_of(const sim::Step& step) {
+  return (std::holds_alternative<Actions>(step.action) || ...);
+}
+
+bool makes_calls(const sim::Step& step) {
+  using namespace sim::actions;
+  return does_one_of<Put, Get, Clients, ByClient>(step);
+}
+
+// What can be removed: the fault of a call, or else steps.
+struct Suspect {
+  std::optional<std::size_t> call;
+  sim::StepSpan steps;
+  int rank = 0;  // the likeliest cause has the lowest
+};
+
+int rank_of(const sim::CallFault& fault) {
+  using enum sim::CallFault::Kind;
+  if (fault.kind == kCompact) return -4;
+  if (fault.kind == kLoseRequest || fault.kind == kSilence) return -1;
+  const bool leaves_doubt =
+      fault.kind == kLoseReply || fault.kind == kLateRequest || fault.kind == kReset;
+  if (!leaves_doubt) return -2;
+  return fault.aim.method == "Range" ? -1 : -3;
+}
+
+// Among equals the latest comes first, since programs stop when they see an error.
+std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
+  std::vector<Suspect> all;
+  for (const sim::StepSpan chain : sim::chains_of(scenario.steps)) {
+    const auto steps = std::span(scenario.steps).subspan(chain.begin, chain.end - chain.begin);
+    const bool goes_whole = std::none_of(steps.begin(), steps.end(), makes_calls);
+    for (std::size_t i = chain.begin; i < chain.end; ++i) {
+      if (!is_fault(scenario.steps[i])) continue;
+      all.push_back({.steps = goes_whole ? chain : sim::StepSpan{i, i + 1}});
+      if (goes_whole) break;
+    }
+  }
+  for (std::size_t i = 0; i < scenario.call_faults.size(); ++i)
+    all.push_back({.call = i, .rank = rank_of(scenario.call_faults[i])});
+  std::reverse(all.begin(), all.end());
+  std::stable_sort(all.begin(), all.end(),
+                   [](const Suspect& a, const Suspect& b) { return a.rank < b.rank; });
+  return all;
+}
+
+// Asks `goes` with the place of each suspect. Later steps are asked first, so places stay right.
+sim::Scenario without_suspects(const sim::Scenario& whole,
+                               const std::function<bool(std::size_t, const Suspect&)>& goes) {
+  sim::Scenario rest = whole;
+  rest.call_faults.clear();
+  std::vector<bool> is_gone(whole.call_faults.size());
+  std::size_t place = 0;
+  for (const Suspect& each : suspects_of(whole)) {
+    if (!goes(place++, each)) continue;
+    if (each.call) {
+      is_gone[*each.call] = true;
+      continue;
+    }
+    std::vector<sim::Step> before = std::exchange(rest.steps, sim::without(rest.steps, each.steps));
+    const bool is_from_file = before[each.steps.begin].line.value != 0;
+    if (is_from_file && !sim::parse_scenario(sim::serialize_scenario(rest), "").ok())
+      rest.steps = std::move(before);
+  }
+  for (std::size_t i = 0; i < is_gone.size(); ++i) {
+    if (!is_gone[i]) rest.call_faults.push_back(whole.call_faults[i]);
+  }
+  return rest;
+}
+
+// A scenario to try: only, or all but, the suspects from `first` on.
+struct Subset {
+  std::size_t first = 0;
+  std::size_t count = 0;
+  bool is_kept = true;
+};
+constexpr Subset kNoSuspect;
+constexpr Subset kAllSuspects{.is_kept = false};
+
+std::vector<Subset> smaller_subsets(std::size_t suspects) {
+  std::vector<Subset> all;
+  for (std::size_t i = 0; suspects > 1 && i < std::min(suspects, kSinglesFirst); ++i)
+    all.push_back({i, 1});
+  for (std::size_t size = suspects / 2; suspects > 2 && size > 0; size /= 2) {
+    for (std::size_t end = suspects; end >= size; end -= size)
+      all.push_back({end - size, size, false});
+  }
+  return all;
+}
+
+class Reducer {
+ public:
+  Reducer(const Trials& trials, double seconds)
+      : trials_(trials), deadline_(wall_seconds() + seconds) {}
+
+  Reduced reduce(TrialResult failed) {
+    keep(std::move(failed));
+    find_smaller({kNoSuspect});
+    for (std::size_t tries = 0; tries < kTries;) {
+      if (find_smaller(smaller_subsets(suspects_of(best_.smallest.scenario).size()))) continue;
+      best_.is_out_of_time = tries++ == 0 && is_late_ && best_.smallest.faults() > 1;
+      if (find_smaller(std::vector(kTries - std::min(kTries, best_.reruns), kAllSuspects)))
+        continue;
+      // A failure that comes and goes may need no fault at all.
+      if (best_.failed_reruns < best_.reruns) find_smaller({kNoSuspect, kNoSuspect});
+      if (is_late_) break;
+    }
+    return std::move(best_);
+  }
+
+ private:
+  void keep(TrialResult failed) {
+    const std::vector<std::size_t>& run = failed.steps_run;
+    // The picture and the sentences stay true without the steps that did not run.
+    if (failed.recording.is_open()) {
+      failed.scenario =
+          without_suspects(failed.scenario, [&](std::size_t /*place*/, const Suspect& each) {
+            return !each.call && std::lower_bound(run.begin(), run.end(), each.steps.begin) ==
+                                     std::lower_bound(run.begin(), run.end(), each.steps.end);
+          });
+    }
+    best_ = {std::move(failed)};
+  }
+
+  // True: one of them has failed in the same way with fewer faults.
+  bool find_smaller(const std::vector<Subset>& subsets) {
+    const TrialResult& known = best_.smallest;
+    if (known.faults() == 0 || subsets.empty()) return false;
+    const bool is_rerun = subsets[0].count == 0 && !subsets[0].is_kept;
+    auto unused = subsets.begin();
+    const auto next = [&]() -> std::optional<TrialPlan> {
+      while (unused != subsets.end()) {
+        is_late_ = wall_seconds() >= deadline_;
+        if (is_late_) break;
+        const Subset subset = *unused++;
+        TrialPlan plan{without_suspects(known.scenario, [&](std::size_t place,
+                                                            const Suspect& /*each*/) {
+          return (place >= subset.first && place < subset.first + subset.count) != subset.is_kept;
+        })};
+        if (is_rerun || plan.scenario != known.scenario) return plan;
+      }
+      return std::nullopt;
+    };
+    bool is_found = false;
+    trials_.run(next, [&](TrialResult result) {
+      if (result.run.violation == kInterrupted) return false;
+      const bool fails =
+          result.run.violation == known.run.violation && result.run.line == known.run.line;
+      is_found = fails && result.faults() < known.faults();
+      if (is_found) keep(std::move(result));
+      if (is_found || is_rerun) {
+        ++best_.reruns;
+        if (fails) ++best_.failed_reruns;
+      }
+      return !is_found;
+    });
+    return is_found;
+  }
+
+  const Trials& trials_;
+  const double deadline_;
+  bool is_late_ = false;
+  Reduced best_;
+};
+
+}  // namespace
+
+bool is_fault(const sim::Step& step) {
+  using namespace sim::actions;
+  return !makes_calls(step) &&
+         !does_one_of<Note, Calm, Heal, Mend, Restart, Resume, Release, Unclog, DiskRoom, DiskMend>(
+             step);
+}
+
+bool has_faults(const sim::Scenario& scenario) {
+  return !suspects_of(scenario).empty();
+}
+
+sim::Scenario without_faults(const sim::Scenario& scenario) {
+  return without_suspects(scenario,
+                          [](std::size_t /*place*/, const Suspect& /*each*/) { return true; });
+}
+
+Reduced reduce_faults(const Trials& trials, TrialResult failed, double seconds) {
+  return Reducer(trials, seconds).reduce(std::move(failed));
+}
+
+}  // namespace vesper::app

@@ -1,0 +1,25 @@
+// Finds the fewest faults with which the user's command still fails. Unlike in sim/search/shrink.h,
+// each run costs real seconds, and one that passes proves nothing.
+#pragma once
+
+#include "apps/vesper-sim/serve/trial.h"
+
+namespace vesper::app {
+
+// Other steps make calls, or end a fault.
+bool is_fault(const sim::Step& step);
+bool has_faults(const sim::Scenario& scenario);
+// Steps that other lines refer to remain. Requires: the scenario is drawn.
+sim::Scenario without_faults(const sim::Scenario& scenario);
+
+struct Reduced {
+  TrialResult smallest;
+  // Of its scenario. The run that came first is not among them.
+  std::size_t reruns = 0;
+  std::size_t failed_reruns = 0;
+  bool is_out_of_time = false;  // before all smaller scenarios were tried
+};
+// Starts no run after `seconds`.
+Reduced reduce_faults(const Trials& trials, TrialResult failed, double seconds);
+
+}  // namespace vesper::app
