@@ -11,7 +11,10 @@ class NamedKeys final : public WorldObserver {
  public:
   explicit NamedKeys(const Scenario& scenario) {
     for (const Condition* condition : conditions_of(scenario)) {
-      for (const ConditionValue& value : condition->stored_values()) keys_.try_emplace(value.name);
+      for (const ConditionValue& value : condition->stored_values()) {
+        keys_.try_emplace(value.name);
+        if (value.stored == Stored::kCount) counts_.try_emplace(value.name);
+      }
     }
     for (const auto& [key, value] : scenario.at_end.values) keys_.try_emplace(key);
   }
@@ -20,6 +23,12 @@ class NamedKeys final : public WorldObserver {
   std::vector<kv::KeyValue> find(const std::string& key) const {
     const kv::Record& record = keys_.at(key);
     return record ? std::vector{record.fields()} : std::vector<kv::KeyValue>();
+  }
+  std::uint64_t count(const std::string& prefix) const {
+    return static_cast<std::uint64_t>(counts_.at(prefix));
+  }
+  static std::string end_of(const std::string& prefix) {
+    return verbs::Keys{.key = prefix, .prefix = true}.range_end();
   }
 
   void on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) override {
@@ -31,10 +40,13 @@ class NamedKeys final : public WorldObserver {
       const kv::Record* const held = node.machine()->store().get(key);
       record = held != nullptr ? *held : kv::Record();
     }
+    for (auto& [prefix, keys] : counts_)
+      keys = node.machine()->store().keys().count({prefix, end_of(prefix)});
   }
 
  private:
   std::map<std::string, kv::Record> keys_;
+  std::map<std::string, std::int64_t> counts_;  // by prefix
   std::map<ClusterId, Index> applied_;
 };
 

@@ -353,6 +353,8 @@ class Parser {
     Step step;
     reader.field("name", step.name);
     step.line = {table.source().begin.line};
+    if (reader.has("on_call"))
+      reader.problem_at("on_call", "belongs in a table [[fault]], because calls come in any order");
     trigger(reader, step);
     std::string word;
     if (!reader.has("do")) return reader.problem("expected the key \"do\"");

@@ -139,6 +139,12 @@ class Run final : private StepWatcher {
              "did not count a message sent during the previous step: set same_instant to true or "
              "false in its on_message");
     }
+    const Cluster* const cluster = service_.cluster();
+    for (const CallFault& each : cluster ? cluster->faults.unfired() : scenario_.call_faults) {
+      if (!failed())
+        result_.remarks.push_back(
+            {Remark::kNoEffect, each.line, "the fault " + describe(each) + " never fired"});
+    }
     std::erase_if(result_.remarks, [](const Remark& each) { return each.line == 0; });
     std::ranges::stable_sort(result_.remarks, {}, &Remark::line);
   }

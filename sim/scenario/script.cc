@@ -369,6 +369,10 @@ std::optional<std::uint64_t> Script::stored(Stored what, const std::string& name
     const std::optional<kv::LeaseId> lease = stage_.clients->lease(name);
     return lease && model_->has_lease(*lease) ? std::optional<std::uint64_t>(1) : std::nullopt;
   }
+  if (what == Stored::kCount) {
+    return keys_ ? keys_->count(name)
+                 : model_->find({name, NamedKeys::end_of(name)}, model_->now().revision).size();
+  }
   const std::vector<kv::KeyValue> found =
       keys_ ? keys_->find(name) : model_->find({name, {}}, model_->now().revision);
   if (found.empty()) return std::nullopt;

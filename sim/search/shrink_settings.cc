@@ -187,6 +187,9 @@ std::vector<Simplification> less_load(const Scenario& scenario) {
     all.push_back({"a group of clients", [i](Scenario& s) { erase_at(s.clients, i); }});
   }
   if (scenario.service) add_service_parts(all);
+  for (std::size_t i = 0; i < scenario.call_faults.size(); ++i) {
+    all.push_back({"a fault of a call", [i](Scenario& s) { erase_at(s.call_faults, i); }});
+  }
   add_named_clients(scenario, all);
   for (std::size_t i = 0; i < scenario.clients.size(); ++i) {
     for (const Quieter& each : kQuieter) {

@@ -15,13 +15,17 @@ def gallery(patches: list[Planted]) -> list[tuple[str, Planted]]:
     """Each scenario with its bug. Exits if the table and the files do not agree."""
     by_name = {planted.name: planted for planted in patches}
     pairs = []
+    listed = set()
     for row in (SCENARIOS / "INCIDENTS.md").read_text().splitlines():
         for scenario in re.findall(r"\]\((incident_\w+)\.toml\)", row):
             bug = row.split("|")[-2].strip(" `")
+            listed.add(scenario)
+            if bug == "none: the mistake is in the client":
+                continue
             if bug not in by_name:
                 sys.exit(f"INCIDENTS.md names a planted bug that does not exist: {bug}")
             pairs.append((scenario, by_name[bug]))
-    odd = {scenario for scenario, _ in pairs} ^ {path.stem for path in SCENARIOS.glob("incident_*.toml")}
+    odd = listed ^ {path.stem for path in SCENARIOS.glob("incident_*.toml")}
     if odd:
         sys.exit(f"each incident needs a file and a row in INCIDENTS.md: {', '.join(sorted(odd))}")
     return pairs

@@ -115,7 +115,7 @@ void add_world(Page& page) {
   top.may({"written_by", "the simulator version that wrote the file"}, usual.written_by);
   page.table("## Top level", top, offered("zz = 1"),
              {"cluster", "network", "link", "disk", "clock", "cpu", "clients", "service", "preset",
-              "step", "expect", "final"});
+              "step", "fault", "expect", "final"});
 
   const auto add = [&](const std::string& table, const char* note, const auto& spec) {
     page.table("## `" + table + "`" + note, fields_of(table, spec), offered(table + "\nzz = 1"));
@@ -164,6 +164,23 @@ void add_expectations(Page& page) {
   last.may({"linearizable", "checks linearizability"}, end.linearizable);
   last.may({"progress", "checks that a connected quorum serves and agrees"}, end.progress);
   page.table("## `[final]`", last, offered("final.zz = 1"));
+}
+
+void add_fault(Page& page) {
+  const CallFault usual;
+  KeyList fault{"[[fault]]"};
+  fault.add({"on_call", "the call that it hits"}, {"table"}, true);
+  fault.add({"do", "[what happens](README.md#faults-of-calls)"}, {key_list::words(kCallFaultWords)},
+            true);
+  fault.may({"for", "its length; the default depends on `do`"}, usual.length);
+  page.table("## `[[fault]]`", fault, offered("fault = [{do = 'reset', zz = 1}]"));
+
+  KeyList aim{"[[fault]].on_call"};
+  aim.add({"method", "default: any that the fault fits"}, {key_list::words(kCallMethods)});
+  aim.may({"key", "a prefix of one of its keys"}, usual.aim.key);
+  aim.may({"nth", "which match it hits"}, usual.aim.nth);
+  aim.may({"client", "the named client that makes it"}, usual.aim.client);
+  page.table("### `on_call`", aim, offered("fault = [{do = 'reset', on_call.zz = 1}]"));
 }
 
 void add_step(Page& page) {
@@ -333,6 +350,7 @@ TEST_CASE("scenarios/KEYS.md describes every key that the parser accepts") {
   Page page;
   add_world(page);
   add_expectations(page);
+  add_fault(page);
   add_step(page);
   add_all_actions(page);
   add_inline_tables(page);

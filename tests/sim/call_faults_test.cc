@@ -1,0 +1,158 @@
+// The aim of faults at calls, and their words. scenarios/aimed_*.toml show what each kind does.
+#include <doctest/doctest.h>
+
+#include "sim/scenario/parser.h"
+#include "sim/scenario/runner.h"
+#include "sim/scenario/serializer.h"
+#include "sim/search/shrink.h"
+#include "sim/service/server.h"
+
+namespace vesper::sim::call_faults_test {
+namespace {
+
+using Kind = CallFault::Kind;
+
+Result<Scenario> parse(const std::string& text) {
+  return parse_scenario("version = 1\nname = 'a'\ncluster = {nodes = 3, preformed = true}\n" + text,
+                        "file");
+}
+
+// One member, and the connections of a real program.
+struct Outside {
+  Outside() {
+    cluster.servers = {&server};
+    world.attach({}, server);
+    world.start();
+    world.run_until(world.now() + Duration::seconds(2));
+  }
+  void execute(const std::string& client, const kv::Operation& operation) {
+    const service::Execute request(operation);
+    const auto call = std::make_shared<ClientCall>(
+        ClientCall{++cluster.last_id, request, {}, copy_call(as_text(request.operation), {})});
+    const auto connection = server.accept();
+    connection->set_outside_client(client);
+    connection->open({++cluster.last_id, call}, {[](auto&&...) {}, [](auto&&...) {}});
+    world.run_until(world.now() + Duration::milliseconds(200));
+  }
+
+  World world{{.nodes = 1, .preformed = true}, {}};
+  const ServiceSpec spec{};
+  Marks marks;
+  ServiceObserver rules;
+  Cluster cluster{world, spec, rules, marks};
+  Server server{cluster, {}};
+};
+
+TEST_CASE_FIXTURE(Outside, "a chosen fault is aimed without the id in its key") {
+  cluster.faults.set_chooser([](const Target& target) {
+    return target.nth_of_method == 3 ? std::optional(FaultChoice{Kind::kLoseReply}) : std::nullopt;
+  });
+  for (const char* key : {"jobs/17", "other", "jobs/fe80"})
+    execute("one", {kv::Transaction{.success = {{kv::Put{key}}}}});
+
+  REQUIRE(cluster.faults.fired().size() == 1);
+  CHECK(cluster.faults.fired()[0].sentence ==
+        "the reply to the second Txn on jobs/ was lost after its commit");
+}
+
+TEST_CASE("a stall outlasts the lease of a lock's holder, and spares that of its rival") {
+  for (const char* writer : {"shared", "another connection"}) {
+    Outside run;
+    run.cluster.faults.add({Kind::kStallRequest, {"Put", "data"}});
+    run.execute("shared", {kv::Grant{1, 60}});
+    run.execute("shared", {kv::Grant{2, 30}});
+    run.execute("shared", {kv::Put{"lock/2", "", 2}});
+    run.execute("shared", {kv::Put{"lock/1", "", 1}});
+    run.execute(writer, {kv::Put{"data"}});
+
+    CHECK(run.cluster.faults.is_withheld(2));
+    CHECK(!run.cluster.faults.is_withheld(1));
+    CHECK(run.cluster.faults.fired().at(0).lasts == Duration::seconds(32));
+  }
+}
+
+struct Idle final : Driver {
+  std::optional<Violation> after_event() override { return std::nullopt; }
+  bool is_done() const override { return false; }
+};
+
+TEST_CASE("random faults break no invariant, and their file hits the same calls") {
+  std::set<Kind> kinds;
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    Scenario scenario = parse(
+                            "service = {writers = 2, watchers = 3, lease_holders = 2, candidates = "
+                            "3, window_bytes = 300}")
+                            .value();
+    const auto choose = [&](Cluster& cluster, const StoreModel&) {
+      cluster.faults.set_chooser(
+          [draws = cluster.draws(Cluster::Draws::kClientFaults, 0)](const Target&) mutable {
+            const std::uint64_t kind = draws.below(120);
+            return kind < std::size(kCallFaultWords)
+                       ? std::optional(FaultChoice{static_cast<Kind>(kind)})
+                       : std::nullopt;
+          });
+      cluster.faults.set_listener([&](const FiredFault& fired) {
+        scenario.call_faults.push_back(fired.fault);
+        kinds.insert(fired.fault.kind);
+      });
+      return std::make_unique<Idle>();
+    };
+
+    const RunResult chosen = run_scenario(scenario, {.seed = seed, .make_driver = choose});
+    const Scenario saved = parse_scenario(serialize_scenario(scenario), "saved").value();
+    const RunResult listed = run_scenario(saved, {.seed = seed});
+
+    CHECK_MESSAGE(chosen.passed, chosen.violation << ": " << chosen.detail);
+    CHECK(saved == scenario);
+    CHECK(listed.hash == chosen.hash);
+    CHECK(listed.remarks.empty());
+  }
+  CHECK(kinds.size() == std::size(kCallFaultWords));
+}
+
+TEST_CASE("a fault that never fires gets a remark, and shrinking removes it") {
+  Scenario scenario = parse(R"(fault = [{do = 'reset', on_call = {method = 'Put', nth = 22}},
+    {do = 'lose_request', on_call = {}}]
+    step = [{client = 'a', do = 'put', key = 'k', value = '1', expect.may_fail = true}])")
+                          .value();
+  const RunResult result = run_scenario(scenario, {.strict = true});
+  CHECK(result.detail == "the fault reset at the 22nd Put never fired");
+  CHECK(result.line == 4);
+
+  std::get<actions::ByClient>(scenario.steps[0].action).expect = {};
+  const FindFailed find = [](const std::vector<Scenario>& all) -> FindFailed::result_type {
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      const RunResult run = run_scenario(all[i], {});
+      if (run.found.find("broken") != std::string::npos) return {{i, run.at}};
+    }
+    return std::nullopt;
+  };
+  const Shrunk shrunk = shrink_scenario(scenario, {.at = find({scenario}).value().at}, find);
+  CHECK(shrunk.scenario.call_faults == std::vector{scenario.call_faults[1]});
+}
+
+TEST_CASE("the parser says what is wrong with a fault") {
+  const std::string steps =
+      "step = [{client = 'a', do = 'get', key = 'k'}, {at = '1s', from = 'a', ";
+  const std::pair<std::string, const char*> cases[] = {
+      {"fault = [{do = 'reset'}]", "expected on_call, such as"},
+      {"fault = [{do = 'lose', on_call = {}}]", "lose_request, lose_reply"},
+      {"fault = [{do = 'reset', on_call.method = 'Get'}]", "one of Range, Put"},
+      {"fault = [{do = 'compact', on_call.method = 'Put'}]", "one of Watch, WatchEvents"},
+      {"fault = [{do = 'reset', on_call.nth = 0}]", "nth"},
+      {"fault = [{do = 'reset', on_call.client = 'b'}]", "no step has client"},
+      {"fault = [{do = 'reset', on_call = {method = 'LeaseGrant', key = 'k'}}]", "has no key"},
+      {"step = [{do = 'reset', on_call = {}}]", "[[fault]]"},
+      {steps + "do = 'cut', to = 'a'}]", "no link between two clients"},
+      {steps + "do = 'link', to = 'n0', drop = 0.5}]", "only cut, mend"}};
+  for (const auto& each : cases) {
+    const Result<Scenario> parsed = parse(each.first);
+    REQUIRE(!parsed.ok());
+    CHECK_MESSAGE(parsed.error().message.find(each.second) != std::string::npos,
+                  parsed.error().message);
+  }
+}
+
+}  // namespace
+}  // namespace vesper::sim::call_faults_test
