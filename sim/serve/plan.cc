@@ -26,14 +26,9 @@ Theme theme_of(std::uint64_t number) {
   return static_cast<Theme>(number % kThemes);
 }
 
-std::optional<FaultChoice> expire_lease(const Target& call, RandomStream& draws) {
-  using enum CallFault::Kind;
-  if (call.lease_time == Duration()) return std::nullopt;
-  if (call.method == "LeaseKeepAlive" && draws.below(kFirstCalls) == 0)
-    return FaultChoice{kWithholdKeepAlives};
-  // A write with a lease takes a lock. The other writes may rely on one.
-  if (call.writes && call.lease == 0 && !call.keys.empty()) return FaultChoice{kStallRequest};
-  return std::nullopt;
+// A write with a lease takes a lock. The other writes may rely on one.
+bool may_rely_on_lock(const Target& call) {
+  return call.lease_time > Duration() && call.writes && call.lease == 0 && !call.keys.empty();
 }
 
 std::optional<FaultChoice> fault_for(Theme theme, const Target& call, RandomStream& draws) {
@@ -43,7 +38,8 @@ std::optional<FaultChoice> fault_for(Theme theme, const Target& call, RandomStre
       if (call.method == "Range" || call.method == "LeaseKeepAlive") return std::nullopt;
       return FaultChoice{kLoseReply};
     case Theme::kExpiredLease:
-      return expire_lease(call, draws);
+      if (!may_rely_on_lock(call)) return std::nullopt;
+      return FaultChoice{kStallRequest};
     case Theme::kCompaction:
       // The holder of a lock may also act outside the store, where no write shows it.
       if (call.method == "LeaseKeepAlive") return FaultChoice{kWithholdKeepAlives};
@@ -58,9 +54,9 @@ std::optional<FaultChoice> fault_for(Theme theme, const Target& call, RandomStre
   VESPER_UNREACHABLE();
 }
 
-bool outlasts_leases(CallFault::Kind kind) {
+bool blocks_client(CallFault::Kind kind) {
   using enum CallFault::Kind;
-  return kind == kSilence || (kind >= kHoldRequest && kind <= kWithholdKeepAlives);
+  return kind == kSilence || (kind >= kHoldRequest && kind <= kStallReply);
 }
 
 class SeededChooser {
@@ -84,7 +80,7 @@ class SeededChooser {
     const Theme theme = theme_of(elapsed < kThemeTime ? seed_ : draws.next());
     const std::optional<FaultChoice> choice = fault_for(theme, call, draws);
     if (!choice || !fits(choice->kind, call.method)) return std::nullopt;
-    const bool is_long = outlasts_leases(choice->kind);
+    const bool is_long = blocks_client(choice->kind);
     if (is_long) busy_until_ = call.at + call.lease_time + kTakeoverTime;
     spent_ = spent_ + (is_long ? busy_until_ - call.at : kReconnectTime);
     return choice;
