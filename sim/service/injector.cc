@@ -20,7 +20,7 @@ constexpr std::string_view kCompactorKey = "~vesper-sim/compact";
 std::string_view before_digits(std::string_view key) {
   key = key.substr(0, 100);
   const auto varies = [](char c) { return c < ' ' || c > '~' || (c >= '0' && c <= '9'); };
-  return {key.begin(), std::ranges::find_if(key, varies)};
+  return key.substr(0, static_cast<std::size_t>(std::ranges::find_if(key, varies) - key.begin()));
 }
 
 // An id may begin with letters, so the whole word goes.
@@ -28,7 +28,8 @@ std::string_view stable_prefix(std::string_view key) {
   const std::string_view head = before_digits(key);
   if (head == key) return key;
   const std::size_t separator = head.find_last_of("/-_:.");
-  return head.substr(0, (separator == head.npos ? head.find_last_not_of("abcdef") : separator) + 1);
+  return head.substr(
+      0, (separator == std::string_view::npos ? head.find_last_not_of("abcdef") : separator) + 1);
 }
 
 bool any_starts_with(const auto& keys, std::string_view prefix) {
@@ -220,11 +221,14 @@ bool Injector::connects(const std::string& client, NodeId member) const {
 // --- Leases ---
 
 const kv::Store* Injector::newest_store() const {
-  const std::vector<const kv::Store*> stores = running_stores(cluster_.world);
-  const auto age = [](const kv::Store* of) {
+  const kv::Store* newest = nullptr;
+  const auto changes = [](const kv::Store* of) {
     return of->keys().revision() + of->leases().revision();
   };
-  return stores.empty() ? nullptr : std::ranges::max(stores, {}, age);
+  for (const kv::Store* each : running_stores(cluster_.world)) {
+    if (newest == nullptr || changes(each) > changes(newest)) newest = each;
+  }
+  return newest;
 }
 
 void Injector::on_lease(kv::LeaseId lease, const std::string& client) {
