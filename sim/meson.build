@@ -18,7 +18,7 @@ sim_sources = files(
   'clients/workloads.cc',
   'faults/list.cc', 'faults/messages.cc', 'faults/stage.cc', 'faults/values.cc',
   'picture/client_words.cc', 'picture/operation_log.cc', 'picture/pack.cc', 'picture/picture.cc',
-  'picture/summaries.cc',
+  'picture/summaries.cc', 'picture/watch_gaps.cc',
   'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
   'scenario/blame.cc', 'scenario/budget.cc', 'scenario/checks.cc', 'scenario/condition.cc', 'scenario/expectations.cc',
   'scenario/named_clients.cc', 'scenario/progress_probe.cc', 'scenario/quantity.cc', 'scenario/quorum_probe.cc',
@@ -50,7 +50,8 @@ sim_cold_sources = files(
 # The page of a picture, as C++.
 picture_page = custom_target('picture_page', input: 'picture/page.html', output: 'picture_page.cc',
   depend_files: files('picture/causes.js', 'picture/draw.js', 'picture/input.js', 'picture/run.js', 'picture/view.js',
-    'picture/viewer.css', 'picture/viewer.html', 'picture/words.js', 'picture/rows.js', 'picture/draw_rows.js'),
+    'picture/viewer.css', 'picture/viewer.html', 'picture/words.js', 'picture/rows.js', 'picture/draw_rows.js',
+    'picture/program.js'),
   command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
 sim_cold = static_library('vesper_sim_cold', sim_cold_sources, picture_page,
   dependencies: [core, tomlplusplus, rapidjson], override_options: cold)

@@ -174,7 +174,7 @@ std::string ClientWords::of(const kv::Event& event) const {
 
 std::string ClientWords::of(const kv::Ranged& found) const {
   if (found.records.empty())
-    return found.count == 0 ? "nothing" : fmt::format("a count of {}", found.count);
+    return found.count == 0 ? "nothing" : fmt::format("none returned, of {}", found.count);
   std::vector<std::string> told;
   for (const kv::Record& each : found.records) {
     if (told.size() == kRecordsTold) break;

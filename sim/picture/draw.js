@@ -127,7 +127,7 @@ function drawFrames(c) {
   const all = visibleFrames().filter(frame => switches.beats || !frame.kind.isBeat || isShown(frame));
   const strong = all.filter(isShown), pale = switches.led ? all.filter(frame => !isShown(frame)) : [];
   if (strong.length > 2500) return drawCrowd(c, strong);
-  if (pale.length < 1500) for (const frame of pale) drawFrame(c, frame, 0.13);
+  if (pale.length < 1500 && !run.isOfProgram) for (const frame of pale) drawFrame(c, frame, 0.13);
   for (const frame of strong) drawFrame(c, frame, 0.85);
   if (strong.length > 40) return;
   const taken = [];
@@ -168,11 +168,12 @@ function drawFaults(c) {
     c.fillStyle = isPale ? "#b3122b18" : "#b3122b50";
     c.fillRect(x, TOP - 8, 1.2, run.states.length * laneHeight() + 8);
     if (isPale) continue;
-    const text = "⚡ " + fault.text, row = ends.findIndex(end => end < x);
+    const text = "⚡ " + fault.text, size = c.measureText(text).width;
+    const left = Math.max(1, Math.min(x, measured.width - size - 4)), row = ends.findIndex(end => end < left);
     if (row < 0) continue;
-    ends[row] = x + c.measureText(text).width + 8;
+    ends[row] = left + size + 8;
     c.fillStyle = "#b3122b";
-    c.fillText(text, x, 14 + row * 14);
+    c.fillText(text, left, 14 + row * 14);
   }
 }
 function drawMap() {
@@ -201,9 +202,9 @@ function draw() {
   const bottom = TOP + run.states.length * laneHeight();
   c.fillStyle = "#222";
   c.font = "bold 12px system-ui, sans-serif";
-  for (const node of run.states.keys()) c.fillText("n" + node, 10, laneY(node) + 4);
+  for (const node of run.states.keys()) c.fillText((run.isOfProgram && measured.left > 50 ? "member n" : "n") + node, 10, laneY(node) + 4);
   c.font = "11px system-ui, sans-serif";
-  if (run.violation) {
+  if (run.violation && !run.later) {
     c.fillStyle = "#d00020";
     c.fillRect(px(run.lastMoment), TOP - 8, 2, bottom - TOP + 8);
   }

@@ -80,7 +80,7 @@ function drawWitness(c, operation, top) {
 function placeItems(c, items, linesMost) {
   const lines = [], right = measured.width - 4, isWitness = item => causes.story.includes(item.operation);
   const isCrowded = items.length > 60, placed = [], bare = [];
-  const isLong = item => ["lease", "holds", "watcher"].includes(item.look);
+  const isLong = item => ["lease", "holds", "watcher", "missed"].includes(item.look);
   const rank = item => isLong(item) ? 0 : isWitness(item) ? 1 : item.look === "mark" ? 2 : 3;
   for (const item of items.sort((a, b) => rank(a) - rank(b) || b.start - a.start)) {
     const from = Math.max(px(item.start), measured.left), to = Math.max(Math.min(px(run.endOf(item)), right), from + 2);
@@ -127,7 +127,7 @@ function drawBelowNodes(c, top, bottom) {
   const linesMost = Math.min(4, Math.max(2, Math.floor((bottom - y) / rows.length / LINE) + 1));
   Object.assign(rowsShown, {first: Math.max(0, Math.min(rowsShown.first, rows.length - 1)), count: 0, boxes: []});
   for (const row of rows.slice(rowsShown.first)) {
-    const {boxes, height} = placeItems(c, row.items, linesMost);
+    const {boxes, height} = placeItems(c, row.items, Math.max(linesMost, row.linesLeast ?? 0));
     if (y + height > bottom - 14 && rowsShown.count) break;
     drawRow(c, row, boxes, y);
     y += height;

@@ -102,7 +102,7 @@ function showEnd() {
   const repeats = run.violation ? run.frames.filter(isShown).at(-30)?.sent ?? 0 : 0;
   const from = xs[hasCauses() ? causes.first : repeats], to = xs[causes.last], edge = (to - from) * 0.04 + 0.5;
   show(Math.min(from - edge, to - 20), to + edge);
-  select(causes.last);
+  select(causes.focus ?? causes.last);
 }
 function openLink(link) {
   const event = /#event=(\d+)/.exec(link)?.[1];
@@ -112,7 +112,7 @@ function openLink(link) {
 function openRun(data) {
   run = new Run(data);
   run.bands = run.states.map((_, node) => bandsOf(node));
-  causes = findCauses(run);
+  causes = run.isOfProgram ? findProgramCauses(run) : findCauses(run);
   run.rows = rowsOf(run, causes.story);
   cursor = rowsShown.first = 0;
   hovered = found = null;

@@ -68,12 +68,19 @@ void OperationLog::on_give_up(Instant at, OperationId id) {
 
 // --- Clients of the service ---
 
-void OperationLog::on_call_step(Instant at, const CallStep& step) {
-  if (const auto* noted = std::get_if<CallStep::Noted>(&step.what)) {
-    Logged& mark = add(at, step.client, {}, {std::string(noted->text), Topic::kMark});
-    mark.lasts = noted->lasts;
-    return end(at, mark, Outcome::kDone, {});
+void OperationLog::on_noted(Instant at, const CallStep& step) {
+  const auto& [text, lasts] = std::get<CallStep::Noted>(step.what);
+  if (Logged* const hit = named(replied_.call == step.call ? replied_ : CallRef{step.call})) {
+    hit->faults.emplace_back(stamp(at), text);
+    if (lasts == Duration()) return;
   }
+  Logged& mark = add(at, step.client, {}, {std::string(text), Topic::kMark});
+  mark.lasts = lasts;
+  end(at, mark, Outcome::kDone, {});
+}
+
+void OperationLog::on_call_step(Instant at, const CallStep& step) {
+  if (is_any_of<CallStep::Noted>(step.what)) return on_noted(at, step);
   Logged*& call = names_[CallRef{step.call}];
   if (const auto* began = std::get_if<CallStep::Began>(&step.what)) {
     call = &add(at, step.client, {}, summary_of(began->call));
@@ -89,13 +96,17 @@ void OperationLog::on_call_step(Instant at, const CallStep& step) {
     unanswered_[step.call] = {call};
   } else if (const auto* finished = std::get_if<CallStep::Finished>(&step.what)) {
     const auto& error = finished->error;
-    end(at, *call, error ? call->outcome : Outcome::kDone, error ? error->message : call->answer);
+    std::string answer = error ? error->message : call->answer;
+    if (!call->faults.empty() && !call->answer.empty() && call->answer != answer)
+      answer += "; lost reply: " + call->answer;
+    end(at, *call, error ? call->outcome : Outcome::kDone, std::move(answer));
     end_call(at, step.call, error ? error->message : "its stream has ended");
   } else if (const auto* message = std::get_if<const service::Message*>(&step.what)) {
     Summary asked = summary_of(**message);
     if (asked.topic == Topic::kOther) return void(call->notes.emplace_back(stamp(at), asked.text));
     Logged& part = add(at, call->client, call->node, std::move(asked));
     call->newest_part = &part;
+    part.faults.swap(call->faults);  // they have delayed this message
     part.caller = call->caller;
     unanswered_[step.call].push_back(&part);
     if (const auto* renew = std::get_if<service::RenewLease>(*message))
@@ -127,6 +138,7 @@ void OperationLog::on_stream_reply(Instant at, Logged& stream, const CallStep& s
         return {step.call, renewed ? renewed->lease : kAllWatchers};
       },
       reply.body);
+  replied_ = name;
   if (is_any_of<LeaseRenewed, WatchCreated, WatchRefused>(reply.body)) {
     std::vector<Logged*>& open = unanswered_[step.call];
     const auto first = std::find_if(open.begin(), open.end(), [&](const Logged* each) {

@@ -43,7 +43,8 @@ class OperationLog final : public WorldObserver {
     std::optional<Stamp> end;
     Outcome outcome = Outcome::kUnknown;
     std::string answer;  // before the end: what is on its way to the client
-    std::vector<std::pair<Stamp, std::string>> notes;  // replies of a stream, and further attempts
+    std::vector<std::pair<Stamp, std::string>> notes;   // replies of a stream, and further attempts
+    std::vector<std::pair<Stamp, std::string>> faults;  // that were aimed at it
     const Logged* newest_part = nullptr;  // of a stream, which it stands for as a witness
     Duration lasts;                       // of a mark
   };
@@ -91,7 +92,10 @@ class OperationLog final : public WorldObserver {
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                   const node::Applied& applied) override;
   void on_store_change(Instant at, const StoreChange& change) override;
-  void on_event_end(Instant /*at*/, std::uint64_t event) override { event_ = event; }
+  void on_event_end(Instant /*at*/, std::uint64_t event) override {
+    event_ = event;
+    replied_ = {};
+  }
 
  private:
   Stamp stamp(Instant at) const { return {at, event_ + 1}; }
@@ -101,6 +105,7 @@ class OperationLog final : public WorldObserver {
   Logged& add(Instant at, std::string client, std::optional<NodeId> node, Summary asked);
   void end(Instant at, Logged& operation, Outcome outcome, std::string answer) const;
   void end_call(Instant at, std::uint64_t call, const std::string& why);
+  void on_noted(Instant at, const CallStep& step);
   void on_stream_reply(Instant at, Logged& stream, const CallStep& step);
   // The only open call at this node that asks the same.
   Logged* served_by(NodeId node, const Summary& asked) const;
@@ -112,6 +117,7 @@ class OperationLog final : public WorldObserver {
   std::map<OperationRef, Index> entries_;  // of revisions and changes of the rules
   std::map<std::string, Logged*> puts_;    // of /request, by their text
   Logged* service_put_ = nullptr;          // it is about to get its OperationId
+  CallRef replied_;  // the part of a stream that has got a reply in this event
   Index applied_;
   // Of each open call: itself, or the watchers and keep-alives that have had no reply yet.
   std::map<std::uint64_t, std::vector<Logged*>> unanswered_;

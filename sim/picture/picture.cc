@@ -68,6 +68,11 @@ std::vector<NodeId> nodes_of(const Fault& fault) {
 
 }  // namespace
 
+bool only_fires_timer(const Fault& fault) {
+  const auto* process = std::get_if<ProcessFault>(&fault);
+  return process != nullptr && process->kind == ProcessFault::Kind::kTimerFired;
+}
+
 Picture::Picture(std::uint64_t begin) : begin_(begin) {
   json_.StartArray();
 }
@@ -411,7 +416,7 @@ void Picture::on_store_change(Instant at, const StoreChange& change) {
 
 void Picture::on_fault(Instant at, const Fault& fault) {
   add_links(at, fault);
-  if (!is_recording()) return;
+  if (!is_recording() || (later_events_ && only_fires_timer(fault))) return;
   if (const auto* process = std::get_if<ProcessFault>(&fault)) {
     if (process->kind == ProcessFault::Kind::kResumed) {
       add(Kind::kLife, at, process->node, static_cast<std::uint64_t>(Life::kResumed));
@@ -457,6 +462,9 @@ void Picture::add_operations(const Evidence& evidence) {
            static_cast<std::uint64_t>(asked.topic), asked.subject, asked.value, each.start,
            each.end, static_cast<std::uint64_t>(each.outcome), each.answer,
            each.is_internal ? 1U : 0U, static_cast<std::uint64_t>(each.lasts.nanoseconds() / 1000));
+    for (const auto& [when, text] : each.faults) {
+      if (!is_before(when)) append(Kind::kHit, when, text);
+    }
     for (const auto& [when, text] : each.notes) {
       if (!is_before(when)) append(Kind::kProgress, when, text);
     }
@@ -500,6 +508,7 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   text("seed", std::to_string(result.seed));  // JavaScript would round a long number
   text("hash", fmt::format("{:016x}", result.hash));
   number("skipped", begin_);
+  if (later_events_) number("later", *later_events_);
   if (recorded) number("recorded", recorded->value());
   std::vector<std::string_view> remarks;
   for (const Remark& each : result.remarks) remarks.push_back(each.text);

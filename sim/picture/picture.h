@@ -20,6 +20,9 @@
 
 namespace vesper::sim {
 
+// A live run fires a timer to have a leader at once.
+bool only_fires_timer(const Fault& fault);
+
 class Picture final : public WorldObserver {
  public:
   // A browser cannot show millions of events.
@@ -32,6 +35,9 @@ class Picture final : public WorldObserver {
   // Call it once, after the run. `recorded`: the run is the replay of this node alone.
   std::string json(std::string_view scenario, const RunResult& result,
                    std::optional<NodeId> recorded = std::nullopt);
+
+  // Before the run: the clients are a real program, and so many events will be left out at the end.
+  void set_program(std::uint64_t later_events) { later_events_ = later_events; }
 
   void on_world(const WorldConfig& config) override;
   void on_busy(Instant at, NodeId node, Duration lasts) override;
@@ -95,6 +101,8 @@ class Picture final : public WorldObserver {
     // Among the first ones, in a world with limits.
     kBusy,   // node, microseconds
     kSpace,  // node, used bytes and size of its disk
+    // Among the last ones.
+    kHit,  // stamp, text: a fault that was aimed at the last operation
   };
   enum class Life : std::uint8_t { kStarted, kCrashed, kPaused, kResumed, kStopped, kWiped };
 
@@ -156,6 +164,7 @@ class Picture final : public WorldObserver {
   std::uint64_t event_ = 0;  // the last one that is over
   std::uint64_t told_event_ = 0;
   std::int64_t told_time_ = 0;  // microseconds
+  std::optional<std::uint64_t> later_events_;
   std::string limits_;
   std::vector<Seen> nodes_;
   std::map<std::string, std::uint64_t, std::less<>> patterns_;

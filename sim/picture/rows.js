@@ -2,6 +2,8 @@
 // moment to another, and has a text, a look (draw_rows.js), and perhaps the operation that it shows.
 /* eslint no-unused-vars: ["error", {"varsIgnorePattern": "^rowsOf$"}] */
 
+const CONNECTION_ROWS = 6;
+const isConnection = operation => /^connection \d+$/.test(operation.who);
 const outcomeLook = operation => operation.end < 0 ? "open" : ["done", "failed", "unknown"][operation.outcome];
 const withAnswer = operation => operation.text + (operation.answer && " → " + operation.answer);
 
@@ -52,9 +54,9 @@ function lockRows(run, campaigns) {
   });
 }
 
-function watcherRows(watchers) {
-  return [...grouped(watchers, each => each.who + each.key).values()].map(same => ({
-    name: "watch " + same[0].key,
+function watcherRows(run, watchers) {
+  return [...grouped(watchers, each => (isConnection(each) ? "" : each.who) + each.key).values()].map(same => ({
+    name: "watch " + run.brief(same[0].key),
     items: [...same.map(each => ({...itemOf(each, `${each.who} at n${each.node}: ${each.text}`), look: "watcher"})),
             ...same.flatMap(each => each.notes.map(({m, text}) => ({start: m, end: m, text, look: "change"})))],
   }));
@@ -69,19 +71,23 @@ function withPauses(items) {
   return items;
 }
 
-// The clients that only get and put are many, and share a row.
+// The clients that only get and put are many, and share a row. So do the connections of a program that has many.
 function clientRows(operations) {
   const isPlain = each => ["get", "put"].includes(each.topic) && /^(c\d+|a client)$/.test(each.who);
-  return [...grouped(operations, each => isPlain(each) ? "clients" : each.who)].map(([name, own]) =>
-    ({name, items: withPauses(own.map(each => itemOf(each, (isPlain(each) ? each.who + " " : "") + withAnswer(each))))}));
+  const areMany = grouped(operations.filter(isConnection), each => each.who).size > CONNECTION_ROWS;
+  const rowOf = each => isPlain(each) ? "clients" : areMany && isConnection(each) ? "all connections" : each.who;
+  return [...grouped(operations, rowOf)].map(([name, own]) =>
+    ({name, linesLeast: name === "all connections" ? 7 : 0,
+      items: withPauses(own.map(each => itemOf(each, (isPlain(each) ? each.who + " " : "") + withAnswer(each))))}));
 }
 
 // Rows with a witness come first.
 function rowsOf(run, witnesses) {
   const all = [...run.asked.values()], about = topic => all.filter(each => each.topic === topic);
   const isElsewhere = each => each.isInternal || ["watcher", "stream"].includes(each.topic) || each.text.startsWith("renew ");
-  const rows = [...lockRows(run, about("lock")), ...watcherRows(about("watcher")), ...leaseRows(run, about("lease")),
-                ...clientRows(all.filter(each => !isElsewhere(each)))];
+  const topics = [...lockRows(run, about("lock")), ...watcherRows(run, about("watcher")), ...leaseRows(run, about("lease"))];
+  const clients = clientRows(all.filter(each => !isElsewhere(each)));
+  const rows = run.isOfProgram ? [...clients, ...topics] : [...topics, ...clients];
   const hasWitness = row => row.items.some(item => witnesses.includes(item.operation));
   return [revisionRow(run), ...rows.filter(hasWitness), ...rows.filter(row => !hasWitness(row))]
       .filter(row => row.items.some(item => item.text !== "exits"));

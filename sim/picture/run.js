@@ -45,7 +45,7 @@ class Run {
     this.networks = [{m: -1, groups: [], cut: [], clogged: []}];
     const readers = [this.event, this.frame, this.fate, this.state, this.log, this.disk, this.entry, this.life,
                      this.fault, this.note, this.voters, this.link, this.groups,
-                     this.operation, this.progress, this.witness, this.storeChange, this.lifetime, this.busy, this.space];
+                     this.operation, this.progress, this.witness, this.storeChange, this.lifetime, this.busy, this.space, this.hit];
     // Of each pattern: what the picture must know about such messages.
     this.kinds = data.patterns.map(words => ({hasTerm: words.includes(" term \t"), isBeat: words.startsWith("Heartbeat"),
                                               isReply: words.includes("Reply")}));
@@ -55,6 +55,8 @@ class Run {
     this.lastMoment = this.events.length - 1;
     // A failed check names no witness. Most likely it is the node that was at work.
     if (this.violation === "check") this.witnesses = this.lines.flatMap(line => line.node ?? []).slice(-1);
+    this.isOfProgram = this.later !== undefined;
+    this.faults.sort((a, b) => a.m - b.m);
     this.lines.sort((a, b) => a.m - b.m);
   }
 
@@ -158,9 +160,17 @@ class Run {
     if (end >= 0 && answer) this.lines.push({m: end, operation: id, text: `${who}: ${text} → ${answer}`});
   }
   progress([, event, time, words]) {
-    const {id, who, text, notes} = this.asked.get(this.asked.size - 1), m = this.momentOfStamp(event, time);
-    notes.push({m, text: this.brief(words)});
-    this.lines.push({m, operation: id, text: `${who}: ${text}: ${this.brief(words)}`});
+    const {id, who, text, notes, topic, hitAt} = this.asked.get(this.asked.size - 1), m = this.momentOfStamp(event, time);
+    // A member goes on sending events that a fault keeps from the client.
+    const note = (topic === "watcher" && m >= hitAt ? "sent, perhaps not received: " : "") + this.brief(words);
+    notes.push({m, text: note});
+    this.lines.push({m, operation: id, text: `${who}: ${text}: ${note}`});
+  }
+  hit([, event, time, text]) {
+    const hit = this.asked.get(this.asked.size - 1), m = this.momentOfStamp(event, time);
+    hit.hitAt ??= m;
+    this.faults.push({m, text, nodes: hit.node < 0 ? [] : [hit.node], hit});
+    this.lines.push({m, text: "⚡ " + text, isFault: true});
   }
   witness([, place, role]) {
     this.operations[place] = this.asked.size - 1;
@@ -171,7 +181,7 @@ class Run {
                     operation: this.operations[witness - 1]};
     change.isMissed = /\bmisses\b/.test(this.asked.get(change.operation)?.role?.replace(/".*"/, "") ?? "");
     this.changes.push(change);
-    this.lines.push({...change, text: "the store: " + change.text});
+    this.lines.push({...change, text: "the store: " + change.text, isChange: true});
   }
   lifetime([, lease, key, text, startEvent, time, endEvent, endTime]) {
     this.lifetimes.push({lease, key, text, start: this.momentOfStamp(startEvent, time), end: this.momentOfStamp(endEvent, endTime)});

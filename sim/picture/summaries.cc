@@ -28,7 +28,9 @@ std::string events_in_brief(std::span<const kv::Event> events, kv::Revision unti
   std::vector<std::string> all;
   for (const kv::Event& each : events)
     all.push_back(fmt::format("r{} {}", each.revision(), ClientWords().of(each)));
-  return shortened(fmt::format("up to r{}: {}", until, fmt::join(all, ", ")), kSummaryBytes);
+  if (events.empty() || events.back().revision() != until)
+    all.push_back(fmt::format("up to r{}", until));
+  return shortened(fmt::to_string(fmt::join(all, ", ")), kSummaryBytes);
 }
 
 // "ListMembers" at the start of a text becomes "list members".

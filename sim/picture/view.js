@@ -24,8 +24,9 @@ function measure() {
   measured.width = lanes.clientWidth;
   measured.left = run.rows.length > 1 || causes.story.length ? 130 : 50;
   const height = lanes.clientHeight - TOP, count = run.states.length;
-  const least = Math.min(height * (causes.isOfClients ? 0.3 : 0.55) / count, 70);
-  measured.laneHeight = Math.min(Math.max(least, (height - heightBelowNodes()) / count), causes.isOfClients ? 90 : Infinity);
+  const least = Math.min(height * (causes.isOfClients ? 0.3 : 0.55) / count, run.isOfProgram ? 36 : 70);
+  const most = run.isOfProgram && switches.led ? least : causes.isOfClients ? 90 : Infinity;
+  measured.laneHeight = Math.min(Math.max(least, (height - heightBelowNodes()) / count), most);
 }
 const width = () => measured.width - measured.left - 12;
 const px = m => measured.left + (xs[m] - view.from) / (view.to - view.from) * width();
@@ -58,6 +59,7 @@ const hasCauses = () => causes.moments.size + causes.operations.size + causes.co
 const isShown = frame => switches.led ? causes.frames.has(frame) : switches.beats || !frame.kind.isBeat;
 function isLineShown(line) {
   if (line === found || causes.operations.has(line.operation) || causes.context.has(line.operation)) return true;
+  if (run.isOfProgram && (line.isChange || line.isFault)) return true;
   if (line.frame) return isShown(line.frame);
   return !switches.led || (line.isFault ? [...causes.faults].some(fault => fault.m === line.m)
                                             : causes.moments.get(line.node)?.has(line.m));

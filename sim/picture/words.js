@@ -28,6 +28,7 @@ function tellNodes() {
 }
 // The end of each log, or the part that the violation names. A node that is down shows what was durable.
 function tellLogs() {
+  $("logs").hidden = $("nodes").hidden = run.isOfProgram && switches.led;
   const states = knownStates(), isNamed = run.entries.length && (switches.led || cursor === run.lastMoment);
   const last = Math.min(Math.max(...states.map(([, s]) => s.last)), isNamed ? run.entries[0] + 3 : Infinity);
   const count = Math.min(last, last < 1000 ? 14 : 10), indexes = Array.from({length: count}, (_, i) => last - count + 1 + i);
@@ -92,17 +93,24 @@ function describeResult() {
   document.title = $("name").textContent = run.scenario + (run.recorded === undefined ? `, seed ${run.seed}` : "");
   const isHistory = run.violation === "linearizability" && causes.operations.size;
   $("verdict").className = run.violation ? "bad" : "good";
-  $("verdict").textContent = run.violation ? "failed: " + run.violation : "passed";
-  $("go").textContent = run.violation ? "violation" : "end";
+  $("verdict").textContent = run.violation ? "failed: " + run.violation : run.isOfProgram ? "the cluster's side" : "passed";
+  $("go").textContent = run.isOfProgram && run.faults.length ? "fault" : run.violation ? "violation" : "end";
+  $("led").nextSibling.textContent = run.isOfProgram ? " only calls and faults" : " only what led to it";
   $("led").checked = switches.led = hasCauses();
   $("led").disabled = !hasCauses();
-  const sentences = [...(isHistory ? explainHistory() : [run.brief(run.detail)]), run.found && `Found: ${run.found}`,
+  // After the first line comes the end of a program's output.
+  const [detail, ...output] = run.isOfProgram ? run.detail.trimEnd().split("\n") : [run.detail];
+  const sentences = [...(isHistory ? explainHistory() : [run.brief(detail)]), run.found && `Found: ${run.found}`,
                      !run.violation && run.stuck && `The cluster is stuck: ${run.stuck}`,
                      run.limits && `Limited ${run.limits}.`,
-                     run.skipped && `The picture leaves out the first ${run.skipped} events.`];
+                     run.skipped && `The picture leaves out the first ${run.skipped} events.`,
+                     run.later && `The picture leaves out the last ${run.later} events.`];
   $("why").innerHTML = (run.violation && `<b class="bad">${escaped(run.violation)}</b>`) +
       sentences.filter(Boolean).map(text => `<p>${escaped(text)}</p>`).join("");
   // A long detail must not push the witnesses out of sight.
-  $("why").children[run.detail.length > 200 && !isHistory ? 0 : $("why").children.length - 1]?.after(...causes.story.map(describeWitness));
+  if (!$("why").children.length) $("why").append(...causes.story.map(describeWitness));
+  else $("why").children[run.detail.length > 200 && !isHistory && !run.isOfProgram ? 0 : $("why").children.length - 1].after(...causes.story.map(describeWitness));
+  $("output").textContent = output.map(line => line.replace(/^ *\| /, "")).join("\n");
+  $("output").scrollTop = $("output").scrollHeight;
   $("viewer").classList.toggle("of-clients", Boolean(causes.isOfClients));
 }

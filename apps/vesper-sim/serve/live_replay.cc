@@ -9,6 +9,7 @@
 #include "sim/picture/pack.h"
 #include "sim/picture/page.h"
 #include "sim/picture/picture.h"
+#include "sim/picture/watch_gaps.h"
 #include "sim/scenario/parser.h"
 #include "sim/serve/remote_clients.h"
 
@@ -44,6 +45,40 @@ class RecordedClients final : public sim::RemoteClients {
   std::uint64_t questions_ = 0;
 };
 
+struct FirstFault final : sim::WorldObserver {
+  std::optional<Instant> at;
+  std::uint64_t events_before = 0;
+
+  void on_fault(Instant now, const sim::Fault& fault) override {
+    if (!sim::only_fires_timer(fault)) at = at.value_or(now);
+  }
+  void on_call_step(Instant now, const sim::CallStep& step) override {
+    if (sim::is_any_of<sim::CallStep::Noted>(step.what)) at = at.value_or(now);
+  }
+  void on_event_end(Instant /*now*/, std::uint64_t event) override {
+    if (!at) events_before = event;
+  }
+};
+
+// The first replay has given the result and the fault. This one records the picture.
+std::string picture_json(const sim::recording::Reader& recording, sim::RunResult result,
+                         const FirstFault& fault) {
+  constexpr std::uint64_t kMost = sim::Picture::kEventsMost;
+  const sim::Evidence& named = result.evidence;
+  const bool blames_program =
+      named.nodes.empty() && named.entries.empty() && named.witnesses.empty();
+  const std::uint64_t events = recording.end().events;
+  const std::uint64_t end =
+      blames_program ? std::min(events, std::max(kMost, fault.events_before + kMost * 4 / 5))
+                     : events;
+  sim::Picture picture(end - std::min(end, kMost));
+  if (blames_program) picture.set_program(events - end);
+  sim::WatchGaps gaps(fault.at.value_or(Instant()));
+  result.at = replay_live(recording, {&picture, &gaps}, end < events ? end : events + 1).value().at;
+  if (blames_program) result.evidence.witnesses = gaps.witnesses();
+  return picture.json(sim::parse_scenario(recording.head().scenario, {}).value().name, result);
+}
+
 }  // namespace
 
 sim::Facade facade_of(std::vector<std::string> urls) {
@@ -54,7 +89,8 @@ sim::Facade facade_of(std::vector<std::string> urls) {
 }
 
 Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
-                                   const sim::Observers& observers) {
+                                   const sim::Observers& observers,
+                                   std::optional<std::uint64_t> stops_at) {
   const sim::recording::Head& head = recording.head();
   const auto scenario = sim::parse_scenario(head.scenario, "its scenario");
   if (!scenario.ok()) return scenario.error();
@@ -62,12 +98,12 @@ Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
   const auto make = [&](sim::Cluster& cluster, const sim::StoreModel& /*model*/) {
     return std::make_unique<RecordedClients>(cluster, facade, recording);
   };
-  sim::RunResult result =
-      sim::run_for_remote_clients(scenario.value(), {.seed = head.seed,
-                                                     .observers = observers,
-                                                     .events_most = recording.end().events + 1,
-                                                     .make_driver = make});
-  if (result.hash == recording.end().hash) return result;
+  sim::RunResult result = sim::run_for_remote_clients(
+      scenario.value(), {.seed = head.seed,
+                         .observers = observers,
+                         .events_most = stops_at.value_or(recording.end().events + 1),
+                         .make_driver = make});
+  if (stops_at || result.hash == recording.end().hash) return result;
   return Error{ErrorCode::kDiverged,
                fmt::format("the replay has the hash {:016x}, but the run had {:016x}: use the "
                            "build of vesper-sim {} that recorded it",
@@ -83,9 +119,8 @@ Status draw_recording(const std::string& recording, const std::string& picture_f
   if (!file.ok()) return file.error();
   const auto reader = sim::recording::Reader::open(file.value().bytes());
   if (!reader.ok()) return named(reader.error());
-  const std::uint64_t events = reader.value().end().events;
-  sim::Picture picture(events - std::min(events, sim::Picture::kEventsMost));
-  auto replayed = replay_live(reader.value(), {&picture});
+  FirstFault fault;
+  auto replayed = replay_live(reader.value(), {&fault});
   if (!replayed.ok()) return named(replayed.error());
   sim::RunResult& result = replayed.value();
   if (result.passed && !violation.empty()) {
@@ -93,8 +128,8 @@ Status draw_recording(const std::string& recording, const std::string& picture_f
     result.violation = violation;
     result.detail = detail;
   }
-  const std::string name = sim::parse_scenario(reader.value().head().scenario, {}).value().name;
-  if (write_file(picture_file, sim::page_with(sim::pack(picture.json(name, result))))) return {};
+  const std::string json = picture_json(reader.value(), result, fault);
+  if (write_file(picture_file, sim::page_with(sim::pack(json)))) return {};
   return Error{ErrorCode::kIo, "the picture " + picture_file + " is not written"};
 }
 

@@ -212,7 +212,8 @@ class Serving {
                     : fmt::format("recording: {} hash={:016x}\n", recording, result.run.hash);
     }
     if (picture.empty()) return text;
-    const Status drawn = draw_recording(source, picture, result.run.violation, result.run.detail);
+    const Status drawn = draw_recording(source, picture, result.run.violation,
+                                        result.run.detail + '\n' + tail_of(result.output));
     if (!drawn.ok()) status_ = kExitBadInput;
     return text +
            fmt::format("picture: {}\n", drawn.ok() ? picture : "none: " + drawn.error().message);
