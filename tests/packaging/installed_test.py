@@ -134,6 +134,18 @@ class Installed(unittest.TestCase):
             again = self.sim(*shlex.split(re.search("replay: vesper-sim (.*)", first)[1]), program=program, status=1)
             self.assertIn(re.search("FAIL .*", again.stdout)[0], first)
 
+    def test_serve_finds_a_blind_retry(self):
+        pathlib.Path("once.toml").write_text('version = 1\nname = "once"\n[[expect]]\nnever = "version(a) > 1"\n')
+        retry = ["--", "sh", "-c", "until etcdctl put a 1; do sleep 0.1; done"]
+        self.sim("serve", "once.toml", "--no-faults", *retry)
+        found = self.sim("serve", "once.toml", "--seeds", "1..40", "--html", "once.html", *retry, status=1).stdout
+        self.assertIn("with 1 of", found)
+        self.sim(*shlex.split(re.search("rerun: vesper-sim (.*)", found)[1]), status=1)
+        self.sim("replay", re.search(r"recording: (\S+)", found)[1], status=1)
+        if ARGUMENTS.package:
+            with browser.Browser() as tab:
+                browser.check_picture(tab, "once.html")
+
     def test_verify_gives_both_programs_the_same_file(self):
         self.assertIn("SAME", self.sim("verify", NAME, "--against", self.other_installation()).stdout)
 

@@ -99,10 +99,11 @@ class Serving {
       const std::uint64_t seed = seeds.first++;
       TrialPlan plan{.scenario = sim::drawn(base_, seed), .is_shown = is_alone};
       if (command_.no_faults) plan.scenario = without_faults(plan.scenario);
-      if (!draws_) return plan;
+      if (draws_) plan.chooser = sim::draw_chooser(seed);
+      // Drawn steps need a leader and two followers.
+      if (!draws_ || plan.scenario.cluster.nodes.value() < 3) return plan;
       for (const sim::Step& step : sim::draw_scenario(seed, kFaultHorizon).steps)
         plan.scenario.steps.push_back(step);
-      plan.chooser = sim::draw_chooser(seed);
       return plan;
     };
     trials_.run(next, [&](TrialResult result) { return take(std::move(result)); });
@@ -112,10 +113,9 @@ class Serving {
   bool take(TrialResult result) {
     const sim::RunResult& run = result.run;
     if (run.violation == kNotTested || run.violation == kInterrupted) {
-      const std::string text = fmt::format("{}: {}\n", run.violation, run.detail);
-      if (run.violation == kNotTested) print_as_text(tail_of(result.output));
-      std::fputs(text.c_str(), stderr);
-      junit_.add_failed(case_of(result), result.seconds, text + tail_of(result.output));
+      const std::string text = account_of(result);
+      print_as_text(text, STDERR_FILENO);
+      junit_.add_failed(case_of(result), result.seconds, text);
       status_ = kExitBadInput;
       last_ = std::move(result);
       return false;
@@ -126,7 +126,6 @@ class Serving {
       ++fired_[sim::word_of(result.scenario.steps[step].action).name];
     for (const sim::CallFault& fault : result.scenario.call_faults)
       ++fired_[sim::kCallFaultWords[static_cast<std::size_t>(fault.kind)]];
-    for (const sim::Remark& remark : run.remarks) result.notes += remark_line(remark) + '\n';
     print_as_text(
         fmt::format("{} scenario={} seed={}{} calls={} faults={} wall={:.3f}s hash={:016x}\n{}",
                     run.passed ? "PASS" : "FAIL", name_, run.seed,
@@ -188,7 +187,12 @@ class Serving {
   }
 
   std::string rerun_line(const std::string& file, const TrialResult& result) const {
-    std::string line = "vesper-sim serve " + shell_word(file);
+    // If the simulator has crashed, only the seed knows the faults.
+    const bool has_file = result.recording.is_open() || !draws_;
+    std::string line = "vesper-sim serve";
+    if (has_file || !command_.scenario.empty())
+      line += ' ' + shell_word(has_file ? file : command_.scenario);
+    if (!has_file) line += fmt::format(" --seed {}", result.run.seed);
     if (command_.port != 0) line += fmt::format(" --port {}", command_.port);
     if (command_.timeout || result.run.violation == kCommandHangs)
       line += fmt::format(" --timeout {}", command_.timeout.value_or(std::ceil(result.seconds)));
@@ -240,12 +244,16 @@ int refuse_to_serve(const std::string& why) {
 }
 
 // Whether the file or folder exists or can be made, and can be written. Otherwise errno says why.
-bool is_writable(const std::filesystem::path& path, bool with_parents) {
+bool is_writable(const std::filesystem::path& path, bool is_folder) {
+  if (std::error_code error; !is_folder && std::filesystem::is_directory(path, error)) {
+    errno = EISDIR;
+    return false;
+  }
   if (access(path.c_str(), W_OK) == 0) return true;
   if (errno != ENOENT) return false;
   const std::filesystem::path parent = path.has_parent_path() ? path.parent_path() : ".";
-  return with_parents && parent != path ? is_writable(parent, true)
-                                        : access(parent.c_str(), W_OK) == 0;
+  return is_folder && parent != path ? is_writable(parent, true)
+                                     : access(parent.c_str(), W_OK) == 0;
 }
 
 }  // namespace
@@ -278,6 +286,9 @@ int serve_command(const ServeCommand& command) {
     return refuse_to_serve(
         fmt::format("--no-faults: other lines of {} refer to its faults, so remove them there",
                     command.scenario));
+  if (const auto files = static_cast<long>(4 * command.jobs + 32); files > sysconf(_SC_OPEN_MAX))
+    return refuse_to_serve(
+        fmt::format("--jobs {} needs {} open files: see ulimit -n", command.jobs, files));
   // Better now than after the runs.
   for (const std::string& path : {command.junit_file, command.recording, command.picture_file,
                                   command.out == ServeCommand().out ? "" : command.out + "/."}) {

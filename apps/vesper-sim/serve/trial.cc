@@ -27,6 +27,7 @@ volatile sig_atomic_t ending_signal = 0;
 
 constexpr std::size_t kTextKept = 512 * 1024;  // of the output's beginning, and of its end
 constexpr double kFirstTimeout = 120;
+constexpr double kQuietSeconds = 20;  // then a note tells what the run waits for
 // A default timeout is extended by the first faults, up to so many seconds.
 constexpr int kFaultsThatExtend = 16;
 constexpr double kExtensionMost = 600;
@@ -67,6 +68,11 @@ void add_live_result(const sim::Scenario& scenario, const LiveResult& live, Json
     }
   }
   for (const sim::CallFault& fault : live.unfired) never(describe(fault), fault.line);
+  for (const sim::Remark& remark : live.run.remarks) {
+    const auto is_its = [&](const sim::CallFault& fault) { return fault.line == remark.line; };
+    if (std::none_of(live.unfired.begin(), live.unfired.end(), is_its))
+      notes += remark_line(remark) + '\n';
+  }
   if (live.worst_lag > Duration::milliseconds(500)) {
     notes +=
         fmt::format("note: the cluster fell {:.1f} s behind the wall clock, so calls were slow\n",
@@ -154,12 +160,19 @@ class Trial {
       take_line(std::string_view(lines_).substr(0, end));
     if (program_) {
       take_output();
+      if (elapsed() > kQuietSeconds && !std::exchange(is_slow_, true)) {
+        print_as_text(
+            fmt::format("note: the command still runs, and has {:.0f} s in all (--timeout)\n",
+                        timeout_ + extension_),
+            STDERR_FILENO);
+      }
       const bool has_ended = program_->has_ended();
       is_late_ = !has_ended && elapsed() > timeout_ + extension_;
       is_cut_ = !has_ended && !is_serving;
       if (has_ended || is_late_ || is_cut_ || ending_signal != 0) stop();
     } else if (ending_signal != 0 ||
-               (command_.words.empty() && command_.timeout && elapsed() > timeout_)) {
+               (command_.words.empty() &&
+                (!is_serving || (command_.timeout && elapsed() > timeout_)))) {
       stop();
     }
     if (is_serving) return std::nullopt;
@@ -272,25 +285,22 @@ class Trial {
   }
 
   void judge_command(int status) {
-    const std::string absent = has_connected_ || result_.faults() > 0
-                                   ? ""
-                                   : ". It never connected: it must take the members' addresses "
-                                     "from ETCD_ENDPOINTS, or see --port";
-    if (is_late_) {
-      fail(kCommandHangs, fmt::format("the command still ran after {:.1f} s, and was ended. If it "
-                                      "does not hang, raise --timeout{}",
-                                      result_.seconds, absent));
-    } else if (WIFSIGNALED(status)) {
-      fail(kCommandFailed,
-           fmt::format("{} ended the command{}", signal_text(WTERMSIG(status)), absent));
-    } else if (status != 0) {
-      fail(kCommandFailed,
-           fmt::format("the command exited with status {}{}", WEXITSTATUS(status), absent));
-    } else if (!has_connected_) {
-      fail(kNotTested,
-           "the command exited with status 0, but never connected, so nothing was tested. It must "
-           "take the members' addresses from ETCD_ENDPOINTS, or see --port. go test needs -count=1 "
-           "against cached results");
+    const bool is_absent = !has_connected_ && result_.faults() == 0;
+    std::string how = fmt::format("the command exited with status {}", WEXITSTATUS(status));
+    if (WIFSIGNALED(status)) how = signal_text(WTERMSIG(status)) + " ended the command";
+    if (is_late_)
+      how = fmt::format(
+          "the command still ran after {:.1f} s, and was ended. If it does not hang, raise "
+          "--timeout",
+          result_.seconds);
+    if (is_absent) how += ". It never connected: it must use ETCD_ENDPOINTS, or see --port";
+    if (is_late_) return fail(kCommandHangs, how);
+    if (status == 0) {
+      if (is_absent) fail(kNotTested, how + ". go test needs -count=1 against cached results");
+    } else if (result_.run.passed || is_absent) {
+      fail(kCommandFailed, how);
+    } else {
+      result_.story += how + '\n';  // maybe only because the failed cluster was gone
     }
   }
 
@@ -309,6 +319,7 @@ class Trial {
   std::string error_;
   std::size_t left_out_ = 0;  // of the output
   bool has_connected_ = false;
+  bool is_slow_ = false;
   bool is_late_ = false;
   bool is_cut_ = false;  // the cluster's side failed while the command ran
 };
@@ -360,20 +371,22 @@ std::string path_of(const net::FileDescriptor& file) {
   return fmt::format("/proc/self/fd/{}", file.get());
 }
 
-void print_as_text(std::string_view bytes) {
-  const bool is_utf8 = net::is_utf8(bytes);
+void print_as_text(std::string_view bytes, int file) {
   std::string text;
-  for (const char each : bytes) {
-    const auto code = static_cast<unsigned char>(each);
+  bool is_utf8 = false;  // the line
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    if (i == 0 || bytes[i - 1] == '\n')
+      is_utf8 = net::is_utf8(bytes.substr(i, bytes.find('\n', i) - i));
+    const auto code = static_cast<unsigned char>(bytes[i]);
     const bool is_text =
-        code > 127 ? is_utf8 : std::isprint(code) != 0 || each == '\n' || each == '\t';
-    text += is_text ? std::string(1, each) : fmt::format("\\x{:02x}", code);
+        code > 127 ? is_utf8 : std::isprint(code) != 0 || code == '\n' || code == '\t';
+    text += is_text ? std::string(1, bytes[i]) : fmt::format("\\x{:02x}", code);
   }
   // After a signal, it does not wait for a reader.
   for (std::size_t done = 0; done < text.size();) {
-    pollfd out{STDOUT_FILENO, POLLOUT, 0};
+    pollfd out{file, POLLOUT, 0};
     if (poll(&out, 1, 100) > 0) {
-      write_all(STDOUT_FILENO, std::string_view(text).substr(done, PIPE_BUF));
+      write_all(file, std::string_view(text).substr(done, PIPE_BUF));
       done += PIPE_BUF;
     } else if (ending_signal != 0) {
       return;

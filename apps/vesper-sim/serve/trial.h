@@ -59,6 +59,6 @@ class Trials {
 // A path for this process and its forks.
 std::string path_of(const net::FileDescriptor& file);
 // Prints at once. Writes what a terminal would not show as text as \xNN.
-void print_as_text(std::string_view bytes);
+void print_as_text(std::string_view bytes, int file = STDOUT_FILENO);
 
 }  // namespace vesper::app

@@ -1,0 +1,225 @@
+#!/usr/bin/python3
+"""The command line of vesper-sim serve: verdicts, shrinking, files, and commands that misbehave."""
+
+import argparse
+import os
+import pathlib
+import re
+import shlex
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from xml.etree import ElementTree
+
+# `put KEY` for the shell, with the key in base64.
+PUT = """put() { curl -sf --noproxy '*' -o /dev/null "${ETCD_ENDPOINTS%%,*}/v3/kv/put" -d '{"key":"'$1'"}'; }; """
+A, B, C = "put YQ==", "put Yg==", "put Yw=="
+# A child, and a daemon in a session of its own. The file pids appears when all three run.
+FAMILY = "sleep 99 & echo $$ $! >new; (setsid sleep 99 & echo $! >>new); mv new pids; "
+PAUSE = '[[step]]\nname = "paused"\nat = "{}"\ndo = "pause"\nnode = "n2"\nfor = "10ms"\n'
+ONLY_ONCE = '[[expect]]\nnever = "version(a) > 1"\n'
+
+
+def shell(script):
+    return ["--", "sh", "-c", PUT + script]
+
+
+def lose_replies(keys):
+    return "".join(f'[[fault]]\non_call = {{ method = "Put", key = "{key}" }}\ndo = "lose_reply"\n' for key in keys)
+
+
+def scenario(text, nodes=3):
+    pathlib.Path("my faults.toml").write_text(f'version = 1\nname = "mine"\n[cluster]\nnodes = {nodes}\n{text}')
+    return "my faults.toml"
+
+
+def read(file):
+    return pathlib.Path(file).read_text()
+
+
+def survivors():
+    return [pid for pid in read("pids").split() if os.path.exists(f"/proc/{pid}")]
+
+
+class Serve(unittest.TestCase):
+    def setUp(self):
+        os.chdir(self.enterContext(tempfile.TemporaryDirectory()))
+        self.addCleanup(os.chdir, "/")
+
+    def serve(self, *words, status=0, **options):
+        done = subprocess.run([PROGRAM, "serve", *words], capture_output=True, text=True, check=False, **options)
+        text = done.stdout + done.stderr
+        self.assertEqual(done.returncode, status, text[-4000:])
+        return text
+
+    def start(self, *words):
+        process = self.enterContext(subprocess.Popen([PROGRAM, "serve", *words], stdout=subprocess.PIPE,
+                                                     stderr=subprocess.STDOUT, text=True, start_new_session=True))
+        self.addCleanup(process.kill)
+        return process
+
+    def wait_until(self, condition):
+        deadline = time.monotonic() + 60
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.01)
+
+    def assert_replays(self, recording, text):
+        replayed = subprocess.run([PROGRAM, "replay", recording], capture_output=True, text=True, check=False)
+        self.assertIn(re.search(r"recording: .* (hash=\w+)", text)[1], replayed.stdout)
+
+    def test_the_command_gets_its_words_the_endpoints_and_no_other_file(self):
+        with open(os.devnull) as inherited:
+            script = f'{A}; env >env; printf "<%s>" "$@" >/dev/stderr; cat; exec ls -m /proc/self/fd'
+            text = self.serve("--no-faults", "--seed", "7", *shell(script), "sh", "--help", "", "--", "[a,b]",
+                              pass_fds=[inherited.fileno()], input="unread")
+        self.assertIn("<--help><><--><[a,b]>0, 1, 2, 3\nPASS scenario=serve seed=7 calls=1 faults=0", text)
+        variables = dict(re.findall(r"(?m)^(\w+)=(.*)", read("env")))
+        self.assertRegex(variables["ETCD_ENDPOINTS"],
+                         "^http://{ETCD_HOST}:{ETCD_PORT}(,http://127.0.0.1:[0-9]+){{2}}$".format(**variables))
+        self.assertEqual(variables["ETCDCTL_ENDPOINTS"], variables["ETCD_ENDPOINTS"])
+        self.assertEqual(variables["VESPER_SEED"], "7")
+        self.assertEqual(os.listdir(), ["env"])
+
+    def test_a_failure_is_shrunk_and_leaves_what_repeats_it(self):
+        file = scenario(PAUSE.format("1ms") + lose_replies("abc"))
+        script = f"{A}; {B}; status=$?; {C}; echo it\\'s over; exit $status"
+        text = self.serve(file, "--out", "new/folder", "--junit", "junit.xml", *shell(script), status=1)
+        stem = "new/folder/my faults_1"
+        self.assertIn("with 1 of 4 faults, it failed in 3 of 3 reruns", text)
+        self.assertEqual(re.findall(r'key = "(.)"|step', read(f"{stem}.toml")), ["b"])
+        self.assertIn("the reply to the first Put on b was lost after its commit", read(f"{stem}.txt"))
+        self.assertEqual(ElementTree.parse("junit.xml").find("*/failure").text, read(f"{stem}.txt"))
+        self.assertEqual(read(f"{stem}.log"), "it's over\n")
+        self.assertIn("<html", read(f"{stem}.html"))
+        self.assert_replays(f"{stem}.rec", text)
+        self.assertEqual(os.stat(f"{stem}.rec").st_mode & 0o777, 0o600)
+        again = self.serve(*shlex.split(re.search("rerun: vesper-sim serve (.*)", text)[1]), status=1)
+        self.assertIn("violation=command calls=3 faults=1", again)
+        self.serve(file, "--no-faults", *shell(script))
+
+    def test_a_failure_that_needs_two_faults(self):
+        self.serve(scenario(lose_replies("abc")), "--jobs", "2", *shell(f"{B}; {A} || {C}"), status=1)
+        self.assertEqual(re.findall(r'key = "(.)"', read("vesper-failures/my faults_1.toml")), ["a", "c"])
+
+    def test_a_failure_that_does_not_come_again_still_fails(self):
+        text = self.serve(scenario(lose_replies("a")), *shell(f"{A}; ! mkdir once"), status=1)
+        self.assertIn("it failed in 0 of 3 reruns", text)
+
+    def test_a_fault_gets_a_second_try(self):
+        script = f"{B}; {A} && exit; echo >>hits; [ $(wc -l <hits) = 2 ]"
+        self.assertIn("with 1 of 2 faults", self.serve(scenario(lose_replies("ab")), *shell(script), status=1))
+
+    def test_a_failure_without_faults_is_told_as_such(self):
+        self.assertIn("it fails without any fault", self.serve(*shell(f"{A}; echo >>runs; false"), status=1))
+        self.assertEqual(read("runs"), "\n")
+        text = self.serve(scenario(lose_replies("a")), *shell(f"{A}; false"), status=1)
+        self.assertIn("it also fails without any fault", text)
+
+    def test_expectations_meet_drawn_faults(self):
+        retry = shell(f"until {A}; do sleep 0.05; done")
+        self.assertIn("no fault fired", self.serve(scenario(ONLY_ONCE), *retry))
+        text = self.serve(scenario(ONLY_ONCE), "--seeds", "1..40", "--jobs", "2", *retry, status=1)
+        self.assertRegex(text, r"expectation: .* \(line \d+\)")
+        self.assertIn("with 1 of", text)
+
+    def test_drawn_faults_fit_any_cluster(self):
+        for nodes in (1, 2, 5):
+            file = scenario("", nodes)
+            self.assert_replays("run", self.serve(file, "--seed", "5", "--timeout", "700ms", "--record", "run"))
+
+    def test_faults_that_never_fired_are_listed(self):
+        text = self.serve(scenario(PAUSE.format("9s") + lose_replies("ab")), *shell(f"{A}; true"))
+        self.assertRegex(text, r"\nnever fired: the step pause .*\nnever fired: .* on b .*\nfired: lose_reply 1\n$")
+
+    def test_it_stops_at_the_first_failed_seed_unless_told_otherwise(self):
+        words = ["--no-faults", "--seeds", "1..4", *shell(f"{A}; echo $VESPER_SEED >>runs; [ $VESPER_SEED != 2 ]")]
+        self.serve(*words, status=1)
+        self.assertEqual(read("runs"), "1\n2\n")
+        self.assertIn("seeds=4 failures=1", self.serve("--keep-going", "--junit", "junit.xml", *words, status=1))
+        self.assertEqual(ElementTree.parse("junit.xml").getroot().get("tests"), "4")
+
+    def test_jobs_run_together_and_end_together(self):
+        script = f"if [ $VESPER_SEED = 1 ]; then {FAMILY} wait; fi; until [ -e pids ]; do sleep 0.01; done; false"
+        self.assertIn("seed=2 ", self.serve("--no-faults", "--seeds", "1..2", "--jobs", "2", *shell(script), status=1))
+        self.assertEqual(survivors(), [])
+
+    def test_commands_that_do_not_work(self):
+        pathlib.Path("plain").touch()
+        pathlib.Path("empty").touch(0o755)
+        for words, status, message in (("./missing", 2, "not found"), ("./plain", 2, "chmod"), ("./empty", 2, "#!"),
+                                       ("true", 2, "-count=1"), ("false", 1, "status 1. It never connected"),
+                                       ("sh -c 'kill -TERM $$'", 1, "SIGTERM")):
+            self.assertIn(message, self.serve("--junit", "junit.xml", "--", *shlex.split(words), status=status))
+            self.assertIn(message, ElementTree.parse("junit.xml").find("*/failure").text)
+        self.assertIn("raise --timeout", self.serve("--timeout", "0.1", "--", "sleep", "99", status=1))
+
+    def test_bad_input_runs_nothing(self):
+        taken = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        file = scenario(PAUSE.format("1s") + ONLY_ONCE + 'after = "paused"\n')
+        for words, message in (("--seeds 2..1", "A..B"), ("--seeds ''", "A..B"), ("--timeout nan", "30s"),
+                               ("--timeout 0", "30s"), ("--no-fault", "--no-faults"), (f"--port {taken}", str(taken)),
+                               (f"--port {taken} --jobs 2", "share"), ("--html no/file", "no/file"),
+                               ("--junit .", "directory"), (f"--out '{file}'", "directory"),
+                               (f"'{file}' --no-faults", "refer")):
+            self.assertIn(message, self.serve(*shlex.split(words), "--", "touch", "ran", status=2))
+        self.assertEqual(os.listdir(), [file])
+        for words in ("go test", "pytest", "--seeds 1..2", "--"):
+            self.assertRegex(self.serve(*words.split(), status=2), "(after|follow) --")
+
+    def test_output_is_bounded_and_stays_text(self):
+        script = r"echo first; yes | head -c 20000000; printf '\377\0\033]]>last'; false"
+        text = self.serve("--no-faults", "--junit", "junit.xml", *shell(script), status=1)
+        self.assertLess(len(text), 1_000_000)
+        for shown in (text, ElementTree.parse("junit.xml").find("*/failure").text):
+            self.assertIn(r"\xff\x00\x1b]]>last", shown)
+        log = pathlib.Path("vesper-failures/serve_1.log").read_bytes()
+        self.assertLess(len(log), 2_000_000)
+        self.assertTrue(log.startswith(b"first") and b"left out" in log and log.endswith(b"last"))
+
+    def test_no_process_outlives_the_command(self):
+        self.serve("--no-faults", *shell("trap '' TERM; " + FAMILY + A))
+        self.assertEqual(survivors(), [])
+
+    def test_no_process_outlives_a_signal(self):
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGKILL, signal.SIGPIPE):
+            process = self.start("--no-faults", *shell(FAMILY + "yes"))  # and nobody reads the output
+            self.wait_until(lambda: os.path.exists("pids"))
+            if number == signal.SIGPIPE:
+                process.stdout.close()
+            else:
+                os.killpg(process.pid, number)
+            self.assertEqual(process.wait(60), -number)
+            if number == signal.SIGKILL:
+                self.wait_until(lambda: not survivors())
+            self.assertEqual(survivors(), [])
+            os.remove("pids")
+
+    def test_a_crash_of_the_simulator_is_not_blamed_on_the_command(self):
+        process = self.start("--seed", "3", *shell(FAMILY + "wait"))
+        self.wait_until(lambda: os.path.exists("pids"))
+        os.kill(int(subprocess.check_output(["pgrep", "-P", str(process.pid), "vesper-sim"])), signal.SIGKILL)
+        self.assertRegex(process.stdout.read(), "(?s)not in the command: SIGKILL.*rerun: vesper-sim serve --seed 3 ")
+        self.assertEqual((process.wait(), survivors()), (1, []))
+
+    def test_without_a_command_it_serves_until_a_signal(self):
+        process = self.start(scenario(lose_replies("a")), "--record", "run", "--html", "run.html")
+        variables = process.stdout.readline() + process.stdout.readline()
+        subprocess.run(["sh", "-c", f"{variables}{PUT} ! {A} && {A}"], check=True)
+        self.assertIn("was lost", process.stdout.readline())
+        os.killpg(process.pid, signal.SIGINT)
+        self.assert_replays("run", process.stdout.read())
+        self.assertEqual(process.wait(), 0)
+        self.assertIn("<html", read("run.html"))
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--vesper-sim", required=True, type=os.path.abspath)
+    arguments, rest = parser.parse_known_args()
+    PROGRAM = arguments.vesper_sim
+    unittest.main(argv=sys.argv[:1] + rest)
