@@ -141,7 +141,8 @@ class Installed(unittest.TestCase):
         found = self.sim("serve", "once.toml", "--seeds", "1..40", "--html", "once.html", *retry, status=1).stdout
         self.assertIn("with 1 of", found)
         self.sim(*shlex.split(re.search("rerun: vesper-sim (.*)", found)[1]), status=1)
-        self.sim("replay", re.search(r"recording: (\S+)", found)[1], status=1)
+        recording, its_hash = re.search("recording: (.*)", found)[1].split()
+        self.assertIn(its_hash, self.sim("replay", recording).stdout)
         if ARGUMENTS.package:
             with browser.Browser() as tab:
                 browser.check_picture(tab, "once.html")

@@ -90,7 +90,7 @@ class Serve(unittest.TestCase):
         script = f"{A}; {B}; status=$?; {C}; echo it\\'s over; exit $status"
         text = self.serve(file, "--out", "new/folder", "--junit", "junit.xml", *shell(script), status=1)
         stem = "new/folder/my faults_1"
-        self.assertIn("with 1 of 4 faults, it failed in 3 of 3 reruns", text)
+        self.assertRegex(text, r"with 1 of 4 faults, it failed in ([123]) of \1 reruns")
         self.assertEqual(re.findall(r'key = "(.)"|step', read(f"{stem}.toml")), ["b"])
         self.assertIn("the reply to the first Put on b was lost after its commit", read(f"{stem}.txt"))
         self.assertEqual(ElementTree.parse("junit.xml").find("*/failure").text, read(f"{stem}.txt"))

@@ -14,6 +14,9 @@ namespace {
 constexpr std::size_t kTries = 3;  // of a scenario, before it counts as passing or as certain
 constexpr std::size_t kSinglesFirst = 6;  // then halves are the better guess
 
+// Later, one rerun that fails is enough.
+constexpr double kSecondsToConfirm = 20;
+
 template <class... Actions>
 bool does_one_of(const sim::Step& step) {
   return (std::holds_alternative<Actions>(step.action) || ...);
@@ -107,8 +110,7 @@ std::vector<Subset> smaller_subsets(std::size_t suspects) {
 
 class Reducer {
  public:
-  Reducer(const Trials& trials, double seconds)
-      : trials_(trials), deadline_(wall_seconds() + seconds) {}
+  Reducer(const Trials& trials, double seconds) : trials_(trials), deadline_(start_ + seconds) {}
 
   Reduced reduce(TrialResult failed) {
     keep(std::move(failed));
@@ -148,7 +150,9 @@ class Reducer {
     const auto next = [&]() -> std::optional<TrialPlan> {
       while (unused != subsets.end()) {
         is_late_ = wall_seconds() >= deadline_;
-        if (is_late_) break;
+        if (is_late_ ||
+            (is_rerun && best_.failed_reruns > 0 && wall_seconds() > start_ + kSecondsToConfirm))
+          break;
         const Subset subset = *unused++;
         TrialPlan plan{without_suspects(known.scenario, [&](std::size_t place,
                                                             const Suspect& /*each*/) {
@@ -175,6 +179,7 @@ class Reducer {
   }
 
   const Trials& trials_;
+  const double start_ = wall_seconds();
   const double deadline_;
   bool is_late_ = false;
   Reduced best_;
