@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Opens pictures of failed runs of vesper-sim serve in Chromium. With a function's name, this file is the program that
-fails. It makes a new connection for each call."""
+"""Opens pictures of failed runs of vesper-sim serve in Chromium. With a function's name, this file is the program
+that fails. It makes a new connection for each call."""
 
 import base64
 import contextlib
@@ -22,7 +22,8 @@ LOST_REPLY = 'fault = [{ on_call = { method = "Put", key = "k/", nth = 21 }, do 
 
 
 def call(path: str, request: dict) -> dict:
-    with contextlib.closing(http.client.HTTPConnection(os.environ["ETCD_HOST"], int(os.environ["ETCD_PORT"]))) as member:
+    member = http.client.HTTPConnection(os.environ["ETCD_HOST"], int(os.environ["ETCD_PORT"]))
+    with contextlib.closing(member):
         member.request("POST", "/v3/" + path, json.dumps(request, default=lambda raw: base64.b64encode(raw).decode()))
         return json.loads(member.getresponse().readline())
 
@@ -63,8 +64,9 @@ class Pictures(unittest.TestCase):
         """Returns the texts on the first screen of the canvas."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "run.toml").write_text('version = 1\nname = "run"\ncluster = { nodes = 3 }\n' + scenario)
-        done = subprocess.run([sys.argv[2], "serve", str(folder / "run.toml"), "--out", str(folder), "--shrink-seconds", "0",
-                               "--", sys.executable, __file__, function], capture_output=True, check=False)
+        done = subprocess.run([sys.argv[2], "serve", str(folder / "run.toml"), "--out", str(folder), "--timeout", "5m",
+                               "--shrink-seconds", "0", "--", sys.executable, __file__, function],
+                              capture_output=True, check=False)
         self.assertEqual(done.returncode, 1, done)
         (page,) = folder.glob("*.html")
         self.tab.open(page)
@@ -87,7 +89,8 @@ class Pictures(unittest.TestCase):
         self.assertEqual(self.tab.value("document.images.length"), 0)
 
     def test_a_long_run_keeps_its_early_fault(self) -> None:
-        self.check_lost_reply(self.open("runs_long", LOST_REPLY + 'clients = [{ count = 8, rate = "2000/s", keys = 20 }]'))
+        load = 'clients = [{ count = 8, rate = "2000/s", keys = 20 }]'
+        self.check_lost_reply(self.open("runs_long", LOST_REPLY + load))
         self.assertIn("leaves out the last", self.tab.text("#why"))
 
     def test_marks_the_change_between_a_list_and_its_watch(self) -> None:

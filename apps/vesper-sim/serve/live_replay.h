@@ -16,8 +16,9 @@ Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
                                    const sim::Observers& observers,
                                    std::optional<std::uint64_t> stops_at = {});
 
-// Writes the picture of a recording: of a long one, the part around its first fault. It shows this violation, unless that is empty or the cluster's
-// side has one of its own. Errors name the file.
+// Writes the picture of a recording: of a long one, the part around its first fault. It shows this
+// violation, unless that is empty or the cluster's side has one of its own. Further lines of the
+// detail are the end of the program's output. Errors name the file.
 Status draw_recording(const std::string& recording, const std::string& picture_file,
                       const std::string& violation = {}, const std::string& detail = {});
 
