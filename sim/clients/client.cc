@@ -183,7 +183,7 @@ bool Client::connect(Open& open) {
   const NodeId member = open.attempt.member = open.settings.member.value_or(*member_);
   std::shared_ptr<Connection>& connection = connections_[member];
   if (!connection || !connection->takes_calls()) {
-    if (!cluster_.server(member).is_listening() ||
+    if (member.value() >= cluster_.servers.size() || !cluster_.server(member).is_listening() ||
         !cluster_.faults.connects(cluster_.client_name(id_), member)) {
       member_.reset();
       return false;

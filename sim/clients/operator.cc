@@ -63,6 +63,7 @@ void Operator::change_members_in(Duration delay) {
 // Starts each new machine after the cluster has given it its id.
 void Operator::start_spares() {
   for (const raft::Member& each : world_.members().members()) {
+    if (each.id.value() >= world_.config().all_nodes()) continue;  // added by a real client
     if (!world_.has_begun(each.id)) world_.restart(each.id, ProcessFault::Kind::kStarted);
   }
 }

@@ -51,6 +51,12 @@ class Checks final : public WorldObserver {
     if (scenario_.at_end.linearizable && history_.violation()) return &*history_.violation();
     return nullptr;
   }
+  // True once, in a live run: its observers must hear no more. While a member is gone, no entry is
+  // settled, and their memory would grow without end.
+  bool gives_up() {
+    constexpr std::uint64_t kKeptMost = 500'000;
+    return is_live_ && safety_.kept() > kKeptMost && !std::exchange(has_given_up_, true);
+  }
   const FaultBudget& budget() const { return budget_; }
   const QuorumChecker& quorums() const { return quorums_; }
   Marks marks() const;
@@ -81,6 +87,7 @@ class Checks final : public WorldObserver {
 
   const Scenario& scenario_;
   const bool is_live_;
+  bool has_given_up_ = false;
   const WorldConfig config_ = world_config_of(scenario_);
   const Capacity capacity_{config_};
   LoadChecker load_{config_};

@@ -288,6 +288,7 @@ class Run final : private StepWatcher {
   // Fails the run if an invariant is broken. Returns whether the run has failed.
   bool is_broken() {
     check_pace();
+    if (checks_.gives_up()) world_.dismiss(checks_.observers());
     if (!is_live_) checks_.observe(world_, script_.is_disturbing() || awaits_founder());
     if (const Violation* violation = checks_.violation()) fail(*violation);
     if (service_.violation()) fail(*service_.violation());

@@ -146,6 +146,8 @@ class World : private WorldImpl {
   // These observers know only one history, so they hear nothing from the first disaster on.
   void dismiss_at_disaster(const Observers& those) { disasters.of_one_history = those; }
 
+  // They hear nothing more. Call it between events.
+  void dismiss(const Observers& those) { observers.remove_all(those); }
   // nullptr: none. The interceptor must outlive its use.
   void intercept(Interceptor* by) { interceptor = by; }
   // The same for disk operations.

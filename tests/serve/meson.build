@@ -3,3 +3,6 @@ foreach name : ['command']
   test('serve_' + name, python, args: [files(name + '_test.py'), '--vesper-sim', vesper_sim],
     env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'sim', timeout: 300)
 endforeach
+test('serve_protocols', python,
+  args: [files('protocols_test.py'), '--vesperd', vesperd, '--vesperctl', vesperctl, '--vesper-sim', vesper_sim],
+  env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'sim', timeout: 300)

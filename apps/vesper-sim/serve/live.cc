@@ -2,7 +2,11 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+
+#include <cerrno>
+#include <cstring>
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/serve/live_replay.h"
@@ -234,6 +238,10 @@ class LiveClients final : public sim::RemoteClients {
 }  // namespace
 
 Result<LiveResult> run_live(const LiveOptions& options) {
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {
+    files.rlim_cur = files.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &files);
+  }
   LiveRun run(options);
   const std::size_t machines = sim::drawn(options.scenario, options.seed).cluster.machines();
   if (options.first_port + machines - 1 > UINT16_MAX)

@@ -15,6 +15,9 @@ static_assert(POLLIN == EPOLLIN && POLLOUT == EPOLLOUT && POLLERR == EPOLLERR &&
 // After the client has closed its side. The server itself would wait for a lost reply for ever.
 constexpr std::chrono::seconds kHalfClosedTime{10};
 
+constexpr std::string_view kPathsOfProcess[] = {"/", "/status", "/cluster", "/metrics",
+                                                "/debug/vars"};
+
 // A transport takes an outcome apart, and reads long events from the store again. But the run must
 // not depend on the socket, and the member may be gone by now.
 service::Reply detached(service::Reply reply) {
@@ -86,6 +89,8 @@ net::LoopTime MemberSocket::flush(net::LoopTime time, bool freezes) {
 std::optional<net::HttpReply> MemberSocket::handle(net::HttpTicket ticket,
                                                    net::HttpRequest request) {
   if (is_proxy_check(request)) return net::api::text_reply(200, {});
+  if (std::ranges::count(kPathsOfProcess, net::path_of(request.target)) > 0)
+    return net::error_reply(404, "a simulated member does not have this path: ask a real vesperd");
   return serve(*server_, ticket, std::move(request));
 }
 
