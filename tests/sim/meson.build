@@ -7,7 +7,7 @@ names = ['altered', 'blame', 'budget', 'check_damage', 'check_lineages', 'check_
          'disasters', 'disk', 'disk_faults', 'draws',
          'event_queue', 'explore', 'history', 'history_checker', 'limits', 'linearizability', 'links', 'memory_budget', 'observers',
          'overload', 'progress', 'reach', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
-         'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'service', 'shrink', 'sparse_bytes',
+         'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'serve_plan', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'store', 'turns', 'witnesses', 'world', 'world_nodes']
 sources = [playground_source, '../../apps/vesper-sim/jobs.cc', '../../apps/vesper-sim/result.cc',
            '../../apps/vesper-sim/watch.cc', '../storage/memory_disk.cc']
