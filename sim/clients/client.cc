@@ -251,7 +251,8 @@ void Client::on_end(std::uint64_t id, const service::Ending& ending, Connection:
   if (cause == Connection::Cause::kRefused && !asked.takes_messages()) return begin(id);
   if (asks_for_login(ending.error->message) && !open->settings.authorization) renew_token();
   if (ending.error == service::no_leader() && draws_.below(2) == 0) member_.reset();
-  const Retry retry = open->reply ? Retry::kNo : retry_after(*ending.error, asked);
+  const Retry retry =
+      open->reply || !open->settings.repeats ? Retry::kNo : retry_after(*ending.error, asked);
   if (retry == Retry::kNo || (retry == Retry::kAfterLogin && !must_log_in_) ||
       ++open->attempts == kCallAttempts) {
     if (cause != Connection::Cause::kStatus) return finish(id, ending.error);

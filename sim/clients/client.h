@@ -30,6 +30,7 @@ struct CallSettings {
   std::function<void(const service::Reply&)> on_reply;
   std::shared_ptr<const std::string> bytes;             // as in ClientCall
   std::optional<service::Authorization> authorization;  // instead of the client's own
+  bool repeats = true;                                  // after the errors of retries.h
 };
 
 struct Response {

@@ -7,8 +7,10 @@ namespace vesper::sim {
 
 class LeaseKeeper {
  public:
+  using OnReply = std::function<void(const service::LeaseRenewed&)>;
   // It must last until the client crashes.
-  LeaseKeeper(Client& client, bool needs_leader) : client_(client), needs_leader_(needs_leader) {}
+  LeaseKeeper(Client& client, bool needs_leader, OnReply on_reply = {})
+      : client_(client), needs_leader_(needs_leader), on_reply_(std::move(on_reply)) {}
 
   // Until it is removed, or a reply says that it has ended.
   void add(kv::LeaseId lease, std::int64_t seconds) {
@@ -31,6 +33,7 @@ class LeaseKeeper {
     const auto on_reply = [this](const service::Reply& reply) {
       const auto& renewed = std::get<service::LeaseRenewed>(reply.body);
       if (renewed.seconds == 0) remove(renewed.lease);
+      if (on_reply_) on_reply_(renewed);
     };
     call_ = client_.call(service::OpenKeepAliveStream(),
                          {.needs_leader = needs_leader_, .on_reply = on_reply},
@@ -39,6 +42,7 @@ class LeaseKeeper {
 
   Client& client_;
   const bool needs_leader_;
+  const OnReply on_reply_;
   std::uint64_t call_ = 0;
   std::set<kv::LeaseId> leases_;
 };
