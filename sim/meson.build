@@ -61,4 +61,5 @@ sim = declare_dependency(link_with: sim_libs, include_directories: root, depende
 # For the library in apps/property.
 property_header = files('property/vesper/property.h')
 property_sources = files(
-  'property/case.cc', 'property/generators.cc', 'property/node_faults.cc', 'property/process.cc', 'property/values.cc')
+  'property/calls.cc', 'property/case.cc', 'property/generators.cc', 'property/history.cc', 'property/node_faults.cc',
+  'property/process.cc', 'property/summary.cc', 'property/values.cc', 'property/watchers.cc')

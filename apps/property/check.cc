@@ -16,6 +16,7 @@
 #include "sim/picture/page.h"
 #include "sim/picture/picture.h"
 #include "sim/property/case.h"
+#include "sim/property/summary.h"
 
 namespace vesper::property {
 
@@ -162,7 +163,7 @@ bool search(const std::string& name, const rc::Gen<detail::Case>& cases) {
         .property = file_name_of(name), .seed = seeds.next(), .size = static_cast<int>(size)};
     return trials.run(replay, cases(rc::Random(replay.seed), replay.size));
   };
-  History sum;
+  Summary summary;
   std::int64_t discarded = 0;
   for (std::int64_t passed = 0; passed < params.maxSuccess;) {
     Trial trial = draw();
@@ -182,18 +183,11 @@ bool search(const std::string& name, const rc::Gen<detail::Case>& cases) {
           fmt::format("{} cases were discarded, and only {} passed", discarded, passed));
     }
     ++passed;
-    const History& history = trial.report.history;
-    sum.operations += history.operations;
-    sum.completed += history.completed;
-    sum.faults += history.faults;
-    if (!history.last_error.empty()) sum.last_error = history.last_error;
+    summary.add(trial.report);
   }
-  // Such a property holds only because nothing has happened.
-  if (sum.completed == 0 && !sum.last_error.empty())
-    throw std::runtime_error("no operation ran to its end; the last error: " + sum.last_error);
-  fmt::print("PASS property={} cases={} operations={} completed={} faults={}\n", quote(name),
-             params.maxSuccess, sum.operations, sum.completed, sum.faults);
-  return true;
+  fmt::print("{}", summary.details());
+  fmt::print("{}", summary.verdict(name));
+  return summary.passes();
 }
 
 bool search_or_replay(const std::string& name, const rc::Gen<detail::Case>& cases) {

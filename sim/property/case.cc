@@ -7,15 +7,17 @@
 
 #include "sim/check/store_model.h"
 #include "sim/property/node_faults.h"
+#include "sim/property/observed_state.h"
 #include "sim/property/process.h"
 
 namespace vesper::property {
 
 namespace {
 
-constexpr std::size_t kWitnessesMax = 8;
 // Conditions and timeouts are checked at least so often, also in an idle cluster.
 constexpr Duration kTick = Duration::milliseconds(100);
+// Background programs run on for so long after the last operation or fault.
+constexpr Duration kSettleTime = Duration::seconds(10);
 
 struct Rule {
   std::string name;
@@ -27,7 +29,10 @@ struct Settings {
   std::map<std::string, std::string> given;
   std::vector<Rule> always;
   std::vector<Rule> eventually;
+  std::vector<Rule> sometimes;
+  std::vector<std::pair<std::string, Operation<Program>>> background;
   Time timeout = 60s;
+  std::optional<Time> long_fault;
 };
 
 // What it means that the user's code has thrown this. Sets the report's subject.
@@ -46,64 +51,6 @@ sim::Violation judge_exception(const std::exception_ptr& error, CaseReport& repo
     return {"exception", "it is not a std::exception"};
   }
 }
-
-// The state at one revision. It remembers what a condition has read, to explain a failure.
-class ObservedState final : public State {
- public:
-  ObservedState(const sim::World& world, const sim::StoreModel& model, Revision at)
-      : world_(world), model_(model), revision_(at) {}
-
-  Time now() const override { return to_time(world_.now()); }
-  Revision revision() const override { return revision_; }
-  KeyValue get(std::string_view key) const override {
-    return find(read_.emplace_back(Keys::only(key))).front();
-  }
-  std::vector<KeyValue> list(std::string_view prefix) const override {
-    return find(read_.emplace_back(Keys::with_prefix(prefix)));
-  }
-  std::vector<Node> nodes() const override {
-    std::vector<Node> all(world_.config().nodes);
-    for (NodeId id; id.value() < all.size(); id = id.next()) {
-      if (!world_.is_up(id)) continue;
-      const node::NodeView& view = world_.view(id);
-      const kv::StateMachine* const machine = world_.node(id).machine();
-      all[id.value()] = {true, view.role == node::Role::kLeader, view.term.value(),
-                         machine == nullptr ? 0 : machine->store().keys().revision()};
-    }
-    return all;
-  }
-
-  bool has_read(const std::vector<Keys>& keys) const {
-    return std::find_first_of(keys.begin(), keys.end(), read_.begin(), read_.end(),
-                              std::mem_fn(&Keys::overlaps)) != keys.end();
-  }
-  std::string describe_reads() const {
-    std::string text = fmt::format("at revision {}", revision_);
-    std::set<std::string> told;
-    for (const Keys& keys : read_) {
-      for (const KeyValue& each : find(keys)) {
-        if (told.size() < kWitnessesMax && told.insert(each.key).second)
-          text += fmt::format(", {}{:.200}", told.size() == 1 ? "where " : "", describe(each));
-      }
-    }
-    return text;
-  }
-
- private:
-  // A single key is in the result even if it is absent.
-  std::vector<KeyValue> find(const Keys& keys) const {
-    std::vector<KeyValue> found;
-    for (const kv::KeyValue& each : model_.find(keys.view(), revision_))
-      found.push_back(to_key_value(each));
-    if (found.empty() && keys.end.empty()) found.push_back({.key = keys.key});
-    return found;
-  }
-
-  const sim::World& world_;
-  const sim::StoreModel& model_;
-  const Revision revision_;
-  mutable std::vector<Keys> read_;
-};
 
 Task<> write_given(Client& client, const std::map<std::string, std::string>& given) {
   for (auto next = given.begin(); next != given.end();) {
@@ -125,19 +72,27 @@ class PlanDriver final : public sim::Driver {
         plan_(plan),
         settings_(std::move(settings)),
         report_(report),
-        shared_{cluster, report.history},
-        faults_(cluster.world, report.history) {}
+        shared_{cluster, report.history, {settings_.timeout, settings_.long_fault}},
+        faults_(cluster, model, shared_.timeline, report.history) {}
 
   bool is_done() const override { return phase_ == Phase::kDone; }
 
   std::optional<sim::Violation> after_event() override {
     for (const Process& process : processes_) {
       if (process.error()) return blame(process, judge_exception(process.error(), report_));
+      if (process.spins()) {
+        return blame(
+            process,
+            {"stuck",
+             fmt::format("it has made {} calls while no time passed; its last call is {:.200}. "
+                         "Let its loop wait for at least 1 ms",
+                         Process::kInstantCallsMax, process.last_call())});
+      }
     }
     if (phase_ == Phase::kElection && world_.leader()) begin_setup();
     if (phase_ == Phase::kSetup && processes_.front().is_done()) begin_plan();
     if (phase_ != Phase::kPlan) return std::nullopt;
-    if (!faults_.are_over()) shared_.changes_at(world_.now());
+    if (!faults_.are_over()) shared_.timeline.changes_at(world_.now());
     faults_.run_due();
     try {
       if (auto broken = check_always()) return broken;
@@ -159,6 +114,15 @@ class PlanDriver final : public sim::Driver {
     phase_ = Phase::kPlan;
     report_.history = History();
     checked_ = model_.now().revision;
+    shared_.timeline.changes_at(world_.now());
+    shared_.cluster.faults.set_chooser([this](const sim::Target& target) {
+      const auto process = std::ranges::find(processes_, target.client, &Process::name);
+      const auto own = process == processes_.end() ? std::nullopt : process->fault_for(target);
+      return own ? own : faults_.fault_for(target);
+    });
+    int id = kClientsMax;
+    for (const auto& [name, program] : settings_.background)
+      processes_.emplace_back(shared_, ++id, name).start_in_background(program);
     std::map<int, std::deque<const Operation<Program>*>> by_client;
     for (const Operation<Program>& each : plan_.operations) by_client[each.client].push_back(&each);
     for (const auto& [client, operations] : by_client)
@@ -168,6 +132,7 @@ class PlanDriver final : public sim::Driver {
   }
 
   void tick() {
+    shared_.timeline.allow_for_leases(model_, world_.now());
     if (!is_done()) world_.after(kTick, [this] { tick(); });
   }
 
@@ -180,21 +145,24 @@ class PlanDriver final : public sim::Driver {
         const Running running(report_.history.running, rule.name);
         if (!rule.holds(state)) return blame(rule, state, "always", "is false");
       }
+      for (const Rule& rule : settings_.sometimes) {
+        const Running running(report_.history.running, rule.name);
+        bool& has_held = report_.sometimes[rule.name];
+        has_held = has_held || rule.holds(ObservedState(world_, model_, at));
+      }
     }
     checked_ = newest;
     return std::nullopt;
   }
 
   std::optional<sim::Violation> check_end() {
-    if (!faults_.are_over() || world_.now() < shared_.last_change) return std::nullopt;
-    const bool is_late = world_.now() - shared_.last_change > to_duration(settings_.timeout);
-    const auto busy =
-        std::find_if_not(processes_.begin(), processes_.end(), std::mem_fn(&Process::is_done));
-    if (busy != processes_.end()) {
+    const Instant last_change = shared_.timeline.last_change();
+    if (!faults_.are_over() || world_.now() < last_change) return std::nullopt;
+    const bool is_late = shared_.timeline.is_late(world_.now());
+    for (const Process& process : processes_) {
+      if (process.is_done()) continue;
       if (!is_late) return std::nullopt;
-      return blame(*busy, {"stuck", fmt::format("no operation has ended for {} ms without faults; "
-                                                "its last call is {:.200}",
-                                                settings_.timeout.count(), busy->last_call())});
+      if (auto stuck = check_endless(process)) return stuck;
     }
     std::vector<Rule>& open = settings_.eventually;
     for (auto rule = open.begin(); rule != open.end();) {
@@ -208,9 +176,29 @@ class PlanDriver final : public sim::Driver {
       rule = holds ? open.erase(rule) : rule + 1;
     }
     if (!open.empty()) return std::nullopt;
+    if (!is_late && !settings_.background.empty() && world_.now() < last_change + kSettleTime)
+      return std::nullopt;
     phase_ = Phase::kDone;
     for (Process& process : processes_) process.stop();
     return std::nullopt;
+  }
+
+  // An operation need not end if it is plainly a controller, and eventually() says what it owes.
+  std::optional<sim::Violation> check_endless(const Process& process) const {
+    const std::optional<KeyValue> missed = report_.history.missed_by(process.id(), model_);
+    if (!missed && !settings_.eventually.empty() && process.acts_as_controller())
+      return std::nullopt;
+    const std::string hint =
+        missed ? fmt::format("Its watch began too late for revision {}, where {:.200}",
+                             missed->modified, describe(*missed))
+               : "If this is no deadlock, give it more time with set_timeout(), or start an "
+                 "endless loop with background()";
+    return blame(
+        process,
+        {"stuck",
+         fmt::format(
+             "no operation has ended for {} ms without faults; its last call is {:.200}. {}",
+             settings_.timeout.count(), process.last_call(), hint)});
   }
 
   // The witnesses are the last calls with the keys that the condition has read.
@@ -230,12 +218,21 @@ class PlanDriver final : public sim::Driver {
             })};
   }
 
+  // A missed change comes first, if a call of that client with that key would be a witness.
   sim::Evidence last_calls(const char* role,
                            const std::function<bool(const History::Call&)>& is_witness) const {
     sim::Evidence evidence;
+    for (const Process& process : processes_) {
+      const std::optional<KeyValue> missed = report_.history.missed_by(process.id(), model_);
+      if (!missed || !is_witness({0, process.id(), {Keys::only(missed->key)}})) continue;
+      evidence.witnesses.push_back({sim::RevisionRef(static_cast<std::uint64_t>(missed->modified)),
+                                    process.name() + " misses this change"});
+    }
     const std::vector<History::Call>& calls = report_.history.calls;
+    std::set<std::uint64_t> told;  // watches share a stream
     for (auto call = calls.rbegin(); call != calls.rend(); ++call) {
-      if (evidence.witnesses.size() < kWitnessesMax && is_witness(*call))
+      if (evidence.witnesses.size() < kWitnessesMax && is_witness(*call) &&
+          told.insert(call->id).second)
         evidence.witnesses.push_back({sim::CallRef{call->id}, role});
     }
     return evidence;
@@ -261,7 +258,7 @@ void require_valid(const Plan<Program>& plan) {
   require_between("Cluster::loss_percent", plan.cluster.loss_percent, 0, 10);
   require_between("Cluster::snapshot_entries", plan.cluster.snapshot_entries, 0, INT32_MAX);
   for (const Fault& fault : plan.faults) {
-    require_between("Fault::kind", fault.kind, 0, Fault::kClockJump);
+    require_between("Fault::kind", fault.kind, 0, Fault::kCompact);
     require_between("Fault::node", fault.node, Fault::kAll, INT32_MAX);
     require_time("Fault::at", fault.at);
     require_time("Fault::length", fault.length);
@@ -270,7 +267,7 @@ void require_valid(const Plan<Program>& plan) {
     require_between("Operation::client", each.client, 0, kClientsMax - 1);
     require_time("Operation::at", each.at);
     if (!each.fault) continue;
-    require_between("ClientFault::kind", each.fault->kind, 0, ClientFault::kLoseAnswer);
+    require_between("ClientFault::kind", each.fault->kind, 0, ClientFault::kSilence);
     require_between("ClientFault::call", each.fault->call, 1, INT32_MAX);
     require_time("ClientFault::length", each.fault->length);
   }
@@ -316,13 +313,13 @@ class CaseSimulation final : public Simulation {
     settings("set_timeout").timeout = timeout;
   }
 
- private:
   Settings& settings(const char* function) {
     if (!has_run()) return *settings_;
     throw std::logic_error(
         fmt::format("{}() comes after run(): call run() last, and only once", function));
   }
 
+ private:
   void run_programs(const Plan<Program>& plan) override {
     require_valid(plan);
     Settings said = std::move(settings("run"));
@@ -341,7 +338,33 @@ class CaseSimulation final : public Simulation {
   std::optional<Settings> settings_ = Settings();  // until the run
 };
 
+Settings& settings_of(Simulation& simulation, const char* function) {
+  return dynamic_cast<CaseSimulation&>(simulation).settings(function);
+}
+
 }  // namespace
+
+void Simulation::sometimes(std::string name, Condition condition) {
+  settings_of(*this, "sometimes").sometimes.push_back({std::move(name), std::move(condition)});
+}
+
+void Simulation::set_long_fault(Time length) {
+  require_time("the length of a long fault", length);
+  settings_of(*this, "set_long_fault").long_fault = length;
+}
+
+void Simulation::background(std::string name, Program program) {
+  auto& all = settings_of(*this, "background").background;
+  const bool is_taken =
+      std::ranges::any_of(all, [&](const auto& each) { return each.first == name; });
+  if (is_taken || name.empty() || name == "setup" || name.starts_with("client "))
+    throw std::invalid_argument("a background program needs a name of its own, not " + quote(name));
+  // A coroutine, so that all of the user's code runs when the process resumes it.
+  const auto started = [program = std::move(program)](Client& client) -> Task<> {
+    co_await program(client);
+  };
+  all.push_back({std::move(name), {.what = started}});
+}
 
 CaseReport run_case(const std::function<void(Simulation&)>& property,
                     const sim::Observers& observers) {

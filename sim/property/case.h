@@ -15,6 +15,7 @@ struct CaseReport {
   bool is_discarded = false;  // by RC_PRE or RC_DISCARD
   bool is_accepted = false;   // by RC_SUCCEED
   History history;
+  std::map<std::string, bool> sometimes;  // whether each such condition has held
 
   bool has_failed() const { return !is_discarded && !is_accepted && !result.violation.empty(); }
   bool fails_like(const CaseReport& other) const {

@@ -22,8 +22,10 @@ T one_of(rc::Random& random, std::initializer_list<T> all) {
   return all.begin()[random.next() % all.size()];
 }
 
-// From less than an election timeout to more than a usual lease.
-Time any_length(rc::Random& random) {
+// From less than an election timeout to more than any lease or timeout. A few lengths are for the
+// timeouts that a program counts by itself.
+Time any_length(rc::Random& random, int long_percent) {
+  if (below(random, 100) < long_percent) return below(random, 16) == 0 ? 150s : Fault::kLong;
   return one_of<Time>(random, {100ms, 1s, 3s, 4s, 6s, 8s, 15s});
 }
 
@@ -55,7 +57,7 @@ std::vector<Cluster> simpler_clusters(const Cluster& cluster) {
 std::vector<Fault> simpler_faults(const Fault& fault) {
   std::vector<Fault> out;
   if (fault.node == Fault::kAll) out.emplace_back(fault).node = Fault::kLeader;
-  add_lower(out, fault, &Fault::length, {100ms, 1s, 3s, 6s});
+  add_lower(out, fault, &Fault::length, {100ms, 1s, 3s, 6s, Fault::kLong});
   add_lower(out, fault, &Fault::at, {0ms, fault.at % kSlot});
   return out;
 }
@@ -63,7 +65,7 @@ std::vector<Fault> simpler_faults(const Fault& fault) {
 std::vector<ClientFault> simpler_client_faults(const ClientFault& fault) {
   std::vector<ClientFault> out;
   add_lower(out, fault, &ClientFault::kind, {ClientFault::kPauseBefore});
-  add_lower(out, fault, &ClientFault::length, {100ms, 1s, 3s, 6s});
+  add_lower(out, fault, &ClientFault::length, {100ms, 1s, 3s, 6s, Fault::kLong});
   return out;
 }
 
@@ -192,22 +194,36 @@ rc::Gen<Cluster> gen::cluster() {
 rc::Gen<Fault> gen::fault() {
   return [](rc::Random random, int /*size*/) {
     const Time slot = kSlot * below(random, one_of(random, {4, kSlots}));
+    if (below(random, 5) < 2) {
+      const Time length = one_of<Time>(random, {6s, 30s, 30s, Fault::kLong});
+      return shrinking(Fault{.kind = Fault::kCompact, .at = slot, .length = length},
+                       simpler_faults);
+    }
     const int any = below(random, 5);
     return shrinking(
         Fault{.kind = static_cast<Fault::Kind>(below(random, Fault::kClockJump + 1)),
               .node = one_of(random, {Fault::kLeader, Fault::kLeader, any, any, Fault::kAll}),
               .at = slot + Time(below(random, 40)),
-              .length = any_length(random)},
+              .length = any_length(random, 15)},
         simpler_faults);
   };
 }
 
 rc::Gen<ClientFault> gen::client_fault() {
   return [](rc::Random random, int /*size*/) {
-    return shrinking(ClientFault{.kind = static_cast<ClientFault::Kind>(
-                                     below(random, ClientFault::kLoseAnswer + 1)),
+    // After these, a client acts on what it knew long ago. They matter most when they are long.
+    const bool is_stale = below(random, 2) == 0;
+    const ClientFault::Kind kind =
+        is_stale ? one_of(random, {ClientFault::kPauseBefore, ClientFault::kPauseAfter,
+                                   ClientFault::kDelayRequest})
+                 : one_of(random,
+                          {ClientFault::kCrashBefore, ClientFault::kCrashAfter,
+                           ClientFault::kLoseRequest, ClientFault::kLoseAnswer,
+                           ClientFault::kLoseAnswer, ClientFault::kCutOff, ClientFault::kSilence});
+    const bool is_crash = kind == ClientFault::kCrashBefore || kind == ClientFault::kCrashAfter;
+    return shrinking(ClientFault{.kind = kind,
                                  .call = 1 + below(random, one_of(random, {4, 4, 8, 16})),
-                                 .length = any_length(random)},
+                                 .length = any_length(random, is_crash ? 10 : 70)},
                      simpler_client_faults);
   };
 }
@@ -268,12 +284,20 @@ rc::Gen<Plan<std::any>> detail::plans(const rc::Gen<std::any>& operations,
       draft.faults.push_back(options.faults(source.split(), size));
     const int clients = rather_high(options.clients_max);
     const int slots = one_of(random, {1, 4, kSlots, kSlots});
+    // Long faults spread the operations over time. So some plans do without, if they can.
+    const int redraws = one_of(random, {0, 0, 8});
+    const auto client_fault = [&] {
+      for (int left = redraws;; --left) {
+        rc::Shrinkable<ClientFault> drawn = options.client_faults(source.split(), size);
+        if (left == 0 || drawn.value().length < Fault::kLong) return drawn;
+      }
+    };
     for (int left = rather_high(scaled(options.operations_max)); left > 0; --left) {
       draft.operations.push_back({.client = below(random, clients),
                                   .at = kSlot * below(random, slots),
                                   .what = operations(source.split(), size)});
       if (below(random, 100) < options.client_fault_percent)
-        draft.operations.back().fault = options.client_faults(source.split(), size);
+        draft.operations.back().fault = client_fault();
     }
     sort_by_time(draft.operations);
     return rc::shrinkable::map(shrinking(std::move(draft), simpler_drafts), &plan_of);

@@ -2,8 +2,14 @@
 // failure.
 #pragma once
 
+#include <map>
+
 #include "sim/property/running.h"
 #include "sim/property/values.h"
+
+namespace vesper::sim {
+class StoreModel;
+}
 
 namespace vesper::property {
 
@@ -14,21 +20,34 @@ struct History {
     std::string text;
   };
   struct Call {
+    enum class Kind : std::uint8_t { kRead, kWrite, kWatch };
     std::uint64_t id;  // of the sim::ClientCall
     int client;
     std::vector<Keys> keys;
+    Kind kind = Kind::kRead;
+    // Its answer reflects the changes of these keys after the one revision, up to the other.
+    Revision after = 0;
+    Revision revision = 0;  // 0: it has no answer
   };
+  using Errors = std::map<std::string, std::uint64_t>;  // how often each has occurred
+
   const Running* running = nullptr;
   std::vector<Line> lines;
   std::vector<Call> calls;
   std::uint64_t operations = 0;  // that began
   std::uint64_t completed = 0;   // operations whose program ran to its end
   std::uint64_t faults = 0;
-  std::string last_error;  // that ended an operation before any fault
+  std::string last_error;                  // that ended an operation before any fault
+  std::map<std::string, Errors> uncaught;  // by the function of Client
 
   void add(Instant at, std::string who, std::string text) {
     lines.push_back({to_time(at), std::move(who), std::move(text)});
   }
+  // A change that came after the client's last look at its key, and before its last watch.
+  std::optional<KeyValue> missed_by(int client, const sim::StoreModel& model) const;
+  // Since this index of `calls`, the client has got changes, has written, and now watches the same
+  // keys again.
+  bool has_reacted(int client, std::size_t first_call) const;
 };
 
 }  // namespace vesper::property

@@ -6,6 +6,8 @@ namespace vesper::property {
 
 // A graceful stop takes less.
 constexpr Duration kStopTime = Duration::seconds(1);
+constexpr Duration kCompactInterval = Duration::milliseconds(50);
+constexpr Duration kWatchLag = Duration::seconds(2);
 
 void NodeFaults::add(const Fault& fault) {
   after(to_duration(fault.at), [this, fault] { begin(fault); });
@@ -23,15 +25,21 @@ void NodeFaults::run_due() {
 }
 
 void NodeFaults::begin(const Fault& fault) {
+  const Time length = timeline_.length_of(fault.length);
+  if (fault.kind == Fault::kCompact) {
+    ++history_.faults;
+    compacts_until_ = std::max(compacts_until_, world_.now() + to_duration(length));
+    return compact_until(world_.now() + to_duration(length));
+  }
   const NodeId chosen =
       fault.node < 0 ? last_leader_ : NodeId(static_cast<std::uint32_t>(fault.node) % nodes_);
   for (NodeId node; node.value() < nodes_; node = node.next()) {
     if (node != chosen && fault.node != Fault::kAll) continue;
-    const char* const effect = strike(fault.kind, node, to_duration(fault.length));
+    const char* const effect = strike(fault.kind, node, to_duration(length));
     if (effect == nullptr) continue;
     ++history_.faults;
     history_.add(world_.now(), fmt::format("n{}", node.value()),
-                 fmt::format("{} {} ms", effect, fault.length.count()));
+                 fmt::format("{} {} ms", effect, length.count()));
   }
 }
 
@@ -69,6 +77,8 @@ const char* NodeFaults::strike(Fault::Kind kind, NodeId node, Duration length) {
     case Fault::kClockJump:
       world_.change_clock(node, {.jump = length});
       return "its clock jumps ahead by";
+    case Fault::kCompact:
+      break;
   }
   VESPER_UNREACHABLE();
 }
@@ -80,6 +90,23 @@ void NodeFaults::cut(NodeId from, NodeId to, Duration length) {
   after(length, [this, from, to] {
     if (--cuts_[{from, to}] == 0) world_.mend(from, to);
   });
+}
+
+std::optional<sim::FaultChoice> NodeFaults::fault_for(const sim::Target& target) {
+  if (target.method != "WatchEvents" || world_.now() >= compacts_until_) return std::nullopt;
+  if (batches_[target.client]++ % 2 != 0) return std::nullopt;
+  history_.add(world_.now(), target.client, "its watch loses its connection");
+  return {{sim::CallFault::Kind::kSilence, std::min(compacts_until_ - world_.now(), kWatchLag)}};
+}
+
+void NodeFaults::compact_until(Instant end) {
+  if (world_.now() < end) after(kCompactInterval, [this, end] { compact_until(end); });
+  const Revision newest = injector_.revision();
+  if (newest <= std::max<Revision>(model_.now().compacted, 1) ||
+      std::exchange(is_compacting_, true))
+    return;
+  history_.add(world_.now(), "compactor", fmt::format("compact before revision {}", newest));
+  injector_.compact_beyond(newest - 1, [this] { is_compacting_ = false; });
 }
 
 }  // namespace vesper::property

@@ -5,19 +5,28 @@
 #include <set>
 
 #include "sim/property/history.h"
-#include "sim/world/world.h"
+#include "sim/property/timeline.h"
+#include "sim/service/cluster.h"
 
 namespace vesper::property {
 
 class NodeFaults {
  public:
-  NodeFaults(sim::World& world, History& history) : world_(world), history_(history) {}
+  NodeFaults(sim::Cluster& cluster, const sim::StoreModel& model, const Timeline& timeline,
+             History& history)
+      : world_(cluster.world),
+        injector_(cluster.faults),
+        model_(model),
+        timeline_(timeline),
+        history_(history) {}
 
   // Its time counts from now.
   void add(const Fault& fault);
   // Call it between events.
   void run_due();
   bool are_over() const { return planned_.empty(); }
+  // While the history is compacted, a watch at times loses its connection, and has to resume.
+  std::optional<sim::FaultChoice> fault_for(const sim::Target& target);
 
  private:
   void after(Duration delay, std::function<void()> step);
@@ -25,9 +34,16 @@ class NodeFaults {
   // Returns what happened; nullptr: nothing.
   const char* strike(Fault::Kind kind, NodeId node, Duration length);
   void cut(NodeId from, NodeId to, Duration length);
+  void compact_until(Instant end);
 
   sim::World& world_;
+  sim::Injector& injector_;
+  const sim::StoreModel& model_;
+  const Timeline& timeline_;
   History& history_;
+  Instant compacts_until_;
+  std::map<std::string, int> batches_;  // of events meanwhile, by client
+  bool is_compacting_ = false;
   const std::uint32_t nodes_ = world_.config().nodes;
   std::multimap<Instant, std::function<void()>> planned_;
   NodeId last_leader_;

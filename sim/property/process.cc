@@ -8,44 +8,14 @@ namespace {
 
 constexpr std::uint64_t kFirstClientId = 1000;
 constexpr Duration kCallTimeout = Duration::seconds(5);
-// Until a client notices that its connection has broken.
-constexpr Duration kBreakTime = Duration::milliseconds(1);
+// Of a background program, after an uncaught error.
+constexpr Duration kRestartDelay = Duration::seconds(1);
 
-service::Execute checked(const std::string& text, const kv::Operation& operation) {
-  std::optional<kv::Failure> failure = kv::validate(operation);
-  if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
-  service::Execute encoded(operation);
-  if (encoded.operation.size() > limits::kOperationBytes) failure = kv::Failure::kTooLarge;
-  if (failure)
-    throw std::invalid_argument(fmt::format("{:.200}: {}", text, kv::describe(*failure)));
-  return encoded;
-}
-
-bool is_refusal(const service::RpcError& error) {
-  return error == service::no_leader() || error == service::server_stopped() ||
-         error.code == service::Code::kResourceExhausted || error.code == service::Code::kNotFound;
-}
-
-std::vector<KeyValue> records_in(const sim::Response& response) {
-  std::vector<KeyValue> found;
-  for (const kv::Record& each : response.part<kv::Ranged>()->records)
-    found.push_back(to_key_value(each.fields()));
-  return found;
-}
-
-void no_result(const sim::Response& /*response*/) {}
-
-std::string result_text(const auto& found) {
-  return describe(found);
-}
-std::string result_text(bool answer) {
-  return answer ? "true" : "false";
-}
-std::string result_text(Lease lease) {
-  return fmt::format("lease {:x}", kv::LeaseId(lease));
-}
-std::string result_text(const Lock& lock) {
-  return fmt::format("{} at revision {}", quote(lock.key), lock.revision);
+std::string error_text(const CallError& failed) {
+  const char* const type = dynamic_cast<const Unknown*>(&failed)             ? "Unknown"
+                           : dynamic_cast<const Client::Compacted*>(&failed) ? "Compacted"
+                                                                             : "Rejected";
+  return fmt::format("{}: {}", type, failed.what());
 }
 
 }  // namespace
@@ -57,6 +27,17 @@ Process::Process(Shared& shared, int id, std::string name)
       library_(shared.cluster, kFirstClientId + static_cast<std::uint64_t>(id),
                {.spreads_calls = true}) {
   shared.cluster.client_names[kFirstClientId + static_cast<std::uint64_t>(id)] = name_;
+  start_library();
+}
+
+Process& Process::of(Client& client) {
+  if (auto* const process = dynamic_cast<Process*>(&client)) return *process;
+  throw std::invalid_argument("this call needs the Client that the simulation gave to the program");
+}
+
+void Process::start_library() {
+  leases_.emplace(library_, shared_.timeline, [this] { poll(); });
+  watchers_.emplace(library_, [this] { poll(); });
 }
 
 // --- Operations ---
@@ -67,18 +48,37 @@ void Process::start(std::deque<const Operation<Program>*> operations) {
   plan_operation({});
 }
 
+void Process::start_in_background(const Operation<Program>& program) {
+  is_background_ = true;
+  shared_.background.push_back(this);
+  start({&program});
+}
+
 void Process::plan_operation(Duration delay) {
-  if (is_done()) return;
+  if (operations_.empty()) return;
   const Instant at =
       std::max(started_ + to_duration(operations_.front()->at), world_.now() + delay);
-  shared_.changes_at(at);
-  library_.after(at - world_.now(), [this] {
+  if (!is_background_) shared_.timeline.changes_at(at);
+  library_.after(at - world_.now(), [this] { begin_operation(); });
+}
+
+void Process::begin_operation() {
+  const Operation<Program>& operation = *operations_.front();
+  if (is_background_) {
+    note("starts");
+  } else {
     ++shared_.history.operations;
-    calls_ = 0;
-    program_.emplace(operations_.front()->what(*this));
-    suspended_ = program_->await_suspend(std::noop_coroutine());
-    wake();
-  });
+    faults_.clear();
+  }
+  if (operation.fault) {
+    faults_.emplace(calls_ + operation.fault->call, *operation.fault);
+    if (const std::size_t count = shared_.background.size(); count > 0)
+      shared_.background[static_cast<std::size_t>(id_) % count]->share_fault(*operation.fault);
+  }
+  first_call_ = shared_.history.calls.size();
+  program_.emplace(operation.what(*this));
+  suspended_ = program_->await_suspend(std::noop_coroutine());
+  wake();
 }
 
 void Process::wake() {
@@ -89,272 +89,174 @@ void Process::wake() {
   if (!program_->await_ready()) return;
   try {
     program_->await_resume();
-    ++shared_.history.completed;
+    if (!is_background_) ++shared_.history.completed;
   } catch (const CallError& failed) {
-    if (shared_.history.faults == 0)
-      shared_.history.last_error = fmt::format("{}: {}", last_call_, failed.what());
+    count_uncaught(failed);
+    if (is_background_) return end_operation(kRestartDelay);
   } catch (...) {
     error_ = std::current_exception();
   }
   end_operation({});
 }
 
-void Process::end_operation(Duration down_for) {
+void Process::count_uncaught(const CallError& failed) {
+  const std::string text = failed_call_.empty() ? "throw" : failed_call_;
+  History& history = shared_.history;
+  ++history.uncaught[text.substr(0, text.find(' '))][error_text(failed)];
+  if (history.faults == 0) history.last_error = fmt::format("{}: {}", text, failed.what());
+}
+
+void Process::end_operation(std::optional<Duration> delay) {
   const Running running(shared_.history.running, name_, &last_call_);
   program_.reset();
-  while (keeper_ && !keeper_->leases().empty()) keeper_->remove(*keeper_->leases().begin());
-  shared_.changes_at(world_.now());
-  operations_.pop_front();
-  plan_operation(down_for);
+  leases_->clear();
+  watchers_->close_all();
+  failed_call_.clear();
+  if (!is_background_) shared_.timeline.changes_at(world_.now());
+  if (!is_background_ || !delay) operations_.pop_front();
+  plan_operation(delay.value_or(Duration()));
 }
 
-// --- The way of a call, and its faults ---
-
-bool Process::takes_fault(ClientFault::Kind kind) {
-  const std::optional<ClientFault>& fault = operations_.front()->fault;
-  if (!fault || fault->kind != kind || fault->call != calls_) return false;
-  ++shared_.history.faults;
-  return true;
+bool Process::acts_as_controller() const {
+  return operations_.size() == 1 && awaited_ && leases_->is_empty() &&
+         shared_.history.has_reacted(id_, first_call_);
 }
 
-Task<> Process::interrupt(ClientFault::Kind pause, ClientFault::Kind crash) {
-  const bool pauses = takes_fault(pause);
-  if (!pauses && !takes_fault(crash)) co_return;
-  const Duration length = to_duration(fault_length());
-  if (pauses) {
-    note(fmt::format("pauses for {} ms", fault_length().count()));
-    shared_.changes_at(world_.now() + length);
-    library_.pause(length);
-    library_.after({}, [this] { wake(); });
-  } else {
-    note("crashes");
-    library_.after({}, [this, length] {
-      library_.crash({});
-      keeper_.reset();
-      watches_.reset();
-      end_operation(length);
-    });
-  }
-  co_await suspend();
-}
+// --- Calls ---
 
-template <class T>
-Task<T> Process::call(std::string text, Task<T> work) {
+Task<> Process::begin_call(std::string text) {
   if (shared_.running != this)
     throw std::invalid_argument(text + ": an operation may use only the Client that it was given");
   ++calls_;
-  last_call_.swap(text);
-  co_await interrupt(ClientFault::kPauseBefore, ClientFault::kCrashBefore);
-  try {
-    if constexpr (std::is_void_v<T>) {
-      co_await work;
-      note(last_call_);
-      co_await interrupt(ClientFault::kPauseAfter, ClientFault::kCrashAfter);
-    } else {
-      T result = co_await work;
-      note(fmt::format("{} -> {}", last_call_, result_text(result)));
-      co_await interrupt(ClientFault::kPauseAfter, ClientFault::kCrashAfter);
-      co_return result;
-    }
-  } catch (const CallError& failed) {
-    note(fmt::format("{} throws {}: {}", last_call_,
-                     dynamic_cast<const Unknown*>(&failed) ? "Unknown" : "Rejected",
-                     failed.what()));
-    throw;
-  }
+  last_call_ = std::move(text);
+  instant_calls_ =
+      std::exchange(last_call_at_, world_.now()) == world_.now() ? instant_calls_ + 1 : 1;
+  disconnect_if_due();
+  return interrupt(ClientFault::kPauseBefore, ClientFault::kCrashBefore);
 }
 
-template <class T>
-Task<T> Process::ask(Request request, Convert<T> convert) {
-  std::string text = request.text;
-  return call(std::move(text), exchange<T>(std::move(request), std::move(convert)));
+void Process::note_failure(const CallError& failed) {
+  failed_call_ = last_call_;
+  note(fmt::format("{} throws {}", last_call_, error_text(failed)));
 }
 
-template <class T>
-Task<T> Process::exchange(Request request, Convert<T> convert) {
-  sim::Response response;
-  send_with_faults(request, response);
-  co_await suspend();
-  if (const auto& failed = response.error; failed && failed != request.harmless) {
-    if (failed->code == service::Code::kInvalidArgument)
-      throw std::invalid_argument(fmt::format("{:.200}: {}", request.text, failed->message));
-    if (request.proof == Proof::kAnyError ||
-        (request.proof == Proof::kRefusal && is_refusal(*failed)))
-      throw Rejected(failed->message);
-    throw Unknown(failed->message);
-  }
-  if (response.reply) revision_ = response.reply->revision;
-  co_return convert(response);
-}
-
-void Process::send(const Request& request, sim::Client::Then then) {
-  sim::CallSettings settings;
+Task<sim::Response> Process::send(const Request& request) {
+  request_fault_ = take_request_fault();
+  sim::CallSettings settings{.repeats = !request_fault_};
   if (!service::is_any_of<service::Campaign>(request.request)) settings.timeout = kCallTimeout;
-  const std::uint64_t sent = library_.call(request.request, std::move(settings), std::move(then));
-  shared_.history.calls.push_back({sent, id_, request.keys});
+  sim::Response response;
+  const std::uint64_t sent =
+      library_.call(request.request, std::move(settings), [&](const sim::Response& arrived) {
+        response = arrived;
+        wake();
+      });
+  using Kind = History::Call::Kind;
+  std::vector<History::Call>& calls = shared_.history.calls;
+  const std::size_t place = calls.size();
+  calls.push_back(
+      {sent, id_, request.keys, request.proof == Proof::kAnyError ? Kind::kRead : Kind::kWrite});
+  co_await suspend();
+  if (response.reply) calls[place].revision = response.reply->revision;
+  co_return response;
 }
 
-void Process::send_with_faults(const Request& request, sim::Response& response) {
-  // The program must not be able to tell these faults apart.
-  const auto lose = [this, &response](const char* what) {
-    note(what);
-    library_.note(what);
-    response.error = {service::Code::kUnavailable, "the connection broke"};
-    wake();
+Task<> Process::wait(std::optional<Time> timeout, std::function<bool()> has_come) {
+  if (timeout) shared_.timeline.relies_on(*timeout);
+  if (has_come()) timeout = 0ms;  // it suspends all the same, so that a loop cannot stop the world
+  std::optional<Instant> deadline;
+  if (timeout) {
+    deadline = world_.now() + to_duration(*timeout);
+    library_.after(to_duration(*timeout), [this] { poll(); });
+  }
+  awaited_ = [this, deadline, has_come = std::move(has_come)] {
+    return (deadline && world_.now() >= *deadline) || has_come();
   };
-  if (takes_fault(ClientFault::kLoseRequest)) {
-    library_.after(kBreakTime, [lose] { lose("its request is lost"); });
-  } else if (takes_fault(ClientFault::kDelayRequest)) {
-    library_.after(kBreakTime, [lose] { lose("its request is delayed"); });
-    shared_.changes_at(world_.now() + to_duration(fault_length()) + kCallTimeout);
-    world_.after(to_duration(fault_length()), [this, request] {
-      note("its delayed request arrives: " + request.text);
-      send(request, {});
+  co_await suspend();
+}
+
+void Process::poll() {
+  if (!awaited_ || !awaited_()) return;
+  awaited_ = nullptr;
+  wake();
+}
+
+// --- Faults ---
+
+void Process::share_fault(ClientFault fault) {
+  if (operations_.empty()) return;
+  faults_.emplace(calls_ + fault.call - 1, fault);
+  disconnect_if_due();
+}
+
+std::optional<Time> Process::take_fault(ClientFault::Kind kind) {
+  // A background program keeps a fault until a call suits it.
+  const auto end = faults_.upper_bound(calls_);
+  const auto due = std::find_if(is_background_ ? faults_.begin() : faults_.lower_bound(calls_), end,
+                                [kind](const auto& each) { return each.second.kind == kind; });
+  if (due == end) return std::nullopt;
+  ++shared_.history.faults;
+  shared_.timeline.changes_at(world_.now());
+  return shared_.timeline.length_of(faults_.extract(due).mapped().length);
+}
+
+Task<> Process::interrupt(ClientFault::Kind pause, ClientFault::Kind crash) {
+  if (const std::optional<Time> length = take_fault(pause)) {
+    note(fmt::format("pauses for {} ms", length->count()));
+    shared_.timeline.changes_at(world_.now() + to_duration(*length));
+    library_.pause(to_duration(*length));
+    library_.after({}, [this] { wake(); });
+  } else if (const std::optional<Time> down = take_fault(crash)) {
+    note("crashes");
+    if (is_background_) shared_.timeline.changes_at(world_.now() + to_duration(*down));
+    library_.after({}, [this, down] {
+      library_.crash({});
+      end_operation(to_duration(*down));
+      start_library();
     });
-  } else if (takes_fault(ClientFault::kLoseAnswer)) {
-    send(request, [lose](const sim::Response&) { lose("its answer is lost"); });
   } else {
-    send(request, [this, &response](const sim::Response& arrived) {
-      response = arrived;
-      wake();
-    });
+    co_return;
+  }
+  co_await suspend();
+}
+
+void Process::disconnect_if_due() {
+  if (const std::optional<Time> length = take_fault(ClientFault::kCutOff)) {
+    note(fmt::format("is cut off for {} ms", length->count()));
+    shared_.cluster.faults.cut_off(name_, sim::ClientLink::Fault::kCut, to_duration(*length));
+    shared_.timeline.changes_at(world_.now() + to_duration(*length));
+  }
+  if (const std::optional<Time> length = take_fault(ClientFault::kSilence)) {
+    note(fmt::format("its watches and renewals are silent for {} ms", length->count()));
+    silent_until_ = std::max(silent_until_, world_.now() + to_duration(*length));
   }
 }
 
-// --- Keys ---
-
-Task<KeyValue> Process::get(std::string_view key, Read read) {
-  const std::string text = "get " + quote(key);
-  const kv::Range range{.keys = {key, {}}, .serializable = read == Read::kSerializable};
-  const auto first = [asked = std::string(key)](const sim::Response& response) {
-    const std::vector<KeyValue> found = records_in(response);
-    return found.empty() ? KeyValue{.key = asked} : found.front();
-  };
-  return ask<KeyValue>({text, checked(text, {range}), Proof::kAnyError, {Keys::only(key)}}, first);
+std::optional<sim::FaultChoice> Process::take_request_fault() {
+  using Kind = sim::CallFault::Kind;
+  if (take_fault(ClientFault::kLoseRequest)) return {{Kind::kLoseRequest}};
+  if (take_fault(ClientFault::kLoseAnswer)) return {{Kind::kLoseReply}};
+  if (const std::optional<Time> length = take_fault(ClientFault::kDelayRequest))
+    return {{Kind::kLateRequest, to_duration(*length)}};
+  return std::nullopt;
 }
 
-Task<std::vector<KeyValue>> Process::list(std::string_view prefix, Read read) {
-  const std::string text = "list " + quote(prefix);
-  const Keys keys = Keys::with_prefix(prefix);
-  const kv::Range range{.keys = keys.view(), .serializable = read == Read::kSerializable};
-  return ask<std::vector<KeyValue>>({text, checked(text, {range}), Proof::kAnyError, {keys}},
-                                    records_in);
-}
-
-Task<> Process::put(std::string_view key, std::string_view value, Lease lease) {
-  std::string text = fmt::format("put {} = {}", quote(key), quote(value));
-  if (lease != Lease::kNone) text += " with " + result_text(lease);
-  const kv::Put write{key, value, kv::LeaseId(lease)};
-  return ask<void>({text, checked(text, {write}), Proof::kRefusal, {Keys::only(key)}}, no_result);
-}
-
-Task<bool> Process::erase(std::string_view key) {
-  const std::string text = "erase " + quote(key);
-  return ask<bool>(
-      {text, checked(text, {kv::Delete{{key, {}}}}), Proof::kRefusal, {Keys::only(key)}},
-      [](const sim::Response& response) { return response.part<kv::Deleted>()->count > 0; });
-}
-
-Task<bool> Process::commit(const Txn& txn) {
-  const std::string text = "commit " + TxnParts::describe(txn);
-  return ask<bool>(
-      {text, checked(text, {TxnParts::to_transaction(txn)}), Proof::kRefusal, TxnParts::keys(txn)},
-      [](const sim::Response& response) { return response.part<kv::Decided>()->succeeded; });
-}
-
-// --- Leases and locks ---
-
-Task<Lease> Process::grant(Time time_to_live) {
-  require_time("the time to live of a lease", time_to_live);
-  const std::int64_t seconds = (time_to_live + 999ms) / 1s;
-  const auto remember = [this](const sim::Response& response) {
-    const kv::Granted& granted = *response.part<kv::Granted>();
-    shared_.lease_seconds[Lease{granted.lease}] = granted.seconds;
-    return Lease{granted.lease};
-  };
-  return ask<Lease>(
-      {fmt::format("grant {} s", seconds), service::GrantLease{0, seconds}, Proof::kNone},
-      remember);
-}
-
-void Process::keep_alive(Lease lease) {
-  const auto granted = shared_.lease_seconds.find(lease);
-  if (granted == shared_.lease_seconds.end())
-    throw std::invalid_argument("keep_alive needs a lease from grant()");
-  if (!keeper_) keeper_.emplace(library_, /*needs_leader=*/true);
-  keeper_->add(kv::LeaseId(lease), granted->second);
-}
-
-Task<> Process::revoke(Lease lease) {
-  const std::string text = "revoke " + result_text(lease);
-  return ask<void>({.text = text,
-                    .request = checked(text, {kv::Revoke{kv::LeaseId(lease)}}),
-                    .proof = Proof::kNone,
-                    .harmless = service::error_of(kv::Failure::kLeaseNotFound)},
-                   no_result);
-}
-
-Task<Lock> Process::lock(std::string_view name, Lease lease) {
-  if (lease == Lease::kNone) throw std::invalid_argument("lock needs a lease from grant()");
-  // The simulator's rules tell the calls of one lease apart by their values.
-  const service::Campaign campaign{std::string(name), kv::LeaseId(lease),
-                                   fmt::format("#{}", ++shared_.cluster.last_id), true};
-  const auto held = [](const sim::Response& response) {
-    return Lock{response.as<service::Locked>()->key, response.reply->revision};
-  };
-  return ask<Lock>(
-      {"lock " + quote(name), campaign, Proof::kNone, {Keys::with_prefix(campaign.name + '/')}},
-      held);
-}
-
-Task<> Process::unlock(const Lock& lock) {
-  if (lock.key.empty()) throw std::invalid_argument("unlock needs a lock from lock()");
-  return ask<void>({"unlock " + quote(lock.key),
-                    service::Unlock{lock.key},
-                    Proof::kRefusal,
-                    {Keys::only(lock.key)}},
-                   no_result);
-}
-
-// --- Waiting ---
-
-Task<std::vector<KeyValue>> Process::watch(std::string_view prefix, Revision after, Time timeout) {
-  require_between("the revision of a watch", after, 0, INT64_MAX - 1);
-  require_time("the timeout of a watch", timeout);
-  return call(fmt::format("watch {} after revision {}", quote(prefix), after),
-              wait_for_changes(Keys::with_prefix(prefix), after, timeout));
-}
-
-Task<std::vector<KeyValue>> Process::wait_for_changes(Keys keys, Revision after, Time timeout) {
-  if (!watches_) watches_.emplace(library_, /*needs_leader=*/true);
-  std::vector<KeyValue> changes;
-  const sim::WatchStream::OnEvents on_events = [this,
-                                                &changes](const std::vector<kv::Event>& events) {
-    for (const kv::Event& each : events) changes.push_back(to_key_value(each.record().fields()));
-    revision_ = changes.back().modified;
-    wake();
-  };
-  const std::uint64_t watcher = watches_->add(
-      {.key = keys.key, .end = keys.end, .from = after + 1, .takes_fragments = true}, on_events);
-  shared_.history.calls.push_back({watches_->call(), id_, {std::move(keys)}});
-  library_.after(to_duration(timeout), [this, ended = watches_ended_] {
-    if (ended == watches_ended_) wake();
-  });
-  co_await suspend();
-  ++watches_ended_;
-  if (!watches_->has(watcher)) throw Rejected("the watcher was refused or compacted");
-  watches_->remove(watcher);
-  co_return changes;
-}
-
-Task<> Process::sleep(Time time) {
-  require_time("the time of a sleep", time);
-  return call(fmt::format("sleep {} ms", time.count()), wait(time));
-}
-
-Task<> Process::wait(Time time) {
-  library_.after(to_duration(time), [this] { wake(); });
-  co_await suspend();
+std::optional<sim::FaultChoice> Process::fault_for(const sim::Target& target) {
+  using Kind = sim::CallFault::Kind;
+  if (target.method.starts_with("Watch") || target.method == "LeaseKeepAlive") {
+    if (world_.now() >= silent_until_) return std::nullopt;
+    shared_.timeline.changes_at(silent_until_);
+    return {{Kind::kSilence, silent_until_ - world_.now()}};
+  }
+  if (!request_fault_) return std::nullopt;
+  if (const std::optional<Duration> delay = request_fault_->length) {
+    note("its request is delayed");
+    shared_.timeline.changes_at(world_.now() + *delay + kCallTimeout);
+    world_.after(*delay,
+                 [this, text = last_call_] { note("its delayed request arrives: " + text); });
+  } else {
+    note(request_fault_->kind == Kind::kLoseRequest ? "its request is lost" : "its answer is lost");
+  }
+  return std::exchange(request_fault_, {});
 }
 
 }  // namespace vesper::property

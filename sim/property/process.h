@@ -1,38 +1,48 @@
-// One client of a plan. It runs the user's coroutine for each of its operations, turns the calls
-// into those of the simulated client library, and injects the operation's fault.
+// One client of a plan. It runs the user's coroutine for each of its operations, or a background
+// program, and injects their faults (process.cc). It turns the calls into those of the simulated
+// client library (calls.cc).
 #pragma once
 
 #include <deque>
+#include <map>
 
-#include "sim/clients/lease_keeper.h"
-#include "sim/clients/watch_stream.h"
 #include "sim/property/history.h"
+#include "sim/property/kept_leases.h"
+#include "sim/property/watchers.h"
 
 namespace vesper::property {
 
 using Program = std::function<Task<>(Client&)>;
 
+class Process;
+
 // What the processes of a case share.
 struct Shared {
   sim::Cluster& cluster;
   History& history;
-  std::map<Lease, std::int64_t> lease_seconds;
-  // The latest time, past or future, at which an operation or a fault begins or ends.
-  Instant last_change;
+  Timeline timeline;
+  std::vector<Process*> background;
   const Client* running = nullptr;  // whose program runs now
-
-  void changes_at(Instant at) { last_change = std::max(last_change, at); }
 };
 
 class Process final : public Client {
  public:
+  // So many calls at one instant count as an endless loop.
+  static constexpr int kInstantCallsMax = 50'000;
+
   Process(Shared& shared, int id, std::string name);
 
   // Their times count from now. They must outlive this.
   void start(std::deque<const Operation<Program>*> operations);
+  void start_in_background(const Operation<Program>& program);
   // Closes its connections.
   void stop() { library_.crash({}); }
-  bool is_done() const { return operations_.empty(); }
+  bool is_done() const { return is_background_ || operations_.empty(); }
+  bool spins() const { return instant_calls_ > kInstantCallsMax; }
+  // Its last operation reacts to changes in a loop, and has no lease that others could wait for.
+  bool acts_as_controller() const;
+  // For the injector, which asks at each of its requests and messages.
+  std::optional<sim::FaultChoice> fault_for(const sim::Target& target);
   const std::string& name() const { return name_; }
   const std::string& last_call() const { return last_call_; }
   // What its program has thrown, unless that was a CallError.
@@ -53,8 +63,12 @@ class Process final : public Client {
   Task<Lock> lock(std::string_view name, Lease lease) override;
   Task<> unlock(const Lock& lock) override;
   Task<> sleep(Time time) override;
+  // For the functions of Client that are not virtual.
+  static Process& of(Client& client);
 
  private:
+  friend class Client;
+
   // Which errors prove that a call has had no effect.
   enum class Proof : std::uint8_t {
     kAnyError,  // it only reads
@@ -78,13 +92,24 @@ class Process final : public Client {
 
   Suspend suspend() { return {{}, &suspended_}; }
   void wake();
+  // Wakes the program if what it waits for has come.
+  void poll();
+  void start_library();
   void plan_operation(Duration delay);
-  void end_operation(Duration down_for);
+  void begin_operation();
+  // A background program starts again after the delay, if there is one.
+  void end_operation(std::optional<Duration> delay);
+  void count_uncaught(const CallError& failed);
   void note(std::string text) { shared_.history.add(world_.now(), name_, std::move(text)); }
 
-  // Whether the operation has this fault at the current call. It then counts as injected.
-  bool takes_fault(ClientFault::Kind kind);
-  Time fault_length() const { return operations_.front()->fault->length; }
+  // Of a background program. The call in which it waits counts as the first.
+  void share_fault(ClientFault fault);
+  // Its length, if this fault is due at the current call. It then counts as injected.
+  std::optional<Time> take_fault(ClientFault::Kind kind);
+  std::optional<sim::FaultChoice> take_request_fault();
+  void disconnect_if_due();
+  Task<> begin_call(std::string text);
+  void note_failure(const CallError& failed);
   Task<> interrupt(ClientFault::Kind pause, ClientFault::Kind crash);
   // Every call goes through this. `work` does what is special to it.
   template <class T>
@@ -94,24 +119,36 @@ class Process final : public Client {
   Task<T> ask(Request request, Convert<T> convert);
   template <class T>
   Task<T> exchange(Request request, Convert<T> convert);
-  void send(const Request& request, sim::Client::Then then);
-  void send_with_faults(const Request& request, sim::Response& response);
-  Task<std::vector<KeyValue>> wait_for_changes(Keys keys, Revision after, Time timeout);
-  Task<> wait(Time time);
+  Task<sim::Response> send(const Request& request);
+  template <class T>
+  Task<T> execute(const std::string& text, const kv::Operation& operation, std::vector<Keys> keys,
+                  Convert<T> convert);
+  Task<std::vector<KeyValue>> watch_once(Watchers::Position position, Time timeout);
+  Task<std::vector<KeyValue>> take_changes(Watch open, std::optional<Time> timeout);
+  Task<bool> await_loss(Lease lease, std::optional<Time> timeout);
+  Task<> wait(std::optional<Time> timeout, std::function<bool()> has_come);
 
   Shared& shared_;
   sim::World& world_ = shared_.cluster.world;
   const int id_;
   const std::string name_;
   sim::Client library_;
-  std::optional<sim::LeaseKeeper> keeper_;
-  std::optional<sim::WatchStream> watches_;
-  std::uint64_t watches_ended_ = 0;
+  std::optional<KeptLeases> leases_;  // both are new after a crash
+  std::optional<Watchers> watchers_;
   Revision revision_ = 0;
   Instant started_;
   std::deque<const Operation<Program>*> operations_;  // the first one runs, or is next
-  int calls_ = 0;                                     // of that operation
+  bool is_background_ = false;
+  std::size_t first_call_ = 0;  // of that operation, in the history
+  std::int64_t calls_ = 0;
+  std::multimap<std::int64_t, ClientFault> faults_;  // by the value of calls_ at which each is due
+  std::optional<sim::FaultChoice> request_fault_;    // until the current request is sent
+  Instant silent_until_;
   std::string last_call_;
+  std::string failed_call_;  // the last one
+  Instant last_call_at_;
+  int instant_calls_ = 0;  // at that time
+  std::function<bool()> awaited_;
   std::exception_ptr error_;
   std::coroutine_handle<> suspended_;
   std::optional<Task<>> program_;  // last, because its destructors may use the rest

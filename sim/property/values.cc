@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 
@@ -52,86 +53,158 @@ Txn& Txn::if_absent(std::string_view key) {
 }
 
 Txn& Txn::if_value(std::string_view key, std::string_view value) {
-  parts_.push_back({Kind::kIfValue, std::string(key), std::string(value), 0});
-  return *this;
+  return if_value_is(key, kEqual, value);
 }
 
 Txn& Txn::if_unchanged(const KeyValue& read) {
-  parts_.push_back({Kind::kIfModified, read.key, {}, read.exists() ? read.modified : 0});
-  return *this;
+  return if_modified(read.key, kEqual, read.exists() ? read.modified : 0);
 }
 
 Txn& Txn::if_held(const Lock& lock) {
-  parts_.push_back({Kind::kIfHeld, lock.key, {}, lock.revision});
-  return *this;
+  return add({Kind::kIfHeld, lock.key, {}, lock.revision});
+}
+
+Txn& Txn::if_value_is(std::string_view key, Relation relation, std::string_view value) {
+  return add({Kind::kIfValue, std::string(key), std::string(value), 0, relation});
+}
+
+Txn& Txn::if_created(std::string_view key, Relation relation, Revision revision) {
+  return add({Kind::kIfCreated, std::string(key), {}, revision, relation});
+}
+
+Txn& Txn::if_modified(std::string_view key, Relation relation, Revision revision) {
+  return add({Kind::kIfModified, std::string(key), {}, revision, relation});
+}
+
+Txn& Txn::if_version(std::string_view key, Relation relation, std::int64_t version) {
+  return add({Kind::kIfVersion, std::string(key), {}, version, relation});
 }
 
 Txn& Txn::put(std::string_view key, std::string_view value, Lease lease) {
-  parts_.push_back({Kind::kPut, std::string(key), std::string(value), kv::LeaseId(lease)});
-  return *this;
+  return add({Kind::kPut, std::string(key), std::string(value), kv::LeaseId(lease)});
 }
 
 Txn& Txn::erase(std::string_view key) {
-  parts_.push_back({Kind::kErase, std::string(key), {}, 0});
-  return *this;
+  return add({Kind::kErase, std::string(key)});
 }
 
-kv::Transaction TxnParts::to_transaction(const Txn& txn) {
-  using Relation = kv::Compare::Relation;
-  kv::Transaction all;
-  for (const auto& [kind, key, value, number] : txn.parts_) {
-    const kv::KeyRange one{key, {}};
-    switch (kind) {
-      case Txn::Kind::kIfValue:
-        all.compares.push_back({one, kv::Target::kValue, Relation::kEqual, 0, value});
-        break;
-      case Txn::Kind::kIfModified:
-        all.compares.push_back({one, kv::Target::kRevision, Relation::kEqual, number});
-        break;
-      case Txn::Kind::kIfHeld:  // the key exists, and is not that of a later call with this lease
-        all.compares.push_back({one, kv::Target::kCreated, Relation::kGreater, 0});
-        all.compares.push_back({one, kv::Target::kCreated, Relation::kLess, number + 1});
-        break;
-      case Txn::Kind::kPut:
-        all.success.emplace_back().what = kv::Put{key, value, number};
-        break;
-      case Txn::Kind::kErase:
-        all.success.emplace_back().what = kv::Delete{one};
-    }
-  }
-  return all;
+Txn& Txn::erase_prefix(std::string_view prefix) {
+  return add({.kind = Kind::kErase, .key = std::string(prefix), .is_prefix = true});
+}
+
+Txn& Txn::get(std::string_view key) {
+  return add({Kind::kGet, std::string(key)});
+}
+
+Txn& Txn::list(std::string_view prefix) {
+  return add({.kind = Kind::kGet, .key = std::string(prefix), .is_prefix = true});
+}
+
+Txn& Txn::otherwise() {
+  return add({Kind::kOtherwise});
+}
+
+Txn& Txn::add(Part part) {
+  const bool is_step =
+      part.kind == Kind::kPut || part.kind == Kind::kErase || part.kind == Kind::kGet;
+  if (!is_step && std::ranges::count(parts_, Kind::kOtherwise, &Part::kind) > 0)
+    throw std::invalid_argument("only writes and reads may follow otherwise(), not " +
+                                TxnParts::describe(part));
+  parts_.push_back(std::move(part));
+  return *this;
 }
 
 std::vector<Keys> TxnParts::keys(const Txn& txn) {
   std::vector<Keys> all;
-  for (const Txn::Part& part : txn.parts_) all.push_back(Keys::only(part.key));
+  for (const Txn::Part& part : txn.parts_)
+    all.push_back(part.is_prefix ? Keys::with_prefix(part.key) : Keys::only(part.key));
+  return all;
+}
+
+kv::Transaction TxnParts::to_transaction(const Txn& txn, const std::vector<Keys>& keys) {
+  using Relation = kv::Compare::Relation;
+  constexpr std::array kRelations{Relation::kEqual, Relation::kGreater, Relation::kLess,
+                                  Relation::kNotEqual};
+  kv::Transaction all;
+  std::vector<kv::Operation>* branch = &all.success;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const Txn::Part& part = txn.parts_[i];
+    const kv::KeyRange range = keys[i].view();
+    const auto compare = [&](kv::Target target) {
+      all.compares.push_back(
+          {range, target, kRelations.at(part.relation), part.number, part.value});
+    };
+    switch (part.kind) {
+      case Txn::Kind::kIfValue:
+        compare(kv::Target::kValue);
+        break;
+      case Txn::Kind::kIfCreated:
+        compare(kv::Target::kCreated);
+        break;
+      case Txn::Kind::kIfModified:
+        compare(kv::Target::kRevision);
+        break;
+      case Txn::Kind::kIfVersion:
+        compare(kv::Target::kVersion);
+        break;
+      case Txn::Kind::kIfHeld:  // the key exists, and is not that of a later call with this lease
+        all.compares.push_back({range, kv::Target::kCreated, Relation::kGreater, 0});
+        all.compares.push_back({range, kv::Target::kCreated, Relation::kLess, part.number + 1});
+        break;
+      case Txn::Kind::kPut:
+        branch->emplace_back().what = kv::Put{part.key, part.value, part.number};
+        break;
+      case Txn::Kind::kErase:
+        branch->emplace_back().what = kv::Delete{range};
+        break;
+      case Txn::Kind::kGet:
+        branch->emplace_back().what = kv::Range{range};
+        break;
+      case Txn::Kind::kOtherwise:
+        branch = &all.failure;
+    }
+  }
   return all;
 }
 
 // --- Text ---
 
+std::string TxnParts::describe(const Txn::Part& part) {
+  constexpr std::array kRelations{"kEqual", "kGreater", "kLess", "kNotEqual"};
+  const std::string key = quote(part.key);
+  const auto compare = [&](const char* function, const auto& with) {
+    return fmt::format("{}({}, Txn::{}, {})", function, key, kRelations.at(part.relation), with);
+  };
+  switch (part.kind) {
+    case Txn::Kind::kIfValue:
+      if (part.relation != Txn::kEqual) return compare("if_value_is", quote(part.value));
+      return fmt::format("if_value({}, {})", key, quote(part.value));
+    case Txn::Kind::kIfCreated:
+      return compare("if_created", part.number);
+    case Txn::Kind::kIfModified:
+      if (part.relation != Txn::kEqual) return compare("if_modified", part.number);
+      return part.number == 0 ? fmt::format("if_absent({})", key)
+                              : fmt::format("if_unchanged({} since {})", key, part.number);
+    case Txn::Kind::kIfVersion:
+      return compare("if_version", part.number);
+    case Txn::Kind::kIfHeld:
+      return fmt::format("if_held({})", key);
+    case Txn::Kind::kPut:
+      return fmt::format("put({}, {}{})", key, quote(part.value),
+                         part.number == 0 ? "" : fmt::format(", lease {:x}", part.number));
+    case Txn::Kind::kErase:
+      return fmt::format("{}({})", part.is_prefix ? "erase_prefix" : "erase", key);
+    case Txn::Kind::kGet:
+      return fmt::format("{}({})", part.is_prefix ? "list" : "get", key);
+    case Txn::Kind::kOtherwise:
+      return "otherwise()";
+  }
+  VESPER_UNREACHABLE();
+}
+
 std::string TxnParts::describe(const Txn& txn) {
   std::string text = "Txn()";
-  for (const auto& [kind, key, value, number] : txn.parts_) {
-    switch (kind) {
-      case Txn::Kind::kIfValue:
-        text += fmt::format(".if_value({}, {})", quote(key), quote(value));
-        break;
-      case Txn::Kind::kIfModified:
-        text += number == 0 ? fmt::format(".if_absent({})", quote(key))
-                            : fmt::format(".if_unchanged({} since {})", quote(key), number);
-        break;
-      case Txn::Kind::kIfHeld:
-        text += fmt::format(".if_held({})", quote(key));
-        break;
-      case Txn::Kind::kPut:
-        text += fmt::format(".put({}, {}{})", quote(key), quote(value),
-                            number == 0 ? "" : fmt::format(", lease {:x}", number));
-        break;
-      case Txn::Kind::kErase:
-        text += fmt::format(".erase({})", quote(key));
-    }
-  }
+  for (const Txn::Part& part : txn.parts_) text += '.' + describe(part);
   return text;
 }
 
@@ -166,24 +239,31 @@ std::string kind_name(const std::array<const char*, kCount>& names, std::size_t 
   return kind < kCount ? names[kind] : fmt::format("Kind({})", kind);
 }
 
+std::string literal_of(Time length) {
+  return length == Fault::kLong ? "Fault::kLong" : fmt::format("{}ms", length.count());
+}
+
 std::string literal_of(const Fault& fault) {
-  constexpr std::array kKinds{"kCrash", "kStop", "kPause", "kIsolate", "kCutLink", "kClockJump"};
+  constexpr std::array kKinds{"kCrash",   "kStop",      "kPause",  "kIsolate",
+                              "kCutLink", "kClockJump", "kCompact"};
   const std::string node = fault.node == Fault::kLeader ? "Fault::kLeader"
                            : fault.node == Fault::kAll  ? "Fault::kAll"
                                                         : std::to_string(fault.node);
-  return fmt::format("{{.kind = Fault::{}, .node = {}, .at = {}ms, .length = {}ms}}",
-                     kind_name(kKinds, fault.kind), node, fault.at.count(), fault.length.count());
+  return fmt::format("{{.kind = Fault::{}, .node = {}, .at = {}ms, .length = {}}}",
+                     kind_name(kKinds, fault.kind), node, fault.at.count(),
+                     literal_of(fault.length));
 }
 
 std::string literal_of(const Operation<std::string>& operation) {
-  constexpr std::array kKinds{"kPauseBefore", "kPauseAfter",   "kCrashBefore", "kCrashAfter",
-                              "kLoseRequest", "kDelayRequest", "kLoseAnswer"};
+  constexpr std::array kKinds{"kPauseBefore", "kPauseAfter",  "kCrashBefore",
+                              "kCrashAfter",  "kLoseRequest", "kDelayRequest",
+                              "kLoseAnswer",  "kCutOff",      "kSilence"};
   std::string text = fmt::format("{{.client = {}, .at = {}ms, .what = {}", operation.client,
                                  operation.at.count(), operation.what);
   if (const auto& fault = operation.fault) {
     text += fmt::format(
-        ",\n    .fault = ClientFault{{.kind = ClientFault::{}, .call = {}, .length = {}ms}}",
-        kind_name(kKinds, fault->kind), fault->call, fault->length.count());
+        ",\n    .fault = ClientFault{{.kind = ClientFault::{}, .call = {}, .length = {}}}",
+        kind_name(kKinds, fault->kind), fault->call, literal_of(fault->length));
   }
   return text + '}';
 }

@@ -22,6 +22,7 @@ struct Keys {
 
   static Keys only(std::string_view one) { return {std::string(one), {}}; }
   static Keys with_prefix(std::string_view prefix);
+  bool operator==(const Keys&) const = default;
   kv::KeyRange view() const { return {key, end}; }
   bool overlaps(const Keys& other) const {
     return key <= other.key ? view().reaches(other.key) : other.view().reaches(key);
@@ -29,10 +30,12 @@ struct Keys {
 };
 
 struct TxnParts {
-  // The result has views into `txn`.
-  static kv::Transaction to_transaction(const Txn& txn);
+  // One for each part.
   static std::vector<Keys> keys(const Txn& txn);
+  // The result has views into `txn` and its keys.
+  static kv::Transaction to_transaction(const Txn& txn, const std::vector<Keys>& keys);
   static std::string describe(const Txn& txn);
+  static std::string describe(const Txn::Part& part);
 };
 
 // As a string literal.

@@ -1,26 +1,10 @@
 // Single cases: what each fault does to a program, and how each kind of failure is reported.
-#include "sim/property/case.h"
-
 #include <doctest/doctest.h>
+
+#include "tests/property/cases.h"
 
 namespace vesper::property::case_test {
 namespace {
-
-using Body = std::function<Task<>(Client&)>;
-
-void run_once(Simulation& simulation, const Body& body, std::optional<ClientFault> fault = {}) {
-  const Plan<int> plan{.operations = {{.what = 0, .fault = fault}}};
-  simulation.run(plan, [&](Client& client, int) { return body(client); });
-}
-
-std::string verdict_of(const std::function<void(Simulation&)>& property) {
-  const CaseReport report = run_case(property);
-  return report.has_failed() ? report.result.violation + ": " + report.result.detail : "passes";
-}
-
-Task<> put_one(Client& client) {
-  return client.put("k", "1");
-}
 
 TEST_CASE("a fault of a client decides what the program sees, and whether its write happens") {
   struct {

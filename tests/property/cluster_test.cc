@@ -51,7 +51,8 @@ TEST_CASE("an acknowledged write is read and watched, and a rejected one never a
       }
       must_exist[key] = true;
       const Revision written = client.revision();
-      auto read = watches ? client.watch(key, written - 1, 50s) : client.list(key);
+      auto read =
+          watches ? client.next_changes(client.open_watch(key, written - 1)) : client.list(key);
       const std::vector<KeyValue> found = co_await read;
       RC_ASSERT(found.size() == 1U);
       RC_ASSERT(found.front().modified == written);

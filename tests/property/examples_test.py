@@ -85,7 +85,7 @@ def check_replay():
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    for name in ("--build", "--queue", "--transfers"):
+    for name in ("--build", "--controller", "--queue", "--transfers"):
         parser.add_argument(name, required=True, type=os.path.abspath)
     parser.add_argument("compiler", nargs="+")
     arguments = parser.parse_args()
@@ -96,6 +96,7 @@ def main():
         check_example("./lock", "--fenced", "always", seeds=(2, 3))
         check_example(arguments.queue, "--idempotent", "assertion")
         check_example(arguments.transfers, "--guarded", "always")
+        check_example(arguments.controller, "--relist", "eventually")
         check_replay()
 
 

@@ -1,7 +1,7 @@
-cases = static_library('property_cases', 'case_test.cc', 'cluster_test.cc',
+cases = static_library('property_cases', 'calls_test.cc', 'case_test.cc', 'cluster_test.cc', 'verdict_test.cc',
   dependencies: [property, test_main], override_options: cold)
 property_test = executable('property_test', link_whole: [property_lib, cases], dependencies: [property, test_main])
-foreach name : ['case', 'cluster']
+foreach name : ['calls', 'case', 'cluster', 'verdict']
   test('property_' + name, property_test, args: '--source-file=*/' + name + '_test.cc',
     suite: 'sim', timeout: 300, env: property_env)
 endforeach
@@ -25,6 +25,8 @@ endif
 test('property_examples', find_program('python3'),
   args: [files('examples_test.py'), '--build', meson.project_build_root(),
     '--queue', executable('queue_example', 'examples/queue.cc', dependencies: property, override_options: cold),
+    '--controller',
+    executable('controller_example', 'examples/controller.cc', dependencies: property, override_options: cold),
     '--transfers',
     executable('transfers_example', 'examples/transfers.cc', dependencies: property, override_options: cold),
     '--', compiler],

@@ -3,6 +3,7 @@
 #include <vesper/property.h>
 
 #include <sstream>
+#include <tuple>
 #include <type_traits>
 
 using namespace vesper::property;
@@ -13,6 +14,15 @@ static_assert(std::is_same_v<Time, std::chrono::milliseconds>);
 static_assert(std::is_same_v<Revision, std::int64_t>);
 static_assert(std::is_base_of_v<std::runtime_error, CallError>);
 static_assert(std::is_base_of_v<CallError, Rejected> && std::is_base_of_v<CallError, Unknown>);
+
+// A program's own names do not clash with later ones, and no function gains an overload.
+struct Compacted {};
+struct Watch {};
+struct Page {};
+static_assert(std::is_empty_v<Compacted> && std::is_empty_v<Watch> && std::is_empty_v<Page>);
+[[maybe_unused]] constexpr std::tuple kMembers{&Client::get,    &Client::list,  &Client::erase,
+                                               &Client::commit, &Client::watch, &Client::keep_alive,
+                                               &Txn::if_value,  &Txn::erase};
 
 Task<std::int64_t> number_at(Client& client, std::string key) {
   co_return (co_await client.get(key)).number();

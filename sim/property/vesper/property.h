@@ -37,7 +37,7 @@ struct Cluster {
   std::uint32_t seed = 1;    // of all delays, losses and election timeouts
 };
 
-// A fault of a node. It ends after its length.
+// A fault of the cluster. It ends after its length.
 struct Fault {
   enum Kind {
     kCrash,      // it loses power
@@ -46,9 +46,13 @@ struct Fault {
     kIsolate,    // clients reach it, but no other node does
     kCutLink,    // its messages to the next node are lost
     kClockJump,  // its clock jumps ahead by the length, so leases may end early
+    kCompact,    // the history is compacted as it grows, and watches fall behind; any node
   };
   static constexpr int kLeader = -1;
   static constexpr int kAll = -2;
+  // As the length of any fault, this stands for 8 s plus twice the longest lease, timeout or sleep
+  // that the programs have used so far.
+  static constexpr Time kLong = 8001ms;
 
   Kind kind = kCrash;
   int node = kLeader;  // from 0, modulo the number of nodes
@@ -65,10 +69,13 @@ struct ClientFault {
     // The operation is abandoned. The client starts again after the length.
     kCrashBefore,
     kCrashAfter,
-    // The call throws. These do nothing to sleep() and watch().
+    // The call throws. These do nothing to sleep(), and to calls that wait for changes or a loss.
     kLoseRequest,
     kDelayRequest,  // but its request still arrives, after the length
     kLoseAnswer,
+    // The process runs on, but from before the call and for the length, nothing passes
+    kCutOff,   // between it and any node
+    kSilence,  // on the connections of its watches and renewals; calls to other nodes work
   };
   Kind kind = kPauseBefore;
   int call = 1;  // counted from 1
@@ -121,23 +128,56 @@ struct Lock {
 // keep `Txn().put(...)` by value, not by reference.
 class Txn {
  public:
+  enum Relation { kEqual, kGreater, kLess, kNotEqual };
+  struct Result {
+    bool succeeded = false;  // the conditions held
+    // What each get() and list() of the chosen branch has found. An absent key gives an empty list.
+    std::vector<std::vector<KeyValue>> reads;
+  };
+
   Txn& if_absent(std::string_view key);
   Txn& if_value(std::string_view key, std::string_view value);
   // The key has not been written since this was read, or is absent now as it was then.
   Txn& if_unchanged(const KeyValue& read);
   Txn& if_held(const Lock& lock);
+  // Values compare as bytes, so "10" is less than "9". For an absent key, no relation holds.
+  Txn& if_value_is(std::string_view key, Relation relation, std::string_view value);
+  // For an absent key, these numbers are 0.
+  Txn& if_created(std::string_view key, Relation relation, Revision revision);
+  Txn& if_modified(std::string_view key, Relation relation, Revision revision);
+  Txn& if_version(std::string_view key, Relation relation, std::int64_t version);
+
   Txn& put(std::string_view key, std::string_view value, Lease lease = Lease::kNone);
   Txn& erase(std::string_view key);
+  Txn& erase_prefix(std::string_view prefix);
+  // Reads see the writes before them. Client::transact() gives their results.
+  Txn& get(std::string_view key);
+  Txn& list(std::string_view prefix);
+  // "Else": the writes and reads after this happen only if a condition does not hold.
+  Txn& otherwise();
 
  private:
   friend struct TxnParts;
-  enum class Kind { kIfValue, kIfModified, kIfHeld, kPut, kErase };
+  enum class Kind {
+    kIfValue,
+    kIfCreated,
+    kIfModified,
+    kIfVersion,
+    kIfHeld,
+    kPut,
+    kErase,
+    kGet,
+    kOtherwise
+  };
   struct Part {
     Kind kind;
-    std::string key;
-    std::string value;
-    std::int64_t number;
+    std::string key = {};
+    std::string value = {};
+    std::int64_t number = 0;
+    Relation relation = kEqual;
+    bool is_prefix = false;
   };
+  Txn& add(Part part);
   std::vector<Part> parts_;
 };
 
@@ -160,6 +200,18 @@ enum class Read { kLinearizable, kSerializable };
 // A process with a connection to the cluster. Each function that returns a Task is a call.
 class Client {
  public:
+  // A watch, a read or a compaction needs a revision that is no longer in the history.
+  struct Compacted : Rejected {
+    explicit Compacted(Revision oldest_kept = 0);
+    Revision oldest;  // that is left; only a watch learns it, otherwise 0
+  };
+  struct Page {
+    std::vector<KeyValue> keys;
+    bool has_more = false;
+    Revision revision = 0;  // at which they were read
+  };
+  enum class Watch : std::uint64_t {};
+
   virtual int id() const = 0;
   // Since the nodes started, as in reports and pictures. A plan's times count from a later moment.
   virtual Time now() const = 0;
@@ -170,20 +222,44 @@ class Client {
   // Ordered by key.
   virtual Task<std::vector<KeyValue>> list(std::string_view prefix,
                                            Read read = Read::kLinearizable) = 0;
+  // As they were at a revision; 0: the newest. The limit 0 is none. For the next page, pass the
+  // revision and the last key of this one.
+  Task<KeyValue> get_at(std::string_view key, Revision at);
+  Task<Page> list_at(std::string_view prefix, Revision at, std::int64_t limit = 0,
+                     std::string_view after_key = {});
+  // The number of puts since the key was created.
+  Task<std::int64_t> version_of(std::string_view key);
+
   virtual Task<> put(std::string_view key, std::string_view value, Lease lease = Lease::kNone) = 0;
   // Whether the key existed.
   virtual Task<bool> erase(std::string_view key) = 0;
+  // How many keys there were.
+  Task<std::int64_t> erase_prefix(std::string_view prefix);
   // Whether the conditions held.
   virtual Task<bool> commit(const Txn& txn) = 0;
+  Task<Txn::Result> transact(const Txn& txn);
+  // Discards the history before this revision.
+  Task<> compact(Revision oldest);
+
   // Waits for the first changes after a revision. A deletion has only `key` and `modified`.
   // Empty: none has arrived in time, which does not prove that there is none.
   virtual Task<std::vector<KeyValue>> watch(std::string_view prefix, Revision after,
                                             Time timeout) = 0;
+  // Collects changes until it is closed or this operation ends. It survives a broken connection.
+  Watch open_watch(std::string_view prefix, Revision after);
+  // Takes them, or waits for some as watch() does.
+  Task<std::vector<KeyValue>> next_changes(Watch open, std::optional<Time> timeout = {});
+  void close_watch(Watch open);
 
   // The time is rounded up to seconds, and to at least 2.
   virtual Task<Lease> grant(Time time_to_live) = 0;
   // Renews the lease in the background, until this operation ends.
   virtual void keep_alive(Lease lease) = 0;
+  // After keep_alive(): the lease has ended, or no renewal was confirmed for its time to live.
+  // It is then no longer renewed. False does not prove that it lives.
+  bool is_lost(Lease lease);
+  // Waits until is_lost(), and returns it.
+  Task<bool> wait_for_loss(Lease lease, std::optional<Time> timeout = {});
   // Deletes its keys and releases its locks. It succeeds also if the lease has ended.
   virtual Task<> revoke(Lease lease) = 0;
   // Waits as long as others hold it.
@@ -229,8 +305,17 @@ class Simulation {
   virtual void always(std::string name, Condition condition) = 0;
   // Must hold at some moment after all operations and faults have ended.
   virtual void eventually(std::string name, Condition condition) = 0;
-  // How long to wait for that, or for the end of any operation, after the faults. Default: 60 s.
+  // How long to wait for that, or for the end of any operation, after the faults and after the
+  // leases that nobody renews. Default: 60 s.
   virtual void set_timeout(Time timeout) = 0;
+  // Must hold at some moment of at least one case. It shows that the test reaches what it is for.
+  void sometimes(std::string name, Condition condition);
+  // What Fault::kLong stands for: if your program measures time with now(), or assumes a limit.
+  void set_long_fault(Time length);
+  // Runs beside the operations with a client of its own, and need not end. It starts again after a
+  // crash or an uncaught CallError. The fault of each operation also strikes one such program:
+  // that with the number of the operation's client, modulo their count.
+  void background(std::string name, std::function<Task<>(Client&)> program);
 
   // Calls `Task<> program(Client&, What)` for each operation. Returns only if all has held.
   template <class What, class Program>
@@ -262,7 +347,7 @@ rc::Gen<Txn> txn(std::vector<std::string> keys);
 struct PlanOptions {
   int clients_max = 4;
   int operations_max = 24;
-  int faults_max = 4;
+  int faults_max = 6;
   int client_fault_percent = 50;  // of the operations
   rc::Gen<Cluster> clusters = cluster();
   rc::Gen<Fault> faults = fault();

@@ -1,0 +1,359 @@
+// The calls of a Client: what each sends, and what it makes of the answer.
+#include <fmt/core.h>
+
+#include "sim/property/process.h"
+
+namespace vesper::property {
+
+namespace {
+
+service::Execute checked(const std::string& text, const kv::Operation& operation) {
+  std::optional<kv::Failure> failure = kv::validate(operation);
+  if (!failure && kv::has_duplicate_key(operation)) failure = kv::Failure::kDuplicateKey;
+  service::Execute encoded(operation);
+  if (encoded.operation.size() > limits::kOperationBytes) failure = kv::Failure::kTooLarge;
+  if (failure)
+    throw std::invalid_argument(fmt::format("{:.200}: {}", text, kv::describe(*failure)));
+  return encoded;
+}
+
+bool is_refusal(const service::RpcError& error) {
+  return error == service::no_leader() || error == service::server_stopped() ||
+         error.code == service::Code::kResourceExhausted ||
+         error.code == service::Code::kNotFound || error.code == service::Code::kOutOfRange;
+}
+
+std::vector<KeyValue> records_of(const kv::Ranged& ranged) {
+  std::vector<KeyValue> found;
+  for (const kv::Record& each : ranged.records) found.push_back(to_key_value(each.fields()));
+  return found;
+}
+
+std::vector<KeyValue> records_in(const sim::Response& response) {
+  return records_of(*response.part<kv::Ranged>());
+}
+
+auto record_with(std::string_view key) {
+  return [asked = std::string(key)](const sim::Response& response) {
+    const std::vector<KeyValue> found = records_in(response);
+    return found.empty() ? KeyValue{.key = asked} : found.front();
+  };
+}
+
+std::int64_t deleted_in(const sim::Response& response) {
+  return response.part<kv::Deleted>()->count;
+}
+
+Txn::Result result_in(const sim::Response& response) {
+  Txn::Result result{response.part<kv::Decided>()->succeeded};
+  for (const kv::Part& part : response.as<service::Executed>()->outcome->parts) {
+    if (const auto* ranged = std::get_if<kv::Ranged>(&part))
+      result.reads.push_back(records_of(*ranged));
+  }
+  return result;
+}
+
+std::string watch_text(const Watchers::Position& position) {
+  return fmt::format("watch {} after revision {}", quote(position.prefix), position.after);
+}
+
+std::string revision_text(Revision at) {
+  require_between("the revision of a read", at, 0, INT64_MAX);
+  return at == 0 ? "" : fmt::format(" at revision {}", at);
+}
+
+void no_result(const sim::Response& /*response*/) {}
+
+std::string result_text(const auto& found) {
+  return describe(found);
+}
+std::string result_text(bool answer) {
+  return answer ? "true" : "false";
+}
+std::string result_text(std::int64_t number) {
+  return std::to_string(number);
+}
+std::string result_text(const Client::Page& page) {
+  return describe(page.keys) + (page.has_more ? ", and more" : "");
+}
+std::string result_text(const Txn::Result& result) {
+  std::string text = result_text(result.succeeded);
+  for (const std::vector<KeyValue>& each : result.reads) text += "; " + describe(each);
+  return text;
+}
+std::string result_text(Lease lease) {
+  return fmt::format("lease {:x}", kv::LeaseId(lease));
+}
+std::string result_text(const Lock& lock) {
+  return fmt::format("{} at revision {}", quote(lock.key), lock.revision);
+}
+
+}  // namespace
+
+Client::Compacted::Compacted(Revision oldest_kept)
+    : Rejected(service::error_of(kv::Failure::kCompacted).message), oldest(oldest_kept) {}
+
+// --- The way of a call ---
+
+template <class T>
+Task<T> Process::call(std::string text, Task<T> work) {
+  Task<> beginning = begin_call(std::move(text));
+  co_await beginning;
+  try {
+    if constexpr (std::is_void_v<T>) {
+      co_await work;
+      note(last_call_);
+      co_await interrupt(ClientFault::kPauseAfter, ClientFault::kCrashAfter);
+    } else {
+      T result = co_await work;
+      note(fmt::format("{} -> {}", last_call_, result_text(result)));
+      co_await interrupt(ClientFault::kPauseAfter, ClientFault::kCrashAfter);
+      co_return result;
+    }
+  } catch (const CallError& failed) {
+    note_failure(failed);
+    throw;
+  }
+}
+
+template <class T>
+Task<T> Process::ask(Request request, Convert<T> convert) {
+  std::string text = request.text;
+  return call(std::move(text), exchange<T>(std::move(request), std::move(convert)));
+}
+
+template <class T>
+Task<T> Process::exchange(Request request, Convert<T> convert) {
+  const sim::Response response = co_await send(request);
+  if (const auto& failed = response.error; failed && failed != request.harmless) {
+    if (failed->code == service::Code::kInvalidArgument)
+      throw std::invalid_argument(fmt::format("{:.200}: {}", request.text, failed->message));
+    if (failed == service::error_of(kv::Failure::kCompacted)) throw Compacted();
+    if (request.proof == Proof::kAnyError ||
+        (request.proof == Proof::kRefusal && is_refusal(*failed)))
+      throw Rejected(failed->message);
+    throw Unknown(failed->message);
+  }
+  if (response.reply) revision_ = response.reply->revision;
+  co_return convert(response);
+}
+
+template <class T>
+Task<T> Process::execute(const std::string& text, const kv::Operation& operation,
+                         std::vector<Keys> keys, Convert<T> convert) {
+  const bool reads = std::holds_alternative<kv::Range>(operation.what);
+  return ask<T>(
+      {text, checked(text, operation), reads ? Proof::kAnyError : Proof::kRefusal, std::move(keys)},
+      std::move(convert));
+}
+
+// --- Reads ---
+
+Task<KeyValue> Process::get(std::string_view key, Read read) {
+  const kv::Range range{.keys = {key, {}}, .serializable = read == Read::kSerializable};
+  return execute<KeyValue>("get " + quote(key), {range}, {Keys::only(key)}, record_with(key));
+}
+
+Task<std::vector<KeyValue>> Process::list(std::string_view prefix, Read read) {
+  const Keys keys = Keys::with_prefix(prefix);
+  const kv::Range range{.keys = keys.view(), .serializable = read == Read::kSerializable};
+  return execute<std::vector<KeyValue>>("list " + quote(prefix), {range}, {keys}, records_in);
+}
+
+Task<KeyValue> Client::get_at(std::string_view key, Revision at) {
+  const kv::Range range{.keys = {key, {}}, .revision = at};
+  return Process::of(*this).execute<KeyValue>("get " + quote(key) + revision_text(at), {range},
+                                              {Keys::only(key)}, record_with(key));
+}
+
+Task<Client::Page> Client::list_at(std::string_view prefix, Revision at, std::int64_t limit,
+                                   std::string_view after_key) {
+  require_between("the limit of a read", limit, 0, INT64_MAX);
+  std::string text = "list " + quote(prefix) + revision_text(at);
+  if (!after_key.empty()) text += " after " + quote(after_key);
+  if (limit > 0) text += fmt::format(", at most {}", limit);
+  Keys keys = Keys::with_prefix(prefix);
+  keys.key = std::max(keys.key, std::string(after_key) + '\0');
+  const auto page = [at](const sim::Response& response) {
+    const kv::Ranged& ranged = *response.part<kv::Ranged>();
+    return Page{records_of(ranged), ranged.has_more, at == 0 ? ranged.revision : at};
+  };
+  return Process::of(*this).execute<Page>(text, {kv::Range{keys.view(), limit, at}}, {keys}, page);
+}
+
+Task<std::int64_t> Client::version_of(std::string_view key) {
+  const auto version = [](const sim::Response& response) {
+    const std::vector<kv::Record>& found = response.part<kv::Ranged>()->records;
+    return found.empty() ? 0 : found.front().fields().version;
+  };
+  return Process::of(*this).execute<std::int64_t>(
+      "version_of " + quote(key), {kv::Range{{key, {}}}}, {Keys::only(key)}, version);
+}
+
+// --- Writes ---
+
+Task<> Process::put(std::string_view key, std::string_view value, Lease lease) {
+  std::string text = fmt::format("put {} = {}", quote(key), quote(value));
+  if (lease != Lease::kNone) text += " with " + result_text(lease);
+  return execute<void>(text, {kv::Put{key, value, kv::LeaseId(lease)}}, {Keys::only(key)},
+                       no_result);
+}
+
+Task<bool> Process::erase(std::string_view key) {
+  return execute<bool>("erase " + quote(key), {kv::Delete{{key, {}}}}, {Keys::only(key)},
+                       [](const sim::Response& response) { return deleted_in(response) > 0; });
+}
+
+Task<std::int64_t> Client::erase_prefix(std::string_view prefix) {
+  const Keys keys = Keys::with_prefix(prefix);
+  return Process::of(*this).execute<std::int64_t>("erase_prefix " + quote(prefix),
+                                                  {kv::Delete{keys.view()}}, {keys}, deleted_in);
+}
+
+Task<bool> Process::commit(const Txn& txn) {
+  const std::vector<Keys> keys = TxnParts::keys(txn);
+  return execute<bool>("commit " + TxnParts::describe(txn), {TxnParts::to_transaction(txn, keys)},
+                       keys,
+                       [](const sim::Response& response) { return result_in(response).succeeded; });
+}
+
+Task<Txn::Result> Client::transact(const Txn& txn) {
+  const std::vector<Keys> keys = TxnParts::keys(txn);
+  return Process::of(*this).execute<Txn::Result>("transact " + TxnParts::describe(txn),
+                                                 {TxnParts::to_transaction(txn, keys)}, keys,
+                                                 result_in);
+}
+
+Task<> Client::compact(Revision oldest) {
+  require_between("the revision of a compaction", oldest, 1, INT64_MAX);
+  return Process::of(*this).execute<void>(fmt::format("compact before revision {}", oldest),
+                                          {kv::Compact{oldest}}, {}, no_result);
+}
+
+// --- Leases and locks ---
+
+Task<Lease> Process::grant(Time time_to_live) {
+  require_time("the time to live of a lease", time_to_live);
+  const std::int64_t seconds = (time_to_live + 999ms) / 1s;
+  shared_.timeline.relies_on(time_to_live);
+  const auto remember = [this](const sim::Response& response) {
+    const kv::Granted& granted = *response.part<kv::Granted>();
+    shared_.timeline.add(Lease{granted.lease}, {granted.seconds, world_.now()});
+    return Lease{granted.lease};
+  };
+  return ask<Lease>(
+      {fmt::format("grant {} s", seconds), service::GrantLease{0, seconds}, Proof::kNone},
+      remember);
+}
+
+void Process::keep_alive(Lease lease) {
+  leases_->add(lease);
+}
+
+bool Client::is_lost(Lease lease) {
+  return Process::of(*this).leases_->is_lost(lease);
+}
+
+Task<bool> Client::wait_for_loss(Lease lease, std::optional<Time> timeout) {
+  if (timeout) require_time("the timeout of wait_for_loss", *timeout);
+  Process& process = Process::of(*this);
+  return process.call("wait_for_loss of " + result_text(lease), process.await_loss(lease, timeout));
+}
+
+Task<bool> Process::await_loss(Lease lease, std::optional<Time> timeout) {
+  const std::function<bool()> has_come = [this, lease] { return leases_->is_lost(lease); };
+  co_await wait(timeout, has_come);
+  co_return has_come();
+}
+
+Task<> Process::revoke(Lease lease) {
+  const std::string text = "revoke " + result_text(lease);
+  return ask<void>({.text = text,
+                    .request = checked(text, {kv::Revoke{kv::LeaseId(lease)}}),
+                    .proof = Proof::kNone,
+                    .harmless = service::error_of(kv::Failure::kLeaseNotFound)},
+                   no_result);
+}
+
+Task<Lock> Process::lock(std::string_view name, Lease lease) {
+  if (lease == Lease::kNone) throw std::invalid_argument("lock needs a lease from grant()");
+  // The simulator's rules tell the calls of one lease apart by their values.
+  const service::Campaign campaign{std::string(name), kv::LeaseId(lease),
+                                   fmt::format("#{}", ++shared_.cluster.last_id), true};
+  const auto held = [](const sim::Response& response) {
+    return Lock{response.as<service::Locked>()->key, response.reply->revision};
+  };
+  return ask<Lock>(
+      {"lock " + quote(name), campaign, Proof::kNone, {Keys::with_prefix(campaign.name + '/')}},
+      held);
+}
+
+Task<> Process::unlock(const Lock& lock) {
+  if (lock.key.empty()) throw std::invalid_argument("unlock needs a lock from lock()");
+  return ask<void>({"unlock " + quote(lock.key),
+                    service::Unlock{lock.key},
+                    Proof::kRefusal,
+                    {Keys::only(lock.key)}},
+                   no_result);
+}
+
+// --- Waiting ---
+
+Task<std::vector<KeyValue>> Process::watch(std::string_view prefix, Revision after, Time timeout) {
+  require_time("the timeout of a watch", timeout);
+  const Watchers::Position position{std::string(prefix), after};
+  return call(watch_text(position), watch_once(position, timeout));
+}
+
+Task<std::vector<KeyValue>> Process::watch_once(Watchers::Position position, Time timeout) {
+  const Watch open = watchers_->open(std::move(position));
+  try {
+    std::vector<KeyValue> changes = co_await take_changes(open, timeout);
+    watchers_->close(open);
+    co_return changes;
+  } catch (const CallError&) {
+    watchers_->close(open);
+    throw;
+  }
+}
+
+Client::Watch Client::open_watch(std::string_view prefix, Revision after) {
+  return Process::of(*this).watchers_->open({std::string(prefix), after});
+}
+
+void Client::close_watch(Watch open) {
+  Process::of(*this).watchers_->close(open);
+}
+
+Task<std::vector<KeyValue>> Client::next_changes(Watch open, std::optional<Time> timeout) {
+  if (timeout) require_time("the timeout of a watch", *timeout);
+  Process& process = Process::of(*this);
+  return process.call(watch_text(process.watchers_->position_of(open)),
+                      process.take_changes(open, timeout));
+}
+
+Task<std::vector<KeyValue>> Process::take_changes(Watch open, std::optional<Time> timeout) {
+  const Watchers::Position position = watchers_->position_of(open);
+  std::vector<History::Call>& calls = shared_.history.calls;
+  const std::size_t place = calls.size();
+  calls.push_back({watchers_->call(),
+                   id_,
+                   {Keys::with_prefix(position.prefix)},
+                   History::Call::Kind::kWatch,
+                   position.after});
+  const std::function<bool()> has_come = [this, open] { return watchers_->has_news(open); };
+  co_await wait(timeout, has_come);
+  std::vector<KeyValue> changes = watchers_->take(open);
+  if (!changes.empty()) calls[place].revision = revision_ = changes.back().modified;
+  co_return changes;
+}
+
+Task<> Process::sleep(Time time) {
+  require_time("the time of a sleep", time);
+  // A backoff grows with the length of a fault.
+  if (shared_.history.faults > 0)
+    shared_.timeline.allow_for(world_.now(), world_.now() + to_duration(time));
+  return call(fmt::format("sleep {} ms", time.count()), wait(time, [] { return false; }));
+}
+
+}  // namespace vesper::property

@@ -1,0 +1,66 @@
+// The leases that one client renews, and what it knows of their loss.
+#pragma once
+
+#include <map>
+
+#include "sim/clients/lease_keeper.h"
+#include "sim/property/timeline.h"
+
+namespace vesper::property {
+
+class KeptLeases {
+ public:
+  // It must last until the client crashes. `on_news` is called when is_lost() may have changed.
+  KeptLeases(sim::Client& library, Timeline& timeline, std::function<void()> on_news)
+      : library_(library), timeline_(timeline), on_news_(std::move(on_news)) {}
+
+  void add(Lease lease) {
+    Timeline::Granted* const granted = timeline_.find(lease);
+    if (granted == nullptr) throw std::invalid_argument("keep_alive needs a lease from grant()");
+    if (!deadlines_.try_emplace(lease).second) return;
+    lost_.erase(lease);
+    ++granted->keepers;
+    extend(lease, granted->seconds);
+    keeper_.add(kv::LeaseId(lease), granted->seconds);
+  }
+  void clear() {
+    while (!deadlines_.empty()) give_up(deadlines_.begin()->first);
+    lost_.clear();
+  }
+  bool is_empty() const { return keeper_.leases().empty(); }
+
+  // Once a program has been told so, the lease is no longer renewed.
+  bool is_lost(Lease lease) {
+    if (lost_.contains(lease)) return true;
+    if (!deadlines_.contains(lease))
+      throw std::invalid_argument("to learn of the loss of a lease, call keep_alive() first");
+    if (library_.cluster().world.now() < deadlines_.at(lease)) return false;
+    give_up(lease);
+    return true;
+  }
+
+ private:
+  void extend(Lease lease, std::int64_t seconds) {
+    if (!deadlines_.contains(lease)) return;
+    deadlines_[lease] = library_.cluster().world.now() + Duration::seconds(seconds);
+    library_.after(Duration::seconds(seconds), on_news_);
+  }
+  void give_up(Lease lease) {
+    keeper_.remove(kv::LeaseId(lease));
+    --timeline_.find(lease)->keepers;
+    deadlines_.erase(lease);
+    lost_.insert(lease);
+  }
+
+  sim::Client& library_;
+  Timeline& timeline_;
+  const std::function<void()> on_news_;
+  sim::LeaseKeeper keeper_{library_, /*needs_leader=*/true,
+                           [this](const service::LeaseRenewed& renewed) {
+                             extend(Lease{renewed.lease}, renewed.seconds);
+                           }};
+  std::map<Lease, Instant> deadlines_;
+  std::set<Lease> lost_;
+};
+
+}  // namespace vesper::property

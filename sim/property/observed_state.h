@@ -1,0 +1,74 @@
+// The state at one revision. It remembers what a condition has read, to explain a failure.
+#pragma once
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+
+#include "sim/check/store_model.h"
+#include "sim/property/values.h"
+#include "sim/world/world.h"
+
+namespace vesper::property {
+
+inline constexpr std::size_t kWitnessesMax = 8;
+
+class ObservedState final : public State {
+ public:
+  ObservedState(const sim::World& world, const sim::StoreModel& model, Revision at)
+      : world_(world), model_(model), revision_(at) {}
+
+  Time now() const override { return to_time(world_.now()); }
+  Revision revision() const override { return revision_; }
+  KeyValue get(std::string_view key) const override {
+    return find(read_.emplace_back(Keys::only(key))).front();
+  }
+  std::vector<KeyValue> list(std::string_view prefix) const override {
+    return find(read_.emplace_back(Keys::with_prefix(prefix)));
+  }
+  std::vector<Node> nodes() const override {
+    std::vector<Node> all(world_.config().nodes);
+    for (NodeId id; id.value() < all.size(); id = id.next()) {
+      if (!world_.is_up(id)) continue;
+      const node::NodeView& view = world_.view(id);
+      const kv::StateMachine* const machine = world_.node(id).machine();
+      all[id.value()] = {true, view.role == node::Role::kLeader, view.term.value(),
+                         machine == nullptr ? 0 : machine->store().keys().revision()};
+    }
+    return all;
+  }
+
+  bool has_read(const std::vector<Keys>& keys) const {
+    return std::find_first_of(keys.begin(), keys.end(), read_.begin(), read_.end(),
+                              std::mem_fn(&Keys::overlaps)) != keys.end();
+  }
+  std::string describe_reads() const {
+    std::string text = fmt::format("at revision {}", revision_);
+    std::set<std::string> told;
+    for (const Keys& keys : read_) {
+      for (const KeyValue& each : find(keys)) {
+        if (told.size() < kWitnessesMax && told.insert(each.key).second)
+          text += fmt::format(", {}{:.200}", told.size() == 1 ? "where " : "", describe(each));
+      }
+    }
+    return text;
+  }
+
+ private:
+  // A single key is in the result even if it is absent.
+  std::vector<KeyValue> find(const Keys& keys) const {
+    std::vector<KeyValue> found;
+    for (const kv::KeyValue& each : model_.find(keys.view(), revision_))
+      found.push_back(to_key_value(each));
+    if (found.empty() && keys.end.empty()) found.push_back({.key = keys.key});
+    return found;
+  }
+
+  const sim::World& world_;
+  const sim::StoreModel& model_;
+  const Revision revision_;
+  mutable std::vector<Keys> read_;
+};
+
+}  // namespace vesper::property

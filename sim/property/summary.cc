@@ -1,0 +1,51 @@
+#include "sim/property/summary.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace vesper::property {
+
+void Summary::add(const CaseReport& report) {
+  ++cases_;
+  const History& history = report.history;
+  sum_.operations += history.operations;
+  sum_.completed += history.completed;
+  sum_.faults += history.faults;
+  for (const auto& [function, errors] : history.uncaught) {
+    for (const auto& [error, count] : errors) sum_.uncaught[function][error] += count;
+  }
+  if (!history.last_error.empty()) sum_.last_error = history.last_error;
+  for (const auto& [name, has_held] : report.sometimes) sometimes_[name] += has_held ? 1 : 0;
+}
+
+std::string Summary::details() const {
+  std::string text;
+  for (const auto& [function, errors] : sum_.uncaught) {
+    std::uint64_t all = 0;
+    for (const auto& [error, count] : errors) all += count;
+    const auto most = std::ranges::max_element(errors, {}, &History::Errors::value_type::second);
+    text += fmt::format("uncaught: {:>5} in {}, {} of them {}\n", all, function, most->second,
+                        most->first);
+  }
+  if (!sum_.last_error.empty())
+    text += fmt::format("uncaught even without a fault: {:.300}\n", sum_.last_error);
+  for (const auto& [name, count] : sometimes_)
+    text += fmt::format("sometimes: {} held in {} of {} cases\n", quote(name), count, cases_);
+  return text;
+}
+
+bool Summary::passes() const {
+  return std::ranges::all_of(sometimes_, [](const auto& each) { return each.second > 0; });
+}
+
+std::string Summary::verdict(const std::string& property) const {
+  if (sum_.completed == 0 && !sum_.last_error.empty())
+    throw std::runtime_error("no operation ran to its end; the last error: " + sum_.last_error);
+  return fmt::format("{} property={}{} cases={} operations={} completed={} faults={}\n",
+                     passes() ? "PASS" : "FAIL", quote(property),
+                     passes() ? "" : " violation=sometimes", cases_, sum_.operations,
+                     sum_.completed, sum_.faults);
+}
+
+}  // namespace vesper::property

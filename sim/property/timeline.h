@@ -1,0 +1,61 @@
+// The times of one case that depend on its programs: how long a long fault lasts, and how long to
+// wait before the case counts as stuck.
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <optional>
+
+#include "sim/check/store_model.h"
+#include "sim/property/values.h"
+
+namespace vesper::property {
+
+class Timeline {
+ public:
+  struct Granted {
+    std::int64_t seconds = 0;
+    Instant at;
+    int keepers = 0;  // the clients that renew it
+  };
+
+  Timeline(Time timeout, std::optional<Time> long_fault)
+      : timeout_(to_duration(timeout)), long_fault_(long_fault) {}
+
+  // A program has a lease, a timeout or a sleep of this length.
+  void relies_on(Time time) { longest_ = std::max(longest_, time); }
+  // Twice, because a new leader renews each lease, and a wait may begin after the fault.
+  Time length_of(Time planned) const {
+    return planned == Fault::kLong ? long_fault_.value_or(8s + 2 * longest_) : planned;
+  }
+
+  void add(Lease lease, const Granted& granted) { leases_[lease] = granted; }
+  Granted* find(Lease lease) { return leases_.contains(lease) ? &leases_.at(lease) : nullptr; }
+
+  // An operation or a fault begins or ends at this time, past or future.
+  void changes_at(Instant at) { last_change_ = std::max(last_change_, at); }
+  Instant last_change() const { return last_change_; }
+
+  // The timeout counts from the end of this wait. One that begins too late gets no such allowance,
+  // or an endless series of them would never be stuck.
+  void allow_for(Instant began, Instant until) {
+    if (began <= last_change_ + timeout_) allowed_ = std::max(allowed_, until);
+  }
+  // Call it regularly. A program may be waiting for any lease that nobody renews.
+  void allow_for_leases(const sim::StoreModel& model, Instant now) {
+    for (const auto& [lease, granted] : leases_) {
+      if (granted.keepers == 0 && model.has_lease(kv::LeaseId(lease))) allow_for(granted.at, now);
+    }
+  }
+  bool is_late(Instant now) const { return now > std::max(last_change_, allowed_) + timeout_; }
+
+ private:
+  const Duration timeout_;
+  const std::optional<Time> long_fault_;
+  Time longest_ = 0ms;
+  std::map<Lease, Granted> leases_;
+  Instant last_change_;
+  Instant allowed_;
+};
+
+}  // namespace vesper::property
