@@ -4,10 +4,11 @@
 #include <algorithm>
 #include <array>
 #include <compare>
-#include <functional>
 #include <string>
 
 #if defined(_LIBCPP_VERSION) && _LIBCPP_VERSION < 15000
+#include <range/v3/algorithm.hpp>
+
 namespace std {
 
 template <class Char>
@@ -23,57 +24,10 @@ strong_ordering operator<=>(const array<T, N>& one, const array<T, N>& other) {
 
 }  // namespace std
 
+// Names that std::ranges lacks are found in range-v3, from which the standard took them.
 _LIBCPP_BEGIN_NAMESPACE_STD
 namespace ranges {
-
-auto count(const auto& all, const auto& value) {
-  return std::count(std::begin(all), std::end(all), value);
+using namespace ::ranges::cpp20;
 }
-
-auto count(const auto& all, const auto& value, auto key) {
-  return std::count_if(std::begin(all), std::end(all),
-                       [&](const auto& each) { return std::invoke(key, each) == value; });
-}
-
-auto find_if(auto& all, auto test) {
-  return std::find_if(std::begin(all), std::end(all), test);
-}
-
-bool any_of(const auto& all, auto test) {
-  return std::any_of(std::begin(all), std::end(all), test);
-}
-
-bool none_of(const auto& all, auto test) {
-  return std::none_of(std::begin(all), std::end(all), test);
-}
-
-bool all_of(const auto& all, auto test) {
-  return std::all_of(std::begin(all), std::end(all), test);
-}
-
-bool equal(const auto& one, const auto& other) {
-  return std::equal(std::begin(one), std::end(one), std::begin(other), std::end(other));
-}
-
-// The `{}` before a projection.
-struct default_order {
-  auto by(auto key) const {
-    return [key](const auto& one, const auto& other) { return key(one) < key(other); };
-  }
-};
-
-void stable_sort(auto& all, default_order order, auto key) {
-  std::stable_sort(std::begin(all), std::end(all), order.by(key));
-}
-
-void push_heap(auto&& all, default_order order, auto key) {
-  std::push_heap(std::begin(all), std::end(all), order.by(key));
-}
-
-void pop_heap(auto&& all, default_order order, auto key) {
-  std::pop_heap(std::begin(all), std::end(all), order.by(key));
-}
-
-}  // namespace ranges
 _LIBCPP_END_NAMESPACE_STD
 #endif
