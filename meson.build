@@ -57,7 +57,7 @@ subdir('apps')
 subdir('tests')
 
 # The manual and what it links to, laid out as in the source. Not in share/doc, which some systems leave out or compress.
-foreach folder : ['scenarios', 'tests/property/examples']
+foreach folder : ['scenarios', 'tests/property/examples', 'tests/serve/examples']
   install_subdir(folder, install_dir: data_dir / folder, strip_directory: true, install_tag: 'runtime')
 endforeach
 install_data(
@@ -67,7 +67,8 @@ install_data(
   'apps/packaging/etc/alerts.yml', 'apps/packaging/etc/vesperd.conf', 'apps/packaging/statefulset.yaml',
   'apps/playground/screenshot.png', 'core/CONTRIBUTING.md', 'core/FAILURES.md', 'core/FORMATS.md', 'core/README.md',
   'core/STORE.md', 'net/ADMIN.md', 'net/ETCD.md', 'net/INTERNALS.md', 'net/README.md', 'sim/PROPERTIES.md',
-  'sim/README.md', 'sim/REPLAY.md', 'sim/property/vesper/property.h', 'tests/README.md', 'tests/compare/README.md',
+  'sim/README.md', 'sim/REPLAY.md', 'sim/SERVE.md',
+  'sim/property/vesper/property.h', 'tests/README.md', 'tests/compare/README.md',
   'tests/compare/goodput.svg', 'tests/compare/workloads.svg', 'tests/planted_bugs/EQUIVALENT.md',
   'tests/planted_bugs/README.md', 'tests/property/cluster_test.cc',
   install_dir: data_dir, preserve_path: true, install_tag: 'doc')
