@@ -57,11 +57,6 @@ std::string watch_text(const Watchers::Position& position) {
   return fmt::format("watch {} after revision {}", quote(position.prefix), position.after);
 }
 
-std::string revision_text(Revision at) {
-  require_between("the revision of a read", at, 0, INT64_MAX);
-  return at == 0 ? "" : fmt::format(" at revision {}", at);
-}
-
 void no_result(const sim::Response& /*response*/) {}
 
 std::string result_text(const auto& found) {
@@ -82,7 +77,7 @@ std::string result_text(const Txn::Result& result) {
   return text;
 }
 std::string result_text(Lease lease) {
-  return fmt::format("lease {:x}", kv::LeaseId(lease));
+  return sim::name_of_lease(kv::LeaseId(lease));
 }
 std::string result_text(const Lock& lock) {
   return fmt::format("{} at revision {}", quote(lock.key), lock.revision);
@@ -151,34 +146,34 @@ Task<T> Process::execute(const std::string& text, const kv::Operation& operation
 
 Task<KeyValue> Process::get(std::string_view key, Read read) {
   const kv::Range range{.keys = {key, {}}, .serializable = read == Read::kSerializable};
-  return execute<KeyValue>("get " + quote(key), {range}, {Keys::only(key)}, record_with(key));
+  return execute<KeyValue>(words_for({range}), {range}, {Keys::only(key)}, record_with(key));
 }
 
 Task<std::vector<KeyValue>> Process::list(std::string_view prefix, Read read) {
   const Keys keys = Keys::with_prefix(prefix);
   const kv::Range range{.keys = keys.view(), .serializable = read == Read::kSerializable};
-  return execute<std::vector<KeyValue>>("list " + quote(prefix), {range}, {keys}, records_in);
+  return execute<std::vector<KeyValue>>(words_for({range}), {range}, {keys}, records_in);
 }
 
 Task<KeyValue> Client::get_at(std::string_view key, Revision at) {
+  require_between("the revision of a read", at, 0, INT64_MAX);
   const kv::Range range{.keys = {key, {}}, .revision = at};
-  return Process::of(*this).execute<KeyValue>("get " + quote(key) + revision_text(at), {range},
-                                              {Keys::only(key)}, record_with(key));
+  return Process::of(*this).execute<KeyValue>(words_for({range}), {range}, {Keys::only(key)},
+                                              record_with(key));
 }
 
 Task<Client::Page> Client::list_at(std::string_view prefix, Revision at, std::int64_t limit,
                                    std::string_view after_key) {
   require_between("the limit of a read", limit, 0, INT64_MAX);
-  std::string text = "list " + quote(prefix) + revision_text(at);
-  if (!after_key.empty()) text += " after " + quote(after_key);
-  if (limit > 0) text += fmt::format(", at most {}", limit);
+  require_between("the revision of a read", at, 0, INT64_MAX);
   Keys keys = Keys::with_prefix(prefix);
   keys.key = std::max(keys.key, std::string(after_key) + '\0');
   const auto page = [at](const sim::Response& response) {
     const kv::Ranged& ranged = *response.part<kv::Ranged>();
     return Page{records_of(ranged), ranged.has_more, at == 0 ? ranged.revision : at};
   };
-  return Process::of(*this).execute<Page>(text, {kv::Range{keys.view(), limit, at}}, {keys}, page);
+  const kv::Range range{keys.view(), limit, at};
+  return Process::of(*this).execute<Page>(words_for({range}), {range}, {keys}, page);
 }
 
 Task<std::int64_t> Client::version_of(std::string_view key) {
@@ -193,10 +188,8 @@ Task<std::int64_t> Client::version_of(std::string_view key) {
 // --- Writes ---
 
 Task<> Process::put(std::string_view key, std::string_view value, Lease lease) {
-  std::string text = fmt::format("put {} = {}", quote(key), quote(value));
-  if (lease != Lease::kNone) text += " with " + result_text(lease);
-  return execute<void>(text, {kv::Put{key, value, kv::LeaseId(lease)}}, {Keys::only(key)},
-                       no_result);
+  const kv::Put write{key, value, kv::LeaseId(lease)};
+  return execute<void>(words_for({write}), {write}, {Keys::only(key)}, no_result);
 }
 
 Task<bool> Process::erase(std::string_view key) {

@@ -108,8 +108,8 @@ Txn& Txn::add(Part part) {
   const bool is_step =
       part.kind == Kind::kPut || part.kind == Kind::kErase || part.kind == Kind::kGet;
   if (!is_step && std::ranges::count(parts_, Kind::kOtherwise, &Part::kind) > 0)
-    throw std::invalid_argument("only writes and reads may follow otherwise(), not " +
-                                TxnParts::describe(part));
+    throw std::invalid_argument("only writes and reads may follow otherwise() in " +
+                                TxnParts::describe(*this));
   parts_.push_back(std::move(part));
   return *this;
 }
@@ -169,57 +169,16 @@ kv::Transaction TxnParts::to_transaction(const Txn& txn, const std::vector<Keys>
 
 // --- Text ---
 
-std::string TxnParts::describe(const Txn::Part& part) {
-  constexpr std::array kRelations{"kEqual", "kGreater", "kLess", "kNotEqual"};
-  const std::string key = quote(part.key);
-  const auto compare = [&](const char* function, const auto& with) {
-    return fmt::format("{}({}, Txn::{}, {})", function, key, kRelations.at(part.relation), with);
-  };
-  switch (part.kind) {
-    case Txn::Kind::kIfValue:
-      if (part.relation != Txn::kEqual) return compare("if_value_is", quote(part.value));
-      return fmt::format("if_value({}, {})", key, quote(part.value));
-    case Txn::Kind::kIfCreated:
-      return compare("if_created", part.number);
-    case Txn::Kind::kIfModified:
-      if (part.relation != Txn::kEqual) return compare("if_modified", part.number);
-      return part.number == 0 ? fmt::format("if_absent({})", key)
-                              : fmt::format("if_unchanged({} since {})", key, part.number);
-    case Txn::Kind::kIfVersion:
-      return compare("if_version", part.number);
-    case Txn::Kind::kIfHeld:
-      return fmt::format("if_held({})", key);
-    case Txn::Kind::kPut:
-      return fmt::format("put({}, {}{})", key, quote(part.value),
-                         part.number == 0 ? "" : fmt::format(", lease {:x}", part.number));
-    case Txn::Kind::kErase:
-      return fmt::format("{}({})", part.is_prefix ? "erase_prefix" : "erase", key);
-    case Txn::Kind::kGet:
-      return fmt::format("{}({})", part.is_prefix ? "list" : "get", key);
-    case Txn::Kind::kOtherwise:
-      return "otherwise()";
-  }
-  VESPER_UNREACHABLE();
+std::string words_for(const kv::Operation& operation) {
+  return sim::ClientWords(std::string::npos).of(operation);
 }
 
 std::string TxnParts::describe(const Txn& txn) {
-  std::string text = "Txn()";
-  for (const Txn::Part& part : txn.parts_) text += '.' + describe(part);
-  return text;
+  return sim::ClientWords(std::string::npos).of(to_transaction(txn, keys(txn)));
 }
 
 std::ostream& operator<<(std::ostream& out, const Txn& txn) {
   return out << TxnParts::describe(txn);
-}
-
-std::string quote(std::string_view text) {
-  std::string literal = "\"";
-  for (const char each : text) {
-    if (each == '"' || each == '\\') literal += '\\';
-    const unsigned code = static_cast<unsigned char>(each);
-    literal += code < ' ' || code > '~' ? fmt::format("\\{:03o}", code) : std::string(1, each);
-  }
-  return literal + '"';
 }
 
 std::string describe(const KeyValue& found) {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "core/base/time.h"
-#include "core/store/operation.h"
+#include "sim/picture/client_words.h"
 #include "sim/property/vesper/property.h"
 
 namespace vesper::property {
@@ -35,11 +35,11 @@ struct TxnParts {
   // The result has views into `txn` and its keys.
   static kv::Transaction to_transaction(const Txn& txn, const std::vector<Keys>& keys);
   static std::string describe(const Txn& txn);
-  static std::string describe(const Txn::Part& part);
 };
 
-// As a string literal.
-std::string quote(std::string_view text);
+using sim::quote;
+// As in pictures, but with whole values.
+std::string words_for(const kv::Operation& operation);
 std::string describe(const KeyValue& found);
 std::string describe(const std::vector<KeyValue>& found);
 
