@@ -14,7 +14,7 @@ namespace {
 // round of the themes aims at other calls. One theme at a time keeps faults from hiding each other.
 enum class Theme : std::uint8_t { kOutage, kLostReply, kExpiredLease, kCompaction, kLateMessage };
 constexpr std::uint64_t kThemes = 5;
-constexpr std::uint64_t kRounds = 4;
+constexpr std::uint64_t kThemeRounds = 4;
 // From then on, a run has all themes, and at least one call in so many is due for a fault.
 constexpr Duration kThemeTime = Duration::seconds(20);
 constexpr std::uint64_t kRarestHit = 20;
@@ -37,7 +37,7 @@ Theme theme_of(std::uint64_t number) {
 
 // Seeds 1 to 5 are round 0.
 std::uint64_t round_of(std::uint64_t seed) {
-  return (seed - 1) / kThemes % kRounds;
+  return (seed - 1) / kThemes % kThemeRounds;
 }
 
 // An outage is of a node or of a connection. Both at once would use up a program's retries.
@@ -151,8 +151,9 @@ class SeededChooser {
     std::optional<std::uint64_t>& first = of_lease ? first_of_lease_ : first_other_;
     if (!first) first = group + call.nth;
     const std::uint64_t turn = group + call.nth - *first;
-    const bool is_hit = call.nth <= kRounds || turn < kRounds ? turn % kRounds == round_of(seed_)
-                                                              : draws.below(call.nth) == 0;
+    const bool is_hit = call.nth <= kThemeRounds || turn < kThemeRounds
+                            ? turn % kThemeRounds == round_of(seed_)
+                            : draws.below(call.nth) == 0;
     return is_hit ? choice : std::nullopt;
   }
 
