@@ -53,6 +53,7 @@ struct GuardedCase final : sim::WorldObserver {
   std::string_view replay;
   int cpu_seconds = 0;
   const pid_t process = ::getpid();
+  bool has_warned = false;
   CaseReport report;
   Instant now;
   std::atomic<std::int64_t> cpu_ticks = 0;  // since the last event
@@ -124,8 +125,16 @@ std::array<HandledSignal, 7> handled_signals{{
 void on_cpu_tick() {
   GuardedCase* const now = guarded_case;
   if (now == nullptr || now->cpu_ticks++ / kCpuTicksPerSecond < now->cpu_seconds) return;
-  report_end("loop", "an endless loop");
-  std::abort();
+  if (now->report.history.running != nullptr) {
+    report_end("loop", "an endless loop");
+    std::abort();
+  }
+  // A set-up, or a check of the whole history, may really take this long.
+  if (std::exchange(now->has_warned, true)) return;
+  print_out("warning: {} s of CPU time, perhaps an endless loop, in ", now->cpu_seconds);
+  print_place(*now);
+  write_out("\n");
+  write_out(now->replay);
 }
 
 void on_signal(int number, siginfo_t* info, void* context) {

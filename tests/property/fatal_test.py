@@ -63,8 +63,9 @@ class Fatal(unittest.TestCase):
         self.assertEqual(done.returncode, -signal.SIGABRT)
 
     def test_only_cpu_time_without_a_call_counts(self):
-        self.assertIn("violation=loop", run("compute after", "1").stdout)
-        for words, seconds in ("sleep operation", "1"), ("compute each_call", "1"), ("compute after", "60"):
+        self.assertIn("violation=loop", run("compute operation", "1").stdout)
+        self.assertRegex(run("compute after", "1").stdout, r"(?s)endless loop, in the property, after.*replay: .*PASS")
+        for words, seconds in ("sleep operation", "1"), ("compute each_call", "1"), ("compute operation", "60"):
             self.assertEqual(run(words, seconds).returncode, 0, words)
         for seconds in "-1", "3s", "99999999999":
             self.assertIn("VESPER_CPU_SECONDS is", line_of(run("none after", seconds), "ERROR"))
