@@ -69,7 +69,7 @@ TEST_CASE("shrinking leaves only the operations that a failure needs") {
     for (std::size_t i = 0; i < all.size(); ++i) {
       const std::vector<std::string> made = operations_of(all[i]);
       const auto deletes = [](const std::string& each) {
-        return each.find("delete ") != std::string::npos;
+        return each.find("erase") != std::string::npos;
       };
       if (std::count_if(made.begin(), made.end(), deletes) >= 2)
         return FailedCandidate{i, Instant() + all[i].duration};
