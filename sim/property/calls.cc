@@ -92,7 +92,7 @@ Client::Compacted::Compacted(Revision oldest_kept)
 
 template <class T>
 Task<T> Process::call(std::string text, Task<T> work) {
-  Task<> beginning = begin_call(std::move(text));
+  Task<> beginning = begin_call(std::exchange(text, {}));
   co_await beginning;
   try {
     if constexpr (std::is_void_v<T>) {

@@ -363,7 +363,7 @@ void Simulation::background(std::string name, Program program) {
   const auto started = [program = std::move(program)](Client& client) -> Task<> {
     co_await program(client);
   };
-  all.push_back({std::move(name), {.what = started}});
+  all.emplace_back(std::move(name), Operation<Program>{.what = started});
 }
 
 CaseReport run_case(const std::function<void(Simulation&)>& property,
