@@ -53,6 +53,9 @@ class HealthInvariants final : public NodeInvariants {
   }
 
   void on_turn_end() override {
+    const Duration pause = std::max(facts_.config.store.slice_pause, kLeisure);
+    // Each sample may meet the first of two turns, so a sleep between them counts.
+    if (hurries_ && facts_.node.next_deadline() > facts_.last_turn + pause) ++sleeps_;
     if (std::exchange(restored_, facts_.restored) != facts_.restored) {
       appended_at_ = facts_.last_turn;
       facts_.directory.fence.reset();
@@ -64,7 +67,6 @@ class HealthInvariants final : public NodeInvariants {
     if (!has_work || appended_at_ == facts_.last_turn || facts_.is_short_of_memory() ||
         is_stopping_)
       return;
-    const Duration pause = std::max(facts_.config.store.slice_pause, kLeisure);
     facts_.require(
         facts_.node.next_deadline() <= facts_.last_turn + pause || facts_.node.view().disk_full,
         "wakeup", "sleeps, although it has entries to apply or keys to sweep");
@@ -93,12 +95,14 @@ class HealthInvariants final : public NodeInvariants {
     if (facts_.now() - appended_at_ > facts_.heartbeat * 6) expect_fence(view);
 
     const Duration sleep = facts_.node.next_deadline() - facts_.now();
-    const bool hurries = sleep < facts_.heartbeat / 2 &&
-                         (sleep == kLeisure || sleep == facts_.config.store.slice_pause);
+    hurries_ = sleep < facts_.heartbeat / 2 &&
+               (sleep == kLeisure || sleep == facts_.config.store.slice_pause);
     const kv::Table& table = facts_.table();
-    spin_.check({hurries, hurries && view.applied == view.commit && !table.is_sweeping() &&
-                              table.compacted_memory() == 0 && !facts_.has_open<node::Call>() &&
-                              facts_.node.counts().watches.behind == 0});
+    spin_.check({hurries_,
+                 hurries_ && view.applied == view.commit && !table.is_sweeping() &&
+                     table.compacted_memory() == 0 && !facts_.has_open<node::Call>() &&
+                     facts_.node.counts().watches.behind == 0,
+                 sleeps_});
   }
 
   bool has_successor() const {
@@ -118,6 +122,8 @@ class HealthInvariants final : public NodeInvariants {
   Instant rested_at_ = facts_.now();  // when the disk last had space and no work
   Instant handed_over_at_;
   std::uint64_t handovers_ = 0;
+  std::uint64_t sleeps_ = 0;
+  bool hurries_ = false;  // at the last sample
   bool has_refused_ = false;
   bool is_stopping_ = false;
   std::uint64_t restored_ = 0;
