@@ -29,6 +29,8 @@ constexpr std::chrono::milliseconds kPatience{200};
 
 const char* level_name(LogLevel level) {
   switch (level) {
+    case LogLevel::kDebug:
+      return "debug";
     case LogLevel::kInfo:
       return "info";
     case LogLevel::kWarning:
@@ -122,18 +124,23 @@ struct LineHead {
   std::chrono::system_clock::time_point time = std::chrono::system_clock::now();
 };
 
-// Without the end of the line. A short one stays on the stack. gmtime_r() would take a lock.
-fmt::memory_buffer format_line(LogFormat format, const LineHead& head, std::string_view message) {
-  const auto day = std::chrono::floor<std::chrono::days>(head.time);
+// gmtime_r() would take a lock.
+void append_log_time(std::chrono::system_clock::time_point time, fmt::appender out) {
+  const auto day = std::chrono::floor<std::chrono::days>(time);
   const std::chrono::year_month_day date(day);
-  const std::chrono::hh_mm_ss clock(std::chrono::floor<std::chrono::milliseconds>(head.time - day));
+  const std::chrono::hh_mm_ss clock(std::chrono::floor<std::chrono::milliseconds>(time - day));
+  fmt::format_to(out, "{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", int{date.year()},
+                 unsigned{date.month()}, unsigned{date.day()}, clock.hours().count(),
+                 clock.minutes().count(), clock.seconds().count(), clock.subseconds().count());
+}
+
+// Without the end of the line. A short one stays on the stack.
+fmt::memory_buffer format_line(LogFormat format, const LineHead& head, std::string_view message) {
   const bool is_json = format == LogFormat::kJson;
   fmt::memory_buffer line;
   const fmt::appender out(line);
-  fmt::format_to(out, "{}{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", is_json ? R"({"time":")" : "",
-                 int{date.year()}, unsigned{date.month()}, unsigned{date.day()},
-                 clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
-                 clock.subseconds().count());
+  if (is_json) line.append(std::string_view(R"({"time":")"));
+  append_log_time(head.time, out);
   const fmt::format_int id(head.node);
   if (is_json) {
     fmt::format_to(out,
@@ -149,6 +156,12 @@ fmt::memory_buffer format_line(LogFormat format, const LineHead& head, std::stri
 }
 
 }  // namespace
+
+std::string format_time(std::chrono::system_clock::time_point time) {
+  fmt::memory_buffer text;
+  append_log_time(time, fmt::appender(text));
+  return fmt::to_string(text);
+}
 
 Logger::Logger(std::optional<NodeId> node, LogLevel level, LogFormat format)
     : node_(node ? std::int64_t{node->value()} : -1),
@@ -191,7 +204,7 @@ void Logger::write_out() {
 }
 
 void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
-                  std::string_view kind) {
+                  std::string_view kind, LogReaders readers) {
   if (level < level_) return;
   const LineHead head{level, node_, term, index, kind};
   const bool is_json = format_ == LogFormat::kJson;
@@ -199,9 +212,10 @@ void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
       fmt::to_string(format_line(LogFormat::kJson, head, escaped_for_log(text)));
   const std::string line = is_json ? json : fmt::to_string(format_line(format_, head, text));
   const std::lock_guard lock(queue_->mutex);
-  queue_->recent.push_back(json);
+  if (readers == LogReaders::kUsers) queue_->recent.push_back(json);
   if (queue_->recent.size() > kRecentLines) queue_->recent.pop_front();
-  if (queue_->lines.size() + line.size() > kQueueBytes) {
+  // Debug lines leave room for the others.
+  if (queue_->lines.size() + line.size() > kQueueBytes / (level == LogLevel::kDebug ? 2 : 1)) {
     ++queue_->lost;
     return;
   }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <memory>
@@ -17,8 +18,13 @@
 
 namespace vesper::net {
 
-enum class LogLevel : std::uint8_t { kInfo, kWarning, kError, kOff };
+enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarning, kError, kOff };
 enum class LogFormat : std::uint8_t { kText, kJson };
+// kUsers: the line is also among the recent ones, which the cluster's page shows to any user.
+enum class LogReaders : std::uint8_t { kUsers, kOperator };
+
+// As in RFC 3339, in UTC, with milliseconds.
+std::string format_time(std::chrono::system_clock::time_point time);
 
 class Logger {
  public:
@@ -29,13 +35,14 @@ class Logger {
   Logger(const Logger&) = delete;
   Logger& operator=(const Logger&) = delete;
 
+  bool writes(LogLevel level) const { return level >= level_; }
   // For a node that has found its id. Until then lines have "n?", or null in JSON.
   void set_node(NodeId node) { node_ = node.value(); }
   // For use when no term is known, e.g. before the log is read. Prints term and index 0.
   void line(LogLevel level, std::string_view text) { line(level, Term(), Index(), text); }
   // `kind`: a name for programs, which does not change with the words.
   void line(LogLevel level, Term term, Index index, std::string_view text,
-            std::string_view kind = "note");
+            std::string_view kind = "note", LogReaders readers = LogReaders::kUsers);
   void event(const node::NodeEvent& event);
   // For a process that may be deadlocked: bypasses the queue, takes no lock and does not allocate.
   // It may block. Requires: the text has at most 300 bytes, and none that JSON must escape.

@@ -192,7 +192,9 @@ struct News {
 };
 using Polled = std::shared_ptr<const News>;
 // The write is durable on a majority and applied (for a session, perhaps by an earlier attempt).
-struct PutDone {};
+struct PutDone {
+  kv::Revision revision = 0;  // that it has made; 0: an earlier attempt has
+};
 struct Registered {
   SessionId session;
 };

@@ -9,6 +9,16 @@ constexpr Duration kStartPause = Duration::milliseconds(20);
 // deadline, so that the client's own timer usually comes first and reports that.
 constexpr Duration kWriteDeadlineGrace = Duration::milliseconds(250);
 
+namespace {
+
+std::string_view claimed_user(const Credentials& credentials) {
+  if (const auto* token = std::get_if<Token>(&credentials.authorization)) return token->user;
+  if (const auto* given = std::get_if<Password>(&credentials.authorization)) return given->user;
+  return credentials.certificate;
+}
+
+}  // namespace
+
 // --- The start ---
 
 Handler::Handler(Opening&& opening, Need need, Wait wait)
@@ -39,18 +49,27 @@ void Handler::await_node(bool waits_for_start) {
 }
 
 void Handler::authenticate() {
-  if (auto known = authenticator().admit_now(options_.credentials, need_)) {
-    caller_ = std::move(*known);
-    return run();
-  }
-  after_read_index([this] {
-    authenticator().admit(options_.credentials, need_, while_open([this](const auto& result) {
-                            if (const auto* error = std::get_if<RpcError>(&result))
-                              return on_refused(*error);
-                            caller_ = std::get<kv::KeptCaller>(result);
-                            run();
-                          }));
-  });
+  if (auto known = authenticator().admit_now(options_.credentials, need_))
+    return run_as(std::move(*known));
+  after_read_index([this] { authenticate_locally(); });
+}
+
+void Handler::authenticate_locally() {
+  const auto then = [this](Or<kv::KeptCaller> result) {
+    const auto* const error = std::get_if<RpcError>(&result);
+    if (error == nullptr) return run_as(std::get<kv::KeptCaller>(std::move(result)));
+    // Rights are looked at only after the proof.
+    responder_->on_caller(claimed_user(options_.credentials),
+                          error->code == Code::kPermissionDenied);
+    on_refused(*error);
+  };
+  authenticator().admit(options_.credentials, need_, while_open(then));
+}
+
+void Handler::run_as(kv::KeptCaller&& admitted) {
+  caller_ = std::move(admitted);
+  if (!is_over_ && !caller_.user.empty()) responder_->on_caller(caller_.user, true);
+  run();
 }
 
 std::optional<kv::Failure> Handler::refusal_of(const kv::Operation& operation) {
@@ -210,7 +229,9 @@ void Handler::finish(std::optional<RpcError> error) {
 }
 
 void Handler::cancel() {
-  if (!is_over_) release(true);
+  if (is_over_) return;
+  release(true);
+  responder_->on_cancelled(effect_);
 }
 
 void Handler::release(bool is_abandoned) {

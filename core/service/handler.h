@@ -76,6 +76,8 @@ class Handler : public std::enable_shared_from_this<Handler> {
   void await_node(bool waits_for_start);
   // Goes on with run or on_refused.
   void authenticate();
+  // The same by this node's rules, however old they are.
+  void authenticate_locally();
 
   const node::NodeView& view() const { return context_.replica.view(); }
   const kv::Store* store() const { return context_.replica.store(); }
@@ -159,6 +161,7 @@ class Handler : public std::enable_shared_from_this<Handler> {
 
   void set_timer(Timers::Timer& timer, Duration pause, Step then);
   void after_barrier(const node::Request& barrier, Step then);
+  void run_as(kv::KeptCaller&& admitted);
   void on_deadline();
   void cancel_operation();
   void release(bool is_abandoned);

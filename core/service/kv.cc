@@ -24,10 +24,7 @@ class AskNodeHandler final : public HandlerOf<node::Request> {
     if (backup && !backup->is_local) return after_read_index([this] { authenticate(); });
     const bool is_local = backup || (snapshot && snapshot->is_local);
     if (!is_local || !view().is_current) return authenticate();
-    authenticator().admit(options_.credentials, Need::kRoot, while_open([this](const auto& result) {
-                            const auto* const error = std::get_if<RpcError>(&result);
-                            error != nullptr ? on_refused(*error) : run();
-                          }));
+    authenticate_locally();
   }
 
   void run() override {

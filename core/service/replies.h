@@ -136,6 +136,10 @@ class Responder {
   virtual ~Responder() = default;
   virtual void send(const Reply& reply) = 0;
   virtual void end(const Ending& ending) = 0;
+  // Instead of end, from within Service::cancel.
+  virtual void on_cancelled(Effect /*effect*/) {}
+  // The credentials are checked. The name stays valid for the later calls of these functions.
+  virtual void on_caller(std::string_view /*user*/, bool /*is_proved*/) {}
   // Comes before a write begins, and again if the write is refused.
   virtual void on_effect(Effect /*effect*/) {}
   // From now on the call waits for its client or for other clients, and not only for the node.

@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "core/base/limits.h"
+#include "core/store/first_keys.h"
 #include "core/store/operation.h"
 
 namespace vesper::kv {
@@ -177,6 +178,17 @@ void encode_operation(const Operation& operation, std::vector<std::byte>& out) {
 
 bool changes_rules(ByteView bytes) {
   return ByteReader(bytes).varint() == kTag<ChangeRules>;
+}
+
+KeyRange first_keys(ByteView operation) {
+  ByteReader in(operation);
+  std::uint64_t tag = in.varint();
+  // A transaction without compares takes its first branch.
+  for (; tag == kTag<Transaction> && in.varint() == 0; tag = in.varint())
+    if (in.varint() == 0) return {};
+  if (tag > kTag<Transaction>) return {};
+  const std::string_view key = as_text(in.sized());
+  return {key, tag == kTag<Put> ? std::string_view() : as_text(in.sized())};
 }
 
 std::optional<Failure> decode_operation(ByteView bytes, Operation& operation, RequestLimits most) {

@@ -10,6 +10,11 @@ namespace {
 constexpr std::size_t kEchoedBytes = 64 * 1024;
 // The maximum for a client's request.
 constexpr std::size_t kBodyBytes = 1024 * 1024;
+// In the order of api::Call.
+constexpr auto kRouteNames = std::to_array<std::string_view>(
+    {"GET /request", "PUT /request", "POST /session", "POST /move-leader", "GET /members",
+     "POST /members", "POST /snapshot", "GET /snapshot", "POST /raise-version"});
+static_assert(kRouteNames.size() == std::variant_size_v<api::Call>);
 
 HttpReply version_reply(const HttpRequest& request) {
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
@@ -18,26 +23,30 @@ HttpReply version_reply(const HttpRequest& request) {
   return {.body = json.finish()};
 }
 
-class RouteResponder final : public service::Responder {
+class RouteResponder final : public ObservedResponder {
  public:
-  RouteResponder(const ClientApi::Context& context, HttpServer& server, HttpTicket ticket,
-                 api::Call call)
-      : context_(context), server_(server), ticket_(ticket), call_(std::move(call)) {}
+  RouteResponder(const ClientApi::Context& context, const CallOrigin& origin, HttpServer& server,
+                 HttpTicket ticket, api::Call call)
+      : ObservedResponder(origin),
+        context_(context),
+        server_(server),
+        ticket_(ticket),
+        call_(std::move(call)) {}
 
   // It has views into this object.
   service::AskNode request() const {
     return {std::visit([](const auto& each) { return each.asked(); }, call_)};
   }
 
-  void send(const service::Reply& reply) override {
+  void write_reply(const service::Reply& reply) override {
     if (service::is_any_of<api::GetKey, api::PutKey, api::OpenSession>(call_))
-      context_.vitals.on_request(std::chrono::steady_clock::now() - began_);
+      context_.vitals.on_request(duration());
     const auto encode = [&](const auto& each) {
       return each.reply(std::get<node::Answer>(reply.body), context_.addresses);
     };
     server_.answer(ticket_, std::visit(encode, call_));
   }
-  void end(const service::Ending& ending) override {
+  void write_end(const service::Ending& ending) override {
     if (!ending.error) return;
     const bool is_unknown = ending.effect == Effect::kPossible;
     server_.answer(ticket_,
@@ -49,17 +58,20 @@ class RouteResponder final : public service::Responder {
   HttpServer& server_;
   const HttpTicket ticket_;
   const api::Call call_;
-  const LoopTime began_ = context_.loop.now();
 };
 
-class HealthResponder final : public service::Responder {
+class HealthResponder final : public ObservedResponder {
  public:
-  HealthResponder(const Backend& backend, HttpServer& server, HttpTicket ticket,
-                  api::CheckHealth check)
-      : backend_(backend), server_(server), ticket_(ticket), check_(check) {}
+  HealthResponder(const Backend& backend, const CallOrigin& origin, HttpServer& server,
+                  HttpTicket ticket, api::CheckHealth check)
+      : ObservedResponder(origin),
+        backend_(backend),
+        server_(server),
+        ticket_(ticket),
+        check_(check) {}
 
-  void send(const service::Reply& /*reply*/) override {}
-  void end(const service::Ending& ending) override {
+  void write_reply(const service::Reply& /*reply*/) override {}
+  void write_end(const service::Ending& ending) override {
     server_.answer(ticket_, backend_.health(check_, ending.error));
   }
 
@@ -73,7 +85,9 @@ class HealthResponder final : public service::Responder {
 }  // namespace
 
 ClientApi::ClientApi(const Context& context, const Secret& secret)
-    : context_(context), clients_(secret), etcd_(*this, context.vitals, context.limits) {}
+    : context_(context),
+      clients_(secret),
+      etcd_(*this, context.vitals, observers_, context.limits) {}
 
 std::size_t ClientApi::body_bytes_max(std::string_view target) const {
   return etcd::find_json_method(path_of(target)) ? etcd::json_bytes(context_.limits) : kBodyBytes;
@@ -112,12 +126,19 @@ std::optional<HttpReply> ClientApi::serve(HttpServer& server, HttpTicket ticket,
 std::optional<HttpReply> ClientApi::on_route(HttpServer& server, HttpTicket ticket,
                                              HttpRequest&& request) {
   service::CallOptions options{auth::parse_credentials(request.credentials)};
+  CallOrigin origin{observers_, "PUT /request", request.credentials.address, context_.loop.now()};
+  const bool is_put = request.method == "PUT" && path_of(request.target) == "/request";
   auto begun = api::begin(std::move(request), clients_);
-  if (auto* reply = std::get_if<HttpReply>(&begun)) return std::move(*reply);
+  if (auto* reply = std::get_if<HttpReply>(&begun)) {
+    if (is_put) origin.report_refusal({service::Code::kInvalidArgument, {}});
+    return std::move(*reply);
+  }
   if (const auto* check = std::get_if<api::CheckHealth>(&begun)) {
     if (!check->needs_read()) return health(*check, std::nullopt);
+    origin.method = "GET /health";
     open(service::CheckHealth(), std::move(options),
-         std::make_unique<HealthResponder>(static_cast<Backend&>(*this), server, ticket, *check));
+         std::make_unique<HealthResponder>(static_cast<Backend&>(*this), origin, server, ticket,
+                                           *check));
     return std::nullopt;
   }
   auto& call = std::get<api::Call>(begun);
@@ -127,8 +148,11 @@ std::optional<HttpReply> ClientApi::on_route(HttpServer& server, HttpTicket tick
   }
   if (auto* get = std::get_if<api::GetKey>(&call)) get->texts = &texts_;
   if (auto* put = std::get_if<api::PutKey>(&call); put && put->once) put->last_index = view().last;
-  auto responder = std::make_unique<RouteResponder>(context_, server, ticket, std::move(call));
-  service::AskNode asked = responder->request();
+  origin.method = kRouteNames[call.index()];
+  auto responder =
+      std::make_unique<RouteResponder>(context_, origin, server, ticket, std::move(call));
+  service::Request asked = responder->request();
+  responder->observe(asked);
   open(std::move(asked), std::move(options), std::move(responder));
   return std::nullopt;
 }

@@ -29,6 +29,8 @@ class ClientApi : public HttpHandler, protected Backend {
   void on_call_end(const GrpcCall& call) override { etcd_.on_grpc_end(call); }
   void on_grpc_received(std::size_t bytes) override { etcd_.on_grpc_received(bytes); }
   void on_grpc_sent(std::size_t bytes) override { etcd_.on_grpc_sent(bytes); }
+  // It must live for as long as calls can end.
+  void add_observer(CallObserver& observer) { observers_.push_back(&observer); }
 
  protected:
   // As HttpHandler::handle.
@@ -43,6 +45,7 @@ class ClientApi : public HttpHandler, protected Backend {
   const Context context_;
   const api::ClientNumbers clients_;
   api::EscapedTexts texts_;
+  CallObservers observers_;
   etcd::Calls etcd_;
 };
 

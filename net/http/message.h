@@ -15,6 +15,7 @@
 #include "core/base/bytes.h"
 #include "core/base/result.h"
 #include "net/http/audience.h"
+#include "net/http/client_address.h"
 #include "net/http/head.h"
 #include "net/http/long_reply.h"
 
@@ -28,6 +29,7 @@ struct Credentials {
   std::string authorization;  // the header, or gRPC's token; not checked yet
   std::string certificate;    // the user that its certificate names (TlsSession::other_user)
   std::uint64_t client = 0;   // a hash of its address or its user, not 0
+  ClientAddress address = {};
 };
 
 struct HttpRequest {

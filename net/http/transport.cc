@@ -37,7 +37,8 @@ HttpRequest Transport::request_of(const HttpHead& head) const {
 
 Credentials Transport::credentials(std::string_view authorization) const {
   TlsSession* const tls = channel_.tls();
-  return {std::string(authorization), tls ? tls->other_user() : std::string(), client_->hash()};
+  return {std::string(authorization), tls ? tls->other_user() : std::string(), client_->hash(),
+          address_};
 }
 
 Credentials Transport::identify(std::string_view authorization) {

@@ -98,6 +98,7 @@ class Transport {
   const bool has_reserved_seat_;
   const Audience audience_;
   Channel channel_;
+  const ClientAddress address_ = ClientAddress::of_socket(channel_.socket());
   Client client_;
   Budget::Share seat_;
   Budget::Share unsent_;

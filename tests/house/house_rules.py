@@ -12,7 +12,8 @@ FUNCTION_LINES_MAX = 70
 CORE_LAYERS = ("base", "raft", "store", "storage", "snapshot", "node", "offline", "bootstrap", "record", "service")
 SIM_LAYERS = ("world", "service", "check", "clients", "faults", "scenario", "picture", "replay", "search", "serve",
               "property")
-NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "peer_vitals.", "vitals.", "disk/", "address/", "tls/", "http/",
+NET_LAYERS = ("buffers.", "histogram.", "bolt/", "json/", "loop/", "logger.", "log/", "peer_vitals.", "vitals.",
+              "disk/", "address/", "tls/", "http/",
               "http1/", "grpc/", "websocket/", "server/", "auth/", "peers/", "page/", "runtime.", "api/")
 # Which includes are allowed: for each folder, the prefixes of the paths in quotes.
 ARROWS = {

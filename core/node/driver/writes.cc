@@ -302,7 +302,7 @@ Answer Writes::answer_to(const Write& write, kv::Verdict verdict) const {
   if (verdict == kv::Verdict::kStopped)
     return Failed{*in_.machine.store().alarms().refusal({kv::Put()}), entry};
   if (kv::is_refusal(verdict)) return PutRefused{verdict};
-  return PutDone();
+  return PutDone{verdict == kv::Verdict::kApplied ? in_.machine.store().keys().revision() : 0};
 }
 
 void Writes::on_restored() {

@@ -44,17 +44,17 @@ std::unique_ptr<LongReply> Calls::encode(const service::Reply& reply, Encoding e
   return backend_.count(std::move(rest), executed ? executed->outcome : nullptr);
 }
 
-class Calls::GrpcResponder final : public service::Responder {
+class Calls::GrpcResponder final : public ObservedResponder {
  public:
-  GrpcResponder(Calls& calls, std::shared_ptr<GrpcCall> call)
-      : calls_(calls), call_(std::move(call)) {}
+  GrpcResponder(Calls& calls, const CallOrigin& origin, std::shared_ptr<GrpcCall> call)
+      : ObservedResponder(origin), calls_(calls), call_(std::move(call)) {}
 
   void on_effect(Effect effect) override { call_->set_effect(effect); }
-  void send(const service::Reply& reply) override {
+  void write_reply(const service::Reply& reply) override {
     auto rest = calls_.encode(reply, Encoding::kProtobuf);
     rest ? call_->reply(std::move(rest)) : call_->reply(calls_.text_);
   }
-  void end(const service::Ending& ending) override {
+  void write_end(const service::Ending& ending) override {
     if (ending.error) call_->fail(*ending.error);
   }
 
@@ -63,19 +63,23 @@ class Calls::GrpcResponder final : public service::Responder {
   const std::shared_ptr<GrpcCall> call_;
 };
 
-class Calls::JsonResponder final : public service::Responder {
+class Calls::JsonResponder final : public ObservedResponder {
  public:
-  JsonResponder(Calls& calls, const Method& method, HttpServer& server, HttpTicket ticket)
-      : calls_(calls), method_(method), server_(server), ticket_(ticket) {}
+  JsonResponder(Calls& calls, const CallOrigin& origin, const Method& method, HttpServer& server,
+                HttpTicket ticket)
+      : ObservedResponder(origin),
+        calls_(calls),
+        method_(method),
+        server_(server),
+        ticket_(ticket) {}
 
-  void send(const service::Reply& reply) override {
+  void write_reply(const service::Reply& reply) override {
     HttpReply message{.long_body = calls_.encode(reply, Encoding::kJson)};
     if (!message.long_body) message.body = calls_.text_;
     server_.answer(ticket_, message);
   }
-  void end(const service::Ending& ending) override {
-    if (is_about_keys(method_))
-      calls_.vitals_.on_request(std::chrono::steady_clock::now() - began_);
+  void write_end(const service::Ending& ending) override {
+    if (is_about_keys(method_)) calls_.vitals_.on_request(duration());
     if (ending.error) server_.answer(ticket_, json_error(*ending.error));
   }
 
@@ -84,17 +88,22 @@ class Calls::JsonResponder final : public service::Responder {
   const Method& method_;
   HttpServer& server_;
   const HttpTicket ticket_;
-  const LoopTime began_ = std::chrono::steady_clock::now();
 };
 
 // A call of any shape except kUnary, or any call over a WebSocket. Its connection owns it.
 class Calls::Stream final : public ServerStream {
  public:
-  Stream(Calls& calls, const Method& method, Encoding encoding, service::CallOptions options)
-      : calls_(calls), method_(method), encoding_(encoding), options_(std::move(options)) {}
+  Stream(Calls& calls, const CallOrigin& origin, const Method& method, Encoding encoding,
+         service::CallOptions options)
+      : calls_(calls),
+        origin_(origin),
+        method_(method),
+        encoding_(encoding),
+        options_(std::move(options)) {}
   ~Stream() override { calls_.backend_.cancel(id_); }
 
   void on_request(std::string_view message) override {
+    if (!has_request_) origin_.began = std::chrono::steady_clock::now();
     encoding_ == Encoding::kJson ? take_json(message) : take(message);
   }
   void on_requests_end() override {
@@ -114,13 +123,14 @@ class Calls::Stream final : public ServerStream {
 
  private:
   // The service may keep it for longer than the stream lives, but does not call it then.
-  struct Output final : service::Responder {
+  struct Output final : ObservedResponder {
     Output(Stream& of, std::unique_ptr<RequestShares> counted)
-        : stream(of), request(std::move(counted)) {}
-    void send(const service::Reply& reply) override { stream.on_reply(reply); }
-    void end(const service::Ending& ending) override { stream.finish(ending.error); }
+        : ObservedResponder(of.origin_), stream(of), request(std::move(counted)) {}
+    void write_reply(const service::Reply& reply) override { stream.on_reply(reply); }
+    void write_end(const service::Ending& ending) override { stream.finish(ending.error); }
     void on_effect(Effect effect) override { stream.set_effect(effect); }
     void on_long_lived() override {
+      ObservedResponder::on_long_lived();
       request.reset();  // the service counts such calls
       stream.set_long_lived();
     }
@@ -151,22 +161,27 @@ class Calls::Stream final : public ServerStream {
       const std::size_t size = reader.value(skipped) ? reader.offset() : body.size();
       const Result<std::string> protobuf =
           protobuf_of_json(*method_.request, body.substr(0, size), calls_.limits_);
-      if (!protobuf.ok()) return finish(RpcError{Code::kInvalidArgument, protobuf.error().message});
+      if (!protobuf.ok()) return refuse({Code::kInvalidArgument, protobuf.error().message});
       take(protobuf.value());
       body.remove_prefix(size);
     } while (body.find_first_not_of(" \t\r\n") != std::string_view::npos);
   }
 
+  void refuse(const RpcError& error) {
+    if (id_ == service::CallId() && !is_finished()) origin_.report_refusal(error);
+    finish(error);
+  }
+
   void pass_on(Parsed parsed, std::size_t bytes) {
     if (const auto* error = std::get_if<RpcError>(&parsed)) {
-      finish(*error);
+      refuse(*error);
     } else if (const auto* message = std::get_if<service::Message>(&parsed)) {
       calls_.backend_.on_message(id_, *message);
     } else if (auto* request = std::get_if<service::Request>(&parsed)) {
       auto counted = count_request(bytes);
-      if (!counted) return finish(too_many_requests());
-      id_ = calls_.backend_.open(std::move(*request), std::move(options_),
-                                 std::make_unique<Output>(*this, std::move(counted)));
+      if (!counted) return refuse(too_many_requests());
+      id_ = calls_.open(std::move(*request), std::move(options_),
+                        std::make_unique<Output>(*this, std::move(counted)));
     }
   }
 
@@ -182,6 +197,7 @@ class Calls::Stream final : public ServerStream {
   }
 
   Calls& calls_;
+  CallOrigin origin_;
   const Method& method_;
   const Encoding encoding_;
   service::CallOptions options_;  // until the call opens
@@ -192,6 +208,18 @@ class Calls::Stream final : public ServerStream {
 
 // --- Requests ---
 
+CallOrigin Calls::origin_of(const Method& method, const Credentials& credentials,
+                            LoopTime began) const {
+  const std::string_view name = method.grpc_path.substr(method.grpc_path.rfind('/') + 1);
+  return {observers_, name, credentials.address, began};
+}
+
+service::CallId Calls::open(service::Request&& request, service::CallOptions&& options,
+                            std::unique_ptr<ObservedResponder> responder) {
+  responder->observe(request);
+  return backend_.open(std::move(request), std::move(options), std::move(responder));
+}
+
 bool Calls::has_method(std::string_view grpc_path) {
   return find_grpc_method(grpc_path) != nullptr;
 }
@@ -200,15 +228,20 @@ std::shared_ptr<ServerStream> Calls::open_stream(const GrpcCall& call) {
   const Method* const method = find_grpc_method(call.method());
   if (method != nullptr) ++totals_[method].started;
   if (method == nullptr || method->shape == Shape::kUnary) return nullptr;
-  return std::make_shared<Stream>(*this, *method, Encoding::kProtobuf, options_of(call));
+  return std::make_shared<Stream>(*this, origin_of(*method, call.credentials(), call.began()),
+                                  *method, Encoding::kProtobuf, options_of(call));
 }
 
 void Calls::on_grpc(const std::shared_ptr<GrpcCall>& call) {
-  Parsed parsed = read_request(*find_grpc_method(call->method()), call->request(), limits_);
-  if (const auto* error = std::get_if<RpcError>(&parsed)) return call->fail(*error);
-  const service::CallId id =
-      backend_.open(std::get<service::Request>(std::move(parsed)), options_of(*call),
-                    std::make_unique<GrpcResponder>(*this, call));
+  const Method& method = *find_grpc_method(call->method());
+  const CallOrigin origin = origin_of(method, call->credentials(), call->began());
+  Parsed parsed = read_request(method, call->request(), limits_);
+  if (const auto* error = std::get_if<RpcError>(&parsed)) {
+    origin.report_refusal(*error);
+    return call->fail(*error);
+  }
+  const service::CallId id = open(std::get<service::Request>(std::move(parsed)), options_of(*call),
+                                  std::make_unique<GrpcResponder>(*this, origin, call));
   call->on_cancel = [this, id] { backend_.cancel(id); };
 }
 
@@ -226,9 +259,11 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
                                         HttpServer& server, HttpTicket ticket) {
   service::CallOptions options =
       options_of(request.credentials, request.timeout, request.needs_leader);
+  const CallOrigin origin =
+      origin_of(method, request.credentials, std::chrono::steady_clock::now());
   if (method.shape != Shape::kUnary || request.websocket_key) {
     const auto stream =
-        std::make_shared<Stream>(*this, method, Encoding::kJson, std::move(options));
+        std::make_shared<Stream>(*this, origin, method, Encoding::kJson, std::move(options));
     if (request.websocket_key) return websocket_reply(*request.websocket_key, stream);
     server.begin_stream(ticket, stream);
     stream->on_request(request.body);
@@ -236,11 +271,14 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
     return std::nullopt;
   }
   const Result<std::string> protobuf = protobuf_of_json(*method.request, request.body, limits_);
-  if (!protobuf.ok()) return json_error({Code::kInvalidArgument, protobuf.error().message});
-  Parsed parsed = read_request(method, protobuf.value(), limits_);
-  if (const auto* error = std::get_if<RpcError>(&parsed)) return json_error(*error);
-  backend_.open(std::get<service::Request>(std::move(parsed)), std::move(options),
-                std::make_unique<JsonResponder>(*this, method, server, ticket));
+  Parsed parsed = protobuf.ok() ? read_request(method, protobuf.value(), limits_)
+                                : RpcError{Code::kInvalidArgument, protobuf.error().message};
+  if (const auto* error = std::get_if<RpcError>(&parsed)) {
+    origin.report_refusal(*error);
+    return json_error(*error);
+  }
+  open(std::get<service::Request>(std::move(parsed)), std::move(options),
+       std::make_unique<JsonResponder>(*this, origin, method, server, ticket));
   return std::nullopt;
 }
 

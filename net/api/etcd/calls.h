@@ -7,6 +7,7 @@
 #include "net/api/backend.h"
 #include "net/api/etcd/replies.h"
 #include "net/api/etcd/requests.h"
+#include "net/api/observed_responder.h"
 #include "net/server/server.h"
 #include "net/vitals.h"
 
@@ -20,8 +21,8 @@ constexpr std::size_t json_bytes(RequestLimits most) {
 
 class Calls {
  public:
-  Calls(Backend& backend, Vitals& vitals, RequestLimits most = {})
-      : backend_(backend), vitals_(vitals), limits_(most) {
+  Calls(Backend& backend, Vitals& vitals, const CallObservers& observers, RequestLimits most)
+      : backend_(backend), vitals_(vitals), observers_(observers), limits_(most) {
     for (const Method* const each : all_methods()) totals_.try_emplace(each);
   }
 
@@ -49,12 +50,16 @@ class Calls {
   class JsonResponder;
   class Stream;
 
+  CallOrigin origin_of(const Method& method, const Credentials& credentials, LoopTime began) const;
+  service::CallId open(service::Request&& request, service::CallOptions&& options,
+                       std::unique_ptr<ObservedResponder> responder);
   // Nullptr: the message is in text_.
   std::unique_ptr<LongReply> encode(const service::Reply& reply, Encoding encoding,
                                     bool is_in_stream = false);
 
   Backend& backend_;
   Vitals& vitals_;
+  const CallObservers& observers_;
   const RequestLimits limits_;
   Totals totals_;
   std::string text_;

@@ -1,0 +1,165 @@
+#include "net/api/observed_responder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/service/answers.h"
+#include "core/store/first_keys.h"
+
+namespace vesper::net {
+
+namespace {
+
+struct RequestSummary {
+  bool is_write = false;
+  kv::KeyRange keys;
+  std::size_t bytes = 0;
+};
+
+struct SummarizeRequest {
+  RequestSummary operator()(const service::Execute& asked) const {
+    return {asked.access == kv::Access::kWrite, kv::first_keys(asked.operation),
+            asked.operation.size()};
+  }
+  RequestSummary operator()(const service::AskNode& asked) const {
+    if (const auto* get = std::get_if<node::Get>(&asked.request)) return of_key(false, get->key);
+    if (const auto* put = std::get_if<node::Put>(&asked.request))
+      return of_key(true, put->key, put->value);
+    return {!node::is_any_of<node::ListMembers, node::MakeSnapshot, node::OpenBackup,
+                             node::ReadSnapshot>(asked.request)};
+  }
+  RequestSummary operator()(const service::Campaign& asked) const {
+    return of_key(true, asked.name, asked.value);
+  }
+  RequestSummary operator()(const service::Proclaim& asked) const {
+    return of_key(true, asked.key, asked.value);
+  }
+  RequestSummary operator()(const service::Unlock& asked) const { return of_key(true, asked.key); }
+  RequestSummary operator()(const service::Resign& asked) const { return of_key(true, asked.key); }
+  RequestSummary operator()(const service::GetLeader& asked) const {
+    return of_key(false, asked.name);
+  }
+  RequestSummary operator()(const service::ManageAlarms& asked) const {
+    return {asked.action != service::ManageAlarms::Action::kGet};
+  }
+  RequestSummary operator()(const auto& /*asked*/) const {
+    return {node::is_any_of<service::GrantLease, service::SetPassword, service::AddMember,
+                            service::UpdateMember, service::PromoteMember, service::RemoveMember,
+                            service::MoveLeader, service::Defragment>(request)};
+  }
+  static RequestSummary of_key(bool is_write, std::string_view key, std::string_view value = {}) {
+    return {is_write, {key, {}}, key.size() + value.size()};
+  }
+
+  const service::Request& request;
+};
+
+// Touching each record of a long list would delay the loop.
+std::uint64_t sampled_bytes(const kv::Ranged& ranged) {
+  const std::size_t count = ranged.records.size();
+  const std::size_t samples = std::min<std::size_t>(count, 32);
+  std::uint64_t bytes = 0;
+  for (std::size_t i = 0; i < samples; ++i) {
+    const kv::Record& record = ranged.records[i * count / samples];
+    bytes += record.key().size() + (ranged.keys_only ? 0 : record.value().size());
+  }
+  return samples == 0 ? 0 : bytes * count / samples;
+}
+
+void add_reply_to(FinishedCall& call, const service::ReplyBody& body) {
+  if (const auto* executed = std::get_if<service::Executed>(&body)) {
+    for (const kv::Part& part : executed->outcome->parts) {
+      const auto* const ranged = std::get_if<kv::Ranged>(&part);
+      if (ranged == nullptr) continue;
+      call.keys_read += ranged->records.size();
+      call.keys_in_range += static_cast<std::uint64_t>(ranged->count);
+      call.reply_bytes += sampled_bytes(*ranged);
+    }
+  } else if (const auto* events = std::get_if<service::WatchEvents>(&body)) {
+    call.keys_read += events->events.size();
+    call.reply_bytes += events->memory;
+  } else if (const auto* part = std::get_if<service::SnapshotPart>(&body)) {
+    call.reply_bytes += part->bytes.size();
+  } else if (const auto* got = std::get_if<node::Got>(std::get_if<node::Answer>(&body))) {
+    call.keys_read = call.keys_in_range = got->value ? 1 : 0;
+    call.reply_bytes = got->value ? got->value->size() : 0;
+  }
+}
+
+// A route gets the node's refusal as a reply.
+service::Ending ending_in(const service::Reply& reply) {
+  const auto refused = [](std::string why) {
+    return service::Ending{service::RpcError{service::Code::kFailedPrecondition, std::move(why)}};
+  };
+  const auto* const answer = std::get_if<node::Answer>(&reply.body);
+  if (answer == nullptr) return {};
+  if (const auto* impossible = std::get_if<node::Impossible>(answer))
+    return refused(impossible->why);
+  if (node::is_any_of<node::Elsewhere>(*answer)) return refused("redirected to the leader");
+  if (node::is_any_of<node::PutRefused>(*answer)) return refused("refused by its session");
+  const service::Effect effect = service::effect_of(*answer);
+  if (effect == service::Effect::kPossible && !node::is_any_of<node::Unknown>(*answer)) return {};
+  return {service::why_not(*answer, /*has_leader=*/false), effect};
+}
+
+}  // namespace
+
+void CallOrigin::report_refusal(const service::RpcError& error) const {
+  // The error's own words may quote the request.
+  const service::RpcError plain{error.code, "the request is malformed, or beyond a limit"};
+  FinishedCall call{method, address, began, std::chrono::steady_clock::now()};
+  call.is_write =
+      method == "Put" || method == "DeleteRange" || method == "Txn" || method == "PUT /request";
+  call.result = CallResult::kRefused;
+  call.error = &plain;
+  for (CallObserver* const each : observers) each->on_finished(call);
+}
+
+void ObservedResponder::observe(const service::Request& request) {
+  const RequestSummary summary = std::visit(SummarizeRequest{request}, request);
+  call_.key = {key_.data(), summary.keys.key.copy(key_.data(), key_.size())};
+  call_.is_range = !summary.keys.end.empty();
+  call_.is_write = summary.is_write;
+  call_.request_bytes = summary.bytes;
+  const auto wants = [&](auto* each) { return each->wants_request(request, summary.is_write); };
+  if (std::any_of(observers_.begin(), observers_.end(), wants))
+    request_ = std::make_unique<service::Request>(request);
+}
+
+// The observers come first, because writing takes the reply apart.
+void ObservedResponder::send(const service::Reply& reply) {
+  add_reply_to(call_, reply.body);
+  if (const auto* events = std::get_if<service::WatchEvents>(&reply.body))
+    for (CallObserver* const each : observers_) each->on_events(call_, *events);
+  if (!call_.is_long_lived || call_.is_write) report(ending_in(reply), &reply);
+  write_reply(reply);
+}
+
+void ObservedResponder::end(const service::Ending& ending) {
+  report(ending);
+  write_end(ending);
+}
+
+void ObservedResponder::on_cancelled(service::Effect effect) {
+  if (call_.is_long_lived && !call_.is_write) return report({});  // the usual end of a stream
+  report({service::RpcError{service::Code::kCancelled, "the client has cancelled it, or is gone"},
+          effect});
+}
+
+void ObservedResponder::report(const service::Ending& ending, const service::Reply* reply) {
+  if (std::exchange(is_reported_, true)) return;
+  call_.ended = std::chrono::steady_clock::now();
+  call_.request = request_.get();
+  if (ending.error) {
+    const bool is_open = ending.effect == service::Effect::kPossible;
+    call_.result = is_open ? CallResult::kUnknown : CallResult::kRefused;
+    call_.error = &*ending.error;
+  } else {
+    call_.reply = reply;
+  }
+  for (CallObserver* const each : observers_) each->on_finished(call_);
+  call_.error = nullptr;
+  call_.reply = nullptr;
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,49 @@
+#include "net/http/client_address.h"
+
+#include <arpa/inet.h>
+#include <sys/socket.h>
+
+#include <cstring>
+
+namespace vesper::net {
+
+ClientAddress ClientAddress::of_socket(int socket) {
+  sockaddr_storage from{};
+  socklen_t size = sizeof from;
+  ClientAddress address;
+  if (::getpeername(socket, reinterpret_cast<sockaddr*>(&from), &size) != 0) return address;
+  if (from.ss_family == AF_INET) {
+    const auto& four = reinterpret_cast<const sockaddr_in&>(from);
+    address = {.port = ntohs(four.sin_port), .family = Family::kIpv4};
+    std::memcpy(address.ip.data(), &four.sin_addr, sizeof four.sin_addr);
+  } else if (from.ss_family == AF_INET6) {
+    const auto& six = reinterpret_cast<const sockaddr_in6&>(from);
+    const bool is_four = IN6_IS_ADDR_V4MAPPED(&six.sin6_addr);
+    const std::size_t skipped = is_four ? sizeof(in6_addr) - sizeof(in_addr) : 0;
+    address = {.port = ntohs(six.sin6_port), .family = is_four ? Family::kIpv4 : Family::kIpv6};
+    std::memcpy(address.ip.data(), &six.sin6_addr.s6_addr[skipped], sizeof(in6_addr) - skipped);
+  } else if (from.ss_family == AF_UNIX) {
+    address.family = Family::kUnix;
+  }
+  return address;
+}
+
+std::string ClientAddress::host() const {
+  if (family == Family::kUnknown) return "unknown";
+  if (family == Family::kUnix) return "unix";
+  if (family == Family::kIpv4) {  // much faster than inet_ntop
+    std::string dotted = std::to_string(ip[0]);
+    for (std::size_t i = 1; i < sizeof(in_addr); ++i) (dotted += '.') += std::to_string(ip[i]);
+    return dotted;
+  }
+  std::array<char, INET6_ADDRSTRLEN> letters{};
+  ::inet_ntop(AF_INET6, ip.data(), letters.data(), letters.size());
+  return letters.data();
+}
+
+std::string ClientAddress::text() const {
+  if (family == Family::kIpv6) return '[' + host() + "]:" + std::to_string(port);
+  return family == Family::kIpv4 ? host() + ':' + std::to_string(port) : host();
+}
+
+}  // namespace vesper::net

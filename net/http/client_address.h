@@ -1,0 +1,27 @@
+// Where a connection comes from, as a small value that each of its requests carries.
+#pragma once
+
+#include <array>
+#include <compare>
+#include <cstdint>
+#include <string>
+
+namespace vesper::net {
+
+struct ClientAddress {
+  enum class Family : std::uint8_t { kUnknown, kUnix, kIpv4, kIpv6 };
+
+  // The other end of a connected socket.
+  static ClientAddress of_socket(int socket);
+  // "10.0.0.1", "::1", "unix" or "unknown".
+  std::string host() const;
+  // With the port, if it has one: "10.0.0.1:4711", "[::1]:4711".
+  std::string text() const;
+  auto operator<=>(const ClientAddress&) const = default;
+
+  std::array<unsigned char, 16> ip{};  // IPv4 uses the first four
+  std::uint16_t port = 0;
+  Family family = Family::kUnknown;
+};
+
+}  // namespace vesper::net

@@ -1,0 +1,65 @@
+#include "net/log/quoted.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <utility>
+
+namespace vesper::net {
+
+namespace {
+
+// Controls, line separators, what is invisible or changes the direction of text, and surrogates.
+constexpr std::array<std::pair<char32_t, char32_t>, 10> kUnprintable{{{0x80, 0x9f},
+                                                                      {0xad, 0xad},
+                                                                      {0x61c, 0x61c},
+                                                                      {0x200b, 0x200f},
+                                                                      {0x2028, 0x202e},
+                                                                      {0x2060, 0x206f},
+                                                                      {0xd800, 0xdfff},
+                                                                      {0xfeff, 0xfeff},
+                                                                      {0xfff9, 0xffff},
+                                                                      {0xe0000, 0x1fffff}}};
+
+// The length of the printable character of several bytes at the start. 0: there is none.
+std::size_t printable_sequence(std::string_view bytes) {
+  constexpr std::array<char32_t, 5> kLeastOfLength{0, 0, 0x80, 0x800, 0x10000};
+  const auto first = static_cast<unsigned char>(bytes.front());
+  const auto length = static_cast<std::size_t>(std::countl_one(first));
+  if (length < 2 || length > 4 || length > bytes.size()) return 0;
+  char32_t point = first & (0x7fU >> length);
+  for (const char each : bytes.substr(1, length - 1)) {
+    const auto next = static_cast<unsigned char>(each);
+    if ((next & 0xc0U) != 0x80) return 0;
+    point = point << 6U | (next & 0x3fU);
+  }
+  for (const auto& [from, to] : kUnprintable)
+    if (point >= from && point <= to) return 0;
+  return point < kLeastOfLength[length] ? 0 : length;
+}
+
+}  // namespace
+
+void append_quoted(std::string_view bytes, std::size_t most, std::string& out) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+  out += '"';
+  for (std::string_view rest = bytes.substr(0, most); !rest.empty();) {
+    auto length = static_cast<std::size_t>(std::find_if_not(rest.begin(), rest.end(), is_plain) -
+                                           rest.begin());
+    if (length == 0) length = printable_sequence(rest);
+    const auto first = static_cast<unsigned char>(rest.front());
+    if (length > 0) {
+      out += rest.substr(0, length);
+    } else if (first == '"') {
+      out += R"(\")";
+    } else {
+      out += {'\\', '\\', 'x', kHex[first / 16U], kHex[first % 16U]};
+    }
+    rest.remove_prefix(std::max<std::size_t>(length, 1));
+  }
+  if (bytes.size() > most) out += R"(\\...)";
+  out += '"';
+}
+
+}  // namespace vesper::net

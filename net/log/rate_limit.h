@@ -1,0 +1,44 @@
+// A token bucket for one kind of log line, which counts the lines that it suppresses. Give each
+// kind its own, so that a flood of one cannot hide another. Not thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+namespace vesper::net {
+
+class RateLimit {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  // Admits `burst` lines at once, and then one in each `interval`.
+  RateLimit(int burst, Clock::duration interval)
+      : interval_(interval), credit_(interval * (burst - 1)) {}
+
+  bool admit(Clock::time_point now) {
+    if (full_at_ > now + credit_) {
+      ++suppressed_;
+      return false;
+    }
+    full_at_ = std::max(full_at_, now) + interval_;
+    return true;
+  }
+  // Since the last call of either.
+  std::uint64_t take_suppressed() { return std::exchange(suppressed_, 0); }
+  // The same as the end of a line; empty for none.
+  std::string take_note() {
+    const std::uint64_t count = take_suppressed();
+    return count == 0 ? "" : " (" + std::to_string(count) + " such lines were suppressed)";
+  }
+
+ private:
+  Clock::duration interval_;
+  Clock::duration credit_;
+  Clock::time_point full_at_;
+  std::uint64_t suppressed_ = 0;
+};
+
+}  // namespace vesper::net
