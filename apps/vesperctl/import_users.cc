@@ -4,6 +4,7 @@
 
 #include "apps/vesperctl/import_messages.h"
 #include "net/api/etcd/auth_messages.h"
+#include "net/api/etcd/database.h"
 
 namespace vesper::ctl::importing {
 
@@ -68,11 +69,15 @@ std::vector<RuleChange> rule_changes(const Grants& roles, const Grants& users,
                                  quoted_key(bytes_at(permission, kPermission["key"])))});
     }
   }
+  // With the locked hash beside this option, root can set a password later.
   const std::string options = Protobuf().with(kUserOptions["no_password"], 1).text;
   for (const auto& [user, granted] : users) {
-    all.push_back({"/etcdserverpb.Auth/UserAdd",
-                   request_about(user).with(kUserAddRequest["options"], options),
-                   fmt::format("the user {:?}", user), kExists});
+    all.push_back(
+        {"/etcdserverpb.Auth/UserAdd",
+         request_about(user)
+             .with(kUserAddRequest["options"], options)
+             .with(kUserAddRequest["hashedPassword"], net::etcd::database::kLockedPassword),
+         fmt::format("the user {:?}", user), kExists});
     for (const std::string& role : granted) {
       all.push_back({"/etcdserverpb.Auth/UserGrantRole",
                      request_about(user).with(kGrantRoleRequest["role"], role),

@@ -37,12 +37,24 @@ class SetPasswordHandler final : public HandlerOf<SetPassword> {
   void run() override {
     const auto set = [this](const Or<std::string>& verifier) {
       if (const auto* error = std::get_if<RpcError>(&verifier)) return finish(*error);
-      const kv::SetUser change{request_.user, std::get<std::string>(verifier), request_.is_new};
-      execute(Execute({kv::ChangeRules{change}}), [this](auto& done) { reply(done->revision); });
+      const auto go_on = [this, verifier] { write(std::get<std::string>(verifier)); };
+      request_.is_new || known_user() != nullptr ? go_on() : after_read_index(go_on);
     };
+    if (request_.is_certificate_only) return write(kv::kCertificateOnly);
     if (!request_.password) return set(std::string());
     if (request_.is_hashed) return after_read_index([this, set] { set(checked_hash()); });
     authenticator().make_verifier(*request_.password, options_.credentials.client, while_open(set));
+  }
+
+  const kv::Users::User* known_user() { return authenticator().users().user(request_.user); }
+
+  // As in etcd, a password for a user who may have none is ignored without an error.
+  void write(std::string_view verifier) {
+    const kv::Users::User* const known = request_.is_new ? nullptr : known_user();
+    if (known != nullptr && known->verifier == kv::kCertificateOnly)
+      verifier = kv::kCertificateOnly;
+    const kv::SetUser change{request_.user, verifier, request_.is_new};
+    execute(Execute({kv::ChangeRules{change}}), [this](auto& done) { reply(done->revision); });
   }
 
   Or<std::string> checked_hash() const {

@@ -55,15 +55,17 @@ std::uint64_t Authenticator::new_expiry() const {
 const Authenticator::KnownToken* Authenticator::use(const Token& token) {
   const std::uint64_t now = clock_.seconds_since_1970();
   const std::pair name(hash64(std::as_bytes(std::span(token.proof))), token);
+  const std::uint64_t epoch = users().token_epoch();
   auto place = tokens_.find(name);
   if (place == tokens_.end()) {
     const std::string_view verifier = verifier_of(token.user);
-    if (token.expires <= now || !scheme_.is_genuine(token, verifier)) return nullptr;
+    if (token.expires <= now || !scheme_.is_genuine(token, verifier, epoch)) return nullptr;
     if (tokens_.size() >= remembered_max_) forget_unused_tokens();
-    const KnownToken proved{{token.user, kv::password_id(verifier)}, token.expires};
+    const KnownToken proved{{token.user, kv::password_id(verifier)}, token.expires, epoch};
     place = tokens_.emplace(name, proved).first;
   }
   KnownToken& known = place->second;
+  if (known.epoch != epoch) return nullptr;
   if (known.expires <= now) return nullptr;
   if (renews_tokens_) known.expires = std::max(known.expires, new_expiry());
   return &known;
@@ -87,8 +89,10 @@ Authorization Authenticator::for_other_member(const Authorization& authorization
   const auto* token = std::get_if<Token>(&authorization);
   if (token == nullptr) return authorization;
   const std::string_view verifier = verifier_of(token->user);
-  if (!scheme_.is_genuine(*token, verifier)) return authorization;
-  return scheme_.make_token(token->user, new_expiry(), scheme_.key_in(*token, verifier), verifier);
+  const std::uint64_t epoch = users().token_epoch();
+  if (!scheme_.is_genuine(*token, verifier, epoch)) return authorization;
+  const Key key = scheme_.key_in(*token, verifier, epoch);
+  return scheme_.make_token(token->user, new_expiry(), key, verifier, epoch);
 }
 
 // --- Without waiting ---
@@ -204,7 +208,8 @@ void Authenticator::make_token(const Password& given, std::uint64_t client,
   log_in(given, client, [this, user = given.user, then](const Or<Login>& result) {
     const auto* login = std::get_if<Login>(&result);
     if (login == nullptr) return then(std::get<RpcError>(result));
-    then(scheme_.make_token(user, new_expiry(), login->key, login->verifier));
+    then(
+        scheme_.make_token(user, new_expiry(), login->key, login->verifier, users().token_epoch()));
   });
 }
 

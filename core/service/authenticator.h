@@ -62,6 +62,7 @@ class Authenticator {
   struct KnownToken {
     kv::KeptCaller caller;
     std::uint64_t expires = 0;  // each use moves it on
+    std::uint64_t epoch = 0;
   };
 
   std::string_view verifier_of(std::string_view user) const;

@@ -71,6 +71,11 @@ class StatusHandler final : public Handler {
 class ListAlarmsHandler final : public HandlerOf<kv::AlarmKind> {
   using HandlerOf::HandlerOf;
 
+  // `etcdctl endpoint health` lists the alarms, and a probe's certificate need not name a user.
+  void on_refused(const RpcError& error) override {
+    error == error_of(kv::Failure::kDenied) ? run() : finish(error);
+  }
+
   void run() override {
     ask_any(read_barrier(Wait::kBriefly), [this](const node::Answer&) {
       AlarmList list{alarms_of(context_.replica)};

@@ -136,10 +136,17 @@ class ChangeMembersHandler final : public MembersHandler {
       return reply(0, MemberList{members_, adds});
     }
     const auto* refusal = std::get_if<node::Impossible>(&answer);
+    if (refusal && !refusal->is_for_now && removes_last_voter())
+      return refuse("re-configuration failed due to not enough started members");
     if (refusal && !refusal->is_for_now) return refuse(refusal->why);
     if (!is_any_of<node::Unknown>(answer) && ++attempts_ < kAttempts)
       return after(kRetryPause, [this] { run(); });
     refusal ? refuse_for_now(refusal->why) : fail(answer);
+  }
+
+  bool removes_last_voter() const {
+    const auto learns = [](auto& each) { return each.standing == raft::Standing::kLearner; };
+    return is_any_of<RemoveMember>(request_) && std::ranges::all_of(members_, learns);
   }
 
   void refuse_for_now(const std::string& why) {

@@ -65,14 +65,16 @@ Key PasswordScheme::fingerprint(std::string_view password, std::string_view salt
 }
 
 Token PasswordScheme::make_token(std::string user, std::uint64_t expires, const Key& key,
-                                 std::string_view verifier) const {
+                                 std::string_view verifier, std::uint64_t epoch) const {
   Token token{std::move(user), expires, key};
-  token.proof = key_in(token, verifier);  // masking and unmasking are the same
+  token.proof = key_in(token, verifier, epoch);  // masking and unmasking are the same
   return token;
 }
 
-Key PasswordScheme::key_in(const Token& token, std::string_view verifier) const {
-  Key key = crypto_.hmac(verifier, token.claims());
+Key PasswordScheme::key_in(const Token& token, std::string_view verifier,
+                           std::uint64_t epoch) const {
+  const std::string secret = std::string(verifier) + (epoch == 0 ? "" : std::to_string(epoch));
+  Key key = crypto_.hmac(secret, token.claims());
   for (std::size_t i = 0; i < key.size(); ++i) key[i] = static_cast<char>(key[i] ^ token.proof[i]);
   return key;
 }

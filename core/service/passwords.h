@@ -3,6 +3,7 @@
 //   key       a slow hash of the password and a salt; stored nowhere
 //   verifier  the salt, and a digest of the key. It is in the log, in snapshots and in recordings
 //   token     the user, its time of expiry, and the key masked by an HMAC of both with the verifier
+//             and the token epoch (core/store/users.h)
 //
 // So every node can check a token, and nodes share no secret for that. Who has only the verifier
 // cannot make a token. Who has only a token cannot change its time, and learns nothing about the
@@ -72,11 +73,11 @@ class PasswordScheme {
   Key fingerprint(std::string_view password, std::string_view salt) const;
 
   Token make_token(std::string user, std::uint64_t expires, const Key& key,
-                   std::string_view verifier) const;
+                   std::string_view verifier, std::uint64_t epoch = 0) const;
   // The key of the password, if the token is genuine.
-  Key key_in(const Token& token, std::string_view verifier) const;
-  bool is_genuine(const Token& token, std::string_view verifier) const {
-    return !verifier.empty() && is_verified(key_in(token, verifier), verifier);
+  Key key_in(const Token& token, std::string_view verifier, std::uint64_t epoch = 0) const;
+  bool is_genuine(const Token& token, std::string_view verifier, std::uint64_t epoch = 0) const {
+    return !verifier.empty() && is_verified(key_in(token, verifier, epoch), verifier);
   }
 
  private:

@@ -87,7 +87,8 @@ struct SetPassword {
   std::string user;
   std::optional<std::string> password;  // none: only a certificate can prove this user
   bool is_new = true;
-  bool is_hashed = false;  // `password` is its bcrypt hash
+  bool is_hashed = false;            // `password` is its bcrypt hash
+  bool is_certificate_only = false;  // the user has no password, and never gets one
 };
 // AuthStatus, UserNames, RoleNames (also for one user), or Permissions.
 struct GetRules {

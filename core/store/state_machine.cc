@@ -114,7 +114,10 @@ Result<Verdict> StateMachine::begin_command(const Entry& entry, DecodedCall& dec
 }
 
 void StateMachine::go_on(Work& work) {
+  Users& users = store_.users();
+  const bool was_enabled = users.is_enabled();
   if (execution_.run(store_, work)) payload_ = {};
+  if (was_enabled && !users.is_enabled() && version_ >= kVersion4) users.end_tokens();
 }
 
 bool StateMachine::scrub(std::uint64_t keys) {

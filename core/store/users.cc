@@ -182,13 +182,20 @@ void Users::apply(const ChangeRules& change) {
   on_changed();
 }
 
+void Users::end_tokens() {
+  VESPER_CHECK(!is_enabled_ && revision_ > 0);
+  ++token_epoch_;
+  on_changed();
+}
+
 bool Users::is_completion(const ChangeRules& change, std::string_view name) const {
   const auto* set = std::get_if<SetUser>(&change.what);
   if (set == nullptr || set->is_new || set->user != name) return false;
   return user(name) != nullptr && completes(set->verifier, user(name)->verifier);
 }
 
-Result<Users> Users::make(const std::vector<ChangeRules>& changes, std::uint64_t revision) {
+Result<Users> Users::make(const std::vector<ChangeRules>& changes, std::uint64_t revision,
+                          std::uint64_t token_epoch) {
   VESPER_CHECK(revision > 0);
   Users rules;
   for (const ChangeRules& change : changes) {
@@ -197,6 +204,7 @@ Result<Users> Users::make(const std::vector<ChangeRules>& changes, std::uint64_t
     std::visit(Apply{rules}, change.what);
   }
   rules.revision_ = revision;
+  rules.token_epoch_ = token_epoch;
   rules.on_changed();
   // They must still load when all verifiers are complete.
   std::size_t bytes = rules.encoded_.size();
@@ -238,6 +246,7 @@ std::vector<std::byte> Users::encode() const {
     for (const std::string& role : user.roles) add(Assign{name, role});
   }
   add(SetAuth{is_enabled_});
+  if (token_epoch_ != 0) out.u64(token_epoch_);
   out.patch_u32(0, static_cast<std::uint32_t>(all.size() - kRulesLengthBytes));
   return all;
 }
@@ -256,6 +265,8 @@ Status Users::load(ByteView& bytes) {
     const auto* change = std::get_if<ChangeRules>(&operation.what);
     if (!is_valid || change == nullptr || check(*change)) return invalid;
     std::visit(Apply{*this}, change->what);
+    if (std::holds_alternative<SetAuth>(change->what) && in.remaining() > 0)
+      token_epoch_ = in.u64();
   }
   if (!in.ok() || revision_ == 0) return invalid;
   on_changed();

@@ -50,6 +50,8 @@ class Users {
   bool is_enabled() const { return is_enabled_; }
   // Counts the changes. 0: this cluster has never had a rule.
   std::uint64_t revision() const { return revision_; }
+  // A token is valid only in the epoch of its login. Always 0 before cluster version 4.
+  std::uint64_t token_epoch() const { return token_epoch_; }
   const std::map<std::string, User, std::less<>>& users() const { return users_; }
   const std::map<std::string, Role, std::less<>>& roles() const { return roles_; }
   // Nullptr: there is none.
@@ -67,15 +69,19 @@ class Users {
   // Both require a valid operation, and the second that the first finds nothing.
   std::optional<Failure> check(const ChangeRules& change) const;
   void apply(const ChangeRules& change);
+  // Begins the next epoch. Requires: a change has just disabled the rules.
+  void end_tokens();
   // Whether it only completes this user's verifier (verifier.h). Users may do that themselves, and
   // it does not count as a change.
   bool is_completion(const ChangeRules& change, std::string_view name) const;
   // The rules that these changes make from none, in linear time. Requires: revision > 0.
   // Errors: kInvalid, kLimit.
-  static Result<Users> make(const std::vector<ChangeRules>& changes, std::uint64_t revision);
+  static Result<Users> make(const std::vector<ChangeRules>& changes, std::uint64_t revision,
+                            std::uint64_t token_epoch = 0);
 
   // For a snapshot: nothing at revision 0. Otherwise u32 length, u64 revision, and the changes that
-  // make these rules from none, each as an operation after its length.
+  // make these rules from none, each as an operation after its length. The last is a SetAuth;
+  // the u64 token epoch follows it, unless that is 0.
   const std::vector<std::byte>& encoded() const { return encoded_; }
   // If an encoding is complete at the start of `bytes`, loads and removes it. Errors: kInvalid.
   Status load(ByteView& bytes);
@@ -92,6 +98,7 @@ class Users {
 
   bool is_enabled_ = false;
   std::uint64_t revision_ = 0;
+  std::uint64_t token_epoch_ = 0;
   std::map<std::string, User, std::less<>> users_;
   std::map<std::string, Role, std::less<>> roles_;
   std::vector<std::byte> encoded_;

@@ -24,6 +24,7 @@ std::optional<kv::Failure> RulesModel::change(const kv::ChangeRules& change) {
 RulesModel::Outcome RulesModel::make(const kv::SetAuth& set) {
   if (set.is_enabled && !verifiers_.contains("root")) return kv::Failure::kNoRootUser;
   if (set.is_enabled && !assigned_.contains({"root", "root"})) return kv::Failure::kNoRootRole;
+  if (is_enabled_ && !set.is_enabled) ++disablings_;
   is_enabled_ = set.is_enabled;
   return {};
 }

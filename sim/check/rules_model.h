@@ -21,6 +21,8 @@ class RulesModel {
   std::optional<kv::Failure> refusal(const kv::Operation& operation, kv::Caller caller,
                                      const KeysOfLease& keys_of) const;
   bool is_enabled() const { return is_enabled_; }
+  // How often enabled rules were disabled.
+  std::uint64_t disablings() const { return disablings_; }
   const auto& verifiers() const { return verifiers_; }
   const auto& roles() const { return roles_; }
   const auto& assigned() const { return assigned_; }
@@ -41,6 +43,7 @@ class RulesModel {
   bool may(const Name& user, const kv::Operation& operation, const KeysOfLease& keys_of) const;
 
   bool is_enabled_ = false;
+  std::uint64_t disablings_ = 0;
   std::map<Name, std::string> verifiers_;  // of all users
   std::set<Name> roles_;
   std::set<std::pair<Name, Name>> assigned_;                                    // user, role

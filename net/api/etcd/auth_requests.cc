@@ -1,6 +1,7 @@
 // Reads the requests of the service Auth.
 #include "core/base/limits.h"
 #include "net/api/etcd/auth_messages.h"
+#include "net/api/etcd/database.h"
 #include "net/api/etcd/fields.h"
 #include "net/api/etcd/requests.h"
 
@@ -97,6 +98,8 @@ Parsed read_account(std::string_view protobuf, bool is_new) {
   }
   bool has_none = false;
   for (FieldReader in(options); in.next();) in.read(kUserOptions["no_password"], has_none);
+  // `vesperctl import` adds users whose passwords root will set later.
+  const bool is_certificate_only = has_none && hashed != database::kLockedPassword;
   // As in etcd: the password takes precedence, and a change to an empty one removes it.
   const bool is_hashed = password.empty() && !hashed.empty();
   has_none = has_none || (!is_new && password.empty() && !is_hashed);
@@ -108,7 +111,7 @@ Parsed read_account(std::string_view protobuf, bool is_new) {
   if (auto error = unless_utf8(user)) return std::move(*error);
   return service::SetPassword{std::move(user),
                               has_none ? std::nullopt : std::optional(std::move(password)), is_new,
-                              is_hashed};
+                              is_hashed, is_certificate_only};
 }
 
 Parsed read_login(std::string_view protobuf) {

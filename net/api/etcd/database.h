@@ -10,7 +10,8 @@
 //
 // Three more buckets have what only vesper knows. etcd ignores them, and keeps them.
 //
-//   vesper           the source (u64 cluster, term, index, bytes of the log), and the sessions
+//   vesper           the source (u64 cluster, term, index, bytes of the log), the sessions, and
+//                    the u64 token epoch unless it is 0
 //   vesperJson       the changes whose value is JSON, from /request
 //   vesperPasswords  a user's name -> its verifier; it counts while etcd's password is unchanged
 #pragma once
@@ -42,6 +43,7 @@ inline constexpr std::string_view kAuthEnabled = "authEnabled";
 inline constexpr std::string_view kAuthRevision = "authRevision";
 inline constexpr std::string_view kSource = "source";
 inline constexpr std::string_view kSessions = "sessions";
+inline constexpr std::string_view kTokenEpoch = "tokenEpoch";
 
 // clang-format off
 inline constexpr Field kStoredLeaseFields[] = {
@@ -86,6 +88,7 @@ inline std::string change_key(kv::Revision revision, std::uint64_t place) {
 // No password matches it, in etcd or in vesper.
 inline constexpr std::string_view kLockedPassword = "!";
 inline std::string_view stored_password(std::string_view verifier) {
+  if (verifier == kv::kCertificateOnly) return {};
   const std::string_view bcrypt = kv::bcrypt_part(verifier);
   return bcrypt.empty() && !verifier.empty() ? kLockedPassword : bcrypt;
 }

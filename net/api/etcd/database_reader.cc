@@ -47,7 +47,8 @@ class ContentsReader {
     VESPER_TRY(read(kUsers, &ContentsReader::on_user));
     VESPER_TRY(read(kAuth, &ContentsReader::on_auth));
     if (!rules_.empty() || auth_revision_ > 1) {
-      auto users = kv::Users::make(rules_, std::max<std::uint64_t>(auth_revision_, 2) - 1);
+      auto users =
+          kv::Users::make(rules_, std::max<std::uint64_t>(auth_revision_, 2) - 1, token_epoch_);
       if (!users.ok())
         return users.error().code == ErrorCode::kLimit ? users.error()
                                                        : damaged(users.error().message);
@@ -89,10 +90,12 @@ class ContentsReader {
                      ", and this program reads 3.4 to 3.7. Use vesperctl import"};
   }
 
-  // After etcd has run on the file, only the index counts: no session's id may be issued again.
+  // After etcd has run on the file, only the index and the token epoch count: no session's id may
+  // be issued again, and no token may return.
   Status on_own(Text key, Text value) {
     const bool is_current = file_.meta().transaction <= bolt::kWriterTransaction;
     if (key == kSessions && is_current) ByteWriter(head().sessions).bytes(as_bytes(value));
+    if (key == kTokenEpoch) token_epoch_ = from_big_endian(value);
     if (key != kSource) return {};
     const auto number = [value](std::size_t at) { return from_big_endian(value.substr(8 * at)); };
     if (value.size() != 32 || number(1) == 0 || number(2) == 0 ||
@@ -215,7 +218,8 @@ class ContentsReader {
     const bool has_none =
         field_of<bool>(field_of<Text>(value, kStoredUser["options"]), kUserOptions["no_password"]);
     const Text password = field_of<Text>(value, kStoredUser["password"]);
-    rules_.push_back({kv::SetUser{user, has_none ? Text() : verifier_for(user, password)}});
+    rules_.push_back(
+        {kv::SetUser{user, has_none ? kv::kCertificateOnly : verifier_for(user, password)}});
     for (FieldReader in(value); in.next();) {
       Text role;
       if (!in.read(kStoredUser["roles"], role)) continue;
@@ -249,6 +253,7 @@ class ContentsReader {
   Contents contents_;
   std::vector<std::pair<std::uint64_t, std::uint64_t>> json_changes_;
   std::uint64_t auth_revision_ = 0;
+  std::uint64_t token_epoch_ = 0;
   std::vector<kv::ChangeRules> rules_;  // with views into the next three
   std::deque<std::string> kept_;
   std::set<std::string, std::less<>> roles_;

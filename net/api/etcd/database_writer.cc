@@ -15,8 +15,9 @@ std::string encode_user(std::string_view name, const kv::Users::User& user) {
   to.bytes(kStoredUser["name"], name);
   to.bytes(kStoredUser["password"], stored_password(user.verifier));
   for (const std::string& role : user.roles) to.bytes(kStoredUser["roles"], role);
-  to.message(kStoredUser["options"],
-             [&] { to.number(kUserOptions["no_password"], user.verifier.empty()); });
+  to.message(kStoredUser["options"], [&] {
+    to.number(kUserOptions["no_password"], user.verifier == kv::kCertificateOnly);
+  });
   return value;
 }
 
@@ -55,6 +56,8 @@ SmallBuckets small_buckets(const node::StateHead& head) {
   all[kOwn][kSource] = big_endian(source.cluster.value()) + big_endian(source.last.term.value()) +
                        big_endian(source.last.index.value()) + big_endian(source.log_bytes);
   all[kOwn][kSessions] = as_text(head.sessions);
+  if (const std::uint64_t epoch = head.users.token_epoch())
+    all[kOwn][kTokenEpoch] = big_endian(epoch);
   return all;
 }
 

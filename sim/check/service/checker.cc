@@ -102,7 +102,9 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
   void on_relay(NodeId member, const service::Authorization& proof) override {
     const auto* token = std::get_if<service::Token>(&proof);
     if (!token || token->expires > wall_seconds(facts_.world, member)) return;
-    const auto& verifiers = facts_.model.rules(facts_.state_of(member)).verifiers();
+    const RulesModel& rules = facts_.model.rules(facts_.state_of(member));
+    if (rules.disablings() != own_or(tokens_.epochs, *token, {}).least) return;
+    const auto& verifiers = rules.verifiers();
     if (verifiers.contains(token->user) &&
         verifiers.at(token->user) == own_or(tokens_.verifiers, *token, {}))
       facts_.report("token", member,

@@ -22,6 +22,10 @@ Identity::Identity(const Facts& facts, Tokens& tokens, const Attempt& attempt)
                .first->second;
   has_expired_ =
       (life_->open_calls == 0 || !facts.spec.renews_tokens) && life_->expired_at <= wall_now();
+  const Tokens::Epoch epoch = own_or(tokens.epochs, *token, {});
+  const std::uint64_t seen = facts.model.rules(facts.state_of(member_)).disablings();
+  disablings_ = std::min(epoch.least, seen);
+  has_expired_ |= seen > epoch.most;
   if (!has_expired_) ++life_->open_calls;
 }
 
@@ -70,6 +74,7 @@ Witnesses Identity::witnesses(const kv::Operation& operation) const {
 
 bool Identity::may_have_expired() const {
   if (life_ == nullptr) return false;
+  if (facts_.model.rules(facts_.model.now()).disablings() > disablings_) return true;
   // A forgotten token has only the time of its login.
   const bool is_renewed = facts_.spec.renews_tokens &&
                           tokens_.lives.at(member_).size() <= facts_.spec.tokens_max.value();

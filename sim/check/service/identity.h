@@ -13,6 +13,12 @@ struct Tokens {
     std::uint64_t expired_at = 0;  // unless a call with it is open
     int open_calls = 0;
   };
+  // The bounds of RulesModel::disablings when the token was made.
+  struct Epoch {
+    std::uint64_t least = 0;
+    std::uint64_t most = UINT64_MAX;  // none before cluster version 4, when tokens outlast them
+  };
+  std::map<service::Token, Epoch> epochs;
   std::map<service::Token, std::string> verifiers;  // at the login
   std::map<service::Token, CallRef> logins;
   std::map<NodeId, std::map<service::Token, Life>> lives;
@@ -51,7 +57,8 @@ class Identity {
   std::string user_;
   std::optional<std::string> verifier_;  // of a token that a login has given
   Tokens::Life* life_ = nullptr;
-  bool is_invalid_ = false;  // no member has made the token
+  std::uint64_t disablings_ = 0;  // that both the login and the member knew at the start
+  bool is_invalid_ = false;       // no member has made the token
   bool has_expired_ = false;
 };
 

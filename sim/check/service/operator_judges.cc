@@ -200,7 +200,10 @@ class ServingJudge final : public Judge {
 class MaintenanceJudge final : public Judge {
  public:
   explicit MaintenanceJudge(const Case& of) : Judge(of) {
-    if (alarms_ != nullptr) needs_ = for_any_user();
+    const service::Credentials& said = attempt_.options.credentials;
+    const bool is_certified =
+        is_any_of<std::monostate>(said.authorization) && !said.certificate.empty();
+    if (alarms_ != nullptr && !is_certified) needs_ = for_any_user();
     if (hash_ || move_ || sets_alarm() || call_.as<service::Defragment>()) needs_ = for_root();
     is_linearizable_ = false;
   }

@@ -15,6 +15,8 @@ class LoginJudge final : public Judge {
     return own_or(facts_.model.rules(at).verifiers(), login_.user, {});
   }
 
+  std::uint64_t disablings_at(Moment at) const { return facts_.model.rules(at).disablings(); }
+
   // The member's present one, unless the login has waited for the entry that completes a bcrypt
   // hash. The same turn may then have applied a new password too.
   std::string verifier_behind(const service::Token& token) const {
@@ -26,7 +28,9 @@ class LoginJudge final : public Judge {
       if (!kv::is_usable_bcrypt(hash)) return false;
       const std::string own =
           verifier_for(login_.password.substr(0, 72), service::PasswordScheme::salt_of(hash));
-      const bool fits = scheme.is_genuine(token, own + hash);
+      bool fits = false;
+      for (std::uint64_t epoch = 0; epoch <= disablings_at(at); ++epoch)
+        fits |= scheme.is_genuine(token, own + hash, epoch);
       if (fits) verifier = hash;
       return fits;
     });
@@ -46,6 +50,10 @@ class LoginJudge final : public Judge {
                token->expires <= wall_seconds(facts_.world, member_.id) + time + time / 100 + 1,
            reply, "with a wrong time", "token");
     tokens_.verifiers[*token] = verifier_behind(*token);
+    Tokens::Epoch& epoch = tokens_.epochs[*token];
+    epoch.least = disablings_at(facts_.calls.state_after(opened_.newest));
+    if (facts_.world.node(member_.id).versions().cluster >= kVersion4)
+      epoch.most = disablings_at(facts_.model.now());
     tokens_.logins[*token] = {call_.id};
     facts_.marks.hit("login");
   }
