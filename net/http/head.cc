@@ -79,6 +79,8 @@ class Framing {
       websocket_key_ = value;
     } else if (equals_ignoring_case(name, "sec-websocket-version")) {
       websocket_version_ = value;
+    } else if (equals_ignoring_case(name, "sec-websocket-protocol")) {
+      websocket_protocols_ = value.substr(0, kAuthorizationBytes);
     } else if (equals_ignoring_case(name, "expect")) {
       if (!equals_ignoring_case(value, "100-continue")) return invalid("an unknown Expect header");
       expects_continue_ = true;
@@ -120,12 +122,19 @@ class Framing {
     head.timeout = timeout_;
     head.idempotency_key = idempotency_key_;
     if (upgrades_ && !head.is_http10) head.upgrade = upgrade_;
-    if (head.method == "GET" && list_has(head.upgrade, "websocket"))
-      head.websocket_key = websocket_version_ == "13" ? websocket_key_ : std::string_view();
+    if (head.method == "GET" && list_has(head.upgrade, "websocket")) finish_websocket(head);
     return {};
   }
 
  private:
+  // A browser can set no header, so it offers the subprotocols "Bearer, TOKEN".
+  void finish_websocket(HttpHead& head) const {
+    head.websocket_key = websocket_version_ == "13" ? websocket_key_ : std::string_view();
+    const std::size_t comma = websocket_protocols_.find(',');
+    head.offers_bearer = trimmed(websocket_protocols_.substr(0, comma)) == "Bearer";
+    if (head.offers_bearer && comma != std::string_view::npos && head.authorization.empty())
+      head.authorization = trimmed(websocket_protocols_.substr(comma + 1));
+  }
   Status content_length(std::string_view value) {
     if (length_) return invalid("two Content-Length headers");
     // Digits only: no sign, list or blank.
@@ -155,6 +164,7 @@ class Framing {
   std::string_view upgrade_;
   std::string_view websocket_key_;
   std::string_view websocket_version_;
+  std::string_view websocket_protocols_;
   std::string_view authorization_;
   bool expects_continue_ = false;
 };

@@ -45,6 +45,7 @@ struct HttpRequest {
   std::string proof;                                // as in HttpHead
   Audience audience = Audience::kAll;
   std::optional<std::string> websocket_key;  // as in HttpHead
+  bool offers_bearer = false;                // the same
 };
 
 // Counts the connections of a server, from 1.

@@ -32,6 +32,10 @@ class ServerStream {
              std::function<void()> on_output, std::function<void()> on_long_lived = {});
   virtual void on_request(std::string_view message) = 0;
   virtual void on_requests_end() = 0;
+  // Sees each message of a WebSocket once, before on_request. A blank one is dropped, and one that
+  // ends inside a request is joined with the next.
+  enum class MessageKind : std::uint8_t { kBlank, kUnfinished, kFinished };
+  virtual MessageKind classify(std::string_view /*message*/) { return MessageKind::kFinished; }
   // False: the connection has to end the call at its deadline.
   virtual bool keeps_deadline() const { return true; }
   bool has_output() const { return !queue_.empty(); }

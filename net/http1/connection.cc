@@ -201,6 +201,7 @@ void Http1Connection::handle() {
   HttpRequest request = transport_.request_of(head);
   request.body = reader_.take_body();
   request.websocket_key = head.websocket_key;
+  request.offers_bearer = head.offers_bearer;
   state_ = State::kWaiting;
   transport_.set_deadline(kNever);
   if (!take_place(request.body.size())) return respond(overloaded_reply(kTooManyBodies));

@@ -108,8 +108,18 @@ void WebSocketConnection::on_part(std::string_view part) {
 }
 
 void WebSocketConnection::on_message() {
+  using enum ServerStream::MessageKind;
+  const bool is_wanted = wslay_event_want_read(frames_) != 0 && !stream_->is_finished();
+  const auto kind =
+      is_wanted ? stream_->classify(std::string_view(message_).substr(joined_)) : kBlank;
+  if (kind == kUnfinished) {
+    on_part("\n");
+    joined_ = message_.size();
+    return;
+  }
+  joined_ = 0;
   message_share_.resize(kWebSocketBytes);  // the stream counts what it keeps
-  if (wslay_event_want_read(frames_) != 0 && !stream_->is_finished()) stream_->on_request(message_);
+  if (kind == kFinished) stream_->on_request(message_);
   empty(message_, kIdleBufferBytes);
   message_due_ = kNever;
 }

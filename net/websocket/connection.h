@@ -43,7 +43,8 @@ class WebSocketConnection {
   std::string input_;
   std::string_view unread_;  // of input_, while wslay reads it
   bool is_control_frame_ = false;
-  std::string message_;  // as far as it has arrived
+  std::string message_;     // as far as it has arrived
+  std::size_t joined_ = 0;  // so much of it is from earlier messages
   Budget::Share message_share_;
   LoopTime message_due_;  // of the first message, and of one that has begun
 

@@ -8,7 +8,8 @@
 
 namespace vesper::net {
 
-HttpReply websocket_reply(const std::string& key, std::shared_ptr<ServerStream> stream) {
+HttpReply websocket_reply(const HttpRequest& request, std::shared_ptr<ServerStream> stream) {
+  const std::string key = request.websocket_key.value_or("");
   if (from_base64(key).value_or("").size() != 16) {
     HttpReply reply = error_reply(
         400, "a WebSocket needs Sec-WebSocket-Version: 13, and 16 bytes in Sec-WebSocket-Key");
@@ -20,11 +21,13 @@ HttpReply websocket_reply(const std::string& key, std::shared_ptr<ServerStream> 
   SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), hash.data());
   std::string proof;
   append_base64(as_text(std::as_bytes(std::span(hash))), proof);
-  return {.status = 101,
-          .headers = {{"Upgrade", "websocket"},
-                      {"Connection", "Upgrade"},
-                      {"Sec-WebSocket-Accept", proof}},
-          .websocket = std::move(stream)};
+  HttpReply reply{.status = 101,
+                  .headers = {{"Upgrade", "websocket"},
+                              {"Connection", "Upgrade"},
+                              {"Sec-WebSocket-Accept", proof}},
+                  .websocket = std::move(stream)};
+  if (request.offers_bearer) reply.headers.emplace_back("Sec-WebSocket-Protocol", "Bearer");
+  return reply;
 }
 
 }  // namespace vesper::net

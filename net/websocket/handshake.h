@@ -6,7 +6,7 @@
 
 namespace vesper::net {
 
-// 101; or 400 if the key (HttpHead::websocket_key) is invalid.
-HttpReply websocket_reply(const std::string& key, std::shared_ptr<ServerStream> stream);
+// 101; or 400 if its key is invalid.
+HttpReply websocket_reply(const HttpRequest& request, std::shared_ptr<ServerStream> stream);
 
 }  // namespace vesper::net

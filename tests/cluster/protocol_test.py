@@ -113,7 +113,7 @@ def a_websocket_refuses_other_sites_and_bad_messages(programs):
                              ({"Sec-WebSocket-Version": "8"}, 400), ({"Sec-WebSocket-Key": "short"}, 400)):
             check_equal(ask(client.address, "GET", "/v3/watch", headers=valid | more).status, status, more)
         links = [connect(client, "watch") for _ in range(4)]
-        links[0].send("{")
+        links[0].send("{]}")
         check_equal(json.loads(links[0].recv())["code"], 3, "invalid JSON")
         links[1].sock.sendall(b"\x81\x02{}")  # not masked
         links[2].send(b"\xff")

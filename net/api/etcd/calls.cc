@@ -5,6 +5,7 @@
 #include "net/auth/authorization.h"
 #include "net/json/json.h"
 #include "net/websocket/handshake.h"
+#include "net/websocket/json_nesting.h"
 
 namespace vesper::net::etcd {
 
@@ -106,6 +107,7 @@ class Calls::Stream final : public ServerStream {
     if (!has_request_) origin_.began = std::chrono::steady_clock::now();
     encoding_ == Encoding::kJson ? take_json(message) : take(message);
   }
+  MessageKind classify(std::string_view message) override { return nesting_.feed(message); }
   void on_requests_end() override {
     if (!has_request_ && method_.shape != Shape::kBidiStream) finish(not_one_message());
     calls_.backend_.on_half_close(id_);
@@ -203,6 +205,7 @@ class Calls::Stream final : public ServerStream {
   service::CallOptions options_;  // until the call opens
   service::CallId id_;
   SnapshotWrapper snapshot_;
+  JsonNesting nesting_;
   bool has_request_ = false;
 };
 
@@ -264,7 +267,7 @@ std::optional<HttpReply> Calls::on_json(const Method& method, const HttpRequest&
   if (method.shape != Shape::kUnary || request.websocket_key) {
     const auto stream =
         std::make_shared<Stream>(*this, origin, method, Encoding::kJson, std::move(options));
-    if (request.websocket_key) return websocket_reply(*request.websocket_key, stream);
+    if (request.websocket_key) return websocket_reply(request, stream);
     server.begin_stream(ticket, stream);
     stream->on_request(request.body);
     stream->on_requests_end();
