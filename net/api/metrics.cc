@@ -219,6 +219,8 @@ void add_call_metrics(const etcd::Calls::Totals& calls, MetricsText& to) {
   }
   to.begin("grpc_server_handling_seconds", "histogram", "From a call's start to its end.");
   for (const auto& [method, ended] : calls) {
+    // These wait by design, as for a lock, and would raise the alert etcdGRPCRequestsSlow.
+    if (method->shape == etcd::Shape::kLongUnary) continue;
     if (ended.started > 0) to.buckets(labels_of(*method), ended.times);
   }
 }

@@ -182,7 +182,8 @@ std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest
 }
 
 HttpReply Router::on_metrics(const HttpRequest& request) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+  if (request.method != "GET" && request.method != "HEAD")
+    return api::method_not_allowed(request.method, "GET, HEAD");
   return api::metrics_reply(runtime_, totals(), server_->connections(),
                             api::report_memory(runtime_.memory(), service_, server_->budgets()));
 }

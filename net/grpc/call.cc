@@ -7,6 +7,9 @@
 namespace vesper::net {
 
 constexpr std::size_t kReplyBytes = INT32_MAX;
+// Go's client reports a reset inside a message as a broken server. So a reply that has begun goes on
+// for this long after its deadline, and the client's own timer comes first.
+constexpr std::chrono::milliseconds kBegunReplyGrace(500);
 
 GrpcCall::GrpcCall(CallContext& context, std::int32_t stream)
     : context_(context),
@@ -292,7 +295,9 @@ void GrpcCall::expire() {
   const bool is_handled = stream_ ? stream_->keeps_deadline() : state_ == State::kWaiting;
   // Only its reply has the result of a write.
   const bool is_kept = is_handled || effect() == Effect::kPossible;
-  const LoopTime ends = std::min(is_kept ? kNever : head_.deadline, stalls_at_);
+  LoopTime deadline = is_kept ? kNever : head_.deadline;
+  if (has_response_ && deadline < kNever - kBegunReplyGrace) deadline += kBegunReplyGrace;
+  const LoopTime ends = std::min(deadline, stalls_at_);
   ends > context_.loop.now() ? context_.wake_at(ends) : abort();
 }
 

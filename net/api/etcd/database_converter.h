@@ -14,7 +14,7 @@ class Converter final : public service::SnapshotConverter {
     if (part.head) writer_.emplace(*part.head, part.size, layout_);
     for (const kv::Record& each : part.records) writer_->add(each);
     for (const kv::Lease& each : part.leases) writer_->add(each);
-    if (part.is_last) writer_->file().finish();
+    if (part.is_last) writer_->finish();
   }
   SharedBytes take() override { return writer_->file().take(limits::kSnapshotChunkBytes); }
   std::uint64_t left() const override { return writer_->file().left(); }

@@ -71,7 +71,7 @@ bolt::Writer begin_file(const node::StateHead& head, const node::StateSize& size
   const std::uint64_t growth = kKeyBytes + 6 + 8 + 2 * revision_bytes - 19;
   constexpr std::size_t kLeaseBytes = sizeof(kv::LeaseId) + 2 * (1 + kVarintBytes);
   bolt::Writer::Bounds bounds{
-      {kKeys, {size.records, size.record_bytes + size.records * growth, kKeyBytes}},
+      {kKeys, {size.records + 1, size.record_bytes + size.records * growth + kKeyBytes, kKeyBytes}},
       {kOwnJson, {size.json_records, size.json_records * kKeyBytes, kKeyBytes}},
       {kLeases, {size.leases, size.leases * kLeaseBytes, sizeof(kv::LeaseId)}}};
   const SmallBuckets small = small_buckets(head);
@@ -92,7 +92,7 @@ bolt::Writer begin_file(const node::StateHead& head, const node::StateSize& size
 }  // namespace
 
 Writer::Writer(const node::StateHead& head, const node::StateSize& size, const bolt::Layout& layout)
-    : file_(begin_file(head, size, layout)) {}
+    : file_(begin_file(head, size, layout)), compacted_(head.compacted) {}
 
 void Writer::add(const kv::Record& record) {
   const kv::KeyValue fields = record.fields();
@@ -121,6 +121,14 @@ void Writer::add(const kv::Lease& lease) {
   file_.add(kLeases, big_endian(static_cast<std::uint64_t>(lease.id)), value_);
 }
 
+// etcd's tools take the last change for the revision. So after a bump they need an empty one, which
+// etcdutl writes too.
+void Writer::finish() {
+  if (compacted_ > std::max<kv::Revision>(revision_, 1))
+    file_.add(kKeys, change_key(compacted_, 0), "");
+  file_.finish();
+}
+
 Status write_all(const node::FlatState& state, const WritePiece& write,
                  const bolt::Layout& layout) {
   Writer writer(state.head, state.size(), layout);
@@ -139,7 +147,7 @@ Status write_all(const node::FlatState& state, const WritePiece& write,
     writer.add(lease);
     VESPER_TRY(drain());
   }
-  writer.file().finish();
+  writer.finish();
   return drain();
 }
 

@@ -13,12 +13,14 @@ class Writer {
   // Requires: they come in the order of a FlatState, and are those that `size` has counted.
   void add(const kv::Record& record);
   void add(const kv::Lease& lease);
-  // To finish the file, and to take its bytes.
+  void finish();
+  // To take its bytes.
   bolt::Writer& file() { return file_; }
   const bolt::Writer& file() const { return file_; }
 
  private:
   bolt::Writer file_;
+  const kv::Revision compacted_;
   kv::Revision revision_ = 0;  // of the last record, and its place in that revision
   std::uint64_t place_ = 0;
   std::string value_;
