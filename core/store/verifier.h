@@ -20,7 +20,7 @@ inline constexpr std::string_view kBcryptAlphabet =
 // The highest that a node checks. It takes some seconds, and all other logins wait meanwhile.
 inline constexpr int kBcryptCostMax = 16;
 
-// The verifier of a user who was added with etcd's option no_password. No password matches it. Unlike
+// The verifier of a user added with etcd's option no_password. No password matches it. Unlike
 // an empty one, it stays when root sets a password.
 inline constexpr std::string_view kCertificateOnly = "-";
 

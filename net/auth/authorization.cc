@@ -2,6 +2,8 @@
 
 #include <strings.h>
 
+#include <algorithm>
+
 #include "core/base/bytes.h"
 #include "net/json/base64.h"
 
@@ -43,8 +45,13 @@ std::string format_authorization(const service::Authorization& authorization) {
   // Not empty: that would stand for the sender's certificate.
   if (std::holds_alternative<service::Garbled>(authorization)) return "?";
   std::string text;
-  if (const auto* token = std::get_if<service::Token>(&authorization))
+  if (const auto* token = std::get_if<service::Token>(&authorization)) {
     append_base64(std::string(token->proof.data(), kKeyBytes) + token->claims(), text);
+    // base64url, because a WebSocket's subprotocol may not contain '/' or '='.
+    std::ranges::replace(text, '+', '-');
+    std::ranges::replace(text, '/', '_');
+    std::erase(text, '=');
+  }
   if (const auto* given = std::get_if<service::Password>(&authorization))
     append_base64(given->user + ':' + given->password, text = "Basic ");
   return text;

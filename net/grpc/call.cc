@@ -7,7 +7,7 @@
 namespace vesper::net {
 
 constexpr std::size_t kReplyBytes = INT32_MAX;
-// Go's client reports a reset inside a message as a broken server. So a reply that has begun goes on
+// Go's client reports a reset inside a message as a broken server. So a begun reply goes on
 // for this long after its deadline, and the client's own timer comes first.
 constexpr std::chrono::milliseconds kBegunReplyGrace(500);
 
