@@ -133,7 +133,7 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
   if (!restored.ok()) return restored.error();
   Result<net::TlsContext> tls = net::TlsContext();
   if (options.addresses.empty() && options.is_tls())
-    tls = net::make_context(options.tls.files, options.tls.rules);
+    tls = net::make_context(options.tls.calling().files, options.tls.calling().rules);
   if (options.addresses.empty() && !options.is_tls()) tls = net::make_context({});
   if (!tls.ok()) return tls.error();
   const Result<Random> random = net::seeded_by_the_system();

@@ -1,6 +1,7 @@
 #include "net/api/client_api.h"
 
 #include "net/auth/authorization.h"
+#include "net/tls/session.h"
 
 namespace vesper::net {
 
@@ -120,6 +121,8 @@ std::optional<HttpReply> ClientApi::serve(HttpServer& server, HttpTicket ticket,
   if (method == nullptr) return on_route(server, ticket, std::move(request));
   if (request.method != "POST" && !request.websocket_key)
     return api::method_not_allowed(request.method, "POST");
+  if (request.tls != nullptr && !request.tls->has_user_for_json())
+    request.credentials.certificate.clear();
   return etcd_.on_json(*method, request, server, ticket);
 }
 

@@ -1,5 +1,7 @@
 #include "net/http/client.h"
 
+#include "net/tls/session.h"
+
 namespace vesper::net {
 
 // Host and port are passed separately: the library accepts no letters in an IPv6 address.
@@ -13,7 +15,8 @@ HttpClient::HttpClient(const NodeAddress& to, SSL_CTX* tls) {
     // OpenSSL verifies during the handshake. The library's own check would switch that off.
     secure->enable_server_certificate_verification(false);
     copy_context(*tls, *context);
-    expect_host(to.host, trust_of(*tls), *::SSL_CTX_get0_param(context));
+    expect_host(to.host, *::SSL_CTX_get0_param(context));
+    TlsSession::ask_for_http1(*context);
     SSL_CTX_set_app_data(context, &problem_);
     ::SSL_CTX_set_info_callback(context, [](const SSL* ssl, int where, int value) {
       auto& problem = *static_cast<std::string*>(SSL_CTX_get_app_data(::SSL_get_SSL_CTX(ssl)));

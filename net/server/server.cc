@@ -117,7 +117,8 @@ void HttpServer::take_in(const Listener& listener, FileDescriptor socket,
   // The system gives up these bytes too, also after the connection was closed.
   const auto timeout = static_cast<unsigned>(context_.limits.write_time.count());
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout, sizeof timeout);
-  std::unique_ptr<TlsSession> tls = listener.tls ? listener.tls->answer() : nullptr;
+  std::unique_ptr<TlsSession> tls =
+      listener.tls ? listener.tls->answer(ClientAddress::of_socket(socket.get()).text()) : nullptr;
   if (tls && !has_grpc(listener.audience)) tls->refuse_http2();
   add(Channel(std::move(socket), std::move(tls)), std::move(client), seat, listener.audience);
 }

@@ -10,9 +10,9 @@
 #include <cstring>
 #include <ctime>
 
-#include "core/base/limits.h"
 #include "core/store/users.h"
 #include "net/tls/crl_file.h"
+#include "net/tls/identity.h"
 #include "net/tls/pem_file.h"
 
 namespace vesper::net {
@@ -85,42 +85,8 @@ Status use_file(const std::string& file, const PemUse& how, SSL_CTX& context) {
   return {};
 }
 
-// A full name may end with a dot, but never does in a certificate.
-std::size_t size_without_dot(const std::string& host) {
-  return host.size() - (host.size() > 1 && host.ends_with('.') ? 1 : 0);
-}
-
-// For etcd, a*.example.test is not a wildcard.
-unsigned host_flags(Trust trust) {
-  const unsigned partial = trust == Trust::kUsers ? 0U : X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
-  return X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | partial;
-}
-
-bool is_for_host(X509* certificate, const std::string& host, Trust trust) {
-  // OpenSSL would take .example.test for every host below it, and skip spaces around an address.
-  if (host.starts_with('.') || host.find(' ') != std::string::npos) return false;
-  const int fits = ::X509_check_ip_asc(certificate, host.c_str(), 0);
-  if (fits >= 0) return fits == 1;  // otherwise it is not an IP address
-  return ::X509_check_host(certificate, host.data(), size_without_dot(host), host_flags(trust),
-                           nullptr) == 1;
-}
-
-std::string common_name_in(const X509* certificate) {
-  const X509_NAME* const subject = ::X509_get_subject_name(certificate);
-  const int at = ::X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (at < 0 || ::X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0) return {};
-  unsigned char* bytes = nullptr;
-  const int size =
-      ::ASN1_STRING_to_UTF8(&bytes, ::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, at)));
-  const std::string name(bytes, bytes + std::max(size, 0));
-  OPENSSL_free(bytes);
-  ::ERR_clear_error();
-  return name.size() <= limits::kNameBytes && name.find('\0') == std::string::npos ? name : "";
-}
-
 bool has_both_usages(X509& certificate) {
-  constexpr std::uint32_t kBoth = XKU_SSL_SERVER | XKU_SSL_CLIENT;
-  return (::X509_get_extended_key_usage(&certificate) & kBoth) == kBoth;
+  return has_usage(certificate, TlsUsage::kServer) && has_usage(certificate, TlsUsage::kClient);
 }
 
 bool has_node_unit(const X509& certificate) {
@@ -145,18 +111,22 @@ int judge_by_rules(const X509_STORE_CTX* check) {
   X509* const other = ::X509_STORE_CTX_get0_cert(check);
   if (rules.trust == Trust::kMembers && !has_both_usages(*other)) return X509_V_ERR_INVALID_PURPOSE;
   if (!rules.common_names.empty() &&
-      std::ranges::count(rules.common_names, common_name_in(other)) == 0)
+      std::ranges::count(rules.common_names, common_name_in(*other, rules.trust)) == 0)
     return X509_V_ERR_CERT_REJECTED;
-  const auto fits = [&](const std::string& host) { return is_for_host(other, host, rules.trust); };
+  const auto fits = [&](const std::string& host) { return is_for_host(*other, host, rules.trust); };
   if (!rules.hosts.empty() && std::ranges::none_of(rules.hosts, fits))
     return X509_V_ERR_HOSTNAME_MISMATCH;
   return rules.crl ? rules.crl->judge(*check) : X509_V_OK;
 }
 
 int verify_other_side(X509_STORE_CTX* check, void*) {
-  if (rules_in(::X509_STORE_CTX_get0_store(check)).trust == Trust::kNobody) return 1;
-  if (::X509_verify_cert(check) != 1) return 0;
-  const int verdict = judge_by_rules(check);
+  const Trust trust = rules_in(::X509_STORE_CTX_get0_store(check)).trust;
+  if (trust == Trust::kNobody) return 1;
+  const auto* const own_side = static_cast<const SSL*>(
+      ::X509_STORE_CTX_get_ex_data(check, ::SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const TlsUsage usage = ::SSL_is_server(own_side) == 1 ? TlsUsage::kClient : TlsUsage::kServer;
+  int verdict = verify_chain(*check, usage, trust);
+  if (verdict == X509_V_OK) verdict = judge_by_rules(check);
   ::X509_STORE_CTX_set_error(check, verdict);
   return verdict == X509_V_OK ? 1 : 0;
 }
@@ -297,10 +267,10 @@ void use_self_signed_certificate(SSL_CTX& context) {
   VESPER_CHECK(::SSL_CTX_use_cert_and_key(&context, made, key.get(), nullptr, 1) == 1);
 }
 
-void expect_host(const std::string& host, Trust trust, X509_VERIFY_PARAM& rules) {
-  ::X509_VERIFY_PARAM_set_hostflags(&rules, host_flags(trust));
+void expect_host(const std::string& host, X509_VERIFY_PARAM& rules) {
+  ::X509_VERIFY_PARAM_set_hostflags(&rules, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
   VESPER_CHECK(::X509_VERIFY_PARAM_set1_ip_asc(&rules, host.c_str()) == 1 ||
-               ::X509_VERIFY_PARAM_set1_host(&rules, host.data(), size_without_dot(host)) == 1);
+               ::X509_VERIFY_PARAM_set1_host(&rules, without_final_dot(host).c_str(), 0) == 1);
 }
 
 Status check_is_node(X509* certificate, const std::string& host, Trust trust) {
@@ -309,9 +279,10 @@ Status check_is_node(X509* certificate, const std::string& host, Trust trust) {
   if (trust == Trust::kMembers && !has_both_usages(*certificate))
     return Error{ErrorCode::kInvalid,
                  "is not a member's: it needs the usages serverAuth and clientAuth"};
-  if (trust != Trust::kMembers && !is_of_a_node(*certificate))
+  if (trust == Trust::kSides && !names_a_host(*certificate)) return {};
+  if (trust != Trust::kMembers && trust != Trust::kSides && !is_of_a_node(*certificate))
     return Error{ErrorCode::kInvalid, "is not a node's: make one with vesperctl certs node"};
-  return is_for_host(certificate, host, trust)
+  return is_for_host(*certificate, host, trust)
              ? Status()
              : Error{ErrorCode::kInvalid, "is not for the host " + host};
 }
@@ -319,7 +290,7 @@ Status check_is_node(X509* certificate, const std::string& host, Trust trust) {
 std::string user_in(X509* certificate, Trust trust) {
   if (certificate == nullptr || (trust != Trust::kUsers && trust != Trust::kNames)) return {};
   if (trust == Trust::kUsers && is_of_a_node(*certificate)) return std::string(kv::kRoot);
-  return common_name_in(certificate);
+  return common_name_in(*certificate, trust);
 }
 
 std::string openssl_error() {
@@ -340,6 +311,8 @@ std::string problem_in(const SSL& connection, int where, int value) {
     return fmt::format("has a certificate that is not accepted here: {}",
                        ::X509_verify_cert_error_string(verdict));
   }
+  if (ERR_GET_REASON(::ERR_peek_error()) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
+    return "has sent no certificate";
   const char* const words = ::SSL_alert_desc_string_long(alert);
   if ((where & SSL_CB_READ) == 0) return fmt::format("does not speak TLS as expected: {}", words);
   if (alert == SSL_AD_CERTIFICATE_REQUIRED) return "needs a certificate from its clients";

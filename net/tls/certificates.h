@@ -40,11 +40,11 @@ Trust trust_of(const SSL_CTX& context);
 void use_self_signed_certificate(SSL_CTX& context);
 
 // `host`: a name or an IP address.
-void expect_host(const std::string& host, Trust trust, X509_VERIFY_PARAM& rules);
+void expect_host(const std::string& host, X509_VERIFY_PARAM& rules);
 // Does not check who has signed it. Errors: kInvalid; the text follows "the certificate".
 Status check_is_node(X509* certificate, const std::string& host, Trust trust = Trust::kUsers);
-// Its common name, if it has exactly one that can be a user's; otherwise empty. With kUsers a node
-// is root: it can change everything anyway. Does not check who has signed it.
+// Its common name (net/tls/identity.h), or empty. With kUsers a node is root: it can change
+// everything anyway. Does not check who has signed it.
 std::string user_in(X509* certificate, Trust trust = Trust::kUsers);
 
 // Takes the calling thread's errors from OpenSSL, and returns the words of the first.

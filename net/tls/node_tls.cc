@@ -12,6 +12,9 @@ namespace {
 // A new certificate may become valid a little later, without another change of its file.
 constexpr std::chrono::seconds kReloadPause{1};
 
+constexpr int kRefusalLinesAtOnce = 10;
+constexpr std::chrono::seconds kRefusalLinePause{5};
+
 // Nodes and vesperctl refuse a handshake message of twice this size.
 constexpr int kAuthorityNamesBytes = 4 * 1024;
 
@@ -34,7 +37,8 @@ std::int64_t end_of(const X509* certificate) {
 }
 
 // Judges the context's own certificate as another node would.
-Status check_own_certificate(SSL_CTX& context, const std::string& host, NodeTls::Ends& ends) {
+Status check_own_certificate(SSL_CTX& context, const std::string& host, TlsUsage usage,
+                             NodeTls::Ends& ends) {
   X509* const own = ::SSL_CTX_get0_certificate(&context);
   if (!host.empty()) VESPER_TRY(check_is_node(own, host, trust_of(context)));
   STACK_OF(X509)* chain = nullptr;
@@ -44,8 +48,10 @@ Status check_own_certificate(SSL_CTX& context, const std::string& host, NodeTls:
   VESPER_CHECK(check != nullptr &&
                ::X509_STORE_CTX_init(check.get(), ::SSL_CTX_get_cert_store(&context), own, chain) ==
                    1);
-  ::X509_STORE_CTX_set_purpose(check.get(), X509_PURPOSE_SSL_SERVER);
-  if (::X509_verify_cert(check.get()) == 1) {
+  if (!host.empty() && usage == TlsUsage::kServer)
+    expect_host(host, *::X509_STORE_CTX_get0_param(check.get()));
+  const int verdict = verify_chain(*check, usage, trust_of(context));
+  if (verdict == X509_V_OK) {
     STACK_OF(X509)* const path = ::X509_STORE_CTX_get0_chain(check.get());
     ends = {end_of(own), INT64_MAX};
     for (int i = std::min(1, sk_X509_num(path) - 1); i < sk_X509_num(path); ++i)
@@ -57,13 +63,41 @@ Status check_own_certificate(SSL_CTX& context, const std::string& host, NodeTls:
     ends = {end_of(own), end_of(own)};
     return {};
   }
-  const char* const why = ::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(check.get()));
+  if (verdict == X509_V_ERR_INVALID_PURPOSE) {
+    return Error{ErrorCode::kInvalid,
+                 std::string("or one of its authorities lacks the usage ") +
+                     (usage == TlsUsage::kServer ? "serverAuth" : "clientAuth")};
+  }
+  const char* const why = ::X509_verify_cert_error_string(verdict);
   return Error{ErrorCode::kInvalid, std::string("is not valid, or of another authority: ") + why};
 }
 
 }  // namespace
 
+NodeTls::Options NodeTls::Options::calling() const {
+  Options side{.files = calling_files.value_or(files), .rules = rules};
+  if (calling_files) side.rules.trust = Trust::kSides;
+  return side;
+}
+
 Status NodeTls::load() {
+  VESPER_TRY(load_files());
+  if (!options_.calling_files) return {};
+  const bool is_verified = options_.rules.trust != Trust::kNobody;
+  caller_ = std::make_unique<NodeTls>(options_.calling(), is_verified ? host_ : "", logger_,
+                                      TlsUsage::kClient);
+  return caller_->load_files();
+}
+
+NodeTls::Ends NodeTls::ends() {
+  current();
+  if (!caller_) return ends_;
+  caller_->current();
+  return {std::min(ends_.own, caller_->ends_.own),
+          std::min(ends_.authority, caller_->ends_.authority)};
+}
+
+Status NodeTls::load_files() {
   versions_ = look_at_files();  // first, so that no change is missed
   return use_if_valid(make_context(options_.files, options_.rules));
 }
@@ -72,7 +106,7 @@ Status NodeTls::use_if_valid(Result<TlsContext> made) {
   if (!made.ok()) return made.error();
   SSL_CTX& context = *made.value();
   if (options_.files.certificate.empty()) use_self_signed_certificate(context);
-  if (const Status own = check_own_certificate(context, host_, ends_); !own.ok()) {
+  if (const Status own = check_own_certificate(context, host_, usage_, ends_); !own.ok()) {
     return Error{ErrorCode::kInvalid,
                  "the certificate " + options_.files.certificate + " " + own.error().message};
   }
@@ -128,7 +162,7 @@ void NodeTls::report_crl() {
   logger_.line(LogLevel::kError, "refuses all certificates until the file is replaced: " + failure);
 }
 
-const TlsContext& NodeTls::context() {
+const TlsContext& NodeTls::current() {
   if (options_.rules.crl) report_crl();
   const auto now = std::chrono::steady_clock::now();
   if (look_at_files() == versions_ && (failure_.empty() || now < retry_at_)) return context_;
@@ -137,8 +171,21 @@ const TlsContext& NodeTls::context() {
   return context_;
 }
 
-std::unique_ptr<TlsSession> NodeTls::answer() {
-  return std::make_unique<TlsSession>(*context());
+void NodeTls::report_refusal(const std::string& from, const std::string& problem) {
+  RateLimit& limit =
+      refusals_.try_emplace(problem, kRefusalLinesAtOnce, kRefusalLinePause).first->second;
+  if (!limit.admit(std::chrono::steady_clock::now())) return;
+  logger_.line(LogLevel::kWarning, Term(), Index(),
+               "refuses TLS with " + from + ", which " + problem + limit.take_note(), "tls_refused",
+               LogReaders::kOperator);
+}
+
+std::unique_ptr<TlsSession> NodeTls::answer(std::string from) {
+  auto session = std::make_unique<TlsSession>(*current());
+  session->on_refusal([this, from = std::move(from)](const std::string& problem) {
+    report_refusal(from, problem);
+  });
+  return session;
 }
 
 std::unique_ptr<TlsSession> NodeTls::call(const std::string& host) {

@@ -19,6 +19,7 @@ enum class Trust : std::uint8_t {
   kNames,    // it names a user, and nothing else
   kAccess,   // it only admits the connection
   kMembers,  // it needs the usages serverAuth and clientAuth, but no kNodeUnit
+  kSides,    // a member's too, with only the usage of its side; a caller's need not name a host
   kNobody,   // none is asked for or verified: TLS only encrypts
 };
 

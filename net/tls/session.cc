@@ -6,6 +6,7 @@
 
 #include <array>
 #include <utility>
+#include <vector>
 
 #include "net/tls/certificates.h"
 
@@ -13,6 +14,20 @@ namespace vesper::net {
 
 // Each costs as much as a whole request, and thousands fit into one read.
 constexpr int kKeyUpdatesAtOnce = 8;
+
+// The last protocol that vesper's programs offer, and never the chosen one. Unlike a header, it
+// does not pass through an HTTP proxy.
+constexpr std::string_view kOwnProgramMark = "\x06vesper";
+
+namespace {
+
+std::vector<unsigned char> alpn_offer(std::string_view protocol) {
+  std::string list(1, static_cast<char>(protocol.size()));
+  list.append(protocol).append(kOwnProgramMark);
+  return {list.begin(), list.end()};
+}
+
+}  // namespace
 
 // OpenSSL reads input_ and appends to output_.
 struct TlsSession::Callbacks {
@@ -49,8 +64,10 @@ struct TlsSession::Callbacks {
   static int choose_protocol(SSL* ssl, const unsigned char** chosen, unsigned char* size,
                              const unsigned char* offered, unsigned offered_size, void*) {
     static constexpr unsigned char kOwn[] = "\x08http/1.1\x02h2";
-    const unsigned own_size =
-        self(::SSL_get_rbio(ssl)).takes_http2_ ? sizeof kOwn - 1 : 1U + kOwn[0];
+    TlsSession& session = self(::SSL_get_rbio(ssl));
+    session.is_other_vesper_ =
+        std::string(offered, offered + offered_size).ends_with(kOwnProgramMark);
+    const unsigned own_size = session.takes_http2_ ? sizeof kOwn - 1 : 1U + kOwn[0];
     const int found = ::SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, offered,
                                               offered_size, kOwn, own_size);
     return found == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
@@ -82,18 +99,22 @@ TlsSession::TlsSession(SSL_CTX& context, const std::string& host, std::string_vi
     : TlsSession(context) {
   SSL* const ssl = ssl_.get();
   ::SSL_set_connect_state(ssl);
-  expect_host(host, trust(), *::SSL_get0_param(ssl));
+  expect_host(host, *::SSL_get0_param(ssl));
   if (char* const name = ::X509_VERIFY_PARAM_get0_host(::SSL_get0_param(ssl), 0))
     ::SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name);
-  const std::string list = static_cast<char>(protocol.size()) + std::string(protocol);
-  ::SSL_set_alpn_protos(ssl, reinterpret_cast<const unsigned char*>(list.data()),
-                        static_cast<unsigned>(list.size()));
+  const auto list = alpn_offer(protocol);
+  ::SSL_set_alpn_protos(ssl, list.data(), static_cast<unsigned>(list.size()));
   ::SSL_do_handshake(ssl);
   ::ERR_clear_error();
 }
 
 void TlsSession::offer_http(SSL_CTX& context) {
   ::SSL_CTX_set_alpn_select_cb(&context, Callbacks::choose_protocol, nullptr);
+}
+
+void TlsSession::ask_for_http1(SSL_CTX& context) {
+  const auto list = alpn_offer("http/1.1");
+  ::SSL_CTX_set_alpn_protos(&context, list.data(), static_cast<unsigned>(list.size()));
 }
 
 bool TlsSession::decrypt(std::string_view bytes, std::string& plain) {
@@ -116,6 +137,7 @@ bool TlsSession::decrypt(std::string_view bytes, std::string& plain) {
     if (error != SSL_ERROR_WANT_READ && problem_.empty())
       problem_ = "does not speak TLS as expected: " + openssl_error();
   }
+  if (!problem_.empty() && !is_handshake_done_ && report_) std::exchange(report_, {})(problem_);
   return problem_.empty();
 }
 

@@ -3,10 +3,12 @@
 
 #include <openssl/types.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "core/base/result.h"
 #include "net/tls/rules.h"
@@ -25,6 +27,10 @@ class TlsSession {
   // Its answering sessions agree on HTTP/2 or HTTP/1.1, whichever the caller prefers (ALPN).
   static void offer_http(SSL_CTX& context);
   void refuse_http2() { takes_http2_ = false; }
+  // For a context with which a library calls: it offers what a calling session would.
+  static void ask_for_http1(SSL_CTX& context);
+  // It gets problem(), once, if the handshake fails.
+  void on_refusal(std::function<void(const std::string&)> report) { report_ = std::move(report); }
 
   // Takes one byte or more, and appends every whole record to `plain`. So nothing that could be
   // read stays in here, where no poll of the socket would find it. False: the session is over.
@@ -46,6 +52,9 @@ class TlsSession {
   bool verifies_other() const { return trust() != Trust::kNobody; }
   // As user_in, for the other side. Requires: is_established().
   const std::string& other_user();
+  // Whether that user counts in etcd's JSON API. With etcd's flags it does only for vesper's own
+  // programs: an HTTP proxy would lend its certificate to everybody behind it.
+  bool has_user_for_json() const { return is_other_vesper_ || trust() != Trust::kNames; }
 
  private:
   struct Callbacks;
@@ -56,7 +65,9 @@ class TlsSession {
   std::string output_;
   std::string problem_;
   std::optional<std::string> other_user_;
+  std::function<void(const std::string&)> report_;
   bool takes_http2_ = true;
+  bool is_other_vesper_ = false;
   bool has_heard_ = false;
   bool is_plain_text_ = false;
   bool is_handshake_done_ = false;

@@ -216,7 +216,7 @@ def what_cannot_be_honoured_is_refused_by_name(programs):
         cluster.refuses(cluster.write("\n"), "the file is empty")
         start = yaml(cluster.place())
         cluster.refuses([*cluster.write(start), "--client-cert-auth"], "--client-cert-auth: only etcd.yml counts")
-        for rest, said in (("name: other", "10: name: is set twice"), ("data_dir: d", "write data-dir"),
+        for rest, said in (("Name: other", "10: name: is set twice"), ("data_dir: d", "write data-dir"),
                            ("client-transport-security:\n  client-cert-aut: true", "11: client-cert-aut: unknown"),
                            ("client-transport:\n  key-file: k", "10: client-transport: unknown"),
                            ("logger: 'zap", "10: invalid YAML"), ("---\nname: b", "11: a second document"),
@@ -402,8 +402,8 @@ def members_with_tls_restart_without_the_initial_flags(programs):
 
 def verification_that_protects_nothing_is_refused(programs):
     with Deployment(programs) as cluster:
-        cluster.refuses([*cluster.words(), *flags(cluster.files_of("server", "clients")),
-                         "--listen-metrics-urls=https" + cluster.monitors[0][4:]], "--client-cert-auth: has no effect")
+        cluster.refuses([*cluster.words(), *flags(cluster.files_of("server", "clients"))],
+                        "--client-cert-auth: has no effect")
         cluster.refuses([*cluster.words(), "--peer-client-cert-auth"], "--peer-client-cert-auth: has no effect",
                         {"VESPER_PEER_SECRET": "insecure"})
 

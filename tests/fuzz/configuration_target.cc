@@ -98,8 +98,13 @@ void check_protections(const etcd_start::Values& values, const VesperdOptions& o
     require(clients.rules.trust != net::Trust::kNobody && !clients.files.authority.empty(),
             "clients are verified if the file asks for it");
   }
-  require(options.tls.files.authority.empty() != (options.tls.rules.trust == net::Trust::kMembers),
-          "peers are verified exactly if they have an authority");
+  const net::Trust peers = options.tls.rules.trust;
+  require(options.tls.files.authority.empty() || peers == net::Trust::kMembers ||
+              peers == net::Trust::kSides,
+          "peers with an authority are verified");
+  require(options.tls.files.certificate.empty() ||
+              options.tls.calling().rules.trust != net::Trust::kNobody,
+          "a member with a certificate verifies those that it calls");
   require(Duration() < options.node.raft.heartbeat_interval &&
               options.node.raft.heartbeat_interval < options.node.raft.election_timeout_min,
           "heartbeats prevent elections");

@@ -75,6 +75,24 @@ std::string verifying_flag(const Values& values, const Side& side) {
   return values.has(side.prefix + "trusted-ca-file") ? side.prefix + "trusted-ca-file" : "";
 }
 
+// What a member calls with, if that differs from what it answers with.
+Status adapt_calling_side(const Values& values, net::NodeTls::Options& tls) {
+  const std::string certificate = "peer-client-cert-file";
+  const std::string key = "peer-client-key-file";
+  net::TlsFiles files = tls.files;
+  files.certificate = values.text(certificate, files.certificate);
+  files.key = values.text(key, files.key);
+  const bool has_second = files.certificate != tls.files.certificate || files.key != tls.files.key;
+  if (has_second && !values.has(key)) return values.error(certificate, "requires --" + key);
+  if (has_second && !values.has(certificate)) return values.error(key, "requires --" + certificate);
+  if (tls.files.certificate.empty())
+    return has_second ? values.error(certificate, "requires --peer-cert-file") : Status();
+  if (has_second && tls.rules.trust == net::Trust::kMembers) tls.rules.trust = net::Trust::kSides;
+  // A member that verifies no callers still verifies those that it calls.
+  if (tls.rules.trust != net::Trust::kMembers) tls.calling_files = files;
+  return {};
+}
+
 // Requires: one of the side's listeners has https://.
 Result<net::NodeTls::Options> tls_of(const Values& values, const Side& side) {
   const std::string authority = side.prefix + "trusted-ca-file";
@@ -90,9 +108,9 @@ Result<net::NodeTls::Options> tls_of(const Values& values, const Side& side) {
     if (side.is_peer() && !verifying.empty())
       return values.error(verifying, "cannot verify the certificates of --peer-auto-tls");
   }
-  // etcd would take the system's authorities, which sign for anybody.
-  if (!values.has(authority) && (!verifying.empty() || (side.is_peer() && values.has(certificate))))
-    return values.error(verifying.empty() ? certificate : verifying, "requires --" + authority);
+  // etcd would take the system's authorities, which sign for anybody. Peers can add their secret.
+  if (!values.has(authority) && !verifying.empty() && !side.is_peer())
+    return values.error(verifying, "requires --" + authority);
   Result<net::TlsRules> rules = rules_of(values, side);
   if (!rules.ok()) return rules.error();
   net::Trust& trust = rules.value().trust;
@@ -109,22 +127,20 @@ Status adapt_side(const Values& values, const Side& side, VesperdOptions& option
   if (wanted.empty() && values.has(side.prefix + "cert-file")) wanted = side.prefix + "cert-file";
   if (wanted.empty() && values.is_on(side.prefix + "auto-tls")) wanted = side.prefix + "auto-tls";
   bool has_tls = false;
-  bool has_tls_for_clients = false;
   for (const auto& [address, audience] : options.listeners) {
     if (net::has_peers(audience) != side.is_peer()) continue;
     has_tls |= address.is_tls();
-    has_tls_for_clients |= address.is_tls() && net::has_clients(audience);
     if (!address.is_tls() && !wanted.empty() && audience != net::Audience::kMonitors)
       options.warn(values.about(wanted, "does not protect " + address.line + ", which has no TLS"));
   }
   // Plain peers have their secret (check_peer_protection), but plain clients would have nothing.
-  if (!has_tls_for_clients && !side.is_peer() && !verifying_flag(values, side).empty())
+  if (!has_tls && !side.is_peer() && !verifying_flag(values, side).empty())
     return values.error(wanted, "has no effect without https:// in --listen-client-urls");
   if (!has_tls) return {};
   const auto tls = tls_of(values, side);
   if (!tls.ok()) return tls.error();
   (side.is_peer() ? options.tls : options.client_tls.emplace()) = tls.value();
-  return {};
+  return side.is_peer() ? adapt_calling_side(values, options.tls) : Status();
 }
 
 Status adapt_logins(const Values& values, VesperdOptions& options) {
@@ -157,11 +173,6 @@ Status adapt_logins(const Values& values, VesperdOptions& options) {
 }  // namespace
 
 Status adapt_security(const Values& values, VesperdOptions& options) {
-  for (const std::string file : {"cert-file", "key-file"}) {
-    const std::string name = "peer-client-" + file;
-    if (values.has(name) && values.text(name) != values.text("peer-" + file))
-      return values.error(name, "a member has one certificate, with serverAuth and clientAuth");
-  }
   VESPER_TRY(adapt_side(values, {"", "client-"}, options));
   VESPER_TRY(adapt_side(values, {"peer-", "peer-"}, options));
   net::RouterOptions& service = options.service;
@@ -175,7 +186,15 @@ Status adapt_security(const Values& values, VesperdOptions& options) {
 
 Status check_peer_protection(const Values& values, const VesperdOptions& options) {
   const std::string wanted = verifying_flag(values, {"peer-", "peer-"});
-  if (wanted.empty() || options.is_tls() || !options.secret.is_insecure) return {};
+  if (wanted.empty()) return {};
+  if (options.is_tls()) {
+    const bool has_secret = options.secret.is_given() && !options.secret.is_insecure;
+    if (has_secret || values.has("peer-trusted-ca-file")) return {};
+    return values.error(wanted,
+                        "requires --peer-trusted-ca-file or a peer secret, because the system's "
+                        "authorities sign for anybody");
+  }
+  if (!options.secret.is_insecure) return {};
   return values.error(
       wanted, "has no effect without https:// in --listen-peer-urls, and the peers have no secret");
 }

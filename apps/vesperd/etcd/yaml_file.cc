@@ -3,6 +3,7 @@
 #include <yaml.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <set>
 #include <span>
@@ -160,8 +161,14 @@ class DocumentReader {
     } else if (!elements.value().empty()) {
       VESPER_TRY(values_.set_names(*flag, elements.value(), place));
     }
+    const std::string spelling = section + ':' + text_of(key);
+    std::set<std::string>& spellings = spellings_[flag];
+    spellings.insert(spelling);
     if (earlier.empty() || earlier == values_.text(flag->name)) return {};
-    return wrong(key, name + ": is set twice; remove one of them");
+    // etcd takes the last of equal keys. Of different ones, it may read either.
+    if (spellings.size() > 1) return wrong(key, name + ": is set twice; remove one of them");
+    values_.warn(place + ": is set twice, and this value replaces the earlier one");
+    return {};
   }
 
   Status skip_unknown(const yaml_node_t& key, const std::string& name, bool is_nested) {
@@ -196,6 +203,7 @@ class DocumentReader {
   const std::string& file_;
   yaml_document_t& document_;
   Values& values_;
+  std::map<const Flag*, std::set<std::string>> spellings_;  // of the keys that have set it
   std::size_t keys_ = 0;
 };
 

@@ -1,0 +1,29 @@
+// What a certificate says about its holder, read as Go's crypto/x509 and so etcd read it. Where
+// OpenSSL differs, one of the two would admit somebody whom the other refuses.
+#pragma once
+
+#include <openssl/types.h>
+
+#include <cstdint>
+#include <string>
+
+#include "net/tls/rules.h"
+
+namespace vesper::net {
+
+enum class TlsUsage : std::uint8_t { kServer, kClient };
+
+// By its extended key usages alone.
+bool has_usage(X509& certificate, TlsUsage usage);
+// `host`: a name or an IP address.
+bool is_for_host(X509& certificate, const std::string& host, Trust trust);
+bool names_a_host(const X509& certificate);
+// A full name may end with a dot, but never does in a certificate.
+std::string without_final_dot(const std::string& host);
+// The last one; with kUsers, the only one. Empty: it has none that can be a user's.
+std::string common_name_in(const X509& certificate, Trust trust);
+// Builds the chain, and checks its signatures, dates, usages and the expected host. Returns an
+// error code of OpenSSL, or X509_V_OK.
+int verify_chain(X509_STORE_CTX& check, TlsUsage usage, Trust trust);
+
+}  // namespace vesper::net
