@@ -78,19 +78,19 @@ void print_row(const NodeStatus& node) {
              node.last, node.keys, leader, node.is_disk_full ? "  disk full" : "", lost);
 }
 
-}  // namespace
+// Null: there is no such reply.
+rapidjson::Document document_in(const Reply& reply) {
+  rapidjson::Document json;
+  if (reply.delivery == Delivery::kAnswered && reply.status == 200)
+    json.Parse<rapidjson::kParseIterativeFlag>(reply.body.data(), reply.body.size());
+  return json;
+}
 
-NodeStatus ask_status(const std::string& address, std::chrono::milliseconds timeout) {
+NodeStatus node_status_in(const rapidjson::Value& json, const std::string& address,
+                          std::int64_t asked_at) {
   NodeStatus status;
   status.address = address;
-  const std::int64_t asked_at = ms_since_1970();
-  const Reply reply = Api(timeout).send(address, "GET", "/status", "");
-  status.tls_problem = reply.tls_problem;
-  status.is_overloaded = reply.status == 503;
-  if (reply.delivery != Delivery::kAnswered || reply.status != 200) return status;
-  rapidjson::Document json;
-  json.Parse<rapidjson::kParseIterativeFlag>(reply.body.data(), reply.body.size());
-  if (json.HasParseError() || !json.IsObject()) return status;
+  if (!json.IsObject()) return status;
 
   status.is_reachable = true;
   status.id = number(json, "id");
@@ -132,6 +132,41 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
   return status;
 }
 
+// Client URLs may not lead to their members from here, as when all advertise 127.0.0.1. Then the
+// asked node collects the statuses through the peer URLs.
+std::vector<NodeStatus> statuses_of_all(const NodeStatus& asked,
+                                        std::chrono::milliseconds timeout) {
+  std::vector<NodeStatus> all;
+  for (const std::string& address : asked.nodes) all.push_back(ask_status(address, timeout));
+  const auto is_asked = [&](const NodeStatus& node) {
+    return node.is_reachable && node.id == asked.id;
+  };
+  if (std::ranges::count_if(all, is_asked) == 1) return all;
+  const std::int64_t asked_at = ms_since_1970();
+  const rapidjson::Document json =
+      document_in(Api(3 * timeout).send(asked.address, "GET", "/cluster", ""));
+  const rapidjson::Value& members = find(json, "members");
+  if (!members.IsArray() || members.Empty()) return all;
+  all.clear();
+  for (const rapidjson::Value& each : members.GetArray()) {
+    all.push_back(number(each, "id") == asked.id
+                      ? asked
+                      : node_status_in(find(each, "status"), text(each, "address"), asked_at));
+  }
+  return all;
+}
+
+}  // namespace
+
+NodeStatus ask_status(const std::string& address, std::chrono::milliseconds timeout) {
+  const std::int64_t asked_at = ms_since_1970();
+  const Reply reply = Api(timeout).send(address, "GET", "/status", "");
+  NodeStatus status = node_status_in(document_in(reply), address, asked_at);
+  status.tls_problem = reply.tls_problem;
+  status.is_overloaded = reply.status == 503;
+  return status;
+}
+
 int run_status(const StatusOptions& options) {
   const NodeStatus asked = ask_status(options.address, options.timeout);
   if (!asked.is_reachable) {
@@ -142,10 +177,7 @@ int run_status(const StatusOptions& options) {
   fmt::print("{:<5} {:<28} {:<13} {:>6} {:>9} {:>9} {:>9} {:>8} {:>8}\n", "node", "address", "role",
              "term", "commit", "applied", "last", "keys", "follows");
   const NodeStatus* leader = nullptr;
-  std::vector<NodeStatus> all;
-  for (const std::string& address : asked.nodes) {
-    all.push_back(ask_status(address, options.timeout));
-  }
+  const std::vector<NodeStatus> all = statuses_of_all(asked, options.timeout);
   for (const NodeStatus& node : all) {
     print_row(node);
     const bool leads = node.is_reachable && node.role == "leader";
