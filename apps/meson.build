@@ -61,7 +61,7 @@ vesperd_start = static_library('vesperd_start',
   'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc', 'vesperd/etcd_restore.cc',
   'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/loop_watchdog.cc', 'vesperd/main.cc',
   'vesperd/memory_limit.cc', 'vesperd/options.cc', 'vesperd/port.cc', 'vesperd/secret.cc', 'vesperd/settings.cc',
-  'vesperd/start.cc', 'vesperd/stop.cc',
+  'vesperd/start.cc', 'vesperd/stop.cc', 'vesperd/wal_directory.cc', 'vesperd/working_directory.cc',
   dependencies: [net, cli11, httplib, openssl, rapidjson, systemd, yaml], override_options: cold)
 vesperd = executable('vesperd',
   link_whole: [core_lib, service_lib, net_lib, vesperd_start], link_with: [source_id, usage, version],

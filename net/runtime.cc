@@ -139,6 +139,10 @@ void Runtime::attach(service::Service& service, std::function<bool()> is_sending
 
 RequestId Runtime::submit(const node::Request& request) {
   const RequestId id = new_request();
+  if (std::holds_alternative<node::AddMember>(request) && !options_.why_alone.empty()) {
+    loop_.post([this, id] { answer(id, node::Impossible{options_.why_alone}); });
+    return id;
+  }
   if (recorder_) recorder_->on_request(id, request);
   node_->on_request(id, request);
   is_fed_ = true;

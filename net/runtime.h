@@ -59,6 +59,8 @@ class Runtime final : public service::Replica,
     NodeTls* client_tls = nullptr;  // if clients have their own. It must outlive the runtime
     // Called once, on the loop's thread, when a write would first work.
     std::function<void()> on_ready = {};
+    // If not empty, no peer could connect, and this is the answer to each addition of a member.
+    std::string why_alone = {};
   };
   // Adds itself to the loop, then its links. Loop and logger must outlive the runtime.
   Runtime(Options options, EventLoop& loop, Logger& logger);

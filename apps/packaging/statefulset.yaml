@@ -110,7 +110,9 @@ spec:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
             timeoutSeconds: 10
-          # The node takes its memory budget from this limit (apps/MEMORY.md).
+          # The node takes its memory budget from this limit when it starts (apps/MEMORY.md).
+          resizePolicy:
+            - {resourceName: memory, restartPolicy: RestartContainer}
           resources:
             requests: {cpu: 500m, memory: 2Gi}
             limits: {memory: 2Gi}

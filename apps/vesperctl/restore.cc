@@ -25,7 +25,8 @@ Status restore_member(const RestoreOptions& options) {
                            ? node::InitialCluster::make({{given.name, urls.value()}}, given.token)
                            : net::parse_initial_cluster(given.initial_cluster, given.token);
   if (!cluster.ok()) return in_flag("--initial-cluster", cluster.error());
-  const auto id = cluster.value().id_of({given.name, urls.value()});
+  const auto id = cluster.value().id_of(
+      {given.name, net::urls_as_listed(cluster.value(), {given.name, urls.value()})});
   if (!id.ok()) return id.error();
   const NewMember member{
       .directory = given.directory.empty() ? given.name + ".etcd" : given.directory,

@@ -15,7 +15,7 @@ namespace database = net::etcd::database;
 
 constexpr const char* kMemberFolder = "member";
 constexpr const char* kConvertedFolder = "member.converted";
-constexpr const char* kFirstWalFile = "wal/0000000000000000-0000000000000000.wal";
+constexpr const char* kFirstWalFile = "0000000000000000-0000000000000000.wal";
 
 // Without O_NONBLOCK, a pipe would wait for its writer.
 net::FileDescriptor open_to_read(const std::string& path) {
@@ -50,13 +50,18 @@ Result<std::uint64_t> consistent_index(const storage::FileSource& file) {
 
 }  // namespace
 
-Result<std::optional<RestoredWal>> EtcdRestore::find(const std::filesystem::path& directory) {
-  const std::string path = directory / kMemberFolder / kFirstWalFile;
+Result<std::optional<RestoredWal>> EtcdRestore::find(const std::filesystem::path& directory,
+                                                     const std::filesystem::path& wal_directory) {
+  const std::filesystem::path member = directory / kMemberFolder;
+  std::error_code ignored;
+  const bool is_apart = !wal_directory.empty() &&
+                        std::filesystem::exists(member / "snap", ignored) &&
+                        !std::filesystem::exists(member / "wal", ignored);
+  const std::string path = (is_apart ? wal_directory : member / "wal") / kFirstWalFile;
   const net::FileDescriptor file = open_to_read(path);
   if (!file.is_open()) {
     const int error = errno;
-    std::error_code ignored;
-    if (error == EACCES && std::filesystem::exists(directory / kMemberFolder, ignored))
+    if (error == EACCES && std::filesystem::exists(member, ignored))
       return cannot_open(path, error);
     return std::optional<RestoredWal>();
   }
@@ -64,6 +69,7 @@ Result<std::optional<RestoredWal>> EtcdRestore::find(const std::filesystem::path
   if (!source.ok()) return source.error();
   auto wal = read_restored_wal(source.value());
   if (!wal.ok()) return restore_again(path, wal.error());
+  if (auto& found = wal.value()) found->path = path;
   return wal;
 }
 
@@ -107,6 +113,7 @@ Status EtcdRestore::remove() {
                              renamed.error().message, (directory_ / kMemberFolder).string())};
   }
   database_ = {};
+  ::unlink(wal_.path.c_str());  // if it is in --wal-dir
   delete_converted(directory_, log_);
   return {};
 }

@@ -14,8 +14,10 @@ namespace vesper {
 class EtcdRestore final : public node::ForeignRestore {
  public:
   // Only reads. Nullopt: there is no such folder, or etcd has written to it.
+  // If the folder has no WAL, that is in `wal_directory`, unless this is empty.
   // Errors: kCorruption, kIo, kMismatch; they name the file and say what to do.
-  static Result<std::optional<RestoredWal>> find(const std::filesystem::path& directory);
+  static Result<std::optional<RestoredWal>> find(const std::filesystem::path& directory,
+                                                 const std::filesystem::path& wal_directory);
   // Deletes what an interrupted remove() has left. Requires: the directory is locked.
   static void delete_converted(const std::filesystem::path& directory, node::BootstrapLog& log);
 

@@ -20,6 +20,7 @@ namespace vesper {
 struct RestoredWal {
   node::InitialCluster cluster;  // its token is etcd's cluster id
   NodeId id;
+  std::string path = {};  // set by EtcdRestore::find
 };
 
 // Blocking. Nullopt: it has other records, so etcd has written to it.

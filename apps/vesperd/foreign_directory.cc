@@ -73,8 +73,8 @@ std::string describe_data(const fs::path& path, int level, NodeId node) {
         "MEMBERS --initial-advertise-peer-urls URL. "
         "Or start vesper in an empty directory, and copy the keys with: vesperctl import "
         "ETCD_ADDRESS VESPER_ADDRESS. "
-        "Only a directory that etcdutl snapshot restore has just completed, without --wal-dir, is "
-        "converted, at a start with etcd's flags",
+        "Only a directory that etcdutl snapshot restore has just completed is "
+        "converted, at a start with etcd's flags and the same --wal-dir",
         path.string());
   }
   if (level == 1 && first_bytes(path).starts_with(kSnapshotBegins)) {

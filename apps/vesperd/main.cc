@@ -21,6 +21,7 @@
 #include "apps/vesperd/port.h"
 #include "apps/vesperd/start.h"
 #include "apps/vesperd/stop.h"
+#include "apps/vesperd/wal_directory.h"
 #include "core/base/version.h"
 #include "net/api/router.h"
 #include "net/runtime.h"
@@ -105,20 +106,38 @@ bool wait_for_stop(int requested, int ended) {
   return wait[0].revents != 0;
 }
 
-vesper::Result<vesper::net::Secret> secret_for(const std::vector<vesper::Port>& ports,
-                                               const vesper::VesperdOptions& options,
-                                               vesper::net::Logger& logger) {
+struct PeerSecret {
+  vesper::net::Secret secret;
+  std::string why_alone = {};  // not empty: the secret is random, so it admits no peer
+};
+
+vesper::Result<PeerSecret> secret_for(const std::vector<vesper::Port>& ports,
+                                      const vesper::VesperdOptions& options,
+                                      vesper::net::Logger& logger) {
   const bool is_given = options.secret.is_given();
-  if (!options.tls.files.authority.empty() && !is_given) return vesper::net::Secret();
+  if (!options.tls.files.authority.empty() && !is_given) return PeerSecret();
   const bool is_local = std::ranges::all_of(ports, [](const vesper::Port& port) {
     return !has_peers(port.audience) || vesper::net::is_loopback(port.socket);
   });
   auto secret = vesper::find_secret(options.secret, is_local);
   const bool is_alone = options.identity && options.addresses.size() == 1;
-  if (secret.ok() || is_given || !is_local || !is_alone) return secret;
-  // In a container without a home folder.
-  logger.line(LogLevel::kWarning, "no other member can connect: " + secret.error().message);
-  return vesper::net::Secret::parse(vesper::net::new_nonce());
+  if (secret.ok()) return PeerSecret{secret.value()};
+  if (is_given || !is_alone) return secret.error();
+  const std::string why = "no other member can connect until this one restarts with a secret: " +
+                          secret.error().message;
+  logger.line(LogLevel::kWarning, why);
+  return PeerSecret{vesper::net::Secret::parse(vesper::net::new_nonce()).value(), why};
+}
+
+// Only the log knows whether a single founder has got company since.
+vesper::Status check_company(const PeerSecret& secret, const vesper::raft::Raft* raft) {
+  if (secret.why_alone.empty() || raft == nullptr) return {};
+  for (const vesper::raft::Member& each : raft->configuration().members()) {
+    if (each.id != raft->id() && each.has_joined())
+      return vesper::Error{vesper::ErrorCode::kInvalid,
+                           "the cluster has several members, but " + secret.why_alone};
+  }
+  return {};
 }
 
 // Nullptr: plain text.
@@ -141,8 +160,7 @@ struct Certificates {
 };
 
 // A first start that must fail leaves no directory behind, and forces no new cluster.
-vesper::Status check_before_writing(const vesper::VesperdOptions& options,
-                                    vesper::net::Logger& logger) {
+vesper::Status check_before_writing(vesper::VesperdOptions options, vesper::net::Logger& logger) {
   const bool is_member = vesper::has_files_of_a_node(options.data_directory);
   if (!options.identity || (is_member && !options.forces_new_cluster)) return {};
   const auto own = vesper::net::parse_address(std::ranges::min(options.identity->peer_urls));
@@ -169,17 +187,44 @@ void log_start(const vesper::VesperdOptions& options, vesper::net::Logger& logge
                                    ", data directory " + options.data_directory);
   logger.line(LogLevel::kInfo, "may use " + std::to_string(options.node.store.memory_limit >> 20) +
                                    " MiB of memory, as " + options.memory_source + " allows");
+  if (options.skips_syncs)
+    logger.line(LogLevel::kWarning, "runs without fsync (unsafe): a power failure may lose data");
+}
+
+void log_listeners(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
   for (const auto& [address, audience] : options.listeners) {
     const char* const others = has_peers(audience) ? "peers" : "metrics and probes";
     logger.line(LogLevel::kInfo, "listens at " + address.line + " for " +
                                      (has_clients(audience) ? "clients" : others));
   }
-  if (options.skips_syncs)
-    logger.line(LogLevel::kWarning, "runs without fsync (unsafe): a power failure may lose data");
+}
+
+// --initial-advertise-peer-urls may be older than a `member update` and the certificate. Then the
+// member runs as without the flag.
+void drop_outdated_url(vesper::VesperdOptions& options, vesper::net::Logger& logger) {
+  if (!options.is_tls()) return;
+  vesper::net::NodeAddress& own = options.addresses.at(options.node.id);
+  vesper::net::Logger quiet(std::nullopt, LogLevel::kOff, options.log_format);
+  const vesper::Status fits = Certificates().load(options, own.host, true, quiet);
+  if (fits.ok() || !Certificates().load(options, "localhost", true, quiet).ok()) return;
+  logger.line(LogLevel::kWarning,
+              "uses its stored peer URL instead of " + own.line + ": " + fits.error().message);
+  own = vesper::net::parse_address("https://localhost:2380").value();
+}
+
+void hand_over(std::vector<vesper::Port>& ports, const Certificates& tls,
+               vesper::net::HttpServer& server) {
+  for (vesper::Port& port : ports) {
+    server.use(std::move(port.socket), port.audience);
+    if (port.is_tls) server.use(has_peers(port.audience) ? *tls.peers : *tls.clients);
+    if (port.is_plain) server.allow_plain_text();
+  }
 }
 
 // With etcd's flags, scripts and systemd take readiness to mean that a write would work.
-void tell_ready(vesper::net::Logger& logger) {
+void tell_ready(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
+  if (!options.identity) return;
+  vesper::mark_wal_directory(options, logger);
   logger.line(LogLevel::kInfo, "ready to serve client requests");
   ::sd_notify(0, "READY=1");
 }
@@ -192,6 +237,7 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   const auto place = vesper::bootstrap(options, caller, logger);
   if (!place.ok()) return cannot_start(place.error(), logger);
   log_start(options, logger);
+  if (options.identity && place.value().is_member) drop_outdated_url(options, logger);
   Certificates tls;
   const std::string& host = options.addresses.at(options.node.id).host;
   if (const auto loaded = tls.load(options, host, place.value().is_member, logger); !loaded.ok())
@@ -199,6 +245,7 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   // The ports come first: a process that cannot use them must not write an identity or vote.
   auto ports = vesper::bind_ports(options, logger);
   if (!ports.ok()) return cannot_start(ports.error(), logger);
+  log_listeners(options, logger);
   const auto secret = secret_for(ports.value(), options, logger);
   if (!secret.ok()) return cannot_start(secret.error(), logger);
   vesper::net::EventLoop loop;
@@ -206,25 +253,21 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   vesper::net::Runtime runtime(
       {.node = options.node,
        .addresses = options.addresses,
-       .secret = secret.value(),
+       .secret = secret.value().secret,
        .tls = tls.peers.get(),
        .disk = {.directory = options.data_directory, .syncs = !options.skips_syncs},
        .record = options.record,
        .sources = std::string(vesper::app::core_source_id()),
        .client_tls = tls.clients.get(),
-       .on_ready =
-           [&] {
-             if (options.identity) tell_ready(logger);
-           }},
+       .on_ready = [&] { tell_ready(options, logger); },
+       .why_alone = secret.value().why_alone},
       loop, logger);
   vesper::net::Router router(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
   router.set_server(server);
-  for (vesper::Port& port : ports.value()) {
-    server.use(std::move(port.socket), port.audience);
-    if (port.is_tls) server.use(has_peers(port.audience) ? *tls.peers : *tls.clients);
-  }
+  hand_over(ports.value(), tls, server);
   vesper::Status started = runtime.start();
+  if (started.ok()) started = check_company(secret.value(), runtime.raft());
   if (started.ok()) started = server.serve();
   if (started.ok()) started = loop.start();
   if (!started.ok()) return cannot_start(started.error(), logger);
@@ -250,13 +293,14 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   return 0;
 }
 
-int run(const vesper::VesperdOptions& options, std::size_t descriptors, int signals) {
+int run(vesper::VesperdOptions options, std::size_t descriptors, int signals) {
   vesper::net::Logger logger(options.identity ? std::nullopt : std::optional(options.node.id),
                              options.log_level, options.log_format);
   for (const auto& [level, text] : options.notes) logger.line(level, text);
   vesper::StopWatcher stop(signals, logger);
   if (const auto watched = stop.start(); !watched.ok())
     return cannot_start(watched.error(), logger);
+  vesper::resolve_own_urls(options);
   if (const auto checked = check_before_writing(options, logger); !checked.ok())
     return cannot_start(checked.error(), logger);
   Ending ending = std::string();
@@ -275,5 +319,7 @@ int main(int argc, char** argv) {
   if (!parsed.options) return parsed.exit_status;
   if (!parsed.options->log_file.empty() && !redirect_log(parsed.options->log_file)) return 1;
   const vesper::net::FileDescriptor signals = take_signals();
-  return run(*parsed.options, raise_descriptor_limit(), signals.get());
+  const int status = run(*parsed.options, raise_descriptor_limit(), signals.get());
+  vesper::remove_socket_files(*parsed.options);
+  return status;
 }

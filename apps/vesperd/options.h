@@ -11,6 +11,7 @@
 #include "core/node/initial_cluster.h"
 #include "core/node/node.h"
 #include "net/address/ip_list.h"
+#include "net/address/urls.h"
 #include "net/api/router_options.h"
 #include "net/disk/record_file.h"
 #include "net/http/message.h"
@@ -19,9 +20,8 @@
 namespace vesper {
 
 struct ListenerOptions {
-  net::NodeAddress address;
+  net::ListenUrl address;
   net::Audience audience = net::Audience::kAll;
-  bool is_everywhere() const { return address.host == "0.0.0.0" || address.host == "::"; }
 };
 
 struct VesperdOptions {
@@ -30,7 +30,8 @@ struct VesperdOptions {
   std::chrono::milliseconds join_timeout{0};
   node::NodeConfig node;
   std::string data_directory;
-  std::string bind_host;  // empty: the host of this node's address
+  std::string wal_directory;  // see wal_directory.h; empty: none
+  std::string bind_host;      // empty: the host of this node's address
   net::RouterOptions service;
   SecretOptions secret;
   net::NodeTls::Options tls;  // of the listeners that serve peers

@@ -114,9 +114,9 @@ Result<Binding> binding_for_loopback_name(const VesperdOptions& options, const s
 
 // Errors: what to wait for.
 Result<Binding> choose_binding(const VesperdOptions& options, const ListenerOptions& listener) {
-  const net::NodeAddress& own = listener.address;
+  const net::ListenUrl& own = listener.address;
   if (!options.listeners.empty())
-    return Binding{.host = listener.is_everywhere() ? all_addresses() : own.host};
+    return Binding{.host = own.is_everywhere() ? all_addresses() : own.host};
   const std::string& host = options.bind_host.empty() ? own.host : options.bind_host;
   const auto found = net::resolve_host(host, own.port);
   if (!found.ok()) {
@@ -142,6 +142,7 @@ Result<net::FileDescriptor> bind_to(const Binding& binding, std::uint16_t port) 
 
 Result<net::FileDescriptor> bind_patiently(const VesperdOptions& options,
                                            const ListenerOptions& listener, net::Logger& logger) {
+  if (listener.address.is_unix()) return net::bind_unix_socket(listener.address.host);
   std::string said;
   std::chrono::milliseconds without_address{0};
   while (true) {
@@ -166,18 +167,50 @@ Result<net::FileDescriptor> bind_patiently(const VesperdOptions& options,
   }
 }
 
+void take_chosen_port(std::uint16_t port, ListenerOptions& listener, raft::Urls& advertised) {
+  net::ListenUrl& own = listener.address;
+  for (std::string& line : advertised) {
+    net::ListenUrl url = net::parse_listen_urls(line).value().front();
+    if (!has_grpc(listener.audience) || !url.takes_any_port() || url.is_tls() != own.is_tls())
+      continue;
+    url.port = port;
+    if (std::ranges::count(advertised, url.spelt()) == 0) line = url.spelt();
+    break;
+  }
+  own.port = port;
+  own.line = own.spelt();
+}
+
 }  // namespace
 
-Result<std::vector<Port>> bind_ports(const VesperdOptions& options, net::Logger& logger) {
+Result<std::vector<Port>> bind_ports(VesperdOptions& options, net::Logger& logger) {
   std::vector<ListenerOptions> listeners = options.listeners;
-  if (listeners.empty()) listeners.push_back({options.addresses.at(options.node.id)});
+  if (listeners.empty()) {
+    const net::NodeAddress& own = options.addresses.at(options.node.id);
+    listeners.push_back({{own.line, own.host, own.port}});
+  }
   std::vector<Port> ports;
-  for (const ListenerOptions& listener : listeners) {
-    auto socket = bind_patiently(options, listener, logger);
+  for (std::size_t i = 0; i < listeners.size(); ++i) {
+    const net::ListenUrl& url = listeners[i].address;
+    const bool has_both_schemes = std::ranges::any_of(listeners, [&](const ListenerOptions& other) {
+      return other.address.overlaps(url) && other.address.is_tls() != url.is_tls();
+    });
+    if (has_both_schemes && !url.is_tls()) continue;
+    auto socket = bind_patiently(options, listeners[i], logger);
     if (!socket.ok()) return socket.error();
-    ports.push_back({std::move(socket.value()), listener.audience, listener.address.is_tls()});
+    if (url.takes_any_port())
+      take_chosen_port(net::port_of(socket.value()), options.listeners[i],
+                       options.node.profile.client_urls);
+    ports.push_back({std::move(socket.value()), listeners[i].audience, url.is_tls(),
+                     has_both_schemes || !url.is_tls()});
   }
   return ports;
+}
+
+void remove_socket_files(const VesperdOptions& options) {
+  for (const ListenerOptions& each : options.listeners) {
+    if (each.address.is_unix()) net::remove_stale_socket(each.address.host);
+  }
 }
 
 }  // namespace vesper

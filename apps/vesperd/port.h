@@ -20,9 +20,13 @@ struct Port {
   net::FileDescriptor socket;
   net::Audience audience;
   bool is_tls;
+  bool is_plain;  // it may be both
 };
 
-// Blocking. Requires: the options have listeners or addresses. Errors: those of net::bind_socket.
-Result<std::vector<Port>> bind_ports(const VesperdOptions& options, net::Logger& logger);
+// Blocking. Writes the ports that the system has chosen into the listeners and the client URLs.
+// Requires: the options have listeners or addresses. Errors: those of net::bind_socket.
+Result<std::vector<Port>> bind_ports(VesperdOptions& options, net::Logger& logger);
+// Call after the ports are closed.
+void remove_socket_files(const VesperdOptions& options);
 
 }  // namespace vesper

@@ -7,6 +7,7 @@
 
 #include "apps/vesperd/etcd_restore.h"
 #include "apps/vesperd/foreign_directory.h"
+#include "apps/vesperd/wal_directory.h"
 #include "core/bootstrap/bootstrap.h"
 #include "core/storage/disk_plan.h"
 #include "net/peers/client.h"
@@ -115,21 +116,23 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
 
 // Refuses all data that is not a node's, except a restore of etcdutl. That has named members, so
 // it needs etcd's flags.
-Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& options) {
+Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& options,
+                                                     net::Logger& logger) {
   const std::string& directory = options.data_directory;
   if (options.identity) {
-    auto restored = EtcdRestore::find(directory);
+    auto restored = EtcdRestore::find(directory, options.wal_directory);
     if (restored.ok() ? restored.value().has_value() : !has_files_of_a_node(directory))
       return restored;
   }
   VESPER_TRY(refuse_foreign_directory(directory, options.node.id));
   if (options.identity) VESPER_TRY(refuse_nested_directory(directory));
+  VESPER_TRY(check_wal_directory(options, logger));
   return std::optional<RestoredWal>();
 }
 
 Result<node::Place> find_place(const VesperdOptions& options, const std::string& caller,
                                net::Logger& logger) {
-  const auto restored = inspect_directory(options);
+  const auto restored = inspect_directory(options, logger);
   if (!restored.ok()) return restored.error();
   Result<net::TlsContext> tls = net::TlsContext();
   if (options.addresses.empty() && options.is_tls())
@@ -181,6 +184,15 @@ Status set_addresses(const node::Place& place, VesperdOptions& options) {
 }
 
 }  // namespace
+
+void resolve_own_urls(VesperdOptions& options) {
+  if (!options.identity) return;
+  node::MemberIdentity& own = *options.identity;
+  // A new pod's name takes a while to appear.
+  const std::chrono::seconds patience(has_files_of_a_node(options.data_directory) ? 0 : 30);
+  own.peer_urls =
+      net::urls_as_listed(own.initial_cluster, {own.profile.name, own.peer_urls}, patience);
+}
 
 Result<node::Place> bootstrap(VesperdOptions& options, const std::string& caller,
                               net::Logger& logger) {

@@ -14,4 +14,7 @@ namespace vesper {
 Result<node::Place> bootstrap(VesperdOptions& options, const std::string& caller,
                               net::Logger& logger);
 
+// Blocking. A named node takes the spelling that the initial cluster has for its peer URLs.
+void resolve_own_urls(VesperdOptions& options);
+
 }  // namespace vesper

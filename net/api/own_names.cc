@@ -44,6 +44,13 @@ bool is_internal_name(const std::string& name) {
          name.ends_with(".cluster.local") || is_numeric_host(name);
 }
 
+// A browser sends Origin with each POST and WebSocket, and /v3 takes nothing else. The other two
+// paths show no keys.
+bool is_safe_for_any_host(const HttpHead& head) {
+  const std::string_view path = path_of(head.target);
+  return !head.origin && (path.starts_with("/v3") || path == "/version" || path == "/metrics");
+}
+
 // Whether the page that sent the request is from the site that the request is for.
 bool is_same_site(std::string_view origin, std::string_view host) {
   const std::size_t scheme = origin.find("://");
@@ -63,6 +70,7 @@ void OwnNames::add(std::string_view name) {
 
 std::optional<HttpReply> OwnNames::refusal(const HttpHead& head) {
   if (!head.host.empty() && head.host != last_) {
+    if (takes_internal_ && is_safe_for_any_host(head)) return std::nullopt;
     if (!is_own(head.host)) {
       return error_reply(421, "this node is not \"" + std::string(head.host) +
                                   "\"; if clients know it by this name, start it with --host-name "

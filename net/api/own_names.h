@@ -23,7 +23,8 @@ class OwnNames {
   explicit OwnNames(std::vector<std::string> names);
   void add(std::string_view name);
   // All that public DNS cannot lead here: IP addresses, names without a dot, and those of
-  // Kubernetes' Services.
+  // Kubernetes' Services. And any name for programs that call etcd's routes: SERVICE.NAMESPACE
+  // looks like a public name.
   void add_internal_names() { takes_internal_ = true; }
 
   // nullopt: the request is meant for this node. Otherwise 421 or 403.

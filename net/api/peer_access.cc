@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "net/api/members.h"
 #include "net/runtime.h"
 
 namespace vesper::net::api {
@@ -39,6 +40,18 @@ bool is_outdated(const raft::Raft& raft, const MemberList& report, const MemberL
   return member == nullptr || (!member->address.empty() && member->address != line.address);
 }
 
+// A member may call from a host that the log does not have yet, if it must also prove a secret.
+bool may_have_moved(const Runtime& runtime, const HttpRequest& request) {
+  const bool is_public = runtime.own().secret.is_proof(Secret().proof(kStatusClaim), kStatusClaim);
+  if (is_public || runtime.raft() == nullptr) return false;
+  if (path_of(request.target) == "/members") {
+    const auto change = ChangeMembers::parse(request.body);
+    return change.ok() && std::holds_alternative<ChangeMembers::Move>(change.value().what);
+  }
+  const auto call = parse_peer_target(request.target);
+  return call.ok() && runtime.raft()->configuration().find(call.value().from) != nullptr;
+}
+
 // The caller may only be ahead of this node, or behind it.
 HttpReply not_a_member(std::string_view why) {
   HttpReply reply = error_reply(403, why);
@@ -59,8 +72,11 @@ std::string proof_for_change(const Runtime& runtime, std::string_view body) {
 std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
   const std::string_view path = path_of(request.target);
   if (path == "/version" || (path == "/members" && request.method == "GET")) return std::nullopt;
-  if (request.tls != nullptr && request.tls->verifies_other() && !has_host_of_member(*request.tls))
-    return not_a_member("the caller's certificate is not for the host of any member's peer URL");
+  if (request.tls != nullptr && request.tls->verifies_other() &&
+      !has_host_of_member(*request.tls) && !may_have_moved(runtime_, request))
+    return not_a_member(
+        "the caller's certificate is not for the host of any member's peer URL; if it has moved, "
+        "run `etcdctl member update` at another member");
   if (path == "/peer") return std::nullopt;  // its handshake proves the secret
   const std::string claim =
       path == "/status" ? std::string(kStatusClaim) : change_claim(runtime_, request.body);

@@ -3,7 +3,8 @@
 // else.
 //
 // A member knows the cluster's secret, if there is one. With verified TLS its certificate is also
-// for the host of a member's peer URL. Router owns this class.
+// for the host of a member's peer URL, unless it has moved and the secret vouches for it. Router
+// owns this class.
 #pragma once
 
 #include "net/http/message.h"

@@ -65,6 +65,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
       runtime_(runtime),
       names_(std::move(options.names)),
       has_http_api_(options.has_http_api),
+      has_http_beside_grpc_(options.has_http_beside_grpc),
       peer_client_(runtime.loop(), runtime.own().tls),
       body_bytes_max_(options.body_bytes_max),
       started_(std::chrono::steady_clock::now()),
@@ -110,6 +111,8 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
   const std::string_view path = path_of(head.target);
   const bool is_of_client = has_clients(arrival.audience);
   if (const char* const why = why_not_served(path, arrival.audience)) return error_reply(404, why);
+  if (arrival.audience == Audience::kClients && !has_http_beside_grpc_)
+    return error_reply(404, "this port is only for gRPC: use one of --listen-client-http-urls");
   if (is_of_client && !has_http_api_ && why_not_served(path, Audience::kMonitors))
     return error_reply(404, "the HTTP API of this node is switched off: use gRPC");
   // Even the time of a reply would tell it something about a key.

@@ -55,6 +55,7 @@ class Router : public ClientApi, private service::WallClock {
   Runtime& runtime_;
   OwnNames names_;
   const bool has_http_api_;
+  const bool has_http_beside_grpc_;
   PeerClient peer_client_;
   api::PeerAccess peer_access_{runtime_, peer_client_};
   const std::optional<std::size_t> body_bytes_max_;

@@ -21,6 +21,7 @@ struct RouterOptions {
   std::chrono::seconds token_time = std::chrono::hours(24);
   bool renews_tokens = true;
   bool has_http_api = true;           // otherwise clients have only gRPC, probes and metrics
+  bool has_http_beside_grpc = true;   // at listeners for Audience::kClients
   bool takes_internal_names = false;  // as OwnNames::add_internal_names
   std::optional<std::size_t> body_bytes_max;  // of a client's HTTP request; none: each route's own
   SnapshotForm snapshot_form = SnapshotForm::kAutomatic;

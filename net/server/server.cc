@@ -89,6 +89,8 @@ void HttpServer::accept(Listener& listener) {
     FileDescriptor socket(::accept4(listener.socket.get(), reinterpret_cast<sockaddr*>(&from),
                                     &size, SOCK_CLOEXEC | SOCK_NONBLOCK));
     if (socket.is_open()) {
+      // The path that a caller has chosen must not pass for an IP address.
+      if (from.ss_family == AF_UNIX) from = {.ss_family = AF_UNIX};
       take_in(listener, std::move(socket), from);
       continue;
     }
@@ -120,7 +122,9 @@ void HttpServer::take_in(const Listener& listener, FileDescriptor socket,
   std::unique_ptr<TlsSession> tls =
       listener.tls ? listener.tls->answer(ClientAddress::of_socket(socket.get()).text()) : nullptr;
   if (tls && !has_grpc(listener.audience)) tls->refuse_http2();
-  add(Channel(std::move(socket), std::move(tls)), std::move(client), seat, listener.audience);
+  Channel channel(std::move(socket), std::move(tls));
+  if (listener.allows_plain_text) channel.make_tls_optional();
+  add(std::move(channel), std::move(client), seat, listener.audience);
 }
 
 void HttpServer::add(Channel channel, Transport::Client client, Seat seat, Audience audience) {

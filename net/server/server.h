@@ -33,6 +33,8 @@ class HttpServer : private Reactor::User {
   // From now on the last of these ports speaks only TLS; if there is none yet, all will.
   // `tls` must outlive the server.
   void use(NodeTls& tls) { (listeners_.empty() ? default_tls_ : listeners_.back().tls) = &tls; }
+  // The last of these ports takes plain text beside its TLS.
+  void allow_plain_text() { listeners_.back().allows_plain_text = true; }
   // Starts to listen. Clients are served while the loop runs. Requires: bound, and the loop's
   // thread is not running. Call once. Errors: kIo.
   Status serve();
@@ -68,6 +70,7 @@ class HttpServer : private Reactor::User {
     const std::uint16_t port;
     const Audience audience;
     NodeTls* tls = nullptr;
+    bool allows_plain_text = false;
   };
 
   void end_round() override;

@@ -1,5 +1,6 @@
 #include "net/tls/channel.h"
 
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
@@ -21,10 +22,17 @@ bool must_try_later() {
   return errno == EAGAIN || errno == EINTR;
 }
 
+// A Unix socket ignores MSG_TRUNC.
+std::optional<std::size_t> discard_by_reading(Socket& socket) {
+  std::string unused(std::size_t{64} * 1024, '\0');
+  return socket.receive(unused.data(), unused.size(), 0);
+}
+
 }  // namespace
 
 std::optional<std::size_t> Socket::receive(char* to, std::size_t most, int flags) {
   const ssize_t count = ::recv(descriptor(), to, most, flags | MSG_DONTWAIT);
+  if (count < 0 && errno == EFAULT && to == nullptr) return discard_by_reading(*this);
   if (count == 0 || (count < 0 && !must_try_later())) return std::nullopt;
   return static_cast<std::size_t>(std::max<ssize_t>(count, 0));
 }
@@ -55,6 +63,10 @@ bool Channel::receive(std::span<char> scratch, std::string& plain) {
   const auto count = is_open() ? socket_->receive(scratch.data(), scratch.size(), 0) : std::nullopt;
   if (count.value_or(0) == 0) return count.has_value();
   const std::string_view bytes(scratch.data(), *count);
+  if (offered_tls_) {
+    if (bytes.front() == SSL3_RT_HANDSHAKE) tls_ = std::move(offered_tls_);
+    offered_tls_.reset();
+  }
   if (!tls_) {
     plain += bytes;
     return true;

@@ -42,6 +42,9 @@ class Channel {
   Channel(std::unique_ptr<Socket> socket, std::unique_ptr<TlsSession> tls)
       : socket_(std::move(socket)), tls_(std::move(tls)) {}
 
+  // It speaks plain text unless the first byte that it receives begins a TLS handshake.
+  void make_tls_optional() { offered_tls_ = std::move(tls_); }
+
   // Reads once from the socket, through `scratch`, and appends to `plain`: perhaps nothing. With
   // TLS, this may make output. False: the connection has ended, after what was appended.
   bool receive(std::span<char> scratch, std::string& plain);
@@ -73,6 +76,7 @@ class Channel {
 
   std::unique_ptr<Socket> socket_;
   std::unique_ptr<TlsSession> tls_;
+  std::unique_ptr<TlsSession> offered_tls_;  // until the first byte
 };
 
 }  // namespace vesper::net

@@ -198,13 +198,13 @@ def a_start_with_an_id_reads_nothing_of_etcd(programs):
 
 def what_cannot_be_honoured_is_refused_by_name(programs):
     with Deployment(programs, clients="https", peers="https") as cluster:
-        for flag in ("--wal-dir=w --discovery-srv=a.test --proxy=on --nonsense=1 --cacert=c "
+        for flag in ("--discovery-srv=a.test --proxy=on --nonsense=1 --cacert=c "
                      "--client-cert-auth= --election-timeout=1s --election-timeout=01000 --heartbeat-interval=900 "
                      "--initial-cluster=m0 --initial-cluster-state=old --auto-compaction-retention=1d --bcrypt-cost=31 "
                      "--cipher-suites=TLS_RSA_WITH_AES_128_CBC_SHA --cipher-suites=X --tls-min-version=TLS1.0 "
                      "--peer-client-cert-file=other --trusted-ca-file= --peer-trusted-ca-file= --key-file= "
                      "--auth-token=x --form "
-                     f"--listen-client-urls=unix://s --listen-metrics-urls={cluster.peers[0]} --max-txn-ops=-1 "
+                     f"--listen-client-urls=unix:// --listen-metrics-urls={cluster.peers[0]} --max-txn-ops=-1 "
                      f"--listen-client-urls=http{cluster.addresses[0][5:]} "
                      f"--listen-peer-urls=http{cluster.peers[0][5:]}").split():
             cluster.refuses([*cluster.words(), flag], flag.split("=")[0])
@@ -297,7 +297,8 @@ def the_manual_names_every_flag(programs):
 def a_plain_peer_port_beyond_loopback_needs_the_variable(programs):
     with Deployment(programs) as cluster:
         words = [*cluster.words(), "--listen-peer-urls=" + cluster.peers[0].replace("127.0.0.1", "0.0.0.0")]
-        cluster.refuses(words, "VESPER_PEER_SECRET=insecure", status=1)
+        pair = f"--initial-cluster=m0={cluster.peers[0]},m1={cluster.monitors[0]}"
+        cluster.refuses([*words, pair, "--data-dir=pair"], "VESPER_PEER_SECRET=insecure", status=1)
         cluster.refuses(words, "at least 32", {"VESPER_PEER_SECRET": "false"})
         homeless = {"XDG_STATE_HOME": "/dev/null"}
         cluster.serve(environment=homeless | {"VESPER_PEER_SECRET": "insecure"})

@@ -11,7 +11,7 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'named_members', 'request_limits', 'bench', 'certificate_forms',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'release_data',
-                'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum',
+                'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',
                 'watchdog', 'command_line', 'names']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])
   test('cluster_' + name, python,

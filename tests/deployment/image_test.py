@@ -18,7 +18,8 @@ def the_default_command_runs_a_cluster_by_variables_and_the_tools_reach_it(progr
 
         def start(host):
             os.makedirs(host.name, exist_ok=True)
-            return bed.spawn(host.name, *host.enter, *image.command([], {"/var/lib/vesper": host.name}, {
+            volume = "/var/lib/vesper" if host.name == "a" else "/var/lib/etcd"
+            return bed.spawn(host.name, *host.enter, *image.command([], {volume: host.name}, {
                 "ETCD_NAME": host.name, "ETCD_INITIAL_CLUSTER": "a=http://a:2380,b=http://b:2380,c=http://c:2380",
                 "ETCD_LISTEN_CLIENT_URLS": "http://0.0.0.0:2379", "ETCD_LISTEN_PEER_URLS": "http://0.0.0.0:2380",
                 "ETCD_ADVERTISE_CLIENT_URLS": f"http://{host.name}:2379",
@@ -30,6 +31,7 @@ def the_default_command_runs_a_cluster_by_variables_and_the_tools_reach_it(progr
         for node, host in zip(nodes, hosts):
             wait_ready(node, lambda: must("curl", "--fail", f"http://{host.name}:2379/health"), host.name)
         inside(*ETCDCTL, "--endpoints=a:2379", "put", "key", "value")
+        check(all(os.path.exists(f"{name}/{name}.etcd/identity") for name in "abc"), "data outside the volumes")
         kill(nodes[0])
         wait_ready(nodes[1], lambda: inside("vesperctl", "http://b:2379", "later", "1"), "the rest of the cluster")
         check_equal(inside(*ETCDCTL, "--endpoints=c:2379", "get", "key").split(), ["key", "value"], "the value")

@@ -13,7 +13,6 @@ namespace {
 
 constexpr const char* kUsualClientUrl = "http://localhost:2379";
 constexpr const char* kUsualPeerUrl = "http://localhost:2380";
-constexpr const char* kUsualTlsPeerUrl = "https://localhost:2380";
 
 Status report_unused(const Values& values, VesperdOptions& options) {
   for (const std::string& warning : values.warnings()) options.warn(warning);
@@ -29,31 +28,29 @@ Status report_unused(const Values& values, VesperdOptions& options) {
   return {};
 }
 
-Result<raft::Urls> urls_of(const Values& values, const std::string& name,
-                           const std::string& usual) {
-  Result<raft::Urls> urls = net::parse_urls(values.text(name, usual));
+Result<std::vector<net::ListenUrl>> urls_of(const Values& values, const std::string& name,
+                                            const std::string& usual) {
+  auto urls = net::parse_listen_urls(values.text(name, usual));
   return urls.ok() ? urls : values.error(name, urls.error().message);
 }
 
 Status add_listeners(const Values& values, const std::string& name, const std::string& usual,
                      net::Audience audience, std::vector<ListenerOptions>& listeners) {
   if (values.text(name, usual).empty()) return {};
-  const auto urls = urls_of(values, name, usual);
+  auto urls = urls_of(values, name, usual);
   if (!urls.ok()) return urls.error();
-  for (const std::string& url : urls.value()) {
-    net::NodeAddress address = net::parse_address(url).value();
-    if (ascii_lower_case(address.host) == "localhost") address.host = "127.0.0.1";
-    const auto same = std::ranges::find_if(listeners, [&](const ListenerOptions& other) {
-      return other.address.port == address.port &&
-             (other.address.host == address.host || other.is_everywhere() ||
-              ListenerOptions{address}.is_everywhere());
-    });
-    if (same == listeners.end()) {
-      listeners.push_back({address, audience});
-    } else if (same->audience != audience || same->address.is_tls() != address.is_tls() ||
-               same->address.host != address.host) {
-      return values.error(name, url + " needs another port than " + same->address.line);
+  for (net::ListenUrl& url : urls.value()) {
+    if (net::has_peers(audience) && url.is_tls() != urls.value().front().is_tls())
+      return values.error(name, "use https:// for all of them, or for none");
+    if (!url.is_unix() && ascii_lower_case(url.host) == "localhost") url.host = "127.0.0.1";
+    bool is_new = true;
+    for (const ListenerOptions& other : listeners) {
+      if (!other.address.overlaps(url)) continue;
+      if (other.audience != audience || other.address.host != url.host)
+        return values.error(name, url.line + " needs another port than " + other.address.line);
+      is_new &= other.address.is_tls() != url.is_tls();
     }
+    if (is_new) listeners.push_back({url, audience});
   }
   return {};
 }
@@ -66,35 +63,61 @@ Status adapt_listeners(const Values& values, std::vector<ListenerOptions>& all) 
   return add_listeners(values, "listen-metrics-urls", "", kMonitors, all);
 }
 
-Status check_peer_schemes(const Values& values, const raft::Urls& urls,
-                          const std::vector<ListenerOptions>& listeners) {
-  for (const auto& [address, audience] : listeners) {
-    for (const std::string& url : urls) {
-      if (!net::has_peers(audience) || address.is_tls() == url.starts_with("https:")) continue;
-      return values.error("listen-peer-urls", address.line + " does not fit the advertised " + url +
-                                                  ": use https:// for all peer URLs, or for none");
+const net::ListenUrl& peer_listener(const VesperdOptions& options) {
+  return std::ranges::find(options.listeners, net::Audience::kPeers, &ListenerOptions::audience)
+      ->address;
+}
+
+// Test rigs give their single member a peer URL that nobody dials: port 0, or a Unix socket.
+bool has_placeholder_url(const Values& values) {
+  const std::string given = values.text("initial-advertise-peer-urls");
+  const std::string alone = values.text("name", "default") + '=' + given;
+  const auto urls = net::parse_listen_urls(given);
+  return urls.ok() && urls.value().size() == 1 && urls.value().front().port == 0 &&
+         values.text("initial-cluster", alone) == alone;
+}
+
+// With the listener's scheme: the flag may be from before the member changed it.
+Result<raft::Urls> advertised_to_peers(const Values& values, VesperdOptions& options) {
+  const std::string name = "initial-advertise-peer-urls";
+  const bool is_replaced = has_placeholder_url(values);
+  if (is_replaced) options.warn(values.about(name, "no peer can dial it, so the default is used"));
+  auto urls = net::parse_urls(is_replaced ? kUsualPeerUrl : values.text(name, kUsualPeerUrl));
+  if (!urls.ok()) return values.error(name, urls.error().message);
+  for (std::string& url : urls.value())
+    url = (peer_listener(options).is_tls() ? "https" : "http") + url.substr(url.find(':'));
+  return urls;
+}
+
+// By default the listeners. For one on all addresses, the host is that which the peers use.
+Result<raft::Urls> advertised_to_clients(const Values& values, const std::string& peer_url) {
+  const std::string name = "advertise-client-urls";
+  auto urls = urls_of(values, name, values.text("listen-client-urls", kUsualClientUrl));
+  if (!urls.ok()) return urls.error();
+  raft::Urls lines;
+  for (net::ListenUrl& url : urls.value()) {
+    if (url.is_everywhere() && !values.has(name)) {
+      url.host = net::parse_address(peer_url).value().host;
+      url.line = url.spelt();
     }
+    lines.push_back(url.line);
   }
-  return {};
+  if (const Status valid = raft::check_urls(lines); !valid.ok())
+    return values.error(name, valid.error().message);
+  return lines;
 }
 
 Status adapt_identity(const Values& values, VesperdOptions& options) {
   const std::string name = values.text("name", "default");
-  const auto clients =
-      urls_of(values, "advertise-client-urls", values.text("listen-client-urls", kUsualClientUrl));
+  const auto peers = advertised_to_peers(values, options);
+  if (!peers.ok()) return peers.error();
+  const auto clients = advertised_to_clients(values, peers.value().front());
   if (!clients.ok()) return clients.error();
   const raft::Profile profile{name, clients.value()};
   if (const Status valid = raft::check_profile(profile); !valid.ok())
     return values.error("name", valid.error().message);
-  const bool is_tls = std::ranges::any_of(options.listeners, [](const ListenerOptions& each) {
-    return net::has_peers(each.audience) && each.address.is_tls();
-  });
-  const auto peers =
-      urls_of(values, "initial-advertise-peer-urls", is_tls ? kUsualTlsPeerUrl : kUsualPeerUrl);
-  if (!peers.ok()) return peers.error();
-  VESPER_TRY(check_peer_schemes(values, peers.value(), options.listeners));
   const std::string token = values.text("initial-cluster-token", "etcd-cluster");
-  const auto cluster = values.has("initial-cluster")
+  const auto cluster = values.has("initial-cluster") && !has_placeholder_url(values)
                            ? net::parse_initial_cluster(values.text("initial-cluster"), token)
                            : node::InitialCluster::make({{name, peers.value()}}, token);
   if (!cluster.ok()) return values.error("initial-cluster", cluster.error().message);
@@ -104,6 +127,7 @@ Status adapt_identity(const Values& values, VesperdOptions& options) {
   options.identity = {profile, peers.value(), cluster.value(),
                       state == "new" ? node::ClusterState::kNew : node::ClusterState::kExisting};
   options.data_directory = values.text("data-dir", name + ".etcd");
+  options.wal_directory = values.text("wal-dir");
   return {};
 }
 
@@ -153,12 +177,20 @@ void adapt_lease_checkpoints(const Values& values, VesperdOptions& options) {
        "from cluster version 4 on, leases get a checkpoint after 5 minutes without a renewal"});
 }
 
-Status adapt_history(const Values& values, node::StoreOptions& store) {
+Status adapt_history(const Values& values, VesperdOptions& options) {
+  node::StoreOptions& store = options.node.store;
   const std::string name = "auto-compaction-retention";
   const std::string mode = values.text("auto-compaction-mode", "periodic");
   const std::string kept = values.text(name, "0");
   store.history_memory_max = UINT64_MAX;
   store.history_time = Duration();
+  // In the mode revision, etcd keeps one revision for each nanosecond.
+  if (kept != "0" && is_signed_duration(kept) && (mode == "revision" || kept.starts_with('-'))) {
+    options.warn(values.about(name,
+                              "compacts nothing; give a positive duration in the mode periodic, or "
+                              "a number in the mode revision"));
+    return {};
+  }
   if (mode == "revision") {
     const std::int64_t count = parse_number(kept).value_or(-1);
     if (count < 0) return values.error(name, "must be a number of revisions in this mode");
@@ -238,12 +270,23 @@ Status adapt(const Values& values, VesperdOptions& options) {
   VESPER_TRY(adapt_security(values, options));
   VESPER_TRY(adapt_timing(values, options.node));
   adapt_lease_checkpoints(values, options);
-  VESPER_TRY(adapt_history(values, options.node.store));
+  VESPER_TRY(adapt_history(values, options));
   VESPER_TRY(adapt_limits(values, options));
   options.service.snapshot_form = net::SnapshotForm::kEtcd;
+  options.service.has_http_beside_grpc = !values.has("listen-client-http-urls");
   options.forces_new_cluster = values.is_on("force-new-cluster");
   options.skips_syncs = values.is_on("unsafe-no-fsync");
   return adapt_logging(values, options);
+}
+
+Status check_first_start(const Values& values, const VesperdOptions& options) {
+  const net::ListenUrl& listener = peer_listener(options);
+  for (const std::string& url : split(values.text("initial-advertise-peer-urls"))) {
+    if (listener.is_tls() == net::ListenUrl{net::tidy_address(url)}.is_tls()) continue;
+    return values.error("listen-peer-urls", listener.line + " does not fit the advertised " + url +
+                                                ": use https:// for both, or for neither");
+  }
+  return {};
 }
 
 std::string version_line() {

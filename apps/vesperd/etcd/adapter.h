@@ -9,6 +9,8 @@ namespace vesper::etcd_start {
 
 // Errors: kInvalid, naming the flag's place.
 Status adapt(const Values& values, VesperdOptions& options);
+// What a member with data need not get right. Requires: adapt() has passed. Errors: kInvalid.
+Status check_first_start(const Values& values, const VesperdOptions& options);
 
 // The first line of `etcd --version`, which scripts read.
 std::string version_line();

@@ -22,7 +22,7 @@ constexpr Group kGroups[] = {
      "quota-backend-bytes=N max-request-bytes=N max-txn-ops=N auto-compaction-mode "
      "auto-compaction-retention watch-progress-notify-interval=D unsafe-no-fsync=B log-level "
      "force-new-cluster=B enable-lease-checkpoint=B enable-lease-checkpoint-persist=B "
-     "feature-gates "
+     "feature-gates wal-dir "
      "log-format log-outputs log-output logger debug=B enable-log-rotation=B"},
     {Treatment::kProtects, "",
      "cert-file key-file trusted-ca-file client-cert-auth=B auto-tls=B client-crl-file "
@@ -80,8 +80,6 @@ constexpr Group kGroups[] = {
      "snapshot=B v=B vv=B"},
     {Treatment::kRefused, "there is no discovery: list the members in --initial-cluster",
      "discovery discovery-srv discovery-endpoints discovery-token"},
-    {Treatment::kRefused, "the WAL is always in --data-dir: put that on the disk for the WAL",
-     "wal-dir"},
     {Treatment::kRefused, "there is no v2 proxy: give the clients the URLs of the members",
      "proxy"},
 };

@@ -81,6 +81,7 @@ Result<Input> read_words(const Invocation& invocation) {
 // Values of unknown variables are never shown: charts keep passwords in them.
 Status add_variables(const std::vector<std::string>& environment, Values& values) {
   std::string unknown;
+  Status valid;  // of no concern if a file replaces the variables
   for (const std::string& entry : environment) {
     const std::string name = entry.substr(0, entry.find('='));
     const std::string text = entry.substr(std::min(name.size() + 1, entry.size()));
@@ -95,9 +96,13 @@ Status add_variables(const std::vector<std::string>& environment, Values& values
     const std::string earlier = values.text(flag->name);
     if (!earlier.empty() && values.has("config-file")) continue;
     Error conflict = values.error(flag->name, name + " has another value; remove one of them");
-    VESPER_TRY(values.set(*flag, text, name));
+    if (const Status set = values.set(*flag, text, name); !set.ok()) {
+      if (protects) return set.error();
+      valid = set;
+    }
     if (!earlier.empty() && earlier != values.text(flag->name)) return conflict;
   }
+  if (!values.has("config-file")) VESPER_TRY(valid);
   if (!unknown.empty()) values.warn("ignored, because etcd has no such variables:" + unknown);
   return {};
 }

@@ -180,7 +180,7 @@ Status adapt_security(const Values& values, VesperdOptions& options) {
   service.takes_internal_names = !values.has("host-whitelist");
   service.names = split(values.text("host-whitelist"));
   for (const std::string& url : options.identity->profile.client_urls)
-    service.names.push_back(net::parse_address(url).value().host);
+    service.names.push_back(net::parse_listen_urls(url).value().front().host);
   return adapt_logins(values, options);
 }
 

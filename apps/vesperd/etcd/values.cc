@@ -47,6 +47,7 @@ std::optional<Duration> parse_duration(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789.";
   const std::map<std::string_view, double> units{{"ns", 1},  {"us", 1e3}, {"µs", 1e3},  {"ms", 1e6},
                                                  {"s", 1e9}, {"m", 60e9}, {"h", 3600e9}};
+  if (text.starts_with('+')) text.remove_prefix(1);
   if (text == "0") return Duration();
   double sum = 0;
   do {
@@ -59,6 +60,10 @@ std::optional<Duration> parse_duration(std::string_view text) {
     sum += *number * unit->second;
   } while (!text.empty());
   return Duration::nanoseconds(static_cast<std::int64_t>(std::min(sum, 1e18)));
+}
+
+bool is_signed_duration(std::string_view text) {
+  return parse_duration(text.substr(text.starts_with('-') ? 1 : 0)).has_value();
 }
 
 Status Values::set(const Flag& flag, std::string_view text, const std::string& place) {
@@ -77,11 +82,14 @@ Status Values::set(const Flag& flag, std::string_view text, const std::string& p
   for (const char* const quote : {"“", "”", "„", "‘", "’"}) {
     if (value.starts_with(quote)) return wrong("write plain quotes, or none");
   }
-  if (flag.type == Type::kBool) value = spell_boolean(value);
-  if (flag.type == Type::kBool && value.empty()) return wrong("must be true or false");
-  if (flag.type == Type::kNumber && !parse_number(value))
+  const std::string boolean = spell_boolean(value);
+  if (flag.type == Type::kBool && !boolean.empty()) value = boolean;
+  // A value that nothing reads cannot be wrong.
+  const Type type = flag.treatment == Treatment::kIgnored ? Type::kText : flag.type;
+  if (type == Type::kBool && boolean.empty()) return wrong("must be true or false");
+  if (type == Type::kNumber && !parse_number(value))
     return wrong("must be a whole number, without a unit, separators or a leading zero");
-  if (flag.type == Type::kDuration && !parse_duration(value))
+  if (type == Type::kDuration && !is_signed_duration(value))
     return wrong("must be a duration with a unit, such as 5s or 1h30m");
   values_.erase(flag.name);
   if (!value.empty()) values_.emplace(flag.name, Value{&flag, value, place});

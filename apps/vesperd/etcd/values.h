@@ -15,6 +15,8 @@ std::string spell_boolean(std::string_view text);
 std::optional<std::int64_t> parse_number(std::string text);
 // As in Go: 1h30m, 0.5s. Not negative, and at most 30 years.
 std::optional<Duration> parse_duration(std::string_view text);
+// The same, or negative. Values::duration() gives 0 for a negative one.
+bool is_signed_duration(std::string_view text);
 
 class Values {
  public:

@@ -1,0 +1,70 @@
+#include "apps/vesperd/wal_directory.h"
+
+#include <fcntl.h>
+#include <fmt/core.h>
+
+#include <filesystem>
+
+#include "apps/vesperd/foreign_directory.h"
+#include "net/disk/file_io.h"
+#include "net/disk/posix_disk.h"
+
+namespace vesper {
+
+namespace {
+
+constexpr const char* kWalMarker = "vesper-wal-is-in-data-dir";
+
+bool is_wal_of_etcd(const std::filesystem::path& file) {
+  return file.extension() == ".wal";
+}
+
+// Empty: there is none. A WAL of etcd comes before the marker.
+Result<std::filesystem::path> trace_of_a_member(const std::string& folder) {
+  std::filesystem::path found;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(folder, error), end; at != end; at.increment(error)) {
+    if (is_wal_of_etcd(at->path())) return at->path();
+    if (at->path().filename() == kWalMarker) found = at->path();
+  }
+  if (!error || error == std::errc::no_such_file_or_directory) return found;
+  return net::io_error("read --wal-dir", folder, error.value());
+}
+
+}  // namespace
+
+Status check_wal_directory(const VesperdOptions& options, net::Logger& logger) {
+  if (options.wal_directory.empty()) return {};
+  const std::string& data = options.data_directory;
+  logger.line(net::LogLevel::kWarning,
+              "--wal-dir: the WAL stays in " + data + ", so keep that on a fast and durable disk");
+  const auto trace = trace_of_a_member(options.wal_directory);
+  if (has_files_of_a_node(data)) {
+    if (trace.ok() && is_wal_of_etcd(trace.value()))
+      logger.line(net::LogLevel::kWarning,
+                  trace.value().string() + " is a WAL of etcd, and is not used: move it away");
+    return {};
+  }
+  if (!trace.ok()) return trace.error();
+  if (trace.value().empty()) return {};
+  const char* const meaning =
+      is_wal_of_etcd(trace.value())
+          ? "is a WAL of etcd, which vesper cannot open. Save a snapshot with etcd, and restore it"
+          : "shows that this member had some. Check --data-dir and its volume";
+  return Error{ErrorCode::kMismatch,
+               fmt::format("{} has no data, but {} {}. To start empty, empty --wal-dir too", data,
+                           trace.value().string(), meaning)};
+}
+
+void mark_wal_directory(const VesperdOptions& options, net::Logger& logger) {
+  const std::string path = options.wal_directory + '/' + kWalMarker;
+  std::error_code ignored;
+  if (options.wal_directory.empty() || std::filesystem::exists(path, ignored)) return;
+  std::filesystem::create_directories(options.wal_directory, ignored);  // open() reports a failure
+  const net::FileDescriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  Status marked = file.is_open() ? net::sync_parent(path) : net::io_error("create", path);
+  if (marked.ok()) marked = net::sync_parent(options.wal_directory);
+  if (!marked.ok()) logger.line(net::LogLevel::kWarning, "--wal-dir: " + marked.error().message);
+}
+
+}  // namespace vesper
