@@ -60,7 +60,7 @@ subdir('tests')
 foreach folder : ['scenarios', 'tests/property/examples', 'tests/serve/examples']
   install_subdir(folder, install_dir: data_dir / folder, strip_directory: true, install_tag: 'runtime')
 endforeach
-install_data(
+install_data('apps/AUDIT.md',
   'README.md', 'apps/CONTAINERS.md', 'apps/DISK.md', 'apps/ETCD_FLAGS.md', 'apps/IMPORT.md', 'apps/INSTALL.md',
   'apps/MEMBERS.md', 'apps/MEMORY.md', 'apps/OPERATIONS.md', 'apps/PRODUCTION.md', 'apps/README.md', 'apps/RECOVERY.md',
   'apps/REPLACE_ETCD.md', 'apps/RUNNING.md', 'apps/SECURITY.md', 'apps/SNAPSHOTS.md', 'apps/UPGRADE.md',

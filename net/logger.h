@@ -1,4 +1,4 @@
-// Writes log lines to standard error, one per state change: time, level, node, term and index, then
+// Writes log lines to standard error, one per event: time, level, node, term and index, then
 // what happened, as text or as JSON. Any thread may log, and none waits for the output: the
 // logger's own thread writes the queued lines. When the queue is full, lines are dropped and
 // counted.

@@ -47,6 +47,7 @@ class Vitals {
   PeerVitals peers;
   std::uint64_t grpc_bytes_sent = 0;
   std::uint64_t grpc_bytes_received = 0;
+  std::uint64_t audit_lines_dropped = 0;
 
  private:
   void time_commits(LoopTime now, const raft::Raft& raft);

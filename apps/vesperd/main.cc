@@ -266,7 +266,8 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
   router.set_server(server);
   hand_over(ports.value(), tls, server);
-  vesper::Status started = runtime.start();
+  vesper::Status started = router.open_audit_log();
+  if (started.ok()) started = runtime.start();
   if (started.ok()) started = check_company(secret.value(), runtime.raft());
   if (started.ok()) started = server.serve();
   if (started.ok()) started = loop.start();

@@ -219,11 +219,11 @@ void add_timing_options(CLI::App& app, node::NodeConfig& node) {
 void add_logging_options(CLI::App& app, VesperdOptions& options) {
   using enum net::LogLevel;
   const std::map<std::string, net::LogLevel> levels{
-      {"debug", kInfo}, {"info", kInfo}, {"warning", kWarning}, {"error", kError}, {"off", kOff}};
+      {"debug", kDebug}, {"info", kInfo}, {"warning", kWarning}, {"error", kError}, {"off", kOff}};
   app.add_option_function<std::string>(
          "--log-level",
          [&options, levels](const std::string& name) { options.log_level = levels.at(name); },
-         "The lowest level that is logged; debug and info both log everything")
+         "The lowest level that is logged; debug logs each request")
       ->transform(CLI::IsMember(levels, CLI::ignore_case))
       ->default_str("info");
   const auto set_format = [&](const std::string& name) {
@@ -234,6 +234,15 @@ void add_logging_options(CLI::App& app, VesperdOptions& options) {
          "Form of the log on standard error; json has one object in each line")
       ->check(CLI::IsMember({"text", "json"}))
       ->default_str("text");
+  net::RequestLogOptions& requests = options.service.request_log;
+  add_limit(
+      app, "--slow-request", requests.slow_time / std::chrono::milliseconds(1), 3'600'000,
+      [&requests](std::int64_t ms) { requests.slow_time = std::chrono::milliseconds(ms); },
+      "Log a warning for a request that takes longer than this, in ms; off: never");
+  app.add_option("--audit-log", requests.audit_file,
+                 "Append one JSON line to this file for each write that this node takes from a "
+                 "client: user, address, keys, revision and result, but no values")
+      ->type_name("FILE");
 }
 
 void add_other_options(CLI::App& app, RawOptions& raw, VesperdOptions& options) {
@@ -311,7 +320,8 @@ void group_options(CLI::App& command) {
              {"--election-timeout-min", "--election-timeout-max", "--heartbeat", "--check-interval",
               "--lease-reads", "--clock-drift"});
   app::group(command, "Logging and recording",
-             {"--log-level", "--log-format", "--record", "--record-size"});
+             {"--log-level", "--log-format", "--slow-request", "--audit-log", "--record",
+              "--record-size"});
 }
 
 app::MisplacedOptions flags_of_etcd() {

@@ -237,6 +237,8 @@ HttpReply metrics_reply(const Runtime& runtime, const etcd::Calls::Totals& calls
   add_memory_metrics(memory, to);
   add_disk_metrics(runtime.disk_use(), to);
   to.number("vesper_connections", connections, "Open connections from clients and other nodes.");
+  to.number("vesper_audit_lines_dropped_total", runtime.vitals().audit_lines_dropped,
+            "Lines that the audit log could not take.");
   add_call_metrics(calls, to);
   return {.body = std::move(to.text), .content_type = "text/plain; version=0.0.4; charset=utf-8"};
 }

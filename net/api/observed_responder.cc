@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/limits.h"
 #include "core/service/answers.h"
 #include "core/store/first_keys.h"
 
@@ -53,6 +54,29 @@ struct SummarizeRequest {
 
   const service::Request& request;
 };
+
+void clear_values(kv::Operation& operation) {
+  if (auto* put = std::get_if<kv::Put>(&operation.what)) put->value = {};
+  auto* const txn = std::get_if<kv::Transaction>(&operation.what);
+  if (txn == nullptr) return;
+  for (kv::Compare& each : txn->compares) each.value = {};
+  for (kv::Operation& each : txn->success) clear_values(each);
+  for (kv::Operation& each : txn->failure) clear_values(each);
+}
+
+// No budget counts the copy, so long values stay out of it.
+std::unique_ptr<service::Request> copy_for_observers(const service::Request& request) {
+  constexpr std::size_t kShortBytes = 2048;
+  const auto* const execute = std::get_if<service::Execute>(&request);
+  if (execute == nullptr || execute->operation.size() <= kShortBytes)
+    return std::make_unique<service::Request>(request);
+  kv::Operation operation;
+  if (kv::decode_operation(execute->operation, operation,
+                           {limits::kRequestBytesMax, limits::kTransactionOperationsMax}))
+    return nullptr;
+  clear_values(operation);
+  return std::make_unique<service::Request>(service::Execute(operation));
+}
 
 // Touching each record of a long list would delay the loop.
 std::uint64_t sampled_bytes(const kv::Ranged& ranged) {
@@ -123,7 +147,7 @@ void ObservedResponder::observe(const service::Request& request) {
   call_.request_bytes = summary.bytes;
   const auto wants = [&](auto* each) { return each->wants_request(request, summary.is_write); };
   if (std::any_of(observers_.begin(), observers_.end(), wants))
-    request_ = std::make_unique<service::Request>(request);
+    request_ = copy_for_observers(request);
 }
 
 // The observers come first, because writing takes the reply apart.

@@ -63,6 +63,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
                  runtime.config().store.request_limits()},
                 runtime.own().secret),
       runtime_(runtime),
+      request_log_(runtime, options.request_log),
       names_(std::move(options.names)),
       has_http_api_(options.has_http_api),
       has_http_beside_grpc_(options.has_http_beside_grpc),
@@ -80,6 +81,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
            .choose_converter = etcd::converter_for(options.snapshot_form, runtime.logger()),
            .measure_fragmentation = options.measure_fragmentation},
           runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}) {
+  add_observer(request_log_);
   if (options.takes_internal_names) names_.add_internal_names();
   names_.add(runtime.own_address().host);
 }

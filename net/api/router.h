@@ -7,6 +7,7 @@
 #include "net/api/own_names.h"
 #include "net/api/peer_access.h"
 #include "net/api/relay.h"
+#include "net/api/request_log.h"
 #include "net/api/router_options.h"
 #include "net/api/survey.h"
 #include "net/auth/cryptography.h"
@@ -20,6 +21,8 @@ class Router : public ClientApi, private service::WallClock {
   explicit Router(Runtime& runtime, RouterOptions options = {});
   // Sends the later replies. Call before the runtime starts. It must outlive the loop's thread.
   void set_server(HttpServer& server);
+  // Call before the loop starts. Errors: kIo.
+  Status open_audit_log() { return request_log_.start(); }
   // Begins a graceful stop. The runtime ends when that is complete.
   void drain();
 
@@ -53,6 +56,7 @@ class Router : public ClientApi, private service::WallClock {
   std::uint64_t seconds_since_1970() const override;
 
   Runtime& runtime_;
+  RequestLog request_log_;
   OwnNames names_;
   const bool has_http_api_;
   const bool has_http_beside_grpc_;

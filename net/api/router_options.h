@@ -16,6 +16,11 @@ enum class SnapshotForm : std::uint8_t {
   kVesper,     // never
 };
 
+struct RequestLogOptions {
+  std::chrono::nanoseconds slow_time = std::chrono::milliseconds(300);  // 0: no request is slow
+  std::string audit_file;                                               // empty: none
+};
+
 struct RouterOptions {
   std::vector<std::string> names;  // by which clients know this node too (net/api/own_names.h)
   std::chrono::seconds token_time = std::chrono::hours(24);
@@ -27,6 +32,7 @@ struct RouterOptions {
   SnapshotForm snapshot_form = SnapshotForm::kAutomatic;
   int bcrypt_cost = 10;                                // with kEtcd; from 4 to kv::kBcryptCostMax
   std::uint64_t (*measure_fragmentation)() = nullptr;  // as in service::Config
+  RequestLogOptions request_log = {};
 };
 
 }  // namespace vesper::net

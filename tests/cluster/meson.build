@@ -4,11 +4,11 @@ alter_snapshot = executable('alter_snapshot', 'alter_snapshot.cc', dependencies:
 faulty_machine = shared_module('faulty_machine', 'faulty_machine.cc')
 # `tests/run` runs these, and `--ci` also under ASan. `--full` runs the second list under TSan.
 over_each_api = ['etcd_start', 'document', 'protocol', 'rest', 'etcd', 'grpc', 'streams', 'tls', 'users', 'memory',
-                 'admission', 'certificate_forms']
-with_threads = ['document', 'bench', 'users', 'maintenance']
+                 'admission', 'audit', 'certificate_forms']
+with_threads = ['document', 'bench', 'users', 'maintenance', 'audit']
 foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessions', 'local_cluster',
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
-                'named_members', 'request_limits', 'bench', 'certificate_forms',
+                'named_members', 'request_limits', 'bench', 'audit', 'certificate_forms',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
                 'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'release_data',
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',

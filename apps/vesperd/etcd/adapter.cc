@@ -242,15 +242,25 @@ Status adapt_log_output(const Values& values, VesperdOptions& options) {
   return {};
 }
 
+void adapt_request_log(const Values& values, net::RequestLogOptions& log) {
+  log.audit_file = values.text("audit-log");
+  std::vector<std::chrono::nanoseconds> given;
+  for (const char* const name : {"warning-apply-duration", "warning-unary-request-duration"}) {
+    if (values.has(name) && values.duration(name) > Duration())
+      given.emplace_back(values.duration(name).nanoseconds());
+  }
+  if (!given.empty()) log.slow_time = std::ranges::min(given);
+}
+
 Status adapt_logging(const Values& values, VesperdOptions& options) {
   using enum net::LogLevel;
   const std::map<std::string, net::LogLevel> levels{
-      {"debug", kInfo},  {"info", kInfo},    {"warn", kWarning}, {"warning", kWarning},
+      {"debug", kDebug}, {"info", kInfo},    {"warn", kWarning}, {"warning", kWarning},
       {"error", kError}, {"dpanic", kError}, {"panic", kError},  {"fatal", kError}};
   const auto level = levels.find(ascii_lower_case(values.text("log-level", "info")));
   if (level == levels.end())
     return values.error("log-level", "must be debug, info, warn, error, panic or fatal");
-  options.log_level = values.is_on("debug") ? kInfo : level->second;
+  options.log_level = values.is_on("debug") ? kDebug : level->second;
   const std::string logger = values.text("logger", "capnslog");
   if (logger != "zap" && logger != "capnslog")
     return values.error("logger", "must be zap or capnslog");
@@ -258,6 +268,7 @@ Status adapt_logging(const Values& values, VesperdOptions& options) {
   if (format != "json" && format != "console" && format != "text")
     return values.error("log-format", "must be json or console");
   options.log_format = format == "json" ? net::LogFormat::kJson : net::LogFormat::kText;
+  adapt_request_log(values, options.service.request_log);
   return adapt_log_output(values, options);
 }
 

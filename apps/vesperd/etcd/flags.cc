@@ -23,7 +23,8 @@ constexpr Group kGroups[] = {
      "auto-compaction-retention watch-progress-notify-interval=D unsafe-no-fsync=B log-level "
      "force-new-cluster=B enable-lease-checkpoint=B enable-lease-checkpoint-persist=B "
      "feature-gates wal-dir "
-     "log-format log-outputs log-output logger debug=B enable-log-rotation=B"},
+     "log-format log-outputs log-output logger debug=B enable-log-rotation=B audit-log "
+     "warning-apply-duration=D warning-unary-request-duration=D"},
     {Treatment::kProtects, "",
      "cert-file key-file trusted-ca-file client-cert-auth=B auto-tls=B client-crl-file "
      "client-cert-allowed-hostname=L client-cert-allowed-cn=L peer-cert-file peer-key-file "
@@ -61,7 +62,7 @@ constexpr Group kGroups[] = {
     {Treatment::kIgnored,
      "vesper has its own metrics and log lines, and neither profiles nor traces",
      "metrics enable-pprof=B log-package-levels log-rotation-config-json "
-     "warning-apply-duration=D warning-unary-request-duration=D enable-distributed-tracing=B "
+     "enable-distributed-tracing=B "
      "distributed-tracing-address distributed-tracing-service-name "
      "distributed-tracing-instance-id distributed-tracing-sampling-rate=N"},
     {Treatment::kIgnored, "there is no v2 API",

@@ -54,7 +54,8 @@ Result<Input> read_words(const Invocation& invocation) {
       return Error{ErrorCode::kInvalid, app::escape_typed(word) +
                                             ": is not a flag; a boolean is written as --flag=true"};
     const std::string place = "--" + name;
-    const Flag* const flag = find_flag(name);
+    // As vesperd's own option, it also counts beside --config-file.
+    const Flag* const flag = name == "audit-log" ? nullptr : find_flag(name);
     if (flag == nullptr && !invocation.own_options.contains(name))
       return Error{ErrorCode::kInvalid, unknown_flag(name, invocation)};
     const bool is_bool = (flag ? flag->type : invocation.own_options.at(name)) == Type::kBool;

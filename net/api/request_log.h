@@ -1,0 +1,74 @@
+// Decides which finished requests get a line in the log and in the audit log (apps/AUDIT.md).
+// Router owns it; only the loop's thread calls it.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "net/api/finished_call.h"
+#include "net/api/router_options.h"
+#include "net/log/audit_log.h"
+#include "net/log/rate_limit.h"
+#include "net/logger.h"
+#include "net/loop/event_loop.h"
+
+namespace vesper::net {
+
+class Runtime;
+
+class RequestLog final : public CallObserver, private Reactor::User {
+ public:
+  // Adds itself to the runtime's loop.
+  RequestLog(Runtime& runtime, const RequestLogOptions& options);
+  // As AuditLog::start.
+  Status start() { return audit_ ? audit_->start() : Status(); }
+
+  bool wants_request(const service::Request& request, bool is_write) const override;
+  void on_finished(const FinishedCall& call) override;
+
+ private:
+  struct LineKind {
+    const char* event;
+    const char* words;
+    LogLevel level;
+    RateLimit limit;
+  };
+  // Any client can cause a warning, but only root a change.
+  static LineKind warning(const char* event, const char* words) {
+    return {event, words, LogLevel::kWarning, {10, std::chrono::seconds(1)}};
+  }
+  static LineKind change(const char* event, const char* words) {
+    return {event, words, LogLevel::kInfo, {100, std::chrono::milliseconds(100)}};
+  }
+
+  // Nullptr: it is an ordinary request.
+  LineKind* kind_of(const FinishedCall& call);
+  void log_call(const FinishedCall& call, LogLevel level, const char* event, const char* words);
+  void log(LogLevel level, const char* event, std::string_view text);
+  void audit(const FinishedCall& call);
+  void report_losses();
+
+  void end_round() override;
+  LoopTime next_deadline() const override { return report_at_; }
+  void on_stop() override;
+
+  Runtime& runtime_;
+  const std::chrono::nanoseconds slow_time_;
+  LineKind slow_ = warning("slow_request", "slow request");
+  LineKind failed_login_ = warning("failed_login", "failed login");
+  LineKind refused_token_ = warning("refused_credentials", "refused credentials");
+  LineKind refused_change_ = warning("refused_change", "refused change");
+  LineKind auth_ = change("auth_change", "change of authentication");
+  LineKind users_ = change("user_change", "change of a user");
+  LineKind roles_ = change("role_change", "change of a role");
+  LineKind members_ = change("member_change", "change of the members");
+  LoopTime report_at_;
+
+  std::optional<AuditLog> audit_;
+  // The last line. The next one keeps its head, if that is of the same millisecond.
+  std::string line_;
+  std::size_t head_bytes_ = 0;
+  std::chrono::sys_time<std::chrono::milliseconds> head_time_;
+};
+
+}  // namespace vesper::net
