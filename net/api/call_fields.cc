@@ -6,7 +6,6 @@
 #include <array>
 #include <span>
 
-#include "core/base/limits.h"
 #include "net/log/quoted.h"
 
 namespace vesper::net {
@@ -126,8 +125,7 @@ class CallFields {
 
   void add(const service::Execute& asked) {
     kv::Operation operation;
-    if (kv::decode_operation(asked.operation, operation,
-                             {limits::kRequestBytesMax, limits::kTransactionOperationsMax}))
+    if (kv::decode_operation(asked.operation, operation, RequestLimits::widest()))
       return add_first_key();
     if (!node::is_any_of<kv::Put, kv::Delete, kv::Transaction, kv::Range>(operation.what))
       return add_any(operation.what);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/limits.h"
 #include "core/service/answers.h"
 #include "core/store/first_keys.h"
 
@@ -71,9 +70,7 @@ std::unique_ptr<service::Request> copy_for_observers(const service::Request& req
   if (execute == nullptr || execute->operation.size() <= kShortBytes)
     return std::make_unique<service::Request>(request);
   kv::Operation operation;
-  if (kv::decode_operation(execute->operation, operation,
-                           {limits::kRequestBytesMax, limits::kTransactionOperationsMax}))
-    return nullptr;
+  if (kv::decode_operation(execute->operation, operation, RequestLimits::widest())) return nullptr;
   clear_values(operation);
   return std::make_unique<service::Request>(service::Execute(operation));
 }
