@@ -28,6 +28,7 @@ auto fields_of(T& value) {
   else if constexpr (kCount == 2) { auto& [a, b] = value; return std::tie(a, b); }
   else if constexpr (kCount == 3) { auto& [a, b, c] = value; return std::tie(a, b, c); }
   else if constexpr (kCount == 4) { auto& [a, b, c, d] = value; return std::tie(a, b, c, d); }
+  else if constexpr (kCount == 5) { auto& [a, b, c, d, e] = value; return std::tie(a, b, c, d, e); }
   else { auto& [a, b, c, d, e, f, g] = value; return std::tie(a, b, c, d, e, f, g); }
   // clang-format on
 }
