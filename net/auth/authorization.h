@@ -1,5 +1,5 @@
 // The header Authorization: a token, "Bearer" and a token, or "Basic" and a password. A token is
-// its proof and its claims, in base64.
+// its proof and its claims, in base64url without padding.
 #pragma once
 
 #include "core/service/passwords.h"

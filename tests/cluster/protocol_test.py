@@ -3,6 +3,7 @@
 
 import gzip
 import json
+import re
 import socket
 
 import grpc
@@ -13,7 +14,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 from certificates import SecureCluster
 from etcd_client import ALL, Client, error_of, started
 from grpc_test import KEY, Connection, framed
-from harness import CALM, PATIENCE, TLS_CONTEXTS, ask, check, check_equal, free_ports, main, put, wait_until
+from harness import CALM, PATIENCE, TLS_CONTEXTS, ask, check, check_equal, free_ports, main, put, run, wait_until
 from users_test import b64
 
 
@@ -127,6 +128,47 @@ def a_websocket_refuses_other_sites_and_bad_messages(programs):
             link = connect(client, "kv/range", header=[header])
             link.send(json.dumps({"key": b64("k")}))
             check(field in json.loads(link.recv()), header)
+        check(re.fullmatch(r"[\w-]+", token), f"a browser cannot offer {token} as a subprotocol")
+        for offered, field in ((token, "header"), (token[4:], "error")):
+            link = connect(client, "kv/range", subprotocols=["Bearer", offered])
+            check_equal(link.getheaders()["sec-websocket-protocol"], "Bearer", "the chosen subprotocol")
+            link.send(json.dumps({"key": b64("k")}))
+            check(field in json.loads(link.recv()), offered)
+
+
+def the_messages_of_a_websocket_are_one_text(programs):
+    with started(programs, 1) as (cluster, node):
+        client = Client(cluster, node)
+        for lease in (1, 2, 3):
+            post(client, "lease/grant", ID=lease, TTL=600)
+        link = connect(client, "lease/keepalive")
+        for message in ("", " \n", '{"ID":', "", "1}", r'{"ID": 2, "note": "\"{"}{', '"ID": 3}'):
+            link.send(message)
+        check_equal([json.loads(link.recv())["result"].get("ID") for _ in range(3)], ["1", "2", "3"], "the replies")
+        for message in ("{", *[" " * (1 << 20)] * 4):
+            link.send(message)
+        check_equal(close_code(link), 1009, "a request without an end")
+
+
+def a_lock_is_counted_but_not_timed(programs):
+    with started(programs, 1) as (cluster, node):
+        client = Client(cluster, node)
+        client.channel.unary_unary("/v3lockpb.Lock/Lock")(KEY, timeout=PATIENCE)
+        lines = run(["curl", "-sf", "--noproxy", "*", client.address + "/metrics"]).stdout.splitlines()
+        check_equal({each.split("{")[0] for each in lines if 'grpc_method="Lock"' in each},
+                    {"grpc_server_started_total", "grpc_server_handled_total"}, "the metrics of Lock")
+        check_equal(ask(client.address, "HEAD", "/metrics").status, 200, "HEAD")
+
+
+def the_last_voter_and_a_negative_revision_get_etcds_errors(programs):
+    with started(programs, 1) as (cluster, node):
+        client = Client(cluster, node)
+        check_equal(error_of(client.members.MemberRemove, pb.MemberRemoveRequest(ID=1)),
+                    "FAILED_PRECONDITION re-configuration failed due to not enough started members", "the removal")
+        create = pb.WatchRequest(create_request={"key": b"k", "start_revision": -5})
+        replies = client.watch.Watch(iter([create]), timeout=PATIENCE)
+        created, ended = next(replies), next(replies)
+        check(created.created and ended.canceled and ended.compact_revision, f"the watcher: {created} {ended}")
 
 
 def an_alarm_stops_writes_at_all_members_until_it_is_disarmed(programs):
@@ -300,6 +342,8 @@ if __name__ == "__main__":
     main([a_streamed_range_is_the_range_in_parts, gzip_is_unpacked_within_a_bound,
           a_websocket_carries_a_call_in_both_directions, a_websocket_refuses_other_sites_and_bad_messages,
           an_alarm_stops_writes_at_all_members_until_it_is_disarmed, health_fails_while_the_store_is_full,
+          the_messages_of_a_websocket_are_one_text, a_lock_is_counted_but_not_timed,
+          the_last_voter_and_a_negative_revision_get_etcds_errors,
           probes_name_their_checks_and_a_learner_is_not_ready,
           unusual_requests_get_etcds_answers, a_request_counts_while_the_node_has_it,
           long_values_over_http2_are_shared])

@@ -62,8 +62,52 @@ def token_of(at, user):
     return post(at, "auth/authenticate", {}, name=user, password=PASSWORDS[user])["token"]
 
 
+def bytes_of(token):
+    return base64.urlsafe_b64decode(token + "==")
+
+
 def request(at, method, key, headers):
     return ask(at, method, "/request", {"payload": {"key": key, "value": 1}}, headers)
+
+
+def disabling_authentication_ends_all_tokens(programs):
+    with with_users(programs, 1) as (cluster, _):
+        at = cluster.addresses[0]
+
+        def statuses(*tokens):
+            return [ask(at, "POST", "/v3/kv/range", {"key": b64("a/1")}, {"Authorization": each}).status for each in tokens]
+
+        used, unused = token_of(at, "ann"), token_of(at, "root")
+        post(at, "auth/enable")
+        check_equal(statuses(used), [200], "after enabling twice")
+        post(at, "auth/disable")
+        check_equal(statuses(used), [200], "while nobody needs a token")
+        post(at, "auth/enable")
+        new = token_of(at, "ann")
+        check_equal(statuses(used, unused, new), [401, 401, 200], "after enabling again")
+        cluster.kill(0)
+        cluster.start_all()
+        check_equal(statuses(used, unused, new), [401, 401, 200], "after a restart")
+
+
+def a_user_with_the_option_no_password_never_gets_one(programs):
+    with with_users(programs, 1) as (cluster, _):
+        at = cluster.addresses[0]
+        post(at, "auth/user/add", name="bob", options={"no_password": True})
+        for name, status in (("bob", 400), ("ann", 200)):
+            for password in ("", "new"):
+                post(at, "auth/user/changepw", name=name, password=password)
+            check_equal(ask(at, "POST", "/v3/auth/authenticate", {"name": name, "password": "new"}).status, status, name)
+
+
+def a_certificate_that_names_no_user_may_only_list_alarms(programs):
+    with SecureCluster(programs, 1) as cluster:
+        client = Client(cluster, cluster.start_all())
+        add_users(client.address)
+        must([*ETCDCTL, *cluster.client, "--endpoints", client.address, "endpoint", "health"])
+        check_equal(list(client.maintenance.Alarm(pb.AlarmRequest()).alarms), [], "the alarms")
+        for action in ("ACTIVATE", "DEACTIVATE"):
+            check_equal(error_of(client.maintenance.Alarm, pb.AlarmRequest(action=action, alarm="NOSPACE")), DENIED, action)
 
 
 def a_password_can_be_given_as_its_bcrypt_hash(programs):
@@ -240,7 +284,7 @@ def a_token_ends_with_its_time_and_with_its_password(programs, seconds):
 
 def await_expiry(token, meanwhile=lambda: True):
     """Until the time that the token got at its login is over."""
-    expires = int.from_bytes(base64.b64decode(token)[32:40], "little")
+    expires = int.from_bytes(bytes_of(token)[32:40], "little")
     wait_until(lambda: meanwhile() and time.time() > expires + 0.1, "the time of the token")
 
 
@@ -348,7 +392,7 @@ def no_file_and_no_error_has_a_password_or_a_token(programs):
         check("add user 'ann'" in dump and 'as "ann"' in dump, dump)
         must([programs.vesper_sim, "replay", cluster.dir + "/recording"])
         texts = [path.read_bytes() for path in pathlib.Path(cluster.dir).rglob("*") if path.is_file()]
-        for secret in (*(each.encode() for each in PASSWORDS.values()), token[1:].encode(), base64.b64decode(token)[:32]):
+        for secret in (*(each.encode() for each in PASSWORDS.values()), token[1:].encode(), bytes_of(token)[:32]):
             check(not any(secret in text for text in texts + [reply.body.encode() for reply in replies]), f"found {secret}")
 
 
@@ -400,6 +444,9 @@ if __name__ == "__main__":
           a_watcher_and_a_waiting_lock_outlive_a_password_but_not_their_user,
           a_certificate_names_its_user_for_every_client,
           root_changes_the_members_through_a_follower_and_imports_with_passwords,
+          disabling_authentication_ends_all_tokens,
+          a_user_with_the_option_no_password_never_gets_one,
+          a_certificate_that_names_no_user_may_only_list_alarms,
           a_password_can_be_given_as_its_bcrypt_hash,
           no_file_and_no_error_has_a_password_or_a_token,
           wrong_passwords_of_one_address_keep_nobody_else_out,

@@ -130,6 +130,30 @@ TEST_CASE("rules with a changed or a missing byte never load as the same rules")
   }
 }
 
+TEST_CASE("disabling the rules ends tokens only from cluster version 4 on") {
+  for (const ClusterVersion version : {kVersion3, kVersion4}) {
+    StateMachine machine;
+    machine.raise(version);
+    std::uint64_t index = 0;
+    for (const ChangeRules& each : {ChangeRules{SetUser{kRoot, "v"}},
+                                    {Assign{kRoot, kRoot}},
+                                    {SetAuth{true}},
+                                    {SetAuth{false}},
+                                    {SetAuth{false}}}) {
+      std::vector<std::byte> operation;
+      std::vector<std::byte> payload;
+      encode_operation({each}, operation);
+      encode_call({.operation = operation}, payload);
+      REQUIRE(machine.apply(Index(++index), SharedBytes::copy_of(payload)).ok());
+    }
+    Users loaded;
+    ByteView bytes = machine.store().users().encoded();
+    REQUIRE(loaded.load(bytes).ok());
+    CHECK(loaded.revision() == index);
+    CHECK(loaded.token_epoch() == (version == kVersion4 ? 1 : 0));
+  }
+}
+
 TEST_CASE("without a rule, entries and snapshots are those of builds without users") {
   Users users;
   CHECK(users.encoded().empty());

@@ -3,6 +3,7 @@
 
 import gzip
 import hashlib
+import json
 import os
 import pathlib
 import random
@@ -190,6 +191,33 @@ def passwords_work_in_both_directions(programs):
             check_users(again, "third")
 
 
+def a_snapshot_keeps_ended_tokens_and_forbidden_passwords(programs):
+    with Members(programs, False) as old, Members(programs, False) as new:
+        old.serve()
+        add_users(old)
+        token = ask(old.addresses[0], "POST", "/v3/auth/authenticate", {"name": "ann", "password": "first"}).json["token"]
+        succeeds(*ctl(old, ROOT, "auth", "disable"))
+        new.serve(saved(old))
+        run(ctl(new, "user", "passwd", "bob", "--interactive=false"), input="new\n", check=True)
+        succeeds(*ctl(new, "auth", "enable"))
+        refused("authentication failed", *ctl(new, "--user=bob:new", "get", "b"))
+        reply = ask(new.addresses[0], "POST", "/v3/kv/range", {"key": "Yg=="}, {"Authorization": token})
+        check_equal(reply.status, 401, "the old token")
+
+
+def etcds_tools_see_a_bumped_revision(programs):
+    with Members(programs, False) as old, Members(programs, False) as new:
+        revision = old.serve().put(b"k") + 1000
+        new.serve(saved(old), "--bump-revision=1000", "--mark-compacted")
+        file = saved(new)
+        status = json.loads(succeeds(*ETCDUTL, "snapshot", "status", file, "-w", "json").stdout)
+        check_equal(status["revision"], revision, "the revision of the file")
+        for is_etcd in (True, False):
+            with Members(programs, is_etcd) as again:
+                found = again.serve(file).range(**ALL)
+                check_equal((found.header.revision, [each.key for each in found.kvs]), (revision, [b"k"]), again.server)
+
+
 def the_first_login_does_not_change_a_long_password(programs):
     with Members(programs, True) as old, Members(programs, False) as new:
         old.serve()
@@ -343,5 +371,6 @@ if __name__ == "__main__":
     main([everything_goes_from_etcd_to_three_members_and_back, passwords_work_in_both_directions,
           passwords_without_bcrypt_never_lock_root_out_silently, the_first_login_does_not_change_a_long_password,
           a_store_that_exceeds_the_buffers_is_saved_and_restored, a_pipe_is_not_replaced_by_a_backup,
+          a_snapshot_keeps_ended_tokens_and_forbidden_passwords, etcds_tools_see_a_bumped_revision,
           vespers_form_can_be_chosen, a_second_restore_gives_no_voter_of_the_first_cluster,
           the_database_of_a_stopped_member_is_read_when_asked, damaged_files_are_refused_by_name], calm=True)

@@ -107,7 +107,7 @@ node::FlatState state_with_everything() {
                                       {kv::SetUser{"root", bcrypt}},
                                       {kv::Assign{"root", "root"}},
                                       {kv::SetAuth{true}}},
-                                     9)
+                                     9, 2)
                          .value();
   kv::Sessions sessions{kv::SessionBounds()};
   sessions.open(Index(3), {});

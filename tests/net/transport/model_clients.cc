@@ -279,7 +279,10 @@ void GrpcClient::on_reset(Stream& stream, std::uint32_t code) {
 // The transport has ended the call, and not the handler.
 void GrpcClient::check_abort(const Stream& stream) const {
   const Call& call = stream.call;
-  if (trial_.has_small_budgets || (trial_.clock >= call.deadline && !call.takes_effect)) return;
+  // Go's client takes a reset before its own timer for a broken server.
+  const Span grace = stream.has_headers ? 500ms : 0ms;
+  if (trial_.has_small_budgets || (trial_.clock - grace >= call.deadline && !call.takes_effect))
+    return;
   const auto stalled = stalled_ - stream.stalled_before;
   require(may_exceed(stalled, kLimits.write_time),
           "only a stall or its deadline ends a call early");
