@@ -272,7 +272,7 @@ def a_token_ends_with_its_time_and_with_its_password(programs, seconds):
             return request(at, "GET", "a/1", headers).status
         at = cluster.addresses[0]
         root, ann = (token_of(at, user) for user in PASSWORDS)
-        raw = base64.b64decode(ann)
+        raw = bytes_of(ann)
         for forged in (raw[:39] + b"\1" + raw[40:], raw[:40] + b"root"):  # a later time, another user
             check_equal(status({"Authorization": base64.b64encode(forged).decode()}), 401, "a changed token")
         check_equal(status({"Authorization": token_of(at, "ann")}), 200, "a new token")
