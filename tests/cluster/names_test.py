@@ -52,7 +52,7 @@ def pieces_of_source(text):
 
 def flags_of_others(text):
     flags = {flag for program, own in OTHER_FLAGS.items() if program in text for flag in own.split()}
-    for example in re.findall(r"```cpp\n(.*?)```", text, re.DOTALL):
+    for example in re.findall(r"```(?:cpp|python)\n(.*?)```", text, re.DOTALL):
         flags.update(re.findall(f'"({FLAG})"', example))
     for name in set(re.findall(r"\b(?:apps|tests)/[\w/.-]*\w", text)):
         file = ROOT / WRAPPERS.get(name, name)
@@ -112,7 +112,7 @@ class Names:
         anywhere = self.all_flags | flags_of_others(text) | {"--flag"}  # a placeholder
         # A page may show a mistake together with the program's answer.
         shown = re.findall(r"unknown (?:command|option) '([\w-]+)'", text)
-        return [name for piece, is_prose in pieces_of(text) for clause in re.split(r"[;,.] | \| |&&", piece)
+        return [name for piece, is_prose in pieces_of(text) for clause in re.split(r"[;,.] | \| |&&| -- ", piece)
                 for name in self.wrong_in_clause(clause, is_prose, anywhere) if name.split()[-1] not in shown]
 
 
