@@ -52,7 +52,7 @@ vesperctl = executable('vesperctl',
   'vesperctl/api.cc', 'vesperctl/async_api.cc', 'vesperctl/backup_file.cc', 'vesperctl/bench.cc',
   'vesperctl/bench_crew.cc', 'vesperctl/bench_worker.cc', 'vesperctl/cluster_client.cc', 'vesperctl/export.cc',
   'vesperctl/grpc_client.cc', 'vesperctl/http_reply.cc', 'vesperctl/import.cc', 'vesperctl/new_cluster.cc',
-  'vesperctl/request.cc', 'vesperctl/wal.cc',
+  'vesperctl/request.cc', 'vesperctl/top.cc', 'vesperctl/wal.cc',
   link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 

@@ -37,6 +37,7 @@ class ClientApi : public HttpHandler, protected Backend {
   std::optional<HttpReply> serve(HttpServer& server, HttpTicket ticket, HttpRequest&& request);
   // Proxies check a backend with OPTIONS. The reply allows no page of another site anything.
   static bool is_proxy_check(const HttpRequest& request);
+  const CallObservers& observers() const { return observers_; }
   const etcd::Calls::Totals& totals() const { return etcd_.totals(); }
 
  private:

@@ -51,8 +51,8 @@ class CallObserver {
   }
   // It must not call the service.
   virtual void on_finished(const FinishedCall& call) = 0;
-  // For a watch stream, which is not over yet.
-  virtual void on_events(const FinishedCall& /*so_far*/, const service::WatchEvents& /*events*/) {}
+  // For each message of a stream, which is not over yet.
+  virtual void on_streamed(const FinishedCall& /*so_far*/, const service::Reply& /*reply*/) {}
 };
 
 using CallObservers = std::vector<CallObserver*>;

@@ -150,9 +150,11 @@ void ObservedResponder::observe(const service::Request& request) {
 // The observers come first, because writing takes the reply apart.
 void ObservedResponder::send(const service::Reply& reply) {
   add_reply_to(call_, reply.body);
-  if (const auto* events = std::get_if<service::WatchEvents>(&reply.body))
-    for (CallObserver* const each : observers_) each->on_events(call_, *events);
-  if (!call_.is_long_lived || call_.is_write) report(ending_in(reply), &reply);
+  if (call_.is_long_lived && !call_.is_write) {
+    for (CallObserver* const each : observers_) each->on_streamed(call_, reply);
+  } else {
+    report(ending_in(reply), &reply);
+  }
   write_reply(reply);
 }
 

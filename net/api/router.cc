@@ -22,6 +22,10 @@ bool is_probe(std::string_view path) {
   return path == "/health" || first == "/livez" || first == "/readyz";
 }
 
+bool is_only_for_members(std::string_view path) {
+  return path == "/peer" || path == top::kMemberPath;
+}
+
 // Nullptr: a listener for this audience serves the path.
 const char* why_not_served(std::string_view path, Audience audience) {
   switch (audience) {
@@ -29,9 +33,10 @@ const char* why_not_served(std::string_view path, Audience audience) {
       return nullptr;
     case Audience::kClients:
     case Audience::kHttpClients:
-      return path == "/peer" ? "this port is only for clients: use a peer URL" : nullptr;
+      return is_only_for_members(path) ? "this port is only for clients: use a peer URL" : nullptr;
     case Audience::kPeers:
-      if (path == "/peer" || path == "/members" || path == "/status" || path == "/version")
+      if (is_only_for_members(path) || path == "/members" || path == "/status" ||
+          path == "/version")
         return nullptr;
       return "this port is only for members: use a client URL";
     case Audience::kMonitors:
@@ -55,6 +60,20 @@ HttpReply variables_reply(const HttpRequest& request, const node::NodeView& view
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   return api::debug_vars_reply(view);
 }
+
+// For a call whose only use is that the service checks its caller.
+class AdmissionResponder final : public ObservedResponder {
+ public:
+  using Then = std::function<void(const std::optional<service::RpcError>&)>;
+  AdmissionResponder(const CallOrigin& origin, Then then)
+      : ObservedResponder(origin), then_(std::move(then)) {}
+
+ private:
+  void write_reply(const service::Reply& /*reply*/) override {}
+  void write_end(const service::Ending& ending) override { then_(ending.error); }
+
+  const Then then_;
+};
 
 }  // namespace
 
@@ -83,6 +102,7 @@ Router::Router(Runtime& runtime, RouterOptions options)
           runtime.config(), {runtime.clock(), *this, crypto_, hasher_, runtime, relay_}) {
   add_observer(request_log_);
   if (options.takes_internal_names) names_.add_internal_names();
+  add_observer(top_);
   names_.add(runtime.own_address().host);
 }
 
@@ -122,7 +142,7 @@ std::optional<HttpReply> Router::refusal_at(const HttpHead& head, Arrival arriva
     return error_reply(403, "a page of another site sent this request");
   // Other nodes may know this one by a name of their own. They send no Origin.
   const bool is_of_peer =
-      (is_from_peer(path) || arrival.audience == Audience::kPeers) && !head.origin;
+      (is_only_for_members(path) || arrival.audience == Audience::kPeers) && !head.origin;
   const bool takes_any_host =
       arrival.is_tls || is_of_peer || is_probe(path) || arrival.audience == Audience::kMonitors;
   return takes_any_host ? OwnNames::refusal_of_origin(head) : names_.refusal(head);
@@ -135,7 +155,7 @@ std::string Router::user_of(const Credentials& credentials) {
 std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) {
   const std::string_view path = path_of(request.target);
   const bool is_any_call = is_from_peer(path) && runtime_.takes_any_call();
-  if (request.audience == Audience::kPeers && !is_any_call) {
+  if ((request.audience == Audience::kPeers && !is_any_call) || path == top::kMemberPath) {
     if (auto refused = peer_access_.admit(request)) return refused;
   }
   if (is_proxy_check(request)) return api::text_reply(200, {});
@@ -143,6 +163,7 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
   if (path == "/status") return on_status(request);
   if (path == "/") return page_reply(request);
   if (path == "/cluster") return on_cluster(ticket, request);
+  if (path == "/top" || path == top::kMemberPath) return on_top(ticket, request);
   if (path == "/metrics") return on_metrics(request);
   if (path == "/peer") return on_peer(request);
   return serve(*server_, ticket, std::move(request));
@@ -176,13 +197,41 @@ std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest
   if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   const auto user = service_.user_of(auth::parse_credentials(request.credentials));
-  survey_.ask([this, ticket, user](const std::vector<RawJson>& members) {
+  survey_.ask([this, ticket, user](const auto& members) {
     JsonBody json;
     json.add("id", runtime_.view().id)
         .add("log", RawJson{user ? runtime_.logger().recent() : "null"});
-    json.add("user", null_if_empty(user.value_or(""))).add("members", members);
+    json.add("user", null_if_empty(user.value_or(""))).add("members", api::statuses_of(members));
     server_->answer(ticket, {.body = json.finish()});
   });
+  return std::nullopt;
+}
+
+// Without waiting, so also without a leader. Entries that are not applied yet may change the rules.
+bool Router::is_known_as_root(const service::Credentials& credentials) {
+  const kv::Store* const store = runtime_.store();
+  if (store == nullptr || view().applied < view().commit) return false;
+  const auto user = service_.user_of(credentials);
+  return user && store->users().may_do_all({*user});
+}
+
+std::optional<HttpReply> Router::on_top(HttpTicket ticket, const HttpRequest& request) {
+  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+  if (path_of(request.target) == top::kMemberPath) return top_.member_reply();
+  if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
+  const auto answer = [this, ticket](const HttpReply& reply) { server_->answer(ticket, reply); };
+  const auto go_on = [this, answer](const std::optional<service::RpcError>& refusal) {
+    refusal ? answer(api::not_admitted_reply(*refusal)) : top_.ask_cluster(answer);
+  };
+  service::CallOptions options{auth::parse_credentials(request.credentials)};
+  if (is_known_as_root(options.credentials)) {
+    go_on(std::nullopt);
+  } else {
+    // Only root may list the roles.
+    const CallOrigin origin{observers(), "GET /top", request.credentials.address};
+    open(service::GetRules{service::GetRules::What::kRoles}, std::move(options),
+         std::make_unique<AdmissionResponder>(origin, go_on));
+  }
   return std::nullopt;
 }
 

@@ -10,6 +10,7 @@
 #include "net/api/request_log.h"
 #include "net/api/router_options.h"
 #include "net/api/survey.h"
+#include "net/api/top/top.h"
 #include "net/auth/cryptography.h"
 #include "net/auth/hasher.h"
 
@@ -51,6 +52,8 @@ class Router : public ClientApi, private service::WallClock {
 
   HttpReply on_status(const HttpRequest& request);
   std::optional<HttpReply> on_cluster(HttpTicket ticket, const HttpRequest& request);
+  std::optional<HttpReply> on_top(HttpTicket ticket, const HttpRequest& request);
+  bool is_known_as_root(const service::Credentials& credentials);
   HttpReply on_metrics(const HttpRequest& request);
   HttpReply on_peer(const HttpRequest& request);
   std::uint64_t seconds_since_1970() const override;
@@ -65,7 +68,8 @@ class Router : public ClientApi, private service::WallClock {
   const std::optional<std::size_t> body_bytes_max_;
   HttpServer* server_ = nullptr;
   std::chrono::steady_clock::time_point started_;
-  api::Survey survey_{runtime_, peer_client_};
+  api::Survey survey_{runtime_, peer_client_, api::status_question()};
+  top::Top top_{runtime_, peer_client_};
   auth::OpenSslCryptography crypto_;
   auth::Hasher hasher_;
   api::Relay relay_;

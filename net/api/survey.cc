@@ -23,7 +23,8 @@ std::optional<RawJson> status_in(const PeerReply& reply) {
 
 }  // namespace
 
-Survey::Survey(Runtime& runtime, PeerClient& client) : runtime_(runtime), client_(client) {
+Survey::Survey(Runtime& runtime, PeerClient& client, const Question& question)
+    : runtime_(runtime), client_(client), question_(question) {
   runtime.loop().add(*this);
 }
 
@@ -46,22 +47,22 @@ void Survey::begin() {
   ends_ = runtime_.loop().now() + 3 * kSurveyPatience;
   for (Member& each : members_) {
     each.client_address = book.client_line_of(each.id);
-    ask_member(each.address);
+    if (question_.asks_itself || each.id != runtime_.view().id) ask_member(each.address);
   }
 }
 
 void Survey::ask_member(const std::string& address) {
   if (unanswered_.size() == limits::kNodes || !unanswered_.insert(address).second) return;
   const PeerRequest request{.url = address,
-                            .target = "/status?recent",
-                            .headers = {{kProofHeader, proof_for_status(runtime_)}},
+                            .target = std::string(question_.target),
+                            .headers = {{kProofHeader, question_.proof(runtime_)}},
                             .connect_timeout = kSurveyPatience,
                             .timeout = kSurveyPatience,
-                            .reply_bytes_max = kStatusBytes};
+                            .reply_bytes_max = question_.reply_bytes_max};
   client_.ask(request, [this, address](const PeerReply& reply) {
     unanswered_.erase(address);
     for (Member& each : members_) {
-      if (each.address == address) each.status = status_in(reply);
+      if (each.address == address) each.reply = reply;
     }
   });
 }
@@ -74,16 +75,25 @@ LoopTime Survey::next_deadline() const {
 
 void Survey::end_round() {
   if (runtime_.loop().now() < next_deadline()) return;
-  result_.clear();
-  for (const Member& each : std::exchange(members_, {})) {
-    JsonBody json;
-    json.add("id", each.id).add("standing", each.standing).add("status", each.status);
-    json.add("address", null_if_empty(each.client_address));
-    if (!each.name.empty()) json.add("name", each.name);
-    result_.push_back({json.finish()});
-  }
+  result_ = std::exchange(members_, {});
   fresh_until_ = runtime_.loop().now() + kSurveyFreshTime;
   for (const Then& then : std::exchange(waiting_, {})) then(result_);
+}
+
+Survey::Question status_question() {
+  return {"/status?recent", proof_for_status, kStatusBytes};
+}
+
+std::vector<RawJson> statuses_of(const std::vector<Survey::Member>& members) {
+  std::vector<RawJson> statuses;
+  for (const Survey::Member& each : members) {
+    JsonBody json;
+    json.add("id", each.id).add("standing", each.standing).add("status", status_in(each.reply));
+    json.add("address", null_if_empty(each.client_address));
+    if (!each.name.empty()) json.add("name", each.name);
+    statuses.push_back({json.finish()});
+  }
+  return statuses;
 }
 
 }  // namespace vesper::net::api

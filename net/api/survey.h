@@ -1,6 +1,6 @@
-// Asks all members for their /status, for GET /cluster: a browser may only ask the node that its
-// page is from. However many pages are open, one survey runs at a time, and its result serves for a
-// moment. Router owns it; only the loop's thread calls it.
+// Asks all members one question, for GET /cluster or GET /top: a browser may only ask the node that
+// its page is from. However many pages are open, one survey runs at a time, and its result serves
+// for a moment. Only the loop's thread calls it.
 #pragma once
 
 #include <functional>
@@ -19,23 +19,28 @@ namespace vesper::net::api {
 
 class Survey : private Reactor::User {
  public:
-  // Make it before the loop starts.
-  Survey(Runtime& runtime, PeerClient& client);
-
-  // `then` gets an object with each member's id, address, standing, and status or null.
-  using Then = std::function<void(const std::vector<RawJson>&)>;
-  void ask(Then then);
-
- private:
+  struct Question {
+    std::string_view target;
+    std::string (*proof)(const Runtime&);
+    std::size_t reply_bytes_max;
+    bool asks_itself = true;
+  };
   struct Member {
     NodeId id;
     std::string address;
     const char* standing;
     std::string name;
     std::string client_address;
-    std::optional<RawJson> status;
+    PeerReply reply;
   };
 
+  // Make it before the loop starts.
+  Survey(Runtime& runtime, PeerClient& client, const Question& question);
+
+  using Then = std::function<void(const std::vector<Member>&)>;
+  void ask(Then then);
+
+ private:
   void begin();
   void ask_member(const std::string& address);
   void end_round() override;
@@ -44,7 +49,8 @@ class Survey : private Reactor::User {
 
   Runtime& runtime_;
   PeerClient& client_;
-  std::vector<RawJson> result_;
+  const Question question_;
+  std::vector<Member> result_;
   LoopTime fresh_until_;
   std::vector<Then> waiting_;
   std::vector<Member> members_;
@@ -52,5 +58,9 @@ class Survey : private Reactor::User {
   // Addresses. A resolver has no timeout of ours, so a request may outlast its survey.
   std::set<std::string> unanswered_;
 };
+
+Survey::Question status_question();
+// An object with each member's id, address, standing, and status or null.
+std::vector<RawJson> statuses_of(const std::vector<Survey::Member>& members);
 
 }  // namespace vesper::net::api

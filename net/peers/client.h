@@ -43,9 +43,9 @@ class PeerClient {
  private:
   EventLoop& loop_;
   NodeTls* const tls_;
-  // Enough that no request waits for another: Survey has at most kNodes in progress, and Relay and
-  // PeerAccess have one each.
-  ThreadPool threads_{limits::kNodes + 2};
+  // Enough that no request waits for another: two Surveys have at most kNodes each in progress,
+  // and Relay and PeerAccess have one each.
+  ThreadPool threads_{2 * limits::kNodes + 2};
 };
 
 }  // namespace vesper::net

@@ -10,7 +10,7 @@ foreach name : ['document', 'rest', 'failover', 'data_dir', 'vesperctl', 'sessio
                 'transfer', 'reads', 'snapshots', 'full_disk', 'backup', 'consistency', 'damage', 'members',
                 'named_members', 'request_limits', 'bench', 'audit', 'certificate_forms',
                 'members_refused', 'record', 'recover', 'large_values', 'documents', 'etcd', 'grpc', 'streams',
-                'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'release_data',
+                'maintenance', 'tls', 'protocol', 'users', 'monitoring', 'doctor', 'page', 'top', 'release_data',
                 'etcd_start', 'hosts', 'input_files', 'interfaces', 'memory', 'admission', 'lost_quorum', 'placement',
                 'watchdog', 'command_line', 'names']
   suites = ['cluster'] + (name in over_each_api ? ['api'] : []) + (name in with_threads ? ['threads'] : [])

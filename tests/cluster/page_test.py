@@ -7,7 +7,8 @@ import sys
 from damage_test import flip_first_record
 from harness import CALM, Cluster, Failure, check, check_equal, main, wait_until
 from load import Load
-from users_test import PASSWORDS, b64, post, with_users
+from top_test import Crowd, fill, under
+from users_test import PASSWORDS, b64, basic, post, with_users
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "sim"))
 from browser import PROGRAM, Browser
@@ -44,13 +45,15 @@ class Page(Browser):
     def draws_load(self):
         return int(self.text("#rate-top").replace(",", "")) >= 20
 
-    def look(self, state):
+    def look(self, state, part=None):
         """On a phone in the dark, and on a desk."""
         for width, scheme in ((390, "dark"), (1280, "light")):
             self.call("Emulation.setDeviceMetricsOverride", width=width, height=900, deviceScaleFactor=1, mobile=width < 500)
             self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
             check(self.value("document.documentElement.scrollWidth") <= width, f"{state} is wider than {width} pixels")
             if folder := os.environ.get("SCREENSHOTS"):
+                if part:
+                    self.value(f"document.querySelector({part!r}).scrollIntoView({{block: 'center'}})")
                 self.screenshot(f"{folder}/{state}-{scheme}.png")
 
 
@@ -121,8 +124,40 @@ def a_user_browses_her_keys_and_no_others(programs):
         check_equal(page.text("#keys"), "", "the keys after she has left")
 
 
+def root_sees_who_scans_and_markup_stays_text(programs):
+    with with_users(programs, 3, *CALM) as (cluster, leader), Page() as page:
+        own, other = sorted({0, 1, 2} - {leader})
+        at, name, prefix = cluster.addresses[leader], "<img src=x onerror=fail()>", "<svg onload=fail()>&lt;'\"/"
+        post(at, "auth/user/add", name=name, password="secret")
+        post(at, "auth/user/grant", user=name, role="root")
+        for each, keys in ((prefix, 2000), ("/registry/pods/shop/web-", 900), ("/registry/secrets/shop/", 300), ("w" * 500, 100)):
+            fill(at, each, keys)
+        page.visit(cluster.addresses[own])
+        page.shows("#top-note", "Log in as a user with the role root")
+        page.log_in("ann", PASSWORDS["ann"])
+        page.shows("#user", "ann")
+        page.shows("#top-note", "Log in as a user with the role root")
+        page.click("#logout")
+        wait_until(lambda: page.value("!$('login').hidden"), "the form")
+        page.log_in("root", PASSWORDS["root"])
+        with Crowd([at], basic(name, "secret")) as crowd:
+            crowd.work(under(prefix, keys_only=True))
+            page.shows("#clients", f"{name} at {crowd.scanner()}")
+            page.shows("#clients tr", f"{name} at {crowd.scanner()}", f"Range {prefix}")
+        page.shows("#busiest tr", prefix)
+        page.shows("#largest", prefix, "2,000", "/registry/pods/")
+        check_equal(page.value("document.querySelectorAll('#top td *').length"), 0, "elements made of names")
+        cluster.kill(other)
+        page.shows("#top-note", f"n{other} does not answer")
+        page.look("top", "#top")
+        page.click("#logout")
+        page.shows("#top-note", "Log in as a user with the role root")
+        check_equal(page.value("document.querySelectorAll('#top td').length"), 0, "cells after root has left")
+
+
 if __name__ == "__main__":
     if not PROGRAM:
         print("NOT run: no chromium")  # the report of tests/run says so too
         sys.exit(0)
-    main([the_page_follows_a_cluster_through_its_states, a_user_browses_her_keys_and_no_others])
+    main([the_page_follows_a_cluster_through_its_states, a_user_browses_her_keys_and_no_others,
+          root_sees_who_scans_and_markup_stays_text])

@@ -59,6 +59,7 @@ void add_lease(CLI::App& app, Work& work);
 // In cluster.cc.
 void add_status(CLI::App& app, Work& work);
 void add_doctor(CLI::App& app, Work& work);
+void add_top(CLI::App& app, Work& work);
 void add_move_leader(CLI::App& app, Work& work);
 void add_raise_version(CLI::App& app, Work& work);
 void add_member(CLI::App& app, Work& work);

@@ -2,6 +2,8 @@
 #include <filesystem>
 
 #include "apps/vesperctl/arguments/arguments.h"
+#include "apps/vesperctl/top.h"
+#include "net/api/top/report.h"
 
 namespace vesper::ctl {
 
@@ -41,6 +43,19 @@ void add_doctor(CLI::App& app, Work& work) {
                   "Any node, as http://host:port, or the data directory of a stopped node")
       ->transform(tidied)
       ->required();
+}
+
+void add_top(CLI::App& app, Work& work) {
+  const auto options = std::make_shared<TopOptions>();
+  CLI::App& top = add_command(app, work, "top",
+                              "Show the busiest clients and prefixes, and the largest prefixes",
+                              run_top, options);
+  add_address(top, options->address);
+  top.add_option("--limit", options->rows, "Rows in each table")
+      ->check(CLI::Range(std::size_t{1}, net::top::kReportRows))
+      ->capture_default_str();
+  top.add_flag("--json", options->json, "Print the JSON reply of GET /top, with all rows");
+  add_timeout(top, options->timeout, "How long to wait until the keys are measured, in ms");
 }
 
 void add_move_leader(CLI::App& app, Work& work) {

@@ -1,0 +1,55 @@
+// Finds the heaviest of any number of things in constant memory and time: the Space-Saving
+// algorithm, within each set of a set-associative table. A newcomer replaces the lightest of its
+// set and inherits that weight, so many small steps add up. Its row begins empty, so a row never
+// shows too much.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace vesper::net::top {
+
+template <class Row>
+class Heaviest {
+ public:
+  // `make` returns the row of a newcomer.
+  Row& add(std::uint64_t hash, std::uint64_t weight, const auto& make) {
+    if (sets_.empty()) sets_.resize(kSets);
+    Set& set = sets_[hash % kSets];
+    auto way = static_cast<std::size_t>(std::ranges::find(set.hashes, hash) - set.hashes.begin());
+    if (way == kWays || !set.rows[way]) {
+      way = static_cast<std::size_t>(std::ranges::min_element(set.weights) - set.weights.begin());
+      set.hashes[way] = hash;
+      set.rows[way] = make();
+    }
+    set.weights[way] += weight;
+    return *set.rows[way];
+  }
+
+  // In no order.
+  std::vector<Row> rows() const {
+    std::vector<Row> all;
+    for (const Set& set : sets_) {
+      for (const std::optional<Row>& row : set.rows) {
+        if (row) all.push_back(*row);
+      }
+    }
+    return all;
+  }
+
+ private:
+  static constexpr std::size_t kSets = 64;
+  static constexpr std::size_t kWays = 8;
+  struct Set {
+    std::array<std::uint64_t, kWays> hashes{};
+    std::array<std::uint64_t, kWays> weights{};
+    std::array<std::optional<Row>, kWays> rows;
+  };
+
+  std::vector<Set> sets_;
+};
+
+}  // namespace vesper::net::top
