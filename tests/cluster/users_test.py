@@ -75,7 +75,8 @@ def disabling_authentication_ends_all_tokens(programs):
         at = cluster.addresses[0]
 
         def statuses(*tokens):
-            return [ask(at, "POST", "/v3/kv/range", {"key": b64("a/1")}, {"Authorization": each}).status for each in tokens]
+            return [ask(at, "POST", "/v3/kv/range", {"key": b64("a/1")}, {"Authorization": each}).status
+                    for each in tokens]
 
         used, unused = token_of(at, "ann"), token_of(at, "root")
         post(at, "auth/enable")
@@ -97,7 +98,8 @@ def a_user_with_the_option_no_password_never_gets_one(programs):
         for name, status in (("bob", 400), ("ann", 200)):
             for password in ("", "new"):
                 post(at, "auth/user/changepw", name=name, password=password)
-            check_equal(ask(at, "POST", "/v3/auth/authenticate", {"name": name, "password": "new"}).status, status, name)
+            login = ask(at, "POST", "/v3/auth/authenticate", {"name": name, "password": "new"})
+            check_equal(login.status, status, name)
 
 
 def a_certificate_that_names_no_user_may_only_list_alarms(programs):
@@ -107,7 +109,8 @@ def a_certificate_that_names_no_user_may_only_list_alarms(programs):
         must([*ETCDCTL, *cluster.client, "--endpoints", client.address, "endpoint", "health"])
         check_equal(list(client.maintenance.Alarm(pb.AlarmRequest()).alarms), [], "the alarms")
         for action in ("ACTIVATE", "DEACTIVATE"):
-            check_equal(error_of(client.maintenance.Alarm, pb.AlarmRequest(action=action, alarm="NOSPACE")), DENIED, action)
+            check_equal(error_of(client.maintenance.Alarm, pb.AlarmRequest(action=action, alarm="NOSPACE")),
+                        DENIED, action)
 
 
 def a_password_can_be_given_as_its_bcrypt_hash(programs):

@@ -282,8 +282,10 @@ def users_get_their_roles_and_rights_but_no_passwords(programs):
         for words in ("copied 3 users", "no passwords", "auth enable", 'left out the permission of the role "app" for "xxx'):
             check(words in move.said, move.said)
         etcdctl(move.new, "user get bob")
-        run([*ETCDCTL, "--endpoints", move.new.address, "user", "passwd", "root", "--interactive=false"], input="later\n", check=True)
-        etcdctl(move.new, "auth enable", "--user root:later get b", "--user alice:new get a/1", "--user alice:new put b 1")
+        run([*ETCDCTL, "--endpoints", move.new.address, "user", "passwd", "root", "--interactive=false"],
+            input="later\n", check=True)
+        etcdctl(move.new, "auth enable", "--user root:later get b")
+        etcdctl(move.new, "--user alice:new get a/1", "--user alice:new put b 1")
         etcdctl(move.new, "--user alice:new put a/1 1", "--user alice:new get b", "--user root:secret get b", status=1)
 
 

@@ -195,7 +195,8 @@ def a_snapshot_keeps_ended_tokens_and_forbidden_passwords(programs):
     with Members(programs, False) as old, Members(programs, False) as new:
         old.serve()
         add_users(old)
-        token = ask(old.addresses[0], "POST", "/v3/auth/authenticate", {"name": "ann", "password": "first"}).json["token"]
+        login = {"name": "ann", "password": "first"}
+        token = ask(old.addresses[0], "POST", "/v3/auth/authenticate", login).json["token"]
         succeeds(*ctl(old, ROOT, "auth", "disable"))
         new.serve(saved(old))
         run(ctl(new, "user", "passwd", "bob", "--interactive=false"), input="new\n", check=True)
