@@ -63,7 +63,7 @@ endforeach
 install_data('apps/AUDIT.md',
   'README.md', 'apps/CONTAINERS.md', 'apps/DISK.md', 'apps/ETCD_FLAGS.md', 'apps/IMPORT.md', 'apps/INSTALL.md',
   'apps/MEMBERS.md', 'apps/MEMORY.md', 'apps/OPERATIONS.md', 'apps/PRODUCTION.md', 'apps/README.md', 'apps/RECOVERY.md',
-  'apps/REPLACE_ETCD.md', 'apps/RUNNING.md', 'apps/SECURITY.md', 'apps/SNAPSHOTS.md', 'apps/UPGRADE.md',
+  'apps/REPLACE_ETCD.md', 'apps/RUNNING.md', 'apps/SECURITY.md', 'apps/SNAPSHOTS.md', 'apps/UNDO.md', 'apps/UPGRADE.md',
   'apps/packaging/etc/alerts.yml', 'apps/packaging/etc/vesperd.conf', 'apps/packaging/statefulset.yaml',
   'apps/playground/screenshot.png', 'core/CONTRIBUTING.md', 'core/FAILURES.md', 'core/FORMATS.md', 'core/README.md',
   'core/STORE.md', 'net/ADMIN.md', 'net/ETCD.md', 'net/INTERNALS.md', 'net/README.md', 'sim/PROPERTIES.md',

@@ -40,6 +40,7 @@ vesper_sim = executable('vesper-sim',
 
 vesperctl_commands = static_library('vesperctl_commands',
   'vesperctl/arguments/backup.cc', 'vesperctl/arguments/cluster.cc', 'vesperctl/arguments/keys.cc',
+  'vesperctl/arguments/undo.cc',
   'vesperctl/backup.cc', 'vesperctl/certs.cc', 'vesperctl/cluster.cc', 'vesperctl/credentials.cc',
   'vesperctl/doctor.cc', 'vesperctl/doctor_cluster.cc', 'vesperctl/doctor_directory.cc', 'vesperctl/endpoints.cc',
   'vesperctl/import_leases.cc', 'vesperctl/import_users.cc', 'vesperctl/keys.cc', 'vesperctl/main.cc',
@@ -52,7 +53,9 @@ vesperctl = executable('vesperctl',
   'vesperctl/api.cc', 'vesperctl/async_api.cc', 'vesperctl/backup_file.cc', 'vesperctl/bench.cc',
   'vesperctl/bench_crew.cc', 'vesperctl/bench_worker.cc', 'vesperctl/cluster_client.cc', 'vesperctl/export.cc',
   'vesperctl/grpc_client.cc', 'vesperctl/http_reply.cc', 'vesperctl/import.cc', 'vesperctl/new_cluster.cc',
-  'vesperctl/request.cc', 'vesperctl/top.cc', 'vesperctl/wal.cc',
+  'vesperctl/request.cc', 'vesperctl/top.cc',
+  'vesperctl/undo/bookmark.cc', 'vesperctl/undo/history.cc', 'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc',
+  'vesperctl/undo/plan.cc', 'vesperctl/undo/undo.cc', 'vesperctl/undo/writer.cc', 'vesperctl/wal.cc',
   link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 

@@ -210,6 +210,16 @@ std::shared_ptr<GrpcClient::Call> GrpcClient::open(const char* method, std::stri
   return call;
 }
 
+std::shared_ptr<GrpcClient::Call> GrpcClient::open_stream(const char* method,
+                                                          std::span<const std::string> requests) {
+  Call fresh{.keeps_sending = true};
+  for (const std::string& each : requests.first(requests.size() - 1)) {
+    net::append_grpc_prefix(each.size(), fresh.unsent);
+    fresh.unsent += each;
+  }
+  return open(method, requests.back(), std::move(fresh));
+}
+
 Result<std::vector<std::string>> GrpcClient::ask_all(const char* method,
                                                      std::span<const std::string> requests,
                                                      net::GrpcCode harmless) {

@@ -61,9 +61,7 @@ class GrpcClient {
     return open(method, request, Call());
   }
   // The same, but the sending side stays open: the proxy of etcd 3.4 ends a half-closed watch.
-  std::shared_ptr<Call> open_stream(const char* method, std::string_view request) {
-    return open(method, request, {.keeps_sending = true});
-  }
+  std::shared_ptr<Call> open_stream(const char* method, std::span<const std::string> requests);
   // Ends all calls. The next one connects again.
   void disconnect(const std::string& why);
   // Returns when something was sent or received, or after a few milliseconds.

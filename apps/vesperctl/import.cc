@@ -195,8 +195,8 @@ class Import {
     // From a revision that it has: etcd leaves out the deletions of a compacted revision.
     const std::string create =
         keys_from(kv::kNoEnd).with(kWatchCreate["start_revision"], received_).text;
-    watch_ = source_.open_stream("/etcdserverpb.Watch/Watch",
-                                 Protobuf().with(kWatchRequest["create_request"], create).text);
+    const std::string request = Protobuf().with(kWatchRequest["create_request"], create).text;
+    watch_ = source_.open_stream("/etcdserverpb.Watch/Watch", {&request, 1});
     return {};
   }
 

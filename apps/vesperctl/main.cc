@@ -31,10 +31,10 @@ void add_commands(CLI::App& app, Work& work) {
       "3 no node could be reached, or none answered");
   app.set_version_flag("--version", vesper::app::version_text("vesperctl"));
   app.require_subcommand(1);
-  for (const auto add :
-       {add_keys, add_watch, add_lease, add_status, add_doctor, add_top, add_move_leader,
-        add_member, add_bench, add_cluster, add_wal, add_backup, add_import, add_certs, add_restore,
-        add_export, add_recover, add_raise_version}) {
+  for (const auto add : {add_keys,   add_watch,       add_lease,         add_status,  add_doctor,
+                         add_top,    add_move_leader, add_member,        add_bench,   add_cluster,
+                         add_wal,    add_backup,      add_import,        add_certs,   add_restore,
+                         add_export, add_recover,     add_raise_version, add_history, add_undo}) {
     add(app, work);
   }
   group(app, "Key-value commands", {"get", "put", "del", "txn", "compact", "watch", "lease"});
@@ -42,7 +42,8 @@ void add_commands(CLI::App& app, Work& work) {
         {"status", "doctor", "top", "move-leader", "member", "bench", "cluster", "certs",
          "raise-version"});
   group(app, "Backup and recovery commands",
-        {"wal", "backup", "import", "restore", "export", "recover-with-data-loss"});
+        {"wal", "backup", "import", "restore", "export", "recover-with-data-loss", "history",
+         "undo"});
 }
 
 int refuse_usage(const std::string& why) {
@@ -131,7 +132,7 @@ int run_with_endpoints(const std::vector<std::string>& words, CLI::App& failed) 
   CLI::App& command = *outer.get_subcommand(failed.get_name());
   // An argument that already has its value takes none of the words.
   CLI::Option& address = *address_argument(command);
-  const bool takes_all = command.get_name() == "import";
+  const bool takes_all = command.get_name() == "import" || command.get_name() == "undo";
   const std::vector<std::string>& all = endpoints.value().addresses;
   std::string value = all.front();
   for (std::size_t i = 1; takes_all && i < all.size(); ++i) value += ',' + all[i];

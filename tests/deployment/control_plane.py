@@ -68,7 +68,7 @@ class Store:
                 f"--initial-advertise-peer-urls={self.peers[member]}",
                 "--initial-cluster=" + ",".join(f"m{i}={self.peers[i]}" for i in self.members)]
 
-    def start(self, *members):
+    def start(self, *members, flags=()):
         pki = self.machine.pki / "etcd"
         tls = [f"--{side}{flag}" for side, file in (("", "server"), ("peer-", "peer")) for flag in (
             f"cert-file={pki / file}.crt", f"key-file={pki / file}.key", f"trusted-ca-file={pki}/ca.crt",
@@ -78,7 +78,7 @@ class Store:
                 f"{self.name}-{i}", self.program, *self.identity(i), *tls, f"--listen-client-urls={self.urls[i]}",
                 f"--advertise-client-urls={self.urls[i]}", f"--listen-peer-urls={self.peers[i]}",
                 f"--listen-metrics-urls={self.probes[i]}", "--election-timeout=2000",
-                "--experimental-watch-progress-notify-interval=5s")
+                "--experimental-watch-progress-notify-interval=5s", *(flag.format(member=i) for flag in flags))
         for i in members or self.members:
             wait_ready(self.processes[i], lambda: ask(self.probes[i], "GET", "/readyz").status == 200, self.name)
         return self

@@ -56,6 +56,10 @@ void add_keys(CLI::App& app, Work& work);
 void add_watch(CLI::App& app, Work& work);
 void add_lease(CLI::App& app, Work& work);
 
+// In undo.cc.
+void add_history(CLI::App& app, Work& work);
+void add_undo(CLI::App& app, Work& work);
+
 // In cluster.cc.
 void add_status(CLI::App& app, Work& work);
 void add_doctor(CLI::App& app, Work& work);

@@ -1,0 +1,217 @@
+#include "apps/vesperctl/undo/past.h"
+
+#include <algorithm>
+#include <protozero/pbf_writer.hpp>
+#include <utility>
+
+#include "apps/vesperctl/api.h"
+#include "apps/vesperctl/import_messages.h"
+#include "apps/vesperctl/progress.h"
+
+namespace vesper::ctl::undoing {
+
+using namespace importing;
+
+namespace {
+
+constexpr const char* kRangeMethod = "/etcdserverpb.KV/Range";
+constexpr std::int64_t kPageKeysMax = 2048;
+constexpr std::size_t kPageBytes = 2 * 1024 * 1024;
+
+Error compacted_in(const std::string& source, kv::Revision at) {
+  return {ErrorCode::kMismatch,
+          fmt::format("revision {} is compacted in {}, so only an earlier backup has its values",
+                      at, source)};
+}
+
+class BackupPast final : public Past {
+ public:
+  BackupPast(std::string path, VerifiedBackup backup)
+      : path_(std::move(path)), backup_(std::move(backup)) {}
+
+  Result<kv::Revision> revision(kv::KeyRange /*keys*/) override { return table().revision(); }
+
+  Result<Page> page(kv::KeyRange keys, kv::Revision at) override {
+    if (at == kNewest) at = table().revision();
+    if (at < table().compacted()) return compacted_in(path_, at);
+    Page all;
+    for (auto place = table().tree().find(keys.key);
+         place.get() != nullptr && keys.reaches(place.get()->key()); place.advance()) {
+      if (const kv::Record* record = table().get(*place.get(), at)) all.records.push_back(*record);
+    }
+    return all;
+  }
+
+  Result<kv::Revision> read_changes(const kv::Interest& interest, Revisions wanted,
+                                    const TakeEvent& take) override {
+    if (wanted.first < table().compacted()) return table().compacted();
+    kv::Work work = kv::Work::unlimited();
+    for (kv::ChangeReader reader(wanted.first, table().compacted());
+         reader.next() <= wanted.last;) {
+      reader.run(table(), interest, work);
+      for (const kv::Event& event : reader.take_events()) {
+        if (event.revision() <= wanted.last) take(event);
+      }
+    }
+    return kv::Revision{0};
+  }
+
+ private:
+  const kv::Table& table() const { return backup_.machine.store().keys(); }
+
+  std::string path_;
+  VerifiedBackup backup_;
+};
+
+kv::Record decode_record(std::string_view message, kv::Form form = kv::Form::kText) {
+  kv::KeyValue fields{.form = form};
+  for (FieldReader in(message); in.next();) {
+    in.read(kKeyValue["key"], fields.key);
+    in.read(kKeyValue["value"], fields.value);
+    in.read(kKeyValue["create_revision"], fields.created);
+    in.read(kKeyValue["mod_revision"], fields.revision);
+    in.read(kKeyValue["version"], fields.version);
+    in.read(kKeyValue["lease"], fields.lease);
+  }
+  return kv::Record(fields);
+}
+
+kv::Event decode_event(std::string_view message) {
+  const auto form =
+      number_at(message, kEvent["type"]) == 0 ? kv::Form::kText : kv::Form::kTombstone;
+  const std::string_view previous = bytes_at(message, kEvent["prev_kv"]);
+  return {{decode_record(bytes_at(message, kEvent["kv"]), form)},
+          previous.empty() ? kv::Record() : decode_record(previous)};
+}
+
+// A watcher, and a request for progress, which the member answers after the last stored event.
+std::vector<std::string> watch_requests(const kv::Interest& interest, kv::Revision from) {
+  Protobuf create;
+  create.with(kWatchCreate["key"], interest.keys.key)
+      .with(kWatchCreate["range_end"], interest.keys.end)
+      .with(kWatchCreate["start_revision"], from)
+      .with(kWatchCreate["prev_kv"], interest.wants_previous ? 1 : 0)
+      .with(kWatchCreate["fragment"], 1);
+  static_assert(kFilters[0] == "NOPUT");
+  if (interest.skips_puts) create.with(kWatchCreate["filters"], std::string(1, '\0'));
+  std::string progress;  // Protobuf would leave out an empty message
+  protozero::pbf_writer(progress).add_message(kWatchRequest["progress_request"].number, "", 0);
+  return {Protobuf().with(kWatchRequest["create_request"], create.text).text, progress};
+}
+
+}  // namespace
+
+Selection::Selection(const PastOptions& options) : key_(options.key) {
+  if (!options.is_prefix) return;
+  end_ = key_.substr(0, key_.find_last_not_of('\xff') + 1);
+  if (!end_.empty()) end_.back() = static_cast<char>(end_.back() + 1);
+  if (end_.empty()) end_ = kv::kNoEnd;
+  if (key_.empty()) key_ = kv::kNoEnd;
+}
+
+Status Past::read_keys(kv::KeyRange keys, kv::Revision at,
+                       const std::function<void(const kv::Record&)>& take) {
+  Progress progress("reading", 0, Progress::Unit::kKeys);
+  for (std::string next(keys.key);;) {
+    const Result<Page> read = page({next, keys.end}, at);
+    if (!read.ok()) return read.error();
+    std::ranges::for_each(read.value().records, take);
+    if (!read.value().has_more) return {};
+    progress.add(read.value().records.size());
+    next = std::string(read.value().records.back().key()) + '\0';
+  }
+}
+
+Result<std::unique_ptr<Past>> open_backup(const BackupFile& file) {
+  auto backup = read_backup(file);
+  if (!backup.ok()) return backup.error();
+  return std::unique_ptr<Past>(std::make_unique<BackupPast>(file.path, std::move(backup.value())));
+}
+
+LiveCluster::LiveCluster(std::vector<std::string> members, std::chrono::milliseconds timeout)
+    : client_(std::move(members), Api::tls(), {.silence = timeout / 3, .patience = timeout}),
+      timeout_(timeout) {
+  client_.use(Api::authorization());
+}
+
+Result<kv::Revision> LiveCluster::revision(kv::KeyRange keys) {
+  Protobuf request;
+  request.with(kRangeRequest["key"], keys.key).with(kRangeRequest["count_only"], 1);
+  const auto reply = client_.ask(kRangeMethod, request.text);
+  if (!reply.ok()) return reply.error();
+  id_ = number_at(bytes_at(reply.value(), kHeaderField), kHeader["cluster_id"]);
+  return revision_of(reply.value());
+}
+
+Result<Page> LiveCluster::page(kv::KeyRange keys, kv::Revision at) {
+  Protobuf request;
+  request.with(kRangeRequest["key"], keys.key).with(kRangeRequest["range_end"], keys.end);
+  request.with(kRangeRequest["revision"], at).with(kRangeRequest["limit"], page_keys_);
+  const auto reply = client_.ask(kRangeMethod, request.text, net::GrpcCode::kOutOfRange);
+  if (!reply.ok()) return reply.error();
+  if (reply.value().empty()) return compacted_in("the cluster", at);
+  Page read;
+  for (const std::string_view each : list_at(reply.value(), kRangeResponse["kvs"]))
+    read.records.push_back(decode_record(each));
+  read.has_more = !read.records.empty() && number_at(reply.value(), kRangeResponse["more"]) != 0;
+  if (read.has_more) {
+    page_keys_ = std::clamp<std::int64_t>(
+        reply.value().size() < kPageBytes ? page_keys_ * 2 : page_keys_ / 2, 1, kPageKeysMax);
+  }
+  return read;
+}
+
+Result<kv::Revision> LiveCluster::read_changes(const kv::Interest& interest, Revisions wanted,
+                                               const TakeEvent& take) {
+  for (auto gives_up = GrpcClient::Clock::now() + timeout_; wanted.first <= wanted.last;) {
+    const kv::Revision began = wanted.first;
+    auto oldest = watch(interest, wanted, take);
+    client_.disconnect({});
+    if (!oldest.ok() || oldest.value() != 0 || wanted.first > wanted.last) return oldest;
+    if (wanted.first > began) gives_up = GrpcClient::Clock::now() + timeout_;
+    if (GrpcClient::Clock::now() >= gives_up) {
+      return Error{ErrorCode::kUnavailable,
+                   fmt::format("no member has sent the changes of revision {} in time", began)};
+    }
+    client_.wait();
+    // This finds a member that serves, and waits until it has caught up.
+    if (const auto found = revision(interest.keys); !found.ok()) return found.error();
+  }
+  return kv::Revision{0};
+}
+
+// Reads what one member has, or until the stream breaks.
+Result<kv::Revision> LiveCluster::watch(const kv::Interest& interest, Revisions& left,
+                                        const TakeEvent& take) {
+  const auto stream =
+      client_.open_stream("/etcdserverpb.Watch/Watch", watch_requests(interest, left.first));
+  for (std::vector<kv::Event> events; left.first <= left.last;) {
+    const auto message = stream->take_message();
+    if (!message) {
+      if (stream->is_over) break;
+      client_.wait();
+      continue;
+    }
+    if (const kv::Revision oldest = number_at(*message, kWatchResponse["compact_revision"]))
+      return oldest;
+    if (number_at(*message, kWatchResponse["canceled"]) != 0) {
+      return Error{ErrorCode::kInvalid,
+                   std::string(bytes_at(*message, kWatchResponse["cancel_reason"]))};
+    }
+    if (number_at(*message, kWatchResponse["created"]) != 0) continue;
+    for (const std::string_view each : list_at(*message, kWatchResponse["events"]))
+      events.push_back(decode_event(each));
+    if (number_at(*message, kWatchResponse["fragment"]) != 0) continue;
+    if (events.empty()) {
+      left.first = std::max(left.first, revision_of(*message) + 1);
+      break;
+    }
+    left.first = events.back().revision() + 1;
+    for (const kv::Event& event : std::exchange(events, {})) {
+      if (event.revision() <= left.last) take(event);
+    }
+  }
+  return kv::Revision{0};
+}
+
+}  // namespace vesper::ctl::undoing

@@ -1,0 +1,158 @@
+#include "apps/vesperctl/undo/plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "apps/vesperctl/commands.h"
+#include "apps/vesperctl/import_messages.h"
+
+namespace vesper::ctl::undoing {
+
+using namespace importing;
+
+namespace {
+
+bool have_same_value(const kv::Record& a, const kv::Record& b) {
+  return a && b ? a.value() == b.value() : !a && !b;
+}
+
+bool is_as_wanted(const Repair& repair) {
+  return have_same_value(repair.wanted, repair.found) &&
+         (!repair.found || repair.found.fields().lease == repair.lease);
+}
+
+}  // namespace
+
+Repair& Plan::add(std::string_view key, const kv::Record& wanted) {
+  const auto [entry, is_new] = by_key_.try_emplace(std::string(key));
+  if (is_new) entry->second = {entry->first, wanted, wanted ? wanted.fields().lease : 0};
+  return entry->second;
+}
+
+void Plan::list() {
+  std::erase_if(by_key_, [](const auto& each) { return each.second.fate == Fate::kRestored; });
+  order_.clear();
+  for (auto& [key, repair] : by_key_) order_.push_back(&repair);
+}
+
+Status Plan::take_back(Past& source) {
+  std::map<Repair*, kv::Record> results;  // what the revision left
+  const auto read =
+      source.read_changes({.keys = keys_.range(), .wants_previous = true}, {until_, until_},
+                          [&](const kv::Event& each) {
+                            results[&add(each.key(), each.previous)] =
+                                each.change.is_deletion() ? kv::Record() : each.change.record;
+                          });
+  if (!read.ok()) return read.error();
+  // Afterwards, because events silently lack the values that were compacted meanwhile.
+  if (const auto before = source.page({keys_.range().key, {}}, until_ - 1); !before.ok())
+    return before.error();
+  if (by_key_.empty()) {
+    return Error{
+        ErrorCode::kInvalid,
+        fmt::format("revision {} changed none of the keys; see vesperctl history", until_)};
+  }
+  list();
+  VESPER_TRY(read_current(order_));
+  VESPER_TRY(judge(order_));
+  // A backup knows of changes that the cluster has compacted.
+  for (const auto& [repair, result] : results) {
+    if (repair->is_pending() && !have_same_value(result, repair->found))
+      repair->fate = Fate::kChanged;
+  }
+  if (&source != &cluster_) VESPER_TRY(read_deletions(source));
+  list();
+  return check_deletions();
+}
+
+Status Plan::return_to(Past& source, kv::Revision to) {
+  VESPER_TRY(source.read_keys(keys_.range(), to,
+                              [this](const kv::Record& each) { add(each.key(), each); }));
+  VESPER_TRY(cluster_.read_keys(keys_.range(), Past::kNewest, [this](const kv::Record& each) {
+    Repair& repair = add(each.key(), {});
+    repair.found = each;
+    if (is_as_wanted(repair)) by_key_.erase(by_key_.find(each.key()));
+  }));
+  list();
+  VESPER_TRY(judge(order_));
+  list();
+  return check_deletions();
+}
+
+Status Plan::review(Repairs some) {
+  VESPER_TRY(read_current(some));
+  return judge(some);
+}
+
+// Each page begins at one of the keys, so it skips most of the others between them.
+Status Plan::read_current(Repairs some) {
+  const std::string end = std::string(some.back()->key) + '\0';
+  for (auto next = some.begin(); next != some.end();) {
+    const Result<Page> page = cluster_.page({(*next)->key, end}, Past::kNewest);
+    if (!page.ok()) return page.error();
+    for (const kv::Record& record : page.value().records) {
+      for (; next != some.end() && (*next)->key <= record.key(); ++next)
+        (*next)->found = (*next)->key == record.key() ? record : kv::Record();
+    }
+    for (; next != some.end() && !page.value().has_more; ++next) (*next)->found = {};
+  }
+  return {};
+}
+
+Status Plan::judge(Repairs some) {
+  std::map<kv::LeaseId, std::size_t> places;
+  std::vector<std::string> questions;
+  for (const Repair* each : some) {
+    if (each->lease != 0 && places.try_emplace(each->lease, questions.size()).second)
+      questions.push_back(Protobuf().with(kLeaseRequest["ID"], each->lease).text);
+  }
+  const auto times = cluster_.client().ask_all("/etcdserverpb.Lease/LeaseTimeToLive", questions);
+  if (!times.ok()) return times.error();
+  for (Repair* each : some) {
+    const bool has_ended = each->lease != 0 && number_at(times.value()[places[each->lease]],
+                                                         kLeaseResponse["grantedTTL"]) <= 0;
+    if (has_ended && drops_ended_leases_) each->lease = 0;
+    if (is_as_wanted(*each)) {
+      each->fate = Fate::kRestored;
+    } else if (each->found ? each->found.revision() > until_ : each->has_existed) {
+      each->fate = Fate::kChanged;
+    } else if (has_ended && !drops_ended_leases_) {
+      each->fate = Fate::kLeaseEnded;
+    }
+    if (each->found) each->has_existed = true;
+  }
+  return {};
+}
+
+Status Plan::check_deletions() {
+  return by_key_.empty() ? Status() : read_deletions(cluster_);
+}
+
+Status Plan::read_deletions(Past& past) {
+  const auto newest = past.revision(keys_.range());
+  if (!newest.ok()) return newest.error();
+  const auto note = [this](const kv::Event& deletion) {
+    const auto entry = by_key_.find(deletion.key());
+    if (entry == by_key_.end() || entry->second.deleted_at != 0) return;
+    Repair& repair = entry->second;
+    repair.deleted_at = deletion.revision();
+    // The guard of its write protects a key that was found.
+    if (repair.is_pending() && !repair.found) repair.fate = Fate::kChanged;
+  };
+  for (kv::Revision next = checked_ + 1; next <= newest.value();) {
+    const auto oldest = past.read_changes({.keys = keys_.range(), .skips_puts = true},
+                                          {next, newest.value()}, note);
+    if (!oldest.ok()) return oldest.error();
+    if (oldest.value() == 0) break;
+    if (!std::exchange(has_warned_, true)) {
+      fail(fmt::format(
+          "warning: revisions {} to {} are compacted, so a key that was deleted in them may return",
+          next, oldest.value() - 1));
+    }
+    next = oldest.value();
+  }
+  checked_ = newest.value();
+  return {};
+}
+
+}  // namespace vesper::ctl::undoing

@@ -1,0 +1,112 @@
+#include "apps/vesperctl/undo/writer.h"
+
+#include <algorithm>
+
+#include "apps/vesperctl/import_messages.h"
+#include "apps/vesperctl/progress.h"
+
+namespace vesper::ctl::undoing {
+
+using namespace importing;
+
+namespace {
+
+constexpr const char* kTxnMethod = "/etcdserverpb.KV/Txn";
+constexpr std::size_t kRoundKeys = 1024;
+// So many times in a row, a write may fail although its keys and leases look unchanged.
+constexpr int kFutileAttempts = 100;
+
+// A transaction. Several of them in a row are one transaction too.
+std::string guarded_write(const Repair& repair, kv::Revision expected) {
+  constexpr std::int64_t kByRevision = 2;
+  static_assert(kTargets[kByRevision] == "MOD");
+  Protobuf compare, change, operation;
+  compare.with(kCompare["key"], repair.key).with(kCompare["target"], kByRevision);
+  compare.with(kCompare["mod_revision"], expected);
+  if (repair.wanted) {
+    change.with(kPutRequest["key"], repair.key).with(kPutRequest["value"], repair.wanted.value());
+    operation.with(kRequestOp["request_put"], change.with(kPutRequest["lease"], repair.lease).text);
+  } else {
+    change.with(kDeleteRequest["key"], repair.key);
+    operation.with(kRequestOp["request_delete_range"], change.text);
+  }
+  return Protobuf()
+      .with(kTxnRequest["compare"], compare.text)
+      .with(kTxnRequest["success"], operation.text)
+      .text;
+}
+
+}  // namespace
+
+Status Writer::run() {
+  Progress progress("writing", plan_.repairs().size(), Progress::Unit::kKeys);
+  VESPER_TRY(plan_.check_deletions());
+  for (Repairs left = plan_.repairs(); !left.empty();) {
+    const Repairs round = left.first(std::min(left.size(), kRoundKeys));
+    VESPER_TRY(write_round(round));
+    VESPER_TRY(plan_.check_deletions());
+    for (Repair* each : round) {
+      if (each->deleted_at != 0 && each->deleted_at < each->created_at) VESPER_TRY(retract(*each));
+    }
+    left = left.subspan(round.size());
+    progress.add(round.size());
+  }
+  return {};
+}
+
+Status Writer::write_round(Repairs round) {
+  for (int futile = 0; futile < kFutileAttempts;) {
+    std::vector<Repair*> batch;
+    std::string request;
+    for (Repair* each : round) {
+      if (!each->is_pending()) continue;
+      const std::string part = guarded_write(*each, each->found ? each->found.revision() : 0);
+      if (!batch.empty() && request.size() + part.size() > bytes_max_) break;
+      request += part;
+      batch.push_back(each);
+      if (batch.size() == keys_max_) break;
+    }
+    if (batch.empty()) return {};
+    VESPER_TRY(write(batch, request));
+    futile = std::ranges::all_of(batch, &Repair::is_pending) ? futile + 1 : 0;
+  }
+  return Error{ErrorCode::kInvalid, "keys or leases keep coming and going: stop their client"};
+}
+
+Status Writer::write(Repairs batch, const std::string& request) {
+  constexpr auto kNoSuchLease = net::GrpcCode::kNotFound;
+  auto reply = cluster_.ask(kTxnMethod, request, kNoSuchLease);
+  const auto is_too_large = [&] { return !reply.ok() && reply.error().code == ErrorCode::kLimit; };
+  // This method has room for the guard of the largest put.
+  if (is_too_large() && batch.size() == 1)
+    reply = cluster_.ask("/vesper.KV/Import", request, kNoSuchLease);
+  if (is_too_large()) {
+    if (batch.size() == 1) batch.front()->fate = Fate::kTooLarge;
+    bytes_max_ = std::min(bytes_max_, request.size() / 2);
+    return {};
+  }
+  if (!reply.ok()) {
+    if (batch.size() == 1 || !reply.error().message.ends_with("too many operations in txn request"))
+      return reply.error();
+    keys_max_ = batch.size() / 2;
+    return {};
+  }
+  if (number_at(reply.value(), kTxnResponse["succeeded"]) == 0) {
+    VESPER_TRY(plan_.review(batch));
+    return plan_.check_deletions();
+  }
+  for (Repair* each : batch) {
+    each->fate = Fate::kRestored;
+    if (!each->found) each->created_at = revision_of(reply.value());
+  }
+  return {};
+}
+
+Status Writer::retract(Repair& repair) {
+  const auto reply = cluster_.ask(kTxnMethod, guarded_write({repair.key}, repair.created_at));
+  if (!reply.ok()) return reply.error();
+  repair.fate = Fate::kChanged;
+  return {};
+}
+
+}  // namespace vesper::ctl::undoing

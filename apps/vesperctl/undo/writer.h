@@ -1,0 +1,32 @@
+// Carries out a plan with ordinary transactions. Each holds only if all its keys still have the
+// revisions that the plan found, so it is safe to repeat after a lost reply.
+//
+// No compare can tell that a missing key was created and deleted again. So the writer checks the
+// history between rounds of transactions, and removes a key that it has created over such a change.
+#pragma once
+
+#include "apps/vesperctl/undo/plan.h"
+#include "core/base/limits.h"
+
+namespace vesper::ctl::undoing {
+
+class Writer {
+ public:
+  Writer(GrpcClient& cluster, Plan& plan) : cluster_(cluster), plan_(plan) {}
+
+  // Leaves no repair pending. Errors: those of GrpcClient.
+  Status run();
+
+ private:
+  Status write_round(Repairs round);
+  Status write(Repairs batch, const std::string& request);
+  Status retract(Repair& repair);
+
+  GrpcClient& cluster_;
+  Plan& plan_;
+  // Of a transaction. They shrink to what the cluster takes.
+  std::size_t keys_max_ = limits::kTransactionOperations;
+  std::size_t bytes_max_ = 1024 * 1024;
+};
+
+}  // namespace vesper::ctl::undoing
