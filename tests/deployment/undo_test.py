@@ -31,11 +31,19 @@ def contents(api):
     return {name: (each["metadata"]["uid"], each["data"]) for name, each in api.objects(MAPS).items()}
 
 
+def undo(programs, store, revision):
+    pki = store.machine.pki / "etcd"
+    output = must(programs.vesperctl, f"--cacert={pki}/ca.crt", f"--cert={pki}/healthcheck-client.crt",
+                  f"--key={pki}/healthcheck-client.key", "undo", ",".join(store.urls), "--rev", revision, "--yes")
+    check_equal(output.splitlines()[-1], f"{OBJECTS} undone, 0 skipped", "the summary")
+
+
 def deleted_objects_return_without_a_restart(programs):
     with Testbed() as bed:
         machine = Machine("cp").init()
         store = Store(bed, machine, "vesper", programs.vesperd).start(flags=["--audit-log=audit-{member}"])
-        api = Apiserver(bed, machine, store.urls)
+        # The apiserver's cache drops a watcher that lags in a burst, also on etcd, and kubectl then exits.
+        api = Apiserver(bed, machine, store.urls, "--watch-cache-sizes=configmaps#0")
         api.create_many(MAPS, "map", OBJECTS, data={"setting": "precious"})
         before = contents(api)
         kubectl = bed.spawn("kubectl", "kubectl", "--kubeconfig", api.kubeconfig, "--cache-dir=cache", "get",
@@ -50,13 +58,24 @@ def deleted_objects_return_without_a_restart(programs):
         check_equal((entry["user"], entry["revision"], entry["keys"][0]["key"]),
                     ("kube-etcd-healthcheck-client", deleted["header"]["revision"], PREFIX), "the audit log")
 
-        output = must(programs.vesperctl, "--cacert", authority, "--cert", f"{operator}.crt", f"--key={operator}.key",
-                      "undo", ",".join(store.urls), "--rev", entry["revision"], "--yes")
-        check_equal(output.splitlines()[-1], f"{OBJECTS} undone, 0 skipped", "the summary")
+        undo(programs, store, entry["revision"])
         check_watched("ADDED", "DELETED", "ADDED")
         check(contents(api) == before, "the objects differ")
         api.call("PUT", f"{MAPS}/map-0000", api.get(f"{MAPS}/map-0000") | {"data": {"setting": "new"}})
         check(all(each.poll() is None for each in (kubectl, api.process, *store.processes.values())), "a process ended")
 
 
-main([deleted_objects_return_without_a_restart])
+def the_cache_of_the_apiserver_follows_an_undo(programs):
+    with Testbed() as bed:
+        machine = Machine("cp").init()
+        store = Store(bed, machine, "vesper", programs.vesperd, size=1).start()
+        api = Apiserver(bed, machine, store.urls)
+        api.create_many(MAPS, "map", OBJECTS)
+        revision = store.etcdctl.json("del", "--prefix", PREFIX)["header"]["revision"]
+        cached = f"{MAPS}?resourceVersion=0"
+        eventually(lambda: not api.get(cached)["items"], "the cache is empty")
+        undo(programs, store, revision)
+        eventually(lambda: len(api.get(cached)["items"]) == OBJECTS, "the cache has all objects")
+
+
+main([deleted_objects_return_without_a_restart, the_cache_of_the_apiserver_follows_an_undo])
