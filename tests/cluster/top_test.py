@@ -34,7 +34,8 @@ class Crowd(contextlib.AbstractContextManager):
 
     def __init__(self, addresses, headers=None):
         self.headers = headers or {}
-        self.clients = [http.client.HTTPConnection(addresses[number % len(addresses)].removeprefix("http://"), timeout=PATIENCE)
+        self.clients = [http.client.HTTPConnection(addresses[number % len(addresses)].removeprefix("http://"),
+                                                   timeout=PATIENCE)
                         for number in range(50)]
 
     def __exit__(self, *_):
@@ -42,7 +43,8 @@ class Crowd(contextlib.AbstractContextManager):
             each.close()
 
     def work(self, scan, reconnects=False):
-        others = [(each, body) for each in self.clients[:-1] for body in ({"key": b64("/config/a")}, {**under("/big/"), "limit": 1})]
+        others = [(each, body) for each in self.clients[:-1]
+                  for body in ({"key": b64("/config/a")}, {**under("/big/"), "limit": 1})]
         for client, body in [*others, (self.clients[-1], scan)] * 5:
             client.request("POST", "/v3/kv/range", json.dumps(body), self.headers)
             reply = client.getresponse()
@@ -65,7 +67,8 @@ def the_scanner_among_fifty_is_named(programs):
             fill(at, "/big/", 1000)
             crowd.work(under("/big/", **kind))
             first = top(programs, at)["clients"][0]
-            check_equal([first[name] for name in ("address", "operation", "prefix")], [crowd.scanner(), "Range", "/big/"], kind)
+            check_equal([first[name] for name in ("address", "operation", "prefix")],
+                        [crowd.scanner(), "Range", "/big/"], kind)
             lines = must([programs.vesperctl, "top", at, "--limit", "1"]).splitlines()
             check(crowd.scanner() in lines[2] and not lines[3] and " 1000 " in lines[-1], lines)
 
@@ -77,7 +80,8 @@ def a_scanner_that_reconnects_adds_up_over_all_members(programs):
             Crowd([at]).work(under("/big/", count_only=True), reconnects=True)
         found = top(programs, cluster.addresses[0])
         first = found["clients"][0]
-        check_equal([first[name] for name in ("address", "members", "prefix")], ["127.0.0.1", [1, 2], "/big/"], "the first")
+        check_equal([first[name] for name in ("address", "members", "prefix")],
+                    ["127.0.0.1", [1, 2], "/big/"], "the first")
         check(first["keys"] > 900 * first["requests"], f"the small requests have another row: {first}")
         check_equal((found["prefixes"][0]["prefix"], found["missing"]), ("/big/", []), "the prefix, and the missing")
 

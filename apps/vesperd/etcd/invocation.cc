@@ -103,7 +103,7 @@ Status add_variables(const std::vector<std::string>& environment, Values& values
     }
     if (!earlier.empty() && earlier != values.text(flag->name)) return conflict;
   }
-  if (!values.has("config-file")) VESPER_TRY(valid);
+  if (!valid.ok() && !values.has("config-file")) return valid;
   if (!unknown.empty()) values.warn("ignored, because etcd has no such variables:" + unknown);
   return {};
 }
