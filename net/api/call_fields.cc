@@ -72,6 +72,11 @@ class CallFields {
     out_.back() = ']';
   }
   void target(NodeId id) { number("target", id.value()); }
+  // A password may come before an @.
+  void peer_urls(std::string_view urls) {
+    const std::size_t at = urls.rfind('@');
+    text("peer_urls", at == std::string_view::npos ? urls : urls.substr(at));
+  }
 
   // --- Keys ---
   void add_first_key() {
@@ -183,7 +188,7 @@ class CallFields {
   void add(const service::AddMember& asked) {
     if (const auto* list = reply<service::MemberList>(); list && list->is_last_new)
       target(list->members.back().id);
-    text("peer_urls", asked.address);
+    peer_urls(asked.address);
     flag("learner", asked.is_learner);
   }
   void add(const service::UpdateMember& asked) { add(node::MoveMember{asked.id, asked.address}); }
@@ -202,12 +207,12 @@ class CallFields {
   void add(const node::AddMember& asked) {
     const auto* const done = std::get_if<node::MembersChanged>(reply<node::Answer>());
     if (done != nullptr && done->added) target(*done->added);
-    text("peer_urls", asked.address);
+    peer_urls(asked.address);
     flag("learner", !asked.becomes_voter);
   }
   void add(const node::MoveMember& asked) {
     target(asked.id);
-    text("peer_urls", asked.address);
+    peer_urls(asked.address);
   }
   void add(const node::ChangeMembers& asked) {
     nodes("promote", asked.change.promote);

@@ -86,6 +86,10 @@ def each_protocol_gives_the_proved_user_and_no_secret(programs):
         ask(at, "POST", "/v3/auth/disable", {}, ANN)
         expect(path, user="ann", operation="AuthDisable", result="refused")
         expect(path, operation="RoleGrantPermission", role="staff", key="b/", end="b0", permission="read")
+        for verb in ("Add", "Update"):
+            ask(at, "POST", "/v3/cluster/member/" + verb.lower(),
+                {"ID": 1, "peerURLs": [at.replace("//", "//ann:hush@")]}, ROOT)
+            expect(path, operation="Member" + verb, peer_urls=at.replace("http://", "@"), result="refused")
         check("staff" not in ask(at, "GET", "/cluster", None, ANN).body, "the page shows requests of others")
         cluster.terminate(0)
         check("Range" not in path.read_text(), "a read is in the audit log")
