@@ -16,6 +16,7 @@
 #include "apps/vesperctl/endpoints.h"
 #include "apps/vesperctl/request.h"
 #include "apps/vesperctl/words.h"
+#include "apps/working_directories.h"
 
 namespace {
 
@@ -178,6 +179,7 @@ int run_subcommand(const std::vector<std::string>& words) {
 
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // writing to a node that has ended is an error to report
+  vesper::app::enter_working_directory();
   std::vector<std::string> words(argv + 1, argv + argc);
   if (const vesper::Status used = take_credentials(words); !used.ok())
     return refuse_usage(used.error().message);

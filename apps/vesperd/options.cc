@@ -28,7 +28,7 @@ constexpr int kMostMib = 1024 * 1024;  // of --max-store-size, and its default
 
 // Options that need more than one value, or a check against others.
 struct RawOptions {
-  WorkingDirectory working_directory;
+  app::WorkingDirectories directories;
   std::uint32_t id = 0;
   std::string ip_list;
   std::string config;
@@ -518,7 +518,7 @@ Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
   if (options.data_directory.empty()) {
     options.data_directory = "vesper-data-" + std::to_string(raw.id);
   }
-  return raw.working_directory.locate(options.data_directory);
+  return locate_data(raw.directories, options.data_directory);
 }
 
 etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* const* argv) {
@@ -542,7 +542,7 @@ etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* 
 Status complete_as_etcd(CLI::App& app, const etcd_start::Input& input, const RawOptions& raw,
                         VesperdOptions& options) {
   VESPER_TRY(etcd_start::adapt(input.values, options));
-  VESPER_TRY(raw.working_directory.locate(options.data_directory));
+  VESPER_TRY(locate_data(raw.directories, options.data_directory));
   if (!has_files_of_a_node(options.data_directory))
     VESPER_TRY(etcd_start::check_first_start(input.values, options));
   app::refuse_ambiguous_values(app, input.own_words);
@@ -585,7 +585,7 @@ ParsedVesperdOptions parse_vesperd_options(int argc, const char* const* argv) {
       "fsync, a data directory or port that it cannot use), 2 for wrong options or a wrong ip "
       "list, 3 if it was removed from the cluster, 4 if its event loop was stuck.",
       "vesperd"};
-  RawOptions raw{.working_directory = WorkingDirectory::enter()};
+  RawOptions raw{.directories = app::enter_working_directory()};
   VesperdOptions options;
   app.set_version_flag("--version", app::version_text("vesperd"));
   add_cluster_options(app, raw, options);

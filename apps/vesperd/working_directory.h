@@ -1,27 +1,15 @@
-// The container image starts in /var/lib/etcd, as etcd's does. That of release 0.2.0 started in
-// /var/lib/vesper, and pods still have their volumes there. The image names both directories, as
-// VESPER_WORKING_DIRS=CURRENT:FORMER. This does nothing unless the process starts in CURRENT.
+// Which of the image's two working directories has the data directory.
 #pragma once
 
-#include <filesystem>
 #include <string>
 
+#include "apps/working_directories.h"
 #include "core/base/result.h"
 
 namespace vesper {
 
-class WorkingDirectory {
- public:
-  // Changes to FORMER if that is a volume or has files, so that relative paths keep their meaning.
-  static WorkingDirectory enter();
-
-  // Puts a relative data directory where its data is, or else on a volume.
-  // Errors: kMismatch (both have data).
-  Status locate(std::string& data_directory) const;
-
- private:
-  std::filesystem::path current_;
-  std::filesystem::path former_;  // empty: it is not in use
-};
+// Puts a relative data directory where its data is, or else on a volume.
+// Errors: kMismatch (both have data).
+Status locate_data(const app::WorkingDirectories& tops, std::string& data_directory);
 
 }  // namespace vesper

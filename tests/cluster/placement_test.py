@@ -225,6 +225,16 @@ def data_is_found_in_both_working_directories_of_the_image(programs):
         cluster.refuses(["--config-file=etcd.yml"], "choose one with --data-dir", image)
 
 
+def vesperctl_writes_to_the_former_working_directory_of_the_image(programs):
+    with Deployment(programs) as cluster:
+        former = pathlib.Path(cluster.dir, "former")
+        (former / "data").mkdir(parents=True)
+        cluster.serve()
+        saved = run(["env", "-C", cluster.dir, f"VESPER_WORKING_DIRS={cluster.dir}:{former}",
+                     programs.vesperctl, "backup", cluster.addresses[0], "saved"])
+        check((former / "saved").exists(), "the backup is on the volume: " + saved.stderr)
+
+
 main([
     a_single_member_without_a_secret_admits_no_peer,
     a_changed_wal_dir_or_volume_gives_no_empty_store,
@@ -240,4 +250,5 @@ main([
     programs_may_send_json_to_any_name_but_pages_may_not,
     status_shows_members_that_all_advertise_one_url,
     data_is_found_in_both_working_directories_of_the_image,
+    vesperctl_writes_to_the_former_working_directory_of_the_image,
 ])

@@ -1,0 +1,59 @@
+// The container image starts in /var/lib/etcd, as etcd's does. That of release 0.2.0 started in
+// /var/lib/vesper, and pods still have their volumes there. The image names both directories, as
+// VESPER_WORKING_DIRS=CURRENT:FORMER. This does nothing unless the process starts in CURRENT.
+#pragma once
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <string>
+
+namespace vesper::app {
+
+struct WorkingDirectories {
+  std::filesystem::path current;
+  std::filesystem::path former;  // empty: it is not in use
+};
+
+inline bool is_volume(const std::filesystem::path& folder) {
+  struct statx own {};
+  struct statx parent {};
+  if (::statx(AT_FDCWD, folder.c_str(), 0, 0, &own) != 0 ||
+      ::statx(AT_FDCWD, (folder / "..").c_str(), 0, 0, &parent) != 0)
+    return false;
+  // The attribute needs Linux 5.8.
+  return (own.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
+         own.stx_dev_major != parent.stx_dev_major || own.stx_dev_minor != parent.stx_dev_minor;
+}
+
+// Hidden ones do not count: FORMER is also a home folder. An unreadable folder may have some.
+inline bool has_visible_files(const std::filesystem::path& folder) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(folder, error), end; at != end; at.increment(error)) {
+    const std::string name = at->path().filename();
+    if (!name.starts_with('.') && name != "lost+found") return true;
+  }
+  return error == std::errc::permission_denied;
+}
+
+// Changes to FORMER if that is a volume or has files, so that relative paths keep their meaning.
+inline WorkingDirectories enter_working_directory() {
+  const char* const variable = std::getenv("VESPER_WORKING_DIRS");
+  const std::string both = variable == nullptr ? "" : variable;
+  const std::size_t colon = both.find(':');
+  if (colon == std::string::npos) return {};
+  WorkingDirectories found;
+  found.current = both.substr(0, colon);
+  found.former = both.substr(colon + 1);
+  std::error_code ignored;
+  if (!std::filesystem::equivalent(".", found.current, ignored) ||
+      std::filesystem::equivalent(".", found.former, ignored) ||
+      !(is_volume(found.former) || has_visible_files(found.former)))
+    return {};
+  std::filesystem::current_path(found.former, ignored);  // opening the data reports a failure
+  return found;
+}
+
+}  // namespace vesper::app
