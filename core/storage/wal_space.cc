@@ -75,8 +75,17 @@ Wal::Footprint Wal::footprint() const {
                 .filled = closed + at_.offset,
                 .current = at_.segment_bytes,
                 .next = next_.is_there ? next_.bytes : 0};
-  for (const Group& group : groups_)
-    log.filled += format::framed_bytes(group.bytes.size() - format::kHeadBytes);
+  std::uint64_t segment_end = closed + at_.segment_bytes;
+  for (const Group& group : groups_) {
+    const std::uint64_t bytes = format::framed_bytes(group.bytes.size() - format::kHeadBytes);
+    // A group that does not fit leaves the rest of the segment unused.
+    if (log.filled + bytes + format::kClosingBytes > segment_end) {
+      log.filled = segment_end + format::kGroupsBegin;
+      segment_end = std::max(segment_end + options_.segment_bytes,
+                             log.filled + bytes + format::kClosingBytes);
+    }
+    log.filled += bytes;
+  }
   // Without a snapshot, even a segment without entries stays.
   if (spans_.size() > 1 && spans_[1].has_group)
     log.oldest_end = std::max(spans_[0].last_entry, Index(1));

@@ -62,6 +62,7 @@ TEST_CASE("the checkers of causes accept rare correct runs") {
   CHECK_MESSAGE(run_seed(3010).passed, "a leader crashes while it sends a raise");
   CHECK_MESSAGE(run_seed(5551).passed, "a leader has no space for the log after its snapshot");
   CHECK_MESSAGE(run_seed(255586594816).passed, "a node sleeps only between the samples");
+  CHECK_MESSAGE(run_seed(387623427727).passed, "unwritten entries skip the ends of segments");
 }
 
 TEST_CASE("a drawn scenario has no ranges, and is the same after it is written and read back") {

@@ -69,6 +69,19 @@ struct Log {
 constexpr std::size_t kPayload = 1'200;
 constexpr std::size_t kFramed = 4 * kSectorBytes;
 
+TEST_CASE("the footprint of unwritten entries includes the ends of segments that they skip") {
+  for (const std::size_t payload : {kSegmentBytesMin / 3, kSegmentBytesMin / 2, kSegmentBytesMin}) {
+    CAPTURE(payload);
+    Log log;
+    for (int i = 0; i < 6; ++i) log.life->write(next_entry(log.history, payload));
+    const std::uint64_t expected = log.life->wal().footprint().filled;
+
+    log.life->settle();
+
+    CHECK(log.life->wal().footprint().filled == expected);
+  }
+}
+
 // --- An append that is cut short ---
 
 TEST_CASE("an append that is cut short is removed, and written again when there is space") {
