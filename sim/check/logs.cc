@@ -388,7 +388,8 @@ bool LogChecker::is_known_committed(const ShadowLog& log, Index index) const {
 // valid: copies are never lost, and the leader of the term has committed at least as much.
 void LogChecker::on_commit_moved(const Node& node, const node::NodeView& view) {
   const auto has_it = [&](NodeId id) {
-    return was_on_disk(nodes_[id.value()], node.memory, view.commit);
+    // A member that a served program has added has no machine.
+    return id.value() < nodes_.size() && was_on_disk(nodes_[id.value()], node.memory, view.commit);
   };
   // std::cref avoids an allocation for each call.
   if (!is_known_committed(node.memory, view.commit) &&
