@@ -15,6 +15,8 @@ CLIENT = 'in client 3; its last call is put "k" = "v"'
 
 def shell(command, seconds="0"):
     environment = {**os.environ, "RC_PARAMS": "max_success=1", "VESPER_CPU_SECONDS": seconds}
+    for name in "ASAN_OPTIONS", "UBSAN_OPTIONS":  # these crashes are intended, so they leave no file of findings
+        environment[name] = environment.get(name, "") + ":log_path=stderr"
     with tempfile.TemporaryDirectory() as folder:
         return subprocess.run(f"exec env {command}", shell=True, env=environment, cwd=folder, text=True, check=False,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
