@@ -64,15 +64,8 @@ class BackupPast final : public Past {
 };
 
 kv::Record decode_record(std::string_view message, kv::Form form = kv::Form::kText) {
-  kv::KeyValue fields{.form = form};
-  for (FieldReader in(message); in.next();) {
-    in.read(kKeyValue["key"], fields.key);
-    in.read(kKeyValue["value"], fields.value);
-    in.read(kKeyValue["create_revision"], fields.created);
-    in.read(kKeyValue["mod_revision"], fields.revision);
-    in.read(kKeyValue["version"], fields.version);
-    in.read(kKeyValue["lease"], fields.lease);
-  }
+  kv::KeyValue fields = read_key_value(message);
+  fields.form = form;
   return kv::Record(fields);
 }
 

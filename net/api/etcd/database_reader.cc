@@ -138,15 +138,7 @@ class ContentsReader {
     const kv::Revision at = revision.value();
     head().revision = std::max(head().revision, at);
     if (value.empty() && at <= head().compacted) return {};  // from etcdutl's --bump-revision
-    kv::KeyValue fields;
-    for (FieldReader in(value); in.next();) {
-      in.read(kKeyValue["key"], fields.key);
-      in.read(kKeyValue["create_revision"], fields.created);
-      in.read(kKeyValue["mod_revision"], fields.revision);
-      in.read(kKeyValue["version"], fields.version);
-      in.read(kKeyValue["value"], fields.value);
-      in.read(kKeyValue["lease"], fields.lease);
-    }
+    kv::KeyValue fields = read_key_value(value);
     const auto name = [&] {
       return fmt::format("the key {} of revision {}", quoted_name(fields.key), at);
     };

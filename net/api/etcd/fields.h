@@ -94,6 +94,20 @@ class FieldReader {
   bool is_unread_ = false;
 };
 
+// The key and the value are views into the message.
+inline kv::KeyValue read_key_value(std::string_view message) {
+  kv::KeyValue fields;
+  for (FieldReader in(message); in.next();) {
+    in.read(kKeyValue["key"], fields.key);
+    in.read(kKeyValue["create_revision"], fields.created);
+    in.read(kKeyValue["mod_revision"], fields.revision);
+    in.read(kKeyValue["version"], fields.version);
+    in.read(kKeyValue["value"], fields.value);
+    in.read(kKeyValue["lease"], fields.lease);
+  }
+  return fields;
+}
+
 // One field of a message.
 template <class Value = std::int64_t>
 Value field_of(std::string_view protobuf, const Field& field) {
