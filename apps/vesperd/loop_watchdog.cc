@@ -43,6 +43,7 @@ ThreadState state_of_thread(pid_t thread) {
     case SYS_poll:
 #endif
     case SYS_ppoll:
+    case SYS_nanosleep:
     case SYS_clock_nanosleep:
     case SYS_restart_syscall:  // a wait that goes on after SIGCONT
       return ThreadState::kIdle;
