@@ -9,6 +9,13 @@ constexpr std::int64_t kLearnerHelloIntervals = 10;
 // How often a later member that hears no founder calls them, in Hello intervals.
 constexpr std::int64_t kCallIntervals = 2;
 
+// A leader that removes itself may announce that commit before it hands over.
+bool is_handover(const Frame& frame, const raft::Raft& raft) {
+  const auto* const message = std::get_if<raft::Message>(&frame.body);
+  return message != nullptr && std::holds_alternative<raft::TimeoutNow>(message->body) &&
+         message->term == raft.term() && frame.from == raft.leader();
+}
+
 }  // namespace
 
 Error other_directory(NodeId id, const std::string& says) {
@@ -248,6 +255,7 @@ const raft::Configuration& Membership::committed_members() const {
 bool Membership::is_foreign(const Frame& frame) {
   const raft::Configuration& members = committed_members();
   const raft::Member* member = members.find(frame.from);
+  if (member == nullptr && is_handover(frame, in_.raft)) return false;
   // A sender with a higher id may be a leader that this log does not know yet.
   bool is_foreign = member == nullptr && frame.from < members.next_id();
   if (is_foreign) refuse(frame, Refusal::Reason::kRemoved);
