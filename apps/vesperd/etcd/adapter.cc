@@ -117,9 +117,10 @@ Status adapt_identity(const Values& values, VesperdOptions& options) {
   if (const Status valid = raft::check_profile(profile); !valid.ok())
     return values.error("name", valid.error().message);
   const std::string token = values.text("initial-cluster-token", "etcd-cluster");
+  const std::vector<node::InitialMember> only_self{{name, peers.value()}};
   const auto cluster = values.has("initial-cluster") && !has_placeholder_url(values)
                            ? net::parse_initial_cluster(values.text("initial-cluster"), token)
-                           : node::InitialCluster::make({{name, peers.value()}}, token);
+                           : node::InitialCluster::make(only_self, token);
   if (!cluster.ok()) return values.error("initial-cluster", cluster.error().message);
   const std::string state = ascii_lower_case(values.text("initial-cluster-state", "new"));
   if (state != "new" && state != "existing")
