@@ -47,6 +47,16 @@ SimDisk::SimDisk(const Options& options, DiskSchedule& schedule)
       spikes_(random_, DrawKey{Purpose::kDiskLatency, node_.value(), 1}),
       wrong_places_(random_, DrawKey{Purpose::kDiskCrash, node_.value(), 2}) {}
 
+void SimDisk::set_config(const DiskSpec& config) {
+  config_ = config;
+  for (Lane& each : lanes_) each.has_old_latency = true;
+}
+
+bool SimDisk::has_old_latency() const {
+  return std::ranges::any_of(
+      lanes_, [](const Lane& each) { return each.has_old_latency && !each.batches.empty(); });
+}
+
 // --- Room ---
 
 std::uint64_t SimDisk::used() const {
@@ -121,6 +131,7 @@ void SimDisk::begin(storage::DiskLane where) {
     duration = duration + draw_delay(config_.spike, spikes_);
     ++misdeeds_.spikes;
   }
+  lane(where).has_old_latency = false;
   schedule_.transfer(where, bytes, duration);
 }
 

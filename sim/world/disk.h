@@ -73,7 +73,9 @@ class SimDisk final : public storage::Disk {
   std::vector<storage::FileInfo> files() const;
   bool is_idle() const { return lanes_[0].batches.empty() && lanes_[1].batches.empty(); }
   bool is_idle(storage::DiskLane of) const { return lanes_[index(of)].batches.empty(); }
-  void set_config(const DiskSpec& config) { config_ = config; }
+  void set_config(const DiskSpec& config);
+  // Whether a batch that began before the last set_config is still in progress.
+  bool has_old_latency() const;
   const DiskSpec& config() const { return config_; }
   // Random stream for the place of damage. Crashes have their own.
   RandomStream& damages() { return damages_; }
@@ -149,6 +151,7 @@ class SimDisk final : public storage::Disk {
   struct Lane {
     std::deque<storage::DiskBatch> batches;
     std::optional<std::size_t> stop_at;
+    bool has_old_latency = false;  // of the first batch
   };
 
   // A write that was lost or went to a wrong place.
