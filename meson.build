@@ -7,6 +7,7 @@ project('vesper', 'cpp',
     'buildtype=debugoptimized',
     'optimization=2',
     'b_ndebug=false',
+    'b_pch=false',
   ])
 
 cpp = meson.get_compiler('cpp')
@@ -29,6 +30,11 @@ endif
 # Code that runs once for a command or a scenario compiles in less than half the time without optimisation. It must be
 # linked after the optimised code: of several copies of an inline function, the linker takes the first.
 cold = ['optimization=0']
+
+# For the small units of apps/dev. Without the timestamp, ccache can keep what uses a precompiled header.
+if get_option('b_pch') and cpp.get_id() == 'clang'
+  add_project_arguments('-fpch-instantiate-templates', '-Xclang', '-fno-pch-timestamp', language: 'cpp')
+endif
 
 data_dir = get_option('datadir') / 'vesper'
 

@@ -30,7 +30,7 @@ sim_commands = static_library('sim_commands',
   'vesper-sim/serve/program.cc', 'vesper-sim/serve/reduce.cc', 'vesper-sim/serve/serve.cc', 'vesper-sim/serve/trial.cc',
   cpp_args: ['-DVESPER_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
              '-DVESPER_DATADIR="@0@"'.format(get_option('prefix') / data_dir)],
-  dependencies: [sim, cli11, rapidjson], override_options: cold)
+  cpp_pch: 'pch/sim.h', dependencies: [sim, cli11, rapidjson], override_options: cold)
 vesper_sim = executable('vesper-sim',
   'vesper-sim/serve/live.cc', 'vesper-sim/serve/live_replay.cc', 'vesper-sim/serve/member_socket.cc',
   link_whole: [core_lib, service_lib, sim_libs, sim_commands], link_with: [source_id, usage, version],

@@ -26,7 +26,7 @@ core_sources = files(
   'node/driver/backups.cc', 'snapshot/backup.cc', 'store/table_image.cc',
   'bootstrap/bootstrap.cc', 'bootstrap/directory.cc', 'bootstrap/place.cc',
 )
-core_lib = static_library('vesper_core', core_sources,
+core_lib = static_library('vesper_core', core_sources, cpp_pch: '../apps/pch/core.h',
   include_directories: root, dependencies: [fmt, isal, xxhash])
 # A library of its own, so that a change of a handler does not recompile Raft and the store.
 service_lib = static_library('vesper_service',
@@ -34,5 +34,5 @@ service_lib = static_library('vesper_service',
   'service/node_client.cc',
   'service/health.cc', 'service/kv.cc', 'service/lease.cc', 'service/maintenance.cc', 'service/members.cc', 'service/passwords.cc',
   'service/service.cc', 'service/status.cc', 'service/unread_events.cc', 'service/unread_results.cc', 'service/watch.cc', 'service/snapshot.cc',
-  include_directories: root, dependencies: [fmt])
+  cpp_pch: '../apps/pch/service.h', include_directories: root, dependencies: [fmt])
 core = declare_dependency(link_with: [service_lib, core_lib], include_directories: root, dependencies: [fmt])

@@ -53,9 +53,10 @@ picture_page = custom_target('picture_page', input: 'picture/page.html', output:
     'picture/viewer.css', 'picture/viewer.html', 'picture/words.js', 'picture/rows.js', 'picture/draw_rows.js',
     'picture/program.js'),
   command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
-sim_cold = static_library('vesper_sim_cold', sim_cold_sources, picture_page,
+sim_cold = static_library('vesper_sim_cold', sim_cold_sources, picture_page, cpp_pch: '../apps/pch/sim.h',
   dependencies: [core, tomlplusplus, rapidjson], override_options: cold)
-sim_hot = static_library('vesper_sim_hot', sim_sources, dependencies: [core, isal, tomlplusplus, rapidjson])
+sim_hot = static_library('vesper_sim_hot', sim_sources, cpp_pch: '../apps/pch/sim.h',
+  dependencies: [core, isal, tomlplusplus, rapidjson])
 sim_libs = [sim_hot, sim_cold]
 sim = declare_dependency(link_with: sim_libs, include_directories: root, dependencies: [core, tomlplusplus])
 # For the library in apps/property.
