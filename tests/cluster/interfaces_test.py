@@ -7,15 +7,19 @@ import socket
 
 import grpc
 
+from audit_test import parse
 from certificates import SecureCluster, must
 from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, run
+from users_test import add_users, b64, basic, post, request
+
+SCENARIO_KEYS = pathlib.Path(__file__).resolve().parents[2] / "scenarios/KEYS.md"
 
 
 def released(*kinds):
     """For each command or method that begins with one of these words, its flags or paths in all releases."""
     found = {}
     for file in pathlib.Path(__file__).with_name("interfaces").iterdir():
-        for subject, items in re.findall(r"^([\w -]+):(.*)$", file.read_text(), re.MULTILINE):
+        for subject, items in re.findall(r"^([\w /-]+):(.*)$", file.read_text(), re.MULTILINE):
             if subject.split()[0] in kinds:
                 found.setdefault(subject, set()).update(items.split())
     check(found, f"no release has {kinds}")
@@ -52,6 +56,74 @@ def every_action_of_scenarios_exists(programs):
     offered = re.findall(r"^[\w-]+", must([programs.vesper_sim, "words"]), re.MULTILINE)
     for _, names in released("actions"):
         check_equal(names - set(offered), set(), "lost actions")
+
+
+def scenario_words():
+    """The keys, choices and quantities in each section of the reference. sim_scenario_keys ties that to the parser."""
+    found = {}
+    for section in SCENARIO_KEYS.read_text().split("\n## ")[1:]:
+        title = re.search(r"[\w ]+", section)[0].lower()
+        heads = re.findall(r"^ *- (.*?):\s", section, re.MULTILINE | re.DOTALL)
+        found[f"scenario {title}"] = set(re.findall(r"`([a-zA-Z][\w-]*)[`=]", " ".join(heads)))
+    return found
+
+
+def every_key_and_quantity_of_scenarios_exists(_):
+    offered = scenario_words()
+    for section, words in released("scenario"):
+        check_equal(words - offered[section], set(), f"lost words of {section}")
+
+
+def make_audited_calls(at, spare):
+    key, lease = b64("key"), 7
+    post(at, "lease/grant", ID=lease, TTL=1000)
+    post(at, "kv/put", key=key, lease=lease)
+    post(at, "kv/txn", success=[{"request_put": {"key": b64(f"{number:01000}")}} for number in range(100)])
+    for _ in range(2):
+        post(at, "kv/deleterange", key=key, range_end=b64("l"))
+    post(at, "kv/compaction", revision=2)
+    post(at, "lock/unlock", key=post(at, "lock/lock", name=key, lease=lease)["key"])
+    leader = post(at, "election/campaign", name=key, lease=lease)["leader"]
+    post(at, "election/proclaim", leader=leader, value=key)
+    post(at, "election/resign", leader=leader)
+    post(at, "lease/revoke", ID=lease)
+    post(at, "maintenance/alarm", action="DEACTIVATE", alarm="NOSPACE", memberID=1)
+    post(at, "maintenance/transfer-leadership", targetID=1)
+    learner = post(at, "cluster/member/add", peerURLs=[spare], isLearner=True)["member"]["ID"]
+    post(at, "cluster/member/update", ID=learner, peerURLs=[spare])
+    post(at, "cluster/member/remove", ID=learner)
+    ask(at, "POST", "/v3/cluster/member/promote", {"ID": learner})
+    put(at, "key", 1)
+    add_users(at)
+    request(at, "PUT", "key", basic("root", "wrong"))
+    post(at, "auth/user/changepw", name="ann", password="new")
+    post(at, "auth/role/revoke", role="staff", key=b64("a/"), range_end=b64("a0"))
+    post(at, "auth/user/revoke", name="ann", role="staff")
+    post(at, "auth/role/delete", role="staff")
+    post(at, "auth/user/delete", name="ann")
+    post(at, "auth/disable")
+
+
+def audit_fields(programs):
+    """For each operation, the fields of its lines as NAME=TYPE."""
+    def typed(fields, prefix=""):
+        return {f"{prefix}{name}={'null' if value is None else type(value).__name__}" for name, value in fields.items()}
+    found = {}
+    with Cluster(programs, 1, spare=1) as cluster:
+        path = pathlib.Path(cluster.dir, "audit")
+        cluster.start_all("--audit-log", path, *CALM)
+        make_audited_calls(cluster.addresses[0], cluster.spare[0])
+        cluster.terminate(0)
+        for line in parse(path.read_bytes()):
+            fields = found.setdefault(f"audit {line['operation']}", set())
+            fields.update(typed(line), *(typed(key, "keys.") for key in line.get("keys", [])))
+    return found
+
+
+def every_field_of_the_audit_log_exists(programs):
+    offered = audit_fields(programs)
+    for operation, fields in released("audit"):
+        check_equal(fields - offered.get(operation, set()), set(), f"lost fields of {operation}")
 
 
 def every_route_exists(programs):
@@ -130,6 +202,7 @@ def the_matrix_counts_faults_in_hunts_and_merges(programs):
 
 if __name__ == "__main__":
     main([every_command_and_flag_exists, every_flag_of_etcd_is_still_taken, every_metric_exists,
-          every_action_of_scenarios_exists, every_route_exists, each_program_tells_its_release_commit_and_formats,
+          every_action_of_scenarios_exists, every_key_and_quantity_of_scenarios_exists,
+          every_field_of_the_audit_log_exists, every_route_exists, each_program_tells_its_release_commit_and_formats,
           the_first_flags_of_vesperd_take_effect, the_first_flags_of_the_simulator_take_effect,
           the_matrix_counts_faults_in_hunts_and_merges])

@@ -6,6 +6,7 @@ The archives in release_data/ come from the releases' own programs. For one more
 import base64
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import pathlib
 import re
@@ -27,6 +28,7 @@ PAIRS = {f"key {number}": VALUES[number % len(VALUES)] for number in range(12)}
 # These are in the logs of members that were started with etcd's flags, so they cannot be chosen for each run.
 PEER_URLS = [[f"http://127.0.3.{pod + 1}:9380"] for pod in range(3)]
 BACKUPS = ("vesper.backup", "etcd.db")
+FORMATS_WITH_NAMES = (3, 4)
 
 
 def newest_version(programs):
@@ -78,6 +80,20 @@ def write_with_etcds_api(address, number):
     v3(address, "auth/role/delete", role="gone")
 
 
+def enable_authentication(address):
+    v3(address, "auth/user/add", name="root", password="root")
+    v3(address, "auth/user/grant", user="root", role="root")
+    v3(address, "auth/enable")
+
+
+def end_all_tokens(address):
+    """Disabling authentication begins a new epoch of tokens, which snapshots store."""
+    enable_authentication(address)
+    token = v3(address, "auth/authenticate", name="root", password="root")["token"]
+    check_equal(ask(address, "POST", "/v3/auth/disable", {}, {"Authorization": token}).status, 200, "auth/disable")
+    v3(address, "auth/user/delete", name="root")
+
+
 def make_snapshot(cluster, node):
     index = cluster.commit()
     wait_until(lambda: cluster.status(node)["applied"] >= index, "it has applied all")
@@ -96,6 +112,8 @@ def write_in_steps(cluster, version, after_step):
         check_equal(put_once(address, clients[-1], 1, VALUES[2]).code, "success", "a put in a session")
         if version > 1:
             write_with_etcds_api(address, step)
+        if version > 3:
+            end_all_tokens(address)
         after_step(step)
     cluster.put_done("once", "later")
     return {"clients": clients, "etcd": etcd_state(address) if version > 1 else None}
@@ -132,10 +150,10 @@ def record(programs, version, nodes):
 
 
 @contextlib.contextmanager
-def named_members(programs):
+def named_members(programs, running=3):
     with socket.socket(socket.AF_UNIX) as lock:
         wait_until(lambda: binds(lock, "\0vesper-test-release-peers"), "no other test uses the peer URLs")
-        with Pods(programs, 3) as pods:
+        with Pods(programs, running) as pods:
             pods.peers = PEER_URLS
             yield pods
 
@@ -185,6 +203,23 @@ def record_restored(programs, version):
         pack(pods, version, "restored-and-written", expected | {"etcd": etcd_state(pods.addresses[leader])})
 
 
+def record_forced(programs, version):
+    """The only member after --force-new-cluster. As a new leader, it checkpoints leases in its snapshot and WAL."""
+    with named_members(programs, running=1) as pods:
+        expected = unpack(pods, version, "joined")
+        pods.start(0, *OPTIONS, "--force-new-cluster")
+        pods.wait_voters(0)
+
+        def wait_for_checkpoints():
+            goal = pods.commit() + 8
+            wait_until(lambda: pods.commit() >= goal, "more entries")
+        wait_for_checkpoints()
+        make_snapshot(pods, 0)
+        wait_for_checkpoints()
+        pack(pods, version, "forced", expected | {"etcd": etcd_state(pods.addresses[0])})
+        check("lease checkpoint" in must([programs.vesperctl, "wal", "dump", pods.data_dir(0)]), "no lease checkpoint")
+
+
 @contextlib.contextmanager
 def opened(programs, version, nodes):
     with Cluster(programs, nodes, spare=1) as cluster:
@@ -216,9 +251,7 @@ def check_whole(cluster, expected, version=None):
 def check_password(cluster):
     """It enables authentication, so it comes last."""
     address = cluster.addresses[cluster.wait_settled()]
-    v3(address, "auth/user/add", name="root", password="root")
-    v3(address, "auth/user/grant", user="root", role="root")
-    v3(address, "auth/enable")
+    enable_authentication(address)
     check(v3(address, "auth/authenticate", name="user 1", password="secret")["token"], "a login")
 
 
@@ -262,9 +295,9 @@ def format_1_is_migrated_at_the_start(programs):
             check_equal(v3(address, "kv/range", key=b64("once"))["kvs"][0]["value"], b64("a\nb"), "its value")
 
 
-def formats_2_and_3_stay_until_they_are_raised(programs):
+def later_formats_stay_until_they_are_raised(programs):
     newest = newest_version(programs)
-    for version, nodes in (2, 1), (2, 3), (3, 1), (3, 3):
+    for version, nodes in itertools.product((2, *FORMATS_WITH_NAMES), (1, 3)):
         with opened(programs, version, nodes) as (cluster, expected):
             check_whole(cluster, expected, version)
             check_equal("can still go back" in ctl(cluster, "doctor").stdout, version < newest,
@@ -280,21 +313,21 @@ def formats_2_and_3_stay_until_they_are_raised(programs):
 
 
 def founders_and_a_later_member_restart_with_etcds_flags(programs):
-    for keeps_initial_flags in (True, False):
+    for version, keeps_initial_flags in itertools.product(FORMATS_WITH_NAMES, (True, False)):
         with named_members(programs) as pods:
-            expected = unpack(pods, 3, "joined")
+            expected = unpack(pods, version, "joined")
             for pod in (2, 1, 0):
                 if keeps_initial_flags:
                     start_two_founders_and_a_later_member(pods, [pod])
                 else:
                     pods.start(pod, *OPTIONS, has_identity=False)
                 wait_until(lambda: pods.status(pod), "it starts without those that come after it")
-            check_raise_of_named_members(pods, expected)
+            check_raise_of_named_members(pods, expected, version)
 
 
-def check_raise_of_named_members(pods, expected):
+def check_raise_of_named_members(pods, expected, version):
     pods.wait_voters(0, 1, 2)
-    check_whole(pods, expected, 3)
+    check_whole(pods, expected, version)
     newest = raise_version(pods)
     restart_from_snapshots(pods)
     pods.wait_voters(0, 1, 2)
@@ -303,23 +336,33 @@ def check_raise_of_named_members(pods, expected):
 
 
 def members_that_were_restored_one_by_one_are_one_cluster(programs):
-    for kind in ("restored", "restored-and-written"):
+    for version, kind in itertools.product(FORMATS_WITH_NAMES, ("restored", "restored-and-written")):
         with named_members(programs) as pods:
-            expected = unpack(pods, 3, kind)
+            expected = unpack(pods, version, kind)
             pods.start_all(*OPTIONS)
-            check_raise_of_named_members(pods, expected)
+            check_raise_of_named_members(pods, expected, version)
+
+
+def a_forced_cluster_restarts_with_or_without_its_flag(programs):
+    for flags in ([], ["--force-new-cluster"]):
+        with named_members(programs, running=1) as pods:
+            expected = unpack(pods, 4, "forced")
+            pods.start(0, *OPTIONS, *flags)
+            pods.wait_voters(0)
+            check_whole(pods, expected, 4)
+            check_password(pods)
 
 
 def backups_in_both_forms_are_restored_whole(programs):
-    for file in BACKUPS:
+    for version, file in itertools.product(FORMATS_WITH_NAMES, BACKUPS):
         with Pods(programs, 3) as pods:
-            expected = unpack(pods, 3, "backups")
+            expected = unpack(pods, version, "backups")
             restore_members(pods, file)
             pods.start_all(*OPTIONS)
             check_whole(pods, expected)
             check_password(pods)
         with Cluster(programs, 1) as cluster:
-            expected = unpack(cluster, 3, "backups")
+            expected = unpack(cluster, version, "backups")
             must([programs.vesperctl, "restore", file, "new", "--nodes", 1, "--bump-revision", 0], cwd=cluster.dir)
             directory, = (each.parent for each in pathlib.Path(cluster.dir, "new").rglob("identity"))
             cluster.start(0, *OPTIONS, data_dir=directory)
@@ -385,10 +428,12 @@ if __name__ == "__main__":
         if its_format > 2:
             record_joined(release, its_format)
             record_restored(release, its_format)
+        if its_format > 3:
+            record_forced(release, its_format)
     else:
-        main([format_1_is_migrated_at_the_start, formats_2_and_3_stay_until_they_are_raised,
+        main([format_1_is_migrated_at_the_start, later_formats_stay_until_they_are_raised,
               founders_and_a_later_member_restart_with_etcds_flags,
               members_that_were_restored_one_by_one_are_one_cluster, backups_in_both_forms_are_restored_whole,
-              a_raise_needs_every_member,
+              a_forced_cluster_restarts_with_or_without_its_flag, a_raise_needs_every_member,
               copies_are_bounded_before_the_raise, the_dump_knows_every_command,
               a_new_cluster_has_the_newest_version_and_no_plain_session_numbers])
