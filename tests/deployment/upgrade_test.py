@@ -1,12 +1,16 @@
-"""The steps of apps/UPGRADE.md on clusters of earlier releases, while clients write."""
+"""The steps of apps/UPGRADE.md on clusters of earlier releases, while clients write.
+
+With VESPER_UPGRADE_FROM, it builds no release, and starts from the vesperd in that folder."""
 
 import copy
 import json
+import os
+import pathlib
 import re
 
 import parts
 from clients import Client, finish, lost
-from harness import ETCDCTL, PATIENCE, Cluster, check, check_equal, main, run, wait_until
+from harness import ETCDCTL, PATIENCE, Cluster, check_equal, main, run, wait_until
 from testbed import eventually, must
 
 NODES = range(3)
@@ -29,8 +33,8 @@ def restart(cluster, nodes, vesperd, clients):
         wait_for_writes(clients)
 
 
-def upgrade(programs, release):
-    old, new = parts.release(release)() / "vesperd", programs.vesperd
+def upgrade(programs, old):
+    new = programs.vesperd
     newest = int(re.search(r"cluster versions \d+ to (\d+)", must(new, "--version"))[1])
     with Cluster(copy.copy(programs), len(NODES)) as cluster:
         def etcdctl(*words, node=0):
@@ -38,6 +42,7 @@ def upgrade(programs, release):
         cluster.programs.vesperd = old
         cluster.start_all()
         cluster.wait_settled()
+        needs_raise = cluster.status(0).get("cluster_version") != newest
         etcdctl("put", "leased", "1", f"--lease={etcdctl('lease', 'grant', 3600)['ID']:x}")
         members, leased = etcdctl("member", "list")["members"], etcdctl("get", "leased")["kvs"]
         raise_version = [programs.vesperctl, "raise-version", cluster.addresses[0]]
@@ -48,10 +53,11 @@ def upgrade(programs, release):
             restart(cluster, NODES, new, clients)
             restart(cluster, NODES, old, clients)
             restart(cluster, NODES[:2], new, clients)
-            check(run(raise_version).returncode != 0, "the version is raised although a member is old")
+            check_equal(run(raise_version).returncode != 0, needs_raise, "whether an old member prevents the raise")
             restart(cluster, NODES[2:], new, clients)
             must(*raise_version)
-            restart(cluster, NODES, new, clients)
+            # Without a new version, the way back stays open.
+            restart(cluster, NODES, new if needs_raise else old, clients)
         finally:
             finish(clients)
 
@@ -63,15 +69,17 @@ def upgrade(programs, release):
             check_equal(cluster.status(node)["cluster_version"], newest, "the version")
             check_equal(etcdctl("get", "leased", node=node)["kvs"], leased, "the key with a lease")
             check_equal(etcdctl("member", "list", node=node)["members"], members, "the members")
-        cluster.terminate(0)
-        cluster.programs.vesperd = old
-        check_equal(cluster.start(0).wait(PATIENCE), 1, "the status of the old release on a raised directory")
-        print(f"from {release}: {sum(done)} writes during 12 restarts")
+        if needs_raise:
+            cluster.terminate(0)
+            cluster.programs.vesperd = old
+            check_equal(cluster.start(0).wait(PATIENCE), 1, "the status of the old release on a raised directory")
+        print(f"from {old}: {sum(done)} writes during 12 restarts")
 
 
 def a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write(programs):
-    for release in parts.RELEASES:
-        upgrade(programs, release)
+    given = os.environ.get("VESPER_UPGRADE_FROM")
+    for folder in [pathlib.Path(given).resolve()] if given else [parts.release(each)() for each in parts.RELEASES]:
+        upgrade(programs, folder / "vesperd")
 
 
 main([a_cluster_goes_up_back_and_up_again_and_is_raised_without_a_lost_or_repeated_write], calm=True)
