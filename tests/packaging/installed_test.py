@@ -43,7 +43,8 @@ class Installed(unittest.TestCase):
         [cls.program] = cls.tree.rglob("vesper-sim")
         [cls.scenarios] = cls.tree.rglob("scenarios")
         [description] = cls.tree.rglob("vesper-property.pc")
-        os.environ.update(PATH=f"{cls.program.parent}:{os.environ['PATH']}", PKG_CONFIG_PATH=str(description.parent))
+        os.environ.update(PATH=f"{cls.program.parent}:{os.environ['PATH']}", PKG_CONFIG_PATH=str(description.parent),
+                          RC_PARAMS="seed=1")
 
     def setUp(self):
         os.chdir(self.enterContext(tempfile.TemporaryDirectory()))

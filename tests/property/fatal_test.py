@@ -14,7 +14,7 @@ CLIENT = 'in client 3; its last call is put "k" = "v"'
 
 
 def shell(command, seconds="0"):
-    environment = {**os.environ, "RC_PARAMS": "max_success=1", "VESPER_CPU_SECONDS": seconds}
+    environment = {**os.environ, "RC_PARAMS": "seed=1 max_success=1", "VESPER_CPU_SECONDS": seconds}
     for name in "ASAN_OPTIONS", "UBSAN_OPTIONS":  # these crashes are intended, so they leave no file of findings
         environment[name] = environment.get(name, "") + ":log_path=stderr"
     with tempfile.TemporaryDirectory() as folder:
