@@ -6,9 +6,11 @@ foreach name : ['calls', 'case', 'cluster', 'verdict']
     suite: 'sim', timeout: 300, env: property_env)
 endforeach
 
-test('property_release_5c59629',
-  executable('release_5c59629', 'release_5c59629.cc', dependencies: property, override_options: cold),
-  suite: 'sim', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
+foreach source : ['release_5c59629.cc', 'release_541d3cb.cc']
+  name = source.split('.')[0]
+  test('property_' + name, executable(name, source, dependencies: property, override_options: cold),
+    suite: 'sim', timeout: 300, env: {'RC_PARAMS': 'seed=1 max_success=3'})
+endforeach
 
 test('property_fatal', find_program('python3'),
   args: [files('fatal_test.py'), executable('fatal', 'fatal.cc', dependencies: property, override_options: cold)],
