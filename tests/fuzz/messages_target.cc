@@ -3,6 +3,7 @@
 #include <rapidjson/document.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/limits.h"
 #include "net/api/etcd/auth_messages.h"
@@ -68,9 +69,10 @@ bool parse_by_library(std::string_view text, rapidjson::Document& document) {
   return !document.HasParseError();
 }
 
-// The way back. Each element of a list becomes a member of its own.
+// The way back. The elements of a list follow each other, and go into one array.
 std::string json_of(const etcd::Message& message, protozero::pbf_reader in) {
   std::string json;
+  std::uint32_t previous = 0;
   while (in.next()) {
     const auto field =
         std::find_if(message.fields.begin(), message.fields.end(),
@@ -89,6 +91,11 @@ std::string json_of(const etcd::Message& message, protozero::pbf_reader in) {
     } else {
       value = field->type == etcd::Type::kUnsigned ? std::to_string(in.get_uint64())
                                                    : std::to_string(in.get_int64());
+    }
+    const bool repeats = std::exchange(previous, field->number) == field->number;
+    if (repeats && field->type == etcd::Type::kList) {
+      json.insert(json.size() - 1, ',' + value);
+      continue;
     }
     json.append(json.empty() ? "\"" : ",\"").append(field->name).append("\":");
     json += field->type == etcd::Type::kList ? '[' + value + ']' : value;

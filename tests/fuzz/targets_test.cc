@@ -76,6 +76,17 @@ TEST_CASE("a request in protobuf or JSON means the same to every reader") {
   examine("messages", messages_target());
 }
 
+TEST_CASE("a list of several elements survives a round trip, and a repeated list is refused") {
+  const auto accepts = messages_target().check;
+  const std::string add = "#\2\n";  // MemberAddRequest
+  const std::string txn = "/v3/kv/txn\n";
+  const std::string get = R"({"request_range":{"key":"aw=="}})";
+
+  CHECK(accepts(add + R"({"peerURLs":["a","b"]})"));
+  CHECK(accepts(txn + R"({"success":[)" + get + ',' + get + R"(],"failure":[)" + get + "]}"));
+  CHECK_FALSE(accepts(add + R"({"peerURLs":["a"],"peerURLs":["b"]})"));
+}
+
 TEST_CASE("a configuration file and an ip list mean the same from any editor") {
   examine("configuration", configuration_target());
 }
