@@ -35,7 +35,8 @@ vesper_sim = executable('vesper-sim',
   'vesper-sim/serve/live.cc', 'vesper-sim/serve/live_replay.cc', 'vesper-sim/serve/member_socket.cc',
   link_whole: [core_lib, service_lib, sim_libs, sim_commands], link_with: [source_id, usage, version],
   # Otherwise libfmt and libstdc++ would call unoptimised copies of their own templates.
-  link_args: '-Wl,--exclude-libs=libvesper_sim_cold.a:libsim_commands.a',
+  # One flag for each: mold 1.10 never ends on a list.
+  link_args: ['-Wl,--exclude-libs=libvesper_sim_cold.a', '-Wl,--exclude-libs=libsim_commands.a'],
   dependencies: [sim_allocator, sim, net, openssl, nghttp2], install: true)
 
 vesperctl_commands = static_library('vesperctl_commands',

@@ -32,7 +32,8 @@ ARROWS = {
     "tests": ("core/", "sim/", "net/", "apps/", "tests/"),
 }
 # Only here does a program use both sim/ and net/: simulated members answer on real sockets.
-JOINS_BOTH = "apps/vesper-sim/serve/"
+# The precompiled headers belong to no program.
+JOINS_BOTH = ("apps/vesper-sim/serve/", "apps/pch/")
 
 # Banned in core and sim, because results would depend on time, chance, threads or the operating system.
 BANNED_HEADERS = {
