@@ -203,7 +203,8 @@ void Runtime::end_round() {
   if (is_fed_ || deadline_ <= clock_.now()) take_turn();
   service_->run();
   if (options_.on_ready && service_->is_ready()) std::exchange(options_.on_ready, {})();
-  if (node_->stopped() || (service_->is_draining() && service_->may_exit(is_sending_()))) end();
+  const bool is_over = node_->stopped() && !node_->is_stranded();
+  if (is_over || (service_->is_draining() && service_->may_exit(is_sending_()))) end();
 }
 
 void Runtime::take_turn() {
@@ -252,6 +253,13 @@ void Runtime::meet(const raft::Configuration& configuration) {
 
 void Runtime::on_event(const node::NodeEvent& event) {
   logger_.event(event);
+  if (node::is_any_of<node::Stopped>(event.body) && node_->is_stranded()) {
+    logger_.line(
+        LogLevel::kError,
+        "refuses reads and writes, but keeps running: its memory may be the last copy of the data. "
+        "Before you stop it, run vesperctl backup --local " +
+            book_.client_line_of(event.view.id) + " FILE");
+  }
   if (event.view.leader) vitals_.on_leader_known(event.view.term);
 }
 

@@ -98,6 +98,9 @@ class Runtime final : public service::Replica,
   node::DiskUse disk_use() const { return node_->disk_use(); }
   std::optional<node::BackupOpened> offered_backup() const { return node_->offered_backup(); }
   node::Versions versions() const { return node_->versions(); }
+  bool is_stranded() const override { return node_->is_stranded(); }
+  // Which file is gone. Empty: the node is not stranded.
+  std::string lost_files() const { return is_stranded() ? node_->stop_reason().message : ""; }
   const AddressBook& addresses() const { return book_; }
   const NodeAddress& own_address() const { return options_.addresses.at(options_.node.id); }
   const Addresses& first_addresses() const { return options_.addresses; }

@@ -108,6 +108,8 @@ class Backup {
   }
 
   std::string why_refused() const {
+    if (!status_.lost_files.empty())
+      return "the node has lost its files. To copy what it has in memory, add --local";
     if (status_.phase == "forming") return "the node is not in a cluster yet";
     if (status_.leader && !status_.is_current) return "the node has not caught up since its start";
     if (!status_.is_current) {

@@ -138,8 +138,10 @@ class Examination {
   }
 
   Diagnosis run() {
+    for (const Patient& each : patients_) check_files(each);  // first: a restart would lose data
     check_majority();
     for (const Patient& each : patients_) {
+      if (!each.now.lost_files.empty()) continue;
       if (!each.now.is_reachable) {
         findings_.push_back(
             explain_silence(each, leader_ ? leader_->member.client_address() : address_));
@@ -188,11 +190,21 @@ class Examination {
                count([](auto& each) { return each.is_voter(); });
   }
 
+  void check_files(const Patient& node) {
+    if (node.now.lost_files.empty()) return;
+    add(fmt::format("{} has stopped serving: {}. Its memory has all entries up to {}.", node.name(),
+                    node.now.lost_files, node.now.applied),
+        fmt::format("Before you stop it: vesperctl backup --local {} FILE. If the files were only "
+                    "moved, put them back and restart it. Otherwise replace the member.",
+                    node.now.address));
+  }
+
   void check_majority() {
     const std::size_t voters = count([](auto& each) { return each.is_voter(); });
     const std::size_t needed = voters / 2 + 1;
     const std::size_t able = count([this](auto& each) {
-      return each.is_voter() && each.now.is_reachable && each.now.lost.empty() && !is_cut_off(each);
+      return each.is_voter() && each.now.is_reachable && each.now.lost.empty() &&
+             each.now.lost_files.empty() && !is_cut_off(each);
     });
     if (is_forming()) {
       add("The cluster has not formed yet: that needs every node of the ip list.",
@@ -206,6 +218,10 @@ class Examination {
           "Stop all nodes. Then restore a backup with vesperctl restore, or keep what is intact: "
           "vesperctl recover-with-data-loss DIR... --accept-damaged --into NEWDIR --nodes " +
               std::to_string(voters));
+    } else if (!leader_ && count([](auto& each) { return !each.now.lost_files.empty(); }) > 0) {
+      add("Without these nodes there is no leader. Reads and writes fail.",
+          "If the files are gone for good, restore the backup with the highest entry: vesperctl "
+          "restore");
     } else if (!leader_ && able < needed) {
       add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "
                       "and writes fail.",

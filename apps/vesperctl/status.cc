@@ -108,6 +108,7 @@ NodeStatus node_status_in(const rapidjson::Value& json, const std::string& addre
   status.snapshot_bytes = number(json, "snapshot_bytes");
   status.is_disk_full = find(json, "disk_full").IsTrue();
   status.lost = text(find(json, "doubt"), "where");
+  status.lost_files = text(json, "lost_files");
   status.is_learner = find(json, "voter").IsFalse();
   status.version = text(json, "version");
   if (json.HasMember("highest_version")) {

@@ -26,6 +26,7 @@ struct NodeStatus {
   std::uint64_t last = 0;
   bool is_disk_full = false;
   std::string lost;            // what its disk has lost and where, until that is repaired
+  std::string lost_files;      // what has vanished from its data directory while it ran
   std::string cluster;         // the cluster's id, in hexadecimal digits
   std::uint64_t snapshot = 0;  // last entry of its newest snapshot; 0: none
   std::uint64_t snapshot_bytes = 0;

@@ -20,6 +20,7 @@ enum class ErrorCode {
   kDiverged,     // a node's state differs from the others' or from what it applied
   kUnavailable,  // not now: no leader, no quorum, or stopped
   kNoSpace,      // the disk is full at the moment
+  kVanished,     // files of a running node were deleted, renamed or replaced
 };
 
 struct Error {

@@ -143,12 +143,18 @@ bool Node::is_of_this_list(const Frame& frame) {
 }
 
 void Node::on_request(RequestId id, const Request& request) {
+  if (is_stranded()) return running_->on_request_while_stranded(id, request);
   if (!running_ || stopped()) return answers_.add(id, Rejected());
   running_->on_request(id, request);
 }
 
 void Node::on_disk_done(storage::DiskDone done) {
   if (stopped()) return;
+  if (!done.status.ok() && done.status.error().code == ErrorCode::kVanished) {
+    stop(done.status.error());
+    if (running_) running_->end_requests();
+    return;
+  }
   if (running_) {
     running_->replication().on_disk_done(std::move(done));
   } else {
@@ -174,10 +180,10 @@ void Node::run_turn() {
       forming_.run_turn(now);
     }
   }
-  // The node may have stopped in this turn, and this may be its last one.
-  if (stopped() && running_) {
-    running_->replication().end_requests();
-    running_->driver().end_requests();
+  if (is_stranded()) {
+    running_->driver().serve_only_backups(now);
+  } else if (stopped() && running_) {
+    running_->end_requests();  // it may have stopped in this turn, and this may be its last one
   }
   outbox_.end_turn(stopped() ? Instant::never() : now);
   // Clients must not call back, so the list does not change in this loop.
@@ -198,6 +204,7 @@ void Node::begin_running(Instant now) {
 }
 
 Instant Node::next_deadline() const {
+  if (is_stranded()) return running_->driver().next_slice();
   if (stopped()) return Instant::never();
   const Instant own = running_ ? running_->next_deadline() : forming_.next_deadline();
   return std::min(own, outbox_.next_deadline());
@@ -212,7 +219,18 @@ const NodeView& Node::view() const {
   view_.cluster = identity_.cluster;
   view_.incarnation = identity_.incarnation;
   if (running_) running_->replication().look(view_);
+  if (is_stranded()) {  // Raft's last state no longer holds
+    view_.role = Role::kFollower;
+    view_.leader.reset();
+    view_.commit = view_.applied;
+    view_.is_current = true;
+  }
   return view_;
+}
+
+bool Node::is_stranded() const {
+  return stopped() && stop_reason_->code == ErrorCode::kVanished && running_ &&
+         !running_->replication().is_reloading();
 }
 
 const raft::Raft* Node::raft() const {

@@ -113,6 +113,9 @@ class Node final : public FrameSink, public Reporter {
   bool stopped() const { return stop_reason_.has_value(); }
   // Why the node stopped; for a disk error, with file and offset. Requires: stopped().
   const Error& stop_reason() const { return *stop_reason_; }
+  // It has stopped because its files are gone, so its memory may be the last copy of the data. Its
+  // owner keeps it alive, and it still answers the requests of a local backup.
+  bool is_stranded() const;
   // Whether a lone founder has stopped because a cluster has called it. Its owner starts again, and
   // gives the caller's address to Bootstrap.
   bool was_called() const { return !running_ && forming_.was_called(); }

@@ -176,7 +176,7 @@ void Replication::take(RequestId id, const RaiseVersion& request) {
 
 void Replication::read_snapshot(RequestId id, const ReadSnapshot& request) {
   const Instant now = node_.now();
-  if (!snapshots_.read_part(id, request.snapshot, request.offset, now)) {
+  if (node_.stopped() || !snapshots_.read_part(id, request.snapshot, request.offset, now)) {
     return node_.answers().add(id, SnapshotRead());
   }
   waiters_.add_part(id, now + config_.request_timeout);

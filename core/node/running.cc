@@ -56,6 +56,17 @@ void Running::on_request(RequestId id, const Request& request) {
   std::visit(take, request);
 }
 
+void Running::on_request_while_stranded(RequestId id, const Request& request) {
+  if (is_any_of<ListMembers, OpenBackup, ReadBackup, CloseBackup, ReadSnapshot>(request))
+    return on_request(id, request);
+  node_.answers().add(id, Rejected());
+}
+
+void Running::end_requests() {
+  replication_.end_requests();
+  driver_.end_requests();
+}
+
 void Running::run_turn(Instant now) {
   // Decide. Raft's timers come first, because they may change who leads. All proposals and reads
   // come before the Ready, so that they share its write and its messages.

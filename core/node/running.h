@@ -14,6 +14,10 @@ class Running {
 
   void on_frame(Frame& frame);
   void on_request(RequestId id, const Request& request);
+  // See Node::is_stranded.
+  void on_request_while_stranded(RequestId id, const Request& request);
+  // The node has stopped.
+  void end_requests();
   void run_turn(Instant now);
   Instant next_deadline() const {
     return std::min(replication_.next_deadline(), driver_.next_deadline());

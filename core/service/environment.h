@@ -56,6 +56,8 @@ class Replica {
   virtual const raft::Raft* raft() const = 0;
   // Of the cluster, as far as this node has applied its log.
   virtual ClusterVersion version() const = 0;
+  // As in node::Node. Most owners end the process of any stopped node.
+  virtual bool is_stranded() const { return false; }
 };
 
 // The other members, as a client reaches them.

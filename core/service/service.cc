@@ -90,8 +90,8 @@ bool Service::is_ready() const {
 }
 
 void Service::run() {
-  if (const raft::Raft* raft = context_.replica.raft(); raft && raft->leader())
-    led_at_ = timers_.now();
+  const raft::Raft* const raft = context_.replica.raft();
+  if (raft != nullptr && raft->leader() && !context_.replica.is_stranded()) led_at_ = timers_.now();
   if (phase_ == Phase::kStarting && (timers_.now() >= phase_ends_ || is_ready()))
     phase_ = Phase::kServing;
   node_.run();

@@ -87,6 +87,9 @@ struct DiskBatch {
 // A batch stops at its first failed operation; the error names the operation and the file. Only
 // create, write and rename can fail with kNoSpace. They may then be done in part: only the first
 // bytes are written, or the file is shorter than requested.
+//
+// Within a second after somebody else has deleted, renamed or replaced the files, all batches fail
+// with kVanished: a restart would not find what they write.
 struct DiskDone {
   DiskBatch batch;
   Status status;

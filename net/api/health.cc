@@ -62,6 +62,7 @@ HttpReply CheckHealth::reply(const service::Replica& node,
     failures[each.kind == kv::AlarmKind::kNoSpace ? kNoSpace : kCorruption] =
         fmt::format("{} {}", is_json ? "ALARM" : "alarm activated:", kv::describe(each.kind));
   }
+  if (node.is_stranded()) failures[kCorruption] += ": the files of its data directory are gone";
   if (read_error) failures[kLinearizableRead] = read_failure(*read_error);
   if (is_readiness && node.store() != nullptr && !node.view().is_current)
     failures[kLocalRead] = "the member has not caught up since its restart";

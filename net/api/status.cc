@@ -124,6 +124,7 @@ HttpReply status_reply(const StatusFacts& facts) {
   json.add("election_timeout_max_ms",
            facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
   json.add("doubt", doubt_json(view.doubt));
+  json.add("lost_files", null_if_empty(facts.runtime.lost_files()));
   add_machine(facts.runtime, json);
   add_memory(facts.memory, json);
   add_disk(facts.runtime.disk_use(), json);

@@ -26,6 +26,8 @@ constexpr const char* kLockName = "lock";
 constexpr std::size_t kZerosBytes = 32 * 1024;
 // What is durable leaves the system's cache in such parts.
 constexpr std::uint64_t kUncacheBytes = 1024 * 1024;
+// For so long, a node may still acknowledge writes to files that are gone.
+constexpr std::chrono::milliseconds kInventoryInterval{100};
 
 // For an existing file. Only EIO means damage; after other errors the file may be intact.
 Error open_error(const std::string& name, int error = errno) {
@@ -111,8 +113,8 @@ storage::Volume measure_volume(int directory) {
 // syncs the same segment.
 class Executor {
  public:
-  Executor(int directory, const PosixDisk::Options& options, Histogram& syncs)
-      : directory_(directory), options_(options), syncs_(syncs) {}
+  Executor(int directory, const PosixDisk::Options& options, Histogram& syncs, Inventory& inventory)
+      : directory_(directory), options_(options), syncs_(syncs), inventory_(inventory) {}
 
   Status run_all(std::vector<DiskOp>& ops) {
     for (DiskOp& op : ops) VESPER_TRY(std::visit([this](auto& what) { return run(what); }, op));
@@ -154,7 +156,10 @@ class Executor {
       return Error{ErrorCode::kIo, "write " + op.name + ": the file has become shorter"};
     }
     open_.written_to = op.offset + op.bytes.size();
-    return write_at(open_.file.get(), op.name, op.bytes, op.offset);
+    inventory_.before_write(op);
+    VESPER_TRY(write_at(open_.file.get(), op.name, op.bytes, op.offset));
+    inventory_.after_write(op);
+    return {};
   }
 
   Status run(storage::ReadFile& op) {
@@ -168,6 +173,7 @@ class Executor {
     if (::renameat(directory_, op.from.c_str(), directory_, op.to.c_str()) != 0) {
       return room_error("rename", op.from + " to " + op.to);
     }
+    inventory_.add(op.to);
     return {};
   }
 
@@ -218,12 +224,14 @@ class Executor {
     return {};
   }
   void forget(const std::string& name) {
+    inventory_.remove(name);
     if (open_.name == name) open_ = {};
   }
 
   int directory_;
   const PosixDisk::Options& options_;
   Histogram& syncs_;
+  Inventory& inventory_;
   struct {
     std::string name;  // empty: none
     FileDescriptor file;
@@ -271,7 +279,9 @@ Result<std::unique_ptr<PosixDisk>> PosixDisk::open(Options options) {
   FileDescriptor lock(::openat(directory.get(), kLockName, how | O_CLOEXEC, 0600));
   if (!lock.is_open() && (options.writes || errno != ENOENT)) return io_error("open", lock_path);
   const int kind = options.writes ? LOCK_EX : LOCK_SH;
-  if (lock.is_open() && ::flock(lock.get(), kind | LOCK_NB) != 0) {
+  // Somebody may delete the file. Earlier releases lock only that, and NFS locks no directory.
+  const bool is_held = ::flock(directory.get(), kind | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+  if (is_held || (lock.is_open() && ::flock(lock.get(), kind | LOCK_NB) != 0)) {
     if (errno != EWOULDBLOCK) return io_error("lock", lock_path);
     return Error{ErrorCode::kMismatch,
                  "the data directory " + options.directory + " is in use by another process"};
@@ -294,6 +304,9 @@ PosixDisk::~PosixDisk() {
 void PosixDisk::start(OnDone on_done) {
   VESPER_CHECK(on_done_ == nullptr);
   on_done_ = std::move(on_done);
+  if (const auto files = list_files(directory_.get(), "."); files.ok()) {
+    for (const storage::FileInfo& each : files.value()) inventory_.add(each.name);
+  }
   for (Lane& lane : lanes_) {
     lane.thread = std::thread([this, &lane] { run_lane(lane); });
   }
@@ -301,7 +314,7 @@ void PosixDisk::start(OnDone on_done) {
 
 Status PosixDisk::run(std::vector<DiskOp> ops) {
   VESPER_CHECK(on_done_ == nullptr && options_.writes);
-  return Executor(directory_.get(), options_, lanes_[0].syncs).run_all(ops);
+  return Executor(directory_.get(), options_, lanes_[0].syncs, inventory_).run_all(ops);
 }
 
 void PosixDisk::submit(storage::DiskBatch batch) {
@@ -314,7 +327,7 @@ void PosixDisk::submit(storage::DiskBatch batch) {
 }
 
 void PosixDisk::run_lane(Lane& lane) {
-  Executor executor(directory_.get(), options_, lane.syncs);
+  Executor executor(directory_.get(), options_, lane.syncs, inventory_);
   std::unique_lock lock(lane.mutex);
   while (true) {
     lane.submitted.wait(lock, [&lane] { return lane.stop || !lane.batches.empty(); });
@@ -322,7 +335,11 @@ void PosixDisk::run_lane(Lane& lane) {
     storage::DiskDone done{std::move(lane.batches.front()), {}};
     lane.batches.pop_front();
     lock.unlock();
-    done.status = executor.run_all(done.batch.ops);
+    done.status = inventory_.check(kInventoryInterval);
+    if (done.status.ok()) done.status = executor.run_all(done.batch.ops);
+    if (!done.status.ok()) {  // missing files may be the cause
+      if (Status files = inventory_.check({}); !files.ok()) done.status = std::move(files);
+    }
     on_done_(std::move(done));
     lock.lock();
   }

@@ -13,6 +13,7 @@
 #include <thread>
 
 #include "core/storage/disk.h"
+#include "net/disk/inventory.h"
 #include "net/histogram.h"
 #include "net/loop/file_descriptor.h"
 
@@ -70,6 +71,7 @@ class PosixDisk : public storage::Disk {
   Options options_;
   FileDescriptor directory_;
   FileDescriptor lock_;
+  Inventory inventory_{directory_.get(), options_.directory};
   OnDone on_done_;
   std::array<Lane, 2> lanes_;  // by DiskLane
 };

@@ -146,6 +146,8 @@ void Marker::on_stopped(Instant, NodeId node, const Error& reason) {
       return marks_.hit("node stopped by a disk's error");
     case ErrorCode::kCorruption:
       return marks_.hit("damaged directory refused");
+    case ErrorCode::kVanished:
+      return marks_.hit("node missed its files");
     case ErrorCode::kRemoved:
       return marks_.hit("removed node stopped");
     case ErrorCode::kMismatch:

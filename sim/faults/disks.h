@@ -157,8 +157,15 @@ struct Damage : OnNodes {
 struct Wipe : OnNodes {
   static constexpr ActionWord kWord{"wipe", "a node crashes and loses all data on its disk",
                                     "node = \"n1\""};
+  bool keeps_running = false;
 
-  void strike(Stage& stage, NodeId node) const { stage.world.wipe(node); }
+  void keys(auto& visitor) {
+    OnNodes::keys(visitor);
+    visitor.may(KeyWord{"keeps_running", "deletes the files under the running process"},
+                keeps_running);
+  }
+  bool operator==(const Wipe&) const = default;
+  void strike(Stage& stage, NodeId node) const { stage.world.wipe(node, keeps_running); }
   void undo(Stage& stage, NodeId node) const { stage.world.restart(node); }
 };
 

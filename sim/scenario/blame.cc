@@ -121,6 +121,7 @@ void FaultLedger::on_stopped(Instant at, NodeId node, const Error& reason) {
   Node& of = nodes_[node.value()];
   const bool is_explained = reason.code == ErrorCode::kRemoved ||
                             (reason.code == ErrorCode::kIo && of.error) ||
+                            (reason.code == ErrorCode::kVanished && of.error) ||
                             (reason.code == ErrorCode::kCorruption && of.damaged) ||
                             (reason.code == ErrorCode::kNoSpace && of.was_full) ||
                             (reason.code == ErrorCode::kDiverged && is_any_altered_) ||

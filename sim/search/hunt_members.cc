@@ -36,9 +36,12 @@ class Changes : public StepChain {
     const std::size_t which = draws_.below(voters_.size());
     const Selector victim = node_number(voters_[which]);
     at(time);
-    first<actions::Wipe>().nodes = {victim};
+    auto& wipe = first<actions::Wipe>();
+    wipe.nodes = {victim};
     if (draws_.chance_ppm(500'000)) {
       then<actions::Restart>(ms(draws_.between(10, 2000))).nodes = {victim};
+    } else {
+      wipe.keeps_running = draws_.chance_ppm(700'000);
     }
     voters_.erase(voters_.begin() + static_cast<std::ptrdiff_t>(which));
     voters_.push_back(next_++);

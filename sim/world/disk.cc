@@ -150,6 +150,10 @@ storage::DiskDone SimDisk::finish(storage::DiskLane where) {
 // --- Operations ---
 
 Status SimDisk::carry_out(storage::DiskOp& op, storage::DiskLane where) {
+  if (is_unlinked_) {
+    misdeeds_.errors.push_back(DiskOperation::kWrite);
+    return Error{ErrorCode::kVanished, "the files were deleted"};
+  }
   if (const auto* create_file = std::get_if<storage::CreateFile>(&op)) return create(*create_file);
   if (const auto* write_file = std::get_if<storage::WriteFile>(&op))
     return write(*write_file, where);
@@ -279,6 +283,7 @@ void SimDisk::preset(std::vector<storage::DiskOp> ops) {
 }
 
 void SimDisk::wipe() {
+  is_unlinked_ = false;
   files_.clear();
   names_.clear();
   durable_names_.clear();

@@ -97,6 +97,9 @@ class SimDisk final : public storage::Disk {
   void flip_bit(const std::string& name, std::uint64_t offset, unsigned bit);
   // Deletes everything. Requires: the node is down.
   void wipe();
+  // The same under a running node. Its operations fail, and the disk is to be wiped when it ends.
+  void unlink_all() { is_unlinked_ = true; }
+  bool is_unlinked() const { return is_unlinked_; }
   // Makes the sector at this offset unreadable until it is written again.
   void lose_sector(const std::string& name, std::uint64_t offset);
 
@@ -206,6 +209,7 @@ class SimDisk final : public storage::Disk {
   std::vector<NameChange> name_changes_;
   std::uint32_t next_file_ = 1;
   bool is_closed_ = false;
+  bool is_unlinked_ = false;
   std::optional<std::uint64_t> capacity_;    // for all files that have a name
   std::optional<std::uint64_t> for_writes_;  // space left for writes inside files
 

@@ -58,6 +58,8 @@ const char* verb(ProcessFault::Kind kind) {
       return "restore";
     case ProcessFault::Kind::kForced:
       return "force a new cluster at";
+    case ProcessFault::Kind::kUnlinked:
+      return "delete the files of";
   }
   VESPER_UNREACHABLE();
 }

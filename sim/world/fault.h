@@ -63,6 +63,7 @@ struct ProcessFault {
     kExited,        // and ends
     kRestored,      // its directory is replaced by one from a backup
     kForced,        // its next start forces a new cluster
+    kUnlinked,      // its files are deleted while it runs
   };
   Kind kind = Kind::kCrashed;
   NodeId node;

@@ -155,6 +155,7 @@ inline constexpr const char* kMarkNames[] = {
     "leader kept under load",
     "lease kept under load",
     "member caught up over a slow link",
+    "node missed its files",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 

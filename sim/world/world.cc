@@ -198,13 +198,12 @@ void World::set_disk_room(NodeId node, std::optional<SimDisk::Room> room) {
   tell(DiskFilled{.node = node, .bytes = room->bytes, .is_in_place = room->is_in_place});
 }
 
-void World::wipe(NodeId node) {
+void World::wipe(NodeId node, bool keeps_running) {
   Member& member = WorldImpl::member(node);
-  if (member.node != nullptr) WorldImpl::crash(member, CrashLoss::kLoseAll);
-  member.disk.wipe();
-  member.is_wiped = true;
-  tell(ProcessFault{ProcessFault::Kind::kWiped, node});
-  observers.tell<&WorldObserver::on_wipe>(WorldImpl::now, node);
+  if (!keeps_running) crash(node, CrashLoss::kLoseAll);
+  if (member.node == nullptr) return wipe_disk(member);
+  member.disk.unlink_all();
+  tell(ProcessFault{ProcessFault::Kind::kUnlinked, node});
 }
 
 void World::release_held(const Release& release) {

@@ -129,8 +129,8 @@ class World : private WorldImpl {
   // An operator stops the process gracefully, and starts it again after `down_for`. False: it does
   // not run, or has no frontend.
   bool terminate(NodeId id, std::optional<Duration> down_for);
-  // Kills the process and empties its disk.
-  void wipe(NodeId node);
+  // Empties the disk, and kills the process unless it is to keep running.
+  void wipe(NodeId node, bool keeps_running = false);
 
   // --- Disasters ---
   // A copy of a running node's newest snapshot. Nothing: it has none, or that is damaged.

@@ -235,6 +235,7 @@ class WorldImpl {
   void hand_completion(Member& member, storage::DiskDone done);
   void crash(Member& member, CrashLoss loss,
              ProcessFault::Kind kind = ProcessFault::Kind::kCrashed);
+  void wipe_disk(Member& member);
   void pause(Member& member);
   void resume(Member& member);
   void after_input(Member& member);

@@ -223,6 +223,14 @@ void WorldImpl::crash(Member& member, CrashLoss loss, ProcessFault::Kind kind) {
   ++members_version;
   if (direct_clients != nullptr) direct_clients->on_disconnect(member.id);
   observers.tell<&WorldObserver::on_crash>(now, member.id);
+  if (member.disk.is_unlinked()) wipe_disk(member);
+}
+
+void WorldImpl::wipe_disk(Member& member) {
+  member.disk.wipe();
+  member.is_wiped = true;
+  tell(ProcessFault{ProcessFault::Kind::kWiped, member.id});
+  observers.tell<&WorldObserver::on_wipe>(now, member.id);
 }
 
 void WorldImpl::pause(Member& member) {

@@ -14,6 +14,10 @@ groups:
         expr: vesper_log_in_doubt == 1
         for: 1m
         annotations: {summary: "{{ $labels.instance }} has lost a part of its log"}
+      - alert: VesperFilesLost
+        expr: vesper_files_lost == 1
+        for: 0s
+        annotations: {summary: "{{ $labels.instance }} has lost its files: make a local backup before you restart it"}
       - alert: VesperStateDiffers
         expr: increase(vesper_state_differences_total[1h]) > 0
         for: 0s

@@ -132,7 +132,7 @@ void StoreDriver::take(RequestId id, const ReadSnapshot& request) {
 }
 
 void StoreDriver::take(RequestId id, const OpenBackup& request) {
-  if (!replication_.freshness().is_current() || machine_.version() == kVersion1)
+  if (!node_.view().is_current || machine_.version() == kVersion1)
     return answers_.add(id, Rejected());
   backups_.take(id, request);
 }
@@ -156,6 +156,20 @@ StoreDriver::Urgency StoreDriver::serve_backups(Instant now) {
     backups_.on_write_delayed(now);
   backups_.expire(now, budget_.is_tight());
   return backups_.serve() ? Urgency::kAtOnce : Urgency::kNone;
+}
+
+// No heartbeat waits any more, so the entry in progress is completed at once.
+void StoreDriver::serve_only_backups(Instant now) {
+  kv::Work work = kv::Work::unlimited();
+  machine_.sweep(work);
+  if (machine_.is_busy()) {
+    machine_.go_on(work);
+    applied_ = applied_.next();
+    machine_.sweep(work);
+  }
+  VESPER_CHECK(machine_.is_settled());
+  backups_.expire(now, false);
+  next_slice_ = backups_.serve() ? now : Instant::never();
 }
 
 // --- /request: its clients find the leader and retry by themselves ---

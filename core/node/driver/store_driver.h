@@ -54,6 +54,9 @@ class StoreDriver final : private Proposer, private FrameSink {
   Instant next_deadline() const;
   // The node has stopped.
   void end_requests();
+  // The whole turn of a stranded node, and when it needs the next.
+  void serve_only_backups(Instant now);
+  Instant next_slice() const { return next_slice_; }
 
   std::size_t waiting_requests() const { return writes_.size() + reads_.size(); }
   MemoryUse memory() const;

@@ -1,0 +1,104 @@
+#include "net/disk/inventory.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <cerrno>
+
+#include "net/disk/file_io.h"
+#include "net/loop/file_descriptor.h"
+
+namespace vesper::net {
+
+namespace {
+
+// It asks for no time stamp: after that, newer kernels would store a new one with the next write.
+bool look_up_file(int directory, const std::string& name, struct statx& found) {
+  return ::statx(directory, name.c_str(), AT_EMPTY_PATH, STATX_INO | STATX_SIZE, &found) == 0;
+}
+
+// After any other error, the file may be intact.
+bool is_missing_file(int error) {
+  return error == ENOENT || error == ENOTDIR || error == ESTALE;
+}
+
+bool is_segment_name(const std::string& name) {
+  return name.starts_with("segment-") && name.ends_with(".log");
+}
+
+}  // namespace
+
+void Inventory::add(const std::string& name) {
+  const bool is_snapshot = name.starts_with("snapshot-") && name.ends_with(".snap");
+  if (name != "identity" && !is_segment_name(name) && !is_snapshot) return;
+  struct statx found {};
+  if (!look_up_file(directory_, name, found) && !is_missing_file(errno)) return;
+  const std::lock_guard lock(mutex_);
+  files_[name] = {found.stx_ino, found.stx_size};
+}
+
+void Inventory::remove(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  files_.erase(name);
+  for (Sample* const each : {&checked_, &newest_}) {
+    if (*each && (*each)->name == name) each->reset();
+  }
+}
+
+// Only a repair goes back in a segment.
+void Inventory::before_write(const storage::WriteFile& write) {
+  const std::lock_guard lock(mutex_);
+  for (Sample* const each : {&checked_, &newest_}) {
+    if (*each && write.offset <= (*each)->offset && (*each)->name == write.name) each->reset();
+  }
+}
+
+void Inventory::after_write(const storage::WriteFile& write) {
+  constexpr std::ptrdiff_t kSampleBytes = 32;
+  if (!is_segment_name(write.name) || std::ssize(write.bytes) < kSampleBytes) return;
+  const std::lock_guard lock(mutex_);
+  newest_ = {write.name, write.offset, {write.bytes.begin(), write.bytes.begin() + kSampleBytes}};
+}
+
+Status Inventory::check(std::chrono::milliseconds age_max) {
+  const std::lock_guard lock(mutex_);
+  const auto now = std::chrono::steady_clock::now();
+  if (change_.empty() && now - checked_at_ >= age_max) {
+    checked_at_ = now;
+    change_ = find_change();
+    checked_ = newest_;
+  }
+  return change_.empty() ? Status() : Error{ErrorCode::kVanished, change_};
+}
+
+std::string Inventory::find_change() const {
+  struct statx opened {};
+  struct statx named {};
+  if (!look_up_file(AT_FDCWD, path_, named)) {
+    if (is_missing_file(errno)) return "the data directory was deleted or renamed";
+  } else if (look_up_file(directory_, "", opened) &&
+             (named.stx_ino != opened.stx_ino || named.stx_dev_major != opened.stx_dev_major ||
+              named.stx_dev_minor != opened.stx_dev_minor)) {
+    return "the data directory was replaced, or its volume was unmounted";
+  }
+  for (const auto& [name, file] : files_) {
+    if (!look_up_file(directory_, name, named)) {
+      if (is_missing_file(errno)) return "the file " + name + " was deleted or renamed";
+    } else if (named.stx_ino != file.inode || named.stx_size != file.size) {
+      return "the file " + name + " was replaced or truncated";
+    }
+  }
+  for (const Sample* const each : {&checked_, &newest_}) {
+    if (*each && is_overwritten(**each)) return "the file " + (*each)->name + " was overwritten";
+  }
+  return {};
+}
+
+bool Inventory::is_overwritten(const storage::WriteFile& sample) const {
+  const FileDescriptor file(::openat(directory_, sample.name.c_str(), O_RDONLY | O_CLOEXEC));
+  ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_RANDOM);  // no read-ahead
+  std::vector<std::byte> found(sample.bytes.size());
+  return read_error(file.get(), found, sample.offset) == 0 && found != sample.bytes;
+}
+
+}  // namespace vesper::net
