@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 #include <sys/file.h>
 
+#include "apps/vesperd/member_folder.h"
 #include "net/api/etcd/database.h"
 #include "net/api/etcd/database_loader.h"
 #include "net/disk/file_io.h"
@@ -106,7 +107,8 @@ Result<node::Backup> EtcdRestore::read_database(const std::string& path) {
 
 Status EtcdRestore::remove() {
   const Status renamed =
-      disk_.run({storage::RenameFile{kMemberFolder, kConvertedFolder}, storage::SyncDirectory{}});
+      disk_.run({storage::RemoveFile{kOuterMarker},
+                 storage::RenameFile{kMemberFolder, kConvertedFolder}, storage::SyncDirectory{}});
   if (!renamed.ok()) {
     return Error{renamed.error().code,
                  fmt::format("{}. The data is converted: remove {}, and start again",

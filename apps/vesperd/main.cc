@@ -17,6 +17,7 @@
 #include "apps/source_id.h"
 #include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/loop_watchdog.h"
+#include "apps/vesperd/member_folder.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/port.h"
 #include "apps/vesperd/start.h"
@@ -225,6 +226,8 @@ void hand_over(std::vector<vesper::Port>& ports, const Certificates& tls,
 void tell_ready(const vesper::VesperdOptions& options, vesper::net::Logger& logger) {
   if (!options.identity) return;
   vesper::mark_wal_directory(options, logger);
+  if (const auto marked = vesper::mark_member_folder(options.data_directory); !marked.ok())
+    logger.line(LogLevel::kWarning, marked.error().message);
   logger.line(LogLevel::kInfo, "ready to serve client requests");
   ::sd_notify(0, "READY=1");
 }
@@ -288,6 +291,9 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   const vesper::node::NodeView& view = runtime.view();
   if (failure) {
     logger.line(LogLevel::kError, view.term, view.last, "ended: " + failure->message);
+    if (options.identity && failure->code == vesper::ErrorCode::kRemoved)
+      logger.line(LogLevel::kError,
+                  "to join as a new member, first delete all of " + options.data_directory + "/*");
     return exit_status_of(*failure);
   }
   logger.line(LogLevel::kInfo, view.term, view.last, "ended by a signal");

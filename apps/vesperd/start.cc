@@ -7,6 +7,7 @@
 
 #include "apps/vesperd/etcd_restore.h"
 #include "apps/vesperd/foreign_directory.h"
+#include "apps/vesperd/member_folder.h"
 #include "apps/vesperd/wal_directory.h"
 #include "core/bootstrap/bootstrap.h"
 #include "core/storage/disk_plan.h"
@@ -124,6 +125,7 @@ Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& optio
     if (restored.ok() ? restored.value().has_value() : !has_files_of_a_node(directory))
       return restored;
   }
+  VESPER_TRY(check_member_folder(directory));
   VESPER_TRY(refuse_foreign_directory(directory, options.node.id));
   if (options.identity) VESPER_TRY(refuse_nested_directory(directory));
   VESPER_TRY(check_wal_directory(options, logger));

@@ -1,6 +1,5 @@
 #include "apps/vesperd/wal_directory.h"
 
-#include <fcntl.h>
 #include <fmt/core.h>
 
 #include <filesystem>
@@ -57,13 +56,8 @@ Status check_wal_directory(const VesperdOptions& options, net::Logger& logger) {
 }
 
 void mark_wal_directory(const VesperdOptions& options, net::Logger& logger) {
-  const std::string path = options.wal_directory + '/' + kWalMarker;
-  std::error_code ignored;
-  if (options.wal_directory.empty() || std::filesystem::exists(path, ignored)) return;
-  std::filesystem::create_directories(options.wal_directory, ignored);  // open() reports a failure
-  const net::FileDescriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-  Status marked = file.is_open() ? net::sync_parent(path) : net::io_error("create", path);
-  if (marked.ok()) marked = net::sync_parent(options.wal_directory);
+  if (options.wal_directory.empty()) return;
+  const Status marked = net::create_marker(options.wal_directory + '/' + kWalMarker);
   if (!marked.ok()) logger.line(net::LogLevel::kWarning, "--wal-dir: " + marked.error().message);
 }
 

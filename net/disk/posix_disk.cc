@@ -267,6 +267,13 @@ Status sync_parent(const std::string& path) {
   return {};
 }
 
+Status create_marker(const std::string& path) {
+  if (::access(path.c_str(), F_OK) == 0) return {};
+  VESPER_TRY(make_directory(std::filesystem::path(path).parent_path()));
+  const FileDescriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  return file.is_open() ? sync_parent(path) : io_error("create", path);
+}
+
 Result<std::unique_ptr<PosixDisk>> PosixDisk::open(Options options) {
   while (options.directory.size() > 1 && options.directory.ends_with('/')) {
     options.directory.pop_back();

@@ -78,6 +78,8 @@ class PosixDisk : public storage::Disk {
 
 // Ensures: the name of this file or directory is durable.
 Status sync_parent(const std::string& path);
+// Durably creates an empty file and its folder, unless it exists.
+Status create_marker(const std::string& path);
 
 // Reads an open file and marks unreadable sectors (storage::Disk::read). `name` is for the error.
 Result<SharedBytes> read_whole(const FileDescriptor& file, const std::string& name);

@@ -1,0 +1,42 @@
+#include "apps/vesperd/member_folder.h"
+
+#include <fmt/core.h>
+
+#include "apps/vesperd/foreign_directory.h"
+#include "net/disk/posix_disk.h"
+
+namespace vesper {
+
+namespace {
+
+constexpr const char* kInnerMarker = "member/vesper-data-is-in-the-parent-directory";
+
+}  // namespace
+
+Status check_member_folder(const std::filesystem::path& directory) {
+  std::error_code error;
+  const bool has_inner = std::filesystem::exists(directory / kInnerMarker, error);
+  if (error || has_inner == has_files_of_a_node(directory)) return {};
+  if (has_inner) {
+    return Error{
+        ErrorCode::kMismatch,
+        fmt::format("{0} has only the folder `member`, but vesper keeps its data beside that "
+                    "folder. Put back the whole directory. To start empty, delete {0}/member too",
+                    directory.string())};
+  }
+  if (!std::filesystem::exists(directory / kOuterMarker, error)) return {};
+  return Error{
+      ErrorCode::kMismatch,
+      fmt::format(
+          "{0}/member was deleted or replaced, but vesper keeps its data beside that folder. To "
+          "start empty, as etcd would, delete all of {0}/*. To keep the data, delete only {0}/{1}",
+          directory.string(), kOuterMarker)};
+}
+
+// In this order, a crash in between is harmless.
+Status mark_member_folder(const std::filesystem::path& directory) {
+  VESPER_TRY(net::create_marker(directory / kInnerMarker));
+  return net::create_marker(directory / kOuterMarker);
+}
+
+}  // namespace vesper
