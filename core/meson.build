@@ -31,7 +31,7 @@ core_lib = static_library('vesper_core', core_sources, cpp_pch: '../apps/pch/cor
 # A library of its own, so that a change of a handler does not recompile Raft and the store.
 service_lib = static_library('vesper_service',
   'service/answers.cc', 'service/auth.cc', 'service/authenticator.cc', 'service/election.cc', 'service/handler.cc',
-  'service/node_client.cc',
+  'service/node_client.cc', 'service/request_traits.cc',
   'service/health.cc', 'service/kv.cc', 'service/lease.cc', 'service/maintenance.cc', 'service/members.cc', 'service/passwords.cc',
   'service/service.cc', 'service/status.cc', 'service/unread_events.cc', 'service/unread_results.cc', 'service/watch.cc', 'service/snapshot.cc',
   cpp_pch: '../apps/pch/service.h', include_directories: root, dependencies: [fmt])

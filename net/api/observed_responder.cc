@@ -4,55 +4,11 @@
 #include <utility>
 
 #include "core/service/answers.h"
-#include "core/store/first_keys.h"
+#include "core/service/request_traits.h"
 
 namespace vesper::net {
 
 namespace {
-
-struct RequestSummary {
-  bool is_write = false;
-  kv::KeyRange keys;
-  std::size_t bytes = 0;
-};
-
-struct SummarizeRequest {
-  RequestSummary operator()(const service::Execute& asked) const {
-    return {asked.access == kv::Access::kWrite, kv::first_keys(asked.operation),
-            asked.operation.size()};
-  }
-  RequestSummary operator()(const service::AskNode& asked) const {
-    if (const auto* get = std::get_if<node::Get>(&asked.request)) return of_key(false, get->key);
-    if (const auto* put = std::get_if<node::Put>(&asked.request))
-      return of_key(true, put->key, put->value);
-    return {!node::is_any_of<node::ListMembers, node::MakeSnapshot, node::OpenBackup,
-                             node::ReadSnapshot>(asked.request)};
-  }
-  RequestSummary operator()(const service::Campaign& asked) const {
-    return of_key(true, asked.name, asked.value);
-  }
-  RequestSummary operator()(const service::Proclaim& asked) const {
-    return of_key(true, asked.key, asked.value);
-  }
-  RequestSummary operator()(const service::Unlock& asked) const { return of_key(true, asked.key); }
-  RequestSummary operator()(const service::Resign& asked) const { return of_key(true, asked.key); }
-  RequestSummary operator()(const service::GetLeader& asked) const {
-    return of_key(false, asked.name);
-  }
-  RequestSummary operator()(const service::ManageAlarms& asked) const {
-    return {asked.action != service::ManageAlarms::Action::kGet};
-  }
-  RequestSummary operator()(const auto& /*asked*/) const {
-    return {node::is_any_of<service::GrantLease, service::SetPassword, service::AddMember,
-                            service::UpdateMember, service::PromoteMember, service::RemoveMember,
-                            service::MoveLeader, service::Defragment>(request)};
-  }
-  static RequestSummary of_key(bool is_write, std::string_view key, std::string_view value = {}) {
-    return {is_write, {key, {}}, key.size() + value.size()};
-  }
-
-  const service::Request& request;
-};
 
 void clear_values(kv::Operation& operation) {
   if (auto* put = std::get_if<kv::Put>(&operation.what)) put->value = {};
@@ -137,12 +93,12 @@ void CallOrigin::report_refusal(const service::RpcError& error) const {
 }
 
 void ObservedResponder::observe(const service::Request& request) {
-  const RequestSummary summary = std::visit(SummarizeRequest{request}, request);
-  call_.key = {key_.data(), summary.keys.key.copy(key_.data(), key_.size())};
-  call_.is_range = !summary.keys.end.empty();
-  call_.is_write = summary.is_write;
-  call_.request_bytes = summary.bytes;
-  const auto wants = [&](auto* each) { return each->wants_request(request, summary.is_write); };
+  const service::RequestTraits traits = service::traits_of(request);
+  call_.key = {key_.data(), traits.keys.key.copy(key_.data(), key_.size())};
+  call_.is_range = !traits.keys.end.empty();
+  call_.is_write = traits.is_write();
+  call_.request_bytes = traits.bytes;
+  const auto wants = [&](auto* each) { return each->wants_request(request, traits.is_write()); };
   if (std::any_of(observers_.begin(), observers_.end(), wants))
     request_ = copy_for_observers(request);
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/service/request_traits.h"
 #include "net/api/call_fields.h"
 #include "net/log/line_file.h"
 #include "net/runtime.h"
@@ -18,17 +19,9 @@ constexpr FieldLimits kAuditFields{.key_bytes = 1024, .list_bytes = std::size_t{
 // A key, its end and an error may follow a full list. One byte takes up to five.
 static_assert(kAuditFields.list_bytes + 16 * kAuditFields.key_bytes <= LineFile::kLineBytesMax);
 
-bool is_change_of_members(const service::Request& request) {
-  if (const auto* route = std::get_if<service::AskNode>(&request))
-    return node::is_any_of<node::AddMember, node::MoveMember, node::ChangeMembers>(route->request);
-  return node::is_any_of<service::AddMember, service::UpdateMember, service::PromoteMember,
-                         service::RemoveMember>(request);
-}
-
 bool is_logged_change(const service::Request& request) {
-  if (const auto* execute = std::get_if<service::Execute>(&request))
-    return kv::changes_rules(execute->operation);
-  return node::is_any_of<service::SetPassword>(request) || is_change_of_members(request);
+  const service::Access access = service::traits_of(request).access;
+  return access == service::Access::kChangeRules || access == service::Access::kChangeMembers;
 }
 
 }  // namespace
@@ -55,7 +48,8 @@ RequestLog::LineKind* RequestLog::kind_of(const FinishedCall& call) {
     return &refused_token_;
   if (call.request != nullptr && is_logged_change(*call.request)) {
     if (call.result == CallResult::kRefused) return &refused_change_;
-    if (is_change_of_members(*call.request)) return &members_;
+    if (service::traits_of(*call.request).access == service::Access::kChangeMembers)
+      return &members_;
     if (call.method.starts_with("User")) return &users_;
     return call.method.starts_with("Role") ? &roles_ : &auth_;
   }

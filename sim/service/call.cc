@@ -2,18 +2,12 @@
 
 #include <fmt/core.h>
 
+#include "core/service/request_traits.h"
+
 namespace vesper::sim {
 
 namespace {
 
-constexpr const char* kRequestNames[] = {
-    "Execute",      "AskNode",      "CheckHealth",  "OpenWatchStream", "OpenKeepAliveStream",
-    "GrantLease",   "GetLease",     "ListLeases",   "Campaign",        "Unlock",
-    "Proclaim",     "Resign",       "GetLeader",    "Authenticate",    "SetPassword",
-    "GetRules",     "ListMembers",  "AddMember",    "UpdateMember",    "PromoteMember",
-    "RemoveMember", "GetStatus",    "ManageAlarms", "HashKeys",        "Defragment",
-    "MoveLeader",   "SaveSnapshot", "GetServing"};
-static_assert(std::size(kRequestNames) == std::variant_size_v<service::Request>);
 constexpr const char* kMessageNames[] = {"CreateWatch", "CancelWatch", "RequestProgress",
                                          "RenewLease"};
 static_assert(std::size(kMessageNames) == std::variant_size_v<service::Message>);
@@ -68,7 +62,7 @@ std::string describe(const service::Request& request) {
   const auto* execute = std::get_if<service::Execute>(&request);
   if (const SharedCall call = execute ? copy_call(as_text(execute->operation), {}) : nullptr)
     return kv::describe(call->operation);
-  return kRequestNames[request.index()] + std::visit(kSubject, request);
+  return std::string(service::traits_of(request).name) + std::visit(kSubject, request);
 }
 
 std::string describe(const Attempt& attempt) {

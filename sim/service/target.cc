@@ -1,5 +1,8 @@
 #include "sim/service/target.h"
 
+#include "core/service/request_traits.h"
+#include "sim/service/call_fault.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -25,33 +28,21 @@ void add_keys_to(Target& target, const kv::Operation& operation) {
   }
 }
 
-struct RequestTarget {
-  Target operator()(const service::AskNode& ask) const { return std::visit(*this, ask.request); }
-  Target operator()(const node::Get& get) const { return {"Range", {get.key}}; }
-  Target operator()(const node::Put& put) const { return {"Put", {put.key}, true}; }
-  Target operator()(const service::GrantLease&) const { return {"LeaseGrant", {}, true}; }
-  Target operator()(const service::GetLease&) const { return {"LeaseTimeToLive"}; }
-  Target operator()(const service::ListLeases&) const { return {"LeaseLeases"}; }
-  Target operator()(const service::Campaign& of) const {
-    return {of.is_lock ? "Lock" : "Campaign", {of.name}, true, of.lease};
-  }
-  Target operator()(const service::Unlock& of) const { return {"Unlock", {of.key}, true}; }
-  Target operator()(const service::Proclaim& of) const { return {"Proclaim", {of.key}, true}; }
-  Target operator()(const service::Resign& of) const { return {"Resign", {of.key}, true}; }
-  Target operator()(const service::GetLeader& of) const {
-    return {of.observes ? "Observe" : "Leader", {of.name}};
-  }
-  Target operator()(const service::Authenticate&) const { return {"Authenticate"}; }
-  Target operator()(const service::ListMembers&) const { return {"MemberList"}; }
-  Target operator()(const service::GetStatus&) const { return {"Status"}; }
-  Target operator()(const auto&) const { return {"Other"}; }
-};
+Target target_of_request(const service::Request& request) {
+  const service::RequestTraits traits = service::traits_of(request);
+  if (std::ranges::count(kCallMethods, traits.name) == 0) return {"Other"};
+  Target target{.method = traits.name, .writes = traits.is_write()};
+  if (!traits.keys.key.empty()) target.keys.push_back(traits.keys.key);
+  if (const auto* campaign = std::get_if<service::Campaign>(&request))
+    target.lease = campaign->lease;
+  return target;
+}
 
 }  // namespace
 
 Target target_of(const ClientCall& call) {
   if (call.takes_messages()) return {};
-  if (!call.decoded) return std::visit(RequestTarget(), call.request);
+  if (!call.decoded) return target_of_request(call.request);
   constexpr std::string_view kByOperation[] = {"Range",   "Put",        "DeleteRange", "Txn",
                                                "Compact", "LeaseGrant", "LeaseRevoke"};
   const std::size_t place = call.decoded->operation.what.index();
