@@ -80,6 +80,7 @@ Status Runtime::open_node(Random random) {
     if (recorder_) recorder_->end();
     return opened.error();
   }
+  replayed_ = node_->view().commit;
   service_->start();
   deadline_ = node_->next_deadline();
   if (recorder_) recorder_->seen(node_->view(), deadline_);
@@ -261,6 +262,16 @@ void Runtime::on_event(const node::NodeEvent& event) {
             book_.client_line_of(event.view.id) + " FILE");
   }
   if (event.view.leader) vitals_.on_leader_known(event.view.term);
+}
+
+void Runtime::on_applied(const node::NodeView& /*view*/, const raft::Entry& entry,
+                         const node::Applied& applied) {
+  vitals_.on_applied();
+  if (!on_lease_end_ || applied.verdict != kv::Verdict::kApplied || entry.index() <= replayed_)
+    return;
+  const kv::StateMachine::LastCall& call = node_->machine()->last_call();
+  if (call.lease != 0 && store()->keys().revision() > call.began_at)
+    on_lease_end_(call.lease, !call.origin);
 }
 
 void Runtime::answer(RequestId request, const node::Answer& answer) {

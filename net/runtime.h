@@ -115,6 +115,9 @@ class Runtime final : public service::Replica,
 
   // Call before start(). The service must outlive the loop's thread. `is_sending`: see may_exit.
   void attach(service::Service& service, std::function<bool()> is_sending);
+  // Tells of each lease whose end has deleted keys. They are the store's newest changes then.
+  using OnLeaseEnd = std::function<void(kv::LeaseId, bool has_expired)>;
+  void observe_leases(OnLeaseEnd observer) { on_lease_end_ = std::move(observer); }
   RequestId new_request() { return last_request_ = last_request_.next(); }
   RequestId submit(const node::Request& request) override;
   void report(node::MemoryPressure pressure) override;
@@ -148,9 +151,8 @@ class Runtime final : public service::Replica,
   void on_send(const node::NodeView&, const raft::Message& message) override {
     vitals_.peers.on_message(message, options_.node.raft.heartbeat_interval);
   }
-  void on_applied(const node::NodeView&, const raft::Entry&, const node::Applied&) override {
-    vitals_.on_applied();
-  }
+  void on_applied(const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override;
 
   Options options_;
   EventLoop& loop_;
@@ -171,6 +173,8 @@ class Runtime final : public service::Replica,
   RequestId last_request_;
   service::Service* service_ = nullptr;
   std::function<bool()> is_sending_;
+  OnLeaseEnd on_lease_end_;
+  Index replayed_;  // an earlier process has applied the entries up to this one
   Vitals vitals_;
   PeerLinks peers_;  // its end_round() runs after Runtime's
 

@@ -147,10 +147,10 @@ class CampaignHandler final : public ElectionHandler<Campaign> {
 
   void win(kv::Revision at) {
     if (put_at_ != 0) context_.winners.add(put_at_);
-    if (request_.is_lock) return reply(at, Locked{key_});
+    if (request_.is_lock) return reply(at, Locked{key_, put_at_ == 0});
     // As in etcd, a leader that only changes its value gets the revision before that.
     if (is_proclamation_ && at == put_at_) --at;
-    reply(at, Elected{request_.name, key_, created_, request_.lease});
+    reply(at, Elected{request_.name, key_, created_, request_.lease, put_at_ == 0});
   }
 
   // A client that gives up leaves the queue. But another call with the same lease may hold the key.
@@ -180,7 +180,10 @@ class ReleaseHandler final : public HandlerOf<Execute> {
   using HandlerOf::HandlerOf;
 
   void run() override {
-    execute(request_, [this](const Outcome& done) { reply(done->revision); });
+    execute(request_, [this](const Outcome& done) {
+      const auto* const deleted = std::get_if<kv::Deleted>(&done->parts.back());
+      reply(done->revision, Done{.is_noop = deleted == nullptr || deleted->count == 0});
+    });
   }
 };
 

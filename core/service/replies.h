@@ -10,7 +10,9 @@
 
 namespace vesper::service {
 
-struct Done {};
+struct Done {
+  bool is_noop = false;  // an Unlock or Resign has found no key to delete
+};
 struct Executed {
   std::shared_ptr<kv::Outcome> outcome;  // the receiver may take it apart
 };
@@ -56,14 +58,17 @@ struct LeaseList {
   Records leases;  // for kv::lease_in
 };
 
+// In both, `is_noop` means that the caller had won before, and nothing was written.
 struct Locked {
   std::string key;
+  bool is_noop = false;
 };
 struct Elected {
   std::string name;
   std::string key;
   kv::Revision created = 0;
   kv::LeaseId lease = 0;
+  bool is_noop = false;
 };
 struct CurrentLeader {
   kv::Record record;

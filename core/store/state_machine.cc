@@ -106,6 +106,7 @@ Result<Verdict> StateMachine::begin_command(const Entry& entry, DecodedCall& dec
   if (const auto* grant = std::get_if<Grant>(&operation.what)) call_.lease = grant->lease;
   if (const auto* revoke = std::get_if<Revoke>(&operation.what)) call_.lease = revoke->lease;
   call_.compacts = std::holds_alternative<Compact>(operation.what);
+  call_.began_at = store_.keys().revision();
   payload_ = payload;
   execution_.begin(std::move(operation), store_, call.memory_max);
   if (call.origin) execution_.check_rights(call.caller, store_);

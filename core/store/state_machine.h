@@ -50,6 +50,7 @@ class StateMachine {
     std::optional<Origin> origin;
     LeaseId lease = 0;  // that it grants or revokes
     bool compacts = false;
+    Revision began_at = 0;  // the revision of the store before it
   };
   const LastCall& last_call() const { return call_; }
   Execution& execution() { return execution_; }

@@ -158,12 +158,23 @@ class CallFields {
   void add(const service::Campaign& asked) {
     text("name", asked.name);
     lease(asked.lease);
-    if (const auto* locked = reply<service::Locked>()) add_only_key("put", locked->key);
-    if (const auto* elected = reply<service::Elected>()) add_only_key("put", elected->key);
+    if (const auto* locked = reply<service::Locked>()) return add_winner(*locked);
+    if (const auto* elected = reply<service::Elected>()) return add_winner(*elected);
+    if (call_.result != CallResult::kUnknown || asked.lease == 0) return;
+    // A candidate that gives up deletes the key that it has put.
+    add_only_key("delete", fmt::format("{}/{:x}", asked.name, asked.lease));
+  }
+  void add_winner(const auto& winner) {
+    add_only_key("put", winner.key);
+    if (winner.is_noop) flag("changed", false);
+  }
+  void add_release(std::string_view key) {
+    add_only_key("delete", key);
+    if (const auto* done = reply<service::Done>(); done && done->is_noop) flag("changed", false);
   }
   void add(const service::Proclaim& asked) { add_only_key("put", asked.key); }
-  void add(const service::Unlock& asked) { add_only_key("delete", asked.key); }
-  void add(const service::Resign& asked) { add_only_key("delete", asked.key); }
+  void add(const service::Unlock& asked) { add_release(asked.key); }
+  void add(const service::Resign& asked) { add_release(asked.key); }
   void add(const service::GetLeader& asked) { text("name", asked.name); }
 
   void add(const service::Authenticate& asked) {

@@ -8,6 +8,7 @@
 #include "core/service/request_traits.h"
 #include "net/api/call_fields.h"
 #include "net/log/line_file.h"
+#include "net/log/quoted.h"
 #include "net/runtime.h"
 
 namespace vesper::net {
@@ -33,6 +34,8 @@ RequestLog::RequestLog(Runtime& runtime, const RequestLogOptions& options)
   constexpr std::uint64_t kMebibyte = 1 << 20;
   audit_.emplace(options.audit_file,
                  std::clamp(runtime.config().store.memory_limit / 128, kMebibyte, 8 * kMebibyte));
+  runtime.observe_leases(
+      [this](kv::LeaseId lease, bool has_expired) { audit_lease_end(lease, has_expired); });
 }
 
 bool RequestLog::wants_request(const service::Request& request, bool is_write) const {
@@ -85,7 +88,7 @@ void RequestLog::log(LogLevel level, const char* event, std::string_view text) {
   runtime_.logger().line(level, view.term, view.last, text, event, LogReaders::kOperator);
 }
 
-void RequestLog::audit(const FinishedCall& call) {
+void RequestLog::begin_audit_line() {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   if (std::exchange(head_time_, now) != now) {
     line_.clear();
@@ -94,8 +97,35 @@ void RequestLog::audit(const FinishedCall& call) {
     head_bytes_ = line_.size();
   }
   line_.resize(head_bytes_);
+}
+
+void RequestLog::audit(const FinishedCall& call) {
+  begin_audit_line();
   append_call_fields(call, kAuditFields, line_);
   audit_->append(line_ += "}\n");
+}
+
+// Many keys take several lines, but at most half of the queue: the requests need it too.
+void RequestLog::audit_lease_end(kv::LeaseId lease, bool has_expired) {
+  const kv::Table& table = runtime_.store()->keys();
+  const std::size_t end = table.changes().size();
+  std::size_t next = table.first_change(table.revision());
+  for (std::size_t lines = audit_->queue_bytes() / 2 / LineFile::kLineBytesMax;
+       lines > 0 && next < end; --lines) {
+    begin_audit_line();
+    line_ += R"("user":null,"address":null,"operation":"LeaseEnd",)";
+    line_ += fmt::format(R"("cause":"{}","lease":"{:016x}","keys":[)",
+                         has_expired ? "expired" : "revoked", lease);
+    for (; next < end && line_.size() <= kAuditFields.list_bytes; ++next) {
+      line_ += R"({"op":"delete","key":)";
+      append_quoted(table.changes()[next].record.key(), kAuditFields.key_bytes, line_);
+      line_ += "},";
+    }
+    line_.back() = ']';
+    if (lines == 1 && next < end) line_ += fmt::format(R"(,"more_keys":{})", end - next);
+    line_ += fmt::format(R"(,"revision":{},"result":"ok")", table.revision());
+    audit_->append(line_ += "}\n");
+  }
 }
 
 void RequestLog::report_losses() {

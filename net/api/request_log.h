@@ -46,6 +46,8 @@ class RequestLog final : public CallObserver, private Reactor::User {
   void log_call(const FinishedCall& call, LogLevel level, const char* event, const char* words);
   void log(LogLevel level, const char* event, std::string_view text);
   void audit(const FinishedCall& call);
+  void audit_lease_end(kv::LeaseId lease, bool has_expired);
+  void begin_audit_line();
   void report_losses();
 
   void end_round() override;

@@ -27,6 +27,7 @@ class AuditLog {
   void close();
 
   std::uint64_t dropped() const;
+  std::size_t queue_bytes() const { return queue_bytes_; }
   // Why the last line was dropped, with the path.
   std::string problem() const;
 

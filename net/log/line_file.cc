@@ -29,10 +29,23 @@ bool LineFile::ends_within_line() const {
   return ::pread(reader.get(), &last, 1, opened_.st_size - 1) == 1 && last != '\n';
 }
 
+// Under systemd, /dev/stdout names a socket, which cannot be opened.
+FileDescriptor LineFile::standard_stream() const {
+  struct stat named {};
+  struct stat own {};
+  for (const int stream : {STDOUT_FILENO, STDERR_FILENO}) {
+    if (::stat(path_.c_str(), &named) == 0 && ::fstat(stream, &own) == 0 && S_ISSOCK(own.st_mode) &&
+        named.st_dev == own.st_dev && named.st_ino == own.st_ino)
+      return FileDescriptor(::fcntl(stream, F_DUPFD_CLOEXEC, 0));
+  }
+  return {};
+}
+
 int LineFile::open() {
   if (file_.is_open() && !is_rotated()) return 0;
   FileDescriptor next(::open(
       path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC, 0600));
+  if (!next.is_open() && errno == ENXIO) next = standard_stream();
   if (next.is_open() && ::fstat(next.get(), &opened_) == 0) {
     file_ = std::move(next);
     needs_newline_ = ends_within_line();

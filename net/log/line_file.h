@@ -27,6 +27,7 @@ class LineFile {
 
  private:
   bool is_rotated() const;
+  FileDescriptor standard_stream() const;
   bool ends_within_line() const;
   int write_to_file(std::string_view& lines);
   int write_to_pipe(std::string_view& lines);

@@ -279,7 +279,7 @@ void StoreDriver::apply_slice() {
 // False: not done. The work is used up, it waits for a sweep or for memory, or it is unreadable.
 bool StoreDriver::apply(const raft::Entry& entry, kv::Work& work) {
   VESPER_CHECK(entry.index() == applied_.next());
-  const auto& [origin, lease, compacts] = machine_.last_call();
+  const auto& [origin, lease, compacts, began_at] = machine_.last_call();
   if (!machine_.is_busy() && !machine_.is_settled() &&
       (replication_.is_snapshot_postponed() || !machine_.may_begin(entry.payload()))) {
     return false;
