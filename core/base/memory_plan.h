@@ -16,9 +16,11 @@ class MemoryPlan {
   static constexpr std::uint64_t limit_for(std::uint64_t live) { return kFixed + 2 * live; }
 
   constexpr std::uint64_t keys() const { return rest_ / 2; }
-  // Beside so many bytes of keys. It also has half of the room that they do not use.
-  constexpr std::uint64_t history(std::uint64_t live) const {
-    return rest_ / 12 + (keys() - std::min(keys(), live)) / 2;
+  // Beside so many bytes of keys. It also has half of the room that they do not use, and the other
+  // half for what was deleted from there.
+  constexpr std::uint64_t history(std::uint64_t live, std::uint64_t deleted = 0) const {
+    const std::uint64_t half = (keys() - std::min(keys(), live)) / 2;
+    return rest_ / 12 + half + std::min(half, deleted);
   }
   // History that is compacted, but not freed yet.
   constexpr std::uint64_t compacted() const { return rest_ / 16; }

@@ -59,8 +59,11 @@ void DiskLimits::derive() {
   std::ranges::sort(rooms_);
   const std::uint64_t room = std::min(least, rooms_[(rooms_.size() - 1) / 2]);
   // History gets half of what the keys leave. The rest is for puts that pass a compaction, and for
-  // the WAL, so that snapshots are rarer.
-  const std::uint64_t history = left_of(room, use.least_snapshot) / 2;
+  // the WAL, so that snapshots are rarer. Deleted keys may stay there too, but leave as much free
+  // as a full store does.
+  const std::uint64_t half = left_of(room, use.least_snapshot) / 2;
+  const std::uint64_t deleted = in_.machine.store().keys().deleted_memory();
+  const std::uint64_t history = half + std::min(deleted, left_of(half, room / 24));
   store_ = {.size = {.keys = left_of(least - least / 12, use.metadata),
                      .all = in_.machine.store().live_bytes() + history},
             .put = use.least_snapshot > room ? 0 : room / 4,

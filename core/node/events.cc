@@ -62,6 +62,11 @@ struct Words {
            "either";
   }
   std::string operator()(const DiskHasRoom&) const { return "has room again"; }
+  std::string operator()(const CompactsForRoom& event) const {
+    return fmt::format(
+        "up to revision {} to make room: the history has {} bytes, and may have {} ({} so far)",
+        event.revision, event.history, event.history_max, event.count);
+  }
 };
 
 }  // namespace

@@ -66,10 +66,17 @@ struct DiskIsFull {
   std::uint64_t log_room = 0;  // bytes that the log can still write
 };
 struct DiskHasRoom {};
+// A leader compacts history before its time is over. Reported at most once a second.
+struct CompactsForRoom {
+  std::int64_t revision = 0;
+  std::uint64_t history = 0;  // bytes
+  std::uint64_t history_max = 0;
+  std::uint64_t count = 0;  // so far
+};
 
 using EventBody = std::variant<Waiting, Formed, Recovered, RoleChanged, HandsOver, HandOverFailed,
                                MembersInForce, HasSnapshot, StateDiffers, InDoubt, DoubtOver,
-                               Ignored, Stopped, DiskIsFull, DiskHasRoom>;
+                               Ignored, Stopped, DiskIsFull, DiskHasRoom, CompactsForRoom>;
 
 // The text after the event's name, such as "to n1" or "for n0, n2". Empty for RoleChanged.
 std::string describe(const EventBody& event);

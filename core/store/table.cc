@@ -62,6 +62,8 @@ void Table::erase(KeyTree::Place place) {
 
 void Table::erase(KeyTree::Place place, Revision at) {
   const Record& record = place.get()->newest();
+  while (!peaks_.empty() && peaks_.back().memory <= live_memory_) peaks_.pop_back();
+  if (peaks_.empty() || peaks_.back().revision < at) peaks_.push_back({at, live_memory_});
   list({record, at});
   retire(record, at);
   const Weight tombstone = Record::weight_of_tombstone(record.key(), at);
@@ -123,6 +125,7 @@ void Table::compact(Revision to) {
   const auto later = std::partition_point(dooms_.begin(), dooms_.end(),
                                           [&](const Doom& each) { return each.revision <= to; });
   if (later != dooms_.begin()) dropped_ = std::prev(later)->sum;
+  peaks_.erase(peaks_.begin(), std::ranges::upper_bound(peaks_, to, {}, &Peak::revision));
 }
 
 void Table::skip(Revision revisions) {
@@ -165,6 +168,12 @@ void Table::end_sweep() {
 }
 
 // --- Memory ---
+
+std::uint64_t Table::deleted_memory() const {
+  if (peaks_.empty() || peaks_.front().memory <= live_memory_) return 0;
+  const std::uint64_t vacated = peaks_.front().memory - live_memory_;
+  return vacated + std::min(vacated, tombstone_memory());
+}
 
 Revision Table::compaction_for(std::uint64_t memory) const {
   if (history_memory() <= memory) return compacted_;

@@ -108,6 +108,9 @@ class Table {
   std::uint64_t tombstone_memory() const { return doomed_.tombstones - dropped_.tombstones; }
   // Those of this revision. Freeing up to exactly there allocates them, in place of the records.
   std::uint64_t tombstone_memory(Revision at) const;
+  // The part of the history that lies in room which deleted keys have left and no keys have taken
+  // since: how far the keys are below their peak after the last compaction, and the tombstones.
+  std::uint64_t deleted_memory() const;
   // Of the compacted records that are not freed yet, and of all that were freed.
   std::uint64_t compacted_memory() const { return dropped_.memory - freed_memory_; }
   std::uint64_t freed_memory() const { return freed_memory_; }
@@ -165,6 +168,11 @@ class Table {
     Revision revision = 0;
     Weight sum;
   };
+  // The live memory before a delete.
+  struct Peak {
+    Revision revision = 0;
+    std::uint64_t memory = 0;
+  };
   struct Capture {
     Revision revision = 0;
     Revision compacted = 0;
@@ -215,6 +223,7 @@ class Table {
   std::uint64_t first_change_ = 0;  // how many were removed from the front
   std::size_t cleared_ = 0;         // for so many at the front, what they replaced is freed
   std::deque<Doom> dooms_;          // by revision
+  std::deque<Peak> peaks_;          // not compacted; each is later and lower than the one before
   Weight added_;
   Weight doomed_;                   // the part of added_ that was replaced, or is a tombstone
   Weight dropped_;                  // the part of doomed_ that is compacted

@@ -201,6 +201,7 @@ struct EventName {
   const char* operator()(const node::DoubtOver&) const { return "reports that its doubt is"; }
   const char* operator()(const node::Ignored&) const { return "ignores"; }
   const char* operator()(const node::Stopped&) const { return "stopped"; }
+  const char* operator()(const node::CompactsForRoom&) const { return "compacts"; }
   const char* operator()(const node::DiskIsFull&) const { return "reports that its disk"; }
   const char* operator()(const node::DiskHasRoom&) const { return "reports that its disk"; }
 };

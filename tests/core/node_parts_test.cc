@@ -120,7 +120,7 @@ TEST_CASE_FIXTURE(Ports, "a leader compacts to the kept number of revisions ever
   }
   options.history_time = Duration();
   options.history_revisions = 3;
-  AutoCompactor compactor({options, leader, store, applied, proposed, budget});
+  AutoCompactor compactor({options, leader, store, applied, proposed, budget, *this});
 
   compactor.run_turn(elected);
   compactor.run_turn(elected + Duration::seconds(299));

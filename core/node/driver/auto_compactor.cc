@@ -4,6 +4,7 @@ namespace vesper::node {
 
 // Compactions that are further apart are not regular.
 constexpr Duration kCompactionIntervalMax = Duration::seconds(25 * 3600);
+constexpr Duration kCompactionReportInterval = Duration::seconds(1);
 
 // On every node, like note_revision. The client may miss one of its turns.
 void AutoCompactor::on_client_compaction(Instant now) {
@@ -44,13 +45,21 @@ void AutoCompactor::compact(Instant now) {
     leading_->counted_at = now;
     if (keys.revision() > kept) to = std::max(to, keys.revision() - kept);
   }
-  // More than necessary, so that the next write does not need another compaction.
-  if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(most / 4 * 3));
+  const kv::Revision outdated = to;
+  // More than necessary, so that the next write does not need another compaction. But not so much
+  // that it takes a large delete which fits.
+  const std::uint64_t left = std::clamp(keys.deleted_memory(), most / 4 * 3, most - most / 64);
+  if (keys.history_memory() > most) to = std::max(to, keys.compaction_for(left));
   to = std::min(to, keys.listed());  // or it would wait for a sweep, and all writes behind it
   if (to <= std::max<kv::Revision>(keys.compacted(), 1) ||
       !in_.log.propose_own({kv::Compact{to}}, now))
     return;
   leading_->compaction = in_.raft.log().last_index();
+  if (to <= outdated) return;
+  ++compactions_for_room_;
+  if (now < report_at_) return;
+  report_at_ = now + kCompactionReportInterval;
+  in_.reporter.emit(CompactsForRoom{to, keys.history_memory(), most, compactions_for_room_});
 }
 
 // The three limits of `compact`, each with a margin.

@@ -22,6 +22,7 @@ class AutoCompactor {
     const Index& applied;
     Proposer& log;
     const MemoryBudget& budget;
+    Reporter& reporter;
   };
   explicit AutoCompactor(const Inputs& inputs) : in_(inputs) {}
 
@@ -50,6 +51,8 @@ class AutoCompactor {
   std::optional<Instant> client_compacted_at_;
   Instant suspended_until_;  // the limit by time
   std::optional<Leading> leading_;
+  std::uint64_t compactions_for_room_ = 0;
+  Instant report_at_;
 };
 
 }  // namespace vesper::node

@@ -60,10 +60,13 @@ std::uint64_t MemoryBudget::keys_max() const {
                    keys_within(std::min(quota_, disk_.keys))});
 }
 
+// A delete needs no room: its values stay where they were, until new writes need that.
 std::uint64_t MemoryBudget::history_max() const {
-  return std::min({in_.options.history_memory_max,
-                   MemoryPlan(cluster_limit()).history(in_.machine.store().memory()),
-                   history_within(std::min(quota_, disk_.all))});
+  const std::uint64_t deleted = table().deleted_memory();
+  const std::uint64_t quota = quota_ + std::min(deleted, quota_ / 16);  // for the tombstones
+  return std::min({std::min(in_.options.history_memory_max, SizeLimit::kNone) + deleted,
+                   MemoryPlan(cluster_limit()).history(in_.machine.store().memory(), deleted),
+                   history_within(std::min(quota, disk_.all))});
 }
 
 // The call has the limit of the member that took it, which may have other options than the leader.

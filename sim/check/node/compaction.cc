@@ -74,9 +74,10 @@ class CompactionInvariants final : public NodeInvariants {
     const std::uint64_t most = facts_.node.memory().history_max;
     const kv::Revision by_size =
         table.history_memory() > most ? table.compaction_for(most / 4 * 3) : 0;
-    facts_.require(to >= std::min(by_size, table.listed()) && to <= table.listed(),
-                   "auto-compaction",
-                   "compacts up to revision {}, which frees too little or waits for a sweep", to);
+    facts_.require(
+        to >= std::min(table.compaction_for(most), table.listed()) && to <= table.listed(),
+        "auto-compaction",
+        "compacts up to revision {}, which frees too little or waits for a sweep", to);
     if (to <= by_size) return;
     if (to <= surplus_revision() &&
         (to <= old_revision() || facts_.now() - std::exchange(trimmed_at_, facts_.now()) >=

@@ -53,6 +53,9 @@ class MemoryInvariants final : public NodeInvariants {
     return std::min({options_.history_memory_max, MemoryPlan(limit).history(store.memory()),
                      store.keys().history_memory() + room - store.keys().history_bytes()});
   }
+  bool is_history_limit(std::uint64_t most, std::uint64_t low, std::uint64_t high) const {
+    return history_max(low) <= most && most <= history_max(high) + facts_.table().deleted_memory();
+  }
 
   void on_received(const node::Frame& frame) override {
     if (const auto* limit = std::get_if<node::MemoryLimit>(&frame.body)) {
@@ -107,8 +110,7 @@ class MemoryInvariants final : public NodeInvariants {
                           call->call.memory_max <= keys_max(high, is_own);
     const bool has_history = facts_.machine.version() < kVersion3
                                  ? call->call.history_max == limits::kHistoryMemory
-                                 : history_max(low) <= call->call.history_max &&
-                                       call->call.history_max <= history_max(high);
+                                 : is_history_limit(call->call.history_max, low, high);
     facts_.require(has_keys && has_history, "memory-limit",
                    "allows {} bytes of keys and {} of history in entry {}; the smallest voter that "
                    "it knows has {} in all",
@@ -201,7 +203,7 @@ class MemoryInvariants final : public NodeInvariants {
                    use.cluster_limit, low);
     facts_.require(use.limit == options_.memory_limit && use.usable <= use.limit &&
                        use.keys_max == keys_max(use.cluster_limit) &&
-                       use.history_max == history_max(use.cluster_limit),
+                       is_history_limit(use.history_max, use.cluster_limit, use.cluster_limit),
                    "memory-limit",
                    "gives keys {} bytes and history {}, of {} usable ones; its limit is {}",
                    use.keys_max, use.history_max, use.usable, options_.memory_limit);
