@@ -19,8 +19,10 @@ inline constexpr ClusterVersion kVersion2{2};
 inline constexpr ClusterVersion kVersion3{3};
 // The log has the commit index, every put carries the quota, and a restored cluster has a lineage.
 inline constexpr ClusterVersion kVersion4{4};
+// A put in a transaction can have a JSON value.
+inline constexpr ClusterVersion kVersion5{5};
 // The highest that this program reads.
-inline constexpr ClusterVersion kNewestVersion = kVersion4;
+inline constexpr ClusterVersion kNewestVersion = kVersion5;
 
 // Ends the error for a peer of format 1.
 inline constexpr const char* kWayFromFormat1 =

@@ -59,6 +59,8 @@ RpcError error_of(kv::Failure failure) {
 
 RpcError why_not(const node::Answer& answer, bool has_leader) {
   if (const auto* failed = std::get_if<node::Failed>(&answer)) return error_of(failed->why);
+  if (const auto* refused = std::get_if<node::Impossible>(&answer))
+    return {Code::kFailedPrecondition, refused->why};
   if (is_any_of<node::DiskFull>(answer)) return error_of(kv::Failure::kNoSpace);
   if (is_any_of<node::Overloaded>(answer)) return too_many_requests();
   return is_any_of<node::Rejected>(answer) && !has_leader ? no_leader() : timed_out();

@@ -100,12 +100,6 @@ class SetAlarmHandler final : public HandlerOf<kv::SetAlarm> {
               [this](const Outcome&) { reply(revision(), AlarmList{{request_.alarm}}); });
     });
   }
-
-  void fail(const node::Answer& answer) override {
-    const auto* refused = std::get_if<node::Impossible>(&answer);
-    if (refused == nullptr) return Handler::fail(answer);
-    finish(RpcError{Code::kFailedPrecondition, refused->why});
-  }
 };
 
 }  // namespace

@@ -343,6 +343,7 @@ std::optional<Part> Execution::take(const Range& range, Store& store, Work& work
 
 std::optional<Part> Execution::take(const Put& put, Store& store, Work& work) {
   KeyValue fields{.key = put.key, .value = put.value, .lease = put.lease};
+  if (put.is_json) fields.form = Form::kJson;
   if (put.keeps_lease) fields.lease = store.get(put.key)->fields().lease;
   if (put.keeps_value) {
     fields.value = store.get(put.key)->value();

@@ -59,6 +59,7 @@ struct Put {
   bool wants_previous = false;
   bool keeps_value = false;
   bool keeps_lease = false;
+  bool is_json = false;  // Form::kJson; from cluster version 5 on
 };
 struct Delete {
   KeyRange keys;
@@ -265,6 +266,7 @@ enum class Access : std::uint8_t { kLocalRead, kRead, kWrite };
 Access access_of(const Operation& operation);
 // In any branch.
 bool has_put(const Operation& operation);
+bool has_json_put(const Operation& operation);
 
 // Appends the tag of its type, then its fields as varints and as bytes after their length.
 void encode_operation(const Operation& operation, std::vector<std::byte>& out);

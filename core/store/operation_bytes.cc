@@ -25,6 +25,7 @@ template <> constexpr std::uint64_t kTag<List> = 7;
 template <> constexpr std::uint64_t kTag<Skip> = 8;
 template <> constexpr std::uint64_t kTag<ChangeRules> = 9;
 template <> constexpr std::uint64_t kTag<SetAlarm> = 10;
+constexpr std::uint64_t kJsonPutTag = 11;  // a Put with is_json
 // Within ChangeRules:
 template <> constexpr std::uint64_t kTag<SetAuth> = 0;
 template <> constexpr std::uint64_t kTag<SetUser> = 1;
@@ -120,6 +121,10 @@ struct OperationWriter {
     field(kTag<Type>);
     list_fields(*this, value);
   }
+  void tagged(const Put& put) {
+    field(put.is_json ? kJsonPutTag : kTag<Put>);
+    list_fields(*this, put);
+  }
   template <class Element>
   void field(const std::vector<Element>& list) {
     field(list.size());
@@ -142,7 +147,11 @@ struct OperationReader {
   void field(Rights& rights) { rights = up_to(Rights::kBoth); }
   void field(std::string_view& text) { text = as_text(in.sized()); }
   void field(Compare& compare) { list_fields(*this, compare); }
-  void field(Operation& operation) { field(operation.what); }
+  void field(Operation& operation) {
+    const std::uint64_t tag = in.varint();
+    if (tag != kJsonPutTag) return tagged(tag, operation.what);
+    list_fields(*this, operation.what.emplace<Put>(Put{.is_json = true}));
+  }
   template <class Element>
   void field(std::vector<Element>& list) {
     const std::uint64_t count = in.varint();
@@ -157,7 +166,10 @@ struct OperationReader {
 
   template <class... Types>
   void field(std::variant<Types...>& what) {
-    const std::uint64_t tag = in.varint();
+    tagged(in.varint(), what);
+  }
+  template <class... Types>
+  void tagged(std::uint64_t tag, std::variant<Types...>& what) {
     if (((tag != kTag<Types>)&&...)) return fail(Failure::kMalformed);
     ((tag == kTag<Types> ? list_fields(*this, what.template emplace<Types>()) : void()), ...);
   }
@@ -186,6 +198,7 @@ KeyRange first_keys(ByteView operation) {
   // A transaction without compares takes its first branch.
   for (; tag == kTag<Transaction> && in.varint() == 0; tag = in.varint())
     if (in.varint() == 0) return {};
+  if (tag == kJsonPutTag) tag = kTag<Put>;
   if (tag > kTag<Transaction>) return {};
   const std::string_view key = as_text(in.sized());
   return {key, tag == kTag<Put> ? std::string_view() : as_text(in.sized())};

@@ -175,7 +175,7 @@ TEST_CASE("the first block's checksum distinguishes another format version from 
 
   const Decoded decoded = decode(file.bytes);
   CHECK(decoded.status.error().code == ErrorCode::kMismatch);
-  CHECK(decoded.status.error().message.starts_with("at offset 0: format version 5"));
+  CHECK(decoded.status.error().message.starts_with("at offset 0: format version 6"));
 }
 
 TEST_CASE("every missing or extra byte of a snapshot is reported") {

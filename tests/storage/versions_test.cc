@@ -20,7 +20,7 @@ using testing::MemoryDisk;
 using Bytes = std::vector<std::byte>;
 
 constexpr std::size_t kVersionOffset = 8;
-constexpr const char* kSays = "format version 5, this program reads 1 to 4";
+constexpr const char* kSays = "format version 6, this program reads 1 to 5";
 
 constexpr const char* kSaysFromTwo = "format version 3, this program reads 1 to 2";
 
@@ -171,7 +171,7 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
       const auto decoded = node::decode_frame(SharedBytes::copy_of(ByteView(bytes).first(size)));
       REQUIRE_FALSE(decoded.ok());
       CHECK(decoded.error().code == ErrorCode::kMismatch);
-      CHECK(decoded.error().message == "frame: format version 5, this program reads 2 to 4");
+      CHECK(decoded.error().message == "frame: format version 6, this program reads 2 to 5");
     }
   }
 }

@@ -456,7 +456,7 @@ TEST_CASE("a segment of another format version is refused") {
     store_little(bytes.data() + copy + 64, crc32c(ByteView(bytes).subspan(copy, 64)));
   }
   disk.put(kFirst, bytes);
-  is_reported(recover(disk), ErrorCode::kMismatch, std::string(kFirst) + ": format version 5");
+  is_reported(recover(disk), ErrorCode::kMismatch, std::string(kFirst) + ": format version 6");
 }
 
 // --- Stale bytes ---

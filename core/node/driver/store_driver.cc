@@ -84,6 +84,9 @@ void StoreDriver::take(RequestId id, const Call& call) {
   if (std::holds_alternative<kv::SetAlarm>(operation.what) && machine_.version() < kVersion3)
     return answers_.add(id,
                         Impossible{"alarms need cluster version 3: run vesperctl raise-version"});
+  if (machine_.version() < kVersion5 && kv::has_json_put(operation))
+    return answers_.add(
+        id, Impossible{"JSON values need cluster version 5: run vesperctl raise-version"});
   // The leader would drop it without an answer.
   if (bytes.size() > replication_.store_limits().put && !raft_.is_leader() &&
       kv::has_put(operation))

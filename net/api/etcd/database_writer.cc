@@ -105,7 +105,9 @@ void Writer::add(const kv::Record& record) {
     key += kDeletionMark;
     to.bytes(kKeyValue["key"], fields.key);
   } else {
-    to.before_value(fields);
+    kv::KeyValue plain = fields;
+    plain.form = kv::Form::kText;  // the form has a bucket of its own
+    to.before_value(plain);
     to.bytes(kKeyValue["value"], fields.value);
     to.number(kKeyValue["lease"], fields.lease);
   }

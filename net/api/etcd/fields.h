@@ -202,6 +202,7 @@ struct FieldOutput {
     number(kKeyValue["create_revision"], all.form == kv::Form::kTombstone ? 0 : all.created);
     number(kKeyValue["mod_revision"], all.revision);
     number(kKeyValue["version"], all.version);
+    number(kIsJsonField, all.form == kv::Form::kJson && !is_json);
   }
 };
 

@@ -256,6 +256,8 @@ inline constexpr Field kKeyValueFields[] = {
     {6, "lease"},
 };
 inline constexpr Message kKeyValue{kKeyValueFields};
+// Only vesper has it, and only in protobuf: in a KeyValue, and in the puts of /vesper.KV/Restore.
+inline constexpr Field kIsJsonField{28734, "is_json", Type::kBool};
 
 inline constexpr Field kRangeResponseFields[] = {
     {2, "kvs", Type::kList},

@@ -32,12 +32,16 @@ class RequestReader {
   kv::Operation transaction(std::string_view bytes);
   kv::Operation compact(std::string_view bytes);
   kv::Operation skip(std::string_view bytes);
+  // A transaction whose puts may have JSON values.
+  kv::Operation restore(std::string_view bytes);
 
   std::optional<RpcError> error;
 
  private:
   kv::Compare compare(std::string_view bytes);
   kv::Operation nested(std::string_view bytes);
+
+  bool takes_json_ = false;
 };
 
 kv::Operation RequestReader::range(std::string_view bytes) {
@@ -91,6 +95,12 @@ kv::Operation RequestReader::put(std::string_view bytes) {
     in.read(kPutRequest["prev_kv"], put.wants_previous);
     in.read(kPutRequest["ignore_value"], put.keeps_value);
     in.read(kPutRequest["ignore_lease"], put.keeps_lease);
+    if (takes_json_) in.read(kIsJsonField, put.is_json);
+  }
+  if (put.is_json) {  // GET /request sends such a value as it is
+    JsonReader json(put.value);
+    if (std::string_view value; !json.value(value) || !json.end())
+      error = service::error_of(kv::Failure::kMalformed);
   }
   return {put};
 }
@@ -167,6 +177,11 @@ kv::Operation RequestReader::transaction(std::string_view bytes) {
   return {std::move(all)};
 }
 
+kv::Operation RequestReader::restore(std::string_view bytes) {
+  takes_json_ = true;
+  return transaction(bytes);
+}
+
 kv::Operation RequestReader::compact(std::string_view bytes) {
   kv::Compact compact;
   for (FieldReader in(bytes); in.next();) in.read(kCompactionRequest["revision"], compact.revision);
@@ -205,6 +220,11 @@ constexpr Method kMethods[] = {
      .json_path = "vesper/import",
      .request = &kTxnRequest,
      .read = read_by<&RequestReader::transaction>,
+     .extra_bytes = 256},
+    {.grpc_path = "/vesper.KV/Restore",
+     .json_path = "vesper/restore",
+     .request = &kTxnRequest,
+     .read = read_by<&RequestReader::restore>,
      .extra_bytes = 256},
 };
 
