@@ -55,7 +55,7 @@ vesperctl = executable('vesperctl',
   'vesperctl/bench_crew.cc', 'vesperctl/bench_worker.cc', 'vesperctl/cluster_client.cc', 'vesperctl/export.cc',
   'vesperctl/grpc_client.cc', 'vesperctl/http_reply.cc', 'vesperctl/import.cc', 'vesperctl/new_cluster.cc',
   'vesperctl/request.cc', 'vesperctl/top.cc',
-  'vesperctl/undo/bookmark.cc', 'vesperctl/undo/history.cc', 'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc',
+  'vesperctl/undo/plan_file.cc', 'vesperctl/undo/history.cc', 'vesperctl/undo/output.cc', 'vesperctl/undo/past.cc',
   'vesperctl/undo/plan.cc', 'vesperctl/undo/undo.cc', 'vesperctl/undo/writer.cc', 'vesperctl/wal.cc',
   link_whole: [core_lib, service_lib, net_lib, vesperctl_commands], link_with: [usage, version],
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)

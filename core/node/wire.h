@@ -1,5 +1,5 @@
 // The frames that nodes send to each other, over their connections or the simulator's network.
-//   0  u32 magic "VSP2" to "VSP4": the digit is the format of the sender's data directory
+//   0  u32 magic "VSP2" to "VSP5": the digit is the format of the sender's data directory
 //   4  u8  kind: 1 Raft message, 2 Hello, 3 Form, 4 Refusal, 5 Forward, 6 LeaseRequest,
 //          7 LeaseReply, 8 VersionRequest, 9 VersionReply, 10 MemoryLimit, 11 Publish,
 //          12 DiskLimit, 15 LinkProbe, 16 Fingerprint; 3 zeros

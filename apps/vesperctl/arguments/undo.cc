@@ -81,6 +81,9 @@ void add_undo(CLI::App& app, Work& work) {
         {"--rev", "--to-rev", "--until-rev", "--prefix", "--exact", "--backup"});
   undo.add_flag("--drop-ended-leases", options->drops_ended_leases,
                 "Also restore keys whose lease has ended. They never expire");
+  undo.add_flag(
+      "--include-locks", options->includes_locks,
+      "Also take keys from live leases, and restore lock keys. Two clients may then hold one lock");
   undo.add_flag("--yes", options->is_confirmed, "Do not ask");
   undo.add_flag("--dry-run", options->is_dry_run, "Only show the difference");
   add_past_options(undo, *options);

@@ -35,6 +35,7 @@ struct UndoOptions : PastOptions {
   std::int64_t to = 0;
   std::int64_t until = 0;  // later changes are kept
   bool drops_ended_leases = false;
+  bool includes_locks = false;
   bool is_confirmed = false;
   bool is_dry_run = false;
 };

@@ -65,7 +65,7 @@ class BackupPast final : public Past {
 
 kv::Record decode_record(std::string_view message, kv::Form form = kv::Form::kText) {
   kv::KeyValue fields = read_key_value(message);
-  fields.form = form;
+  fields.form = number_at(message, kIsJsonField) != 0 ? kv::Form::kJson : form;
   return kv::Record(fields);
 }
 

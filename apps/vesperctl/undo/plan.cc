@@ -13,12 +13,21 @@ using namespace importing;
 namespace {
 
 bool have_same_value(const kv::Record& a, const kv::Record& b) {
-  return a && b ? a.value() == b.value() : !a && !b;
+  return a && b ? a.value() == b.value() && a.form() == b.form() : !a && !b;
 }
 
 bool is_as_wanted(const Repair& repair) {
   return have_same_value(repair.wanted, repair.found) &&
          (!repair.found || repair.found.fields().lease == repair.lease);
+}
+
+// Any key of a live lease may be a lock, whose holder would not notice that it is gone. And a
+// released lock of etcd's recipe, NAME/LEASE, would return without anybody to release it.
+bool may_be_lock(const Repair& repair) {
+  if (!repair.found)
+    return repair.lease != 0 && repair.key.ends_with(fmt::format("/{:x}", repair.lease));
+  const kv::LeaseId holder = repair.found.fields().lease;
+  return holder != 0 && holder != repair.lease;
 }
 
 }  // namespace
@@ -79,6 +88,19 @@ Status Plan::return_to(Past& source, kv::Revision to) {
   return check_deletions();
 }
 
+Status Plan::resume(const SavedPlan& saved) {
+  checked_ = saved.checked;
+  for (const auto& [wanted, fate, has_existed] : saved.keys) {
+    Repair& repair = add(wanted.key(), wanted.is_tombstone() ? kv::Record() : wanted);
+    repair.has_existed = has_existed;
+    if (fate == Fate::kChanged) repair.fate = fate;  // the history may no longer show it
+  }
+  list();
+  VESPER_TRY(review(order_));
+  list();
+  return check_deletions();
+}
+
 Status Plan::review(Repairs some) {
   VESPER_TRY(read_current(some));
   return judge(some);
@@ -114,10 +136,13 @@ Status Plan::judge(Repairs some) {
     if (has_ended && drops_ended_leases_) each->lease = 0;
     if (is_as_wanted(*each)) {
       each->fate = Fate::kRestored;
-    } else if (each->found ? each->found.revision() > until_ : each->has_existed) {
+    } else if (each->fate == Fate::kChanged ||
+               (each->found ? each->found.revision() > until_ : each->has_existed)) {
       each->fate = Fate::kChanged;
     } else if (has_ended && !drops_ended_leases_) {
       each->fate = Fate::kLeaseEnded;
+    } else if (!includes_locks_ && may_be_lock(*each)) {
+      each->fate = Fate::kMayBeLock;
     }
     if (each->found) each->has_existed = true;
   }
@@ -144,7 +169,10 @@ Status Plan::read_deletions(Past& past) {
                                           {next, newest.value()}, note);
     if (!oldest.ok()) return oldest.error();
     if (oldest.value() == 0) break;
-    if (!std::exchange(has_warned_, true)) {
+    const auto returns = [&](const Repair* each) {
+      return each->is_pending() ? !each->found : each->created_at > next;
+    };
+    if (std::ranges::any_of(order_, returns) && !std::exchange(has_warned_, true)) {
       fail(fmt::format(
           "warning: revisions {} to {} are compacted, so a key that was deleted in them may return",
           next, oldest.value() - 1));

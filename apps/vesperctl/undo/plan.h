@@ -10,7 +10,17 @@
 
 namespace vesper::ctl::undoing {
 
-enum class Fate : std::uint8_t { kPending, kRestored, kChanged, kLeaseEnded, kTooLarge };
+// Saved plans have these numbers.
+enum class Fate : std::uint8_t {
+  kPending,
+  kRestored,
+  kChanged,
+  kLeaseEnded,
+  kTooLarge,
+  kMayBeLock,
+  kLeaseDenied,  // its lease also has keys that the user may not write
+  kAsText,       // it is restored, but the cluster could not store its JSON type
+};
 
 // No record: the key does not exist.
 struct Repair {
@@ -28,18 +38,37 @@ struct Repair {
 // In the order of their keys.
 using Repairs = std::span<Repair* const>;
 
+// What an interrupted run has left (plan_file.h).
+struct SavedPlan {
+  struct Key {
+    kv::Record wanted;  // or a tombstone
+    Fate fate = Fate::kPending;
+    bool has_existed = false;
+  };
+  kv::Revision until = 0;
+  kv::Revision checked = 0;
+  std::vector<Key> keys;
+};
+
 class Plan {
  public:
   Plan(LiveCluster& cluster, const UndoOptions& options, kv::Revision until)
       : cluster_(cluster),
         keys_(options),
         drops_ended_leases_(options.drops_ended_leases),
+        includes_locks_(options.includes_locks),
         until_(until),
         checked_(until) {}
 
   // Call one of them, once. The first takes back only the revision `until`.
   Status take_back(Past& source);
   Status return_to(Past& source, kv::Revision to);
+  Status resume(const SavedPlan& saved);
+
+  kv::Revision until() const { return until_; }
+  kv::Revision checked() const { return checked_; }
+  // False: a key may return although another client has deleted it since.
+  bool knows_all_deletions() const { return !has_warned_; }
 
   // Of the keys that differ from what is wanted, or did when the plan was made.
   Repairs repairs() const { return order_; }
@@ -58,6 +87,7 @@ class Plan {
   LiveCluster& cluster_;
   const Selection keys_;
   const bool drops_ended_leases_;
+  const bool includes_locks_;
   const kv::Revision until_;
   kv::Revision checked_;  // the deletions up to it are known
   bool has_warned_ = false;

@@ -7,8 +7,8 @@
 
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
-#include "apps/vesperctl/undo/bookmark.h"
 #include "apps/vesperctl/undo/output.h"
+#include "apps/vesperctl/undo/plan_file.h"
 #include "apps/vesperctl/undo/writer.h"
 #include "core/base/text.h"
 
@@ -17,6 +17,7 @@ namespace vesper::ctl::undoing {
 namespace {
 
 std::string_view action_of(const Repair& repair) {
+  if (repair.fate == Fate::kAsText) return "inexact";
   if (!repair.is_pending()) return "skip";
   if (!repair.wanted) return "delete";
   return repair.found ? "update" : "create";
@@ -26,6 +27,13 @@ std::string why_skipped(const Repair& repair) {
   if (repair.fate == Fate::kTooLarge) return "too large for the cluster's --max-request-bytes";
   if (repair.fate == Fate::kLeaseEnded)
     return fmt::format("its lease {:x} has ended (see --drop-ended-leases)", repair.lease);
+  if (repair.fate == Fate::kMayBeLock)
+    return fmt::format("it may be a lock of the live lease {:x} (see --include-locks)",
+                       repair.found ? repair.found.fields().lease : repair.lease);
+  if (repair.fate == Fate::kLeaseDenied)
+    return fmt::format("this user may not write all keys of its lease {:x}", repair.lease);
+  if (repair.fate == Fate::kAsText)
+    return "it is back as a string, because its JSON type needs cluster version 5";
   const kv::Revision at = repair.found ? repair.found.revision() : repair.deleted_at;
   return fmt::format("{} meanwhile{}", repair.found ? "changed" : "deleted",
                      at == 0 ? "" : fmt::format(", at revision {}", at));
@@ -67,16 +75,31 @@ Status ask_for_consent() {
   return Error{ErrorCode::kInvalid, "nothing was changed: answer y, or add --yes"};
 }
 
-Result<int> carry_out_plan(LiveCluster& cluster, Plan& plan, const UndoOptions& options,
-                           const std::function<void()>& before_writing) {
+// A backup keeps the values too, and a few keys get nothing compacted.
+Status save_plan(const Plan& plan, PlanFile& file, const UndoOptions& options) {
+  const Status saved = file.write(plan);
+  if (saved.ok()) return {};
+  const std::string why = "cannot save the plan: " + saved.error().message;
+  if (options.backup.empty() && plan.repairs().size() > limits::kTransactionOperations)
+    return Error{
+        ErrorCode::kIo,
+        why + ". Nothing was changed. Set XDG_STATE_HOME to a folder with room, or use --backup"};
+  fail("warning: " + why);
+  if (options.revision == 0)
+    fail(fmt::format("if this run is interrupted, continue with --until-rev {}", plan.until()));
+  return {};
+}
+
+Result<int> carry_out_plan(LiveCluster& cluster, Plan& plan, PlanFile& file,
+                           const UndoOptions& options) {
   const Repairs all = plan.repairs();
   VESPER_TRY(show_difference(all, options.keys_only));
   std::vector<const Repair*> planned;
   std::ranges::copy_if(all, std::back_inserter(planned), &Repair::is_pending);
   if (options.is_dry_run || planned.empty())
-    return planned.size() == all.size() ? int{kSuccess} : kIncomplete;
+    return planned.size() == all.size() && plan.knows_all_deletions() ? int{kSuccess} : kIncomplete;
   if (!options.is_confirmed) VESPER_TRY(ask_for_consent());
-  before_writing();
+  VESPER_TRY(save_plan(plan, file, options));
   const Status written = Writer(cluster.client(), plan).run();
   for (const Repair* each : planned) {
     if (!each->is_pending() && each->fate != Fate::kRestored)
@@ -89,7 +112,7 @@ Result<int> carry_out_plan(LiveCluster& cluster, Plan& plan, const UndoOptions& 
     return written.error();
   }
   std::cout << fmt::format("{} undone, {} skipped\n", restored, std::ssize(all) - restored);
-  return restored == std::ssize(all) ? int{kSuccess} : kIncomplete;
+  return restored == std::ssize(all) && plan.knows_all_deletions() ? int{kSuccess} : kIncomplete;
 }
 
 // Returns the newest revision, and refuses a later one.
@@ -101,24 +124,36 @@ Result<kv::Revision> newest_of(Past& past, const std::string& name, const UndoOp
                                                 needed, newest.value())};
 }
 
-Result<int> undo_range(LiveCluster& cluster, Past& source, const UndoOptions& options,
-                       kv::Revision to, kv::Revision now) {
-  const Bookmark bookmark(cluster.id(), Selection(options).range(), to);
-  kv::Revision until = options.until != 0 ? options.until : now;
-  if (const auto began = bookmark.read(); began && *began <= now && options.until == 0) {
-    until = *began;
-    fail("continuing an interrupted undo; to start anew, delete " + bookmark.path());
+// `to` counts only without --rev.
+Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions& options,
+                           kv::Revision to, kv::Revision now) {
+  const bool is_range = options.revision == 0;
+  PlanFile file(cluster.id(), Selection(options).range(),
+                is_range ? std::to_string(to) : fmt::format("rev{}", options.revision));
+  auto read = file.read();
+  if (!read.ok()) return read.error();
+  std::optional<SavedPlan>& saved = read.value();
+  const kv::Revision given = is_range ? options.until : options.revision;
+  if (saved && (saved->until > now || (given != 0 && given != saved->until))) saved.reset();
+  if (saved) fail("continuing an interrupted undo; to start anew, delete " + file.path());
+
+  Plan plan(cluster, options, saved ? saved->until : given != 0 ? given : now);
+  if (saved && !saved->keys.empty()) {
+    VESPER_TRY(plan.resume(*saved));
+  } else {
+    VESPER_TRY(is_range ? plan.return_to(source, to) : plan.take_back(source));
   }
-  Plan plan(cluster, options, until);
-  VESPER_TRY(plan.return_to(source, to));
-  std::cout << fmt::format("back to revision {}, keeping changes after revision {}\n", to, until);
-  auto status = carry_out_plan(cluster, plan, options, [&] {
-    if (const Status noted = bookmark.write(until); !noted.ok()) {
-      fail(fmt::format("warning: {}. If this run is interrupted, continue with --until-rev {}",
-                       noted.error().message, until));
-    }
-  });
-  if (status.ok() && !options.is_dry_run) bookmark.remove();
+  if (is_range)
+    std::cout << fmt::format("back to revision {}, keeping changes after revision {}\n", to,
+                             plan.until());
+  auto status = carry_out_plan(cluster, plan, file, options);
+  if (status.ok() && !options.is_dry_run) file.remove();
+  if (!is_range && std::ranges::count(plan.repairs(), Fate::kChanged, &Repair::fate) > 0) {
+    fail(
+        fmt::format("to take back the later changes of a key too, an earlier undo included, use "
+                    "--to-rev {} with --exact or --prefix",
+                    options.revision - 1));
+  }
   return status;
 }
 
@@ -129,13 +164,8 @@ Result<int> undo_from(LiveCluster& cluster, Past& source, const UndoOptions& opt
   const auto now =
       newest_of(cluster, "the cluster", options, std::max(options.revision, options.until));
   if (!now.ok()) return now.error();
-  if (options.revision == 0) {
-    return undo_range(cluster, source, options, options.to != 0 ? options.to : newest.value(),
-                      now.value());
-  }
-  Plan plan(cluster, options, options.revision);
-  VESPER_TRY(plan.take_back(source));
-  return carry_out_plan(cluster, plan, options, [] {});
+  return plan_and_write(cluster, source, options, options.to != 0 ? options.to : newest.value(),
+                        now.value());
 }
 
 }  // namespace

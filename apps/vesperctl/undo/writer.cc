@@ -16,6 +16,10 @@ constexpr std::size_t kRoundKeys = 1024;
 // So many times in a row, a write may fail although its keys and leases look unchanged.
 constexpr int kFutileAttempts = 100;
 
+bool is_json_value(const Repair* repair) {
+  return repair->wanted && repair->wanted.form() == kv::Form::kJson;
+}
+
 // A transaction. Several of them in a row are one transaction too.
 std::string guarded_write(const Repair& repair, kv::Revision expected) {
   constexpr std::int64_t kByRevision = 2;
@@ -25,6 +29,7 @@ std::string guarded_write(const Repair& repair, kv::Revision expected) {
   compare.with(kCompare["mod_revision"], expected);
   if (repair.wanted) {
     change.with(kPutRequest["key"], repair.key).with(kPutRequest["value"], repair.wanted.value());
+    change.with(kIsJsonField, is_json_value(&repair) ? 1 : 0);
     operation.with(kRequestOp["request_put"], change.with(kPutRequest["lease"], repair.lease).text);
   } else {
     change.with(kDeleteRequest["key"], repair.key);
@@ -60,6 +65,7 @@ Status Writer::write_round(Repairs round) {
     std::string request;
     for (Repair* each : round) {
       if (!each->is_pending()) continue;
+      if (separates_leases_ && !batch.empty() && each->lease != batch.front()->lease) continue;
       const std::string part = guarded_write(*each, each->found ? each->found.revision() : 0);
       if (!batch.empty() && request.size() + part.size() > bytes_max_) break;
       request += part;
@@ -75,29 +81,41 @@ Status Writer::write_round(Repairs round) {
 
 Status Writer::write(Repairs batch, const std::string& request) {
   constexpr auto kNoSuchLease = net::GrpcCode::kNotFound;
-  auto reply = cluster_.ask(kTxnMethod, request, kNoSuchLease);
-  const auto is_too_large = [&] { return !reply.ok() && reply.error().code == ErrorCode::kLimit; };
-  // This method has room for the guard of the largest put.
-  if (is_too_large() && batch.size() == 1)
+  const bool has_json = takes_json_ && std::ranges::any_of(batch, is_json_value);
+  auto reply = cluster_.ask(has_json ? "/vesper.KV/Restore" : kTxnMethod, request, kNoSuchLease);
+  // Both methods of vesper have room for the guard of the largest put.
+  if (!reply.ok() && reply.error().code == ErrorCode::kLimit && batch.size() == 1 && !has_json)
     reply = cluster_.ask("/vesper.KV/Import", request, kNoSuchLease);
-  if (is_too_large()) {
-    if (batch.size() == 1) batch.front()->fate = Fate::kTooLarge;
-    bytes_max_ = std::min(bytes_max_, request.size() / 2);
-    return {};
-  }
-  if (!reply.ok()) {
-    if (batch.size() == 1 || !reply.error().message.ends_with("too many operations in txn request"))
-      return reply.error();
-    keys_max_ = batch.size() / 2;
-    return {};
-  }
+  if (!reply.ok()) return on_refused(batch, request.size(), reply.error());
   if (number_at(reply.value(), kTxnResponse["succeeded"]) == 0) {
     VESPER_TRY(plan_.review(batch));
     return plan_.check_deletions();
   }
   for (Repair* each : batch) {
-    each->fate = Fate::kRestored;
+    each->fate = is_json_value(each) && !has_json ? Fate::kAsText : Fate::kRestored;
     if (!each->found) each->created_at = revision_of(reply.value());
+  }
+  return {};
+}
+
+// Adapts the next transaction, or gives up the keys. Returns the error if neither helps.
+Status Writer::on_refused(Repairs batch, std::size_t bytes, const Error& error) {
+  const auto says = [&](const char* words) {
+    return error.message.find(words) != std::string::npos;
+  };
+  if (error.code == ErrorCode::kLimit) {
+    if (batch.size() == 1) batch.front()->fate = Fate::kTooLarge;
+    bytes_max_ = std::min(bytes_max_, bytes / 2);
+  } else if (says("too many operations in txn request") && batch.size() > 1) {
+    keys_max_ = batch.size() / 2;
+  } else if (takes_json_ && (says("raise-version") || says("unknown method"))) {
+    takes_json_ = false;
+  } else if (says("permission denied") && !separates_leases_) {
+    separates_leases_ = true;
+  } else if (says("permission denied") && batch.front()->lease != 0) {
+    for (Repair* each : batch) each->fate = Fate::kLeaseDenied;
+  } else {
+    return error;
   }
   return {};
 }

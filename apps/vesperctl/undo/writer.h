@@ -21,12 +21,15 @@ class Writer {
   Status write_round(Repairs round);
   Status write(Repairs batch, const std::string& request);
   Status retract(Repair& repair);
+  Status on_refused(Repairs batch, std::size_t bytes, const Error& error);
 
   GrpcClient& cluster_;
   Plan& plan_;
   // Of a transaction. They shrink to what the cluster takes.
   std::size_t keys_max_ = limits::kTransactionOperations;
   std::size_t bytes_max_ = 1024 * 1024;
+  bool takes_json_ = true;
+  bool separates_leases_ = false;  // a transaction has the keys of one lease, or of none
 };
 
 }  // namespace vesper::ctl::undoing
