@@ -10,6 +10,7 @@
 
 #include "core/base/version.h"
 #include "core/service/service.h"
+#include "net/peers/address_formats.h"
 
 namespace vesper::net {
 
@@ -59,6 +60,7 @@ Status Runtime::start() {
   if (!disk.ok()) return disk.error();
   disk_ = std::move(disk.value());
   VESPER_TRY(open_node(random.value()));
+  date_addresses();
   disk_->start([this](storage::DiskDone done) {
     {
       const std::lock_guard lock(done_mutex_);
@@ -138,10 +140,19 @@ void Runtime::attach(service::Service& service, std::function<bool()> is_sending
   is_sending_ = std::move(is_sending);
 }
 
+std::string Runtime::refusal_of(const node::Request& request) const {
+  if (node::is_any_of<node::AddMember>(request)) return options_.why_alone;
+  const auto* const move = std::get_if<node::MoveMember>(&request);
+  if (move == nullptr || !peers_.has_copy_at(move->id, raft::split_urls(move->address))) return {};
+  return "a second process runs as " + name_of(move->id) +
+         " at that address, while the member still answers at " + book_.line_of(move->id) +
+         ": stop the copy";
+}
+
 RequestId Runtime::submit(const node::Request& request) {
   const RequestId id = new_request();
-  if (std::holds_alternative<node::AddMember>(request) && !options_.why_alone.empty()) {
-    loop_.post([this, id] { answer(id, node::Impossible{options_.why_alone}); });
+  if (const std::string why = refusal_of(request); !why.empty()) {
+    loop_.post([this, id, why] { answer(id, node::Impossible{why}); });
     return id;
   }
   if (recorder_) recorder_->on_request(id, request);
@@ -154,12 +165,6 @@ void Runtime::report(node::MemoryPressure pressure) {
   if (recorder_) recorder_->on_pressure(pressure);
   node_->on_pressure(pressure);
   is_fed_ = true;
-}
-
-void Runtime::note_sender(NodeId id, const std::string& line) {
-  const Status noted = book_.note_sender(id, line);
-  VESPER_CHECK(noted.ok());
-  peers_.follow(id, parse_address(line).value());
 }
 
 void Runtime::deliver(const SharedBytes& frame) {
@@ -239,17 +244,29 @@ void Runtime::send(NodeId to, ByteView frame) {
   peers_.send(to, frame);
 }
 
-void Runtime::meet(const raft::Configuration& configuration) {
-  const std::string before = book_.line_of(options_.node.id);
-  book_.meet(configuration);
-  peers_.meet(configuration);
+void Runtime::meet(const node::AddressRecord& record) {
+  peers_.meet(record);
   peers_.set_own_address(book_.caller_line());
-  vitals_.peers.meet(configuration, options_.node.id);
-  if (const std::string own = book_.line_of(options_.node.id);
-      own != before && own != book_.caller_line()) {
-    logger_.line(LogLevel::kWarning, "the cluster knows this node as " + own + ", but it runs at " +
-                                         own_address().line + ": if it was moved, start it there");
+  vitals_.peers.meet(record.members, options_.node.id);
+  if (known_as_) warn_if_misplaced();
+}
+
+void Runtime::date_addresses() {
+  if (!options_.node.is_joining() && !options_.node.profile.is_named()) {
+    const Status dated = date_ip_list(options_.node.id, book_.roster(), *disk_);
+    if (!dated.ok())
+      logger_.line(LogLevel::kWarning, "cannot store the ip list: " + dated.error().message);
+    peers_.follow_roster();
   }
+  warn_if_misplaced();
+}
+
+void Runtime::warn_if_misplaced() {
+  const std::string own = book_.line_of(options_.node.id);
+  if (std::exchange(known_as_, own) == own || own == book_.caller_line()) return;
+  logger_.line(LogLevel::kWarning, "the cluster knows this node as " + own + ", but it runs at " +
+                                       own_address().line +
+                                       ": start it there, or run `etcdctl member update`");
 }
 
 void Runtime::on_event(const node::NodeEvent& event) {

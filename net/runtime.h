@@ -86,6 +86,7 @@ class Runtime final : public service::Replica,
   const Histogram& log_syncs() const { return disk_->syncs(storage::DiskLane::kLog); }
   const Histogram& file_syncs() const { return disk_->syncs(storage::DiskLane::kBackground); }
   const PeerLinks& links() const { return peers_; }
+  PeerLinks& links() { return peers_; }
   node::NodeCounts counts() const { return node_->counts(); }
   const Vitals& vitals() const { return vitals_; }
   Vitals& vitals() { return vitals_; }
@@ -122,8 +123,6 @@ class Runtime final : public service::Replica,
   RequestId submit(const node::Request& request) override;
   void report(node::MemoryPressure pressure) override;
   kv::Revision compaction_horizon() const override { return node_->compaction_horizon(); }
-  // Stores the address that another node sent about itself. Requires: it is valid.
-  void note_sender(NodeId id, const std::string& line);
   void deliver(const SharedBytes& frame);
   // An empty lone founder takes calls for any id (core/node/forming.h).
   bool takes_any_call() const {
@@ -135,6 +134,10 @@ class Runtime final : public service::Replica,
 
  private:
   Status open_node(Random random);
+  // Empty: the node may take it.
+  std::string refusal_of(const node::Request& request) const;
+  void date_addresses();
+  void warn_if_misplaced();
   void begin_recording(const node::Environment& environment);
   void take_turn();
   void end();
@@ -145,7 +148,7 @@ class Runtime final : public service::Replica,
   void on_stop() override;
 
   void send(NodeId to, ByteView frame) override;
-  void meet(const raft::Configuration& configuration) override;
+  void meet(const node::AddressRecord& record) override;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_event(const node::NodeEvent& event) override;
   void on_send(const node::NodeView&, const raft::Message& message) override {
@@ -169,6 +172,7 @@ class Runtime final : public service::Replica,
   bool is_fed_ = false;  // has new input since the last turn
   bool has_ended_ = false;
   std::string caller_;
+  std::optional<std::string> known_as_;  // its address in the cluster; none before the start
   Instant deadline_ = Instant::never();  // of the next turn
   RequestId last_request_;
   service::Service* service_ = nullptr;

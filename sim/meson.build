@@ -32,7 +32,7 @@ sim_sources = files(
   'world/answers.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc', 'world/links.cc',
   'world/named.cc', 'world/old_frames.cc', 'world/starter.cc', 'world/tamper.cc', 'world/world.cc',
   'world/world_disasters.cc', 'world/world_faults.cc', 'world/world_frames.cc', 'world/world_nodes.cc',
-  'world/world_limits.cc', 'world/world_requests.cc',
+  'world/world_limits.cc', 'world/world_requests.cc', 'world/world_sites.cc', 'world/clone.cc',
 )
 # These read, draw, shrink and write scenarios, or run once for a step.
 sim_cold_sources = files(

@@ -140,6 +140,7 @@ class Examination {
   Diagnosis run() {
     for (const Patient& each : patients_) check_files(each);  // first: a restart would lose data
     check_majority();
+    check_callers();
     for (const Patient& each : patients_) {
       if (!each.now.lost_files.empty()) continue;
       if (!each.now.is_reachable) {
@@ -197,6 +198,21 @@ class Examination {
         fmt::format("Before you stop it: vesperctl backup --local {} FILE. If the files were only "
                     "moved, put them back and restart it. Otherwise replace the member.",
                     node.now.address));
+  }
+
+  void check_callers() {
+    std::set<std::pair<std::uint64_t, std::string>> callers;
+    for (const Patient& each : patients_)
+      callers.insert(each.now.ignored_callers.begin(), each.now.ignored_callers.end());
+    for (const auto& [id, url] : callers) {
+      add(fmt::format("A second process calls as n{} from {}. It is ignored, because it does not "
+                      "answer at that member's address.",
+                      id, url),
+          fmt::format("If it is a copy of the machine, stop it and delete its data directory. If "
+                      "the member has moved: etcdctl member update {:x} --peer-urls {}. If that is "
+                      "its address, check that the others can reach it there.",
+                      id + 1, url));
+    }
   }
 
   void check_majority() {

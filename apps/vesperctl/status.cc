@@ -126,6 +126,9 @@ NodeStatus node_status_in(const rapidjson::Value& json, const std::string& addre
   status.is_current = !find(json, "current").IsFalse();
   status.election_timeout_max = std::chrono::milliseconds(number(json, "election_timeout_max_ms"));
   if (json.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
+  const rapidjson::Value& callers = find(json, "ignored_callers");
+  for (rapidjson::SizeType i = 0; callers.IsArray() && i < callers.Size(); ++i)
+    status.ignored_callers.emplace_back(number(callers[i], "id"), text(callers[i], "address"));
   const rapidjson::Value& nodes = find(json, "nodes");
   for (rapidjson::SizeType i = 0; nodes.IsArray() && i < nodes.Size(); ++i) {
     if (nodes[i].IsString()) status.nodes.emplace_back(nodes[i].GetString());

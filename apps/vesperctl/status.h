@@ -33,6 +33,7 @@ struct NodeStatus {
   std::uint64_t keys = 0;
   bool is_learner = false;
   std::vector<std::string> nodes;  // addresses of the members, as it knows them
+  std::vector<std::pair<std::uint64_t, std::string>> ignored_callers;  // their ids and addresses
   std::string version;
   // Cluster versions: the one that is applied, that of its data directory, and the highest that its
   // program reads. Programs of version 2 tell none.

@@ -87,12 +87,21 @@ raft::Urls peers_in(const PeerAnswer& answer, const MemberIdentity& own) {
   return urls;
 }
 
-// Unless that cluster waits for this node: `member add` prints no token.
+// Unless that cluster waits for this node, which lists just its members: `member add` prints that
+// list, but no token.
 bool has_other_token(const PeerAnswer& answer, const MemberIdentity& own,
                      const std::optional<storage::Identity>& stored) {
+  const std::vector<InitialMember>& listed = own.initial_cluster.members();
+  const auto is_listed = [&](const raft::Member& each) {
+    return std::ranges::any_of(listed, [&](const InitialMember& one) {
+      return share_a_url(one.peer_urls, each.peer_urls());
+    });
+  };
+  const bool has_its_list =
+      listed.size() == answer.members.size() && std::ranges::all_of(answer.members, is_listed);
   const auto awaits = [&](const raft::Member& each) {
     return (stored && each.incarnation == stored->incarnation) ||
-           (!each.has_joined() && share_a_url(each.peer_urls(), own.peer_urls));
+           (has_its_list && !each.has_joined() && share_a_url(each.peer_urls(), own.peer_urls));
   };
   return own.state == ClusterState::kNew && answer.token != 0 &&
          answer.token != own.initial_cluster.token_hash() &&

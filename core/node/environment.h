@@ -22,15 +22,28 @@ class Clock {
   virtual Instant now() const = 0;
 };
 
+// The committed members and their addresses, according to one member's log.
+struct AddressRecord {
+  // A higher one comes from a log that is more up to date.
+  struct Version {
+    Term term;    // of the log's last entry
+    Index index;  // of its latest configuration
+    bool is_committed = false;
+    constexpr auto operator<=>(const Version&) const = default;
+  };
+  raft::Configuration members;
+  ClusterId cluster = {};
+  Version version = {};
+};
+
 class Network {
  public:
   virtual ~Network() = default;
   // Sends one frame (core/node/wire.h). Never blocks. The frame may be lost, repeated, delayed or
   // reordered. The bytes belong to the caller: copy what is needed after the call.
   virtual void send(NodeId to, ByteView frame) = 0;
-  // Gives the committed members and their addresses, at the start and after each change. Frames may
-  // also be sent to other nodes.
-  virtual void meet(const raft::Configuration& members) = 0;
+  // Called at the start and after each change. Frames may also be sent to other nodes.
+  virtual void meet(const AddressRecord& record) = 0;
 };
 
 class Clients {

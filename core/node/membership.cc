@@ -202,12 +202,12 @@ void Membership::follow_configuration() {
 void Membership::meet_members() {
   const raft::Raft& raft = in_.raft;
   const Index latest = raft.configurations().latest_index();
-  const auto known = std::pair(latest, latest <= raft.commit());
+  const AddressRecord::Version known{raft.log().last().term, latest, latest <= raft.commit()};
   if (met_ == known) return;
   met_ = known;
   raft::Configuration members = committed_members();
   members.take_addresses(raft.configuration());
-  in_.network.meet(publisher_.completed(std::move(members)));
+  in_.network.meet({publisher_.completed(std::move(members)), frame_cluster(), known});
 }
 
 void Membership::on_restored(Index last) {

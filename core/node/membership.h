@@ -135,11 +135,10 @@ class Membership {
   std::optional<Unconfirmed> unconfirmed_;
   Change change_;
   InForce in_force_;
-  // When the network was last told: the latest configuration's index, and if it was committed.
-  std::optional<std::pair<Index, bool>> met_;
-  std::optional<Index> judged_commit_;  // the commit index that stop_if_removed last checked
-  std::set<NodeId> strangers_;          // members that belong to another cluster
-  std::set<NodeId> refusers_;           // members that know another directory of this node
+  std::optional<AddressRecord::Version> met_;  // what the network was last told
+  std::optional<Index> judged_commit_;         // the commit index that stop_if_removed last checked
+  std::set<NodeId> strangers_;                 // members that belong to another cluster
+  std::set<NodeId> refusers_;                  // members that know another directory of this node
   bool has_known_leader_ = false;
   std::vector<NodeId> tell_formed_;                   // to be told in the next turn
   std::vector<std::pair<NodeId, Refusal>> refusals_;  // to be sent in the next turn

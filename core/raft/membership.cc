@@ -200,13 +200,10 @@ Status Raft::may_move(NodeId id) const {
     return Error{ErrorCode::kInvalid,
                  name_of(id) + " is the leader: stop it, or move the leader first"};
   }
-  for (const Member& other : members) {
-    if (other.id == id || other.standing == Standing::kLearner || answers(other.id)) continue;
-    return Error{
-        ErrorCode::kUnavailable,
-        name_of(other.id) + " has not answered recently, and would not learn the new address"};
-  }
-  return {};
+  const auto stays = [&](std::size_t i) { return members[i].id != id && answers(members[i].id); };
+  if (has_quorum(configuration(), stays)) return {};
+  return Error{ErrorCode::kUnavailable,
+               "without " + name_of(id) + ", no majority has answered recently"};
 }
 
 // If no majority answers, the change would never commit and the cluster would stop.

@@ -142,9 +142,9 @@ void Recorder::send(NodeId to, ByteView frame) {
   to_.network.send(to, frame);
 }
 
-void Recorder::meet(const raft::Configuration& members) {
-  if (is_recording()) output(RecordKind::kMet, hash_of_members(members));
-  to_.network.meet(members);
+void Recorder::meet(const AddressRecord& record) {
+  if (is_recording()) output(RecordKind::kMet, hash_of_members(record.members));
+  to_.network.meet(record);
 }
 
 void Recorder::submit(storage::DiskBatch batch) {

@@ -47,7 +47,7 @@ class Recorder final : private Clock,
  private:
   Instant now() const override;
   void send(NodeId to, ByteView frame) override;
-  void meet(const raft::Configuration& members) override;
+  void meet(const AddressRecord& record) override;
   Result<std::vector<storage::FileInfo>> list() override;
   Result<SharedBytes> read(const std::string& name) override;
   Result<SharedBytes> read_range(const std::string& name, storage::FileRange range) override;

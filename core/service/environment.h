@@ -65,8 +65,10 @@ class Peers {
  public:
   virtual ~Peers() = default;
   virtual std::string address_of(const raft::Member& member) const = 0;
-  // As this cluster spells it. Nullopt: no member can have it.
-  virtual std::optional<std::string> normalize(std::string_view address) const = 0;
+  // As this cluster spells it. Errors: kInvalid; without a message if it is no list of URLs.
+  virtual Result<std::string> normalize(std::string_view address) const = 0;
+  // Whether this node runs at one of these URLs, while the others look for it elsewhere.
+  virtual bool has_moved_to(std::string_view /*address*/) const { return false; }
   // Sends a change of the members to the leader's service, as AskNode. Without an authorization,
   // this node counts as root. The id and the answer are as those of Replica::submit.
   virtual RequestId relay(NodeId leader, const node::Request& change,

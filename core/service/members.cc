@@ -48,10 +48,24 @@ class ChangeMembersHandler final : public MembersHandler {
   static constexpr int kAttempts = 10;
   static constexpr Duration kRetryPause = Duration::milliseconds(100);
 
+  // Until then nobody hears this node, so it has no leader, and may not know the latest rules. They
+  // will do for an address that its own operator has written.
+  bool is_own_move() const {
+    const auto* const update = std::get_if<UpdateMember>(&request_);
+    return update != nullptr && update->id == view().id && !view().leader && view().members > 1 &&
+           context_.peers.has_moved_to(update->address);
+  }
+
+  void start() override {
+    if (!is_own_move()) return Handler::start();
+    if (count_request(true)) authenticate_locally();
+  }
+
   void run() override {
-    after_rights_check([this] {
+    const auto go_on = [this] {
       list([this] { std::visit([this](auto& each) { this->begin(each); }, request_); });
-    });
+    };
+    is_own_move() ? go_on() : after_rights_check(go_on);
   }
 
   // Each makes its change in members_ too, for the reply: a node that is removed never sees it.
@@ -98,8 +112,13 @@ class ChangeMembersHandler final : public MembersHandler {
   // False: the call has failed.
   bool take_address(std::string& address, std::optional<NodeId> owner) {
     const auto valid = context_.peers.normalize(address);
-    valid ? void(address = *valid)
-          : refuse("given member URLs are invalid", Code::kInvalidArgument);
+    if (!valid.ok()) {
+      const std::string& why = valid.error().message;
+      refuse("given member URLs are invalid" + (why.empty() ? "" : ": " + why),
+             Code::kInvalidArgument);
+      return false;
+    }
+    address = valid.value();
     for (const raft::Member& each : members_) {
       const auto has = [&](const std::string& url) { return each.has_peer_url(url); };
       if (!is_over() && each.id != owner && std::ranges::any_of(raft::split_urls(address), has))
@@ -111,14 +130,19 @@ class ChangeMembersHandler final : public MembersHandler {
   // etcd's clients follow no redirect.
   void change(const node::Request& wanted) {
     set_effect(Effect::kPossible);
+    if (is_own_move())
+      return relay(members_[static_cast<std::size_t>(attempts_) % members_.size()].id, wanted);
     ask_any(wanted, [this, wanted](const node::Answer& answer) {
       const auto* elsewhere = std::get_if<node::Elsewhere>(&answer);
-      if (elsewhere == nullptr) return on_answer(answer);
-      const Authorization proof =
-          authenticator().for_other_member(options_.credentials.authorization);
-      context_.node.expect(context_.peers.relay(elsewhere->leader, wanted, proof),
-                           while_open([this](const node::Answer& said) { on_relayed(said); }));
+      elsewhere == nullptr ? on_answer(answer) : relay(elsewhere->leader, wanted);
     });
+  }
+
+  void relay(NodeId leader, const node::Request& wanted) {
+    const Authorization proof =
+        authenticator().for_other_member(options_.credentials.authorization);
+    context_.node.expect(context_.peers.relay(leader, wanted, proof),
+                         while_open([this](const node::Answer& said) { on_relayed(said); }));
   }
 
   void on_relayed(const node::Answer& answer) {

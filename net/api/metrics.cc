@@ -90,6 +90,8 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
   to.number("vesper_disk_full", view.disk_full, "Whether its disk has refused space.");
   to.number("vesper_files_lost", runtime.is_stranded(),
             "Whether its files were deleted, renamed or replaced while it ran.");
+  to.number("vesper_ignored_callers", runtime.links().ignored_callers().size(),
+            "Processes that call as a member, but do not answer at its address.");
   to.number("vesper_log_in_doubt", view.doubt.has_value(),
             "Whether its disk has lost entries that are not repaired yet.");
   to.number("vesper_state_differences_total", view.differences,

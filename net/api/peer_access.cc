@@ -24,6 +24,17 @@ std::string change_claim(const Runtime& runtime, std::string_view body) {
   return claim.append("\n").append(body);
 }
 
+// A member that has moved knows neither the term nor the latest members. Its proof is valid until
+// it has another address. Empty: this is no move.
+std::string move_claim(const Runtime& runtime, std::string_view body) {
+  const auto change = ChangeMembers::parse(body);
+  const auto* const move =
+      change.ok() ? std::get_if<ChangeMembers::Move>(&change.value().what) : nullptr;
+  if (move == nullptr) return {};
+  return fmt::format("move\n{} {}\n{}", runtime.view().cluster.value(),
+                     runtime.addresses().line_of(move->id), body);
+}
+
 // Than the addresses that this node started with: the log has removed the member, or has its URL.
 bool log_knows_better(const raft::Raft& raft, NodeId id) {
   const raft::Configuration& members = raft.configuration();
@@ -44,10 +55,7 @@ bool is_outdated(const raft::Raft& raft, const MemberList& report, const MemberL
 bool may_have_moved(const Runtime& runtime, const HttpRequest& request) {
   const bool is_public = runtime.own().secret.is_proof(Secret().proof(kStatusClaim), kStatusClaim);
   if (is_public || runtime.raft() == nullptr) return false;
-  if (path_of(request.target) == "/members") {
-    const auto change = ChangeMembers::parse(request.body);
-    return change.ok() && std::holds_alternative<ChangeMembers::Move>(change.value().what);
-  }
+  if (path_of(request.target) == "/members") return !move_claim(runtime, request.body).empty();
   const auto call = parse_peer_target(request.target);
   return call.ok() && runtime.raft()->configuration().find(call.value().from) != nullptr;
 }
@@ -66,7 +74,8 @@ std::string proof_for_status(const Runtime& runtime) {
 }
 
 std::string proof_for_change(const Runtime& runtime, std::string_view body) {
-  return runtime.own().secret.proof(change_claim(runtime, body));
+  const std::string move = runtime.view().leader ? "" : move_claim(runtime, body);
+  return runtime.own().secret.proof(move.empty() ? change_claim(runtime, body) : move);
 }
 
 std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
@@ -80,7 +89,10 @@ std::optional<HttpReply> PeerAccess::admit(HttpRequest& request) {
   if (path == "/peer") return std::nullopt;  // its handshake proves the secret
   const std::string claim =
       path == "/status" ? std::string(kStatusClaim) : change_claim(runtime_, request.body);
-  if (!runtime_.own().secret.is_proof(request.proof, claim))
+  const std::string move = path == "/members" ? move_claim(runtime_, request.body) : "";
+  const Secret& secret = runtime_.own().secret;
+  if (!secret.is_proof(request.proof, claim) &&
+      (move.empty() || !secret.is_proof(request.proof, move)))
     return not_a_member("this port is only for current members: use a client URL");
   request.credentials.certificate = kv::kRoot;
   return std::nullopt;

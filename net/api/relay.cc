@@ -44,20 +44,26 @@ std::string Relay::address_of(const raft::Member& member) const {
   return runtime_.addresses().line_of(member);
 }
 
-std::optional<std::string> Relay::normalize(std::string_view address) const {
+Result<std::string> Relay::normalize(std::string_view address) const {
   return runtime_.addresses().normalize(address);
+}
+
+bool Relay::has_moved_to(std::string_view address) const {
+  const OwnIdentity& own = runtime_.own();
+  return std::ranges::count(raft::split_urls(address), own.address) > 0 &&
+         runtime_.addresses().line_of(own.id) != own.address;
 }
 
 RequestId Relay::relay(NodeId leader, const node::Request& change,
                        const service::Authorization& authorization) {
   const RequestId id = runtime_.new_request();
-  const auto address = runtime_.addresses().find(leader);
-  if (!address || is_busy_) {
-    const node::Answer refusal = address ? node::Answer(node::Overloaded()) : node::Rejected();
+  const std::string url = runtime_.addresses().line_of(leader);
+  if (url.empty() || leader == runtime_.own().id || is_busy_) {
+    const node::Answer refusal = is_busy_ ? node::Answer(node::Overloaded()) : node::Rejected();
     runtime_.loop().post([this, id, refusal] { on_answer_(id, refusal); });
     return id;
   }
-  PeerRequest request{.url = address->line,
+  PeerRequest request{.url = url,
                       .target = "/members",
                       .body = change_in(change).body(),
                       .timeout = std::chrono::seconds(3)};

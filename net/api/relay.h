@@ -23,7 +23,8 @@ class Relay final : public service::Peers {
       : runtime_(runtime), client_(client), on_answer_(std::move(on_answer)) {}
 
   std::string address_of(const raft::Member& member) const override;
-  std::optional<std::string> normalize(std::string_view address) const override;
+  Result<std::string> normalize(std::string_view address) const override;
+  bool has_moved_to(std::string_view address) const override;
   RequestId relay(NodeId leader, const node::Request& change,
                   const service::Authorization& authorization) override;
 

@@ -250,7 +250,9 @@ HttpReply Router::on_peer(const HttpRequest& request) {
     reply.headers = {{"Upgrade", kPeerProtocol}};
     return reply;
   }
-  if (const auto call = parse_peer_target(request.target); call.ok() && runtime_.takes_any_call()) {
+  const auto call = parse_peer_target(request.target);
+  if (!call.ok()) return error_reply(400, call.error().message);
+  if (runtime_.takes_any_call()) {
     OwnIdentity called = runtime_.own();
     called.id = call.value().to;
     const auto deliver = [this, at = call.value().at](const SharedBytes& frame) {
@@ -258,9 +260,14 @@ HttpReply Router::on_peer(const HttpRequest& request) {
     };
     return answer_call(called, request, {.meet = [](const PeerCall&) {}, .deliver = deliver});
   }
-  return answer_call(runtime_.own(), request,
-                     {.meet = [this](const PeerCall& by) { runtime_.note_sender(by.from, by.at); },
-                      .deliver = [this](const SharedBytes& frame) { runtime_.deliver(frame); }});
+  const auto deliver = [this, caller = call.value().claim()](const SharedBytes& frame) {
+    if (runtime_.links().admits(caller)) runtime_.deliver(frame);
+  };
+  return answer_call(
+      runtime_.own(), request,
+      {.meet = [this](const PeerCall& by) { runtime_.links().on_call(by.claim()); },
+       .deliver = deliver,
+       .learn = [this](node::AddressRecord told) { runtime_.links().learn(std::move(told)); }});
 }
 
 }  // namespace vesper::net

@@ -125,6 +125,10 @@ HttpReply status_reply(const StatusFacts& facts) {
            facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
   json.add("doubt", doubt_json(view.doubt));
   json.add("lost_files", null_if_empty(facts.runtime.lost_files()));
+  json.array("ignored_callers");
+  for (const node::PeerClaim& each : facts.runtime.links().ignored_callers())
+    json.object().add("id", each.id).add("address", each.url).end();
+  json.end();
   add_machine(facts.runtime, json);
   add_memory(facts.memory, json);
   add_disk(facts.runtime.disk_use(), json);

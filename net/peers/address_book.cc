@@ -2,45 +2,18 @@
 
 #include <utility>
 
-#include "core/base/limits.h"
 #include "net/address/urls.h"
 
 namespace vesper::net {
 
-namespace {
-
-constexpr std::size_t kStrangers = limits::kNodes;
-
-}  // namespace
-
-void AddressBook::meet(const raft::Configuration& configuration) {
-  Addresses configured;
-  for (const raft::Member& member : configuration.members()) {
-    if (list_.contains(member.id)) first_configured_.emplace(member.id, spelt(member.address));
-    // A failure means that the member has no address: POST /members accepts only valid ones.
-    auto address = parse_address(spelt(member.address));
-    if (address.ok()) configured.emplace(member.id, std::move(address.value()));
-  }
-  members_ = configuration;
-  configured_ = std::move(configured);
-}
-
-Status AddressBook::note_sender(NodeId id, std::string_view line) {
-  if (list_.contains(id)) runs_as_listed_[id] = list_.at(id).line == line;
-  if (configured_.contains(id) || list_.contains(id)) return {};
-  auto address = parse_address(line);
-  if (!address.ok()) return address.error();
-  if (const auto known = strangers_.find(id); known != strangers_.end()) {
-    known->second = std::move(address.value());
-    return {};
-  }
-  if (strangers_order_.size() == kStrangers) {
-    strangers_.erase(strangers_order_.front());
-    strangers_order_.pop_front();
-  }
-  strangers_.emplace(id, std::move(address.value()));
-  strangers_order_.push_back(id);
-  return {};
+// A node that is started by name has only the addresses of its first start.
+AddressBook::AddressBook(Addresses list, bool is_tls, std::optional<NodeId> own,
+                         raft::Profile profile)
+    : list_(std::move(list)), is_tls_(is_tls), own_(own), profile_(std::move(profile)) {
+  node::AddressList listed;
+  for (const auto& [id, address] : list_)
+    listed[id] = {.url = address.line, .is_undated = !profile_.is_named()};
+  roster_ = node::Roster(std::move(listed));
 }
 
 Status AddressBook::check_scheme(std::string_view line) const {
@@ -50,16 +23,19 @@ Status AddressBook::check_scheme(std::string_view line) const {
                std::string("the addresses of this cluster begin with ") + spelt("://")};
 }
 
-std::optional<std::string> AddressBook::normalize(std::string_view address) const {
+Result<std::string> AddressBook::normalize(std::string_view address) const {
   auto urls = parse_urls(address);
-  if (!urls.ok()) return std::nullopt;
-  // Scripts for etcd often have TLS only for clients.
-  if (is_tls_) {
-    for (std::string& url : urls.value()) url = spelt(url);
-  }
+  if (!urls.ok()) return Error();
   std::sort(urls.value().begin(), urls.value().end());
   const std::string line = raft::joined(urls.value());
-  return check_scheme(line).ok() ? std::optional(line) : std::nullopt;
+  // With an ip list, TLS is for peers and clients at once, but scripts for etcd often have it only
+  // for clients. Their URL is kept, unless it is another spelling of a member's.
+  if (is_tls_ && !profile_.is_named()) {
+    const auto is_there = [&](const raft::Member& each) { return line_of(each) == spelt(line); };
+    return std::ranges::any_of(members().members(), is_there) ? spelt(line) : line;
+  }
+  VESPER_TRY(check_scheme(line));
+  return line;
 }
 
 std::string AddressBook::spelt(std::string_view line) const {
@@ -69,56 +45,25 @@ std::string AddressBook::spelt(std::string_view line) const {
 }
 
 std::string AddressBook::line_of(const raft::Member& member) const {
-  if (member.address.empty()) return line_of(member.id);
-  const std::string line = spelt(member.address);
-  return is_replaced_by_list(member.id, line) ? list_.at(member.id).line : line;
+  if (!member.has_joined()) return member.address;
+  const raft::Member* const known = members().find(member.id);
+  const bool is_news =
+      !member.address.empty() && (known == nullptr || known->address != member.address);
+  return is_news ? spelt(member.address) : line_of(member.id);
 }
 
-bool AddressBook::is_replaced_by_list(NodeId id, const std::string& configured) const {
-  if (profile_.is_named()) return false;
-  const auto first = first_configured_.find(id);
-  if (first == first_configured_.end() || first->second != configured) return false;
-  if (list_.at(id).line == configured) return false;
-  if (id == own_) return true;
-  if (runs_as_listed_.contains(id)) return runs_as_listed_.at(id);
-  return own_ && configured_.contains(*own_) &&
-         is_replaced_by_list(*own_, configured_.at(*own_).line);
-}
-
-const NodeAddress* AddressBook::alternative(NodeId id) const {
-  if (!list_.contains(id) || !configured_.contains(id)) return nullptr;
-  return look_up(id) == &list_.at(id) ? &configured_.at(id) : &list_.at(id);
-}
-
-std::vector<NodeAddress> AddressBook::alternatives(NodeId id) const {
+std::vector<NodeAddress> AddressBook::addresses_of(NodeId id) const {
   std::vector<NodeAddress> all;
-  if (const NodeAddress* other = alternative(id)) all.push_back(*other);
-  const raft::Member* const member = members_.find(id);
-  if (member == nullptr) return all;
-  for (const std::string& url : member->more_addresses) {
+  for (const std::string& url : roster_.urls_of(id)) {
     if (auto address = parse_address(spelt(url)); address.ok())
       all.push_back(std::move(address.value()));
   }
   return all;
 }
 
-const NodeAddress* AddressBook::look_up(NodeId id) const {
-  if (configured_.contains(id) && is_replaced_by_list(id, configured_.at(id).line))
-    return &list_.at(id);
-  for (const Addresses* from : {&std::as_const(configured_), &list_, &std::as_const(strangers_)}) {
-    if (const auto found = from->find(id); found != from->end()) return &found->second;
-  }
-  return nullptr;
-}
-
-std::optional<NodeAddress> AddressBook::find(NodeId id) const {
-  const NodeAddress* found = look_up(id);
-  return found == nullptr ? std::nullopt : std::optional(*found);
-}
-
 std::string AddressBook::line_of(NodeId id) const {
-  const NodeAddress* found = look_up(id);
-  return found == nullptr ? std::string() : found->line;
+  const raft::Urls urls = roster_.urls_of(id);
+  return urls.empty() ? std::string() : spelt(urls.front());
 }
 
 std::string AddressBook::line_of(const std::optional<NodeId>& id) const {
@@ -127,11 +72,11 @@ std::string AddressBook::line_of(const std::optional<NodeId>& id) const {
 
 std::vector<std::string> AddressBook::lines() const {
   std::vector<std::string> lines;
-  if (members_.members().empty()) {
+  if (members().members().empty()) {
     for (const auto& [id, address] : list_) lines.push_back(address.line);
   }
-  for (const raft::Member& member : members_.members()) {
-    if (const NodeAddress* found = look_up(member.id)) lines.push_back(found->line);
+  for (const raft::Member& member : members().members()) {
+    if (std::string line = line_of(member.id); !line.empty()) lines.push_back(std::move(line));
   }
   return lines;
 }
@@ -145,21 +90,21 @@ std::string AddressBook::caller_line() const {
 std::string AddressBook::client_line_of(const std::optional<NodeId>& id) const {
   if (!id) return {};
   if (id == own_ && profile_.is_named()) return url_for_clients(profile_.client_urls);
-  const raft::Member* const member = members_.find(*id);
+  const raft::Member* const member = members().find(*id);
   if (member != nullptr && member->profile.is_named())
     return url_for_clients(member->profile.client_urls);
   // Among named nodes, a peer URL serves clients only if the log says so.
   const bool is_in_log =
-      member != nullptr && member->has_joined() && own_ && members_.find(*own_) != nullptr;
+      member != nullptr && member->has_joined() && own_ && members().find(*own_) != nullptr;
   return is_in_log || !profile_.is_named() ? line_of(*id) : std::string();
 }
 
 std::vector<std::string> AddressBook::client_lines() const {
   std::vector<std::string> all;
-  if (members_.members().empty()) {
+  if (members().members().empty()) {
     for (const auto& [id, address] : list_) all.push_back(client_line_of(id));
   }
-  for (const raft::Member& member : members_.members()) all.push_back(client_line_of(member.id));
+  for (const raft::Member& member : members().members()) all.push_back(client_line_of(member.id));
   std::erase(all, "");
   return all;
 }

@@ -76,6 +76,15 @@ std::string new_nonce() {
   return hex_of(bytes);
 }
 
+std::string new_nonce(node::ProcessId process) {
+  return fmt::format("p{:016x}{}", process.value(), new_nonce()).substr(0, kProofBytes);
+}
+
+node::ProcessId process_in(std::string_view nonce) {
+  if (!nonce.starts_with('p')) return {};
+  return node::ProcessId(parse_integer<std::uint64_t>(nonce.substr(1, 16), 16).value_or(0));
+}
+
 std::string peer_target(const PeerCall& call) {
   return fmt::format("/peer?from={}&to={}&nonce={}&at={}", call.from.value(), call.to.value(),
                      call.nonce, call.at);

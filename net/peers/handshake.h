@@ -23,6 +23,7 @@
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/base/types.h"
+#include "core/node/roster.h"
 #include "net/peers/seal.h"
 
 namespace vesper::net {
@@ -36,6 +37,10 @@ inline constexpr std::size_t kProofBytes = 64;
 
 // 32 random bytes, in hexadecimal.
 std::string new_nonce();
+// That of a handshake names its process, which the proofs then cover: "p", 16 digits, and 47 random
+// ones. Earlier releases take any 64 characters, and name none.
+std::string new_nonce(node::ProcessId process);
+node::ProcessId process_in(std::string_view nonce);
 
 // What a node says about itself and the node that it calls.
 struct PeerCall {
@@ -43,6 +48,8 @@ struct PeerCall {
   NodeId to;
   std::string nonce;
   std::string at;  // the address at which the caller can be reached
+
+  node::PeerClaim claim() const { return {from, process_in(nonce), at}; }
 };
 // The target of GET /peer.
 std::string peer_target(const PeerCall& call);
@@ -94,6 +101,7 @@ struct OwnIdentity {
   Secret secret;
   NodeTls* tls = nullptr;  // none: plain text
   HandshakeTimeouts timeouts;
+  node::ProcessId process = process_in("p" + new_nonce());
 };
 
 }  // namespace vesper::net

@@ -13,9 +13,11 @@ constexpr std::chrono::seconds kBulkIdleTime{10};
 
 }  // namespace
 
-PeerLanes::PeerLanes(const OwnIdentity& own, NodeId to, const NodeAddress& address, EventLoop& loop,
-                     Logger& logger)
-    : control_(own, to, address, loop, logger), bulk_(own, to, address, loop, logger), loop_(loop) {
+PeerLanes::PeerLanes(const OwnIdentity& own, NodeId to, const std::vector<NodeAddress>& addresses,
+                     EventLoop& loop, Logger& logger)
+    : control_(own, to, addresses, loop, logger),
+      bulk_(own, to, addresses, loop, logger),
+      loop_(loop) {
   bulk_.make_secondary(kBulkPatience);
 }
 
@@ -29,14 +31,9 @@ void PeerLanes::send(ByteView frame) {
   touch_at_ = loop_.now() + kBulkIdleTime;
 }
 
-void PeerLanes::also_try(const NodeAddress& announced) {
-  control_.also_try(announced);
-  bulk_.also_try(announced);
-}
-
-void PeerLanes::set_alternatives(const std::vector<NodeAddress>& addresses) {
-  control_.set_alternatives(addresses);
-  bulk_.set_alternatives(addresses);
+void PeerLanes::set_addresses(const std::vector<NodeAddress>& addresses) {
+  control_.set_addresses(addresses);
+  bulk_.set_addresses(addresses);
 }
 
 void PeerLanes::end_round() {

@@ -13,13 +13,15 @@ namespace vesper::net {
 // Its functions are those of PeerLink.
 class PeerLanes {
  public:
-  PeerLanes(const OwnIdentity& own, NodeId to, const NodeAddress& address, EventLoop& loop,
-            Logger& logger);
+  PeerLanes(const OwnIdentity& own, NodeId to, const std::vector<NodeAddress>& addresses,
+            EventLoop& loop, Logger& logger);
 
   void send(ByteView frame);
-  const NodeAddress& address() const { return control_.address(); }
-  void also_try(const NodeAddress& announced);
-  void set_alternatives(const std::vector<NodeAddress>& addresses);
+  // Connects, or finds out that the connection has ended.
+  void probe() { control_.send({}); }
+  void set_addresses(const std::vector<NodeAddress>& addresses);
+  void set_record(SharedBytes record) { control_.set_record(std::move(record)); }
+  void on_answer(PeerLink::OnAnswer then) { control_.on_answer(std::move(then)); }
   void end_round();
   LoopTime next_deadline() const;
   void close();

@@ -47,11 +47,11 @@ std::string_view header_in(std::string_view reply, const std::string& name) {
 
 }  // namespace
 
-PeerLink::PeerLink(const OwnIdentity& own, NodeId to, NodeAddress address, EventLoop& loop,
-                   Logger& logger)
+PeerLink::PeerLink(const OwnIdentity& own, NodeId to, std::vector<NodeAddress> addresses,
+                   EventLoop& loop, Logger& logger)
     : own_(own),
       to_(to),
-      address_(std::move(address)),
+      addresses_(std::move(addresses)),
       loop_(loop),
       logger_(logger),
       backoff_(kBackoffMin) {}
@@ -71,6 +71,24 @@ void PeerLink::send(ByteView frame) {
   }
   waiting_.insert(waiting_.end(), frame.begin(), frame.end());
   FrameSeal::set_size(std::span(waiting_).subspan(last_piece_));
+}
+
+void PeerLink::set_addresses(std::vector<NodeAddress> addresses) {
+  VESPER_CHECK(!addresses.empty());
+  addresses_ = std::move(addresses);
+  if (state_ == State::kIdle || state_ == State::kClosed ||
+      std::ranges::count(addresses_, dialled_) > 0)
+    return;
+  drop_connection();
+  lookup_ = HostLookup();
+  state_ = State::kIdle;
+  deadline_ = kNever;
+}
+
+void PeerLink::set_record(SharedBytes record) {
+  record_ = std::move(record);
+  is_record_due_ = true;
+  if (is_open()) send({});
 }
 
 void PeerLink::take_along(PeerLink& other) {
@@ -113,17 +131,11 @@ void PeerLink::end_round() {
 }
 
 void PeerLink::begin() {
-  std::vector<NodeAddress> all{address_};
-  const auto add = [&all](const NodeAddress& other) {
-    if (std::find(all.begin(), all.end(), other) == all.end()) all.push_back(other);
-  };
-  add(announced_);
-  std::for_each(alternatives_.begin(), alternatives_.end(), add);
-  if (next_ >= all.size()) {
+  if (next_ >= addresses_.size()) {
     next_ = 0;
     ++rounds_;
   }
-  dialled_ = all[next_++];
+  dialled_ = addresses_[next_++];
   lookup_.begin(dialled().host, dialled().port);
   state_ = State::kLookingUp;
   deadline_ = loop_.now() + kLookPause;
@@ -179,7 +191,7 @@ void PeerLink::greet() {
   socklen_t size = sizeof error;
   ::getsockopt(channel_.socket(), SOL_SOCKET, SO_ERROR, &error, &size);
   if (error != 0) return fail();
-  call_ = {.from = own_.id, .to = to_, .nonce = new_nonce(), .at = own_.address};
+  call_ = {.from = own_.id, .to = to_, .nonce = new_nonce(own_.process), .at = own_.address};
   greeted_ = 0;
   if (!send_greeting()) return fail();
   state_ = State::kGreeting;
@@ -191,7 +203,7 @@ void PeerLink::greet() {
 
 // With TLS, the request follows the handshake. A new connection always has room for so few bytes.
 bool PeerLink::send_greeting() {
-  const std::string request = "GET " + peer_target(call_) + " HTTP/1.1\r\nHost: " + address_.host +
+  const std::string request = "GET " + peer_target(call_) + " HTTP/1.1\r\nHost: " + dialled().host +
                               "\r\nConnection: Upgrade\r\nUpgrade: " + kPeerProtocol + "\r\n\r\n";
   return channel_.send({request}, greeted_).has_value();
 }
@@ -226,6 +238,9 @@ void PeerLink::read_greeting() {
   deadline_ = kNever;
   backoff_ = kBackoffMin;
   log_again_at_ = {};
+  answerer_ = process_in(nonce);
+  is_record_due_ = !record_.empty();
+  if (on_answer_) on_answer_(dialled(), answerer_);
 }
 
 void PeerLink::seal_all(std::vector<std::byte>& pieces) {
@@ -243,6 +258,11 @@ void PeerLink::flush() {
     if (sent_ == sending_.size() && !waiting_.empty()) {
       empty(sending_, kKeptFrameBytes);
       std::swap(sending_, waiting_);
+      if (std::exchange(is_record_due_, false) && answerer_ != node::ProcessId()) {
+        sending_.insert(sending_.begin(), record_.view().begin(), record_.view().end());
+        sending_.insert(sending_.begin(), FrameSeal::kBytes, std::byte{0});
+        FrameSeal::set_size(std::span(sending_).first(FrameSeal::kBytes + record_.size()));
+      }
       seal_all(sending_);
       sent_ = 0;
     }

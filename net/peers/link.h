@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,21 +35,21 @@ inline constexpr std::size_t kLongFrameBytes = kPeerWaitingBytes / 2;
 class PeerLink : public EventLoop::Source {
  public:
   // A peer that cannot be accepted, or refuses this node, is logged. All that is passed by
-  // reference must outlive the link.
-  PeerLink(const OwnIdentity& own, NodeId to, NodeAddress address, EventLoop& loop, Logger& logger);
+  // reference must outlive the link. It tries the addresses in turn.
+  PeerLink(const OwnIdentity& own, NodeId to, std::vector<NodeAddress> addresses, EventLoop& loop,
+           Logger& logger);
   PeerLink(const PeerLink&) = delete;
   PeerLink& operator=(const PeerLink&) = delete;
 
   // Copies the frame. It is sent after earlier frames, at the end of the round.
   void send(ByteView frame);
-  const NodeAddress& address() const { return address_; }
-  // The peer, after it has proved itself, says that it is here. It may have moved,
-  // so the link tries both addresses in turn until one works.
-  void also_try(const NodeAddress& announced) { announced_ = announced; }
-  // It tries these in turn too.
-  void set_alternatives(std::vector<NodeAddress> addresses) {
-    alternatives_ = std::move(addresses);
-  }
+  // The connection ends if it leads to none of these. Requires: there is one.
+  void set_addresses(std::vector<NodeAddress> addresses);
+  // Each connection passes it on before its next frames (address_formats.h).
+  void set_record(SharedBytes record);
+  // The process at this address has proved itself.
+  using OnAnswer = std::function<void(const NodeAddress&, node::ProcessId)>;
+  void on_answer(OnAnswer then) { on_answer_ = std::move(then); }
   // Another link watches this peer and logs its problems. This one waits `patience` times as long
   // for a connection, and for TCP's acknowledgements.
   void make_secondary(int patience) { patience_ = patience; }
@@ -94,10 +95,12 @@ class PeerLink : public EventLoop::Source {
 
   const OwnIdentity& own_;
   const NodeId to_;
-  const NodeAddress address_;
-  NodeAddress announced_ = address_;
-  std::vector<NodeAddress> alternatives_;
-  NodeAddress dialled_ = address_;
+  std::vector<NodeAddress> addresses_;
+  NodeAddress dialled_;
+  node::ProcessId answerer_;  // in State::kOpen
+  OnAnswer on_answer_;
+  SharedBytes record_;
+  bool is_record_due_ = false;
   std::size_t next_ = 0;    // of all these addresses, for the next attempt
   std::size_t rounds_ = 0;  // through them; each takes a host's next IP address
   EventLoop& loop_;

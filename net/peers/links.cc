@@ -1,38 +1,80 @@
 #include "net/peers/links.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "net/peers/address_formats.h"
+
 namespace vesper::net {
 
-void PeerLinks::meet(const raft::Configuration& configuration) {
+void PeerLinks::meet(const node::AddressRecord& record) {
+  book_.roster().meet(record);
+  record_ = SharedBytes::copy_of(encode_address_record(record));
   members_.clear();
-  for (const raft::Member& member : configuration.members()) members_.push_back(member.id);
-  for (auto at = peers_.begin(); at != peers_.end();) {
-    auto& [id, peer] = *at;
-    // It was moved, or an addition was rolled back and another node got the same id.
-    if (has_moved(id, peer)) {
-      at = drop(at);
-      continue;
-    }
-    if (configuration.find(id) != nullptr) {
+  for (const raft::Member& member : record.members.members()) members_.push_back(member.id);
+  follow_roster();
+  for (auto& [id, peer] : peers_) {
+    peer.link->set_record(record_);
+    if (record.members.find(id) != nullptr) {
       peer.left = 0;
-      peer.link->set_alternatives(book_.alternatives(id));
     } else if (peer.left == 0) {
       peer.left = ++left_;
     }
-    ++at;
+  }
+  // Followers too must know each other's processes, or an election would lose its first votes.
+  for (const raft::Member& member : record.members.members()) {
+    if (member.has_joined()) probe(member.id);
   }
 }
 
-void PeerLinks::follow(NodeId id, const NodeAddress& announced) {
-  if (const auto at = peers_.find(id); at != peers_.end() && has_moved(id, at->second)) drop(at);
-  if (Peer* peer = peer_of(id)) peer->link->also_try(announced);
+void PeerLinks::learn(node::AddressRecord record) {
+  book_.roster().learn(std::move(record));
+  follow_roster();
 }
 
-bool PeerLinks::has_moved(NodeId id, const Peer& peer) const {
-  const auto address = book_.find(id);
-  return address && *address != peer.link->address();
+void PeerLinks::on_call(const node::PeerClaim& caller) {
+  book_.roster().on_call(caller);
+  follow_roster();
+  if (admits(caller)) probe(caller.id);  // otherwise that has probed
+}
+
+bool PeerLinks::admits(const node::PeerClaim& caller) {
+  if (book_.roster().admits(caller, now())) return true;
+  probe(caller.id);
+  if (std::ranges::count(ignored_callers(), caller) > 0 && warnings_.admit(loop_.now())) {
+    logger_.line(
+        LogLevel::kWarning,
+        fmt::format(
+            "ignores a second process that calls as {} from {}: it is not the one that answers at "
+            "{}. Stop it if it is a copy. If the member has moved, run `etcdctl member update`",
+            name_of(caller.id), caller.url, book_.line_of(caller.id)));
+  }
+  return false;
+}
+
+bool PeerLinks::has_copy_at(NodeId id, const raft::Urls& urls) const {
+  const auto is_there = [&](const std::string& url) {
+    return book_.roster().has_ignored(id, url, now());
+  };
+  return link_to(id) != nullptr && link_to(id)->is_open() && std::ranges::any_of(urls, is_there);
+}
+
+void PeerLinks::follow_roster() {
+  for (auto& [id, peer] : peers_) {
+    if (const auto addresses = book_.addresses_of(id); !addresses.empty())
+      peer.link->set_addresses(addresses);
+  }
+}
+
+void PeerLinks::probe(NodeId id) {
+  if (Peer* const peer = id == own_.id ? nullptr : peer_of(id)) peer->link->probe();
+}
+
+Instant PeerLinks::now() const {
+  return Instant::from_nanoseconds(
+      std::chrono::nanoseconds(loop_.now().time_since_epoch()).count());
 }
 
 PeerLinks::Peers::iterator PeerLinks::drop(Peers::iterator peer) {
@@ -47,12 +89,16 @@ void PeerLinks::send(NodeId to, ByteView frame) {
 
 PeerLinks::Peer* PeerLinks::peer_of(NodeId id) {
   if (const auto found = peers_.find(id); found != peers_.end()) return &found->second;
-  const auto address = book_.find(id);
-  if (!address) return nullptr;
+  const std::vector<NodeAddress> addresses = book_.addresses_of(id);
+  if (addresses.empty()) return nullptr;
   const bool is_member = std::binary_search(members_.begin(), members_.end(), id);
-  Peer peer{std::make_unique<PeerLanes>(own_, id, *address, loop_, logger_),
+  Peer peer{std::make_unique<PeerLanes>(own_, id, addresses, loop_, logger_),
             is_member ? 0 : ++left_};
-  peer.link->set_alternatives(book_.alternatives(id));
+  if (!record_.empty()) peer.link->set_record(record_);
+  peer.link->on_answer([this, id](const NodeAddress& at, node::ProcessId process) {
+    book_.roster().on_answer(id, at.line, process);
+    follow_roster();
+  });
   make_room();
   return &peers_.emplace(id, std::move(peer)).first->second;
 }

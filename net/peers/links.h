@@ -1,5 +1,5 @@
-// The links of one node (net/peers/lanes.h), a pair per peer, created when something is first sent
-// to it. A removed member keeps its link: it must be told of its removal if it comes back. When
+// The links of one node (net/peers/lanes.h), a pair per peer, which follow the book's Roster.
+// A removed member keeps its link: it must be told of its removal if it comes back. When
 // there are too many links, those of the members that left first are closed. Runtime owns it; only
 // the loop's thread calls it.
 #pragma once
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "core/base/limits.h"
+#include "net/log/rate_limit.h"
 #include "net/loop/event_loop.h"
 #include "net/peers/address_book.h"
 #include "net/peers/lanes.h"
@@ -25,15 +26,23 @@ class PeerLinks : public EventLoop::User {
   static constexpr std::size_t kLinks = limits::kNodes;
 
   // Book, loop and logger must outlive it. Its owner adds it to the loop.
-  PeerLinks(OwnIdentity own, const AddressBook& book, EventLoop& loop, Logger& logger)
+  PeerLinks(OwnIdentity own, AddressBook& book, EventLoop& loop, Logger& logger)
       : own_(std::move(own)), book_(book), loop_(loop), logger_(logger) {}
   PeerLinks(const PeerLinks&) = delete;
   PeerLinks& operator=(const PeerLinks&) = delete;
 
-  // Closes links whose peer has a new address. Requires: the book already has this configuration.
-  void meet(const raft::Configuration& configuration);
-  // Closes the node's link if the book has a new address for it.
-  void follow(NodeId id, const NodeAddress& announced);
+  // These four pass their news on to the Roster, and dial as it then says.
+  void meet(const node::AddressRecord& record);
+  void learn(node::AddressRecord record);
+  void on_call(const node::PeerClaim& caller);
+  bool admits(const node::PeerClaim& caller);
+  // After any other change of the Roster.
+  void follow_roster();
+  std::vector<node::PeerClaim> ignored_callers() const {
+    return book_.roster().ignored_callers(now());
+  }
+  // Whether a process at one of these URLs calls as a member that still answers elsewhere.
+  bool has_copy_at(NodeId id, const raft::Urls& urls) const;
   // Drops the frame if the node's address is unknown.
   void send(NodeId to, ByteView frame);
 
@@ -56,15 +65,18 @@ class PeerLinks : public EventLoop::User {
   };
   using Peers = std::map<NodeId, Peer>;
   Peer* peer_of(NodeId id);
-  bool has_moved(NodeId id, const Peer& peer) const;
+  void probe(NodeId id);
+  Instant now() const;
   void make_room();
   Peers::iterator drop(Peers::iterator peer);
 
   OwnIdentity own_;
-  const AddressBook& book_;
+  AddressBook& book_;
   EventLoop& loop_;
   Logger& logger_;
   std::vector<NodeId> members_;
+  SharedBytes record_;  // of this node, encoded
+  RateLimit warnings_{1, std::chrono::minutes(1)};
   Peers peers_;
   std::uint64_t left_ = 0;
   std::vector<std::unique_ptr<PeerLanes>> ended_;  // in this round

@@ -4,6 +4,7 @@
 
 #include "core/node/wire.h"
 #include "net/address/ip_list.h"
+#include "net/peers/address_formats.h"
 #include "net/tls/session.h"
 
 namespace vesper::net {
@@ -35,7 +36,7 @@ HttpReply answer_call(const OwnIdentity& own, const HttpRequest& request, Called
     return error_reply(421, "this is " + name_of(own.id) + ", not " + name_of(call.to) +
                                 ": the nodes have different ip lists");
   }
-  const std::string nonce = new_nonce();
+  const std::string nonce = new_nonce(own.process);
   const std::string proof = own.secret.proof(call, nonce);
   std::vector<FrameSeal> seals = own.secret.seals(call, nonce);
   return {
@@ -81,6 +82,12 @@ bool PeerStream::is_ours(ByteView frame) const {
 }
 
 Status PeerStream::take_frames(ByteView bytes) {
+  if (is_address_record(bytes)) {
+    auto record = decode_address_record(bytes);
+    if (!record.ok()) return record.error();
+    node_.learn(std::move(record.value()));
+    return {};
+  }
   // All frames share one copy, because log entries keep referring to it.
   const SharedBytes frames = SharedBytes::copy_of(bytes);
   for (std::size_t at = 0; at < bytes.size();) {

@@ -19,6 +19,7 @@ struct CalledNode {
   // Called once, when the caller has proved that it knows the secret.
   std::function<void(const PeerCall&)> meet;
   std::function<void(const SharedBytes&)> deliver;
+  std::function<void(node::AddressRecord)> learn = [](const node::AddressRecord&) {};
 };
 
 // The reply to GET /peer. Unless it is an error, it has a PeerStream.

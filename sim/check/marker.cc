@@ -26,6 +26,8 @@ struct FaultMarks {
   void operator()(const ProcessFault& fault) {
     if (fault.kind == ProcessFault::Kind::kWiped) marks.hit("disk wiped");
     if (fault.kind == ProcessFault::Kind::kSlowed) marks.hit("node slowed");
+    if (fault.kind == ProcessFault::Kind::kCloned) marks.hit("machine cloned");
+    if (fault.kind == ProcessFault::Kind::kMoved) marks.hit("machine moved");
   }
   void operator()(const DiskFault& fault) {
     if (fault.kind == DiskFault::Kind::kChanged) marks.hit("disk slowed");

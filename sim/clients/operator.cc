@@ -118,6 +118,24 @@ bool Operator::go_on_with_members() {
   return false;
 }
 
+// --- Moves ---
+
+void Operator::move(NodeId node) {
+  if (world_.members().find(node) != nullptr && !world_.is_misplaced(node))
+    update_member(node, world_.move(node));
+}
+
+void Operator::update_member(NodeId node, const std::string& url) {
+  world_.after(kOperatorPause * 4, [this, node, url] {
+    const raft::Member* const recorded = world_.members().find(node);
+    if (recorded == nullptr) return;
+    if (recorded->address == url) return void(++world_.counts().moves);
+    if (!world_.is_misplaced(node)) return;
+    if (const auto leader = world_.leader()) world_.ask(*leader, node::MoveMember{node, url});
+    update_member(node, url);
+  });
+}
+
 // --- Rolling restarts ---
 
 void Operator::restart_in_turn(std::vector<NodeId> nodes, Duration down_for) {

@@ -20,6 +20,8 @@ class Operator {
   // Changes the voters to these, one request at a time: it adds, starts and promotes new machines,
   // and removes others. It retries for 20 s, or until a disaster.
   void want_members(std::vector<NodeId> voters, bool leader_promotes = false);
+  // Moves the machine, and asks the leader to record that until it has.
+  void move(NodeId node);
   // Stops and starts each node, when the one before knows a leader again. Replaces an earlier list.
   void restart_in_turn(std::vector<NodeId> nodes, Duration down_for);
 
@@ -40,6 +42,7 @@ class Operator {
   void start_spares();
   std::string address_for_next(const raft::Configuration& latest) const;
   bool go_on_with_members();
+  void update_member(NodeId node, const std::string& url);
   void roll_on();
 
   World& world_;

@@ -122,6 +122,8 @@ bool Calm::run(Stage& stage) const {
   stage.endings.clear();
   if (stage.clients != nullptr) stage.clients->resume_all();
   for (const NodeId node : stage.all()) {
+    world.end_clone(node);
+    world.forward_old_addresses(node);
     world.mend_disk(node);
     world.calm_clock(node);
     world.slow_down(node, Duration());

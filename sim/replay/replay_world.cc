@@ -320,7 +320,8 @@ void ReplayWorld::send(NodeId to, ByteView frame) {
          [&] { return fmt::format("to n{} {}", to.value(), describe_frame(frame)); });
 }
 
-void ReplayWorld::meet(const raft::Configuration& members) {
+void ReplayWorld::meet(const node::AddressRecord& record) {
+  const raft::Configuration& members = record.members;
   output(RecordKind::kMet, node::hash_of_members(members), [&] { return text_of(members); });
 }
 

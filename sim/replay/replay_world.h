@@ -43,7 +43,7 @@ class ReplayWorld final : public node::Network,
   void ended();
 
   void send(NodeId to, ByteView frame) override;
-  void meet(const raft::Configuration& members) override;
+  void meet(const node::AddressRecord& record) override;
   Result<std::vector<storage::FileInfo>> list() override;
   Result<SharedBytes> read(const std::string& name) override;
   // A range is recorded like a file.

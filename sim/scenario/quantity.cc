@@ -102,6 +102,8 @@ constexpr Counter kCounters[] = {
     {"queued_frames", "messages that waited behind another for bandwidth", &WorldCounts::queued},
     {"queue_overflows", "times that a link dropped its full queue", &WorldCounts::overflows},
     {"late_turns", "turns that waited for a busy CPU", &WorldCounts::late_turns},
+    {"clone_frames", "frames from copies of machines", &WorldCounts::clone_frames},
+    {"machine_moves", "moves that the cluster has recorded", &WorldCounts::moves},
 };
 
 template <class Quantity, std::size_t N>

@@ -56,6 +56,7 @@ enum Concern : std::uint64_t {
   kStoreLimits = 51,
   kLongValues = 52,
   kLimits = 60,
+  kMachines = 61,
 };
 
 template <std::size_t N>
@@ -324,6 +325,7 @@ Scenario hunt_scenario(std::uint64_t seed) {
   draw_hunt_returns(stream(seed, kReturns), window, scenario);
   draw_strays(stream(seed, kStrays), window, scenario);
   draw_hunt_slow_nodes(stream(seed, kSlowNodes), window, scenario);
+  draw_hunt_machines(stream(seed, kMachines), window, scenario);
   draw_calls(stream(seed, kCalls), scenario);
   scenario.clients[1].users = stream(seed, kUsers).chance_ppm(500'000);
   draw_hunt_versions(stream(seed, kVersions), window, scenario);

@@ -25,6 +25,8 @@ void draw_hunt_slow_nodes(RandomStream draws, FaultWindow window, Scenario& scen
 void draw_hunt_alteration(RandomStream& draws, FaultWindow window, Scenario& scenario);
 // hunt_members.cc: the set of voters changes.
 void draw_hunt_members(RandomStream draws, FaultWindow window, Scenario& scenario);
+// Machines are copied, or move to other addresses.
+void draw_hunt_machines(RandomStream draws, FaultWindow window, Scenario& scenario);
 // After `calm_at`, a small cluster grows, and then all its founders lose their disks. Not during
 // other faults: founders that nobody can reach do form a second cluster. Makes the run longer.
 void draw_hunt_wiped_founders(RandomStream draws, Duration calm_at, Scenario& scenario);

@@ -101,6 +101,19 @@ class Founders : public StepChain {
   }
 };
 
+// The seed's other faults do the rest.
+class Machines : public StepChain {
+ public:
+  using StepChain::StepChain;
+
+  void clone() {
+    auto& step = first<actions::CloneMachine>();
+    step.nodes = {any_node()};
+    step.beside = any_node();
+  }
+  void move() { first<actions::MoveMachine>().nodes = {leader_or_any()}; }
+};
+
 class Raises : public StepChain {
  public:
   using StepChain::StepChain;
@@ -122,6 +135,14 @@ class Raises : public StepChain {
 };
 
 }  // namespace
+
+void draw_hunt_machines(RandomStream draws, FaultWindow window, Scenario& scenario) {
+  if (!draws.chance_ppm(150'000) || scenario.cluster.nodes.value() < 3) return;
+  Machines machines(draws, scenario);
+  const auto kinds =
+      some_of(std::array{&Machines::clone, &Machines::move}, draws, 500'000, 500'000);
+  draw_chains(draws, window, ms(draws.between(8'000, 25'000)), machines, kinds);
+}
 
 void draw_hunt_members(RandomStream draws, FaultWindow window, Scenario& scenario) {
   if (!draws.chance_ppm(450'000)) return;

@@ -194,9 +194,9 @@ std::string Server::address_of(const raft::Member& member) const {
   return needs_url ? facade_->urls.at(member.id.value()) : sim::address_of(member);
 }
 
-std::optional<std::string> Server::normalize(std::string_view address) const {
+Result<std::string> Server::normalize(std::string_view address) const {
   if (facade_ != nullptr) return facade_->normalize(address);
-  if (address.empty()) return std::nullopt;
+  if (address.empty()) return Error();
   return std::string(address);
 }
 

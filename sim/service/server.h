@@ -10,8 +10,8 @@ namespace vesper::sim {
 
 // What real clients must see instead of the simulator's stand-ins.
 struct Facade {
-  std::vector<std::string> urls;                                          // by the member's id
-  std::function<std::optional<std::string>(std::string_view)> normalize;  // as in service::Peers
+  std::vector<std::string> urls;                                   // by the member's id
+  std::function<Result<std::string>(std::string_view)> normalize;  // as in service::Peers
   service::ChooseConverter choose_converter;
 };
 
@@ -61,7 +61,7 @@ class Server final : public Frontend,
     return world_.node(id_).versions().cluster.value_or(kVersion2);
   }
   std::string address_of(const raft::Member& member) const override;
-  std::optional<std::string> normalize(std::string_view address) const override;
+  Result<std::string> normalize(std::string_view address) const override;
   RequestId relay(NodeId leader, const node::Request& change,
                   const service::Authorization& authorization) override;
   std::uint64_t seconds_since_1970() const override { return wall_seconds(world_, id_); }

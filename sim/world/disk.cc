@@ -282,6 +282,15 @@ void SimDisk::preset(std::vector<storage::DiskOp> ops) {
   VESPER_CHECK(name_changes_.empty());
 }
 
+void SimDisk::copy_files(const SimDisk& other) {
+  for (const auto& [name, size] : other.files()) {
+    const SharedBytes bytes = other.look_at(name).value();
+    preset({storage::CreateFile{name, size},
+            storage::WriteFile{name, 0, {bytes.view().begin(), bytes.view().end()}},
+            storage::SyncFile{name}, storage::SyncDirectory{}});
+  }
+}
+
 void SimDisk::wipe() {
   is_unlinked_ = false;
   files_.clear();

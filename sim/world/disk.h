@@ -64,6 +64,8 @@ class SimDisk final : public storage::Disk {
   void stop_at(storage::DiskLane of, std::size_t done) { lane(of).stop_at = done; }
   // Carries out these operations immediately and durably: the initial contents of the disk.
   void preset(std::vector<storage::DiskOp> ops);
+  // The same with the files of another disk, as they are now.
+  void copy_files(const SimDisk& other);
   // Interrupts the current batches at stop_at or a random operation, then keeps or loses unsynced
   // data as `loss` says. Empties the lanes. Returns the tickets of completed log batches.
   std::vector<std::uint64_t> crash(CrashLoss loss);

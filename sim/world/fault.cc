@@ -60,6 +60,12 @@ const char* verb(ProcessFault::Kind kind) {
       return "force a new cluster at";
     case ProcessFault::Kind::kUnlinked:
       return "delete the files of";
+    case ProcessFault::Kind::kCloned:
+      return "clone";
+    case ProcessFault::Kind::kCloneEnded:
+      return "end the clone of";
+    case ProcessFault::Kind::kMoved:
+      return "move";
   }
   VESPER_UNREACHABLE();
 }

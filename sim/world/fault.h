@@ -64,6 +64,9 @@ struct ProcessFault {
     kRestored,      // its directory is replaced by one from a backup
     kForced,        // its next start forces a new cluster
     kUnlinked,      // its files are deleted while it runs
+    kCloned,        // a copy of its machine starts
+    kCloneEnded,
+    kMoved,  // to another address
   };
   Kind kind = Kind::kCrashed;
   NodeId node;

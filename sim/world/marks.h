@@ -156,6 +156,8 @@ inline constexpr const char* kMarkNames[] = {
     "lease kept under load",
     "member caught up over a slow link",
     "node missed its files",
+    "machine cloned",
+    "machine moved",
 };
 inline constexpr std::size_t kMarks = std::size(kMarkNames);
 

@@ -94,10 +94,10 @@ void World::run_until(Instant at) {
   advance_to(at);
 }
 
-void World::after(Duration delay, std::function<void()> task) {
+void WorldImpl::after(Duration delay, std::function<void()> task) {
   const std::uint32_t slot = tasks.put(std::move(task));
   queue.push(
-      {.at = now() + delay, .what = ++last_task, .generation = slot, .kind = EventKind::kTask});
+      {.at = now + delay, .what = ++last_task, .generation = slot, .kind = EventKind::kTask});
 }
 
 void World::heal() {
@@ -265,7 +265,7 @@ const node::Node& World::node(NodeId node) const {
 
 bool World::is_connected(NodeId a, NodeId b) const {
   return links.passes(a, b) && links.passes(b, a) && !links.is_clogged(a, b) &&
-         !links.is_clogged(b, a);
+         !links.is_clogged(b, a) && (a == b || (!is_misplaced(a) && !is_misplaced(b)));
 }
 
 }  // namespace vesper::sim

@@ -41,7 +41,7 @@ class World : private WorldImpl {
   // Processes every event up to and including `at`, then advances to `at`.
   void run_until(Instant at);
   // Runs the task as an event of its own.
-  void after(Duration delay, std::function<void()> task);
+  using WorldImpl::after;
 
   // --- Faults. Each call that changes something counts as a fault. The observers are told. ---
   // Messages between different groups are lost. A node that is in no group is isolated. Replaces an
@@ -131,6 +131,17 @@ class World : private WorldImpl {
   bool terminate(NodeId id, std::optional<Duration> down_for);
   // Empties the disk, and kills the process unless it is to keep running.
   void wipe(NodeId node, bool keeps_running = false);
+
+  // --- Machines ---
+  // Starts a copy of a running member (clone.h), in place of an earlier one.
+  void clone(NodeId node, NodeId beside);
+  void end_clone(NodeId node);
+  // Restarts the node at a new address, and returns that.
+  std::string move(NodeId node);
+  // Whether it has moved, and the cluster has not recorded that.
+  bool is_misplaced(NodeId node) const;
+  // Such a machine gets its old addresses back.
+  void forward_old_addresses(NodeId node);
 
   // --- Disasters ---
   // A copy of a running node's newest snapshot. Nothing: it has none, or that is damaged.

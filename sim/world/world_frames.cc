@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/world/clone.h"
 #include "sim/world/tamper.h"
 #include "sim/world/world_impl.h"
 
@@ -38,6 +39,11 @@ void WorldImpl::lose(FrameStep::Kind why, NodeId to, const Frame& frame) {
 void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
   Frame frame{.from = from, .bytes = SharedBytes::copy_of(bytes), .number = ++frames_sent};
   tell_frame(FrameStep::Kind::kSent, to, frame);
+  if (const Member& receiver = member(to); !receiver.has_one_site()) {
+    const node::PeerClaim* const answerer = dial(member(from), receiver);
+    if (answerer != nullptr && answerer != &receiver.site) receiver.clone->receive(frame.bytes);
+    if (answerer != &receiver.site) return lose(FrameStep::Kind::kCut, to, frame);
+  }
   if (interceptor == nullptr) return transmit(to, std::move(frame), Duration());
 
   node::Frame decoded;
@@ -155,6 +161,9 @@ void WorldImpl::on_deliver(const Event& event) {
 
 void WorldImpl::hand_frame(Member& member, const Frame& frame) {
   if (member.starter) return lose(FrameStep::Kind::kNotRunning, member.id, frame);
+  const Member& sender = *members[frame.from.value()];
+  if (!sender.has_one_site() && !admits(member, sender.site, sender.roster.own_record()))
+    return lose(FrameStep::Kind::kCut, member.id, frame);
   tell_frame(FrameStep::Kind::kArrived, member.id, frame);
   member.cpu.count_input();
   member.cpu.count_bytes(frame.bytes.size());

@@ -2,7 +2,8 @@
 // World's own functions. world_nodes.cc: starts, turns and crashes of nodes. world_frames.cc:
 // frames between nodes. world_requests.cc: requests, answers and graceful stops. world_faults.cc:
 // faults of disks and clocks. world_disasters.cc: restores and forced new clusters.
-// world_limits.cc: the time that links, disks and processors take.
+// world_limits.cc: the time that links, disks and processors take. world_sites.cc: copied and
+// moved machines.
 #pragma once
 
 #include <array>
@@ -16,6 +17,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/node/roster.h"
 #include "sim/world/clock.h"
 #include "sim/world/cpu.h"
 #include "sim/world/disasters.h"
@@ -82,6 +84,8 @@ struct WorldCounts {
   std::uint64_t queued = 0;            // frames that waited behind another for a link's bandwidth
   std::uint64_t overflows = 0;         // of such queues
   std::uint64_t late_turns = 0;        // that waited for a busy processor
+  std::uint64_t clone_frames = 0;      // that a copy of a machine has sent to a running member
+  std::uint64_t moves = 0;             // of machines, once the cluster has recorded them
 };
 
 // What happens to a frame that is about to be sent.
@@ -114,6 +118,7 @@ class DiskWatcher {
   virtual DiskStop on_disk_op(NodeId node, storage::DiskLane lane, const storage::DiskOp& op) = 0;
 };
 
+class Clone;
 class WorldImpl;
 
 // One machine of the cluster: a node's process, and everything that outlives the process. It is the
@@ -126,7 +131,7 @@ class Member final : public node::Network,
   Member(WorldImpl& world, NodeId id);
 
   void send(NodeId to, ByteView frame) override;
-  void meet(const raft::Configuration&) override {}  // every node can be reached by its id
+  void meet(const node::AddressRecord& record) override { roster.meet(record); }
   void answer(RequestId request, const node::Answer& answer) override;
   void on_ready(const node::NodeView& view, const raft::Ready& ready) override;
   void on_send(const node::NodeView& view, const raft::Message& message) override;
@@ -141,6 +146,8 @@ class Member final : public node::Network,
   void transfer(storage::DiskLane lane, std::uint64_t bytes, Duration then) override;
   // Of the node and its frontend. Requires: it is up.
   Instant next_deadline() const;
+  bool runs() const { return node && !starter && !has_stopped; }
+  bool has_one_site() const { return !clone && left_urls.empty(); }
 
   // Inputs that arrived while the process was paused.
   struct Frame {
@@ -192,6 +199,10 @@ class Member final : public node::Network,
   // Until it is done, `node` is not opened: it rejects requests, and gets no frames.
   std::unique_ptr<Starter> starter;
   StartHistory starts;
+  node::Roster roster;  // of its present life, or its last
+  node::PeerClaim site{id, node::ProcessId(1), name_of(id)};
+  std::set<std::string> left_urls;
+  std::shared_ptr<Clone> clone;
   bool forces_new_cluster = false;  // at its next start
   Standing standing;                // after its last turn
   std::uint32_t life = 0;
@@ -223,6 +234,7 @@ class WorldImpl {
   void start();
   void step();
   void advance_to(Instant at);
+  void after(Duration delay, std::function<void()> task);
   void stir(std::uint64_t word) { hash = mix64(hash, word); }
   void tell(const Fault& fault);
   Member& member(NodeId id) const { return *members[id.value()]; }
@@ -294,6 +306,12 @@ class WorldImpl {
   // What a process has queued or begun ends with it.
   void drop_backlog(Member& member);
 
+  // world_sites.cc
+  node::PeerClaim new_site(NodeId id);
+  // Nullptr: nobody answers.
+  const node::PeerClaim* dial(Member& from, const Member& to);
+  bool admits(Member& receiver, const node::PeerClaim& caller, const node::AddressRecord& record);
+
   // world_requests.cc
   void answer(Member& member, RequestId id, const node::Answer& answer);
   void crash_frontend(Member& member);
@@ -331,6 +349,7 @@ class WorldImpl {
   };
   std::vector<Held> held;
   std::uint64_t frames_sent = 0;
+  std::uint64_t sites = 1;
   // By link: the frames that wait until it is unclogged.
   std::map<std::pair<NodeId, NodeId>, std::vector<Frame>> clogged;
   OldFrames old_frames;

@@ -142,6 +142,14 @@ void WorldImpl::start_node(Member& member) {
   member.is_turn_due = false;
   member.timer_at = Instant::never();
 
+  node::AddressList list;
+  for (const auto& each : members) list[each->id] = {name_of(each->id)};
+  // An empty node asks a member for the addresses.
+  for (const raft::Member& each : members_now.members()) {
+    if (!each.address.empty()) list[each.id] = {each.address};
+  }
+  member.roster = node::Roster(std::move(list));
+
   node::NodeConfig node_config = config.node;
   node_config.id = member.id;
   if (config.node.store.memory_limit != 0)

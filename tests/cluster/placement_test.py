@@ -151,7 +151,8 @@ def a_moved_member_updates_its_own_address(programs):
         check_equal([status_at(cluster.peers[0], "/members", moved, "POST", {"move": [2], "to": cluster.peers[2]}),
                      status_at(cluster.peers[0], CALL.replace("from=1", "from=7") + cluster.peers[2], moved,
                                headers=UPGRADE)], [403, 403], "without the secret, and as no member")
-        cluster.serve(nodes=[2], environment=SECRET)
+        cluster.launch(2, cluster.words(2), SECRET)
+        wait_until(lambda: cluster.status(2), "it runs")
         cluster.ctl(2, "member", "update", "3", "--peer-urls", cluster.peers[2])
         check_kept(cluster, 2)
         check(cluster.peers[2] in cluster.ctl(2, "member", "list"), "the new URL")

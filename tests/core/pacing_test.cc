@@ -140,7 +140,7 @@ TEST_CASE("nothing waits once the load is light") {
 TEST_CASE("frames wait in the outbox, and leave together in order") {
   struct : Network {
     void send(NodeId, ByteView frame) override { sent += as_text(frame).front(); }
-    void meet(const raft::Configuration&) override {}
+    void meet(const node::AddressRecord&) override {}
     std::string sent;
   } network;
   const auto frame = [](std::string_view text) { return as_bytes(text); };

@@ -41,6 +41,17 @@ TEST_CASE("the data directory comes before the peers, and these before the initi
   CHECK(choose_place(kB, member, added).value().id == NodeId(3));
 }
 
+TEST_CASE("with another token, a new node joins only a cluster whose members it lists") {
+  PeerAnswer added = answer_with({NodeId(4), raft::Standing::kLearner, {}, "u2"});
+  added.token = initial(kB.initial_cluster.members(), "other").token_hash();
+  CHECK_FALSE(has_other_token(added, kB, {}));
+  MemberIdentity other = kB;
+  other.initial_cluster = initial({{"b", {"u2"}}});
+  CHECK(has_other_token(added, other, {}));
+  other.initial_cluster = initial({{"b", {"u2"}}, {"c", {"u1"}}, {"d", {"u3"}}});
+  CHECK(has_other_token(added, other, {}));
+}
+
 TEST_CASE("an id that is taken belongs to its directory, and only the leader's refusal is final") {
   PeerAnswer taken = answer_with({NodeId(4), raft::Standing::kLearner, Incarnation(8), "u2"});
   CHECK(choose_place(kB, storage::Identity{NodeId(4), Incarnation(8)}, taken).ok());

@@ -43,7 +43,7 @@ struct LoneService final : node::Clock, WallClock, Cryptography, PasswordHasher,
   const raft::Raft* raft() const override { return nullptr; }
   ClusterVersion version() const override { return kNewestVersion; }
   std::string address_of(const raft::Member& member) const override { return member.address; }
-  std::optional<std::string> normalize(std::string_view) const override { return std::nullopt; }
+  Result<std::string> normalize(std::string_view) const override { return Error(); }
   RequestId relay(NodeId, const node::Request& change, const Authorization&) override {
     return submit(change);
   }

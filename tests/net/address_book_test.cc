@@ -36,11 +36,11 @@ TEST_CASE("clients of a named member get its client URL, and none before it has 
 
   raft::Configuration members = with_learner("http://c:1,http://d:1");
   members.publish(NodeId(1), Incarnation(2), {"b", {"https://127.0.0.1:2", "https://b:2"}});
-  book.meet(members);
+  book.roster().meet({members});
 
   CHECK(book.client_lines() == std::vector<std::string>{"https://a:2", "https://b:2"});
   CHECK(book.line_of(NodeId(1)) == "http://b:1");
-  CHECK(book.alternatives(NodeId(2)) == std::vector{address("http://d:1")});
+  CHECK(book.addresses_of(NodeId(2)) == std::vector{address("http://c:1"), address("http://d:1")});
 }
 
 TEST_CASE("founders are found by the ip list until the configuration has their addresses") {
@@ -48,31 +48,26 @@ TEST_CASE("founders are found by the ip list until the configuration has their a
   CHECK(book.lines() == std::vector<std::string>{"http://a:1", "http://b:2"});
   CHECK(book.line_of(NodeId(2)).empty());
 
-  book.meet(with_learner("http://c:3"));
+  book.roster().meet({with_learner("http://c:3")});
   CHECK(book.line_of(NodeId(0)) == "http://a:1");
   CHECK(book.line_of(NodeId(2)) == "http://c:3");
   CHECK(book.lines() == std::vector<std::string>{"http://a:1", "http://b:2", "http://c:3"});
 
   raft::Configuration filled = with_learner("http://c:3");
   filled.fill_addresses({"http://A:1", "http://B:2"});
-  book.meet(filled);
+  book.roster().meet({filled});
   CHECK(book.line_of(NodeId(1)) == "http://B:2");
 }
 
-TEST_CASE("a new ip list replaces an address when the node confirms it, until a later move") {
-  net::AddressBook book(net::by_id({address("http://a:1"), address("http://new:2")}), false,
-                        NodeId(0));
-  raft::Configuration configuration = with_learner("http://c:3");
-  configuration.fill_addresses({"http://a:1", "http://old:2"});
-  book.meet(configuration);
-  CHECK(book.line_of(NodeId(1)) == "http://old:2");
-  CHECK(book.alternative(NodeId(1))->line == "http://new:2");
-
-  REQUIRE(book.note_sender(NodeId(1), "http://new:2").ok());
-  CHECK(book.line_of(NodeId(1)) == "http://new:2");
-
-  book.meet(configuration.with_address(NodeId(1), "http://later:2").value());
-  CHECK(book.line_of(NodeId(1)) == "http://later:2");
+TEST_CASE("under TLS, a URL with http is kept with an ip list, and refused with etcd's flags") {
+  net::AddressBook listed(net::by_id({address("https://a:1"), address("https://b:1")}), true);
+  const raft::Configuration members = with_learner("http://c:1");
+  listed.roster().meet({members});
+  CHECK(listed.normalize("http://d:1").value() == "http://d:1");
+  CHECK(listed.normalize("http://b:1").value() == "https://b:1");
+  CHECK(listed.line_of(members.members().back()) == "http://c:1");
+  const net::AddressBook named({}, true, NodeId(0), {"a", {"https://a:2"}});
+  CHECK(named.normalize("http://d:1").error().message.ends_with("begin with https://"));
 }
 
 TEST_CASE("a removed member that is not in the ip list has no address any more") {
@@ -80,8 +75,8 @@ TEST_CASE("a removed member that is not in the ip list has no address any more")
   raft::Configuration configuration = with_learner("http://c:3");
   const auto removed = configuration.with_change({.promote = {}, .remove = {NodeId(2)}});
   REQUIRE(removed.ok());
-  book.meet(configuration);
-  book.meet(removed.value());
+  book.roster().meet({configuration});
+  book.roster().meet({removed.value()});
   CHECK(book.lines() == std::vector<std::string>{"http://a:1", "http://b:2"});
   CHECK(book.line_of(NodeId(0)) == "http://a:1");
   CHECK(book.line_of(NodeId(2)).empty());
@@ -89,19 +84,18 @@ TEST_CASE("a removed member that is not in the ip list has no address any more")
 
 TEST_CASE("the address that a node sends is used only if no other source has one") {
   net::AddressBook book(net::by_id({address("http://a:1")}));
-  CHECK(book.note_sender(NodeId(9), "http://z:9").ok());
+  book.roster().on_call({NodeId(9), {}, "http://z:9"});
   CHECK(book.line_of(NodeId(9)) == "http://z:9");
-  CHECK(book.find(NodeId(9))->port == 9);
-  CHECK(book.note_sender(NodeId(9), "http://z:10").ok());  // it moved, or another node uses its id
+  CHECK(book.addresses_of(NodeId(9)).at(0).port == 9);
+  book.roster().on_call({NodeId(9), {}, "http://z:10"});  // it moved, or another node uses its id
   CHECK(book.line_of(NodeId(9)) == "http://z:10");
-  CHECK(book.note_sender(NodeId(0), "http://elsewhere:1").ok());
+  book.roster().on_call({NodeId(0), {}, "http://elsewhere:1"});
   CHECK(book.line_of(NodeId(0)) == "http://a:1");
-  CHECK(!book.note_sender(NodeId(8), "nonsense").ok());
   CHECK(book.lines() == std::vector<std::string>{"http://a:1"});
 
-  // Only limits::kNodes of these addresses are kept. Then the oldest is dropped.
+  // Only limits::kNodes of these addresses are kept. Then that of the lowest id is dropped.
   for (std::uint32_t i = 0; i < limits::kNodes; ++i) {
-    CHECK(book.note_sender(NodeId(100 + i), "http://y:7").ok());
+    book.roster().on_call({NodeId(100 + i), {}, "http://y:7"});
   }
   CHECK(book.line_of(NodeId(9)).empty());
   CHECK(book.line_of(NodeId(100)) == "http://y:7");
@@ -138,9 +132,8 @@ TEST_CASE("a link is created when something is sent, and the number of links is 
   net::Logger logger(NodeId(0), net::LogLevel::kOff);
   net::PeerLinks links({NodeId(0), "http://127.0.0.1:1", {}}, book, loop, logger);
   const std::vector<std::byte> frame(10);
-  book.meet(with_learner("http://127.0.0.1:3"));
-  links.meet(with_learner("http://127.0.0.1:3"));
-  CHECK(links.size() == 0);
+  links.meet({with_learner("http://127.0.0.1:3")});
+  CHECK(links.size() == 1);  // to the member that has joined
   links.send(NodeId(1), frame);
   links.send(NodeId(1), frame);
   links.send(NodeId(2), frame);
@@ -148,7 +141,7 @@ TEST_CASE("a link is created when something is sent, and the number of links is 
   CHECK(links.size() == 2);
 
   for (std::uint32_t i = 0; i < limits::kNodes + 10; ++i) {
-    REQUIRE(book.note_sender(NodeId(100 + i), "http://127.0.0.1:4").ok());
+    book.roster().on_call({NodeId(100 + i), {}, "http://127.0.0.1:4"});
     links.send(NodeId(100 + i), frame);
     CHECK(links.size() <= net::PeerLinks::kLinks);
   }

@@ -70,7 +70,7 @@ class Sender : private net::EventLoop::User {
  public:
   explicit Sender(std::uint16_t port, const std::string& host = "127.0.0.1",
                   const std::string& secret = kSecretText)
-      : own_(identity(0, secret)), link_(own_, NodeId(1), {"", host, port}, loop_, logger_) {
+      : own_(identity(0, secret)), link_(own_, NodeId(1), {{"", host, port}}, loop_, logger_) {
     loop_.add(*this);
     REQUIRE(loop_.start().ok());
   }

@@ -105,8 +105,7 @@ TEST_CASE("if a member's id gets another address, frames go to the new address")
   REQUIRE(loop.start().ok());
   const auto send_to = [&](const LoopServer& test) {
     loop.post([&, members = with_member_at(test)] {
-      book.meet(members);
-      links.meet(members);
+      links.meet({members});
       links.send(NodeId(1), short_frame());
     });
   };
@@ -135,8 +134,7 @@ TEST_CASE("if an unknown node sends a new address, frames go to the new address"
   const auto send_to = [&](const LoopServer& test) {
     const std::string line = "http://127.0.0.1:" + std::to_string(test.server.port());
     loop.post([&, line] {
-      CHECK(book.note_sender(NodeId(1), line).ok());
-      links.follow(NodeId(1), book.find(NodeId(1)).value());
+      links.on_call({NodeId(1), {}, line});
       links.send(NodeId(1), short_frame());
     });
   };
@@ -155,8 +153,7 @@ TEST_CASE("a control frame overtakes the bulk data that the system has already t
   LoopServer test(handler, {});
   net::EventLoop loop;
   net::AddressBook book({});
-  REQUIRE(
-      book.note_sender(NodeId(1), "http://127.0.0.1:" + std::to_string(test.server.port())).ok());
+  book.roster().on_call({NodeId(1), {}, "http://127.0.0.1:" + std::to_string(test.server.port())});
   net::Logger logger(NodeId(0), net::LogLevel::kOff);
   net::PeerLinks links(identity(0), book, loop, logger);
   loop.add(links);

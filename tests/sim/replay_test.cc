@@ -106,7 +106,7 @@ class Life final : public node::Clock,
   void send(NodeId to, ByteView frame) override {
     posts_.push_back({to, SharedBytes::copy_of(frame)});
   }
-  void meet(const raft::Configuration&) override {}
+  void meet(const node::AddressRecord&) override {}
   // If the node is recorded, each answer comes here twice: from the node, then from the recorder.
   void answer(RequestId request, const node::Answer& answer) override {
     if (clients_ == nullptr || passes_) {

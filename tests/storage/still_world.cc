@@ -14,7 +14,7 @@ class Still final : public node::Clock,
  public:
   Instant now() const override { return Instant::from_nanoseconds(1'000'000'000); }
   void send(NodeId, ByteView) override {}
-  void meet(const raft::Configuration&) override {}
+  void meet(const node::AddressRecord&) override {}
   void answer(RequestId, const node::Answer&) override {}
 };
 

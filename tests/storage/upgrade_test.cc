@@ -76,7 +76,7 @@ class Member final : node::Clock, node::Network, node::Clients, node::Observer {
  private:
   Instant now() const override { return time_; }
   void send(NodeId /*to*/, ByteView /*frame*/) override {}
-  void meet(const raft::Configuration& /*members*/) override {}
+  void meet(const node::AddressRecord& /*members*/) override {}
   void answer(RequestId /*request*/, const node::Answer& /*answer*/) override {}
   Instant time_ = Instant::from_nanoseconds(1);
 

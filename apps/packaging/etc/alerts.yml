@@ -18,6 +18,10 @@ groups:
         expr: vesper_files_lost == 1
         for: 0s
         annotations: {summary: "{{ $labels.instance }} has lost its files: make a local backup before you restart it"}
+      - alert: VesperSecondProcess
+        expr: vesper_ignored_callers > 0
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} is called by a copy of a member, or by one that has moved"}
       - alert: VesperStateDiffers
         expr: increase(vesper_state_differences_total[1h]) > 0
         for: 0s

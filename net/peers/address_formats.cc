@@ -1,0 +1,74 @@
+#include "net/peers/address_formats.h"
+
+#include "core/storage/small_file.h"
+
+namespace vesper::net {
+
+namespace {
+
+constexpr std::uint32_t kAddressRecordMagic = 0x41505356;        // "VSPA"
+constexpr std::uint64_t kAddressFileMagic = 0x5352444441505356;  // "VSPADDRS"
+constexpr const char* kAddressFile = "addresses";
+
+// For each line: u32 id, its URL, u32 a count, and so many addresses that it replaces.
+std::vector<std::byte> encode_address_list(const node::AddressList& list) {
+  std::vector<std::byte> bytes;
+  ByteWriter out(bytes);
+  for (const auto& [id, listed] : list) {
+    if (listed.is_undated) continue;
+    out.u32(id.value());
+    out.sized(as_bytes(listed.url));
+    out.u32(static_cast<std::uint32_t>(listed.replaces.size()));
+    for (const std::string& each : listed.replaces) out.sized(as_bytes(each));
+  }
+  return bytes;
+}
+
+node::AddressList decode_address_list(ByteView bytes) {
+  node::AddressList list;
+  for (ByteReader in(bytes); in.ok() && in.remaining() > 0;) {
+    node::ListedAddress& listed = list[NodeId(in.u32())];
+    listed.url = as_text(in.sized());
+    for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
+      listed.replaces.emplace(as_text(in.sized()));
+  }
+  return list;
+}
+
+}  // namespace
+
+std::vector<std::byte> encode_address_record(const node::AddressRecord& record) {
+  std::vector<std::byte> bytes;
+  ByteWriter out(bytes);
+  out.u32(kAddressRecordMagic);
+  out.u64(record.cluster.value());
+  out.u64(record.version.term.value());
+  out.u64(record.version.index.value());
+  out.u8(record.version.is_committed ? 1 : 0);
+  record.members.encode(bytes);
+  return bytes;
+}
+
+bool is_address_record(ByteView piece) {
+  return ByteReader(piece).u32() == kAddressRecordMagic;
+}
+
+Result<node::AddressRecord> decode_address_record(ByteView piece) {
+  ByteReader in(piece.subspan(sizeof kAddressRecordMagic));
+  const ClusterId cluster(in.u64());
+  const node::AddressRecord::Version version{Term(in.u64()), Index(in.u64()), in.u8() != 0};
+  auto members = raft::Configuration::decode(in.bytes(in.remaining()));
+  if (!members.ok()) return members.error();
+  return node::AddressRecord{std::move(members.value()), cluster, version};
+}
+
+Status date_ip_list(NodeId own, node::Roster& roster, PosixDisk& disk) {
+  const auto file = storage::read_sealed(disk, kAddressFile, kAddressFileMagic);
+  const SharedBytes before = file.ok() ? file.value().value_or(SharedBytes()) : SharedBytes();
+  roster.date_list(own, decode_address_list(before.view()));
+  const std::vector<std::byte> now = encode_address_list(roster.list());
+  if (as_text(now) == before.text()) return {};
+  return disk.run(storage::replace_file(kAddressFile, storage::sealed(kAddressFileMagic, now)));
+}
+
+}  // namespace vesper::net

@@ -1,0 +1,53 @@
+// A copy of a member's machine, which runs at another address with the same id. It has no clients
+// and no faults of its own, and no checker looks at it: if the members ever count its votes or its
+// acknowledgements, their own invariants fail.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "core/node/node.h"
+#include "core/node/roster.h"
+#include "sim/world/clock.h"
+#include "sim/world/disk.h"
+
+namespace vesper::sim {
+
+class Member;
+class WorldImpl;
+
+class Clone final : public std::enable_shared_from_this<Clone>,
+                    node::Network,
+                    node::Clients,
+                    DiskSchedule {
+ public:
+  // It shares the partitions and cuts of the machine `beside`. Requires: the original runs.
+  Clone(WorldImpl& world, const Member& original, NodeId beside);
+
+  // False: its node does not start on the copied files.
+  bool start();
+  void receive(const SharedBytes& frame);
+  bool reaches(NodeId machine) const;
+  const node::PeerClaim& claim() const { return claim_; }
+
+ private:
+  void send(NodeId to, ByteView frame) override;
+  void meet(const node::AddressRecord& record) override { record_ = record; }
+  void answer(RequestId /*request*/, const node::Answer& /*answer*/) override {}
+  void finish_in(storage::DiskLane lane, Duration after) override;
+  void take_turn();
+  // Unless the clone has ended by then.
+  void later(Duration delay, std::function<void()> task);
+
+  WorldImpl& world_;
+  const node::PeerClaim claim_;
+  const NodeId beside_;
+  node::AddressRecord record_;
+  SimClock clock_;
+  SimDisk disk_;
+  node::Observer nobody_;
+  node::Node node_;
+  Instant timer_at_ = Instant::never();
+};
+
+}  // namespace vesper::sim

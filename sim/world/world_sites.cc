@@ -1,0 +1,82 @@
+// Machines that are copied or moved. Every address of an id leads to its machine, except those that
+// the machine has left and that of its clone. Only frames from and to such an id need the Roster of
+// the other end. A handshake takes no time, and a process keeps its ProcessId over restarts, so
+// that late frames of an earlier life still arrive.
+#include <fmt/core.h>
+
+#include "sim/world/clone.h"
+#include "sim/world/named.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+node::PeerClaim WorldImpl::new_site(NodeId id) {
+  const node::ProcessId process(++sites);
+  return {id, process, fmt::format("{}@site{}", name_of(id), process.value())};
+}
+
+// As the runtime does, it takes the first address at which a process answers.
+const node::PeerClaim* WorldImpl::dial(Member& from, const Member& to) {
+  for (const std::string& url : from.roster.urls_of(to.id)) {
+    const bool is_of_clone = to.clone && url == to.clone->claim().url;
+    const bool answers =
+        is_of_clone ? to.clone->reaches(from.id)
+                    : !to.left_urls.contains(url) && to.runs() && links.passes(from.id, to.id);
+    if (!answers) continue;
+    const node::PeerClaim& answerer = is_of_clone ? to.clone->claim() : to.site;
+    from.roster.on_answer(to.id, url, answerer.process);
+    return &answerer;
+  }
+  return nullptr;
+}
+
+bool WorldImpl::admits(Member& receiver, const node::PeerClaim& caller,
+                       const node::AddressRecord& record) {
+  receiver.roster.on_call(caller);
+  receiver.roster.learn(record);
+  dial(receiver, member(caller.id));
+  return receiver.roster.admits(caller, now);
+}
+
+void World::clone(NodeId node, NodeId beside) {
+  Member& original = member(node);
+  if (!original.runs() || original.node->raft() == nullptr) return;
+  WorldImpl& world = *this;
+  original.clone = std::make_shared<Clone>(world, original, beside);
+  if (!original.clone->start()) return original.clone.reset();
+  tell(ProcessFault{ProcessFault::Kind::kCloned, node});
+}
+
+void World::end_clone(NodeId node) {
+  if (std::exchange(member(node).clone, nullptr))
+    tell(ProcessFault{ProcessFault::Kind::kCloneEnded, node});
+}
+
+std::string World::move(NodeId node) {
+  Member& machine = member(node);
+  crash(node);
+  machine.left_urls.insert(machine.site.url);
+  for (const std::string& url : founder_urls(node)) machine.left_urls.insert(url);
+  for (const auto& each : WorldImpl::members) {
+    for (const std::string& url : each->roster.urls_of(node)) machine.left_urls.insert(url);
+  }
+  machine.site = new_site(node);
+  tell(ProcessFault{ProcessFault::Kind::kMoved, node});
+  restart(node);
+  return machine.site.url;
+}
+
+bool World::is_misplaced(NodeId node) const {
+  const std::set<std::string>& left = member(node).left_urls;
+  if (left.empty()) return false;
+  const raft::Member* const recorded = members().find(node);
+  return recorded == nullptr || recorded->address.empty() || left.contains(recorded->address);
+}
+
+void World::forward_old_addresses(NodeId node) {
+  if (!is_misplaced(node)) return;
+  member(node).left_urls.clear();
+  tell(NetworkFault{NetworkFault::Kind::kHealed});
+}
+
+}  // namespace vesper::sim
