@@ -9,6 +9,7 @@ import pathlib
 import re
 import resource
 import signal
+from socket import socketpair
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
@@ -246,8 +247,54 @@ def a_blocked_pipe_stops_neither_writes_nor_the_shutdown(programs):
         os.close(pipe)
 
 
+def each_key_of_an_ended_lease_is_named_and_a_restart_repeats_none(programs):
+    with Audited(programs) as cluster:
+        client, at = cluster.serve(), cluster.at
+        keys = [f"{number:0500}" for number in range(200)]  # too many for one line
+        post(at, "lease/grant", ID=1, TTL=1000)
+        for key in keys:
+            client.put(key.encode(), lease=1)
+        post(at, "lease/revoke", ID=1)
+        post(at, "lease/grant", ID=2, TTL=5)
+        client.put(b"expires", lease=2)
+        expect(cluster.path, operation="LeaseEnd", cause="expired", keys=[{"op": "delete", "key": "expires"}])
+        cluster.terminate(0)
+        cluster.serve().put(b"later")
+        expect(cluster.path, keys=puts("later"))
+        ends = [line for line in parse(cluster.path.read_bytes()) if line["operation"] == "LeaseEnd"]
+        check_equal([each["key"] for line in ends for each in line["keys"]], [*keys, "expires"], "the keys")
+        check_equal([line["cause"] for line in ends], ["revoked"] * 3 + ["expired"], "the causes")
+
+
+def a_lock_call_without_effect_claims_no_change(programs):
+    with Audited(programs) as cluster:
+        client, at, key = cluster.serve(), cluster.at, b64("name/1")
+        post(at, "lease/grant", ID=1, TTL=1000)
+        for _ in range(2):
+            post(at, "lock/lock", name=b64("name"), lease=1)
+        post(at, "election/resign", leader={"name": b64("name"), "key": key, "rev": 1, "lease": 1})
+        for _ in range(2):
+            post(at, "lock/unlock", key=key)
+        client.put(b"last")
+        expect(cluster.path, keys=puts("last"))
+        check_equal([line.get("changed", True) for line in parse(cluster.path.read_bytes())[1:-1]],
+                    [True, False, False, True, False], "what has changed a key")
+
+
+def standard_output_may_be_a_socket(programs):
+    journal, output = socketpair()
+    with Cluster(programs, 1) as cluster, journal, output:
+        command = [programs.vesperd, "0", cluster.ip_list, "--audit-log", "/dev/stdout", "--log-level", "off"]
+        cluster.processes[0] = cluster.spawn(command, stdout=output, cwd=cluster.dir)
+        cluster.put_done("audited", 1)
+        journal.settimeout(PATIENCE)
+        check_equal(json.loads(journal.makefile().readline())["keys"], puts("audited"), "the line")
+
+
 if __name__ == "__main__":
-    main([each_protocol_gives_the_proved_user_and_no_secret,
+    main([each_key_of_an_ended_lease_is_named_and_a_restart_repeats_none, a_lock_call_without_effect_claims_no_change,
+          standard_output_may_be_a_socket,
+          each_protocol_gives_the_proved_user_and_no_secret,
           a_line_says_what_was_changed,
           only_the_member_that_took_a_write_has_it_even_without_an_answer,
           a_flood_of_one_kind_hides_no_other,

@@ -13,7 +13,7 @@ import tarfile
 import threading
 
 from etcd_client import ALL, Client, error_of, pb, started
-from harness import ETCDCTL, PATIENCE, PATIENCE_MS, check, check_equal, free_ports, main, run, wait_until
+from harness import ETCDCTL, PATIENCE, PATIENCE_MS, check, check_equal, free_ports, get, main, run, wait_until
 
 INCOMPLETE = 4
 # A relay acts when it sees this value in a request.
@@ -197,7 +197,7 @@ def a_reply_is_lost_with_the_leader(programs):
 def a_compaction_during_the_run_loses_nothing_and_one_before_it_needs_a_backup(programs):
     with one_node(programs) as store:
         good = store.write(before := {b"a": b"1", b"b": b"2", b"c": b"3"})
-        with store.at_the_question(f"undo --rev {store.clear()}", 0, "are compacted"):
+        with store.at_the_question(f"undo --rev {store.clear()}", INCOMPLETE, "are compacted"):
             store.create_and_delete(b"other")
             store.compact()
         check_equal(store.state(), before, "the keys")
@@ -344,11 +344,105 @@ def a_delete_of_100_000_keys_is_undone_despite_a_kill_and_a_writer(programs):
 def the_second_run_for_a_prefix_knows_where_the_first_began(programs):
     with one_node(programs) as store:
         kill_halfway_and_repeat(store, 10_000, lambda mistake: f"undo --prefix k/ --to-rev {mistake - 1} --yes")
-        check_equal(os.listdir(f"{store.cluster.dir}/vesper"), [], "the bookmarks after the end")
+        check_equal(os.listdir(f"{store.cluster.dir}/vesper"), [], "the plans after the end")
+
+
+def a_large_delete_stays_in_the_history_until_new_writes_need_its_room(programs):
+    with one_node(programs, "--history-size", "1") as store:
+        for number in range(40):
+            store.put(b"%d" % number, bytes(100_000))
+        mistake = store.clear()
+        for _ in range(2):  # the second time, from a snapshot
+            store.put(b"small")
+            store.ctl(f"undo --rev {mistake} --dry-run", says="40 to create")
+            store.etcdctl("defrag")
+            store.cluster.kill(0)
+            store = Store(store.cluster, store.cluster.start_all("--history-size", "1"))
+        for _ in range(20):
+            store.put(b"busy", bytes(100_000))
+        wait_until(lambda: "to make room" in store.cluster.log(0), "the line in the log")
+        store.ctl(f"undo --rev {mistake} --dry-run", 1, "is compacted")
+
+
+def a_saved_plan_outlasts_its_source(programs):
+    with one_node(programs) as store:
+        before = {b"%03d" % number: MARK if number == 200 else b"v" for number in range(300)}
+        for key, value in before.items():
+            store.put(key, value)
+        words = f"undo --rev {(mistake := store.clear())} --yes"
+        with relay(store, before=lambda: undo.kill()) as address:
+            undo = store.cluster.spawn(store.command(words, address), stdout=subprocess.DEVNULL, **store.place)
+            check_equal(undo.wait(PATIENCE), -9, "the end of the first run")
+        store.etcdctl(f"compact {mistake}")
+        plan, = pathlib.Path(store.cluster.dir, "vesper").iterdir()
+        check_equal(plan.stat().st_mode & 0o777, 0o600, "its mode")
+        whole = plan.read_bytes()
+        for damaged in whole[:-20], whole.replace(MARK, MARK.upper()):
+            plan.write_bytes(damaged)
+            store.ctl(words, 1, "is damaged")
+        plan.write_bytes(whole)
+        store.ctl(words, says="continuing")
+        check_equal(store.state(), before, "the keys")
+
+
+def json_types_return(programs):
+    with one_node(programs) as store:
+        values = {"a": False, "b": "false", "c": {"d": [1.5, None]}}
+        for key, value in values.items():
+            store.cluster.put_done(key, value)
+        store.ctl(f"undo --rev {store.clear()} --yes", says="3 undone")
+        store.ctl(f"undo --rev {store.put(b'a', b'false')} --yes", says="1 undone")
+        store.ctl("backup own")
+        store.clear()
+        store.ctl("undo --backup own --prefix '' --yes", says="3 undone")
+        check_equal({key: get(store.address, key).json["payload"]["value"] for key in values}, values, "the values")
+
+
+def a_json_type_that_the_cluster_version_cannot_store_is_reported(programs):
+    with one_node(programs) as store:
+        cluster = store.cluster
+        cluster.kill(0)
+        with tarfile.open(pathlib.Path(__file__).parent / "release_data/format-1-of-1.tar.xz") as archive:
+            archive.extractall(f"{cluster.dir}/old")
+        cluster.start(0, data_dir=f"{cluster.dir}/old/data-0")
+        store = Store(cluster, cluster.wait_leader())
+        cluster.put_done("flag", False)
+        store.ctl(f"undo --rev {store.write({b'flag': None})} --yes", INCOMPLETE, "needs cluster version 5")
+        check_equal(store.state()[b"flag"], b"false", "the value")
+
+
+def a_lock_changes_hands_only_on_request(programs):
+    with one_node(programs) as store:
+        for lease in (10, 11):
+            store.lease.LeaseGrant(pb.LeaseGrantRequest(ID=lease, TTL=100_000), timeout=PATIENCE)
+        store.put(b"leader", b"first", lease=10)
+        undo = f"undo --prefix '' --yes --to-rev {store.put(b'lock/a', lease=10)}"
+        store.clear()
+        store.put(b"leader", b"second", lease=11)
+        store.put(b"lock/b", lease=11)
+        store.ctl(undo, INCOMPLETE, "0 to create, 0 to update, 0 to delete, 3 to skip")
+        store.ctl(undo + " --include-locks", says="3 undone")
+
+
+def a_lease_with_foreign_keys_holds_up_only_its_own(programs):
+    with one_node(programs) as store:
+        store.lease.LeaseGrant(pb.LeaseGrantRequest(ID=1, TTL=100_000), timeout=PATIENCE)
+        for key, lease in (b"own/a", 0), (b"own/b", 1), (b"own/c", 0), (b"foreign", 1):
+            store.put(key, lease=lease)
+        mistake = store.write(dict.fromkeys([b"own/a", b"own/b", b"own/c"]))
+        for words in ("user add root:pw", "user add ann:pw", "role add r", "user grant-role ann r",
+                      "role grant-permission r readwrite own/ --prefix", "auth enable"):
+            store.etcdctl(words)
+        store.place["env"]["VESPERCTL_USER"] = "ann:pw"
+        lines = store.ctl(f"undo --rev {mistake} --prefix own/ --yes", INCOMPLETE, "2 undone, 1 skipped")
+        check(lines[-2].startswith('skip "own/b": this user may not'), lines)
 
 
 if __name__ == "__main__":
-    main([history_is_the_same_in_the_cluster_and_in_its_backups, a_transaction_is_taken_back_only_after_a_yes,
+    main([a_large_delete_stays_in_the_history_until_new_writes_need_its_room, a_saved_plan_outlasts_its_source,
+          json_types_return, a_json_type_that_the_cluster_version_cannot_store_is_reported,
+          a_lock_changes_hands_only_on_request, a_lease_with_foreign_keys_holds_up_only_its_own,
+          history_is_the_same_in_the_cluster_and_in_its_backups, a_transaction_is_taken_back_only_after_a_yes,
           a_prefix_returns_to_a_revision, keys_that_changed_meanwhile_are_reported_and_kept,
           a_key_that_comes_and_goes_just_before_the_write_is_removed_again, a_reply_is_lost_with_the_leader,
           a_compaction_during_the_run_loses_nothing_and_one_before_it_needs_a_backup,

@@ -1,0 +1,82 @@
+"""What people do to the files of a running node, and to etcd's folder `member`."""
+
+import os
+import shutil
+
+from certificates import must
+from etcd_start_test import Deployment
+from harness import ETCDCTL, Cluster, ask, check, check_equal, main, put, run, wait_until
+
+ACTS = {"rm -r data-0/*": "deleted or renamed", "mv data-0 aside": "deleted or renamed",
+        "mv data-0 aside; cp -a aside data-0": "data directory was", "rm data-0/identity": "identity",
+        "cp -a old new; mv new/segment-* data-0": "replaced", "truncate -s 0 data-0/segment-*1.log": "truncated",
+        "cp -a old/segment-*1.log data-0": "overwritten"}
+
+
+def a_node_without_its_files_refuses_writes_and_gives_a_backup(programs):
+    for act, words in ACTS.items():
+        with Cluster(programs, 1) as cluster:
+            cluster.start_all("--segment-size", "1")
+            at = cluster.addresses[0]
+            cluster.pause(0)
+            shutil.copytree(cluster.data_dir(0), f"{cluster.dir}/old")
+            cluster.resume(0)
+            cluster.put_done("key", "acknowledged")
+            cluster.pause(0)
+            must(["sh", "-ec", act], cwd=cluster.dir)
+            cluster.resume(0)
+            check(words in wait_until(lambda: cluster.status(0)["lost_files"], act), cluster.log(0))
+            check_equal(put(at, "key", "refused").outcome, "rejected", "a put")
+            check_equal([ask(at, "GET", path).status for path in ("/health", "/readyz", "/livez")], [503, 503, 200],
+                        "the probes")
+            must([programs.vesperctl, "backup", "--local", at, "saved"], cwd=cluster.dir)
+            check("acknowledged" in must([programs.vesperctl, "history", "saved", "key"], cwd=cluster.dir), "the key")
+            check_equal(cluster.terminate(0), 0, "the exit status")
+
+
+def the_others_go_on_and_the_node_returns_with_its_directory(programs):
+    with Cluster(programs, 3) as cluster:
+        leader = cluster.start_all("--call-timeout", "1000")
+        os.rename(cluster.data_dir(leader), f"{cluster.dir}/aside")
+        wait_until(lambda: cluster.status(leader)["lost_files"], "it notices")
+        cluster.put_until_done("key", 1)
+        said = run([programs.vesperctl, "doctor", cluster.addresses[leader]]).stdout
+        check(f"n{leader} has stopped serving" in said, said)
+        must([*ETCDCTL, "--endpoints", cluster.addresses[leader], "snapshot", "save", "saved"], cwd=cluster.dir)
+        cluster.kill(leader)
+        os.rename(f"{cluster.dir}/aside", cluster.data_dir(leader))
+        cluster.start(leader)
+        wait_until(lambda: (cluster.status(leader) or {}).get("keys") == 1, "it catches up")
+
+
+def harmless_acts_stop_nothing_and_a_deleted_lock_admits_no_second_process(programs):
+    with Cluster(programs, 1) as cluster, Cluster(programs, 1) as second:
+        cluster.start_all()
+        must(["sh", "-ec", "cd data-0; touch identity notes; chmod g+r identity; ln identity ../link; rm lock"],
+             cwd=cluster.dir)
+        check_equal(second.start(0, data_dir=cluster.data_dir(0)).wait(), 1, "the second process's exit status")
+        check("in use by another process" in second.log(0), second.log(0))
+        until = cluster.status(0)["uptime"] + 0.5
+        while cluster.status(0)["uptime"] < until:
+            cluster.put_done("key", 1)
+
+
+def the_member_folder_alone_is_neither_deleted_nor_copied_in_silence(programs):
+    with Deployment(programs) as cluster:
+        data = cluster.data_dir(0)
+        cluster.serve()
+        cluster.ctl(0, "put", "a", "1")
+        cluster.kill(0)
+        os.renames(f"{data}/member", f"{cluster.dir}/other/member")
+        cluster.refuses(cluster.words(), f"delete all of {data}/*", status=1)
+        cluster.refuses([*cluster.words(), "--data-dir=other"], "has only the folder `member`", status=1)
+        os.remove(f"{data}/has-member-folder")
+        cluster.serve()
+        check_equal(cluster.ctl(0, "get", "a"), "a\n1\n", "the key")
+
+
+if __name__ == "__main__":
+    main([a_node_without_its_files_refuses_writes_and_gives_a_backup,
+          the_others_go_on_and_the_node_returns_with_its_directory,
+          harmless_acts_stop_nothing_and_a_deleted_lock_admits_no_second_process,
+          the_member_folder_alone_is_neither_deleted_nor_copied_in_silence])
