@@ -382,6 +382,7 @@ void Membership::on_lineage_written(const Status& status) {
   if (const Status written = lineage_.on_written(status); !written.ok())
     return in_.reporter.stop(written.error());
   if (status.ok()) next_announcement_ = Instant();
+  met_.reset();  // the cluster id of its frames may have changed
 }
 
 // To the founders: once when it has grown, and again and again while it has no quorum.

@@ -54,6 +54,7 @@ void Roster::date_list(NodeId own, const AddressList& before) {
     const auto known = before.find(id);
     // A node that runs at a new line itself knows that its list is new.
     listed.is_undated = known == before.end() && differs(id) && !differs(own);
+    if (has_place(recorded_urls(id), listed.url)) continue;
     if (known != before.end()) {
       listed.replaces = known->second.replaces;
       if (has_place({known->second.url}, listed.url)) continue;

@@ -25,14 +25,15 @@ std::string change_claim(const Runtime& runtime, std::string_view body) {
 }
 
 // A member that has moved knows neither the term nor the latest members. Its proof is valid until
-// it has another address. Empty: this is no move.
+// it has another address, and only if it has judged its client by the present rules. Empty: this is no move.
 std::string move_claim(const Runtime& runtime, std::string_view body) {
   const auto change = ChangeMembers::parse(body);
   const auto* const move =
       change.ok() ? std::get_if<ChangeMembers::Move>(&change.value().what) : nullptr;
-  if (move == nullptr) return {};
-  return fmt::format("move\n{} {}\n{}", runtime.view().cluster.value(),
-                     runtime.addresses().line_of(move->id), body);
+  if (move == nullptr || runtime.store() == nullptr) return {};
+  return fmt::format("move\n{} {} {}\n{}", runtime.view().cluster.value(),
+                     runtime.store()->users().state_hash(), runtime.addresses().line_of(move->id),
+                     body);
 }
 
 // Than the addresses that this node started with: the log has removed the member, or has its URL.

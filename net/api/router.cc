@@ -260,14 +260,17 @@ HttpReply Router::on_peer(const HttpRequest& request) {
     };
     return answer_call(called, request, {.meet = [](const PeerCall&) {}, .deliver = deliver});
   }
-  const auto deliver = [this, caller = call.value().claim()](const SharedBytes& frame) {
+  const node::PeerClaim caller = call.value().claim();
+  const auto deliver = [this, caller](const SharedBytes& frame) {
     if (runtime_.links().admits(caller)) runtime_.deliver(frame);
   };
-  return answer_call(
-      runtime_.own(), request,
-      {.meet = [this](const PeerCall& by) { runtime_.links().on_call(by.claim()); },
-       .deliver = deliver,
-       .learn = [this](node::AddressRecord told) { runtime_.links().learn(std::move(told)); }});
+  return answer_call(runtime_.own(), request,
+                     {.meet = [this](const PeerCall& by) { runtime_.links().on_call(by.claim()); },
+                      .deliver = deliver,
+                      .learn =
+                          [this, caller](node::AddressRecord told) {
+                            runtime_.links().learn(caller, std::move(told));
+                          }});
 }
 
 }  // namespace vesper::net

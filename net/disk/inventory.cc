@@ -5,6 +5,8 @@
 
 #include <cerrno>
 
+#include "core/storage/snapshot_format.h"
+#include "core/storage/wal_format.h"
 #include "net/disk/file_io.h"
 #include "net/loop/file_descriptor.h"
 
@@ -22,24 +24,20 @@ bool is_missing_file(int error) {
   return error == ENOENT || error == ENOTDIR || error == ESTALE;
 }
 
-bool is_segment_name(const std::string& name) {
-  return name.starts_with("segment-") && name.ends_with(".log");
-}
-
 }  // namespace
 
 void Inventory::add(const std::string& name) {
-  const bool is_snapshot = name.starts_with("snapshot-") && name.ends_with(".snap");
-  if (name != "identity" && !is_segment_name(name) && !is_snapshot) return;
+  if (name != "identity" && !storage::format::segment_of(name) && !storage::snapshot_of(name))
+    return;
   struct statx found {};
   if (!look_up_file(directory_, name, found) && !is_missing_file(errno)) return;
   const std::lock_guard lock(mutex_);
-  files_[name] = {found.stx_ino, found.stx_size};
+  sizes_[name] = found.stx_size;
 }
 
 void Inventory::remove(const std::string& name) {
   const std::lock_guard lock(mutex_);
-  files_.erase(name);
+  sizes_.erase(name);
   for (Sample* const each : {&checked_, &newest_}) {
     if (*each && (*each)->name == name) each->reset();
   }
@@ -53,10 +51,15 @@ void Inventory::before_write(const storage::WriteFile& write) {
   }
 }
 
-void Inventory::after_write(const storage::WriteFile& write) {
+void Inventory::after_write(const storage::WriteFile& write, int file) {
   constexpr std::ptrdiff_t kSampleBytes = 32;
-  if (!is_segment_name(write.name) || std::ssize(write.bytes) < kSampleBytes) return;
+  if (!write.name.ends_with(".log") || std::ssize(write.bytes) < kSampleBytes) return;
   const std::lock_guard lock(mutex_);
+  if (!newest_ || newest_->name != write.name) {
+    struct statx found {};
+    if (!look_up_file(file, "", found)) return;
+    inode_ = found.stx_ino;
+  }
   newest_ = {write.name, write.offset, {write.bytes.begin(), write.bytes.begin() + kSampleBytes}};
 }
 
@@ -81,10 +84,11 @@ std::string Inventory::find_change() const {
               named.stx_dev_minor != opened.stx_dev_minor)) {
     return "the data directory was replaced, or its volume was unmounted";
   }
-  for (const auto& [name, file] : files_) {
+  for (const auto& [name, size] : sizes_) {
     if (!look_up_file(directory_, name, named)) {
       if (is_missing_file(errno)) return "the file " + name + " was deleted or renamed";
-    } else if (named.stx_ino != file.inode || named.stx_size != file.size) {
+    } else if (named.stx_size != size ||
+               (newest_ && newest_->name == name && named.stx_ino != inode_)) {
       return "the file " + name + " was replaced or truncated";
     }
   }

@@ -22,16 +22,12 @@ class Inventory {
   void remove(const std::string& name);
   // Call them around each write.
   void before_write(const storage::WriteFile& write);
-  void after_write(const storage::WriteFile& write);
+  void after_write(const storage::WriteFile& write, int file);
 
   // Looks at the files, unless the last look is younger than this. Errors: kVanished, from then on.
   Status check(std::chrono::milliseconds age_max);
 
  private:
-  struct File {
-    std::uint64_t inode = 0;
-    std::uint64_t size = 0;
-  };
   // The first bytes of a write. An older copy that is written over the file keeps its inode and its
   // size, but lacks these.
   using Sample = std::optional<storage::WriteFile>;
@@ -43,9 +39,10 @@ class Inventory {
   const int directory_;
   const std::string path_;
   std::mutex mutex_;  // guards all that follows
-  std::map<std::string, File> files_;
+  std::map<std::string, std::uint64_t> sizes_;
   Sample checked_;  // from before the last look
   Sample newest_;
+  std::uint64_t inode_ = 0;  // of its file. Some file systems renumber those that are not open
   std::chrono::steady_clock::time_point checked_at_;
   std::string change_;
 };

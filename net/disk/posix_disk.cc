@@ -158,7 +158,7 @@ class Executor {
     open_.written_to = op.offset + op.bytes.size();
     inventory_.before_write(op);
     VESPER_TRY(write_at(open_.file.get(), op.name, op.bytes, op.offset));
-    inventory_.after_write(op);
+    inventory_.after_write(op, open_.file.get());
     return {};
   }
 

@@ -29,7 +29,9 @@ void PeerLinks::meet(const node::AddressRecord& record) {
   }
 }
 
-void PeerLinks::learn(node::AddressRecord record) {
+// Copies of a quorum have a record of their own.
+void PeerLinks::learn(const node::PeerClaim& caller, node::AddressRecord record) {
+  if (answers(caller.id) && !admits(caller)) return;
   book_.roster().learn(std::move(record));
   follow_roster();
 }
@@ -58,7 +60,7 @@ bool PeerLinks::has_copy_at(NodeId id, const raft::Urls& urls) const {
   const auto is_there = [&](const std::string& url) {
     return book_.roster().has_ignored(id, url, now());
   };
-  return link_to(id) != nullptr && link_to(id)->is_open() && std::ranges::any_of(urls, is_there);
+  return answers(id) && std::ranges::any_of(urls, is_there);
 }
 
 void PeerLinks::follow_roster() {

@@ -33,7 +33,7 @@ class PeerLinks : public EventLoop::User {
 
   // These four pass their news on to the Roster, and dial as it then says.
   void meet(const node::AddressRecord& record);
-  void learn(node::AddressRecord record);
+  void learn(const node::PeerClaim& caller, node::AddressRecord record);
   void on_call(const node::PeerClaim& caller);
   bool admits(const node::PeerClaim& caller);
   // After any other change of the Roster.
@@ -66,6 +66,7 @@ class PeerLinks : public EventLoop::User {
   using Peers = std::map<NodeId, Peer>;
   Peer* peer_of(NodeId id);
   void probe(NodeId id);
+  bool answers(NodeId id) const { return link_to(id) != nullptr && link_to(id)->is_open(); }
   Instant now() const;
   void make_room();
   Peers::iterator drop(Peers::iterator peer);

@@ -68,6 +68,8 @@ class LiveCluster final : public Past {
 
   // Known after revision().
   std::int64_t id() const { return id_; }
+  // Whether its records have their kv::Form. Those of release 0.3.0 do not.
+  bool tells_forms();
   GrpcClient& client() { return client_; }
 
  private:
@@ -76,6 +78,7 @@ class LiveCluster final : public Past {
   GrpcClient client_;
   std::chrono::milliseconds timeout_;
   std::int64_t id_ = 0;
+  std::optional<bool> tells_forms_;
   std::int64_t page_keys_ = 16;
 };
 

@@ -13,12 +13,14 @@ using namespace importing;
 namespace {
 
 bool have_same_value(const kv::Record& a, const kv::Record& b) {
-  return a && b ? a.value() == b.value() && a.form() == b.form() : !a && !b;
+  return a && b ? a.value() == b.value() : !a && !b;
 }
 
-bool is_as_wanted(const Repair& repair) {
-  return have_same_value(repair.wanted, repair.found) &&
-         (!repair.found || repair.found.fields().lease == repair.lease);
+bool may_be_json(const Repair* repair) {
+  if (!repair->wanted || !repair->is_pending()) return false;
+  net::JsonReader json(repair->wanted.value());
+  std::string_view value;
+  return json.value(value) && json.end();
 }
 
 // Any key of a live lease may be a lock, whose holder would not notice that it is gone. And a
@@ -31,6 +33,17 @@ bool may_be_lock(const Repair& repair) {
 }
 
 }  // namespace
+
+bool Plan::is_as_wanted(const Repair& repair) const {
+  if (!have_same_value(repair.wanted, repair.found)) return false;
+  return !repair.found ||
+         (repair.found.fields().lease == repair.lease &&
+          (repair.found.form() == repair.wanted.form() || !cluster_.tells_forms()));
+}
+
+bool Plan::may_lose_json_types() const {
+  return !cluster_.tells_forms() && std::ranges::any_of(order_, may_be_json);
+}
 
 Repair& Plan::add(std::string_view key, const kv::Record& wanted) {
   const auto [entry, is_new] = by_key_.try_emplace(std::string(key));
@@ -89,6 +102,7 @@ Status Plan::return_to(Past& source, kv::Revision to) {
 }
 
 Status Plan::resume(const SavedPlan& saved) {
+  by_key_.clear();
   checked_ = saved.checked;
   for (const auto& [wanted, fate, has_existed] : saved.keys) {
     Repair& repair = add(wanted.key(), wanted.is_tombstone() ? kv::Record() : wanted);

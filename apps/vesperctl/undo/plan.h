@@ -63,10 +63,13 @@ class Plan {
   // Call one of them, once. The first takes back only the revision `until`.
   Status take_back(Past& source);
   Status return_to(Past& source, kv::Revision to);
+  // In their place, if the source is compacted.
   Status resume(const SavedPlan& saved);
 
   kv::Revision until() const { return until_; }
-  kv::Revision checked() const { return checked_; }
+  // All deletions up to it are known.
+  kv::Revision checked() const { return has_warned_ ? until_ : checked_; }
+  bool may_lose_json_types() const;
   // False: a key may return although another client has deleted it since.
   bool knows_all_deletions() const { return !has_warned_; }
 
@@ -78,6 +81,7 @@ class Plan {
   Status check_deletions();
 
  private:
+  bool is_as_wanted(const Repair& repair) const;
   Repair& add(std::string_view key, const kv::Record& wanted);
   void list();
   Status read_current(Repairs some);

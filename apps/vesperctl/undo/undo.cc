@@ -124,6 +124,16 @@ Result<kv::Revision> newest_of(Past& past, const std::string& name, const UndoOp
                                                 needed, newest.value())};
 }
 
+// Of keys that a run with other options or rights could still restore.
+bool has_last_copies(const Plan& plan, Past& source, kv::Revision at) {
+  const auto skipped = std::ranges::find_if(plan.repairs(), [](const Repair* each) {
+    using enum Fate;
+    return each->fate == kLeaseEnded || each->fate == kMayBeLock || each->fate == kLeaseDenied ||
+           each->fate == kTooLarge;
+  });
+  return skipped != plan.repairs().end() && !source.page({(*skipped)->key, {}}, at).ok();
+}
+
 // `to` counts only without --rev.
 Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions& options,
                            kv::Revision to, kv::Revision now) {
@@ -138,23 +148,30 @@ Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions
   if (saved) fail("continuing an interrupted undo; to start anew, delete " + file.path());
 
   Plan plan(cluster, options, saved ? saved->until : given != 0 ? given : now);
-  if (saved && !saved->keys.empty()) {
-    VESPER_TRY(plan.resume(*saved));
-  } else {
-    VESPER_TRY(is_range ? plan.return_to(source, to) : plan.take_back(source));
-  }
+  Status made = is_range ? plan.return_to(source, to) : plan.take_back(source);
+  if (!made.ok() && made.error().code == ErrorCode::kMismatch && saved && !saved->keys.empty())
+    made = plan.resume(*saved);
+  VESPER_TRY(made);
+  const bool may_lose_types = plan.may_lose_json_types();
+  if (may_lose_types)
+    fail("warning: this member runs an earlier release, so JSON values return as strings");
   if (is_range)
     std::cout << fmt::format("back to revision {}, keeping changes after revision {}\n", to,
                              plan.until());
   auto status = carry_out_plan(cluster, plan, file, options);
-  if (status.ok() && !options.is_dry_run) file.remove();
+  if (!status.ok()) return status;
+  if (has_last_copies(plan, source, is_range ? to : options.revision - 1) && !file.path().empty()) {
+    fail("the skipped values are compacted, so they stay in " + file.path() + " for another run");
+  } else if (!options.is_dry_run) {
+    file.remove();
+  }
   if (!is_range && std::ranges::count(plan.repairs(), Fate::kChanged, &Repair::fate) > 0) {
     fail(
         fmt::format("to take back the later changes of a key too, an earlier undo included, use "
                     "--to-rev {} with --exact or --prefix",
                     options.revision - 1));
   }
-  return status;
+  return may_lose_types ? kIncomplete : status.value();
 }
 
 Result<int> undo_from(LiveCluster& cluster, Past& source, const UndoOptions& options) {
