@@ -97,7 +97,9 @@ Finding explain_silence(const Patient& node, const std::string& cluster_at) {
       fmt::format("vesperctl member replace {} {} NEW_ADDRESS", cluster_at, id);
   if (node.is_foreign) {
     return {fmt::format("The node at {} belongs to another cluster.", now.address),
-            fmt::format("Start it with the --data-dir of n{}. If that is lost: {}", id, replace)};
+            fmt::format("Clients may have written to it, so first: vesperctl backup {} FILE. Then "
+                        "start it with the --data-dir of n{}. If that is lost: {}",
+                        now.address, id, replace)};
   }
   if (!now.tls_problem.empty()) return tls_fails(now);
   if (now.is_overloaded) {
@@ -208,7 +210,8 @@ class Examination {
       add(fmt::format("A second process calls as n{} from {}. It is ignored, because it does not "
                       "answer at that member's address.",
                       id, url),
-          fmt::format("If it is a copy of the machine, stop it and delete its data directory. If "
+          fmt::format("If it is a copy of the machine, stop it. If two machines have each other's "
+                      "volume, swap them back. If "
                       "the member has moved: etcdctl member update {:x} --peer-urls {}. If that is "
                       "its address, check that the others can reach it there.",
                       id + 1, url));

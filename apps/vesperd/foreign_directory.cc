@@ -135,4 +135,15 @@ Status refuse_nested_directory(const std::string& directory) {
                   directory, parent.string())};
 }
 
+std::string neighbour_with_data(const std::string& directory) {
+  if (has_files_of_a_node(directory)) return {};
+  std::error_code error;
+  fs::directory_iterator at((fs::absolute(directory, error) / "..").lexically_normal(), error);
+  for (std::size_t seen = 0; !error && at != end(at) && seen < kSearchedEntries; ++seen) {
+    if (first_bytes(at->path() / "identity").starts_with(kIdentityBegins)) return at->path();
+    at.increment(error);
+  }
+  return {};
+}
+
 }  // namespace vesper

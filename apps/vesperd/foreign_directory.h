@@ -21,4 +21,8 @@ Status refuse_foreign_directory(const std::string& directory, NodeId node);
 // for a node that uses /var/lib/etcd/default. Errors: kMismatch.
 Status refuse_nested_directory(const std::string& directory);
 
+// A node's directory beside a new one, or "". The default of --data-dir contains --name, so a host
+// that was renamed leaves its data there.
+std::string neighbour_with_data(const std::string& directory);
+
 }  // namespace vesper

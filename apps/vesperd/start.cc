@@ -115,6 +115,17 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   std::string url_;
 };
 
+// A lone founder has no peer that could tell it that its cluster exists.
+void warn_of_neighbour(const VesperdOptions& options, net::Logger& logger) {
+  if (!options.identity || options.identity->initial_cluster.members().size() > 1) return;
+  const std::string other = neighbour_with_data(options.data_directory);
+  if (other.empty()) return;
+  logger.line(net::LogLevel::kWarning,
+              fmt::format("{0} has no data, so this node starts without keys. If {1} is its data "
+                          "from before a change of name, stop it and start it with --data-dir {1}",
+                          options.data_directory, other));
+}
+
 // Refuses all data that is not a node's, except a restore of etcdutl. That has named members, so
 // it needs etcd's flags.
 Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& options,
@@ -129,6 +140,7 @@ Result<std::optional<RestoredWal>> inspect_directory(const VesperdOptions& optio
   VESPER_TRY(refuse_foreign_directory(directory, options.node.id));
   if (options.identity) VESPER_TRY(refuse_nested_directory(directory));
   VESPER_TRY(check_wal_directory(options, logger));
+  warn_of_neighbour(options, logger);
   return std::optional<RestoredWal>();
 }
 

@@ -75,8 +75,19 @@ def the_member_folder_alone_is_neither_deleted_nor_copied_in_silence(programs):
         check_equal(cluster.ctl(0, "get", "a"), "a\n1\n", "the key")
 
 
+def a_lone_node_in_a_new_directory_names_the_old_one(programs):
+    with Deployment(programs) as cluster:
+        cluster.serve()
+        cluster.kill(0)
+        check("starts without keys" not in cluster.log(0), cluster.log(0))
+        os.rename(cluster.data_dir(0), f"{cluster.dir}/old-name")
+        cluster.serve()
+        check(f"--data-dir {cluster.dir}/old-name" in cluster.log(0), cluster.log(0))
+
+
 if __name__ == "__main__":
     main([a_node_without_its_files_refuses_writes_and_gives_a_backup,
           the_others_go_on_and_the_node_returns_with_its_directory,
           harmless_acts_stop_nothing_and_a_deleted_lock_admits_no_second_process,
-          the_member_folder_alone_is_neither_deleted_nor_copied_in_silence])
+          the_member_folder_alone_is_neither_deleted_nor_copied_in_silence,
+          a_lone_node_in_a_new_directory_names_the_old_one])
