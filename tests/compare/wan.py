@@ -11,6 +11,7 @@ import shutil
 import struct
 import subprocess
 import sys
+import tempfile
 import types
 from collections.abc import Callable
 
@@ -47,12 +48,23 @@ class WanCluster(Cluster):
         for region in regions:
             self.place(region)
 
+    def host(self, region: int) -> str:
+        return address_of(region)
+
     def place(self, region: int) -> int:
         node = len(self.regions)
         self.regions.append(region)
-        self.addresses.append(f"http://{address_of(region)}:{2000 + node}")
-        self.peers.append(f"http://{address_of(region)}:{3000 + node}")
+        self.addresses.append(f"http://{self.host(region)}:{2000 + node}")
+        self.peers.append(f"http://{self.host(region)}:{3000 + node}")
         return node
+
+    def add_namespace(self) -> int:
+        """Returns the id of the process that holds it."""
+        holder = self.spawn(["unshare", "--net", "cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+        holder.stdin.write(b"\n")
+        check(holder.stdout.readline(), "cannot make a network namespace")
+        self.namespaces.append(["nsenter", "--net", "--target", holder.pid])
+        return holder.pid
 
     def connect(self) -> None:
         devices = [os.open("/dev/net/tun", os.O_RDWR) for _ in range(REGIONS + 1)]
@@ -60,12 +72,8 @@ class WanCluster(Cluster):
             name, enter = f"wan{number}", []
             fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TUN | IFF_NO_PI))
             if number != CLIENTS:
-                holder = self.spawn(["unshare", "--net", "cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                    bufsize=0)
-                holder.stdin.write(b"\n")
-                check(holder.stdout.readline(), "cannot make a network namespace")
-                must(["ip", "link", "set", name, "netns", holder.pid])
-                self.namespaces.append(enter := ["nsenter", "--net", "--target", holder.pid])
+                must(["ip", "link", "set", name, "netns", self.add_namespace()])
+                enter = self.namespaces[-1]
             must([*enter, "sh", "-ec", f"ip link set lo up; ip link set {name} up mtu {MTU} txqueuelen 5000;"
                                        f"ip address add {address_of(number)}/16 dev {name}"])
         self.router = self.spawn([build_go("router"), *devices], pass_fds=devices, stdin=subprocess.PIPE, text=True,
@@ -133,21 +141,24 @@ class WanCluster(Cluster):
 Systems = dict[str, pathlib.Path]
 
 
-def main(parser: argparse.ArgumentParser, work: Callable[[argparse.Namespace, Systems], int]) -> None:
-    """Adds the options that name the programs, and calls `work` in a network namespace of its own."""
+def main(parser: argparse.ArgumentParser, work: Callable[[argparse.Namespace, Systems], int],
+         needs: tuple[str, ...] = ("go", "ip")) -> None:
+    """Adds the options that name the programs, and calls `work` in network and mount namespaces of its own."""
     parser.add_argument("build", type=tool.path, help="the folder with a build's programs, such as build/apps")
     parser.add_argument("--base", type=tool.path, help="another such folder, to compare two builds")
     parser.add_argument("--etcd", default="etcd", help="etcd's server, or 'none' (default: the installed one)")
     parser.add_argument("--isolated", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
-    sys.exit(tool.run(parser.prog, None, functools.partial(run_isolated, options, work)))
+    sys.exit(tool.run(parser.prog, None, functools.partial(run_isolated, options, work, needs)))
 
 
-def run_isolated(options: argparse.Namespace, work: Callable[[argparse.Namespace, Systems], int]) -> int:
+def run_isolated(options: argparse.Namespace, work: Callable[[argparse.Namespace, Systems], int],
+                 needs: tuple[str, ...]) -> int:
     if not options.isolated:
-        loads.install(["go", "ip"] + ["etcd"] * (options.etcd == "etcd"))
-        return subprocess.call(["unshare", "--map-root-user", "--net",
-                                *dying_with_parent([sys.executable, *sys.argv, "--isolated"])])
+        loads.install([*needs] + ["etcd"] * (options.etcd == "etcd"))
+        return subprocess.call(["unshare", "--map-root-user", "--net", "--mount",
+                                *dying_with_parent([sys.executable, *sys.argv, "--isolated"])],
+                               env={**os.environ, "TMPDIR": tempfile.gettempdir()})  # a killed child cannot clean up
     systems = {}
     if options.etcd != "none":
         check(shutil.which(options.etcd), f"--etcd: {options.etcd} is not a program")
