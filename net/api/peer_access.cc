@@ -25,7 +25,8 @@ std::string change_claim(const Runtime& runtime, std::string_view body) {
 }
 
 // A member that has moved knows neither the term nor the latest members. Its proof is valid until
-// it has another address, and only if it has judged its client by the present rules. Empty: this is no move.
+// it has another address, and only if it has judged its client by the present rules. Empty: this is
+// no move.
 std::string move_claim(const Runtime& runtime, std::string_view body) {
   const auto change = ChangeMembers::parse(body);
   const auto* const move =

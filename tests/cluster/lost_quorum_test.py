@@ -149,7 +149,7 @@ def three_restored_members_become_one_cluster_with_their_users(programs):
         cluster.log_in(1)
         check_equal((cluster.keys(1), cluster.names(1)), (["kept"], ["m0", "m1", "m2"]), "keys and members")
         check_equal(int(cluster.done(1, "kv/range", key=b64("kept"))["header"]["revision"]), revision, "the revision")
-        check_equal([path for path in files_in(cluster.dir) if "member/" in str(path)], [], "files of etcd")
+        check_equal([path for path in files_in(cluster.dir) if path.match("member/*/*")], [], "files of etcd")
 
 
 def one_restored_member_grows_again(programs):
@@ -185,7 +185,7 @@ def a_killed_conversion_is_completed(programs):
             cluster.restore_by_etcd(0)
             interrupt()
             cluster.begin_all()
-            check_equal((cluster.keys(0), list(folder.glob("member*/"))), (["kept"], []), "keys, and etcd's folders")
+            check_equal((cluster.keys(0), list(folder.glob("member*/*/"))), (["kept"], []), "keys, and etcd's folders")
 
 
 def append_term(path):
@@ -231,6 +231,7 @@ def a_served_or_damaged_directory_is_refused_and_stays(programs):
             cluster.does_not_start(0, said)
             check(files_in(folder) == before, f"the directory has changed: {said}")
         shutil.rmtree(folder / "member")
+        (folder / "has-member-folder").unlink()
         cluster.begin_all()
         check_equal(cluster.keys(0), ["kept"], "the node's own keys")
 

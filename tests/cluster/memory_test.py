@@ -224,8 +224,10 @@ def fragmentation_lowers_the_limit(programs):
         for first in range(0, 50_000, 1000):
             ranges = [{"key": keys[at + 1], "range_end": keys[at + 8]} for at in range(first, first + 1000, 8)]
             client.kv.Txn(pb.TxnRequest(success=[{"request_delete_range": each} for each in ranges]))
+        client.kv.Compact(pb.CompactionRequest(revision=cluster.status(node)["revision"]))
         wait_until(lambda: cluster.status(node)["store_limit"] < 80 * MIB, "the gaps count")
         client.kv.DeleteRange(pb.DeleteRangeRequest(**ALL))
+        client.kv.Compact(pb.CompactionRequest(revision=cluster.status(node)["revision"]))
         wait_until(lambda: client.put(b"k") and cluster.status(node)["store_limit"] == 80 * MIB, "the room returns")
 
 

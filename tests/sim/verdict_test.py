@@ -53,6 +53,8 @@ PUT = step("put", "node='leader', key='k', value='1'")
 GRANT = client("grant", "lease='l', ttl='9s', keep_alive=true")
 # In each row the last step changes nothing, and all others do.
 IDLE = [
+    [on("crash"), on("clone")],
+    twice(on("move")),
     twice(step("partition", "groups=[['n1'], ['rest']]")),
     twice(link("cut")),
     twice(link("clog")),

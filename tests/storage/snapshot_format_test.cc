@@ -162,7 +162,7 @@ TEST_CASE("every flipped bit of a snapshot is reported with its place") {
 // Computes the checksum of the first block as block_sum does.
 TEST_CASE("the first block's checksum distinguishes another format version from a flipped bit") {
   File file = sample();
-  file.bytes[8] = std::byte{5};
+  file.bytes[8] = std::byte{6};
   std::byte place[32];
   store_little(place, std::uint64_t{0xc105'7e12});
   store_little(place + 8, std::uint64_t{3});

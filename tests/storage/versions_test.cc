@@ -68,10 +68,10 @@ std::vector<Kind> kinds() {
     if (format::segment_of(file)) ready = file;
   }
   return {
-      {"member", NodeId(1), "identity", 5, std::string("identity: ") + kSays, {0}, sum_at_end},
-      {"member", NodeId(1), first, 5, first + ": " + kSays, {0, kSectorBytes}, sum_headers},
-      {"member", NodeId(1), ready, 5, ready + ": " + kSays, {0, kSectorBytes}, sum_headers},
-      {"member", NodeId(1), snapshot, 5, snapshot + " at offset 0: " + kSays, {0}, sum_first_block},
+      {"member", NodeId(1), "identity", 6, std::string("identity: ") + kSays, {0}, sum_at_end},
+      {"member", NodeId(1), first, 6, first + ": " + kSays, {0, kSectorBytes}, sum_headers},
+      {"member", NodeId(1), ready, 6, ready + ": " + kSays, {0, kSectorBytes}, sum_headers},
+      {"member", NodeId(1), snapshot, 6, snapshot + " at offset 0: " + kSays, {0}, sum_first_block},
       {"doubtful", NodeId(2), "doubt", 3, std::string("doubt: ") + kSaysFromTwo, {0}, sum_at_end},
   };
 }
@@ -163,7 +163,7 @@ TEST_CASE("a frame of another format version is refused; the error names both ve
     node::encode_frame(frame, bytes);
     REQUIRE(node::decode_frame(SharedBytes::copy_of(bytes)).ok());
     REQUIRE(as_text(ByteView(bytes).first(4)) == "VSP2");
-    bytes[3] = std::byte{'5'};
+    bytes[3] = std::byte{'6'};
     store_little(bytes.data() + 12,
                  crc32c(ByteView(bytes).subspan(16), crc32c(ByteView(bytes).first(12))));
 
