@@ -58,6 +58,9 @@ class OneWay {
     return mean_of(link_.delay) + link_.bandwidth.value().time_for(kExchangeBytes);
   }
   bool is_withheld() const { return is_recent(world_.network().intercepted(from_, to_).withheld); }
+  bool is_partial() const {
+    return link_.drop_above.value() != Size() || link_.drop_bulk.value() != Parts();
+  }
   bool is_filtered() const {
     return is_withheld() && is_recent(world_.network().intercepted(from_, to_).passed);
   }
@@ -66,7 +69,7 @@ class OneWay {
   Reach reach() const {
     if (world_.network().is_silent(from_, to_) || arriving_on_average() <= kHardlyAnyArrive)
       return Reach::kDead;
-    if (is_withheld()) return Reach::kPoor;
+    if (is_withheld() || is_partial()) return Reach::kPoor;
     const bool is_clear =
         arriving(link_.burst.drop.value()) == kAllArrive && link_.replay.value() == Parts();
     return is_clear ? Reach::kClear : Reach::kFair;
@@ -88,6 +91,7 @@ class OneWay {
     const std::string ends = fmt::format("from {} to {}", name_of(from_), name_of(to_));
     if (world_.network().is_silent(from_, to_)) return "frame after frame is lost " + ends;
     if (is_withheld()) return "a step drops, holds or delays messages " + ends;
+    if (is_partial()) return "long messages or entries are lost " + ends;
     if (arriving_at_worst() == kAllArrive) return {};
     return fmt::format("the link {} loses {} of its messages{}", ends,
                        percent_lost(arriving_at_worst()),

@@ -82,7 +82,7 @@ std::optional<RuleProblem> LinkChanges::check_any(std::string_view action) const
   if (!(*this == LinkChanges())) return std::nullopt;
   return RuleProblem{{},
                      fmt::format("{} needs one of the keys delay, drop, duplicate, burst, corrupt, "
-                                 "replay, replay_age, bandwidth",
+                                 "replay, replay_age, bandwidth, drop_above, drop_bulk",
                                  action)};
 }
 
@@ -95,6 +95,8 @@ LinkSpec LinkChanges::applied_to(LinkSpec link) const {
   if (replay) link.replay = *replay;
   if (replay_age) link.replay_age = *replay_age;
   if (bandwidth) link.bandwidth = *bandwidth;
+  if (drop_above) link.drop_above = *drop_above;
+  if (drop_bulk) link.drop_bulk = *drop_bulk;
   return link;
 }
 

@@ -65,6 +65,8 @@ struct LinkChanges {
   std::optional<Range<Parts>> replay;
   std::optional<Range<Duration>> replay_age;
   std::optional<Range<Bandwidth>> bandwidth;
+  std::optional<Range<Size>> drop_above;
+  std::optional<Range<Parts>> drop_bulk;
 
   void keys(auto& visitor) {
     visitor.may(KeyWord{"delay", "see `[network]`"}, delay);
@@ -75,6 +77,8 @@ struct LinkChanges {
     visitor.may(KeyWord{"replay", "see `[network]`"}, replay);
     visitor.may(KeyWord{"replay_age", "see `[network]`"}, replay_age);
     visitor.may(KeyWord{"bandwidth", "lowers that of `[network]`, but never raises it"}, bandwidth);
+    visitor.may(KeyWord{"drop_above", "see `[network]`"}, drop_above);
+    visitor.may(KeyWord{"drop_bulk", "see `[network]`"}, drop_bulk);
   }
   std::optional<RuleProblem> check_any(std::string_view action) const;
   LinkSpec applied_to(LinkSpec link) const;

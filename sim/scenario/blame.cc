@@ -156,7 +156,10 @@ void FaultLedger::on_fault(Instant at, const Fault& fault) {
 
 bool has_broken_disk(const World& world, const FaultLedger& faults, NodeId node) {
   const FaultLedger::Node& of = faults.node(node);
-  return (of.stalled && world.is_log_stalled(node)) || (of.full && world.view(node).disk_full);
+  // Without its background lane, the log gets no next segment.
+  const bool waits =
+      world.is_log_stalled(node) || !world.disk(node).is_idle(storage::DiskLane::kBackground);
+  return (of.stalled && waits) || (of.full && world.view(node).disk_full);
 }
 
 Blame find_blame(const World& world, const FaultLedger& faults) {

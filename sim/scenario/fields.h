@@ -112,6 +112,10 @@ template <class Visitor>
 void visit_fields(Visitor& visitor, LinkSpec& link) {
   visitor.field(KeyWord{"delay", "latency of each message"}, link.delay);
   visitor.field(KeyWord{"drop", "a message is lost"}, link.drop);
+  visitor.field(KeyWord{"drop_above", "longer messages are lost, as with a wrong MTU; 0: none"},
+                link.drop_above);
+  visitor.field(KeyWord{"drop_bulk", "a message is lost in the lane of entries and snapshots"},
+                link.drop_bulk);
   visitor.field(KeyWord{"duplicate", "a message arrives twice"}, link.duplicate);
   visitor.field(KeyWord{"burst", "periods with many losses"}, link.burst);
   visitor.field(KeyWord{"corrupt", "a message arrives corrupted"}, link.corrupt);

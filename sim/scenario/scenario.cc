@@ -82,6 +82,8 @@ void draw_links(std::uint64_t seed, Scenario& scenario) {
   for (LinkOverride& link : scenario.links) {
     inherit(link.link.delay, undrawn.delay, scenario.network.delay);
     inherit(link.link.drop, undrawn.drop, scenario.network.drop);
+    inherit(link.link.drop_above, undrawn.drop_above, scenario.network.drop_above);
+    inherit(link.link.drop_bulk, undrawn.drop_bulk, scenario.network.drop_bulk);
     inherit(link.link.duplicate, undrawn.duplicate, scenario.network.duplicate);
     inherit(link.link.burst, undrawn.burst, scenario.network.burst);
     inherit(link.link.corrupt, undrawn.corrupt, scenario.network.corrupt);

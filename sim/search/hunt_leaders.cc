@@ -1,4 +1,4 @@
-// Leaders in the random search that keep changing, or whose links grow slow.
+// Leaders in the random search that keep changing, or whose links go bad.
 #include "sim/search/hunt_faults.h"
 
 namespace vesper::sim {
@@ -33,6 +33,25 @@ class LeaderTroubles : public StepChain {
       set(timeout / 4, {.min = slowest * step / kSteps});
     set(timeout * 15, scenario_.network.delay);
   }
+
+  // Heartbeats pass, and little else.
+  void half_working_link() {
+    const Selector sick =
+        choose(first<actions::Note>(), draws_.chance_ppm(700'000) ? the_leader() : any_node());
+    const bool is_outgoing = draws_.chance_ppm(700'000);
+    const auto change = [&](Duration after) -> actions::Link& {
+      auto& link = then<actions::Link>(after);
+      link.from = {is_outgoing ? sick : the_rest()};
+      link.to = {is_outgoing ? the_rest() : sick};
+      return link;
+    };
+    if (draws_.chance_ppm(500'000)) {
+      change(ms(1)).drop_above = Size{draws_.between(100, 600)};
+    } else {
+      change(ms(1)).drop_bulk = Parts{1'000'000};
+    }
+    change(ms(draws_.between(2000, 12'000))).drop_bulk = Parts();
+  }
 };
 
 }  // namespace
@@ -47,6 +66,7 @@ void draw_hunt_leaders(RandomStream draws, FaultWindow window, Scenario& scenari
   LeaderTroubles troubles(draws, scenario);
   troubles.at(window.from + ms(draws.between(1000, 10'000)));
   if (draws.chance_ppm(400'000)) return troubles.keep_changing(ms(40'000));
+  if (draws.chance_ppm(500'000)) return troubles.half_working_link();
   troubles.slow_links(draws.chance_ppm(300'000));
 }
 

@@ -115,6 +115,9 @@ struct LinkSpec {
   Range<Bandwidth> bandwidth;
   // With a bandwidth: what may wait in each lane; 0: as much as in a real link.
   Range<Size> queue;
+  // Faults that let heartbeats pass.
+  Range<Size> drop_above;  // longer frames are lost; 0: none
+  Range<Parts> drop_bulk;  // in addition to `drop`, in the bulk lane
   bool operator==(const LinkSpec&) const = default;
 };
 

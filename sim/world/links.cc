@@ -35,12 +35,17 @@ Links::Links(const WorldConfig& config)
   }
 }
 
-Links::Arrivals Links::draw(Instant now, NodeId from, NodeId to) {
+Links::Arrivals Links::draw(Instant now, NodeId from, NodeId to, ByteView frame) {
   Link& link = at(from, to);
   Arrivals arrivals;
   if (is_lost_by_number(link) || !passes(from, to) || happens(link.config.drop, link.drops)) {
     return arrivals;
   }
+  const Size longest = link.config.drop_above.value();
+  if (longest != Size() && frame.size() > longest.bytes) return arrivals;
+  if (link.config.drop_bulk.value() != Parts() && node::lane_of(frame) == node::Lane::kBulk &&
+      happens(link.config.drop_bulk, link.drops))
+    return arrivals;
   arrivals.is_lost_in_burst = is_lost_in_burst(now, link);
   if (arrivals.is_lost_in_burst) return arrivals;
   arrivals.after[arrivals.copies++] = draw_delay(link.config.delay, link.delays);

@@ -25,7 +25,7 @@ class Links {
     bool is_lost_in_burst = false;
     std::array<Duration, 2> after;
   };
-  Arrivals draw(Instant now, NodeId from, NodeId to);
+  Arrivals draw(Instant now, NodeId from, NodeId to, ByteView frame = {});
   // The delay of a frame that leaves now, if it must not overtake the last one of its lane.
   Duration in_order(Instant now, NodeId from, NodeId to, node::Lane lane, Duration delay);
   // If the next copy is to be corrupted: the random stream for that. Otherwise nullptr.

@@ -93,7 +93,7 @@ Member::Frame WorldImpl::repeated(NodeId to, const Frame& original) {
 void WorldImpl::transmit(NodeId to, Frame&& frame, Duration extra) {
   const NodeId from = frame.from;
   if (config.remembers_frames) old_frames.remember(from, to, {now, frame.number, frame.bytes});
-  const Links::Arrivals arrivals = links.draw(now, from, to);
+  const Links::Arrivals arrivals = links.draw(now, from, to, frame.bytes.view());
   if (arrivals.copies == 0) {
     lose(links.passes(from, to) ? FrameStep::Kind::kDropped : FrameStep::Kind::kCut, to, frame);
   }
