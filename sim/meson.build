@@ -3,7 +3,7 @@ sim_sources = files(
   'check/history.cc', 'check/history_checker.cc', 'check/leases.cc', 'check/lineages.cc', 'check/linearizability.cc',
   'check/logs.cc', 'check/marker.cc', 'check/memberships.cc', 'check/node/answers.cc', 'check/node/checker.cc', 'check/node/compaction.cc',
   'check/node/admission.cc', 'check/node/backups.cc', 'check/node/disk.cc',
-  'check/node/leases.cc', 'check/node/slow_links.cc', 'search/hunt_leaders.cc',
+  'check/node/leases.cc', 'search/hunt_leaders.cc',
   'check/node/facts.cc', 'check/node/forwarding.cc', 'check/node/health.cc', 'check/node/memory.cc',
   'check/node/snapshots.cc', 'check/node/upkeep.cc', 'check/node/versions.cc',
   'check/capacity.cc', 'check/load.cc', 'check/progress.cc', 'check/reach.cc',

@@ -26,15 +26,19 @@ bool adds_lease_or_session(ByteView bytes) {
 
 void DiskHealth::run_turn(Instant now) {
   if (is_disk_full() || try_at_ || has_refused_) keep_room(now);
-  // A leader needs no deadline for this: its heartbeats cause enough turns.
-  if (in_.raft.is_leader()) hand_over_if_disk_hangs(now);
-  if (in_.raft.is_leader() && waits_since_) hand_over_if_background_hangs(now);
 }
 
-Instant DiskHealth::next_deadline() const {
-  if (!try_at_) return Instant::never();
-  const bool hands_over = in_.raft.is_leader() && is_short_of_room();
-  return hands_over ? std::min(*try_at_, hand_over_at_) : *try_at_;
+std::optional<Ailment> DiskHealth::ailment(Instant now) const {
+  if (is_short_of_room()) return Ailment::kDiskFull;
+  if (log_wait(now) >= in_.raft.config().election_timeout_max * kPatience || background_hangs(now))
+    return Ailment::kDiskHangs;
+  return std::nullopt;
+}
+
+bool DiskHealth::writes_within(Duration time, Instant now) const {
+  if (is_disk_full() || now < refuses_until_ || in_.intake.is_reloading() || ailment(now))
+    return false;
+  return log_wait(now) <= time && (now >= slowest_until_ || slowest_write_ <= time);
 }
 
 // --- Full ---
@@ -71,7 +75,7 @@ Answer DiskHealth::refuse_write() {
   return Overloaded();
 }
 
-bool DiskHealth::takes(raft::Message& message) {
+bool DiskHealth::takes(raft::Message& message, Instant now) {
   if (std::holds_alternative<raft::TimeoutNow>(message.body)) {
     return !has_refused_ && !is_short_of_room() && !in_.budget.is_full();
   }
@@ -86,6 +90,8 @@ bool DiskHealth::takes(raft::Message& message) {
     if (!is_here && !takes(entry)) break;
     ++taken;
   }
+  if (taken < request->entries.size())
+    refuses_until_ = now + in_.raft.config().election_timeout_max;
   request->entries.resize(taken);
   return taken > 0;
 }
@@ -122,26 +128,6 @@ void DiskHealth::keep_room(Instant now) {
     in_.snapshots.try_again();
     try_at_ = now + pause;
   }
-  hand_over_for_room(now);
-}
-
-void DiskHealth::hand_over_for_room(Instant now) {
-  if (!in_.raft.is_leader() || !is_short_of_room() || now < hand_over_at_) return;
-  // Each attempt holds up deletes and compactions, which a log that is not full still takes.
-  hand_over_at_ =
-      now + in_.raft.config().election_timeout_max * (in_.wal.is_full() ? 1 : kPatience);
-  hand_over_in_turn(now, "this node's disk is full");
-}
-
-void DiskHealth::hand_over_in_turn(Instant now, const char* why) {
-  const std::vector<raft::Member>& members = in_.raft.configuration().members();
-  for (std::size_t i = 0; i < members.size(); ++i) {
-    hand_over_to_ = (hand_over_to_ + 1) % members.size();
-    const NodeId target = members[hand_over_to_].id;
-    if (target == in_.raft.id() || !in_.raft.transfer(now, target).ok()) continue;
-    in_.reporter.emit(HandsOver{target, why});
-    return;
-  }
 }
 
 // --- Hanging ---
@@ -155,27 +141,23 @@ void DiskHealth::on_log_at_rest(Instant now) {
   if (!has_log_work()) log_moved_at_ = now;
 }
 
-void DiskHealth::hand_over_if_disk_hangs(Instant now) {
-  const storage::Wal& wal = in_.wal;
-  // Without a batch in flight, the log may still wait for its next segment. (On a full disk,
-  // waiting does not help: hand_over_for_room.)
-  if (!wal.in_flight() && (wal.is_full() || !has_log_work())) return;
-  const Duration patience = in_.raft.config().election_timeout_max * kPatience;
-  if (now - log_moved_at_ < patience || now < hand_over_at_) return;
-  hand_over_at_ = now + patience;
-  // Nothing waits to be written, so no node is ahead. Others may lack a segment too.
-  if (wal.pending_bytes() == 0) {
-    return hand_over_in_turn(now, "this node's log has no next segment");
-  }
-  if (!in_.raft.transfer(now, std::nullopt).ok()) return;
-  in_.reporter.emit(HandsOver{*in_.raft.transfer_target(), "this node's disk hangs"});
+void DiskHealth::on_log_written(Instant now) {
+  const Duration took = now - log_moved_at_;
+  if (took < slowest_write_ && now < slowest_until_) return;
+  slowest_write_ = took;
+  slowest_until_ = now + in_.raft.config().election_timeout_max * 2;
 }
 
-void DiskHealth::hand_over_if_background_hangs(Instant now) {
-  const Duration patience = in_.raft.config().election_timeout_max * kPatience;
-  if (now - *waits_since_ < patience || now < hand_over_at_) return;
-  hand_over_at_ = now + patience;
-  hand_over_in_turn(now, "this node's disk hangs");
+// Without a batch in flight, the log may still wait for its next segment. On a full disk, waiting
+// does not help.
+Duration DiskHealth::log_wait(Instant now) const {
+  const storage::Wal& wal = in_.wal;
+  if (!wal.in_flight() && (wal.is_full() || !has_log_work())) return {};
+  return now - log_moved_at_;
+}
+
+bool DiskHealth::background_hangs(Instant now) const {
+  return waits_since_ && now - *waits_since_ >= in_.raft.config().election_timeout_max * kPatience;
 }
 
 }  // namespace vesper::node

@@ -2,16 +2,14 @@
 //
 // Full disk. The node continues to lead or follow, to vote and to read. It accepts only entries
 // that the log has room for (disk_budget.h, core/storage/wal_space.cc). From time to time it
-// retries what the disk refused, and when that succeeds it accepts everything again. A leader that
-// has to refuse client writes hands over, because others may have room. It does not know which
-// ones, so it tries each in turn. A node that is short of room does not take over. So if no node
-// has room, the leader stays: it serves reads and keeps trying.
+// retries what the disk refused, and when that succeeds it accepts everything again. A node that is
+// short of room does not take over as the leader. So if no node has room, the leader stays.
 //
-// Hanging disk. The leader's writes neither complete nor fail. Its heartbeats continue, so nobody
-// replaces it, and the others commit without its disk. But its unwritten bytes reach their limit,
-// and then it would refuse every put for good (as in hashicorp/raft issue 503). So it hands over to
-// the most caught-up node. If all disks hang, no node can take over, because a vote must be written
-// too. The leader then continues and tries again later.
+// Hanging disk. Writes neither complete nor fail. The others commit without a leader's disk, but
+// its unwritten bytes reach their limit, and then it would refuse every put for good (as in
+// hashicorp/raft issue 503).
+//
+// Both are ailments, for which a leader gives way (health/succession.h).
 #pragma once
 
 #include <optional>
@@ -47,34 +45,39 @@ class DiskHealth {
   Answer refuse_write();
   // Whether the node accepts the message. If not, the caller drops it, like a lost message. Removes
   // the entries from `message` that the log has no room for.
-  bool takes(raft::Message& message);
-  // The log submitted a batch (moved), or has none in flight (at rest).
+  bool takes(raft::Message& message, Instant now);
+  // The log submitted a batch (moved), completed it (written), or has none in flight (at rest).
   void on_log_moved(Instant now) { log_moved_at_ = now; }
+  void on_log_written(Instant now);
   void on_log_at_rest(Instant now);
   // Entries cannot be applied or sent before the disk's background lane has done something.
   void on_background_wait(Instant now) { waits_since_ = waits_since_.value_or(now); }
   void end_background_wait() { waits_since_.reset(); }
 
   void run_turn(Instant now);
-  Instant next_deadline() const;
+  Instant next_deadline() const { return try_at_.value_or(Instant::never()); }
+
+  // Why the disk takes no more writes of clients.
+  std::optional<Ailment> ailment(Instant now) const;
+  bool background_hangs(Instant now) const;
+  // Whether new entries would be durable so soon, to judge by the last ones.
+  bool writes_within(Duration time, Instant now) const;
 
  private:
   bool is_short_of_room() const;
   bool takes(const raft::Entry& entry);
   bool has_log_work() const;
   void keep_room(Instant now);
-  void hand_over_for_room(Instant now);
-  void hand_over_if_disk_hangs(Instant now);
-  void hand_over_if_background_hangs(Instant now);
-  void hand_over_in_turn(Instant now, const char* why);
+  Duration log_wait(Instant now) const;
 
   const Inputs in_;
   bool has_refused_ = false;            // a client write, since the log's room became limited
   std::optional<Instant> try_at_;       // next retry; not set if the disk is not full
   Instant log_moved_at_;                // when it last submitted a batch or had nothing to write
   std::optional<Instant> waits_since_;  // for the background lane
-  Instant hand_over_at_;                // not earlier than this
-  std::size_t hand_over_to_ = 0;        // position in the configuration
+  Duration slowest_write_;              // of the recent batches
+  Instant slowest_until_;               // then it is forgotten
+  Instant refuses_until_;               // it has just had no room for a leader's entries
 };
 
 }  // namespace vesper::node

@@ -27,8 +27,8 @@ struct Words {
   }
   std::string operator()(const RoleChanged&) const { return {}; }
   std::string operator()(const HandsOver& event) const {
-    return "to " + name_of(event.to) +
-           (event.why == nullptr ? "" : ", because " + std::string(event.why));
+    return "to " + name_of(event.to) + (event.resigns ? " by resigning" : "") +
+           (event.why ? ", because " + std::string(describe(*event.why)) : "");
   }
   std::string operator()(const HandOverFailed&) const { return "was not completed in time"; }
   std::string operator()(const MembersInForce& event) const {

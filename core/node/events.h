@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/node/health/ailment.h"
 #include "core/raft/configuration.h"
 #include "core/storage/doubt.h"
 
@@ -33,7 +34,8 @@ struct Recovered {
 struct RoleChanged {};
 struct HandsOver {
   NodeId to;
-  const char* why = nullptr;  // null: an operator asked for it
+  std::optional<Ailment> why = {};  // none: an operator asked for it
+  bool resigns = false;             // a transfer has failed
 };
 struct HandOverFailed {};
 struct MembersInForce {

@@ -11,8 +11,8 @@ namespace vesper::node {
 
 enum class Lane : std::uint8_t { kControl, kBulk };
 
-// Bulk: AppendRequest, SnapshotRequest and Forward. That includes an AppendRequest without entries,
-// which asks about the ones before it. Any bytes are allowed.
+// Bulk: AppendRequest, SnapshotRequest, Forward and the pings for this lane. That includes an
+// AppendRequest without entries, which asks about the ones before it. Any bytes are allowed.
 Lane lane_of(ByteView frame);
 
 }  // namespace vesper::node

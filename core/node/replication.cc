@@ -69,7 +69,7 @@ Replication::Replication(Node& node, AppliedState& state, StoredState& stored)
                     wal_, snapshots_, intake_, state_.machine, state_.applied}),
       disk_limits_({disk_budget_, raft_, state_.machine, state_.applied, snapshots_, node}),
       disk_health_({raft_, wal_, snapshots_, intake_, disk_budget_, store_limits(), node}),
-      link_health_({config_.request_timeout, raft_, state_.machine, disk_health_, node, node}),
+      health_({raft_, state_.machine, state_.applied, wal_, freshness_, disk_health_, node, node}),
       state_check_({config_.check_interval, config_.scrub_pairs, config_.unwritten_bytes_max, raft_,
                     wal_, state_.machine, state_.applied, node, node}),
       appender_({config_.request_timeout, config_.unwritten_bytes_max, raft_, wal_, state_.applied,
@@ -103,7 +103,6 @@ void Replication::begin(std::vector<std::string> notes, bool is_doubt_new) {
 
 bool Replication::admits(const Frame& frame) {
   const bool is_ours = frame.cluster == frame_cluster();
-  link_health_.on_traffic(frame.body);
   if (const auto* hello = std::get_if<Hello>(&frame.body)) {
     members_.on_hello(frame, *hello);
   } else if (const auto* publish = std::get_if<Publish>(&frame.body)) {
@@ -129,10 +128,10 @@ void Replication::on_frame(Frame& frame) {
   if (const auto* limit = std::get_if<DiskLimit>(&frame.body))
     return disk_limits_.on_limit(frame.from, *limit);
   if (const auto* probe = std::get_if<LinkProbe>(&frame.body))
-    return link_health_.on_probe(frame.from, *probe, node_.now());
+    return health_.on_probe(frame.from, *probe, node_.now());
   auto& message = std::get<raft::Message>(frame.body);
   if (intake_.is_reloading() && extends_log(message)) return;  // see reload
-  if (disk_health_.takes(message)) raft_.step(node_.now(), message);
+  if (disk_health_.takes(message, node_.now())) raft_.step(node_.now(), message);
   if (raft_.contradiction()) stop_contradicted();
   if (raft_.doubt()) follow_doubt();  // recorded before the next message is answered
 }
@@ -157,6 +156,7 @@ void Replication::on_disk_done(storage::DiskDone done) {
   const auto durable = wal_.on_disk_done(std::move(done));
   if (!durable.ok()) return node_.stop(durable.error());
   if (durable.value() == WriteId()) return;
+  disk_health_.on_log_written(node_.now());
   held_.on_durable(durable.value());
   is_end_unmarked_ = false;
   raft_.persisted(node_.now(), durable.value());
@@ -222,11 +222,12 @@ void Replication::decide(Instant now) {
   members_.begin_confirmed_change(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();
   disk_health_.run_turn(now);
-  link_health_.run_turn(now);
+  health_.run_turn(now);
 }
 
 std::optional<Answer> Replication::append(Proposal proposal, Instant now) {
-  if (link_health_.holds_back(proposal.command, now)) return Rejected();  // as during a transfer
+  if (health_.succession().holds_back(proposal.command, now))
+    return Rejected();  // as in a transfer
   if (auto refusal = upgrade_.append_raise(now)) return refusal;
   if (auto refusal = disk_health_.admit(proposal)) return refusal;
   return appender_.append(proposal, now);
@@ -258,6 +259,7 @@ void Replication::send(const NodeView& view, const raft::Message& message, Insta
   node_.environment().observer.on_send(view, message);
   scratch_.clear();
   encode_raft_frame({frame_cluster(), node_.identity().incarnation, format()}, message, scratch_);
+  if (extends_log(message)) health_.pace().on_traffic(scratch_.size());
   const Duration delay = pacing_.delay(message, raft_, now);
   if (delay == Duration()) return node_.outbox().send(message.to, scratch_);
   node_.outbox().send_by(now + delay, message.to, scratch_);
@@ -374,6 +376,7 @@ void Replication::look(NodeView& view) const {
   view.restored = counts_.restored;
   read_index_.look(view);
   view.disk_full = disk_health_.is_disk_full();
+  view.ailment = health_.ailment();
   view.log_full = wal_.is_full();
   view.log_room = wal_.room();
   look_at_machine(view);

@@ -6,8 +6,8 @@
 #include "core/node/consistency.h"
 #include "core/node/disk_limits.h"
 #include "core/node/freshness.h"
+#include "core/node/health/health.h"
 #include "core/node/held_messages.h"
-#include "core/node/link_health.h"
 #include "core/node/membership.h"
 #include "core/node/node.h"
 #include "core/node/pacing.h"
@@ -65,6 +65,7 @@ class Replication {
   // --- For the store's driver ---
 
   raft::Raft& raft() { return raft_; }
+  Health& health() { return health_; }
   ReadIndex& read_index() { return read_index_; }
   const Freshness& freshness() const { return freshness_; }
   const StoreLimits& store_limits() const { return disk_limits_.of_store(); }
@@ -150,7 +151,7 @@ class Replication {
   DiskBudget disk_budget_;
   DiskLimits disk_limits_;
   DiskHealth disk_health_;
-  LinkHealth link_health_;
+  Health health_;
   StateCheck state_check_;
   Appender appender_;
   Upgrade upgrade_;

@@ -200,11 +200,22 @@ Status decode_body(ByteReader in, LeaseReply& reply) {
   return {};
 }
 
+std::size_t padding_of(const LinkProbe& probe) {
+  return probe.step == LinkProbe::Step::kBulkPing ? probe.bytes : 0;
+}
+
 Status decode_body(ByteReader in, LinkProbe& probe) {
   probe = {static_cast<LinkProbe::Step>(in.u8()), in.u64(),
            Duration::nanoseconds(static_cast<std::int64_t>(in.u64()))};
-  if (!in.ok() || in.remaining() > 0) return invalid("a LinkProbe of the wrong length");
-  if (probe.step < LinkProbe::Step::kAsk || probe.step > LinkProbe::Step::kOffer)
+  const bool has_bytes = in.remaining() > 0;
+  if (has_bytes) probe.bytes = in.u64();
+  const ByteView padding = in.bytes(in.remaining());
+  if (!in.ok() || has_bytes != (probe.bytes > 0) || padding.size() != padding_of(probe))
+    return invalid("a LinkProbe of the wrong length");
+  if (std::ranges::count(padding, std::byte()) != std::ssize(padding) ||
+      (probe.step != LinkProbe::Step::kComplaint && probe.bytes > LinkProbe::kBytesMax))
+    return invalid("a LinkProbe with wrong padding");
+  if (probe.step < LinkProbe::Step::kAsk || probe.step > LinkProbe::Step::kCommitted)
     return invalid("a LinkProbe with an unknown step");
   return {};
 }
@@ -213,6 +224,8 @@ void encode_body(const LinkProbe& probe, ByteWriter& out) {
   out.u8(static_cast<std::uint8_t>(probe.step));
   out.u64(probe.id);
   out.u64(static_cast<std::uint64_t>(probe.within.nanoseconds()));
+  if (probe.bytes > 0) out.u64(probe.bytes);
+  out.zeros(padding_of(probe));
 }
 
 void encode_body(const LeaseReply& reply, ByteWriter& out) {
@@ -371,6 +384,9 @@ FrameEnds frame_ends(ByteView frame) {
 Lane lane_of(ByteView frame) {
   if (frame.size() <= kFrameHeaderBytes) return Lane::kControl;
   const auto kind = static_cast<Kind>(frame[kKindOffset]);
+  if (kind == Kind::kLinkProbe &&
+      static_cast<LinkProbe::Step>(frame[kFrameHeaderBytes]) == LinkProbe::Step::kBulkPing)
+    return Lane::kBulk;
   const bool is_bulk =
       kind == Kind::kRaft ? raft::carries_data(frame[kFrameHeaderBytes]) : kind == Kind::kForward;
   return is_bulk ? Lane::kBulk : Lane::kControl;

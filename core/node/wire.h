@@ -95,17 +95,25 @@ struct Publish {
   raft::Profile profile;
 };
 
-// Finds a voter with faster links than the leader's, from version 4 on (core/node/link_health.h).
+// Finds out which member is sick, from version 4 on (core/node/health/health.h).
 struct LinkProbe {
   enum class Step : std::uint8_t {
     kAsk = 1,    // from the leader: "do you reach a quorum within this time?"
     kPing = 2,   // from a voter that was asked
     kPong = 3,   // the answer to it
     kOffer = 4,  // to the leader: "I do"
+    // From version 5 on:
+    kBulkPing = 5,   // a ping in the bulk lane, padded with `bytes` zeros
+    kComplaint = 6,  // to the leader: "so many bytes take so long to you, but not to the others"
+    kCommitted = 7,  // to a follower that lags: "the entry with the index `id` is committed"
   };
+  static constexpr std::uint64_t kBytesMax = std::uint64_t{1} << 20;  // of a question or a ping
+  static std::uint64_t id_at(Instant now) { return static_cast<std::uint64_t>(now.nanoseconds()); }
+
   Step step = Step::kAsk;
-  std::uint64_t id = 0;  // an answer repeats that of its question
-  Duration within = {};  // only with kAsk
+  std::uint64_t id = 0;     // an answer repeats that of its question
+  Duration within = {};     // of a ping: answer only if your disk is so fast; 0: in any case
+  std::uint64_t bytes = 0;  // from version 5 on; 0 is not encoded
 };
 
 using FrameBody = std::variant<raft::Message, Hello, Form, Refusal, Fingerprint, Forward,

@@ -157,6 +157,12 @@ class Raft {
   // timeout. Errors: kUnavailable (not the leader, a transfer is in progress, no node can take
   // over), kInvalid (`target` is not a voter, or is this node).
   Status transfer(Instant now, std::optional<NodeId> target);
+  // For a leader that cannot complete a transfer. It steps down, tells `successor` to campaign with
+  // the log that it has, and does not campaign itself for a while. Requires: this node is the
+  // leader.
+  void resign(NodeId successor);
+  // Whether this member is another voter that is intact and was heard recently.
+  bool may_succeed(const Progress& progress, Instant now) const;
   // Membership changes, one at a time. Each returns the position of the entry that starts the
   // change. The change is complete when a configuration that is not joint is committed at or after
   // it. Errors: kUnavailable (not the leader, a transfer or another change is in progress, nothing

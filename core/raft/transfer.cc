@@ -34,13 +34,25 @@ Status Raft::transfer(Instant now, std::optional<NodeId> target) {
   return {};
 }
 
+// Its log is the longest, so it would win each election in which it takes part.
+void Raft::resign(NodeId successor) {
+  VESPER_CHECK(is_leader());
+  send_now(successor, term(), TimeoutNow{});
+  become_follower(std::nullopt);
+  election_deadline_ = now_ + config_.election_timeout_max * 3;
+}
+
+bool Raft::may_succeed(const Progress& progress, Instant now) const {
+  return progress.member() != config_.id && progress.is_intact() &&
+         is_new_voter(configuration().find(progress.member())->standing) &&
+         now - progress.heard_at < config_.election_timeout_min;
+}
+
 // The other voter with the highest match index, among those that were heard recently.
 std::optional<NodeId> Raft::most_caught_up() const {
   const Progress* best = nullptr;
   for (const Progress& progress : std::get<Leader>(role_).progress) {
-    if (progress.member() == config_.id || !progress.is_intact()) continue;
-    if (!is_new_voter(configuration().find(progress.member())->standing)) continue;
-    if (now_ - progress.heard_at >= config_.election_timeout_min) continue;
+    if (!may_succeed(progress, now_)) continue;
     if (best == nullptr || progress.match() > best->match()) best = &progress;
   }
   return best == nullptr ? std::nullopt : std::optional(best->member());

@@ -19,6 +19,7 @@ class Window {
   bool has_room() const { return requests_.size() < requests_max_ && bytes_ < limit_; }
   bool is_empty() const { return requests_.empty(); }
   std::size_t limit() const { return limit_; }
+  std::size_t bytes() const { return bytes_; }
 
   // `end` is an index or an offset, and rises with each request.
   void on_sent(Instant now, std::uint64_t end, std::size_t bytes);

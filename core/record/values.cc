@@ -470,9 +470,10 @@ Seen seen_of(const NodeView& view, Instant deadline) {
   const auto& [id, phase, role, term, vote, leader, commit, applied, base, last, snapshot, durable,
                is_end_unmarked, configuration, is_joint, is_voter, members, cluster, incarnation,
                state_hash, keys, sessions, torn_tails, restored, lease_reads, follower_reads,
-               disk_full, log_full, snapshot_bytes, log_room, checks, differences, doubt,
+               disk_full, log_full, snapshot_bytes, log_room, checks, differences, doubt, ailment,
                is_current] = view;
-  static_cast<void>(is_current);  // the answers show it
+  static_cast<void>(is_current);  // the answers show these
+  static_cast<void>(ailment);
   return numbers_of(id, phase, role, term, vote, leader, commit, applied, base, last, snapshot,
                     durable, is_end_unmarked, configuration, is_joint, is_voter, members, cluster,
                     incarnation, state_hash, keys, sessions, torn_tails, restored, lease_reads,

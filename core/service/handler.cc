@@ -17,6 +17,12 @@ std::string_view claimed_user(const Credentials& credentials) {
   return credentials.certificate;
 }
 
+bool would_time_out(kv::Access access, std::optional<node::Ailment> ailment) {
+  if (!ailment) return false;
+  return access == kv::Access::kWrite ||
+         (access == kv::Access::kRead && ailment != node::Ailment::kSlowUplink);
+}
+
 }  // namespace
 
 // --- The start ---
@@ -107,6 +113,9 @@ void Handler::tell(const node::Request& request) {
 }
 
 void Handler::execute(const Execute& operation, Then then, Then if_over) {
+  // With this error, etcd's clients try another member. A call that has written goes on.
+  if (effect_ == Effect::kNone && would_time_out(operation.access, view().ailment))
+    return finish(no_leader());
   if (!count_request(true)) return;
   VESPER_CHECK(!operation_);
   const bool is_cancellable = !if_over;
@@ -135,6 +144,8 @@ void Handler::when_current(Step then) {
 }
 
 void Handler::after_read_index(Step then) {
+  if (effect_ == Effect::kNone && would_time_out(kv::Access::kRead, view().ailment))
+    return finish(no_leader());
   after_barrier(read_barrier(wait_), std::move(then));
 }
 

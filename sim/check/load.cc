@@ -108,7 +108,7 @@ void LoadChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   const auto* handover = std::get_if<node::HandsOver>(&event.body);
   // A write that a fault has delayed counts as hung after four timeouts.
   const bool follows_fault = at - excused_at_ <= config_.node.raft.election_timeout_max * 5;
-  if ((handover != nullptr && (handover->why == nullptr || !are_equal || follows_fault)) ||
+  if ((handover != nullptr && (!handover->why || !are_equal || follows_fault)) ||
       (std::holds_alternative<node::MembersInForce>(event.body) &&
        event.view.role == node::Role::kLeader) ||
       std::holds_alternative<node::DiskIsFull>(event.body))

@@ -67,6 +67,8 @@ constexpr Field kFields[] = {
      [](const View& of) -> Value { return of.differences; }},
     {"doubt", "1 while its corrupt WAL awaits repair",
      [](const View& of) -> Value { return of.doubt.has_value(); }},
+    {"sick", "1 while it refuses calls that it could not serve in time",
+     [](const View& of) -> Value { return of.ailment.has_value(); }},
     {"revision", "its store's revision", nullptr,
      [](const kv::Store& of) { return of.keys().revision(); }},
     {"compacted", "its compacted revision", nullptr,

@@ -173,6 +173,8 @@ TEST_CASE("every frame has its bytes") {
       {Publish{{"a", {"u"}}}, "0b 0100 61 01 0100 75"},
       {LinkProbe{LinkProbe::Step::kAsk, 3, Duration::nanoseconds(4)},
        "0f 01 0300000000000000 0400000000000000"},
+      {LinkProbe{LinkProbe::Step::kBulkPing, 3, Duration::nanoseconds(4), 2},
+       "0f 05 0300000000000000 0400000000000000 0200000000000000 0000"},
       {Fingerprint{Index(3), 4}, "10 0300000000000000 0400000000000000"},
   };
   std::set<std::size_t> kinds{FrameBody(raft::Message()).index()};

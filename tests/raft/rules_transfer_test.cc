@@ -152,6 +152,19 @@ TEST_CASE("transfer: meanwhile the leader replicates and serves reads, but refus
   CHECK(node.reads().size() == 1);
 }
 
+TEST_CASE("transfer: a leader that resigns names its successor, and campaigns only much later") {
+  Bench node = leader_of();
+
+  node.raft().resign(NodeId(2));
+
+  CHECK(find<TimeoutNow>(node.settle(), 2) != nullptr);
+  CHECK_FALSE(node.raft().is_leader());
+  node.elapse(kBound * 5);
+  CHECK(node.settle().empty());
+  node.elapse(kBound);
+  CHECK(count_of<PreVoteRequest>(node.settle()) == 2);
+}
+
 TEST_CASE("transfer: TimeoutNow is repeated every heartbeat interval until the transfer ends") {
   Bench node = leader_of();
   REQUIRE(begin(node, 2).ok());

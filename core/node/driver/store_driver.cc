@@ -51,6 +51,7 @@ void StoreDriver::on_pressure(MemoryPressure pressure) {
 
 bool StoreDriver::on_frame(NodeId from, FrameBody& body) {
   if (const auto* forward = std::get_if<Forward>(&body)) {
+    replication_.health().pace().on_traffic(forward->command.size());
     forwards_.on_forward(from, forward->command.view());
   } else if (auto* request = std::get_if<LeaseRequest>(&body)) {
     lease_timers_.on_request(from, std::move(*request));
@@ -221,6 +222,8 @@ void StoreDriver::decide(Instant now) {
   forwards_.run_turn(now);
   writes_.send(now);
   reads_.ask(now);
+  replication_.health().on_forwarded(writes_.on_their_way(now), now);
+  replication_.health().pace().on_served(answers_.total, all_work());
 }
 
 std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {

@@ -67,10 +67,11 @@ class StoreDriver final : private Proposer, private FrameSink {
             .failed_writes = writes_.failed(),
             .overloaded = answers_.overloaded,
             .backlog = writes_.backlog(),
-            .work = work_ + reads_.work() + watches_.work()};
+            .work = all_work()};
   }
 
  private:
+  std::uint64_t all_work() const { return work_ + reads_.work() + watches_.work(); }
   std::optional<Answer> propose(Proposal proposal, Instant now) override;
   // For keep-alives, which a leader also sends to itself.
   void send_frame(NodeId to, FrameBody body) override;

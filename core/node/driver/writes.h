@@ -11,6 +11,7 @@
 #include "core/node/driver/fair_queue.h"
 #include "core/node/driver/memory_budget.h"
 #include "core/node/driver/write_window.h"
+#include "core/node/health/pace.h"
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
 #include "core/raft/raft.h"
@@ -77,6 +78,10 @@ class Writes {
   Instant next_deadline() const;
   std::size_t size() const { return queue_.size() + backlog_.size(); }
   std::size_t backlog() const { return backlog_.size(); }
+  // Of the admitted writes: the age of the oldest, and the bytes of all.
+  Workload on_their_way(Instant now) const {
+    return {queue_.empty() ? Duration() : now - queue_.front().slot.since, window_.used().bytes};
+  }
   // Those that have timed out, were cancelled, or were lost with their leader.
   std::uint64_t failed() const { return failed_; }
 

@@ -92,7 +92,7 @@ class NodeDispatcher final : public NodeChecker {
     if (is_sent && frame.cluster != life->cluster) return;  // the simulator has made it up
     const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
     if (probe && !is_sent && probe->step == node::LinkProbe::Step::kOffer)
-      life->drains_until = life->now() + life->slow_round_trip() * 16;
+      life->may_hold_back = life->machine.version() < kVersion5;
     for (const auto& each : life->invariants)
       is_sent ? each->on_sent(frame) : each->on_received(frame);
   }
@@ -182,7 +182,7 @@ class NodeDispatcher final : public NodeChecker {
     for (const auto make :
          {admission_invariants, answer_invariants, backup_invariants, compaction_invariants,
           disk_invariants, forwarding_invariants, health_invariants, memory_invariants,
-          slow_link_invariants, snapshot_invariants, upkeep_invariants, version_invariants})
+          snapshot_invariants, upkeep_invariants, version_invariants})
       lives_[id]->invariants.push_back(make(*lives_[id]));
     lives_[id]->invariants.push_back(lease_invariants(*lives_[id], leases_));
   }
@@ -196,7 +196,7 @@ class NodeDispatcher final : public NodeChecker {
     if (std::exchange(life->leadership, leadership) != leadership) {
       ++life->epoch;
       life->proposals.clear();
-      life->drains_until.reset();
+      life->may_hold_back = false;
     }
     return life;
   }

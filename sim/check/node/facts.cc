@@ -50,7 +50,7 @@ bool NodeFacts::is_congested(std::size_t bytes) const {
 
 bool NodeFacts::is_in_office() const {
   return raft.is_leader() && !raft.transfer_target() && raft.configuration().is_voter(config.id) &&
-         last_turn >= drains_until;
+         !may_hold_back;
 }
 
 void NodeFacts::report(const char* invariant, const std::string& what,

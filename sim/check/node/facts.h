@@ -65,8 +65,8 @@ struct NodeFacts {
   std::size_t write_bytes = 0;   // of the writes among them
   // The leader's uncommitted entries up to each index were proposed at this time or later.
   std::deque<std::pair<Index, Instant>> proposals;
-  // A voter has offered to take over, so the leader may hold writes back until then.
-  std::optional<Instant> drains_until = {};
+  // At version 4, a leader may hold writes back after a voter has offered to take over.
+  bool may_hold_back = false;
 
   Instant now() const { return node.now(); }
   const kv::Table& table() const { return machine.store().keys(); }
@@ -86,10 +86,6 @@ struct NodeFacts {
   bool is_short_of_disk(std::size_t bytes = 0) const;
   // A limit of the leader's Raft log leaves no room for a command of about this size.
   bool is_congested(std::size_t bytes) const;
-  // A leader cannot serve with a longer one.
-  Duration slow_round_trip() const {
-    return std::max(config.request_timeout * 3 / 4, config.raft.election_timeout_min);
-  }
   // It leads, and is not about to hand over.
   bool is_in_office() const;
   bool can_append(std::size_t bytes = 0) const { return is_in_office() && !is_congested(bytes); }
@@ -152,8 +148,6 @@ class NodeInvariants {
   const NodeFacts& facts_;
 };
 
-bool is_for_slow_links(const node::HandsOver& handover);
-
 std::unique_ptr<NodeInvariants> admission_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> answer_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> backup_invariants(const NodeFacts& facts);
@@ -162,7 +156,6 @@ std::unique_ptr<NodeInvariants> disk_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> forwarding_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> health_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> memory_invariants(const NodeFacts& facts);
-std::unique_ptr<NodeInvariants> slow_link_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> snapshot_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> upkeep_invariants(const NodeFacts& facts);
 std::unique_ptr<NodeInvariants> version_invariants(const NodeFacts& facts);

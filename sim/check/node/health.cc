@@ -1,6 +1,6 @@
 // How a node uses its disk and its time (core/FAILURES.md).
 //   disk-full  it reports a full disk only until there is space again
-//   handover   a leader hands over unasked if its disk is full or hangs; else see slow_links.cc
+//   handover   a leader hands over unasked if its disk is full or hangs
 //   fence      after an idle time or a graceful stop, it restarts without needing a quorum
 //   wakeup     it asks for a turn soon while it has entries to apply, and not when it has no work
 #include "sim/check/node/facts.h"
@@ -43,13 +43,16 @@ class HealthInvariants final : public NodeInvariants {
     const auto* handover = std::get_if<node::HandsOver>(&event.body);
     if (handover == nullptr) return;
     ++handovers_;
-    if (handover->why == nullptr || is_for_slow_links(*handover)) return;
+    if (!handover->why) return;
+    if (handover->why == node::Ailment::kSlow)
+      return handover->resigns ? facts_.marks.hit("slow leader resigned")
+                               : facts_.marks.hit("slow leader handed over");
     const Instant now = facts_.now();
     const bool is_full = facts_.disk.size() ? event.view.disk_full : event.view.log_full;
     facts_.require((is_full || now - rested_at_ >= facts_.election * 4) &&
                        now - std::exchange(handed_over_at_, now) >= facts_.election,
                    "handover", "hands over too early or without a cause, and says: {}",
-                   handover->why);
+                   describe(*handover->why));
   }
 
   void on_turn_end() override {

@@ -181,6 +181,9 @@ void Judge::judge_error(const service::RpcError& error) const {
 
 void Judge::judge_no_leader() const {
   const node::NodeView& view = facts_.world.view(member_.id);
+  // A follower that cannot use its leader. The calls at the end of a run show that this ends.
+  if (view.ailment && view.leader != view.id)
+    return facts_.marks.hit("sick follower refused a call");
   if (view.leader) return report("has-leader", "ends with \"no leader\", but the member has one");
   if (replies_ > 0) facts_.marks.hit("stream ended: no leader");
   if (has_node_failed() || (call_.as<service::GetStatus>() && view.phase == node::Phase::kForming))

@@ -1,0 +1,129 @@
+#include "core/node/health/health.h"
+
+namespace vesper::node {
+
+namespace {
+
+// In minimum election timeouts.
+constexpr std::int64_t kTolerableDelay = 4;
+constexpr std::int64_t kHandoverTime = 16;
+
+constexpr std::size_t kKeptCommits = 64;
+
+}  // namespace
+
+Health::Health(const Inputs& inputs)
+    : in_(inputs),
+      election_(in_.raft.config().election_timeout_min),
+      pace_({in_.raft, in_.machine, in_.freshness}),
+      succession_(
+          {in_.raft, in_.machine, in_.wal, in_.disk_health, pace_, in_.peers, in_.reporter}) {}
+
+void Health::follow_role(Instant now) {
+  const raft::Raft& raft = in_.raft;
+  if (!raft.leader() || raft.is_leader()) {
+    following_.reset();
+  } else if (!following_ || following_->term != raft.term()) {
+    following_.emplace(Following{raft.term(), Uplink(raft, in_.peers)});
+  }
+  if (!raft.is_leader() || !offered_at_) return;
+  if (now - *offered_at_ < election_ * kHandoverTime) pace_.begin_probation();
+  offered_at_.reset();
+}
+
+void Health::run_turn(Instant now) {
+  follow_role(now);
+  pace_.run_turn(now);
+  succession_.run_turn(now);
+  if (in_.raft.is_leader()) tell_laggards(now);
+  if (!following_) return;
+  auto& commits = following_->commits;
+  while (!commits.empty() && commits.front().first <= in_.applied) commits.pop_front();
+  following_->ailment = examine(now);
+}
+
+void Health::on_forwarded(Workload forwarded, Instant now) {
+  if (following_ && in_.machine.version() >= kVersion5) following_->uplink.run_turn(forwarded, now);
+}
+
+void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
+  using enum LinkProbe::Step;
+  follow_role(now);
+  const bool is_of_leader = following_ && from == in_.raft.leader();
+  switch (probe.step) {
+    case kAsk:
+      if (is_of_leader) on_question(probe, now);
+      return;
+    case kPing:
+    case kBulkPing:
+      if (probe.within == Duration() || can_store_within(probe.within, now))
+        in_.peers.send_frame(from, LinkProbe{kPong, probe.id});
+      return;
+    case kPong:
+      if (!following_) return;
+      following_->uplink.on_pong(from, probe.id, now);
+      if (!is_of_leader && following_->trial && following_->trial->on_pong(from, probe.id, now))
+        offer(now);
+      return;
+    case kOffer:
+      return succession_.on_offer(from, probe.id);
+    case kComplaint:
+      return pace_.on_complaint({probe.within, probe.bytes}, now);
+    case kCommitted:
+      if (is_of_leader && following_->commits.size() < kKeptCommits)
+        following_->commits.emplace_back(Index(probe.id), now);
+      return;
+  }
+}
+
+// --- A voter on trial ---
+
+void Health::on_question(const LinkProbe& question, Instant now) {
+  std::optional<Trial>& trial = following_->trial;
+  if (std::exchange(following_->question, question.id) == question.id) {
+    if (trial && trial->has_passed()) offer(now);
+    return;
+  }
+  trial.reset();
+  if (can_store_within(question.within, now))
+    trial.emplace(in_.raft, in_.peers, Workload{question.within, question.bytes}, now);
+}
+
+void Health::offer(Instant now) {
+  offered_at_ = now;
+  in_.peers.send_frame(*in_.raft.leader(),
+                       LinkProbe{LinkProbe::Step::kOffer, following_->question});
+}
+
+// A commit needs the disks of a quorum, not only its links.
+bool Health::can_store_within(Duration time, Instant now) const {
+  return !in_.raft.doubt() && in_.disk_health.writes_within(time, now);
+}
+
+// --- A sick follower ---
+
+// A heartbeat tells a follower only of the commits that it has acknowledged.
+void Health::tell_laggards(Instant now) {
+  const raft::Raft& raft = in_.raft;
+  if (now < next_telling_ || in_.machine.version() < kVersion5) return;
+  next_telling_ = now + election_ / 2;
+  for (const raft::Progress& each : std::get<raft::Leader>(raft.role()).progress) {
+    if (each.member() != raft.id() && each.match() < earlier_commit_ &&
+        now - each.heard_at < election_)
+      in_.peers.send_frame(each.member(),
+                           LinkProbe{LinkProbe::Step::kCommitted, earlier_commit_.value()});
+  }
+  earlier_commit_ = raft.commit();
+}
+
+std::optional<Ailment> Health::examine(Instant now) const {
+  const Duration tolerable = election_ * kTolerableDelay;
+  const auto& commits = following_->commits;
+  if (in_.applied < in_.raft.commit() && in_.disk_health.background_hangs(now))
+    return Ailment::kDiskHangs;
+  if (!commits.empty() && now - commits.front().second > tolerable) return Ailment::kBehind;
+  if (following_->uplink.is_slower_than(tolerable, now)) return Ailment::kSlowUplink;
+  return std::nullopt;
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,63 @@
+// Keeps one sick machine from stopping its cluster's clients. A sick leader gives way
+// (succession.h). A sick follower reports its ailment, so that the service sends its clients to
+// another member. A healthy cluster sends nothing for either.
+#pragma once
+
+#include "core/node/health/succession.h"
+#include "core/node/health/uplink.h"
+
+namespace vesper::node {
+
+class Health {
+ public:
+  struct Inputs {
+    raft::Raft& raft;
+    const kv::StateMachine& machine;
+    const Index& applied;
+    const storage::Wal& wal;
+    const Freshness& freshness;
+    const DiskHealth& disk_health;
+    FrameSink& peers;
+    Reporter& reporter;
+  };
+  explicit Health(const Inputs& inputs);
+
+  Pace& pace() { return pace_; }
+  const Succession& succession() const { return succession_; }
+  void on_probe(NodeId from, const LinkProbe& probe, Instant now);
+  // As Uplink::run_turn.
+  void on_forwarded(Workload forwarded, Instant now);
+  // Heartbeats cause enough turns.
+  void run_turn(Instant now);
+
+  // Why this follower cannot serve in time, as of the last turn.
+  std::optional<Ailment> ailment() const { return following_ ? following_->ailment : std::nullopt; }
+
+ private:
+  struct Following {
+    Term term;
+    Uplink uplink;
+    std::uint64_t question = 0;  // the leader's last
+    std::optional<Trial> trial;  // for it
+    // What the leader had committed when, as far as this node has not applied it.
+    std::deque<std::pair<Index, Instant>> commits;
+    std::optional<Ailment> ailment;
+  };
+  void follow_role(Instant now);
+  void on_question(const LinkProbe& question, Instant now);
+  void offer(Instant now);
+  bool can_store_within(Duration time, Instant now) const;
+  void tell_laggards(Instant now);
+  std::optional<Ailment> examine(Instant now) const;
+
+  const Inputs in_;
+  const Duration election_;
+  Pace pace_;
+  Succession succession_;
+  std::optional<Following> following_;
+  std::optional<Instant> offered_at_;
+  Instant next_telling_;
+  Index earlier_commit_;  // at the last one
+};
+
+}  // namespace vesper::node

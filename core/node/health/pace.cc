@@ -1,0 +1,108 @@
+#include "core/node/health/pace.h"
+
+#include <algorithm>
+
+namespace vesper::node {
+
+namespace {
+
+constexpr Duration kNoticeable = Duration::milliseconds(100);
+constexpr Duration kLeastPatience = Duration::milliseconds(7500);
+constexpr std::int64_t kSevereWeight = 4;
+constexpr std::int64_t kProbationFactor = 8;
+// A leader whose turns are long because it serves many clients is not sick. So a successor has to
+// match that effort too, as bytes that cost about the same processor time.
+constexpr std::uint64_t kBytesOfAnswer = 1024;
+constexpr std::uint64_t kBytesOfWork = 64;
+constexpr std::uint64_t kTurnsOfCommit = 4;
+constexpr std::uint64_t kLightTraffic = std::uint64_t{64} * 1024;
+
+}  // namespace
+
+Pace::Pace(const Inputs& inputs) : in_(inputs), election_(in_.raft.config().election_timeout_min) {}
+
+void Pace::on_served(std::uint64_t answers, std::uint64_t work) {
+  const std::uint64_t effort = answers * kBytesOfAnswer + work * kBytesOfWork;
+  sample_.turn_effort = std::max(sample_.turn_effort, effort - std::exchange(effort_, effort));
+}
+
+// A follower repeats it after each election timeout.
+void Pace::on_complaint(Workload workload, Instant now) {
+  complaint_ = {workload.time, std::max(workload.bytes, completed_.bytes)};
+  complaint_ends_ = now + election_ * 3 / 2;
+}
+
+void Pace::begin_probation() {
+  probation_ = election_ * 4;
+}
+
+void Pace::run_turn(Instant now) {
+  // After a longer pause, either another node leads, or all have paused.
+  const Duration step = std::min(now - std::exchange(last_turn_, now), election_);
+  worst_ = {};
+  if (in_.raft.is_leader() && sample_.term != in_.raft.term()) {
+    completed_ = {};
+    is_slow_without_load_ = false;
+    begin_sample();
+  } else if (in_.raft.is_leader()) {
+    sample_.age = sample_.age + step;
+    if (is_complete()) {
+      completed_ = measured();
+      is_slow_without_load_ =
+          is_slow(completed_) && sample_.began_idle && sample_.bytes < kLightTraffic;
+      begin_sample();
+    }
+    if (now >= complaint_ends_) complaint_ = {};
+    worst_ = std::max({completed_, measured(), complaint_},
+                      [](Workload a, Workload b) { return a.time < b.time; });
+  }
+  // The strain outlasts a term, because a sick node may be elected again and again.
+  if (is_slow(worst_)) {
+    const Duration more = step * (is_severe(worst_) ? kSevereWeight : 1);
+    strain_ = std::min(strain_ + more, patience() + election_ / 2);
+  } else {
+    strain_ = std::clamp(strain_ - step, Duration(), patience());
+    probation_ = std::max(probation_ - step, Duration());
+  }
+}
+
+// Below version 5 a trial carries no bytes. It can then be compared only with heartbeats.
+void Pace::begin_sample() {
+  const auto& leader = std::get<raft::Leader>(in_.raft.role());
+  sample_ = {.term = in_.raft.term(), .round = leader.last_round.next()};
+  sample_.began_idle = in_.raft.commit() == in_.raft.log().last_index();
+  if (in_.machine.version() >= kVersion5) sample_.last = in_.raft.log().last_index();
+  for (const raft::Progress& each : leader.progress) {
+    if (last_turn_ - each.heard_at < election_ && each.match() >= in_.raft.commit())
+      sample_.bytes += each.window().bytes();
+  }
+}
+
+bool Pace::is_complete() const {
+  const raft::Raft& raft = in_.raft;
+  return std::get<raft::Leader>(raft.role()).last_round >= sample_.round &&
+         raft.commit() >= sample_.last && in_.freshness.may_apply(sample_.last) &&
+         raft.is_confirmed_by(raft.configuration(), sample_.round);
+}
+
+Workload Pace::measured() const {
+  // A voter on trial sends neither to itself nor to this node.
+  const std::size_t peers = std::max<std::size_t>(in_.raft.configuration().members().size(), 3) - 2;
+  return {sample_.age - in_.raft.config().heartbeat_interval,
+          sample_.bytes / peers + sample_.turn_effort * kTurnsOfCommit};
+}
+
+bool Pace::is_slow(Workload workload) const {
+  if (in_.machine.version() < kVersion5) return is_severe(workload);
+  return workload.time > std::max(kNoticeable, in_.raft.config().heartbeat_interval);
+}
+
+Duration Pace::patience() const {
+  return std::max(kLeastPatience, election_ * 7) * (probation_ > Duration() ? kProbationFactor : 1);
+}
+
+std::optional<Workload> Pace::symptom() const {
+  return is_slow(worst_) && strain_ >= patience() ? std::optional(worst_) : std::nullopt;
+}
+
+}  // namespace vesper::node

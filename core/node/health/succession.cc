@@ -1,0 +1,109 @@
+#include "core/node/health/succession.h"
+
+#include <algorithm>
+
+namespace vesper::node {
+
+namespace {
+
+// All in minimum election timeouts.
+constexpr std::int64_t kFirstRest = 3;
+constexpr std::int64_t kLongestRest = 48;
+constexpr std::int64_t kOffersLast = 16;
+
+}  // namespace
+
+void Succession::run_turn(Instant now) {
+  raft::Raft& raft = in_.raft;
+  if (!raft.is_leader() || raft.transfer_target()) return;
+  const bool is_new_term = std::exchange(term_, raft.term()) != raft.term();
+  if (is_new_term) tried_.clear();
+  if (is_new_term || in_.pace.is_relaxed()) question_.reset();
+  if (question_ && !raft.is_confirmed_by(raft.configuration(), question_->round))
+    question_->ages_from = now;
+  if (is_outdone(now)) {
+    if (carries_bytes() || in_.pace.is_slow_without_load()) return give_way(Ailment::kSlow, now);
+    rests_until_ = now + election_ * kLongestRest;
+  } else if (const auto symptom = in_.pace.symptom()) {
+    if (in_.machine.version() >= kVersion4 && now >= rests_until_) ask(*symptom, now);
+  }
+  if (const auto ailment = in_.disk_health.ailment(now); ailment && now >= next_try_)
+    give_way(*ailment, now);
+}
+
+void Succession::ask(Workload symptom, Instant now) {
+  const bool is_severe = in_.pace.is_severe(symptom);
+  const bool is_news = !question_ || (is_severe && !question_->is_severe);
+  if (is_news || now >= question_->ages_from + question_->rest) {
+    const Workload goal = far_better_than(symptom, in_.raft.config());
+    question_ = Question{.probe = {LinkProbe::Step::kAsk, LinkProbe::id_at(now), goal.time,
+                                   carries_bytes() ? goal.bytes : 0},
+                         .took = symptom.time,
+                         .is_severe = is_severe || (question_ && question_->is_severe),
+                         .asked_at = now,
+                         .round = std::get<raft::Leader>(in_.raft.role()).last_round,
+                         .ages_from = now,
+                         .repeat_at = now,
+                         .rest = is_news ? election_ * kFirstRest
+                                         : std::min(question_->rest * 2, election_ * kLongestRest)};
+  }
+  if (now < question_->repeat_at || !is_open(now)) return;
+  // A member of 0.3.0 would begin its trial anew.
+  question_->repeat_at = carries_bytes() ? now + election_ / 4 : Instant::never();
+  tell_other_voters(in_.raft, in_.peers, question_->probe);
+}
+
+void Succession::on_offer(NodeId from, std::uint64_t question) {
+  if (question_ && question_->probe.id == question) question_->offers.insert(from);
+}
+
+bool Succession::is_open(Instant now) const {
+  return question_ && now - question_->ages_from < election_ * kOffersLast;
+}
+
+// Not at once, and only while it is about as slow as it was: the trials may have passed because a
+// fault of all has just ended.
+bool Succession::is_outdone(Instant now) const {
+  if (!is_open(now) || now - question_->asked_at < election_) return false;
+  const std::optional<Workload> symptom = in_.pace.symptom();
+  return symptom && symptom->time >= question_->took / 2 && is_quorum(in_.raft, question_->offers);
+}
+
+// Keep-alives wait for a checkpoint that only removes deadlines.
+bool Succession::holds_back(ByteView command, Instant now) const {
+  if (carries_bytes() || !is_outdone(now)) return false;
+  const auto checkpoint = kv::decode_lease_checkpoint(command);
+  return !checkpoint || checkpoint->clock != Duration();
+}
+
+// The one with the longest log, of those that were not tried yet.
+std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
+  const auto rank = [this](const raft::Progress& each) {
+    return std::pair(!tried_.contains(each.member()), each.match());
+  };
+  const raft::Progress* best = nullptr;
+  for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
+    if (!in_.raft.may_succeed(each, now)) continue;
+    if (ailment == Ailment::kSlow && !question_->offers.contains(each.member())) continue;
+    if (best == nullptr || rank(each) > rank(*best)) best = &each;
+  }
+  if (best == nullptr) return std::nullopt;
+  if (!tried_.insert(best->member()).second) tried_ = {best->member()};
+  return best->member();
+}
+
+void Succession::give_way(Ailment ailment, Instant now) {
+  const bool resigns = ailment == Ailment::kSlow && question_->has_tried_transfer;
+  if (resigns) tried_.clear();  // only a long log can win the election
+  const std::optional<NodeId> successor = next_successor(ailment, now);
+  if (!successor) return;
+  in_.reporter.emit(HandsOver{*successor, ailment, resigns});
+  if (resigns) return in_.raft.resign(*successor);
+  const Status begun = in_.raft.transfer(now, successor);
+  VESPER_CHECK(begun.ok());
+  if (ailment == Ailment::kSlow) question_->has_tried_transfer = true;
+  // Each attempt holds up the writes that a log which is not full still takes.
+  next_try_ = now + in_.raft.config().election_timeout_max * (in_.wal.is_full() ? 1 : 4);
+}
+
+}  // namespace vesper::node

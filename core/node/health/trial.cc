@@ -1,0 +1,53 @@
+#include "core/node/health/trial.h"
+
+#include <algorithm>
+
+namespace vesper::node {
+
+Workload far_better_than(Workload measured, const raft::RaftConfig& config) {
+  constexpr std::int64_t kFactor = 4;
+  constexpr std::uint64_t kSeveralPackets = 4096;
+  Workload goal{measured.time / kFactor, measured.bytes};
+  // A shorter trial shows the same rate.
+  while (goal.time > config.election_timeout_min || goal.bytes > LinkProbe::kBytesMax)
+    goal = {goal.time * 3 / 4, goal.bytes / 4 * 3};
+  goal.bytes = std::max(goal.bytes, kSeveralPackets);
+  return goal;
+}
+
+void tell_other_voters(const raft::Raft& raft, FrameSink& peers, const LinkProbe& probe) {
+  const raft::Configuration& members = raft.configuration();
+  for (const raft::Member& each : members.members()) {
+    if (each.id != raft.id() && each.id != raft.leader() && members.is_voter(each.id))
+      peers.send_frame(each.id, probe);
+  }
+}
+
+bool is_quorum(const raft::Raft& raft, const std::set<NodeId>& nodes) {
+  const raft::Configuration& all = raft.configuration();
+  return raft::has_quorum(all, [&](std::size_t i) { return nodes.contains(all.members()[i].id); });
+}
+
+Trial::Trial(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now)
+    : raft_(raft), peers_(peers), goal_(goal) {
+  ping(now);
+}
+
+void Trial::ping(Instant now) {
+  pinged_at_ = now;
+  answered_ = {raft_.id()};
+  const auto step = goal_.bytes == 0 ? LinkProbe::Step::kPing : LinkProbe::Step::kBulkPing;
+  tell_other_voters(raft_, peers_,
+                    {step, LinkProbe::id_at(now), goal_.time, goal_.bytes >> (pings_left_ - 1)});
+}
+
+bool Trial::on_pong(NodeId from, std::uint64_t id, Instant now) {
+  if (has_passed() || id != LinkProbe::id_at(pinged_at_)) return false;
+  if (now - pinged_at_ > goal_.time) return false;
+  answered_.insert(from);
+  if (!is_quorum(raft_, answered_)) return false;
+  if (--pings_left_ > 0) ping(now);
+  return has_passed();
+}
+
+}  // namespace vesper::node

@@ -1,0 +1,39 @@
+// A voter finds out whether it could do a leader's work much faster. It sends pings to the other
+// voters, in the lane of entries and with as many bytes. A quorum without the leader must answer
+// each in time. The pings begin small and double, so a trial fails before it fills a narrow link.
+#pragma once
+
+#include <set>
+
+#include "core/node/health/pace.h"
+#include "core/node/ports.h"
+
+namespace vesper::node {
+
+// What a trial must achieve to be far better than `measured`.
+Workload far_better_than(Workload measured, const raft::RaftConfig& config);
+// To each voter but this node and its leader.
+void tell_other_voters(const raft::Raft& raft, FrameSink& peers, const LinkProbe& probe);
+bool is_quorum(const raft::Raft& raft, const std::set<NodeId>& nodes);
+
+class Trial {
+ public:
+  // Sends the first ping.
+  Trial(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now);
+
+  // True: this answer completes the trial.
+  bool on_pong(NodeId from, std::uint64_t id, Instant now);
+  bool has_passed() const { return pings_left_ == 0; }
+
+ private:
+  void ping(Instant now);
+
+  const raft::Raft& raft_;
+  FrameSink& peers_;
+  const Workload goal_;
+  unsigned pings_left_ = 5;
+  Instant pinged_at_;
+  std::set<NodeId> answered_;
+};
+
+}  // namespace vesper::node

@@ -1,0 +1,38 @@
+// A follower's link to its leader, which carries its clients' writes. While those take long, it
+// sends pings behind them, to learn whether they wait in the link or at the leader. If they wait in
+// the link, a trial shows which end is sick: a follower that passes it complains to the leader.
+#pragma once
+
+#include "core/node/health/trial.h"
+
+namespace vesper::node {
+
+// For one leader.
+class Uplink {
+ public:
+  Uplink(const raft::Raft& raft, FrameSink& peers)
+      : raft_(raft), peers_(peers), election_(raft.config().election_timeout_min) {}
+
+  // `forwarded`: the age of the oldest open write, and the bytes of all.
+  // Requires: there is a leader.
+  void run_turn(Workload forwarded, Instant now);
+  void on_pong(NodeId from, std::uint64_t id, Instant now);
+  // Whether writes wait longer than this, and the fault is at this end.
+  bool is_slower_than(Duration time, Instant now) const;
+
+ private:
+  // Of the oldest ping without an answer.
+  Duration delay(Instant now) const { return pings_.empty() ? Duration() : now - pings_.front(); }
+
+  const raft::Raft& raft_;
+  FrameSink& peers_;
+  const Duration election_;
+  std::deque<Instant> pings_;  // without an answer
+  Instant next_ping_;
+  std::uint64_t bytes_ = 0;  // the most that were open while pings were
+  std::optional<Trial> trial_;
+  Instant tried_at_;
+  Instant complains_until_;
+};
+
+}  // namespace vesper::node
