@@ -190,6 +190,7 @@ Status load_authorities(const TlsFiles& files, const TlsRules& rules, SSL_CTX& c
   }
   // An intermediate in the file is trusted without its root, which may sign for others too.
   ::X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  ::X509_STORE_set_get_issuer(store, find_trusted_issuer);
   return use_file(files.authority, {"CERTIFICATE", "the authority's certificate", use_authority},
                   context);
 }

@@ -94,6 +94,28 @@ std::string common_name_in(const X509& certificate, Trust trust) {
   return name.size() <= limits::kNameBytes && name.find('\0') == std::string::npos ? name : "";
 }
 
+int find_trusted_issuer(X509** issuer, X509_STORE_CTX* check, X509* certificate) {
+  STACK_OF(X509)* const named =
+      ::X509_STORE_CTX_get1_certs(check, ::X509_get_issuer_name(certificate));
+  const bool is_plain = ::X509_self_signed(certificate, 0) == 1 ||
+                        (sk_X509_num(named) == 1 &&
+                         ::X509_check_issued(sk_X509_value(named, 0), certificate) == X509_V_OK);
+  *issuer = nullptr;
+  ::ERR_set_mark();
+  for (int i = 0; !is_plain && i < sk_X509_num(named); ++i) {
+    X509* const each = sk_X509_value(named, i);
+    if (::X509_verify(certificate, ::X509_get0_pubkey(each)) != 1) continue;
+    *issuer = each;
+    if (::X509_cmp_timeframe(nullptr, ::X509_get0_notBefore(each), ::X509_get0_notAfter(each)) == 0)
+      break;
+  }
+  ::ERR_pop_to_mark();
+  const int found = *issuer != nullptr ? ::X509_up_ref(*issuer)
+                                       : ::X509_STORE_CTX_get1_issuer(issuer, check, certificate);
+  sk_X509_pop_free(named, ::X509_free);
+  return found;
+}
+
 int verify_chain(X509_STORE_CTX& check, TlsUsage usage, Trust trust) {
   // Host names and usages are taken from OpenSSL, and checked below. It keeps IP addresses.
   X509_VERIFY_PARAM* const wanted = ::X509_STORE_CTX_get0_param(&check);

@@ -22,6 +22,9 @@ bool names_a_host(const X509& certificate);
 std::string without_final_dot(const std::string& host);
 // The last one; with kUsers, the only one. Empty: it has none that can be a user's.
 std::string common_name_in(const X509& certificate, Trust trust);
+// For X509_STORE_set_get_issuer. As in Go, a trusted CA is the issuer if it has the right name and
+// its key has made the signature. OpenSSL goes by key identifiers, which a renewal may change.
+int find_trusted_issuer(X509** issuer, X509_STORE_CTX* check, X509* certificate);
 // Builds the chain, and checks its signatures, dates, usages and the expected host. Returns an
 // error code of OpenSSL, or X509_V_OK.
 int verify_chain(X509_STORE_CTX& check, TlsUsage usage, Trust trust);

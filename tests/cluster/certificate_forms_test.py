@@ -44,6 +44,21 @@ def usages_count_as_in_go(programs):
                     ["any", "enciphers", "netscape", "below_any", "outside.test"], "the clients")
 
 
+def a_ca_is_known_by_its_name_and_key(programs):
+    with Deployment(programs, clients="https") as cluster:
+        names = ["renewed", "second", "third", "renamed", "stranger"]
+        for name in names:
+            issue(cluster, "ca_" + name, None, AUTHORITY, subject="/CN=same")
+            issue(cluster, name, "ca_" + name, *["authorityKeyIdentifier=none"] * (name != "renewed"))
+        for name, subject in ("ca_renewed", "/CN=same"), ("ca_renamed", "/CN=other"):
+            must(["openssl", "req", "-config", "/dev/null", "-x509", "-key", name + ".key", "-out", name + ".crt",
+                  "-subj", subject, "-addext", AUTHORITY, "-addext", "subjectKeyIdentifier=" + "5a" * 20],
+                 cwd=cluster.dir)
+        join_files(cluster, "all.crt", "clients.crt", *(f"ca_{name}.crt" for name in names[:4]))
+        cluster.serve("--trusted-ca-file=all.crt")
+        check_equal(admitted(cluster, *names), names[:3], "the clients")
+
+
 def a_wildcard_is_one_whole_label(programs):
     patterns = ["*.etcd", "*.ETCD", "A_0.etcd", "a*.etcd", "*", "*.*", "a_0.*", "*.a_0.etcd", "*.tcd", "etcd"]
     with Deployment(programs, clients="https") as cluster:
@@ -185,6 +200,7 @@ if __name__ == "__main__":
         a_wildcard_is_one_whole_label,
         a_caller_checks_the_name_and_usage_of_a_server,
         the_last_common_name_is_the_user_but_not_in_json_calls,
+        a_ca_is_known_by_its_name_and_key,
         members_call_with_a_second_certificate,
         members_without_a_ca_file_need_the_system_and_the_secret,
         members_change_to_https_together,
