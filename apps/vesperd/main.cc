@@ -253,18 +253,19 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   if (!secret.ok()) return cannot_start(secret.error(), logger);
   vesper::net::EventLoop loop;
   const vesper::LoopWatchdog watchdog(loop, logger);
-  vesper::net::Runtime runtime(
-      {.node = options.node,
-       .addresses = options.addresses,
-       .secret = secret.value().secret,
-       .tls = tls.peers.get(),
-       .disk = {.directory = options.data_directory, .syncs = !options.skips_syncs},
-       .record = options.record,
-       .sources = std::string(vesper::app::core_source_id()),
-       .client_tls = tls.clients.get(),
-       .on_ready = [&] { tell_ready(options, logger); },
-       .why_alone = secret.value().why_alone},
-      loop, logger);
+  vesper::net::Runtime runtime({.node = options.node,
+                                .addresses = options.addresses,
+                                .secret = secret.value().secret,
+                                .tls = tls.peers.get(),
+                                .disk = {.directory = options.data_directory,
+                                         .syncs = !options.skips_syncs,
+                                         .bytes_max = options.files_max},
+                                .record = options.record,
+                                .sources = std::string(vesper::app::core_source_id()),
+                                .client_tls = tls.clients.get(),
+                                .on_ready = [&] { tell_ready(options, logger); },
+                                .why_alone = secret.value().why_alone},
+                               loop, logger);
   vesper::net::Router router(runtime, options.service);
   vesper::net::HttpServer server(loop, within(descriptors, options, logger), router);
   router.set_server(server);

@@ -4,10 +4,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <sstream>
 #include <vector>
+
+#include "net/disk/room.h"
 
 namespace vesper {
 
@@ -47,6 +50,15 @@ std::uint64_t limit_of_cgroup(const std::string& folder) {
   return least;
 }
 
+// The directory may not exist yet.
+std::optional<net::Room> room_for(const std::string& directory) {
+  std::error_code ignored;
+  std::filesystem::path path = std::filesystem::absolute(directory, ignored);
+  while (path.has_relative_path() && !std::filesystem::exists(path, ignored))
+    path = path.parent_path();
+  return net::room_at(path);
+}
+
 }  // namespace
 
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
@@ -81,13 +93,19 @@ ProcessLimit address_limit() {
   return {beside_code, "ulimit -v"};
 }
 
-ProcessLimit system_memory_limit() {
+ProcessLimit system_memory_limit(const std::string& data_directory, std::uint64_t wanted) {
   ProcessLimit least{static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::getpagesize()),
                      "the machine"};
   if (const auto bytes = cgroup_memory_limit(); bytes && *bytes < least.bytes)
     least = {*bytes, "the cgroup"};
+  if (const auto room = room_for(data_directory); room && room->is_memory) {
+    const std::uint64_t kept =
+        std::min(least.bytes, wanted > 0 ? wanted : std::max(least.bytes / 2, kLeastMemory));
+    least.files = std::min(room->size == 0 ? least.bytes : room->size, least.bytes - kept);
+    least.bytes -= least.files;
+  }
   if (const ProcessLimit addresses = address_limit(); addresses.bytes < least.bytes)
-    least = addresses;
+    least = {addresses.bytes, addresses.source, least.files};
   return least;
 }
 

@@ -9,7 +9,8 @@ namespace vesper {
 
 struct ProcessLimit {
   std::uint64_t bytes = 0;
-  std::string source;  // for people
+  std::string source;       // for people
+  std::uint64_t files = 0;  // set aside for a data directory in memory, and not among `bytes`
 };
 
 // The smallest limit of this process's cgroup and its ancestors, in version 1 or 2. All paths are
@@ -17,7 +18,10 @@ struct ProcessLimit {
 std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root = "");
 // The smaller of ulimit -d and -v; vast without them.
 ProcessLimit address_limit();
-// The smallest of those two and the machine's memory.
-ProcessLimit system_memory_limit();
+// The smallest of those two and the machine's memory. Files on tmpfs count for the cgroup and the
+// machine, so a data directory there gets up to half of their memory, or what
+// `wanted` bytes for the process leave.
+ProcessLimit system_memory_limit(const std::string& data_directory = "", std::uint64_t wanted = 0);
+inline constexpr std::uint64_t kLeastMemory = std::uint64_t{64} << 20;  // of a node
 
 }  // namespace vesper

@@ -453,10 +453,18 @@ void fit_into_addresses(VesperdOptions& options) {
 
 // Finds the limit of memory, and fits the limits of all buffers into it.
 Status complete_memory(const Settings& settings, VesperdOptions& options) {
-  constexpr std::uint64_t kLeastMib = 64;
+  constexpr std::uint64_t kLeastMib = kLeastMemory >> 20;
   constexpr std::uint64_t kLimitPerConnection = std::uint64_t{256} * 1024;
   node::NodeConfig& node = options.node;
-  ProcessLimit limit = system_memory_limit();
+  ProcessLimit limit = system_memory_limit(options.data_directory, node.store.memory_limit);
+  options.files_max = limit.files;
+  if (limit.files > 0) {
+    options.notes.push_back(
+        {net::LogLevel::kWarning,
+         "the data directory is in memory, so a reboot erases it. Its files may take " +
+             std::to_string(limit.files >> 20) +
+             " MiB from the node's memory; --memory-limit changes that share"});
+  }
   const bool is_given = node.store.memory_limit != 0 && node.store.memory_limit <= limit.bytes;
   if (is_given) limit = {node.store.memory_limit, "--memory-limit"};
   if (limit.bytes >> 20 < kLeastMib) {
@@ -513,12 +521,12 @@ Status complete(CLI::App& app, const RawOptions& raw, VesperdOptions& options) {
     return settings.error("data-dir", "is empty; name a folder");
   VESPER_TRY(complete_protection(settings, options));
   VESPER_TRY(complete_hosts(settings, options));
-  VESPER_TRY(complete_limits(settings, raw, options));
-  VESPER_TRY(place(raw, settings, options));
   if (options.data_directory.empty()) {
     options.data_directory = "vesper-data-" + std::to_string(raw.id);
   }
-  return locate_data(raw.directories, options.data_directory);
+  VESPER_TRY(locate_data(raw.directories, options.data_directory));
+  VESPER_TRY(complete_limits(settings, raw, options));
+  return place(raw, settings, options);
 }
 
 etcd_start::Invocation invocation_of(const CLI::App& app, int argc, const char* const* argv) {

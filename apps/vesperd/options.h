@@ -43,6 +43,7 @@ struct VesperdOptions {
   net::RecordFile::Options record;
   std::optional<node::MemberIdentity> identity;  // instead of an id, `addresses` and `join`
   std::string memory_source;                     // of node.store.memory_limit, for people
+  std::uint64_t files_max = 0;                   // ProcessLimit::files
   bool skips_syncs = false;
   bool forces_new_cluster = false;
   std::vector<ListenerOptions> listeners;           // empty: one for all, at this node's address

@@ -157,8 +157,10 @@ Result<node::Place> find_place(const VesperdOptions& options, const std::string&
   if (!random.ok()) return random.error();
 
   net::RealClock clock;
-  Machine machine({.directory = options.data_directory, .syncs = !options.skips_syncs}, tls.value(),
-                  logger);
+  Machine machine({.directory = options.data_directory,
+                   .syncs = !options.skips_syncs,
+                   .bytes_max = options.files_max},
+                  tls.value(), logger);
   std::error_code error;
   if (std::filesystem::exists(options.data_directory, error) || error) {
     VESPER_TRY(machine.open());

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <fcntl.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -10,6 +9,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/result.h"
+#include "net/disk/room.h"
 
 namespace vesper::net {
 
@@ -66,10 +66,9 @@ inline Status read_at(int file, const std::string& name, std::span<std::byte> to
 // Checked before allocating: an attempt that must fail would take the last free space from all
 // others for a while, and it is repeated as long as the disk is full.
 inline Status look_for_room(int file, const std::string& name, std::uint64_t bytes) {
-  struct statvfs info {};
-  if (::fstatvfs(file, &info) != 0) return io_error("check the free space for", name);
-  if (info.f_blocks == 0) return {};  // a file system without a size, such as ramfs
-  if (bytes / info.f_frsize < info.f_bavail) return {};
+  const std::optional<Room> room = room_at(file);
+  if (!room) return io_error("check the free space for", name);
+  if (room->size == 0 || bytes < room->free) return {};
   return room_error("allocate", name, ENOSPC);
 }
 

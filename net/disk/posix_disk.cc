@@ -100,13 +100,16 @@ Result<std::vector<storage::FileInfo>> list_files(int directory, const std::stri
   return files;
 }
 
-storage::Volume measure_volume(int directory) {
-  struct statvfs info {};
+storage::Volume measure_volume(int directory, std::uint64_t bytes_max) {
   const auto files = list_files(directory, ".");
-  if (!files.ok() || ::fstatvfs(directory, &info) != 0) return {};
-  return {.size = std::uint64_t{info.f_blocks} * info.f_frsize,
-          .free = std::uint64_t{info.f_bavail} * info.f_frsize,
-          .data = storage::data_bytes(files.value())};
+  const std::optional<Room> room = room_at(directory);
+  if (!files.ok() || !room) return {};
+  const std::uint64_t data = storage::data_bytes(files.value());
+  if (bytes_max == 0) return {.size = room->size, .free = room->free, .data = data};
+  const std::uint64_t allowed = bytes_max - std::min(bytes_max, data);
+  return {.size = std::max(bytes_max, data),
+          .free = room->size == 0 ? allowed : std::min(allowed, room->free),
+          .data = data};
 }
 
 // Executes the operations of one lane. Keeps the last file open: nearly every batch writes and
@@ -212,7 +215,7 @@ class Executor {
   }
 
   Status run(storage::MeasureVolume& op) const {
-    op.volume = measure_volume(directory_);
+    op.volume = measure_volume(directory_, options_.bytes_max);
     return {};
   }
 
@@ -360,7 +363,7 @@ Result<std::vector<storage::FileInfo>> PosixDisk::list() {
 }
 
 storage::Volume PosixDisk::measure() {
-  return measure_volume(directory_.get());
+  return measure_volume(directory_.get(), options_.bytes_max);
 }
 
 Result<SharedBytes> PosixDisk::read(const std::string& name) {

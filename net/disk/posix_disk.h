@@ -27,6 +27,8 @@ class PosixDisk : public storage::Disk {
     bool writes = true;
     // False: never waits for the disk, so a power failure may lose or damage anything.
     bool syncs = true;
+    // The volume counts as no larger than this; 0: no limit.
+    std::uint64_t bytes_max = 0;
   };
   // Called on a lane's thread, never from inside submit.
   using OnDone = std::function<void(storage::DiskDone)>;

@@ -1,0 +1,21 @@
+// What a file system really gives this process.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace vesper::net {
+
+struct Room {
+  std::uint64_t size = 0;                    // 0: it has none, as ramfs
+  std::uint64_t free = 0;                    // with root's reserve, if this process may use that
+  std::optional<std::uint64_t> free_inodes;  // none: they are not limited
+  bool is_memory = false;
+};
+
+// Nullopt: see errno.
+std::optional<Room> room_at(int file);
+std::optional<Room> room_at(const std::string& path);
+
+}  // namespace vesper::net
