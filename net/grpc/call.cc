@@ -139,7 +139,10 @@ CallInput::Rules GrpcCall::input_rules() const {
 
 void GrpcCall::on_data(std::string_view bytes) {
   if (stream_) return input_.feed(bytes, input_rules(), *stream_);
-  if (!input_.append(bytes)) return send_error(too_many_requests());
+  if (!input_.append(bytes)) {
+    context_.handler.on_refusal("too many bytes of requests in progress", credentials().address);
+    return send_error(too_many_requests());
+  }
   if (state_ == State::kQueued) return context_.slots.enqueue(id_, bytes.size());
   if (const auto error = input_.check_start(input_rules())) send_error(*error);
 }
@@ -304,7 +307,11 @@ void GrpcCall::expire() {
 void GrpcCall::shed(LoopTime stalled_since) {
   const bool awaits_reader = stream_ ? stalls_at_ != kNever : state_ == State::kSending;
   const bool is_blocked = !context_.framer.has_window(id_) || context_.sent_at <= stalled_since;
-  if (!awaits_reader || !is_blocked || read_at_ > stalled_since || effect() == Effect::kPossible)
+  if (!awaits_reader || !is_blocked || read_at_ > stalled_since) return;
+  // Only its reply has the result of a write. So a long one waits longer, and a short one stays.
+  constexpr std::chrono::seconds kGraceOfWrite{9};
+  if (effect() == Effect::kPossible &&
+      (stream_ || !output_.rest() || read_at_ > stalled_since - kGraceOfWrite))
     return;
   abort();
   context_.on_output();

@@ -272,6 +272,7 @@ void HttpStreams::begin_stream(HttpTicket ticket, std::shared_ptr<ServerStream> 
 void HttpStreams::respond(Exchange& exchange, const HttpReply& reply) {
   exchange.state = Exchange::State::kAnswered;
   exchange.deadline = kNever;
+  transport_.report_refusal(reply);
   std::exchange(exchange.request, {});
   exchange.shares->body.resize(kExchangeBytes);
   exchange.shares->waiting.give_back();

@@ -37,6 +37,7 @@ HttpReply error_reply(int status, std::string_view why) {
 HttpReply overloaded_reply(std::string_view why) {
   HttpReply reply = error_reply(503, why);
   reply.headers = {{"Retry-After", "1"}, {"Vesper-Outcome", "rejected"}};
+  reply.limit = why;
   return reply;
 }
 

@@ -61,6 +61,9 @@ struct HttpTicket {
 // Receives a connection's bytes after it was upgraded from HTTP.
 class ByteStream {
  public:
+  // When bytes of a trusted sender arrive, it gets one byte back, but only once in this time.
+  static constexpr std::chrono::milliseconds kReceiptInterval{1000};
+
   virtual ~ByteStream() = default;
   // Returns how many bytes it consumed from the front. The others are passed again, together with
   // the next bytes. Errors: the connection is closed.
@@ -81,10 +84,12 @@ struct HttpReply {
   std::string rest;
   std::shared_ptr<LongReply> long_body;     // instead of all other fields
   std::shared_ptr<ServerStream> websocket;  // for status 101: gets the messages
+  std::string limit;                        // of the server, for which it refuses the request
 };
 
 // {"code":"fail","error":why}
 HttpReply error_reply(int status, std::string_view why);
+inline constexpr std::string_view kTooManyConnections = "too many connections";
 // 503: nothing was done; the client may retry after a second.
 HttpReply overloaded_reply(std::string_view why);
 // The words after a status.
@@ -117,6 +122,8 @@ class HttpHandler {
                                                       std::size_t /*bytes*/) {
     return std::nullopt;
   }
+  // The server has refused a connection or a request by itself, for one of its limits.
+  virtual void on_refusal(std::string_view /*why*/, const ClientAddress& /*client*/) {}
   // nullopt: the reply comes later, through HttpServer::answer. Must not block the loop's thread.
   virtual std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) = 0;
 
@@ -165,8 +172,9 @@ struct HttpLimits {
   std::chrono::milliseconds answer_time{800};
   // Time to receive the body. Later: 408 and closed.
   std::chrono::milliseconds body_time{30'000};
-  // Time for a client to receive a reply. Later: closed.
-  std::chrono::milliseconds write_time{10'000};
+  // Time for a client to receive a reply. Later: closed. It outlasts ordinary outages, because a
+  // client without a network does not learn of that. stall_time guards the memory.
+  std::chrono::milliseconds write_time{300'000};
   // Between two requests. Later: closed.
   std::chrono::milliseconds idle_time{300'000};
   // While half of reply_bytes is in use, a client that has read nothing for so long loses its call.

@@ -44,6 +44,10 @@ class Transport {
   // Requires: an ordinary seat.
   Credentials identify(std::string_view authorization);
 
+  void report_refusal(const HttpReply& reply) {
+    if (!reply.limit.empty()) server_.handler.on_refusal(reply.limit, address_);
+  }
+
   // Appends what has arrived, and returns its size. Closes if the connection has ended.
   std::size_t receive(std::string& input, std::size_t most = kSocketReadBytes);
 

@@ -131,7 +131,7 @@ bool Http1Connection::read_head() {
   const bool is_peer = server_.handler.is_from_peer(path_of(head.target));
   const bool is_client = !is_peer && has_clients(transport_.arrival().audience);
   if (transport_.has_reserved_seat() && is_client) {
-    refuse(overloaded_reply("too many connections"));
+    refuse(overloaded_reply(kTooManyConnections));
     return false;
   }
   form_ = {
@@ -228,6 +228,7 @@ void Http1Connection::end_request() {
 }
 
 void Http1Connection::refuse(const HttpReply& reply) {
+  transport_.report_refusal(reply);
   end_request();
   append_reply(reply, {.close = true}, transport_.output());
   transport_.switch_to(Successor::kLingering);
@@ -235,6 +236,7 @@ void Http1Connection::refuse(const HttpReply& reply) {
 }
 
 void Http1Connection::respond(const HttpReply& reply) {
+  transport_.report_refusal(reply);
   if (place_ && reply.status != 503) place_->answered(server_.loop.now());
   end_request();
   if (reply.long_body) {

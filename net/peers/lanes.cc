@@ -18,7 +18,7 @@ PeerLanes::PeerLanes(const OwnIdentity& own, NodeId to, const std::vector<NodeAd
     : control_(own, to, addresses, loop, logger),
       bulk_(own, to, addresses, loop, logger),
       loop_(loop) {
-  bulk_.make_secondary(kBulkPatience);
+  bulk_.make_secondary(control_, kBulkPatience);
 }
 
 void PeerLanes::send(ByteView frame) {

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "net/buffers.h"
+#include "net/http/message.h"
 #include "net/tls/node_tls.h"
 
 namespace vesper::net {
@@ -25,6 +26,7 @@ constexpr milliseconds kBackoffMin{10};
 constexpr milliseconds kBackoffMax{200};
 // Interval at which a name lookup is checked.
 constexpr milliseconds kLookPause{5};
+constexpr milliseconds kLookupPatience{100};
 constexpr std::size_t kGreetingBytes = 4 * 1024;
 // A peer that cannot be accepted is logged again after this time.
 constexpr std::chrono::seconds kLogPause{60};
@@ -76,11 +78,13 @@ void PeerLink::send(ByteView frame) {
 void PeerLink::set_addresses(std::vector<NodeAddress> addresses) {
   VESPER_CHECK(!addresses.empty());
   addresses_ = std::move(addresses);
+  std::erase_if(*hosts_, [this](const auto& each) {
+    return std::ranges::count(addresses_, each.first, &NodeAddress::line) == 0;
+  });
   if (state_ == State::kIdle || state_ == State::kClosed ||
       std::ranges::count(addresses_, dialled_) > 0)
     return;
   drop_connection();
-  lookup_ = HostLookup();
   state_ = State::kIdle;
   deadline_ = kNever;
 }
@@ -114,9 +118,7 @@ void PeerLink::end_round() {
       if (!waiting_.empty()) begin();
       return;
     case State::kLookingUp:
-      if (lookup_.is_over()) return connect();
-      deadline_ = loop_.now() + kLookPause;
-      return;
+      return await_lookup();
     case State::kConnecting:
     case State::kGreeting:
       if (!is_late) return;
@@ -124,6 +126,7 @@ void PeerLink::end_round() {
       return fail();
     case State::kOpen:
       if (is_late || !sending_.empty()) flush();
+      if (receipt_due_ <= loop_.now()) on_receipt_late();
       return;
     case State::kClosed:
       return;
@@ -136,16 +139,34 @@ void PeerLink::begin() {
     ++rounds_;
   }
   dialled_ = addresses_[next_++];
-  lookup_.begin(dialled().host, dialled().port);
+  host().look_up(dialled().host, dialled().port);
   state_ = State::kLookingUp;
+  lookup_due_ = loop_.now() + kLookupPatience;
+  await_lookup();
+}
+
+void PeerLink::await_lookup() {
   deadline_ = loop_.now() + kLookPause;
-  if (lookup_.is_over()) connect();
+  if (host().lookup().is_over() || (lookup_due_ <= loop_.now() && !host().addresses().empty()))
+    connect();
+}
+
+// The peer owes no receipt for what came soon after its last one. So an empty piece asks first.
+void PeerLink::on_receipt_late() {
+  if (std::exchange(has_asked_for_receipt_, true)) {
+    ++misses_;
+    channel_.drop_output();
+    return fail("does not answer on an open connection: dialling it again");
+  }
+  send({});
+  flush();
+  if (is_open()) receipt_due_ = loop_.read_clock() + own_.timeouts.reply * patience_;
 }
 
 void PeerLink::connect() {
-  if (lookup_.found().empty())
-    return fail("has a name that does not resolve: " + lookup_.problem());
-  const HostAddress& to = lookup_.found()[rounds_ % lookup_.found().size()];
+  const std::vector<HostAddress>& found = host().addresses();
+  if (found.empty()) return fail("has a name that does not resolve: " + host().lookup().problem());
+  const HostAddress& to = found[rounds_ % found.size()];
   FileDescriptor socket(
       ::socket(to.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!socket.is_open()) return fail();
@@ -170,11 +191,11 @@ void PeerLink::on_ready(std::uint32_t events) {
     case State::kGreeting:
       return read_greeting();
     case State::kOpen: {
-      // The peer never sends anything: only the end of the connection matters.
       std::array<char, 256> scratch;
-      std::string ignored;
+      std::string receipts;
       const bool has_ended = (events & (EPOLLERR | EPOLLHUP)) != 0 ||
-                             ((events & EPOLLIN) != 0 && !channel_.receive(scratch, ignored));
+                             ((events & EPOLLIN) != 0 && !channel_.receive(scratch, receipts));
+      if (!receipts.empty()) receipt_due_ = kNever;
       if (has_ended) fail();
       return;  // the end of the round sends the rest
     }
@@ -266,6 +287,11 @@ void PeerLink::flush() {
       seal_all(sending_);
       sent_ = 0;
     }
+    // A peer of 0.3.0, which names no process, sends no receipts.
+    if (!sending_.empty() && receipt_due_ == kNever && answerer_ != node::ProcessId()) {
+      receipt_due_ = loop_.now() + ByteStream::kReceiptInterval * 5 / 4;
+      has_asked_for_receipt_ = false;
+    }
     if (!channel_.send({as_text(sending_)}, sent_)) return fail();
     is_done = sent_ == sending_.size() && channel_.held() == 0;
   } while (is_done && !waiting_.empty());
@@ -308,6 +334,7 @@ void PeerLink::start_over() {
 }
 
 void PeerLink::drop_connection() {
+  receipt_due_ = kNever;
   channel_.close();
   empty(waiting_, kKeptFrameBytes);
   empty(sending_, kKeptFrameBytes);

@@ -1,8 +1,9 @@
 // Sends frames to one peer over one long-lived connection. The connection begins as HTTP on the
 // peer's port, with proofs in both directions (net/peers/handshake.h). Then it has only frames,
-// which net/peers/stream.h reads; the peer sends nothing back. Never blocks: frames for a slow or
-// dead peer wait in a limited buffer. When it is full, all of them are dropped (a new frame is
-// worth more than old ones, and Raft retries). PeerLanes owns it and calls it on the loop's thread.
+// which net/peers/stream.h reads; the peer sends back only receipts, which show that its process
+// gets them: TCP's acknowledgements may come from a proxy. Never blocks: frames for a slow or dead
+// peer wait in a limited buffer. When it is full, all of them are dropped (a new frame is worth
+// more than old ones, and Raft retries). PeerLanes owns it and calls it on the loop's thread.
 #pragma once
 
 #include <sys/socket.h>
@@ -18,11 +19,11 @@
 
 #include "core/base/bytes.h"
 #include "core/base/limits.h"
-#include "net/address/host_lookup.h"
 #include "net/address/ip_list.h"
 #include "net/logger.h"
 #include "net/loop/event_loop.h"
 #include "net/peers/handshake.h"
+#include "net/peers/known_host.h"
 #include "net/tls/channel.h"
 
 namespace vesper::net {
@@ -51,21 +52,24 @@ class PeerLink : public EventLoop::Source {
   using OnAnswer = std::function<void(const NodeAddress&, node::ProcessId)>;
   void on_answer(OnAnswer then) { on_answer_ = std::move(then); }
   // Another link watches this peer and logs its problems. This one waits `patience` times as long
-  // for a connection, and for TCP's acknowledgements.
-  void make_secondary(int patience) { patience_ = patience; }
+  // for a connection, and for acknowledgements and receipts.
+  void make_secondary(const PeerLink& primary, int patience) {
+    hosts_ = primary.hosts_;
+    patience_ = patience;
+  }
   // If both links are about to send a little, and nothing is in flight on this one, it sends the
   // other's frames ahead of its own. They wait for nothing, and the peer is woken once.
   void take_along(PeerLink& other);
   // Gives up its connection, or the attempt at one.
   void start_over();
   void end_round();
-  LoopTime next_deadline() const { return deadline_; }
+  LoopTime next_deadline() const { return std::min(deadline_, receipt_due_); }
   // Sends what it can without blocking, then closes the connection.
   void close();
   bool is_open() const { return state_ == State::kOpen; }
   // How often it has dropped frames.
   std::uint64_t failures() const { return failures_; }
-  // How often an attempt to connect has timed out.
+  // How often an attempt to connect, or the wait for a receipt, has timed out.
   std::uint64_t misses() const { return misses_; }
 
  private:
@@ -82,7 +86,10 @@ class PeerLink : public EventLoop::Source {
   void on_ready(std::uint32_t events) override;
   void begin();
   const NodeAddress& dialled() const { return dialled_; }
+  KnownHost& host() { return (*hosts_)[dialled_.line]; }
+  void await_lookup();
   void connect();
+  void on_receipt_late();
   void greet();
   bool send_greeting();
   void read_greeting();
@@ -107,7 +114,10 @@ class PeerLink : public EventLoop::Source {
   Logger& logger_;
   LoopTime log_again_at_;
   State state_ = State::kIdle;
-  HostLookup lookup_;
+  std::shared_ptr<KnownHosts> hosts_ = std::make_shared<KnownHosts>();
+  LoopTime lookup_due_;
+  LoopTime receipt_due_ = kNever;
+  bool has_asked_for_receipt_ = false;
   Channel channel_;
   std::uint32_t watched_ = 0;
   LoopTime deadline_ = kNever;  // in State::kOpen: when the waiting frames are due

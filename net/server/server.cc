@@ -110,6 +110,7 @@ void HttpServer::take_in(const Listener& listener, FileDescriptor socket,
   const Seat seat = make_room(*client) ? Seat::kOrdinary : Seat::kReserved;
   const bool has_reserve = has_peers(listener.audience) || listener.audience == Audience::kMonitors;
   if (seat == Seat::kReserved && !(has_reserve && make_peer_room(*client))) {
+    context_.handler.on_refusal(kTooManyConnections, ClientAddress::of_socket(socket.get()));
     if (listener.tls == nullptr) refuse_connection(socket.get());
     return;
   }
@@ -167,7 +168,7 @@ bool HttpServer::make_peer_room(const HttpClients::Client& client) {
 // For connections beyond the limit. They are not worth a handshake.
 void HttpServer::refuse_connection(int socket) {
   std::string text;
-  append_reply(overloaded_reply("too many connections"), {.close = true}, text);
+  append_reply(overloaded_reply(kTooManyConnections), {.close = true}, text);
   ::send(socket, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
   ::shutdown(socket, SHUT_WR);
   std::array<char, 4096> rest;

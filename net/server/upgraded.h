@@ -10,7 +10,8 @@ class UpgradedConnection {
  public:
   UpgradedConnection(ServerContext& server, Transport& transport,
                      std::shared_ptr<ByteStream> stream, std::string input)
-      : limits_(server.limits),
+      : loop_(server.loop),
+        limits_(server.limits),
         transport_(transport),
         stream_(std::move(stream)),
         input_(std::move(input)),
@@ -19,7 +20,13 @@ class UpgradedConnection {
   }
 
   void on_readable() {
-    if (transport_.receive(input_) > 0) feed();
+    if (transport_.receive(input_) == 0) return;
+    if (is_trusted() && loop_.now() >= next_receipt_) {
+      next_receipt_ = loop_.now() + ByteStream::kReceiptInterval;
+      transport_.output() += '.';
+      transport_.schedule_flush();
+    }
+    feed();
   }
   void flush() {
     if (!transport_.send_all()) return;
@@ -50,11 +57,13 @@ class UpgradedConnection {
     if (!share_.grow_to(input_.size())) transport_.close();
   }
 
+  Reactor& loop_;
   const HttpLimits& limits_;
   Transport& transport_;
   const std::shared_ptr<ByteStream> stream_;
   std::string input_;
   Budget::Share share_;
+  LoopTime next_receipt_ = loop_.now() + ByteStream::kReceiptInterval;
 };
 
 }  // namespace vesper::net

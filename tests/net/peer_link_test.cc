@@ -65,6 +65,30 @@ TEST_CASE("frames of all sizes arrive over one connection, to a host name or an 
   }
 }
 
+TEST_CASE("a link dials again when only its peer's system acknowledges, as a proxy does") {
+  struct Proxy : FrameHandler {
+    // The server gives no receipts for a stream that is not trusted.
+    struct Sink : net::ByteStream {
+      Result<std::size_t> take(std::string_view bytes) override { return bytes.size(); }
+      bool is_trusted() const override { return false; }
+    };
+    std::optional<net::HttpReply> handle(net::HttpTicket ticket,
+                                         net::HttpRequest request) override {
+      auto reply = FrameHandler::handle(ticket, std::move(request));
+      if (reply && std::exchange(is_first, false)) reply->stream = std::make_shared<Sink>();
+      return reply;
+    }
+    bool is_first = true;
+  } handler;
+  LoopServer test(handler, {.peer_time = kBeyondPatience});
+  Sender sender(test.server.port());
+
+  CHECK(becomes_true([&] {
+    sender.send(short_frame());
+    return handler.frames.load() > 0;
+  }));
+}
+
 TEST_CASE("a link connects again when its peer is back") {
   FrameHandler handler;
   auto test = std::make_unique<LoopServer>(handler, net::HttpLimits{});
@@ -435,7 +459,7 @@ TEST_CASE("bytes that are not frames are refused, and the node is told of anothe
   };
   for (const Row& row :
        {Row{"nonsense, and much of it", 0, "begin like a frame"}, Row{"VSP2", 0, "cut short"},
-        Row{"VSP9 and whatever follows", 12, "format version 9, this program reads 2 to 4"}}) {
+        Row{"VSP9 and whatever follows", 12, "format version 9, this program reads 2 to 5"}}) {
     CAPTURE(row.text);
     std::size_t told = 0;
     net::PeerStream stream(by, identity(1).secret.seals(by, nonce),

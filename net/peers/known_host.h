@@ -1,0 +1,33 @@
+// The IP addresses of one peer's name. While lookups fail or take long, the last ones that were
+// found count, so an outage of DNS keeps no member from another. They are only dialled: the
+// handshake shows whether the member is still there.
+#pragma once
+
+#include <map>
+
+#include "net/address/host_lookup.h"
+
+namespace vesper::net {
+
+class KnownHost {
+ public:
+  void look_up(const std::string& host, std::uint16_t port) {
+    addresses();  // of a lookup for which nobody has waited
+    lookup_.begin(host, port);
+  }
+  const HostLookup& lookup() const { return lookup_; }
+  // Empty: no lookup has succeeded yet.
+  const std::vector<HostAddress>& addresses() {
+    if (lookup_.is_over() && !lookup_.found().empty()) found_ = lookup_.found();
+    return found_;
+  }
+
+ private:
+  HostLookup lookup_;
+  std::vector<HostAddress> found_;
+};
+
+// By URL.
+using KnownHosts = std::map<std::string, KnownHost>;
+
+}  // namespace vesper::net
