@@ -19,6 +19,7 @@ class Vitals {
     Histogram::Counts requests;
     Histogram::Counts syncs;
     std::uint64_t leaders = 0;
+    std::uint64_t refused_connections = 0;
   };
 
   void on_request(std::chrono::nanoseconds time) { requests_.add(time); }
@@ -31,6 +32,10 @@ class Vitals {
   const Histogram& requests() const { return requests_; }
   // From a turn in which this node, as the leader, appended entries until they were committed.
   const Histogram& commits() const { return commits_; }
+  // The age of this leader's oldest uncommitted entry, at the last turn.
+  std::chrono::milliseconds commit_wait() const;
+  // For how long it has had entries to write, and none has become durable.
+  std::chrono::milliseconds disk_wait() const;
   // Terms in which it has known a leader.
   std::uint64_t leaders() const { return leaders_; }
   // How many whole seconds it remembers.
@@ -47,6 +52,7 @@ class Vitals {
   PeerVitals peers;
   std::uint64_t grpc_bytes_sent = 0;
   std::uint64_t grpc_bytes_received = 0;
+  std::uint64_t refused_connections = 0;
   std::uint64_t audit_lines_dropped = 0;
 
  private:
@@ -56,6 +62,10 @@ class Vitals {
   Histogram commits_;
   std::deque<std::pair<Index, LoopTime>> uncommitted_;  // the last entry of each turn
   std::uint64_t leaders_ = 0;
+  LoopTime turn_at_;
+  Index durable_;
+  LoopTime disk_moved_at_;
+  bool was_writing_ = false;
   Term last_led_;
   bool has_applied_ = false;  // in this turn
   std::uint64_t slow_applies_ = 0;

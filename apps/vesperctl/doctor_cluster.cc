@@ -19,6 +19,8 @@ namespace {
 constexpr std::chrono::milliseconds kLookTimeout{2000};
 constexpr std::chrono::milliseconds kBetweenLooks{1000};
 constexpr double kSlowSyncMs = 20;
+constexpr std::uint64_t kLongWaitMs = 2000;
+constexpr std::uint64_t kFewInodes = 16;
 constexpr std::uint64_t kEnoughSyncs = 5;
 constexpr std::uint64_t kManyLeaders = 4;  // in a minute
 constexpr std::int64_t kClockOffsetMs = 2000;
@@ -27,6 +29,9 @@ constexpr std::int64_t kRenewalDays = 30;
 constexpr const char* kCheckLinks =
     "Check that the nodes can reach each other's ports, and that they have the same ip list, and "
     "the same secret or authority. Their logs say why a connection is refused.";
+constexpr const char* kFewerConnections =
+    "Its log names the clients. Let them open fewer, or restart it with a higher --max-connections "
+    "and ulimit -n.";
 constexpr const char* kRenew =
     "Run vesperctl certs node DIR NAME HOST... --renew, and copy the new .crt to the node. It "
     "needs no restart.";
@@ -104,7 +109,7 @@ Finding explain_silence(const Patient& node, const std::string& cluster_at) {
   if (!now.tls_problem.empty()) return tls_fails(now);
   if (now.is_overloaded) {
     return {fmt::format("n{} has too many connections, and refuses the doctor's.", id),
-            "Let its clients open fewer, or restart it with a higher --max-connections."};
+            kFewerConnections};
   }
   if (!node.member.has_joined()) {
     return {fmt::format("n{} was added at {}, but has never started.", id, now.address),
@@ -142,6 +147,7 @@ class Examination {
   Diagnosis run() {
     for (const Patient& each : patients_) check_files(each);  // first: a restart would lose data
     check_majority();
+    check_commits();
     check_callers();
     for (const Patient& each : patients_) {
       if (!each.now.lost_files.empty()) continue;
@@ -151,6 +157,7 @@ class Examination {
         continue;
       }
       check_membership(each);
+      check_service(each);
       check_disk(each);
       check_clock(each);
     }
@@ -211,8 +218,8 @@ class Examination {
                       "answer at that member's address.",
                       id, url),
           fmt::format("If it is a copy of the machine, stop it. If two machines have each other's "
-                      "volume, swap them back. If "
-                      "the member has moved: etcdctl member update {:x} --peer-urls {}. If that is "
+                      "volume, swap them back. If the member has moved: etcdctl member update {:x} "
+                      "--peer-urls {}. If that is "
                       "its address, check that the others can reach it there.",
                       id + 1, url));
     }
@@ -259,6 +266,41 @@ class Examination {
               : fmt::format(
                     "Add nodes until there are three voters: vesperctl member add {} NEW_ADDRESS",
                     address_));
+    }
+  }
+
+  void check_commits() {
+    if (leader_ == nullptr || leader_->now.commit_wait_ms < kLongWaitMs) return;
+    const NodeStatus& now = leader_->now;
+    std::string unreached;
+    for (const Patient& each : patients_) {
+      if (each.now.is_reachable && !each.now.is_disk_full &&
+          each.now.disk_wait_ms < kLongWaitMs / 2 && each.now.last < leader_->before.last)
+        unreached += (unreached.empty() ? "" : ", ") + each.name();
+    }
+    add(fmt::format("{}: {} entries wait at the leader {}, the oldest for {} s.",
+                    now.commit == leader_->before.commit ? "Nothing commits" : "Commits are late",
+                    now.last - now.commit, leader_->name(), now.commit_wait_ms / 1000),
+        unreached.empty() ? "Check the disks of the voters, and the nodes that are named below."
+                          : fmt::format("The entries do not reach {}. Check the links from {}: "
+                                        "their bandwidth, packet loss and MTU, and any proxy.",
+                                        unreached, leader_->name()));
+  }
+
+  void check_service(const Patient& node) {
+    const NodeStatus& now = node.now;
+    if (now.disk_wait_ms >= kLongWaitMs && !now.is_disk_full) {
+      add(fmt::format("The disk of {} has completed no write for {} s.", node.name(),
+                      now.disk_wait_ms / 1000),
+          "Check its volume and the kernel's log. If the disk has failed, replace the member.");
+    } else if (!now.ailment.empty()) {
+      add(fmt::format("{} sends its clients away: {}.", node.name(), now.ailment),
+          "Check its link to the leader (bandwidth, packet loss, MTU), its disk and its CPU.");
+    }
+    if (now.refused_connections > 0) {
+      add(fmt::format("{} is at its limit of connections: it has refused {} in the last minute.",
+                      node.name(), now.refused_connections),
+          kFewerConnections);
     }
   }
 
@@ -309,7 +351,11 @@ class Examination {
 
   void check_disk(const Patient& node) {
     const NodeStatus& now = node.now;
-    if (now.is_disk_full) {
+    if (now.free_inodes && *now.free_inodes < kFewInodes) {
+      add(fmt::format("The disk of {} has {} free inodes. Without them it takes no more writes.",
+                      node.name(), *now.free_inodes),
+          "Delete other files on that volume: each takes one. The node needs no restart.");
+    } else if (now.is_disk_full) {
       add(fmt::format("The disk of {} is full, so it takes no more writes.{}", node.name(),
                       disk_accounts(now)),
           kWaysToMakeRoom);
@@ -471,6 +517,11 @@ Result<Diagnosis> examine_cluster(const std::string& address) {
   const NodeStatus first = ask_status(address, kLookTimeout);
   if (!first.tls_problem.empty()) {
     return Diagnosis{"The node at " + address, {tls_fails(first)}};
+  }
+  if (first.is_overloaded) {
+    return Diagnosis{
+        "The node at " + address,
+        {{"It has too many connections, and refuses the doctor's.", kFewerConnections}}};
   }
   const auto list = first.is_reachable ? members_of(first) : std::nullopt;
   if (!list) {

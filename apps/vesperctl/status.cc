@@ -109,6 +109,11 @@ NodeStatus node_status_in(const rapidjson::Value& json, const std::string& addre
   status.is_disk_full = find(json, "disk_full").IsTrue();
   status.lost = text(find(json, "doubt"), "where");
   status.lost_files = text(json, "lost_files");
+  status.ailment = text(json, "ailment");
+  status.commit_wait_ms = number(json, "commit_wait_ms");
+  status.disk_wait_ms = number(json, "disk_wait_ms");
+  if (json.HasMember("free_inodes")) status.free_inodes = number(json, "free_inodes");
+  status.refused_connections = number(find(json, "last_minute"), "refused_connections");
   status.is_learner = find(json, "voter").IsFalse();
   status.version = text(json, "version");
   if (json.HasMember("highest_version")) {

@@ -25,10 +25,15 @@ struct NodeStatus {
   std::uint64_t applied = 0;
   std::uint64_t last = 0;
   bool is_disk_full = false;
-  std::string lost;            // what its disk has lost and where, until that is repaired
-  std::string lost_files;      // what has vanished from its data directory while it ran
-  std::string cluster;         // the cluster's id, in hexadecimal digits
-  std::uint64_t snapshot = 0;  // last entry of its newest snapshot; 0: none
+  std::string lost;        // what its disk has lost and where, until that is repaired
+  std::string lost_files;  // what has vanished from its data directory while it ran
+  std::string ailment;     // why this follower refuses requests
+  std::uint64_t commit_wait_ms = 0;
+  std::uint64_t disk_wait_ms = 0;
+  std::optional<std::uint64_t> free_inodes;
+  std::uint64_t refused_connections = 0;  // in the last minute
+  std::string cluster;                    // the cluster's id, in hexadecimal digits
+  std::uint64_t snapshot = 0;             // last entry of its newest snapshot; 0: none
   std::uint64_t snapshot_bytes = 0;
   std::uint64_t keys = 0;
   bool is_learner = false;

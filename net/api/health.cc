@@ -64,6 +64,7 @@ HttpReply CheckHealth::reply(const service::Replica& node,
   }
   if (node.is_stranded()) failures[kCorruption] += ": the files of its data directory are gone";
   if (read_error) failures[kLinearizableRead] = read_failure(*read_error);
+  if (const auto ailment = node.view().ailment) failures[kLinearizableRead] = describe(*ailment);
   if (is_readiness && node.store() != nullptr && !node.view().is_current)
     failures[kLocalRead] = "the member has not caught up since its restart";
   if (!node.view().is_voter) failures[kVoter] = "not supported for learner";

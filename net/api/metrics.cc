@@ -6,6 +6,7 @@
 #include "core/service/health.h"
 #include "net/api/process.h"
 #include "net/api/status.h"
+#include "net/disk/room.h"
 #include "net/runtime.h"
 
 namespace vesper::net::api {
@@ -88,6 +89,19 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
   to.gauge("etcd_debugging_mvcc_watcher_total", counts.watches.watchers, "Their watchers.");
   to.gauge("etcd_debugging_mvcc_slow_watcher_total", counts.watches.behind, "Those that lag.");
   to.number("vesper_disk_full", view.disk_full, "Whether its disk has refused space.");
+  to.number("vesper_commit_wait_seconds",
+            std::chrono::duration<double>(runtime.vitals().commit_wait()).count(),
+            "The age of this leader's oldest uncommitted entry.");
+  to.number("vesper_disk_wait_seconds",
+            std::chrono::duration<double>(runtime.vitals().disk_wait()).count(),
+            "For how long no entry that it has to write has become durable.");
+  to.number("vesper_follower_sick", view.ailment.has_value(),
+            "Whether it refuses requests that it could not serve in time.");
+  to.number("vesper_refused_connections_total", runtime.vitals().refused_connections,
+            "Connections beyond the limit.");
+  const Room room = room_at(runtime.data_directory()).value_or(Room());
+  to.number("vesper_disk_free_inodes", room.free_inodes.value_or(UINT32_MAX),
+            "On the volume of its data; vast if they are not limited.");
   to.number("vesper_files_lost", runtime.is_stranded(),
             "Whether its files were deleted, renamed or replaced while it ran.");
   to.number("vesper_ignored_callers", runtime.links().ignored_callers().size(),

@@ -7,6 +7,7 @@
 
 #include "core/service/request_traits.h"
 #include "net/api/call_fields.h"
+#include "net/http/message.h"
 #include "net/log/line_file.h"
 #include "net/log/quoted.h"
 #include "net/runtime.h"
@@ -62,12 +63,27 @@ RequestLog::LineKind* RequestLog::kind_of(const FinishedCall& call) {
 
 void RequestLog::on_finished(const FinishedCall& call) {
   if (audit_ && call.is_write) audit(call);
+  if (call.error != nullptr && call.error->code == service::Code::kResourceExhausted) {
+    on_refusal(call.error->message, call.address);
+  } else if (call.error != nullptr && *call.error == service::no_leader()) {
+    if (const auto ailment = runtime_.view().ailment) on_refusal(describe(*ailment), call.address);
+  }
   LineKind* const kind = kind_of(call);
   if (kind != nullptr && runtime_.logger().writes(kind->level) && kind->limit.admit(call.ended)) {
     log_call(call, kind->level, kind->event, kind->words);
   } else if (runtime_.logger().writes(LogLevel::kDebug)) {
     log_call(call, LogLevel::kDebug, "request", "request");
   }
+}
+
+void RequestLog::on_refusal(std::string_view why, const ClientAddress& client) {
+  const bool is_connection = why == kTooManyConnections;
+  if (is_connection) ++runtime_.vitals().refused_connections;
+  LineKind& kind = is_connection ? refused_connection_ : refused_request_;
+  if (!kind.limit.admit(runtime_.loop().now())) return;
+  log(kind.level, kind.event,
+      fmt::format("{} from {}: {}{}", kind.words, client.text(), why,
+                  is_connection ? " (see --max-connections and ulimit -n)" : ""));
 }
 
 void RequestLog::log_call(const FinishedCall& call, LogLevel level, const char* event,
@@ -129,8 +145,9 @@ void RequestLog::audit_lease_end(kv::LeaseId lease, bool has_expired) {
 }
 
 void RequestLog::report_losses() {
-  for (LineKind* const kind : {&slow_, &failed_login_, &refused_token_, &refused_change_, &auth_,
-                               &users_, &roles_, &members_}) {
+  for (LineKind* const kind :
+       {&slow_, &failed_login_, &refused_token_, &refused_change_, &refused_request_,
+        &refused_connection_, &auth_, &users_, &roles_, &members_}) {
     if (const std::uint64_t count = kind->limit.take_suppressed(); count > 0)
       log(kind->level, "lines_suppressed",
           fmt::format("{} lines suppressed: {}", count, kind->words));

@@ -25,6 +25,8 @@ class RequestLog final : public CallObserver, private Reactor::User {
 
   bool wants_request(const service::Request& request, bool is_write) const override;
   void on_finished(const FinishedCall& call) override;
+  // As HttpHandler::on_refusal.
+  void on_refusal(std::string_view why, const ClientAddress& client);
 
  private:
   struct LineKind {
@@ -60,6 +62,8 @@ class RequestLog final : public CallObserver, private Reactor::User {
   LineKind failed_login_ = warning("failed_login", "failed login");
   LineKind refused_token_ = warning("refused_credentials", "refused credentials");
   LineKind refused_change_ = warning("refused_change", "refused change");
+  LineKind refused_request_ = warning("refused_request", "refused request");
+  LineKind refused_connection_ = warning("refused_connection", "refused connection");
   LineKind auth_ = change("auth_change", "change of authentication");
   LineKind users_ = change("user_change", "change of a user");
   LineKind roles_ = change("role_change", "change of a role");

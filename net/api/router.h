@@ -31,6 +31,9 @@ class Router : public ClientApi, private service::WallClock {
   std::size_t body_bytes_max(std::string_view target) const override;
   std::optional<HttpReply> refusal_at(const HttpHead& head, Arrival arrival) override;
   std::string user_of(const Credentials& credentials) override;
+  void on_refusal(std::string_view why, const ClientAddress& client) override {
+    request_log_.on_refusal(why, client);
+  }
   std::optional<HttpReply> handle(HttpTicket ticket, HttpRequest request) override;
 
  private:

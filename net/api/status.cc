@@ -1,10 +1,10 @@
 #include "net/api/status.h"
 
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "core/base/version.h"
 #include "core/service/health.h"
+#include "net/disk/room.h"
 #include "net/json/json.h"
 #include "net/runtime.h"
 
@@ -47,9 +47,14 @@ void add_machine(const Runtime& runtime, JsonObject& json) {
   const Vitals::Period minute = vitals.period(std::min<std::size_t>(60, vitals.seconds()));
   json.add("time_ms", duration_cast<milliseconds>(system_clock::now().time_since_epoch()).count());
   json.add("disk_free", free_bytes(runtime.data_directory()));
+  if (const auto room = room_at(runtime.data_directory()); room && room->free_inodes)
+    json.add("free_inodes", *room->free_inodes);
+  json.add("commit_wait_ms", vitals.commit_wait().count());
+  json.add("disk_wait_ms", vitals.disk_wait().count());
   json.add("store_limit", service::store_sizes(runtime).keys_max);
   json.object("last_minute").add("syncs", minute.syncs.all());
   json.add("sync_median_ms", with_decimals(minute.syncs.quantile_ms(0.5), 2));
+  json.add("refused_connections", minute.refused_connections);
   json.add("leaders", minute.leaders).end();
   if (const auto ends = runtime.certificate_ends())
     json.add("certificate_ends", ends->own).add("authority_ends", ends->authority);
@@ -87,11 +92,11 @@ void add_recent(const Vitals& vitals, JsonObject& json) {
 }  // namespace
 
 std::uint64_t free_bytes(const std::string& directory) {
-  struct statvfs space {};
-  if (::statvfs(directory.c_str(), &space) != 0) return 0;
+  const std::optional<Room> room = room_at(directory);
+  if (!room) return 0;
   // For a file system without a size. Every reader of JSON holds this number exactly.
   constexpr std::uint64_t kUnlimited = std::uint64_t{1} << 53;
-  return space.f_blocks == 0 ? kUnlimited : space.f_bavail * space.f_frsize;
+  return room->size == 0 ? kUnlimited : room->free;
 }
 
 HttpReply status_reply(const StatusFacts& facts) {
@@ -125,6 +130,7 @@ HttpReply status_reply(const StatusFacts& facts) {
            facts.runtime.config().raft.election_timeout_max.nanoseconds() / 1'000'000);
   json.add("doubt", doubt_json(view.doubt));
   json.add("lost_files", null_if_empty(facts.runtime.lost_files()));
+  json.add("ailment", null_if_empty(view.ailment ? describe(*view.ailment) : ""));
   json.array("ignored_callers");
   for (const node::PeerClaim& each : facts.runtime.links().ignored_callers())
     json.object().add("id", each.id).add("address", each.url).end();

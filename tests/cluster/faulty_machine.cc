@@ -4,6 +4,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <netdb.h>
 #include <cstdlib>
 #include <ctime>
 #include <future>
@@ -35,8 +36,18 @@ extern "C" int epoll_wait(int epoll, epoll_event* events, int count, int time) {
 
 extern "C" int statvfs(const char* path, struct statvfs* space) noexcept {
   const int result = real(statvfs, "statvfs64")(path, space);
-  if (result == 0 && has("little-room")) space->f_bavail = (40 << 20) / space->f_frsize;
+  if (result == 0 && has("little-room"))
+    space->f_bavail = space->f_bfree = (40 << 20) / space->f_frsize;
+  if (result == 0 && has("no-inodes")) {
+    space->f_files = 1000;
+    space->f_ffree = 0;
+  }
   return result;
+}
+
+extern "C" int getaddrinfo(const char* host, const char* port, const addrinfo* hints,
+                           addrinfo** found) {
+  return has("no-dns") ? EAI_AGAIN : real(getaddrinfo, "getaddrinfo")(host, port, hints, found);
 }
 
 extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {

@@ -10,6 +10,22 @@ groups:
         expr: etcd_server_has_leader{job="vesper"} == 0
         for: 30s
         annotations: {summary: "{{ $labels.instance }} has no leader"}
+      - alert: VesperCommitsStall
+        expr: vesper_commit_wait_seconds > 2
+        for: 30s
+        annotations: {summary: "{{ $labels.instance }} leads, but commits late or not at all"}
+      - alert: VesperMemberSick
+        expr: vesper_follower_sick == 1 or vesper_disk_wait_seconds > 2
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} cannot keep up: check its link and disk"}
+      - alert: VesperConnectionLimit
+        expr: increase(vesper_refused_connections_total[5m]) > 0
+        for: 0s
+        annotations: {summary: "{{ $labels.instance }} refuses connections"}
+      - alert: VesperFewInodes
+        expr: vesper_disk_free_inodes < 16
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} has hardly any inodes left"}
       - alert: VesperLogInDoubt
         expr: vesper_log_in_doubt == 1
         for: 1m

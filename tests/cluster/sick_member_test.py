@@ -1,0 +1,84 @@
+"""Machines that half work: what their clients get, and what the doctor and the log say."""
+
+import contextlib
+import pathlib
+import socket
+import time
+
+from doctor_test import advises, fault, patient
+from etcd_client import pb
+from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, wait_until
+from stalled import Stalled
+from users_test import b64, post
+
+
+def start_faulty(cluster, nodes, *options):
+    """The faults of faulty_machine.cc will hit these nodes."""
+    library = pathlib.Path(cluster.programs.vesperd).parents[1] / "tests/cluster/libfaulty_machine.so"
+    for node in range(len(cluster.addresses)):
+        cluster.start(node, *options,
+                      environment={"LD_PRELOAD": str(library), "FAULTS": cluster.dir} if node in nodes else {})
+    cluster.put_until_done("key", 0)
+    return cluster.wait_settled()
+
+
+def the_doctor_says_that_nothing_commits_and_why(programs):
+    with Cluster(programs, 3) as cluster:
+        leader = start_faulty(cluster, range(3), *CALM, "--call-timeout", "500")
+        pathlib.Path(cluster.dir, "stuck-disk").touch()
+        post(cluster.addresses[leader], "kv/put", {}, key=b64("waits"))
+        advises(cluster, "Nothing commits", "Check the disks")
+        advises(cluster, f"The disk of n{leader} has completed no write")
+
+
+def a_follower_that_cannot_keep_up_sends_its_clients_away(programs):
+    def is_sick():
+        put(cluster.addresses[cluster.wait_leader()], "key", "x" * 10_000)
+        return cluster.status(node)["ailment"]
+    with patient(programs, *CALM) as (cluster, node):
+        with fault(cluster, node, "stuck-disk"):
+            wait_until(is_sick, "it notices")
+            check_equal(post(cluster.addresses[node], "kv/put", {}, key=b64("refused")).status, 503, "a put")
+            check("behind" in ask(cluster.addresses[node], "GET", "/health").body, "the probe says why")
+            wait_until(lambda: "refused request from 127.0.0.1" in cluster.log(node), "the log says so")
+        wait_until(lambda: ask(cluster.addresses[node], "GET", "/health").status == 200, "it serves again")
+
+
+def a_member_is_dialled_again_while_dns_is_down(programs):
+    with Cluster(programs, 2) as cluster:
+        names = pathlib.Path(cluster.ip_list)
+        names.write_text(names.read_text().replace("127.0.0.1", "localhost"))
+        start_faulty(cluster, [0])
+        pathlib.Path(cluster.dir, "no-dns").touch()
+        cluster.kill(1)
+        cluster.start(1)
+        wait_until(lambda: post(cluster.addresses[0], "kv/put", {}, key=b64("after")).status == 200, "a put")
+
+
+def inodes_and_the_limit_of_connections_are_named(programs):
+    with Cluster(programs, 1) as cluster:
+        start_faulty(cluster, [0], "--max-connections", "20")
+        port = int(cluster.addresses[0].rpartition(":")[2])
+        with contextlib.ExitStack() as held:
+            for _ in range(20):
+                held.enter_context(socket.create_connection(("127.0.0.1", port), PATIENCE))
+            advises(cluster, "too many connections", "--max-connections", cluster.addresses[0])
+        wait_until(lambda: "refused connection from 127.0.0.1" in cluster.log(0), "the log names the client")
+        advises(cluster, "n0 is at its limit of connections")
+        pathlib.Path(cluster.dir, "no-inodes").touch()
+        advises(cluster, "0 free inodes", "Delete other files")
+
+
+def a_list_waits_for_a_reader_that_pauses(programs):
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        cluster.put_until_done("key", "x" * 100_000)
+        reader = Stalled(cluster.addresses[0], "KV/RangeStream", pb.RangeRequest(key=b"key").SerializeToString())
+        time.sleep(11)
+        check(b"x" * 100_000 in (reader.read(1) or b""), "it gets the value")
+
+
+if __name__ == "__main__":
+    main([the_doctor_says_that_nothing_commits_and_why, a_follower_that_cannot_keep_up_sends_its_clients_away,
+          a_member_is_dialled_again_while_dns_is_down, inodes_and_the_limit_of_connections_are_named,
+          a_list_waits_for_a_reader_that_pauses])
