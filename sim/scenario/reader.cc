@@ -142,7 +142,8 @@ void TableReader::read(const toml::node& node, std::string_view key, Rate& out) 
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Size& out) {
-  const auto text = node.value_exact<std::string>();
+  auto text = node.value_exact<std::string>();
+  if (const auto bytes = node.value_exact<std::int64_t>()) text = std::to_string(*bytes);
   if (!text) return wanted(node, key, "a size such as \"300MiB\"");
   const Result<Size> parsed = parse_size(*text);
   if (!parsed.ok()) return wrong(node, key, parsed.error());

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/text.h"
 #include "sim/scenario/condition.h"
 
 namespace vesper::sim {
@@ -53,6 +54,8 @@ struct DurationUnit {
 constexpr std::array<DurationUnit, 5> kUnits = {
     {{"m", 60'000'000'000}, {"s", 1'000'000'000}, {"ms", 1'000'000}, {"us", 1'000}, {"ns", 1}}};
 
+constexpr Duration kLongest = Duration::nanoseconds(std::int64_t{1} << 58);
+
 // A number of a frame is below a billion, which is more than any run sends.
 constexpr std::size_t kFrameDigits = 9;
 
@@ -93,17 +96,58 @@ constexpr AmountUnit kSizeUnits[] = {{"GiB", 1 << 30},  {"GB", 1'000'000'000}, {
 constexpr AmountUnit kBitUnits[] = {
     {"Gbit", 1'000'000'000}, {"Mbit", 1'000'000}, {"kbit", 1'000}, {"bit", 1}};
 
-// Drops a fraction of the smallest unit.
-std::optional<std::uint64_t> parse_amount(std::string_view text,
-                                          std::span<const AmountUnit> units) {
-  const auto count = take_decimal(text, 1000);
-  if (!count) return std::nullopt;
-  const auto thousandths = static_cast<std::uint64_t>(*count);
-  for (const AmountUnit& unit : units) {
-    if (text == unit.name && thousandths <= UINT64_MAX / unit.factor)
-      return thousandths * unit.factor / 1000;
+// A number and the letters of its unit, as in "1.5 MiB".
+struct Measure {
+  std::string_view number;
+  std::string_view unit;
+};
+
+Measure take_measure(std::string_view& text) {
+  const auto take = [&text](std::size_t end) {
+    const std::string_view taken = text.substr(0, end);
+    text.remove_prefix(taken.size());
+    return trim_blanks(taken);
+  };
+  const std::string_view number = take(text.find_first_not_of("0123456789. "));
+  return {number, take(text.find_first_of("0123456789"))};
+}
+
+std::optional<Duration> duration_of(Measure measure) {
+  constexpr std::int64_t kSecond = 1'000'000'000;
+  constexpr std::array<DurationUnit, 4> kOtherUnits = {
+      {{"h", 3600 * kSecond}, {"min", 60 * kSecond}, {"sec", kSecond}, {"\u00b5s", 1'000}}};
+  for (const auto units :
+       {std::span<const DurationUnit>(kUnits), std::span<const DurationUnit>(kOtherUnits)}) {
+    for (const DurationUnit& unit : units) {
+      if (measure.unit != unit.name) continue;
+      const std::int64_t scale = std::min(unit.nanoseconds, kSecond);
+      const std::int64_t factor = unit.nanoseconds / scale;
+      const auto count = take_decimal(measure.number, scale);
+      if (!count || !measure.number.empty() || *count > kLongest.nanoseconds() / factor)
+        return std::nullopt;
+      return Duration::nanoseconds(*count * factor);
+    }
   }
   return std::nullopt;
+}
+
+// Drops a fraction of the smallest unit. The case of `unit` does not matter.
+std::optional<std::uint64_t> amount_of(std::string_view number, const std::string& unit,
+                                       std::span<const AmountUnit> units) {
+  const auto count = take_decimal(number, 1000);
+  if (!count || !number.empty()) return std::nullopt;
+  const auto thousandths = static_cast<std::uint64_t>(*count);
+  for (const AmountUnit& each : units) {
+    if (ascii_lower_case(unit) == ascii_lower_case(each.name) &&
+        thousandths <= UINT64_MAX / each.factor)
+      return thousandths * each.factor / 1000;
+  }
+  return std::nullopt;
+}
+
+Error ambiguous(std::string_view text, std::string_view start, const char* one, const char* other) {
+  return {ErrorCode::kInvalid, fmt::format(R"("{0}" has two meanings: write "{1}{2}" or "{1}{3}")",
+                                           text, start, one, other)};
 }
 
 std::string format_amount(std::uint64_t amount, std::span<const AmountUnit> units) {
@@ -115,19 +159,17 @@ std::string format_amount(std::uint64_t amount, std::span<const AmountUnit> unit
 }  // namespace
 
 Result<Duration> parse_duration(std::string_view text) {
-  constexpr std::string_view kWanted = "a duration such as \"150ms\" (units ns, us, ms, s, m)";
+  constexpr std::string_view kWanted = "a duration such as \"150ms\" (units ns, us, ms, s, m, h)";
   std::string_view rest = text;
   const bool negative = !rest.empty() && rest[0] == '-';
   if (negative) rest.remove_prefix(1);
-  for (const DurationUnit& unit : kUnits) {
-    std::string_view number = rest;
-    const auto count =
-        take_decimal(number, unit.nanoseconds == 60'000'000'000 ? 1'000'000'000 : unit.nanoseconds);
-    if (!count || number != unit.name) continue;
-    const std::int64_t factor = unit.nanoseconds == 60'000'000'000 ? 60 : 1;
-    return Duration::nanoseconds((negative ? -1 : 1) * *count * factor);
-  }
-  return expected(kWanted, text);
+  Duration sum;
+  do {
+    const std::optional<Duration> part = duration_of(take_measure(rest));
+    if (!part || sum + *part > kLongest) return expected(kWanted, text);
+    sum = sum + *part;
+  } while (!rest.empty());
+  return negative ? Duration() - sum : sum;
 }
 
 std::string format_duration(Duration duration) {
@@ -173,7 +215,14 @@ std::string format_rate(Rate rate) {
 }
 
 Result<Size> parse_size(std::string_view text) {
-  if (const auto bytes = parse_amount(text, kSizeUnits)) return Size{*bytes};
+  std::string_view rest = text;
+  const auto [number, letters] = take_measure(rest);
+  std::string unit(letters);
+  if (unit.empty() || unit.ends_with('i')) unit += 'B';
+  if (rest.empty()) {
+    if (const auto bytes = amount_of(number, unit, kSizeUnits)) return Size{*bytes};
+    if (amount_of(number, unit + "iB", kSizeUnits)) return ambiguous(text, text, "B", "iB");
+  }
   return expected("a size such as \"300MiB\" (units B, kB, MB, GB, KiB, MiB, GiB)", text);
 }
 
@@ -182,10 +231,18 @@ std::string format_size(Size size) {
 }
 
 Result<Bandwidth> parse_bandwidth(std::string_view text) {
-  if (text.ends_with("/s")) {
-    const std::string_view amount = text.substr(0, text.size() - 2);
-    if (const auto bits = parse_amount(amount, kBitUnits)) return Bandwidth{*bits};
-    if (const auto bytes = parse_amount(amount, kSizeUnits)) return Bandwidth::of_bytes(*bytes);
+  std::string_view rest = text;
+  const auto [number, letters] = take_measure(rest);
+  const bool is_rate = letters.ends_with("/s") || letters.ends_with("ps");
+  std::string unit(letters.substr(0, letters.size() - (is_rate ? 2 : 0)));
+  // To tc, "mbps" means megabytes.
+  if (is_rate && (unit == "mb" || unit == "gb"))
+    return ambiguous(text, std::string(number) + (unit == "mb" ? 'M' : 'G'), "bit/s", "B/s");
+  if (is_rate && unit.ends_with('b')) unit += "it";
+  if (rest.empty()) {
+    if (const auto bits = amount_of(number, unit, kBitUnits)) return Bandwidth{*bits};
+    if (const auto bytes = amount_of(number, unit, kSizeUnits); bytes && is_rate)
+      return Bandwidth::of_bytes(*bytes);
   }
   return expected(
       "a bandwidth such as \"10Mbit/s\" or \"50MB/s\" (units bit, kbit, Mbit, Gbit, or those of a "

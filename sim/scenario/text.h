@@ -16,7 +16,7 @@
 
 namespace vesper::sim {
 
-// "150ms", "1.5s", "20us", "100ns", "2m"; a clock's offset can be negative: "-3ms".
+// "150ms", "1.5s", "20us", "100ns", "1m30s"; a clock's offset can be negative: "-3ms".
 Result<Duration> parse_duration(std::string_view text);
 std::string format_duration(Duration duration);
 // A duration, or "10 election timeouts".

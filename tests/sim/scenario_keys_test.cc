@@ -32,9 +32,9 @@ may also give a range `[low, high]`, from which each seed draws once.
 
 | type | examples |
 |---|---|
-| duration | `"150ms"`, `"2s"`, `"5m"`; at most {} |
-| size | `"512B"`, `"1.5MB"`, `"300MiB"` |
-| bandwidth | `"10Mbit/s"`, `"50MB/s"` |
+| duration | `"150ms"`, `"2s"`, `"1m30s"`, `"1 h"`; at most {} |
+| size | `512`, `"1.5MB"`, `"300 MiB"`, `"300Mi"` |
+| bandwidth | `"10Mbit/s"`, `"10Mbps"`, `"50MB/s"` |
 | probability | `0.05`; from 0 to 1 |
 | [node, nodes](README.md#select-nodes) | `"n0"`, `["leader", "n1"]` |
 | [condition](README.md#conditions) | `"leader.commit >= 20"` |

@@ -25,9 +25,10 @@ struct BadCase {
 constexpr BadCase kBadCases[] = {
     {"sede = 4\n", "f:3:1: scenario: unknown key \"sede\""},
     {"duration = 4\n", "f:3:12: scenario: duration: expected a duration such as \"150ms\""},
-    {"duration = \"4h\"\n",
-     "f:3:12: scenario: duration: expected a duration such as \"150ms\" (units ns, us, ms, s, m), "
-     "not \"4h\""},
+    {"duration = \"4y\"\n",
+     "f:3:12: scenario: duration: expected a duration such as \"150ms\" (units ns, us, ms, s, m, "
+     "h), "
+     "not \"4y\""},
     {"duration = \"0s\"\n", "f:3:12: scenario: duration: expected a duration from 1ns to 86400s"},
     {"duration = \n", "f:3:12: "},
     {"[cluster]\nnodes = 0\n", "f:4:9: [cluster]: nodes: expected a whole number from 1 to 64"},
