@@ -89,8 +89,9 @@ void StoreDriver::take(RequestId id, const Call& call) {
     return answers_.add(
         id, Impossible{"JSON values need cluster version 5: run vesperctl raise-version"});
   // The leader would drop it without an answer.
-  if (bytes.size() > replication_.store_limits().put && !raft_.is_leader() &&
-      kv::has_put(operation))
+  const std::uint64_t room = replication_.store_limits().put;
+  if (bytes.size() > room && !raft_.is_leader() &&
+      (kv::has_put(operation) || (room == 0 && std::holds_alternative<kv::Grant>(operation.what))))
     return answers_.add(id, DiskFull());
   const kv::Access access = kv::access_of(operation);
   if (access == kv::Access::kWrite)
