@@ -15,7 +15,7 @@ ProgressChecker::Bounds bounds_of(const Scenario& scenario) {
   constexpr std::int64_t kMillion = 1'000'000;
   const ClusterSpec& cluster = scenario.cluster;
   const Duration election = cluster.election_timeout_max.value();
-  std::int64_t slowest = 0;
+  std::int64_t slowest = std::min<std::int64_t>(0, scenario.clock.drift_ppm.value().ppm);
   for (const auto& [node, clock] : scenario.clocks) {
     slowest = std::min(slowest, clock.drift_ppm.value().ppm);
   }
@@ -48,7 +48,12 @@ bool asks_steadily(const ClientsSpec& clients, Parts share) {
 // Whether these clients wait long enough for a put that meets no fault.
 bool waits_for_answers(const Scenario& scenario, const ClientsSpec& clients) {
   const DelaySpec& link = scenario.network.delay;
-  return (mean_of(clients.delay.value_or(link)) + mean_of(link)) * 2 + mean_of(scenario.disk.sync) <
+  // A commit waits for the slowest disk of the fastest quorum.
+  std::vector<Duration> syncs;
+  for (std::uint32_t node = 0; node < scenario.cluster.nodes.value(); ++node)
+    syncs.push_back(mean_of(own_or(scenario.disks, node, scenario.disk).sync));
+  std::ranges::sort(syncs);
+  return (mean_of(clients.delay.value_or(link)) + mean_of(link)) * 2 + syncs[syncs.size() / 2] <
          clients.timeout.value();
 }
 

@@ -20,14 +20,6 @@ std::uint64_t applied_by_all(const World& world) {
   return sum;
 }
 
-// The probe's put may be refused then. The model of the store judges each refusal.
-bool is_over_quota(const node::Node& leader) {
-  if (exceeds_disks(leader, 2 * kv::kRecordOverhead)) return true;
-  return leader.machine()->store().memory() + 2 * kv::kRecordOverhead >
-         (leader.config().store.quota != 0 ? leader.memory().keys_max
-                                           : leader.config().store.memory_max);
-}
-
 // From version 3 on the leader must have the profile that the node was started with; before, none.
 std::optional<std::string> wrong_profile(const World& world, NodeId leader, NodeId node) {
   const raft::Member* const known = world.node(leader).raft()->configuration().find(node);
@@ -75,6 +67,13 @@ std::optional<std::string> disagreement(const World& world, const FaultLedger& f
 }
 
 }  // namespace
+
+bool is_over_quota(const node::Node& leader) {
+  if (exceeds_disks(leader, 2 * kv::kRecordOverhead)) return true;
+  return leader.machine()->store().memory() + 2 * kv::kRecordOverhead >
+         (leader.config().store.quota != 0 ? leader.memory().keys_max
+                                           : leader.config().store.memory_max);
+}
 
 Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
   crowd.set_rate(Rate{0});

@@ -33,6 +33,9 @@ struct Probed {
   std::string stuck;
 };
 
+// The probe's put may be refused then. The model of the store judges each refusal.
+bool is_over_quota(const node::Node& leader);
+
 // Stops the clients first and lets their operations end. If another check fails meanwhile, nothing
 // is reported as missing.
 Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe);

@@ -61,11 +61,24 @@ class Run final : private StepWatcher {
       driver_ = options.make_driver(*service_.cluster(), checks_.calls().model());
   }
 
-  // Whether one of these steps passes over a message, and a line of the file fails.
-  bool rehearse(const std::vector<std::size_t>& steps) {
-    const auto is_armed = [&](std::size_t step) { return script_.ran_at(step - 1).has_value(); };
-    play([&] { return script_.passed_over().empty() && std::ranges::all_of(steps, is_armed); });
-    return !script_.passed_over().empty() && result_.line != 0;
+  // The first of these steps that passes over a message, and then never happens.
+  std::optional<std::size_t> rehearse(const std::vector<std::size_t>& steps) {
+    const auto is_missed = [&](std::size_t step) {
+      return script_.passed_over().contains(step) && !script_.ran_at(step) &&
+             !scenario_.steps[step].optional;
+    };
+    const auto is_settled = [&](std::size_t step) {
+      return script_.ran_at(step - 1) && !is_missed(step);
+    };
+    play([&] { return std::ranges::all_of(steps, is_settled); });
+    const auto missed = std::ranges::find_if(steps, is_missed);
+    return missed == steps.end() ? std::nullopt : std::optional(*missed);
+  }
+
+  void remark_on_earlier_message(std::size_t step) {
+    result_.remarks.push_back({Remark::kSameInstant, scenario_.steps[step].line.value,
+                               "this step counts a message sent during the previous step, because "
+                               "no later one comes: set same_instant = true in its on_message"});
   }
 
   RunResult run() {
@@ -448,12 +461,20 @@ RunResult run_scenario(const Scenario& scenario, const RunOptions& options) {
     if (follows_sender(chosen, step) && !chosen.steps[step].message.same_instant.has_value())
       open.push_back(step);
   }
+  std::vector<std::size_t> early;
   // A driver runs a user's code, which cannot be rehearsed.
-  if (!open.empty() && !options.make_driver &&
-      Run(chosen, {.observers = options.of_rehearsal}).rehearse(open)) {
-    for (const std::size_t step : open) chosen.steps[step].message.same_instant = true;
+  while (!open.empty() && !options.make_driver) {
+    Scenario plain = chosen;
+    plain.expectations.clear();
+    const auto missed = Run(std::move(plain), {.observers = options.of_rehearsal}).rehearse(open);
+    if (!missed) break;
+    chosen.steps[*missed].message.same_instant = true;
+    early.push_back(*missed);
+    std::erase(open, *missed);
   }
-  return Run(std::move(chosen), options).run();
+  Run run(std::move(chosen), options);
+  for (const std::size_t step : early) run.remark_on_earlier_message(step);
+  return run.run();
 }
 
 }  // namespace vesper::sim

@@ -65,7 +65,7 @@ struct RunResult {
 //
 // In 0.2.0, `on_message` did not count what the previous step sent at once, and a file that passes
 // in that way keeps its run. So if `same_instant` is missing where it may matter, a rehearsal comes
-// first. The messages count if a line of the file fails without them.
+// first. The messages count only if the step would never happen without them.
 RunResult run_scenario(const Scenario& scenario, const RunOptions& options);
 
 }  // namespace vesper::sim

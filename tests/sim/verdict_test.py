@@ -189,10 +189,17 @@ class Verdicts(unittest.TestCase):
             with self.subTest(action):
                 steps = [transfer, message(action, "type='TimeoutNow'", keys + ", " * bool(keys) + "name='hit'"),
                          step("note", "name='end'", "after='30ms'")]
-                self.assertEqual(self.remarks(steps, ["never='n0.term > n0.term at hit', until='end'"]), [])
+                self.assertEqual(self.remarks(steps, ["never='n0.term > n0.term at hit', until='end'"]),
+                                 [("same instant", 1)])
         self.result([transfer, message("drop", "type='TimeoutNow', same_instant=false")], status=1)
         self.assertEqual(self.remarks([on("timeout"), message("drop", "type='PreVoteRequest', to='n0'"),
-                                       message("drop", "type='PreVoteRequest', from='sender', to='n2'")]), [])
+                                       message("drop", "type='PreVoteRequest', from='sender', to='n2'")]),
+                         [("same instant", 1), ("same instant", 2)])
+
+    def test_a_run_does_not_depend_on_an_expectation(self):
+        steps = [step("transfer"), message("drop", "type='TimeoutNow'"), step("transfer", "name='late'", "at='1s'")]
+        self.result(steps, ["eventually='transfers >= 1', until='late'"])
+        self.result(steps, ["never='transfers >= 1', until='late'"], status=1)
 
     def test_a_file_that_passes_with_a_later_message_keeps_its_run(self):
         unsaid, later, at_once = (
