@@ -49,7 +49,10 @@ bool Wal::has_room(Use use, std::size_t record_bytes) const {
   const std::uint64_t needed = kept_from(use, options_) + framed_record(record_bytes);
   if (room() >= needed) return true;
   // The entry needs its own, larger segment, and the disk has not refused that yet.
-  return !is_full() && needed > format::groups_end(options_.segment_bytes) - format::kGroupsBegin;
+  // The next one may be from a time with little space.
+  const std::uint64_t usual =
+      next_.is_there ? std::min(next_.bytes, options_.segment_bytes) : options_.segment_bytes;
+  return !is_full() && needed > format::groups_end(usual) - format::kGroupsBegin;
 }
 
 void Wal::promise(std::size_t record_bytes) {
