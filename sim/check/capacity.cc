@@ -55,6 +55,9 @@ Capacity::Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes) 
       const LinkSpec link = own_or(config.links, std::pair(node, to), config.network);
       delay_ = std::max(delay_, longest_of(link.delay));
       bandwidth_ = slower_of(bandwidth_, link.bandwidth.value());
+      // A queue that is shorter than the window drops what it has, and a probe follows.
+      if (const std::uint64_t queue = link.queue.value().bytes; queue > 0)
+        window_bytes_ = std::min(window_bytes_, queue / 2 + 1);
     }
   }
   for (const ClientsSpec& each : config.clients) {
@@ -81,8 +84,7 @@ Duration Capacity::time_for(LogAmount amount) const {
   const std::uint64_t bytes = amount.framed_bytes();
   const std::uint64_t appends = std::min<std::uint64_t>(
       amount.entries, amount.entries / raft.append_entries_max + 2 * bytes / raft.append_bytes_max);
-  const std::uint64_t windows =
-      appends / raft.inflight_appends_max + bytes / limits::kInflightBytes;
+  const std::uint64_t windows = appends / raft.inflight_appends_max + bytes / window_bytes_;
   return time_to_pass(bytes) + times(round_trip(), windows) + times(turn_delay_, appends);
 }
 

@@ -48,6 +48,7 @@ class Capacity {
 
   const WorldConfig& config_;
   Bandwidth bandwidth_;
+  std::uint64_t window_bytes_ = limits::kInflightBytes;  // what passes in one round trip
   Bandwidth throughput_;
   Duration delay_;
   Duration sync_;
