@@ -75,6 +75,7 @@ install_data('apps/AUDIT.md',
   'core/STORE.md', 'net/ADMIN.md', 'net/ETCD.md', 'net/INTERNALS.md', 'net/README.md', 'sim/PROPERTIES.md',
   'sim/README.md', 'sim/REPLAY.md', 'sim/SERVE.md',
   'sim/property/vesper/property.h', 'tests/README.md', 'tests/compare/README.md',
-  'tests/compare/goodput.svg', 'tests/compare/workloads.svg', 'tests/planted_bugs/EQUIVALENT.md',
+  'tests/compare/goodput.svg', 'tests/compare/sick_member.svg', 'tests/compare/workloads.svg',
+  'tests/planted_bugs/EQUIVALENT.md',
   'tests/planted_bugs/README.md', 'tests/property/cluster_test.cc',
   install_dir: data_dir, preserve_path: true, install_tag: 'doc')
