@@ -215,7 +215,7 @@ Status decode_body(ByteReader in, LinkProbe& probe) {
   if (std::ranges::count(padding, std::byte()) != std::ssize(padding) ||
       (probe.step != LinkProbe::Step::kComplaint && probe.bytes > LinkProbe::kBytesMax))
     return invalid("a LinkProbe with wrong padding");
-  if (probe.step < LinkProbe::Step::kAsk || probe.step > LinkProbe::Step::kCommitted)
+  if (probe.step < LinkProbe::Step::kAsk || probe.step > LinkProbe::Step::kAskForAll)
     return invalid("a LinkProbe with an unknown step");
   return {};
 }

@@ -106,6 +106,7 @@ struct LinkProbe {
     kBulkPing = 5,   // a ping in the bulk lane, padded with `bytes` zeros
     kComplaint = 6,  // to the leader: "so many bytes take so long to you, but not to the others"
     kCommitted = 7,  // to a follower that lags: "the entry with the index `id` is committed"
+    kAskForAll = 8,  // as kAsk, for all voters instead of a quorum
   };
   static constexpr std::uint64_t kBytesMax = std::uint64_t{1} << 20;  // of a question or a ping
   static std::uint64_t id_at(Instant now) { return static_cast<std::uint64_t>(now.nanoseconds()); }

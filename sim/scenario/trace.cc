@@ -230,8 +230,8 @@ struct FrameText {
     return fmt::format("LeaseReply batch {} [{}]", body.batch, fmt::join(all, ", "));
   }
   std::string operator()(const node::LinkProbe& body) const {
-    constexpr std::array kSteps{"ask",       "ping",      "pong",     "offer",
-                                "bulk ping", "complaint", "committed"};
+    constexpr std::array kSteps{"ask",       "ping",      "pong",      "offer",
+                                "bulk ping", "complaint", "committed", "ask for all"};
     return fmt::format("LinkProbe {} {}", kSteps[static_cast<std::size_t>(body.step) - 1], body.id);
   }
   std::string operator()(const node::Publish& body) const {

@@ -34,6 +34,15 @@ class LeaderTroubles : public StepChain {
     set(timeout * 15, scenario_.network.delay);
   }
 
+  void cut_from_two() {
+    const Selector leader = choose(first<actions::Note>(), the_leader());
+    auto& cut = then<actions::Cut>(ms(1));
+    cut.from = {leader};
+    cut.to = {follower(0), follower(1)};
+    cut.both = draws_.chance_ppm(500'000);
+    then<actions::Heal>(ms(12'000));
+  }
+
   // Heartbeats pass, and little else.
   void half_working_link() {
     const Selector sick =
@@ -66,6 +75,8 @@ void draw_hunt_leaders(RandomStream draws, FaultWindow window, Scenario& scenari
   LeaderTroubles troubles(draws, scenario);
   troubles.at(window.from + ms(draws.between(1000, 10'000)));
   if (draws.chance_ppm(400'000)) return troubles.keep_changing(ms(40'000));
+  if (scenario.cluster.nodes.value() >= 5 && draws.chance_ppm(400'000))
+    return troubles.cut_from_two();
   if (draws.chance_ppm(500'000)) return troubles.half_working_link();
   troubles.slow_links(draws.chance_ppm(300'000));
 }

@@ -127,6 +127,7 @@ inline constexpr const char* kMarkNames[] = {
     "checkpointed lease renewed",
     "lease ended at an inherited deadline",
     "slow leader resigned",
+    "half cut leader handed over",
     "sick follower refused a call",
     "slow leader handed over",
     "watch resumed",

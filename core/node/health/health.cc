@@ -52,6 +52,7 @@ void Health::on_probe(NodeId from, const LinkProbe& probe, Instant now) {
   const bool is_of_leader = following_ && from == in_.raft.leader();
   switch (probe.step) {
     case kAsk:
+    case kAskForAll:
       if (is_of_leader) on_question(probe, now);
       return;
     case kPing:
@@ -85,8 +86,10 @@ void Health::on_question(const LinkProbe& question, Instant now) {
     return;
   }
   trial.reset();
+  const auto needs =
+      question.step == LinkProbe::Step::kAsk ? Trial::Needs::kQuorum : Trial::Needs::kAll;
   if (can_store_within(question.within, now))
-    trial.emplace(in_.raft, in_.peers, Workload{question.within, question.bytes}, now);
+    trial.emplace(in_.raft, in_.peers, Workload{question.within, question.bytes}, now, needs);
 }
 
 void Health::offer(Instant now) {

@@ -40,6 +40,8 @@ class Pace {
   void begin_probation();
   void run_turn(Instant now);
 
+  // How long a mild fault must last.
+  Duration patience() const;
   bool is_relaxed() const { return strain_ == Duration(); }
   // Set while this node leads, is slow, and has been so for too long.
   std::optional<Workload> symptom() const;
@@ -61,7 +63,6 @@ class Pace {
   bool is_complete() const;
   Workload measured() const;
   bool is_slow(Workload workload) const;
-  Duration patience() const;
 
   const Inputs in_;
   const Duration election_;

@@ -28,7 +28,31 @@ void Succession::run_turn(Instant now) {
     if (in_.machine.version() >= kVersion4 && now >= rests_until_) ask(*symptom, now);
   }
   if (const auto ailment = in_.disk_health.ailment(now); ailment && now >= next_try_)
-    give_way(*ailment, now);
+    return give_way(*ailment, now);
+  // A voter takes one trial at a time.
+  if (!is_cut_off(now) || is_open(now) || !carries_bytes()) return question_for_all_.reset();
+  seek_better_links(now);
+}
+
+bool Succession::is_cut_off(Instant now) const {
+  const Duration patience = in_.pace.patience();
+  const auto is_silent = [&](const raft::Progress& each) {
+    return now - each.heard_at > patience && each.member() != in_.raft.id() &&
+           in_.raft.configuration().is_voter(each.member());
+  };
+  return std::ranges::count_if(std::get<raft::Leader>(in_.raft.role()).progress, is_silent) > 1;
+}
+
+// It waits before it acts on an offer, because the silent voters may have just returned.
+void Succession::seek_better_links(Instant now) {
+  std::optional<Question>& question = question_for_all_;
+  if (!question || now - question->asked_at >= election_ * kOffersLast) {
+    question =
+        Question{.probe = {LinkProbe::Step::kAskForAll, LinkProbe::id_at(now), election_ / 2},
+                 .asked_at = now};
+    tell_other_voters(in_.raft, in_.peers, question->probe);
+  }
+  if (now - question->asked_at >= election_ && now >= next_try_) give_way(Ailment::kCutOff, now);
 }
 
 void Succession::ask(Workload symptom, Instant now) {
@@ -55,6 +79,8 @@ void Succession::ask(Workload symptom, Instant now) {
 
 void Succession::on_offer(NodeId from, std::uint64_t question) {
   if (question_ && question_->probe.id == question) question_->offers.insert(from);
+  if (question_for_all_ && question == question_for_all_->probe.id)
+    question_for_all_->offers.insert(from);
 }
 
 bool Succession::is_open(Instant now) const {
@@ -85,6 +111,7 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
   for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
     if (!in_.raft.may_succeed(each, now)) continue;
     if (ailment == Ailment::kSlow && !question_->offers.contains(each.member())) continue;
+    if (ailment == Ailment::kCutOff && !question_for_all_->offers.contains(each.member())) continue;
     if (best == nullptr || rank(each) > rank(*best)) best = &each;
   }
   if (best == nullptr) return std::nullopt;

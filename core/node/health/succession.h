@@ -3,6 +3,8 @@
 //
 // - If it is slow (pace.h), it asks the voters to prove that they are faster (trial.h), and gives
 //   way once a quorum has. If all are equally slow, or the load is too high, none can.
+// - If it has long been cut off from several voters, their clients get nothing. It gives way to a
+//   voter that reaches all. With one cut link, nobody can tell which end is sick.
 // - If its disk takes nothing (disk_health.h), any voter is better, and needs no proof.
 //
 // It tries its successors in turn. A transfer needs the whole log at the successor, which a bad
@@ -52,6 +54,8 @@ class Succession {
     bool has_tried_transfer = false;
   };
   void ask(Workload symptom, Instant now);
+  bool is_cut_off(Instant now) const;
+  void seek_better_links(Instant now);
   bool is_open(Instant now) const;
   bool carries_bytes() const { return in_.machine.version() >= kVersion5; }
   bool is_outdone(Instant now) const;
@@ -61,6 +65,7 @@ class Succession {
   const Inputs in_;
   const Duration election_;
   std::optional<Question> question_;
+  std::optional<Question> question_for_all_;
   std::set<NodeId> tried_;
   Instant next_try_;
   Instant rests_until_;  // after it has held writes back

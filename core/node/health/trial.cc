@@ -28,8 +28,8 @@ bool is_quorum(const raft::Raft& raft, const std::set<NodeId>& nodes) {
   return raft::has_quorum(all, [&](std::size_t i) { return nodes.contains(all.members()[i].id); });
 }
 
-Trial::Trial(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now)
-    : raft_(raft), peers_(peers), goal_(goal) {
+Trial::Trial(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now, Needs needs)
+    : raft_(raft), peers_(peers), goal_(goal), needs_(needs) {
   ping(now);
 }
 
@@ -46,6 +46,12 @@ bool Trial::on_pong(NodeId from, std::uint64_t id, Instant now) {
   if (now - pinged_at_ > goal_.time) return false;
   answered_.insert(from);
   if (!is_quorum(raft_, answered_)) return false;
+  const auto is_missing = [this](const raft::Member& each) {
+    return raft_.configuration().is_voter(each.id) && each.id != raft_.leader() &&
+           !answered_.contains(each.id);
+  };
+  if (needs_ == Needs::kAll && std::ranges::any_of(raft_.configuration().members(), is_missing))
+    return false;
   if (--pings_left_ > 0) ping(now);
   return has_passed();
 }

@@ -18,8 +18,10 @@ bool is_quorum(const raft::Raft& raft, const std::set<NodeId>& nodes);
 
 class Trial {
  public:
+  enum class Needs : std::uint8_t { kQuorum, kAll };
   // Sends the first ping.
-  Trial(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now);
+  Trial(const raft::Raft& raft, FrameSink& peers, Workload goal, Instant now,
+        Needs needs = Needs::kQuorum);
 
   // True: this answer completes the trial.
   bool on_pong(NodeId from, std::uint64_t id, Instant now);
@@ -31,6 +33,7 @@ class Trial {
   const raft::Raft& raft_;
   FrameSink& peers_;
   const Workload goal_;
+  const Needs needs_;
   unsigned pings_left_ = 5;
   Instant pinged_at_;
   std::set<NodeId> answered_;

@@ -44,6 +44,8 @@ class HealthInvariants final : public NodeInvariants {
     if (handover == nullptr) return;
     ++handovers_;
     if (!handover->why) return;
+    if (handover->why == node::Ailment::kCutOff)
+      return facts_.marks.hit("half cut leader handed over");
     if (handover->why == node::Ailment::kSlow)
       return handover->resigns ? facts_.marks.hit("slow leader resigned")
                                : facts_.marks.hit("slow leader handed over");
