@@ -81,8 +81,9 @@ void RequestLog::on_refusal(std::string_view why, const ClientAddress& client) {
   if (is_connection) ++runtime_.vitals().refused_connections;
   LineKind& kind = is_connection ? refused_connection_ : refused_request_;
   if (!kind.limit.admit(runtime_.loop().now())) return;
+  const std::string from = client.family == ClientAddress().family ? "" : " from " + client.text();
   log(kind.level, kind.event,
-      fmt::format("{} from {}: {}{}", kind.words, client.text(), why,
+      fmt::format("{}{}: {}{}", kind.words, from, why,
                   is_connection ? " (see --max-connections and ulimit -n)" : ""));
 }
 

@@ -95,6 +95,7 @@ void HttpServer::accept(Listener& listener) {
       continue;
     }
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+      context_.handler.on_refusal(kTooManyConnections, ClientAddress());
       // Stop watching the listener: it would be ready again at once, and accept would fail again.
       context_.loop.change(listener.socket.get(), 0, listener);
       accept_again_ = context_.loop.now() + kAcceptPause;
