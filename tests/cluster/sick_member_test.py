@@ -9,7 +9,10 @@ from doctor_test import advises, fault, patient
 from etcd_client import pb
 from harness import CALM, PATIENCE, Cluster, ask, check, check_equal, main, put, wait_until
 from stalled import Stalled
-from users_test import b64, post
+
+
+def call_put(address):
+    return ask(address, "POST", "/v3/kv/put", b'{"key": "aw=="}')
 
 
 def start_faulty(cluster, nodes, *options):
@@ -26,7 +29,7 @@ def the_doctor_says_that_nothing_commits_and_why(programs):
     with Cluster(programs, 3) as cluster:
         leader = start_faulty(cluster, range(3), *CALM, "--call-timeout", "500")
         pathlib.Path(cluster.dir, "stuck-disk").touch()
-        post(cluster.addresses[leader], "kv/put", {}, key=b64("waits"))
+        call_put(cluster.addresses[leader])
         advises(cluster, "Nothing commits", "Check the disks")
         advises(cluster, f"The disk of n{leader} has completed no write")
 
@@ -38,7 +41,7 @@ def a_follower_that_cannot_keep_up_sends_its_clients_away(programs):
     with patient(programs, *CALM) as (cluster, node):
         with fault(cluster, node, "stuck-disk"):
             wait_until(is_sick, "it notices")
-            check_equal(post(cluster.addresses[node], "kv/put", {}, key=b64("refused")).status, 503, "a put")
+            check_equal(call_put(cluster.addresses[node]).json["error"], "etcdserver: no leader", "a put")
             check("behind" in ask(cluster.addresses[node], "GET", "/health").body, "the probe says why")
             wait_until(lambda: "refused request from 127.0.0.1" in cluster.log(node), "the log says so")
         wait_until(lambda: ask(cluster.addresses[node], "GET", "/health").status == 200, "it serves again")
@@ -52,7 +55,7 @@ def a_member_is_dialled_again_while_dns_is_down(programs):
         pathlib.Path(cluster.dir, "no-dns").touch()
         cluster.kill(1)
         cluster.start(1)
-        wait_until(lambda: post(cluster.addresses[0], "kv/put", {}, key=b64("after")).status == 200, "a put")
+        wait_until(lambda: call_put(cluster.addresses[0]).status == 200, "a put")
 
 
 def inodes_and_the_limit_of_connections_are_named(programs):

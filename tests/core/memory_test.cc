@@ -13,6 +13,17 @@
 namespace vesper::service::memory_test {
 namespace {
 
+TEST_CASE("a data directory on tmpfs shares the memory with its process") {
+  const ProcessLimit whole = system_memory_limit("/proc");
+  const ProcessLimit shared = system_memory_limit("/dev/shm/not/made/yet");
+
+  CHECK(whole.files == 0);
+  CHECK(shared.files > 0);
+  CHECK(shared.bytes + shared.files == whole.bytes);
+  CHECK(shared.bytes >= whole.bytes / 2);
+  CHECK(system_memory_limit("/dev/shm", whole.bytes).bytes == whole.bytes);
+}
+
 TEST_CASE("the shares fit into the limit, and the rule for sizing is their inverse") {
   for (std::uint64_t limit = 128 << 20; limit < std::uint64_t{1} << 40; limit *= 2) {
     const MemoryPlan plan(limit);

@@ -93,10 +93,10 @@ class Bench : DirectClients {
 
   struct Forwards : WorldObserver {
     void on_frame(Instant /*at*/, const FrameStep& step) override {
-      if (step.kind == FrameStep::Kind::kSent && step.from == from && step.bytes.size() > 50'000)
+      if (step.kind == FrameStep::Kind::kSent && step.to == leader && step.bytes.size() > 50'000)
         ++count;
     }
-    NodeId from;
+    NodeId leader;
     int count = 0;
   } forwards;
   World world;
@@ -199,7 +199,7 @@ TEST_CASE("two clients get equal shares, however much each sends") {
 
 TEST_CASE("patient writers are slowed beyond the call timeout, and each write is forwarded once") {
   Bench bench(slow_links());
-  bench.forwards.from = bench.member(1);
+  bench.forwards.leader = bench.member(0);
   Load load{.operation = put_of(1'000'000), .timeout = kSecond * 30, .members = {1}};
   for (int writer = 0; writer < 10; ++writer) bench.send(load);
   bench.run(kSecond * 20);
@@ -215,7 +215,7 @@ TEST_CASE("a forwarded put that finds no room waits at the leader") {
   config.node.raft.uncommitted_bytes_max = 100'000;
   config.network.bandwidth = Bandwidth{1'000'000'000};  // so frames stay in order
   Bench bench(config);
-  bench.forwards.from = bench.member(1);
+  bench.forwards.leader = bench.member(0);
   Load load{.operation = put_of(60'000), .members = {1}};
   for (int writer = 0; writer < 4; ++writer) bench.send(load);
   bench.run(kSecond * 2);

@@ -110,8 +110,8 @@ constexpr BadCase kBadCases[] = {
      "f:4:8: [[step]]: when: expected a field (term, commit, applied, last, durable, keys, role, "
      "hash, leader, vote, up, torn, sessions, base, snapshot, restored, leased, relayed, full, "
      "room, "
-     "configuration, members, voting, joint, checks, differences, doubt, revision, compacted, "
-     "leases), not \"comit\" (column 8 "
+     "configuration, members, voting, joint, checks, differences, doubt, sick, revision, "
+     "compacted, leases), not \"comit\" (column 8 "
      "of "
      "the condition)"},
     {"[[step]]\nwhen = \"n9 exists\"\ndo = \"heal\"\n",

@@ -4,7 +4,7 @@ namespace vesper::transport_test {
 
 namespace {
 
-constexpr net::HttpLimits kLimits;
+constexpr net::HttpLimits kLimits{.write_time = kWriteTime};
 constexpr const char* kWholeReplies = "replies arrive whole and in order";
 constexpr const char* kStaysConnected = "a healthy client keeps its connection";
 

@@ -49,9 +49,10 @@ class Run {
       : trial_(seed),
         tls_(tls),
         server_(loop_,
-                trial_.has_small_budgets
-                    ? net::HttpLimits{.body_bytes = 50'000, .reply_bytes = 100'000}
-                    : net::HttpLimits(),
+                trial_.has_small_budgets ? net::HttpLimits{.body_bytes = 50'000,
+                                                           .reply_bytes = 100'000,
+                                                           .write_time = kWriteTime}
+                                         : net::HttpLimits{.write_time = kWriteTime},
                 handler_) {
     handler_.set_server(server_);
     for (const char* name : {"an address", "ann", "bob", "proxy"})

@@ -10,6 +10,9 @@
 
 namespace vesper::transport_test {
 
+// Shorter than the default, so that many seeds stall beyond it.
+inline constexpr std::chrono::seconds kWriteTime{10};
+
 using namespace std::chrono_literals;
 using net::LoopTime;
 using service::Code;
