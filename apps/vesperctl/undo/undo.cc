@@ -151,7 +151,7 @@ Result<int> plan_and_write(LiveCluster& cluster, Past& source, const UndoOptions
   Status made = is_range ? plan.return_to(source, to) : plan.take_back(source);
   if (!made.ok() && made.error().code == ErrorCode::kMismatch && saved && !saved->keys.empty())
     made = plan.resume(*saved);
-  VESPER_TRY(made);
+  if (!made.ok()) return made.error();
   const bool may_lose_types = plan.may_lose_json_types();
   if (may_lose_types)
     fail("warning: this member runs an earlier release, so JSON values return as strings");
