@@ -75,7 +75,7 @@ struct Declarations {
                   node::ReadBackup, node::CloseBackup, node::PrepareStop>
                 Internal>
   Traits operator()(const Internal&) const {
-    return {"AskNode", kWrite};
+    return {"AskNode", Access::kWrite};
   }
 };
 
