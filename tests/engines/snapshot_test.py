@@ -266,7 +266,9 @@ def a_store_that_exceeds_the_buffers_is_saved_and_restored(programs):
         client.kv.Compact(pb.CompactionRequest(revision=revision))
         keys = client.range(**ALL).kvs
         file = saved(old)
-        check(back.serve(file).range(**ALL).kvs == keys, "the keys differ in etcd")
+        plain = client.range(**ALL)
+        plain.DiscardUnknownFields()  # etcd has no mark for a JSON value
+        check(back.serve(file).range(**ALL).kvs == plain.kvs, "the keys differ in etcd")
         succeeds(programs.vesperctl, "restore", file, f"{new.dir}/new", "--nodes=2")
         for node in range(2):
             new.start(node, data_dir=f"{new.dir}/new/n{node}")
