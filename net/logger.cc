@@ -20,9 +20,9 @@ constexpr std::size_t kQueueBytes = 256 * 1024;
 constexpr std::size_t kRecentLines = 40;
 // In the order of node::EventBody.
 constexpr std::array kEventKinds{
-    "waiting", "formed",    "recovered",     "role",      "hands_over", "hand_over_failed",
-    "members", "snapshot",  "state_differs", "in_doubt",  "doubt_over", "ignored",
-    "stopped", "disk_full", "disk_has_room", "compaction"};
+    "waiting", "formed",    "recovered",     "role",       "hands_over", "hand_over_failed",
+    "members", "snapshot",  "state_differs", "in_doubt",   "doubt_over", "ignored",
+    "stopped", "disk_full", "disk_has_room", "compaction", "refuses"};
 static_assert(kEventKinds.size() == std::variant_size_v<node::EventBody>);
 // The longest wait of write_out().
 constexpr std::chrono::milliseconds kPatience{200};
@@ -66,7 +66,9 @@ struct EventLine {
   Line operator()(const node::MembersInForce&) const {
     return {LogLevel::kInfo, fmt::format("members of entry {}: ", view.configuration.value())};
   }
-  Line operator()(const node::HasSnapshot&) const { return {LogLevel::kInfo, "has a snapshot "}; }
+  Line operator()(const node::HasSnapshot& event) const {
+    return {LogLevel::kInfo, fmt::format("{}: has a snapshot ", describe(event.why))};
+  }
   Line operator()(const node::StateDiffers&) const {
     return {LogLevel::kError, "STATE DIFFERS from that of "};
   }
@@ -79,6 +81,7 @@ struct EventLine {
   Line operator()(const node::Ignored&) const { return {LogLevel::kWarning, "ignored: "}; }
   Line operator()(const node::Stopped&) const { return {LogLevel::kError, "stopped: "}; }
   Line operator()(const node::CompactsForRoom&) const { return {LogLevel::kInfo, "compacts "}; }
+  Line operator()(const node::Refuses&) const { return {LogLevel::kInfo, "refuses "}; }
   Line operator()(const node::DiskIsFull&) const { return {LogLevel::kWarning, "the disk "}; }
   Line operator()(const node::DiskHasRoom&) const { return {LogLevel::kWarning, "the disk "}; }
 };

@@ -88,6 +88,7 @@ class Runtime final : public service::Replica,
   const PeerLinks& links() const { return peers_; }
   PeerLinks& links() { return peers_; }
   node::NodeCounts counts() const { return node_->counts(); }
+  const node::ReasonCounts& reasons() const { return node_->reasons(); }
   const Vitals& vitals() const { return vitals_; }
   Vitals& vitals() { return vitals_; }
   Logger& logger() const { return logger_; }

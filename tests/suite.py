@@ -1,7 +1,8 @@
 """Installs missing packages, builds vesper and runs its tests. Each level includes the one before it.
 
     tests/run          one build: unit and property tests, all scenarios, a short hunt, real clusters over each API
-    tests/run --ci     all cluster tests, the engines, linters, a second compiler, real clusters under ASan and UBSan
+    tests/run --ci     all cluster tests, the engines, linters, a second compiler, real clusters under ASan and UBSan,
+                       a share of the planted bugs
     tests/run --full   exhaustive unit tests, these under ASan too, TSan, other optimisation levels, planted bugs,
                        Kubernetes and etcd 3.5 (as root)
 
@@ -19,8 +20,8 @@ import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-LONG_HUNT_SEEDS = "101..300"
-# The hunt's hash over these seeds is compared between all builds. They contain each kind of fault.
+LONG_HUNT_SEEDS = "101..1000"
+# The hunt's hash over these seeds is compared between all builds.
 COMPARED_SEEDS = "1..100"
 PLANTED = ("two_grants_in_one_term", "reply_before_sync", "local_read_without_round", "peers_in_hash_order")
 UNIT_SUITES = ("core", "raft", "storage", "sim", "net")
@@ -242,11 +243,14 @@ def hunt(build, seeds, jobs, report):
     report.add(f"hunt: {output.strip().splitlines()[-1] if output else 'FAILED'}")
 
 
-def planted(report):
-    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--pictures", *PLANTED],
-                              "planted bugs"))
+def plant(report, *arguments):
+    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", *arguments], "planted bugs"))
     found = re.search(r"^planted bugs: (.*)$", output or "", re.MULTILINE)
     report.add(f"planted bugs: {found.group(1) if found else 'FAILED'}")
+
+
+def planted(report):
+    plant(report, "--pictures", *PLANTED)
     output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--incidents"], "incidents"))
     report.add(output.splitlines()[-1] if output else "incidents: FAILED")
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
@@ -301,6 +305,7 @@ def beyond_usual(build, arguments, report):
     jobs, is_full = arguments.jobs, arguments.full
     step(report, run([ROOT / "tests" / "lint", build.folder], "linters"))
     hunt(build, LONG_HUNT_SEEDS, jobs, report)
+    plant(report, "--build", build.folder, "--minutes", "6")
     others = [Build("gcc", UNITY, PROGRAMS, compiler="g++")]  # as the Debian package is built
     if is_full:
         others += [Build("o0", ["-Doptimization=0", *UNITY], compiler="g++"),

@@ -4,6 +4,7 @@
 #include <fmt/core.h>
 
 #include <cerrno>
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
@@ -37,15 +38,36 @@ std::uint32_t sum_of(const detail::Case& one) {
   return crc32c(as_bytes(one.input));
 }
 
+// A line on the standard error every few seconds, so that a long search does not look stuck.
+class SearchProgress {
+ public:
+  void count(const std::string& name, bool is_shrinking) {
+    ++(is_shrinking ? shrinking_runs_ : cases_);
+    const auto now = std::chrono::steady_clock::now();
+    if (now - shown_at_ < 5s) return;
+    shown_at_ = now;
+    fmt::print(
+        stderr, "{}: {} cases{} so far\n", quote(name), cases_,
+        is_shrinking ? fmt::format(" and {} runs to shrink a failure", shrinking_runs_) : "");
+  }
+
+ private:
+  std::chrono::steady_clock::time_point shown_at_ = std::chrono::steady_clock::now();
+  std::uint64_t cases_ = 0;
+  std::uint64_t shrinking_runs_ = 0;
+};
+
 // Runs the cases of one property.
 struct Trials {
   const std::string& name;
   const Guard guard{};
   std::string shrinking;  // a line that replays the first failure, should a later case never return
+  mutable SearchProgress progress{};
 
   Trial run(Replay replay, const rc::Shrinkable<detail::Case>& input,
             const sim::Observers& observers = {}) const {
     const detail::Case one = input.value();
+    progress.count(name, !shrinking.empty());
     replay.version = this_version();
     replay.input_sum = sum_of(one);
     const std::string lines = fmt::format("replay: {}\n{}", command_for(replay), shrinking);

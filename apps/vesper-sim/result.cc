@@ -118,7 +118,7 @@ sim::RunResult read_result(JsonMembers& in) {
   result.counts.deliveries = in.number("deliveries");
   result.hash = in.hash("hash");
   std::size_t mark = 0;
-  for (const auto& times : in.list("marks", "a number for each mark", sim::kMarks)) {
+  for (const auto& times : in.list("marks", "a number for each mark", sim::kCounts)) {
     result.marks.times()[mark++] = in.number_of(&times, "marks");
   }
   std::size_t step = 0;

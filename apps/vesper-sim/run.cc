@@ -344,6 +344,7 @@ std::string fail_line(const std::string& scenario, const sim::RunResult& result)
 }
 
 std::string remark_line(const sim::Remark& remark) {
+  if (remark.line == 0) return remark.kind + ": " + remark.text;
   return fmt::format("{}: {} (line {})", remark.kind, remark.text, remark.line);
 }
 

@@ -16,9 +16,11 @@ std::optional<Answer> Appender::append(Proposal proposal, Instant now) {
   // proposals and answer none in time, and the clients' retries would keep the queue full.
   const Duration wait = longest_wait(now);
   // The others may commit without this node's disk, so Raft's own limit is not enough here.
-  const bool is_behind = in_.wal.pending_bytes() > in_.unwritten_bytes_max ||
-                         in_.raft.commit() > in_.applied.plus(limits::kWaitingRequests);
-  if (is_behind || (proposal.is_urgent && wait > in_.request_timeout * 3 / 4)) return Overloaded();
+  if (in_.wal.pending_bytes() > in_.unwritten_bytes_max) return Overloaded{Overload::kDisk};
+  if (in_.raft.commit() > in_.applied.plus(limits::kWaitingRequests))
+    return Overloaded{Overload::kApply};
+  if (proposal.is_urgent && wait > in_.request_timeout * 3 / 4)
+    return Overloaded{Overload::kCommit};
   if (!in_.wal.has_room(storage::Wal::Use::kClientWrite, command.size())) {
     return in_.disk_health.refuse_write();
   }
@@ -26,7 +28,8 @@ std::optional<Answer> Appender::append(Proposal proposal, Instant now) {
   if (!position.ok()) {
     // A leader that is handing over answers as if there were no leader. The client retries at once
     // and finds the next one.
-    return position.error().code == ErrorCode::kLimit ? Answer(Overloaded()) : Answer(Rejected());
+    return position.error().code == ErrorCode::kLimit ? Answer(Overloaded{Overload::kCommit})
+                                                      : Answer(Rejected());
   }
   in_.wal.promise(command.size());
   if (waiting_.empty() || waiting_.back().since != now) waiting_.push_back({.since = now});

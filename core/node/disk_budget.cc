@@ -147,7 +147,7 @@ void DiskBudget::replace_large_snapshot() {
   if (newest.bytes <= 2 * use_.next_snapshot + DiskPlan(volume_).segment()) return;
   if (use_.next_snapshot > use_.snapshot_max || in_.applied == newest.last.index) return;
   const Index later = newest.last.index.next();
-  in_.snapshots.want(later);
+  in_.snapshots.want(later, SnapshotCause::kDiskSpace);
   in_.snapshots.shorten_trail(later);
   in_.snapshots.abandon_readers(later);
 }
@@ -176,7 +176,7 @@ void DiskBudget::relieve(Relief relief) {
       if (in_.raft.sends_snapshot(snapshots.newest()) && !is_blocked()) return;
       ++use_.early_snapshots;
       early_snapshot_ = in_.applied;
-      return snapshots.want(early_snapshot_);
+      return snapshots.want(early_snapshot_, SnapshotCause::kDiskSpace);
   }
 }
 

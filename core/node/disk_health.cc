@@ -59,11 +59,12 @@ std::optional<Answer> DiskHealth::admit(const Proposal& proposal) {
   if (!proposal.has_put && !(is_full && adds_lease_or_session(proposal.command))) {
     room = in_.budget.claim(DiskBudget::Need::kOther, bytes);
   } else if (bytes <= in_.limits.put && !in_.budget.lacks_room_for_keys()) {
-    const bool waits = uncommitted > 0 && uncommitted + bytes > in_.limits.uncommitted;
-    room = waits ? kSoon : in_.budget.claim(DiskBudget::Need::kPut, bytes);
+    if (uncommitted > 0 && uncommitted + bytes > in_.limits.uncommitted)
+      return Overloaded{Overload::kCommit};
+    room = in_.budget.claim(DiskBudget::Need::kPut, bytes);
   }
   if (room == kNow) return std::nullopt;
-  if (room == kSoon) return Overloaded();
+  if (room == kSoon) return Overloaded{Overload::kDisk};
   has_refused_ |= in_.budget.is_full();
   return DiskFull();
 }
@@ -72,7 +73,7 @@ std::optional<Answer> DiskHealth::admit(const Proposal& proposal) {
 Answer DiskHealth::refuse_write() {
   has_refused_ = true;
   if (in_.wal.is_full()) return DiskFull();
-  return Overloaded();
+  return Overloaded{Overload::kDisk};
 }
 
 bool DiskHealth::takes(raft::Message& message, Instant now) {

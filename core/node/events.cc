@@ -44,6 +44,10 @@ struct Words {
   std::string operator()(const HasSnapshot& event) const {
     return "up to entry " + std::to_string(event.to.value());
   }
+  std::string operator()(const Refuses& event) const {
+    return std::string("a request: ") + describe(event.why) + " (" + std::to_string(event.count) +
+           " so far)";
+  }
   std::string operator()(const StateDiffers& event) const {
     return name_of(event.node) + " at entry " + std::to_string(event.at.value());
   }

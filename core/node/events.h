@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "core/node/health/ailment.h"
+#include "core/node/overload.h"
 #include "core/raft/configuration.h"
+#include "core/snapshot/cause.h"
 #include "core/storage/doubt.h"
 
 namespace vesper::node {
@@ -43,6 +45,7 @@ struct MembersInForce {
 };
 struct HasSnapshot {
   Index to;
+  SnapshotCause why = SnapshotCause::kLoaded;
 };
 // Another node's state differs from this node's.
 struct StateDiffers {
@@ -75,10 +78,15 @@ struct CompactsForRoom {
   std::uint64_t history_max = 0;
   std::uint64_t count = 0;  // so far
 };
+// Reported for the first refusal with each reason, and otherwise at most once in ten seconds.
+struct Refuses {
+  Overload why = Overload::kRequests;
+  std::uint64_t count = 0;  // so far, with this reason
+};
 
 using EventBody = std::variant<Waiting, Formed, Recovered, RoleChanged, HandsOver, HandOverFailed,
                                MembersInForce, HasSnapshot, StateDiffers, InDoubt, DoubtOver,
-                               Ignored, Stopped, DiskIsFull, DiskHasRoom, CompactsForRoom>;
+                               Ignored, Stopped, DiskIsFull, DiskHasRoom, CompactsForRoom, Refuses>;
 
 // The text after the event's name, such as "to n1" or "for n0, n2". Empty for RoleChanged.
 std::string describe(const EventBody& event);

@@ -187,8 +187,19 @@ void Node::run_turn() {
   }
   outbox_.end_turn(stopped() ? Instant::never() : now);
   // Clients must not call back, so the list does not change in this loop.
-  for (const auto& [request, answer] : answers_.list) environment_.clients.answer(request, answer);
+  for (const auto& [request, answer] : answers_.list) {
+    if (const auto* refusal = std::get_if<Overloaded>(&answer)) count_refusal(refusal->why, now);
+    environment_.clients.answer(request, answer);
+  }
   answers_.list.clear();
+}
+
+void Node::count_refusal(Overload why, Instant now) {
+  constexpr Duration kReportInterval = Duration::seconds(10);
+  const std::uint64_t count = ++reasons_.refusals.at(static_cast<std::size_t>(why));
+  if (count > 1 && now - refusal_reported_at_ < kReportInterval) return;
+  refusal_reported_at_ = now;
+  emit(Refuses{why, count});
 }
 
 // This is still start-up: reading the empty log may block.
@@ -280,6 +291,10 @@ DiskUse Node::disk_use() const {
 }
 
 void Node::emit(EventBody body) {
+  if (const auto* handover = std::get_if<HandsOver>(&body); handover && handover->why)
+    ++reasons_.handovers.at(static_cast<std::size_t>(*handover->why));
+  if (const auto* snapshot = std::get_if<HasSnapshot>(&body))
+    ++reasons_.snapshots.at(static_cast<std::size_t>(snapshot->why));
   environment_.observer.on_event({std::move(body), view()});
 }
 

@@ -129,6 +129,7 @@ class Node final : public FrameSink, public Reporter {
   MemoryUse memory() const;
   DiskUse disk_use() const;
   NodeCounts counts() const;
+  const ReasonCounts& reasons() const { return reasons_; }
   // Earlier revisions may soon be compacted automatically. Requires: machine().
   kv::Revision compaction_horizon() const;
   // A backup that takes the place of a promised snapshot, because the disk is full.
@@ -156,6 +157,7 @@ class Node final : public FrameSink, public Reporter {
  private:
   Status check_identity() const;
   Status start_running();
+  void count_refusal(Overload why, Instant now);
   void begin_running(Instant now);
   bool is_of_this_list(const Frame& frame);
 
@@ -165,6 +167,8 @@ class Node final : public FrameSink, public Reporter {
   Answers answers_;
   Outbox outbox_{environment_.network};
   std::optional<Error> stop_reason_;
+  ReasonCounts reasons_;
+  Instant refusal_reported_at_;
   std::optional<Instant> last_ignored_;
   std::uint64_t ignored_ = 0;
   std::vector<std::byte> scratch_;

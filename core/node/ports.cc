@@ -4,7 +4,6 @@ namespace vesper::node {
 
 void Answers::add(RequestId request, Answer answer) {
   ++total;
-  if (std::holds_alternative<Overloaded>(answer)) ++overloaded;
   list.emplace_back(request, std::move(answer));
 }
 

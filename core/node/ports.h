@@ -10,8 +10,7 @@ namespace vesper::node {
 // Collects answers until the end of the turn. Each request gets exactly one.
 struct Answers {
   std::vector<std::pair<RequestId, Answer>> list;
-  std::uint64_t total = 0;       // since the start
-  std::uint64_t overloaded = 0;  // such answers among them
+  std::uint64_t total = 0;  // since the start
 
   void add(RequestId request, Answer answer);
 };

@@ -165,12 +165,14 @@ void Replication::on_disk_done(storage::DiskDone done) {
 // --- The requests of operators ---
 
 void Replication::take(RequestId id, const PrepareStop& /*request*/) {
-  if (waiters_.has(Pending::kStop)) return node_.answers().add(id, Overloaded());
+  if (waiters_.has(Pending::kStop))
+    return node_.answers().add(id, Overloaded{Overload::kInProgress});
   waiters_.add(Pending::kStop, id, node_.now() + config_.request_timeout);
 }
 
 void Replication::take(RequestId id, const RaiseVersion& request) {
-  if (waiters_.has(Pending::kRaise)) return node_.answers().add(id, Overloaded());
+  if (waiters_.has(Pending::kRaise))
+    return node_.answers().add(id, Overloaded{Overload::kInProgress});
   upgrade_.take(id, request, node_.now());
 }
 
@@ -259,7 +261,7 @@ void Replication::send(const NodeView& view, const raft::Message& message, Insta
   node_.environment().observer.on_send(view, message);
   scratch_.clear();
   encode_raft_frame({frame_cluster(), node_.identity().incarnation, format()}, message, scratch_);
-  if (extends_log(message)) health_.pace().on_traffic(scratch_.size());
+  if (extends_log(message)) health_.pace().on_sent(message, scratch_.size());
   const Duration delay = pacing_.delay(message, raft_, now);
   if (delay == Duration()) return node_.outbox().send(message.to, scratch_);
   node_.outbox().send_by(now + delay, message.to, scratch_);
@@ -325,7 +327,15 @@ void Replication::flush_log(Instant now) {
 
 void Replication::evict_entries(Instant now) {
   for (const LogPosition needed : raft_.evict(wal_.options().cache_bytes)) reader_.request(needed);
-  if (reader_.is_reading() || waits_for_snapshot()) return disk_health_.on_background_wait(now);
+  // A snapshot that is being written keeps compacted history in memory.
+  const bool holds_memory = is_short_of_memory_ && snapshots_.making_bytes() > 0;
+  const auto* leader = std::get_if<raft::Leader>(&raft_.role());
+  const bool holds_follower = leader != nullptr && snapshots_.memory() > 0 &&
+                              std::ranges::any_of(leader->progress, [](const auto& each) {
+                                return each.sending.has_value();
+                              });
+  if (reader_.is_reading() || waits_for_snapshot() || holds_memory || holds_follower)
+    return disk_health_.on_background_wait(now);
   disk_health_.end_background_wait();
 }
 
@@ -422,7 +432,7 @@ void Replication::keep_snapshots(Instant now) {
   intake_.turn();
   if (reported_snapshot_ == before) return;
   reported_snapshot_ = before;
-  node_.emit(HasSnapshot{before});
+  node_.emit(HasSnapshot{before, snapshots_.cause_of_newest()});
 }
 
 void Replication::take_chunk(const raft::ChunkReceived& chunk) {

@@ -12,6 +12,7 @@
 
 #include "core/base/time.h"
 #include "core/base/version.h"
+#include "core/node/overload.h"
 #include "core/raft/configuration.h"
 #include "core/store/change_reader.h"
 #include "core/store/sessions.h"
@@ -244,7 +245,9 @@ struct Elsewhere {
   NodeId leader;
 };
 // A limit is reached.
-struct Overloaded {};
+struct Overloaded {
+  Overload why = Overload::kRequests;
+};
 // This node's disk has no room for the request.
 struct DiskFull {};
 // Not known to be completed in time. The request may still take effect.

@@ -40,7 +40,7 @@ std::optional<Answer> Running::refusal_of(const Request& request) const {
   if (needed >= Prerequisite::kKnownLeader && !raft.leader()) return Rejected();
   if (needed == Prerequisite::kLeadership && !raft.is_leader()) return Elsewhere{*raft.leader()};
   const std::size_t waiting = replication_.waiting_requests() + driver_.waiting_requests();
-  if (waiting >= node_.config().waiting_requests_max) return Overloaded();
+  if (waiting >= node_.config().waiting_requests_max) return Overloaded{Overload::kRequests};
   return std::nullopt;
 }
 

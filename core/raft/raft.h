@@ -273,6 +273,11 @@ class Raft {
   Index durable() const { return durability_.durable(); }
   const Log& log() const { return log_; }
   const RaftConfig& config() const { return config_; }
+  // From the next heartbeat on.
+  void set_heartbeat_interval(Duration interval) {
+    VESPER_CHECK(interval > Duration() && interval < config_.election_timeout_min);
+    config_.heartbeat_interval = interval;
+  }
   // The configuration in force: the latest in the log, committed or not. Configurations::at finds
   // the one for an index.
   const Configuration& configuration() const { return configurations_.latest(); }
@@ -412,7 +417,7 @@ class Raft {
   void encode_role(std::span<const NodeId> names, ByteWriter& out) const;
   void encode_log(ByteWriter& out) const;
 
-  const RaftConfig config_;
+  RaftConfig config_;
   RandomStream timeouts_;
   Instant now_;
   RoleState role_;

@@ -158,7 +158,7 @@ void Recorder::answer(RequestId request, const Answer& answer) {
 }
 
 void Recorder::on_event(const NodeEvent& event) {
-  if (is_recording()) output(RecordKind::kTold, hash_of_event(event));
+  if (is_recording() && is_recorded(event)) output(RecordKind::kTold, hash_of_event(event));
   to_.observer.on_event(event);
 }
 

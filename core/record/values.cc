@@ -336,6 +336,8 @@ struct HashFields {
     fields(hash, why, is_for_now);
   }
   void operator()(const Got& answer) const { fields(hash, answer.value, answer.is_json); }
+  // Recordings of 0.3.0 lack its reason.
+  void operator()(const Overloaded& /*answer*/) const {}
   // Recordings of 0.2.0 lack its revision.
   void operator()(const PutDone& /*answer*/) const {}
   void operator()(const Failed& answer) const { fields(hash, answer.why, answer.applied); }

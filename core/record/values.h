@@ -34,6 +34,10 @@ std::uint64_t hash_of_frame(NodeId to, ByteView frame);
 std::uint64_t hash_of_batch(const storage::DiskBatch& batch);
 std::uint64_t hash_of_answer(RequestId request, const Answer& answer);
 std::uint64_t hash_of_members(const raft::Configuration& members);
+// The answer itself records a refusal.
+inline bool is_recorded(const NodeEvent& event) {
+  return !std::holds_alternative<Refuses>(event.body);
+}
 std::uint64_t hash_of_event(const NodeEvent& event);
 
 // What is recorded of a node after each turn: its view and its next deadline.

@@ -98,10 +98,11 @@ void Snapshots::on_applied(const raft::Entry& entry, const raft::Raft& raft,
   const std::uint64_t entries = entry.index().value();
   const std::uint64_t bytes = log_bytes_ + entry.record().size();
   const bool due = is_due(entries, bytes) || is_postponed_;
+  if (due && wanted_ <= newest().last.index) next_cause_ = SnapshotCause::kLogGrew;
   log_bytes_ = bytes;
   applied_ = entry.position();
   if (has_shrunk(machine)) {
-    want(entry.index());
+    want(entry.index(), SnapshotCause::kStoreShrank);
     shorten_trail(held_by_live_members(raft, entry.index()));
   }
   is_postponed_ = due && !machine.can_capture();
@@ -115,7 +116,8 @@ void Snapshots::begin(LogPosition last, const raft::Configuration& configuration
   was_refused_ |= !fits_;
   if (!fits_) return;
   const storage::SnapshotHeader end{.cluster = cluster_, .last = last, .log_bytes = log_bytes_};
-  making_.emplace(Making{.writer = SnapshotWriter(end, configuration, machine)});
+  making_.emplace(
+      Making{.writer = SnapshotWriter(end, configuration, machine), .cause = next_cause_});
   std::erase(leftovers_, storage::kSnapshotTemporary);  // creating the file replaces it
   // Reserves the whole file at once, so that a full disk is noticed before the work.
   making_ticket_ = submit({storage::CreateFile{.name = storage::kSnapshotTemporary,
@@ -158,7 +160,8 @@ void Snapshots::finish() {
   const Making& making = *making_;
   const File file{{making.header().last, making.written, making.writer.checksum()},
                   making.header().log_bytes,
-                  {}};
+                  {},
+                  making.cause};
   making_.reset();
   add(file);
 }
@@ -191,7 +194,7 @@ void Snapshots::on_installed(const raft::SnapshotId& id, std::uint64_t log_bytes
     making_.reset();
     leftovers_.emplace_back(storage::kSnapshotTemporary);
   }
-  add({id, log_bytes, {}});
+  add({id, log_bytes, {}, SnapshotCause::kReceived});
   log_bytes_ = log_bytes;
   applied_ = id.last;
   was_refused_ = false;

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "core/raft/raft.h"
+#include "core/snapshot/cause.h"
 #include "core/snapshot/writer.h"
 #include "core/storage/wal_index.h"
 
@@ -73,6 +74,8 @@ class Snapshots {
   std::uint64_t recovered_memory() const { return recovered_memory_; }
 
   const raft::SnapshotId& newest() const { return files_.empty() ? kNoSnapshot : files_.back().id; }
+  // Requires: there is one.
+  SnapshotCause cause_of_newest() const { return files_.back().cause; }
   // The end and the members of a damaged snapshot that recover found, if its beginning is intact.
   struct Members {
     Index at;
@@ -96,7 +99,11 @@ class Snapshots {
 
   // --- For operators ---
   // Asks for a snapshot that includes this entry, which was applied.
-  void want(Index last) { wanted_ = std::max(wanted_, last); }
+  void want(Index last, SnapshotCause why) {
+    if (last <= std::max(wanted_, newest().last.index)) return;
+    wanted_ = last;
+    next_cause_ = why;
+  }
   // Begins to read a part of the snapshot that ends at `last`, and keeps the snapshot for a while.
   // False: there is no such snapshot or part.
   bool read_part(RequestId request, Index last, std::uint64_t offset, Instant now);
@@ -155,12 +162,14 @@ class Snapshots {
     raft::SnapshotId id;
     std::uint64_t log_bytes = 0;
     Instant kept_until;  // because an operator reads it
+    SnapshotCause cause = SnapshotCause::kLoaded;
   };
   // The snapshot that is being made.
   struct Making {
     const storage::SnapshotHeader& header() const { return writer.header(); }
 
     SnapshotWriter writer;
+    SnapshotCause cause;
     std::uint64_t written = 0;   // bytes submitted
     std::uint64_t unsynced = 0;  // bytes submitted since the last sync
     bool is_closing = false;     // its last batch is in flight
@@ -209,6 +218,7 @@ class Snapshots {
   Index sending_floor_;  // earlier entries are too many to keep for the receiver of a snapshot
   std::uint64_t peak_memory_ = 0;  // of keys and history, since they last shrank to half
   Index wanted_;
+  SnapshotCause next_cause_ = SnapshotCause::kLogGrew;
   std::uint64_t log_bytes_ = 0;
   LogPosition applied_;                 // last applied entry; {0, 0}: none
   std::vector<std::string> leftovers_;  // files to be removed

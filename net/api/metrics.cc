@@ -1,6 +1,7 @@
 #include "net/api/metrics.h"
 
 #include <fmt/core.h>
+#include <numeric>
 
 #include "core/base/version.h"
 #include "core/service/health.h"
@@ -46,6 +47,12 @@ struct MetricsText {
     begin(name, "gauge", help);
     sample("", fmt::format(R"({}="{}")", label, value), 1);
   }
+  void by_reason(std::string_view name, std::span<const Reason> reasons,
+                 std::span<const std::uint64_t> counts, std::string_view help) {
+    begin(name, "counter", help);
+    for (std::size_t i = 0; i < counts.size(); ++i)
+      sample("", fmt::format(R"(reason="{}")", reasons[i].label), counts[i]);
+  }
   void buckets(const std::string& labels, const Histogram& times) {
     std::uint64_t count = 0;
     const Histogram::Counts counts = times.counts();
@@ -74,8 +81,16 @@ void add_node_metrics(const Runtime& runtime, MetricsText& to) {
             "Entries that are not applied yet.");
   to.number("etcd_server_proposals_failed_total", counts.failed_writes,
             "Writes that timed out, were cancelled, or were lost with their leader.");
-  to.number("vesper_overload_refusals_total", counts.overloaded,
+  const node::ReasonCounts& reasons = runtime.reasons();
+  to.number("vesper_overload_refusals_total",
+            std::reduce(reasons.refusals.begin(), reasons.refusals.end()),
             "Requests that the store refused without effect, because of overload.");
+  to.by_reason("vesper_refusals_total", node::kOverloads, reasons.refusals,
+               "Those requests, by the limit that was reached.");
+  to.by_reason("vesper_handovers_total", node::kAilments, reasons.handovers,
+               "Attempts to give up the leadership that no operator asked for.");
+  to.by_reason("vesper_snapshots_total", node::kSnapshotCauses, reasons.snapshots,
+               "Snapshots that it has made, received or loaded.");
   to.number("vesper_write_backlog", counts.backlog, "Writes that wait to be admitted to the log.");
   to.number("etcd_server_slow_apply_total", runtime.vitals().slow_applies(),
             "Batches of entries whose round took more than 100 ms.");

@@ -62,6 +62,7 @@ void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft:
 void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft::Entry& entry,
                               const node::Applied& applied) {
   term_ = entry.term();
+  leases_.on_entry(at, term_);
   violations_.set_now(at);
   moments_.push_back(model_.now());
   if (const auto checkpoint = kv::decode_lease_checkpoint(entry.payload());

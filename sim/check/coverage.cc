@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <span>
 #include <vector>
 
 namespace vesper::sim {
@@ -9,10 +10,33 @@ namespace vesper::sim {
 void Coverage::add(const Marks& run) {
   ++runs_;
   for (std::size_t i = 0; i < kMarks; ++i) {
-    const std::uint64_t times = run.times()[i];
-    if (times > 0) ++reached_[i];
-    total_.times()[i] += times;
+    if (run.times()[i] > 0) ++reached_[i];
   }
+  total_.add(run);
+}
+
+std::vector<std::string> Coverage::untried_pairs() const {
+  std::vector<std::string> untried;
+  std::size_t place = kMarks;
+  for (const std::string_view state : kTransientNames) {
+    std::vector<std::string_view> faults;
+    for (const std::string_view fault : kStrikeNames) {
+      if (total_.times()[place++] == 0) faults.push_back(fault);
+    }
+    if (faults.size() == std::size(kStrikeNames)) faults = {"any fault"};
+    if (!faults.empty())
+      untried.push_back(fmt::format("{} in[{}]", fmt::join(faults, " or "), state));
+  }
+  return untried;
+}
+
+std::string Coverage::times_in_force(const char* form) const {
+  const auto times = std::span(total_.times()).subspan(kMarks + kPairs);
+  std::vector<std::string> shares;
+  for (std::size_t i = 0; i < times.size(); ++i)
+    shares.push_back(fmt::format(fmt::runtime(form), kRuleNames[i],
+                                 times[i] * 100 / std::max<std::uint64_t>(times[0], 1)));
+  return fmt::format("{}", fmt::join(shares, ", "));
 }
 
 std::string Coverage::report() const {
@@ -29,6 +53,8 @@ std::string Coverage::report() const {
     text += fmt::format("{:<36}{:>8}{:>5}.{} %{:>12}\n", kMarkNames[i], reached_[i], share / 10,
                         share % 10, total_.times()[i]);
   }
+  for (std::string& each : untried_pairs()) never.push_back(std::move(each));
+  text += "share of the time in force: " + times_in_force("{} {} %") + '\n';
   return text + fmt::format("never happened: {}\n",
                             never.empty() ? "none" : fmt::format("{}", fmt::join(never, ", ")));
 }
@@ -44,8 +70,12 @@ std::string Coverage::json() const {
                                     reached_[i], total_.times()[i]));
     }
   }
-  return fmt::format("{{\"runs\": {}, \"reached\": {{{}}}, \"never_reached\": [{}]}}", runs_,
-                     fmt::join(reached, ", "), fmt::join(never, ", "));
+  std::vector<std::string> pairs = untried_pairs();
+  for (std::string& each : pairs) each = '"' + each + '"';
+  return fmt::format(R"({{"runs": {}, "reached": {{{}}}, "never_reached": [{}], )"
+                     R"("untried_pairs": [{}], "percent_in_force": {{{}}}}})",
+                     runs_, fmt::join(reached, ", "), fmt::join(never, ", "),
+                     fmt::join(pairs, ", "), times_in_force(R"("{}": {})"));
 }
 
 }  // namespace vesper::sim

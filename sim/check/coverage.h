@@ -4,6 +4,7 @@
 
 #include <array>
 #include <string>
+#include <vector>
 
 #include "sim/world/marks.h"
 
@@ -16,10 +17,16 @@ class Coverage {
   // One line for each mark that was reached, in the order of the list: number of runs, share of
   // runs, total count. The last line lists the marks that no run reached.
   std::string report() const;
-  // {"runs": N, "reached": {name: {"runs": N, "times": N}, ...}, "never_reached": [name, ...]}
+  // {"runs": N, "reached": {name: {"runs": N, "times": N}, ...}, "never_reached": [name, ...],
+  //  "untried_pairs": [text, ...], "percent_in_force": {rule: N, ...}}
   std::string json() const;
 
  private:
+  // For each transient state, the faults that never struck in it.
+  std::vector<std::string> untried_pairs() const;
+  // `form` takes the name of a rule and its percentage.
+  std::string times_in_force(const char* form) const;
+
   std::uint64_t runs_ = 0;
   std::array<std::uint64_t, kMarks> reached_{};  // runs, by mark
   Marks total_;

@@ -1,6 +1,7 @@
 #include "sim/check/leases.h"
 
 #include <fmt/core.h>
+#include <algorithm>
 
 namespace vesper::sim {
 
@@ -26,7 +27,7 @@ void LeaseChecker::check(NodeId node, kv::LeaseId id, const Life& life) {
 
 void LeaseChecker::on_done(Instant at, NodeId node, LogPosition entry,
                            const kv::Operation& operation, bool is_of_client) {
-  if (std::exchange(term_, entry.term) != entry.term) term_began_ = at;
+  on_entry(at, entry.term);
   last_write_ = at;
   if (const auto* grant = std::get_if<kv::Grant>(&operation.what)) {
     lives_[grant->lease].push_back(
@@ -113,11 +114,20 @@ Witnesses LeaseChecker::witnesses_of(NodeId node, const Asked& asked, node::Leas
   return all;
 }
 
-std::optional<Violation> LeaseChecker::late(Instant calm_since) const {
+bool LeaseChecker::has_overdue(Instant now) const {
+  return std::ranges::any_of(lives_, [&](const auto& each) {
+    if (each.second.empty() || each.second.back().ended) return false;
+    const Life& life = each.second.back();
+    return now - std::max(life.touched, term_began_) > Duration::seconds(life.seconds + 1);
+  });
+}
+
+std::optional<Violation> LeaseChecker::late(Instant calm_since, std::optional<Instant> now) const {
   for (const auto& [id, lives] : lives_) {
     if (lives.empty() || lives.back().ended) continue;
     const Life& life = lives.back();
-    const Duration age = last_write_ - std::max({life.touched, term_began_, calm_since});
+    const Duration age =
+        now.value_or(last_write_) - std::max({life.touched, term_began_, calm_since});
     // With time for a slow clock, and for the end to be committed.
     if (age <= Duration::seconds(life.seconds) * 5 / 4 + Duration::seconds(4)) continue;
     return Violation{

@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <map>
+#include <utility>
 
 #include "sim/check/violation.h"
 
@@ -26,7 +27,14 @@ class LeaseChecker {
   void on_taken(Instant at, RequestId id, node::KeepAlive asked, Index last);
   void on_answer(Instant at, NodeId node, RequestId id, const node::Answer& answer);
   void on_clock_jumped(Duration by) { jumps_ = jumps_ + by; }
-  std::optional<Violation> late(Instant calm_since) const;
+  // Whether a lease has outlived its time under the present leader, be it for a fault.
+  bool has_overdue(Instant now) const;
+  // The cluster is known to work at `now`; none: at the last write.
+  std::optional<Violation> late(Instant calm_since, std::optional<Instant> now = {}) const;
+  // A leader may start the time of all leases anew.
+  void on_entry(Instant at, Term term) {
+    if (std::exchange(term_, term) != term) term_began_ = at;
+  }
 
  private:
   // One lease. Its id may be used again.
@@ -62,7 +70,7 @@ class LeaseChecker {
   std::map<kv::LeaseId, std::vector<Life>> lives_;
   std::map<RequestId, Asked> asked_;
   std::map<NodeId, std::deque<Failed>> failed_;  // the last few, the newest first
-  Term term_;                                    // of the last write
+  Term term_;                                    // of the last entry
   Instant term_began_;
   Instant last_write_;
 };

@@ -237,17 +237,22 @@ void LineageChecker::compare_state(const Directory& directory, Index index,
 
 void LineageChecker::report_within(const Directory& directory, const char* invariant,
                                    const std::string& detail, Evidence evidence) {
-  std::map<NodeId, const Directory*> seen;
+  if (!has_forked(*directory.lineage)) violations_.report(invariant, detail, std::move(evidence));
+}
+
+bool LineageChecker::has_forked(LineageId lineage) const {
+  std::vector<const Directory*> seen(machines_.size());
   const auto is_second = [&](const Directory* each) {
-    return seen.try_emplace(each->node, each).first->second != each;
+    const Directory* const first = std::exchange(seen[each->node.value()], each);
+    return first != nullptr && first != each;
   };
-  for (const Directory* const each : lineage_of(directory).directories) {
-    if (is_second(each)) return;
+  for (const Directory* const each : lineages_.at(lineage).directories) {
+    if (is_second(each)) return true;
     for (const auto& [node, partner] : each->partners) {
-      if (is_second(partner)) return;
+      if (is_second(partner)) return true;
     }
   }
-  violations_.report(invariant, detail, std::move(evidence));
+  return false;
 }
 
 }  // namespace vesper::sim

@@ -52,6 +52,9 @@ class LineageChecker final : public Checker {
   const Directory* find(NodeId node, ClusterId cluster, Incarnation incarnation) const;
   // Whether a node was restored more than once with this cluster id.
   bool is_restored_again(ClusterId cluster) const;
+  bool has_forked(LineageId lineage) const;
+  // Requires: it runs.
+  const node::Node& process_of(NodeId node) const { return *machines_[node.value()].process; }
   const Marks& marks() const { return marks_; }
 
   // A node has started with this state.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "sim/check/liveness/reach.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -12,6 +13,14 @@ namespace {
 // Faults without a mark here are counted elsewhere, when they take effect.
 struct FaultMarks {
   Marks& marks;
+  const World* world;
+
+  void strike(NodeId node, Strike fault) {
+    for (std::size_t i = 0; world != nullptr && i < std::size(kTransientNames); ++i) {
+      if (is_in(*world, node, static_cast<Transient>(i)))
+        marks.hit(static_cast<Transient>(i), fault);
+    }
+  }
 
   void operator()(const Partition& fault) {
     if (!fault.is_end) marks.hit("partition");
@@ -19,6 +28,12 @@ struct FaultMarks {
   void operator()(const LinkFault& fault) {
     if (fault.kind == LinkFault::Kind::kCut) marks.hit("one direction cut");
     if (fault.kind == LinkFault::Kind::kClogged) marks.hit("link clogged");
+    for (const NodeId end : {fault.from, fault.to}) {
+      if (fault.kind == LinkFault::Kind::kCut) strike(end, Strike::kCut);
+      if (fault.kind == LinkFault::Kind::kChanged && world != nullptr &&
+          reach_between(*world, fault.from, fault.to) < Reach::kFair)
+        strike(end, Strike::kBadLink);
+    }
   }
   void operator()(const NetworkFault& fault) {
     if (fault.kind == NetworkFault::Kind::kChanged) marks.hit("network changed");
@@ -28,18 +43,30 @@ struct FaultMarks {
     if (fault.kind == ProcessFault::Kind::kSlowed) marks.hit("node slowed");
     if (fault.kind == ProcessFault::Kind::kCloned) marks.hit("machine cloned");
     if (fault.kind == ProcessFault::Kind::kMoved) marks.hit("machine moved");
+    if (fault.kind == ProcessFault::Kind::kCrashed) strike(fault.node, Strike::kCrash);
+    if (fault.kind == ProcessFault::Kind::kTerminated) strike(fault.node, Strike::kStop);
+    if (fault.kind == ProcessFault::Kind::kPaused) strike(fault.node, Strike::kPause);
+    if (fault.kind == ProcessFault::Kind::kSlowed) strike(fault.node, Strike::kSlowness);
   }
   void operator()(const DiskFault& fault) {
     if (fault.kind == DiskFault::Kind::kChanged) marks.hit("disk slowed");
     if (fault.kind == DiskFault::Kind::kStalled) marks.hit("disk stalled");
+    if (fault.kind == DiskFault::Kind::kStalled) strike(fault.node, Strike::kDiskStall);
   }
-  void operator()(const BytesDamaged&) { marks.hit("disk damaged"); }
+  void operator()(const DiskFilled& fault) { strike(fault.node, Strike::kDiskFull); }
+  void operator()(const DiskRefuses& fault) { strike(fault.node, Strike::kDiskError); }
+  void operator()(const WriteAimedAt& fault) { strike(fault.node, Strike::kDamage); }
+  void operator()(const BytesDamaged& fault) {
+    marks.hit("disk damaged");
+    strike(fault.node, Strike::kDamage);
+  }
   void operator()(const WriteMisdirected&) { marks.hit("write misdirected"); }
   void operator()(const WriteLost&) { marks.hit("write lost"); }
   void operator()(const NameChanged& fault) {
     marks.hit(fault.is_back ? Mark("removed file came back") : Mark("file's name lost"));
   }
   void operator()(const ClockFault& fault) {
+    strike(fault.node, Strike::kClock);
     if (fault.change.jump > Duration()) marks.hit("clock leapt ahead");
     if (fault.change.drift_ppm) marks.hit("clock's drift changed");
     if (fault.change.stands_still.value_or(false)) marks.hit("clock stood still");
@@ -164,7 +191,7 @@ void Marker::on_stopped(Instant, NodeId node, const Error& reason) {
 }
 
 void Marker::on_fault(Instant, const Fault& fault) {
-  std::visit(FaultMarks{marks_}, fault);
+  std::visit(FaultMarks{marks_, world_}, fault);
 }
 
 void Marker::on_disk_error(Instant, NodeId node, DiskOperation operation) {

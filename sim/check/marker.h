@@ -18,6 +18,8 @@ class Marker final : public WorldObserver {
  public:
   explicit Marker(std::size_t nodes) : seen_(nodes) {}
 
+  // From now on it counts the transient states that faults strike. The world must outlive this.
+  void watch(const World& world) { world_ = &world; }
   // The marks that this observer saw, and those that the world counted.
   Marks marks(const World& world) const;
 
@@ -70,6 +72,7 @@ class Marker final : public WorldObserver {
   void see_role(const node::NodeView& view);
   void see_piece(const raft::Message& message, const raft::SnapshotRequest& piece);
 
+  const World* world_ = nullptr;
   std::vector<Seen> seen_;
   Marks marks_;
   Term leader_term_;  // the highest term that had a leader

@@ -37,21 +37,14 @@ struct Disk : OnNodes {
   }
   void strike(Stage& stage, NodeId node) const {
     const WorldConfig& config = stage.world.config();
-    const DiskSpec usual = own_or(config.disks, node, config.disk);
-    DiskSpec disk = usual;
+    DiskSpec disk = own_or(config.disks, node, config.disk);
     disk.sync = sync;
     if (spikes) disk.spikes = *spikes;
     if (spike) disk.spike = *spike;
-    if (disk == usual) {
-      stage.disturbed.slow_disks.erase(node);
-    } else {
-      stage.disturbed.slow_disks.insert(node);
-    }
     stage.world.set_disk(node, disk);
   }
   void undo(Stage& stage, NodeId node) const {
     const WorldConfig& config = stage.world.config();
-    stage.disturbed.slow_disks.erase(node);
     stage.world.set_disk(node, own_or(config.disks, node, config.disk));
   }
   bool operator==(const Disk&) const = default;
@@ -60,10 +53,7 @@ struct Disk : OnNodes {
 struct DiskRoom : OnNodes {
   static constexpr ActionWord kWord{"disk-room", "a disk has free space again", "node = \"n1\""};
 
-  void strike(Stage& stage, NodeId node) const {
-    stage.disturbed.full_disks.erase(node);
-    stage.world.set_disk_room(node, std::nullopt);
-  }
+  void strike(Stage& stage, NodeId node) const { stage.world.set_disk_room(node, std::nullopt); }
 };
 
 struct DiskFull : OnNodes {
@@ -78,7 +68,6 @@ struct DiskFull : OnNodes {
     visitor.may(KeyWord{"in_place", "overwriting needs space too"}, in_place);
   }
   void strike(Stage& stage, NodeId node) const {
-    stage.disturbed.full_disks.insert(node);
     stage.world.set_disk_room(node, SimDisk::Room{.bytes = room.value(), .is_in_place = in_place});
   }
   void undo(Stage& stage, NodeId node) const { DiskRoom().strike(stage, node); }
@@ -89,10 +78,7 @@ struct DiskMend : OnNodes {
   static constexpr ActionWord kWord{"disk-mend", "ends disk-stall and disk-error",
                                     "node = \"all\""};
 
-  void strike(Stage& stage, NodeId node) const {
-    stage.disturbed.stalled_disks.erase(node);
-    stage.world.mend_disk(node);
-  }
+  void strike(Stage& stage, NodeId node) const { stage.world.mend_disk(node); }
 };
 
 struct DiskStall : OnNodes {
@@ -104,10 +90,7 @@ struct DiskStall : OnNodes {
     OnNodes::keys(visitor);
     visitor.may(KeyWord{"lane", "which I/O stalls; default: both"}, lane);
   }
-  void strike(Stage& stage, NodeId node) const {
-    stage.disturbed.stalled_disks.insert(node);
-    stage.world.stall_disk(node, lane);
-  }
+  void strike(Stage& stage, NodeId node) const { stage.world.stall_disk(node, lane); }
   void undo(Stage& stage, NodeId node) const { DiskMend().strike(stage, node); }
   bool operator==(const DiskStall&) const = default;
 };

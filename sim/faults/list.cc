@@ -113,15 +113,27 @@ namespace actions {
 bool Calm::run(Stage& stage) const {
   World& world = stage.world;
   const WorldConfig& calm = world.config();
+  std::vector<NodeId> kept;
+  for (const Selector& each : except)
+    std::ranges::copy(stage.find_all({each}).value_or(std::vector<NodeId>()),
+                      std::back_inserter(kept));
+  const Links before = world.network();
   Heal().run(stage);
   world.set_network(calm.network);
   for (const auto& [ends, link] : calm.links) world.set_link(ends.first, ends.second, link);
+  for (const NodeId a : stage.all()) {
+    for (const NodeId b : stage.all()) {
+      if (a == b || !(raft::has(kept, a) || raft::has(kept, b))) continue;
+      world.set_link(a, b, before.config(a, b));
+      if (!before.passes(a, b) || before.is_clogged(a, b)) world.cut(a, b);
+    }
+  }
   world.release_held();
   stage.admin.restart_in_turn({}, {});
-  stage.disturbed = {};
   stage.endings.clear();
   if (stage.clients != nullptr) stage.clients->resume_all();
   for (const NodeId node : stage.all()) {
+    if (raft::has(kept, node)) continue;
     world.end_clone(node);
     world.forward_old_addresses(node);
     world.mend_disk(node);

@@ -20,11 +20,18 @@ namespace vesper::sim {
 namespace actions {
 
 // The script also gives up optional steps that still wait.
-struct Calm : NoKeys {
+struct Calm {
   static constexpr ActionWord kWord{
       "calm", "ends all faults: all nodes run, and all settings are those of the file", ""};
 
+  std::vector<Selector> except;
+
+  void keys(auto& visitor) {
+    visitor.may(KeyWord{"except", "these machines and their links keep their faults for good"},
+                except);
+  }
   bool run(Stage& stage) const;
+  bool operator==(const Calm&) const = default;
 };
 
 struct Note : OnNodes {

@@ -9,7 +9,6 @@ std::optional<RuleProblem> Release::check() const {
 
 bool Release::run(Stage& stage) const {
   stage.world.release_held({.nth = nth, .is_reverse = reverse});
-  stage.disturbed.holds_messages = stage.world.held() > 0;
   return true;
 }
 

@@ -88,14 +88,7 @@ struct Slow : OnNodes {
     OnNodes::keys(visitor);
     visitor.needs(KeyWord{"delay", "0s ends the fault"}, delay);
   }
-  void strike(Stage& stage, NodeId node) const {
-    stage.world.slow_down(node, delay.value());
-    if (delay.value() > stage.world.config().turn_delay_max) {
-      stage.disturbed.slow_nodes.insert(node);
-    } else {
-      stage.disturbed.slow_nodes.erase(node);
-    }
-  }
+  void strike(Stage& stage, NodeId node) const { stage.world.slow_down(node, delay.value()); }
   void undo(Stage& stage, NodeId node) const { Slow().strike(stage, node); }
   bool operator==(const Slow&) const = default;
 };
@@ -205,22 +198,12 @@ struct Clock : OnNodes {
     if (jump.high > Duration() || drift_ppm || stands_still) return std::nullopt;
     return RuleProblem{"do", "clock needs one of the keys jump, drift_ppm, stands_still"};
   }
-  // A jump is over at once. But while a clock is stopped, or its speed differs from the scenario
-  // file, no timeout is reliable.
   void strike(Stage& stage, NodeId node) const {
     ClockChange change{.jump = jump.value(), .drift_ppm = {}, .stands_still = stands_still};
     if (drift_ppm) change.drift_ppm = drift_ppm->value().ppm;
     stage.world.change_clock(node, change);
-    if (stage.world.is_clock_as_usual(node)) {
-      stage.disturbed.clocks.erase(node);
-    } else {
-      stage.disturbed.clocks.insert(node);
-    }
   }
-  void undo(Stage& stage, NodeId node) const {
-    stage.world.calm_clock(node);
-    stage.disturbed.clocks.erase(node);
-  }
+  void undo(Stage& stage, NodeId node) const { stage.world.calm_clock(node); }
   bool operator==(const Clock&) const = default;
 };
 

@@ -79,6 +79,12 @@ std::optional<NodeId> Stage::find(const Selector& selector) const {
       }
       return std::nullopt;
     }
+    case Selector::Kind::kIn:
+      has_sought_state = true;
+      for (NodeId node; node.value() < world.config().all_nodes(); node = node.next()) {
+        if (is_in(world, node, static_cast<Transient>(selector.number))) return node;
+      }
+      return std::nullopt;
     case Selector::Kind::kName: {
       const auto named = names.find(selector.name);
       return named == names.end() ? std::nullopt : std::optional(named->second);

@@ -1,5 +1,5 @@
 // What the steps of a scenario work on: the world, the names that steps gave to nodes, and the
-// disturbances that still last. The script (sim/scenario/script.h) owns one.
+// faults that end by themselves. The script (sim/scenario/script.h) owns one.
 #pragma once
 
 #include <functional>
@@ -16,22 +16,6 @@
 
 namespace vesper::sim {
 
-// While any of these lasts, the cluster is not required to make progress. For the state of
-// the links, see sim/check/reach.h.
-struct Disturbances {
-  bool holds_messages = false;
-  std::set<NodeId> slow_nodes;
-  std::set<NodeId> slow_disks;
-  std::set<NodeId> full_disks;
-  std::set<NodeId> stalled_disks;
-  std::set<NodeId> clocks;
-
-  bool any() const {
-    return holds_messages || !slow_nodes.empty() || !slow_disks.empty() || !full_disks.empty() ||
-           !stalled_disks.empty() || !clocks.empty();
-  }
-};
-
 class Crowd;
 class ScriptedClients;
 
@@ -39,13 +23,13 @@ struct Stage {
   World& world;
   Crowd& crowd;
   Operator admin{world};
-  Disturbances disturbed;
   std::map<std::string, NodeId> names;  // given by steps
   bool is_optional = false;             // of the current step
   std::size_t step = 0;                 // its place in the scenario
   std::string_view step_name;
-  std::optional<Instant> until;  // when its fault ends by itself
-  bool is_idle = false;          // its action has found nothing to change
+  std::optional<Instant> until;           // when its fault ends by itself
+  bool is_idle = false;                   // its action has found nothing to change
+  mutable bool has_sought_state = false;  // by `in[...]`, whose result any event may change
   ScriptedClients* clients = nullptr;
   std::map<OperationId, std::size_t> requests;  // of `put` and `get` without a client: their steps
   // By step: the rest of an action that takes time. It is called after each event until it is true.

@@ -44,6 +44,8 @@ std::string format_selector(const Selector& selector) {
       return fmt::format("n{}", selector.number);
     case Selector::Kind::kFollower:
       return fmt::format("follower[{}]", selector.number);
+    case Selector::Kind::kIn:
+      return fmt::format("in[{}]", kTransientNames[selector.number]);
     case Selector::Kind::kName:
       return selector.name;
     default:

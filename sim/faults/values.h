@@ -8,6 +8,7 @@
 
 #include "core/base/time.h"
 #include "sim/world/config.h"
+#include "sim/world/transient.h"
 
 namespace vesper::sim {
 
@@ -23,15 +24,16 @@ struct Selector {
     kFollowers,  // "followers": every node that is up and not the leader
     kRest,       // "rest": every node that the step does not name otherwise
     kName,       // a name that an earlier step gave with `as`
+    kIn,         // "in[snapshot]": the first node in this transient state
   };
   Kind kind = Kind::kAll;
-  std::uint32_t number = 0;  // kNode, kFollower
+  std::uint32_t number = 0;  // kNode, kFollower; kIn: a Transient
   std::string name;          // kName
   bool operator==(const Selector&) const = default;
 
   bool is_one() const {
     return kind == Kind::kNode || kind == Kind::kLeader || kind == Kind::kFollower ||
-           kind == Kind::kName;
+           kind == Kind::kName || kind == Kind::kIn;
   }
 };
 

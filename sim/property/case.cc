@@ -16,6 +16,7 @@ namespace {
 
 // Conditions and timeouts are checked at least so often, also in an idle cluster.
 constexpr Duration kTick = Duration::milliseconds(100);
+constexpr Duration kIdleAfter = Duration::seconds(15);
 // Background programs run on for so long after the last operation or fault.
 constexpr Duration kSettleTime = Duration::seconds(10);
 
@@ -94,6 +95,7 @@ class PlanDriver final : public sim::Driver {
     if (phase_ != Phase::kPlan) return std::nullopt;
     if (!faults_.are_over()) shared_.timeline.changes_at(world_.now());
     faults_.run_due();
+    pace_heartbeats();
     try {
       if (auto broken = check_always()) return broken;
       return check_end();
@@ -133,7 +135,20 @@ class PlanDriver final : public sim::Driver {
 
   void tick() {
     shared_.timeline.allow_for_leases(model_, world_.now());
-    if (!is_done()) world_.after(kTick, [this] { tick(); });
+    if (!is_done()) world_.after(is_idle_ ? kTick * 5 : kTick, [this] { tick(); });
+  }
+
+  // While the programs only wait, for example for a long lease, heartbeats are as rare as the
+  // election timeout allows. That needs a network that neither loses nor delays them.
+  void pace_heartbeats() {
+    const std::pair activity(model_.now().revision, world_.counts().faults);
+    if (std::exchange(activity_, activity) != activity) active_at_ = world_.now();
+    const bool is_idle = world_.now() - active_at_ > kIdleAfter && plan_.cluster.loss_percent == 0;
+    if (std::exchange(is_idle_, is_idle) == is_idle) return;
+    const raft::RaftConfig& usual = world_.config().node.raft;
+    const Duration rare =
+        usual.election_timeout_min * 9 / 10 - to_duration(plan_.cluster.latency) * 20;
+    world_.set_heartbeat_interval(std::max(usual.heartbeat_interval, is_idle ? rare : Duration()));
   }
 
   // One event may commit several revisions, or none.
@@ -249,6 +264,9 @@ class PlanDriver final : public sim::Driver {
   NodeFaults faults_;
   std::list<Process> processes_;  // the first one writes the given keys
   Phase phase_ = Phase::kElection;
+  std::pair<kv::Revision, std::uint64_t> activity_;
+  Instant active_at_;
+  bool is_idle_ = false;
   Revision checked_ = 0;
 };
 

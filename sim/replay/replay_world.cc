@@ -339,6 +339,7 @@ void ReplayWorld::answer(RequestId request, const node::Answer& answer) {
 
 void ReplayWorld::on_event(const node::NodeEvent& event) {
   narrator_.tell<&WorldObserver::on_node_event>(event);
+  if (!node::is_recorded(event)) return;
   output(RecordKind::kTold, node::hash_of_event(event), [&] { return describe(event); });
 }
 

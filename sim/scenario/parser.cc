@@ -518,6 +518,7 @@ class Parser {
     if (at_end.that) check_condition(reader, "that", *at_end.that);
     reader.field("linearizable", at_end.linearizable);
     reader.field("progress", at_end.progress);
+    reader.field("recovery", at_end.recovery);
     reader.finish();
   }
 

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "sim/scenario/budget.h"
 #include "sim/scenario/finite_disks.h"
 
 namespace vesper::sim {
@@ -14,8 +13,8 @@ constexpr Duration kCatchUpMax = Duration::seconds(300);
 
 std::uint64_t applied_by_all(const World& world) {
   std::uint64_t sum = 0;
-  for (const raft::Member& member : world.members().members()) {
-    if (takes_part(world, member.id)) sum += world.view(member.id).applied.value();
+  for (NodeId node; node.value() < world.config().all_nodes(); node = node.next()) {
+    if (takes_part(world, node)) sum += world.view(node).applied.value();
   }
   return sum;
 }
@@ -33,18 +32,18 @@ std::optional<std::string> wrong_profile(const World& world, NodeId leader, Node
 
 // Which working node disagrees with the leader, and how; nothing if all agree. Only nodes count
 // that the leader reaches at least so well.
-std::optional<std::string> disagreement(const World& world, const FaultLedger& faults,
-                                        NodeId leader, Reach least) {
+std::optional<std::string> disagreement(const World& world, const Group& group, NodeId leader,
+                                        Reach least) {
   const node::NodeView& first = world.view(leader);
   if (first.applied != first.last)
     return fmt::format("n{} has not applied its whole log", leader.value());
   if (auto wrong = wrong_profile(world, leader, leader)) return wrong;
-  for (const raft::Member& member : world.members().members()) {
-    const NodeId node = member.id;
-    if (node == leader || !takes_part(world, node) || reach_between(world, leader, node) < least)
+  const raft::Configuration& members = world.node(leader).raft()->configuration();
+  for (const NodeId node : group.nodes) {
+    if (node == leader || members.find(node) == nullptr || !takes_part(world, node)) continue;
+    if (has_broken_disk(world, node) ||
+        std::min(reach_of(world, node), reach_between(world, leader, node)) < least)
       continue;
-    if (has_broken_disk(world, faults, node)) continue;
-    if (least > Reach::kPoor && why_too_slow(world, node)) continue;
     const node::NodeView& view = world.view(node);
     // The store has outgrown this member's disk. It must catch up after the probe of way-out.
     if (view.disk_full &&
@@ -66,8 +65,26 @@ std::optional<std::string> disagreement(const World& world, const FaultLedger& f
   return std::nullopt;
 }
 
-}  // namespace
+// If the leader reaches all voters, it must go by the memory of the smallest.
+std::optional<std::string> wrong_memory_limit(const World& world, const Group& group,
+                                              NodeId leader) {
+  if (world.config().node.store.memory_limit == 0 ||
+      world.node(leader).machine()->version() < kVersion3)
+    return std::nullopt;
+  const Works is_healthy = at_least(world, Reach::kFair);
+  std::uint64_t least = UINT64_MAX;
+  for (const NodeId voter : group.voters.back()) {
+    if (!raft::has(group.nodes, voter) || !is_healthy(voter, voter) || !is_healthy(leader, voter))
+      return std::nullopt;
+    least = std::min(least, world.node(voter).memory().usable);
+  }
+  const std::uint64_t used = world.node(leader).memory().cluster_limit;
+  if (used == least) return std::nullopt;
+  return fmt::format("the leader goes by {} bytes of memory, but the smallest voter has {}", used,
+                     least);
+}
 
+// The probe's put may be refused then. The model of the store judges each refusal.
 bool is_over_quota(const node::Node& leader) {
   if (exceeds_disks(leader, 2 * kv::kRecordOverhead)) return true;
   return leader.machine()->store().memory() + 2 * kv::kRecordOverhead >
@@ -75,58 +92,106 @@ bool is_over_quota(const node::Node& leader) {
                                            : leader.config().store.memory_max);
 }
 
+// The probe of one group. It is told apart by a node, because groups change as nodes join them.
+class GroupProbe {
+ public:
+  GroupProbe(World& world, Crowd& crowd, const ProgressProbe& how, NodeId node)
+      : world_(world), crowd_(crowd), how_(how), node_(node) {}
+
+  Probed run() {
+    const Instant last_end = world_.now() + how_.bound + kCatchUpMax;
+    Instant end = world_.now() + how_.bound;
+    std::uint64_t applied = applied_by_all(world_);
+    std::optional<std::string> missing;
+    while (const Group* const group = find_group()) {
+      const bool is_late = world_.next_at() > end;
+      missing = advance(*group, is_late ? Reach::kImpaired : Reach::kPoor);
+      if (!missing) return {};
+      if (world_.next_at() > end) return explain(*group, *missing);
+      if (!how_.step()) return {};
+      if (const std::uint64_t reached = applied_by_all(world_); reached > applied) {
+        applied = reached;
+        end = std::min(last_end, world_.now() + how_.bound);
+      }
+    }
+    return {};
+  }
+
+ private:
+  // The largest one with the node.
+  const Group* find_group() const {
+    const Group* found = nullptr;
+    for (const Group& each : how_.liveness.groups()) {
+      if (raft::has(each.nodes, node_) &&
+          (found == nullptr || each.nodes.size() > found->nodes.size()))
+        found = &each;
+    }
+    return found;
+  }
+
+  // Sends the next request if one is due. Returns what is still missing.
+  std::optional<std::string> advance(const Group& group, Reach least) {
+    const std::optional<NodeId> leader = Liveness::leader_of(world_, group);
+    if (!leader) return "no leader";
+    if (crowd_.open() > 0) return "an operation has no answer";
+    const WorldCounts& counts = world_.counts();
+    // A write would hide that only a write makes the nodes agree. But a sick leader needs writes to
+    // notice its ailment.
+    if (!puts_ && leads_quorum(group, at_least(world_, Reach::kFair), *leader)) {
+      if (auto differs = disagreement(world_, group, *leader, Reach::kFair)) return differs;
+    }
+    const bool has_room = !is_over_quota(world_.node(*leader));
+    if (has_room && puts_.value_or(counts.put_successes) == counts.put_successes) {
+      puts_ = counts.put_successes;
+      crowd_.put(*leader, kProbeKey, fmt::format("\"{}\"", ++asked_), how_.bound);
+      return "no put succeeds";
+    }
+    if (has_room && found_.value_or(counts.found) == counts.found) {
+      found_ = counts.found;
+      crowd_.get(*leader, kProbeKey, how_.bound);
+      return "no get finds what was put";
+    }
+    if (auto differs = disagreement(world_, group, *leader, least)) return differs;
+    return wrong_memory_limit(world_, group, *leader);
+  }
+
+  Probed explain(const Group& group, const std::string& missing) const {
+    const Blame blame = find_blame(world_, how_.liveness.faults(), group);
+    if (blame.is_stuck && blame.is_proved) return {.stuck = blame.text};
+    return {.missing = fmt::format("{}, and nobody has come nearer for {} ms", missing,
+                                   how_.bound.nanoseconds() / 1'000'000)};
+  }
+
+  World& world_;
+  Crowd& crowd_;
+  const ProgressProbe& how_;
+  const NodeId node_;
+  std::uint64_t asked_ = 0;
+  std::optional<std::uint64_t> puts_;   // successful puts before the probe's own
+  std::optional<std::uint64_t> found_;  // gets that found a value before the probe's own
+};
+
+}  // namespace
+
 Probed probe_progress(World& world, Crowd& crowd, const ProgressProbe& probe) {
   crowd.set_rate(Rate{0});
   // Clients retry open operations until they get an answer. With losses, that could take forever.
   crowd.end_losses();
-  // Losses and delays are an excuse only after the cluster has had its time.
-  if (!has_connected_majority(world, Reach::kDead)) {
-    const Blame blame = find_blame(world, *probe.faults);
-    if (!probe.must_work && blame.is_proved) return {.missing = {}, .stuck = blame.text};
-    return {.missing =
-                (probe.must_work ? "no majority works, although at most a minority has lost data: "
-                                 : "no majority works, and no fault explains it: ") +
-                blame.text};
+  // Losses and delays are an excuse only after a cluster has had its time.
+  std::vector<Group> groups = probe.liveness.groups();
+  std::erase_if(
+      groups, [&](const Group& each) { return !has_quorum(each, at_least(world, Reach::kDead)); });
+  if (groups.empty()) {
+    if (world.had_disaster()) return {.stuck = "no lineage has a connected quorum"};
+    const Blame blame = find_blame(world, probe.liveness.faults(), whole_cluster(world));
+    if (blame.is_proved) return {.stuck = blame.text};
+    return {.missing = "no majority works, and no fault explains it: " + blame.text};
   }
-  const Instant last_end = world.now() + probe.bound + kCatchUpMax;
-  Instant end = world.now() + probe.bound;
-  std::uint64_t applied = applied_by_all(world);
-  std::uint64_t puts = 0;              // successful puts before the probe's own
-  std::optional<std::uint64_t> found;  // gets that found a value before the probe's own
-  std::uint64_t asked = 0;
-  std::string missing;
-  for (;;) {
-    const std::optional<NodeId> leader = world.leader();
-    const bool has_room = leader && !is_over_quota(world.node(*leader));
-    if (!leader) {
-      missing = "no leader";
-    } else if (crowd.open() > 0) {
-      missing = "an operation has no answer";
-    } else if (has_room && (asked == 0 || world.counts().put_successes == puts)) {
-      missing = "no put succeeds";
-      puts = world.counts().put_successes;
-      crowd.put(*leader, kProbeKey, fmt::format("\"{}\"", ++asked), probe.bound);
-    } else if (has_room && (!found || world.counts().found == *found)) {
-      missing = "no get finds what was put";
-      found = world.counts().found;
-      crowd.get(*leader, kProbeKey, probe.bound);
-    } else {
-      const std::optional<std::string> differs = disagreement(
-          world, *probe.faults, *leader, world.next_at() > end ? Reach::kFair : Reach::kPoor);
-      if (!differs) return {};
-      missing = *differs;
-    }
-    if (world.next_at() > end) break;
-    if (!probe.step()) return {};
-    if (const std::uint64_t reached = applied_by_all(world); reached > applied) {
-      applied = reached;
-      end = std::min(last_end, world.now() + probe.bound);
-    }
+  for (const Group& group : groups) {
+    Probed probed = GroupProbe(world, crowd, probe, group.nodes.front()).run();
+    if (probed.missing || !probed.stuck.empty()) return probed;
   }
-  const Blame blame = find_blame(world, *probe.faults);
-  if (blame.is_stuck && blame.is_proved) return {.missing = {}, .stuck = blame.text};
-  return {.missing = fmt::format("{}, and nobody has come nearer for {} ms", missing,
-                                 probe.bound.nanoseconds() / 1'000'000)};
+  return {};
 }
 
 }  // namespace vesper::sim

@@ -1,7 +1,7 @@
-// Tests whether the cluster still works at the end of a run. If a majority is up and connected, it
-// must have a leader that accepts a put and returns the value to a get, and all nodes that the
-// leader reaches must get the same state. All this must happen within a limit of virtual time. If
-// the cluster does not work, faults must explain it (blame.h).
+// Tests whether each cluster still works at the end of a run. If a quorum is up and connected, it
+// must have a leader, and all nodes that the leader reaches must get its state without a further
+// write. Then it must accept a put, return the value to a get, and agree again. If a cluster does
+// not work, faults must explain it (blame.h).
 #pragma once
 
 #include <functional>
@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
+#include "sim/check/liveness/liveness.h"
 #include "sim/clients/crowd.h"
 #include "sim/faults/values.h"
-#include "sim/scenario/blame.h"
 #include "sim/world/world.h"
 
 namespace vesper::sim {
@@ -21,9 +21,7 @@ struct ProgressProbe {
   std::function<bool()> step;
   // The timeout of each request, and how long the probe waits while no node applies more entries.
   Duration bound;
-  // Whether a missing majority is always a failure (FaultBudget::must_work).
-  bool must_work = false;
-  const FaultLedger* faults = nullptr;
+  const Liveness& liveness;  // which `step` keeps up to date
 };
 
 struct Probed {
@@ -32,9 +30,6 @@ struct Probed {
   // Why the cluster cannot work, if faults explain it (Blame::text); otherwise empty.
   std::string stuck;
 };
-
-// The probe's put may be refused then. The model of the store judges each refusal.
-bool is_over_quota(const node::Node& leader);
 
 // Stops the clients first and lets their operations end. If another check fails meanwhile, nothing
 // is reported as missing.

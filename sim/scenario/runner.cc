@@ -5,15 +5,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/check/liveness/blame.h"
 #include "sim/check/marker.h"
 #include "sim/faults/scripted.h"
-#include "sim/scenario/blame.h"
 #include "sim/scenario/checks.h"
 #include "sim/scenario/effects.h"
 #include "sim/scenario/expectations.h"
 #include "sim/scenario/named_keys.h"
 #include "sim/scenario/progress_probe.h"
-#include "sim/scenario/quorum_probe.h"
 #include "sim/scenario/script.h"
 #include "sim/scenario/service_run.h"
 #include "sim/scenario/single_requests.h"
@@ -35,7 +34,6 @@ class Run final : private StepWatcher {
         is_live_(options.is_live),
         checks_(scenario_, is_live_),
         marker_(scenario_.cluster.machines()),
-        faults_(scenario_.cluster.machines()),
         effects_(scenario_),
         recovery_(scenario_.cluster.election_timeout_max.value()),
         world_(world_config(), all_observers(options)),
@@ -47,6 +45,7 @@ class Run final : private StepWatcher {
         is_strict_(options.strict) {
     result_.seed = scenario_.seed;
     world_.dismiss_at_disaster(checks_.of_one_history());
+    marker_.watch(world_);
     requests_.follow(script_.requests());
     for (const Condition* condition : conditions_of(scenario_)) {
       for (const ConditionValue& value : condition->stored_values()) {
@@ -86,6 +85,8 @@ class Run final : private StepWatcher {
     complete_remarks();
     if (is_strict_ && !result_.remarks.empty())
       fail(kStrict, result_.remarks.front().text, {}, {result_.remarks.front().line});
+    if (const auto& shortfall = checks_.liveness().rate().shortfall(); shortfall && !failed())
+      result_.remarks.push_back({Remark::kSlowService, 0, shortfall->detail});
     result_.passed = !failed();
     if (result_.passed) {
       result_.at = world_.now();
@@ -195,7 +196,6 @@ class Run final : private StepWatcher {
         observers.add(checks_.calls());
     }
     observers.add(marker_);
-    observers.add(faults_);
     observers.add(effects_);
     if (has_step<actions::Put>(scenario_) || has_step<actions::Get>(scenario_))
       observers.add(requests_);
@@ -290,31 +290,15 @@ class Run final : private StepWatcher {
     }
   }
 
-  // A majority cannot form a cluster, and the missing founder may return before the scenario ends.
-  bool awaits_founder() const {
-    if (scenario_.cluster.preformed || checks_.has_leader() || world_.counts().successes > 0 ||
-        world_.had_disaster())
-      return false;
-    return world_.now() < Instant() + scenario_.duration && why_not_formed(world_, faults_);
-  }
-
   // Fails the run if an invariant is broken. Returns whether the run has failed.
   bool is_broken() {
     check_pace();
     if (checks_.gives_up()) world_.dismiss(checks_.observers());
-    if (!is_live_) checks_.observe(world_, script_.is_disturbing() || awaits_founder());
+    if (!is_live_) checks_.observe(world_);
     if (const Violation* violation = checks_.violation()) fail(*violation);
     if (service_.violation()) fail(*service_.violation());
     check_answers();
     check_numeric_keys();
-    // Only at the moment when the majority is lost, not as long as it is missing.
-    if (!is_live_ && std::exchange(had_majority_, checks_.has_majority()) && !had_majority_ &&
-        !world_.had_disaster()) {
-      const Blame blame = find_blame(world_, faults_);
-      if (!blame.is_proved) {
-        fail("progress", "no majority works, and no fault explains it: " + blame.text);
-      }
-    }
     return failed();
   }
 
@@ -327,6 +311,13 @@ class Run final : private StepWatcher {
     if (auto failed = expectations_.check(world_.now())) fail(std::move(*failed));
   }
 
+  // The clients go on until they are served well again, or the deadline for that fails the run.
+  void await_recovery() {
+    constexpr Duration kLongest = Duration::seconds(200);
+    const Instant end = world_.now() + kLongest;
+    while (!is_broken() && checks_.is_recovering(world_) && world_.next_at() < end) world_.step();
+  }
+
   void judge_end() {
     if (is_broken()) return;  // by a step at the very end
     if (!is_live_) judge_steps();
@@ -335,6 +326,8 @@ class Run final : private StepWatcher {
     for (Remark& each : expectations_.remarks()) result_.remarks.push_back(std::move(each));
     if (is_live_) return judge_values();
     script_.stop_crashing();
+    if (scenario_.at_end.recovery) await_recovery();
+    if (is_broken()) return;
     service_.stop_clients();
     crowd_.stop_store_clients();
     const auto take_event = [&] {
@@ -342,28 +335,23 @@ class Run final : private StepWatcher {
       service_.disarm_alarms();
       return !is_broken();
     };
-    const ProgressProbe probe{.step = take_event,
-                              .bound = checks_.progress_bound(),
-                              .must_work = checks_.budget().must_work(world_),
-                              .faults = &faults_};
-    bool is_excused = !scenario_.at_end.progress;
-    if (!is_excused) {
-      checks_.on_clients_end();
-      Probed probed = world_.had_disaster()
-                          ? probe_quorums(world_, crowd_, checks_.quorums(), probe)
-                          : probe_progress(world_, crowd_, probe);
+    const ProgressProbe probe{take_event, checks_.liveness().deadline(world_.now()),
+                              checks_.liveness()};
+    if (scenario_.at_end.progress) {
+      Probed probed = probe_progress(world_, crowd_, probe);
       if (probed.missing) fail("progress", std::move(*probed.missing));
-      is_excused = !probed.stuck.empty();
-      if (is_excused && (world_.had_disaster() || !has_working_leader(world_, faults_)))
+      // A leader needs only its own links.
+      const std::optional<NodeId> leader = world_.had_disaster() ? std::nullopt : world_.leader();
+      if (!leader ||
+          !leads_quorum(whole_cluster(world_), at_least(world_, Reach::kImpaired), *leader))
         result_.stuck = std::move(probed.stuck);
     }
     if (!failed()) judge_values();
     if (failed()) return;
     remark_on_final();
     if (const auto violation = checks_.at_end(world_)) return fail(*violation);
-    if (!scenario_.at_end.progress || world_.had_disaster() || is_degraded(world_)) return;
-    if (!script_.is_disturbing_more_than_space()) service_.probe_way_out(probe);
-    if (!is_excused && !script_.is_disturbing()) service_.probe(probe);
+    if (!scenario_.at_end.progress || world_.had_disaster()) return;
+    service_.probe(probe);
     if (service_.violation()) fail(*service_.violation());
   }
 
@@ -431,11 +419,10 @@ class Run final : private StepWatcher {
   Checks checks_;
   NamedKeys named_keys_{scenario_};
   Marker marker_;
-  FaultLedger faults_;
+  const FaultLedger& faults_ = checks_.liveness().faults();
   SingleRequests requests_;
   StepEffects effects_;
   RecoveryWatch recovery_;
-  bool had_majority_ = true;
   Instant paced_at_;
   std::uint64_t paced_events_ = 0;
   World world_;

@@ -195,6 +195,9 @@ struct FinalSpec {
   bool linearizable = true;
   // Whether a connected majority must answer requests and agree at the end.
   bool progress = true;
+  // The clients go on until the cluster has recovered its rate of service, and the run fails if it
+  // does not. No node may stop without a fault, and the rules under load hold on any machines.
+  bool recovery = false;
   Line line;
   bool operator==(const FinalSpec&) const = default;
 };

@@ -133,6 +133,7 @@ bool Script::waits_for_roles(const Step& step) const {
 }
 
 void Script::run_steps() {
+  stage_.has_sought_state = false;
   stage_.end_due_faults();
   for (const std::size_t step : std::exchange(awaited_, {})) mark_done(step);
   while (!timed_.empty() && timed_.begin()->first <= world_.now()) {
@@ -161,12 +162,14 @@ void Script::run_steps() {
     i = 0;
   }
   const auto can_rest = [this](std::size_t step) { return waits_for_roles(scenario_.steps[step]); };
-  const bool is_settled = awaited_.empty() && std::all_of(polled_.begin(), polled_.end(), can_rest);
+  const bool is_settled = awaited_.empty() && !stage_.has_sought_state &&
+                          std::all_of(polled_.begin(), polled_.end(), can_rest);
   settled_roles_ = is_settled ? std::optional(world_.roles_version()) : std::nullopt;
   if (rules_.empty()) return;
   rules_.erase(std::remove_if(rules_.begin(), rules_.end(), [](const Rule& r) { return r.spent; }),
                rules_.end());
   aim_rules();
+  if (stage_.has_sought_state) settled_roles_.reset();
   if (!rules_.empty()) return;
   world_.intercept(nullptr);
   world_.watch_disks(nullptr);
@@ -328,7 +331,6 @@ Fate Script::on_frame(const node::Frame& frame) {
     if (fate.kind != Fate::Kind::kSend) continue;
     fate = fate_of(rule.step, rule.seen - match.nth);
     if (fate.kind != Fate::Kind::kDelay || fate.delay > Duration()) deciders_.insert(rule.step);
-    if (fate.kind == Fate::Kind::kHold) stage_.disturbed.holds_messages = true;
   }
   for (const Triggered& one : std::span(triggered_).subspan(triggered_before)) {
     if (decides_on_messages(scenario_.steps[one.step].action)) arm_early(one.step + 1);

@@ -58,15 +58,6 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // middle of an operation, because no step could complete the crash. Ends a rolling restart.
   void stop_crashing();
 
-  // Whether steps still disturb messages, disks or clocks.
-  bool is_disturbing() const {
-    return stage_.disturbed.any() || (!rules_.empty() && has_disturbing_rule());
-  }
-  bool is_disturbing_more_than_space() const {
-    Disturbances others = stage_.disturbed;
-    others.full_disks.clear();
-    return others.any() || has_disturbing_rule();
-  }
   // When the step ran; nothing if it has not run.
   std::optional<Instant> ran_at(const std::string& step_name) const;
   // The first step that is not optional and has not run; nullptr if there is none.

@@ -310,6 +310,7 @@ class Writer {
     if (at_end.that) line("that", sim::quoted(at_end.that->text()));
     if (!at_end.linearizable) line("linearizable", "false");
     if (!at_end.progress) line("progress", "false");
+    if (at_end.recovery) line("recovery", "true");
     if (at_end.values.empty()) return;
     table("[final.value]");
     for (const auto& [key, value] : at_end.values) line(sim::quoted(key), sim::quoted(value));

@@ -5,7 +5,6 @@
 #include "sim/check/service/checker.h"
 #include "sim/clients/probe.h"
 #include "sim/clients/workloads.h"
-#include "sim/scenario/budget.h"
 #include "sim/scenario/finite_disks.h"
 #include "sim/scenario/named_clients.h"
 #include "sim/service/server.h"
@@ -82,9 +81,10 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
   std::vector<NodeId> order;
   for (const raft::Member& each : members) {
     const auto is_linked = [&](const auto& other) {
-      return must_cooperate(world, each.id, other.id);
+      return reach_between(world, each.id, other.id) >= Reach::kFair;
     };
     if (!can_vote(world, each.id) || !std::ranges::all_of(members, is_linked) ||
+        !is_as_configured(world, each.id) || why_too_slow(world, each.id) ||
         !leaves_a_way_out(parts_->scenario, world.disk(each.id)))
       return;
     // The leader is first: a member whose disk is too small may have to wait for the delete.
@@ -104,14 +104,26 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
 }
 
 void ServiceRun::probe(const ProgressProbe& how) {
-  if (!parts_ || !parts_->scenario.service) return;
+  if (!parts_) return;
   World& world = parts_->cluster.world;
+  // Healthy members serve beside sick ones. Only some calls of operators need all.
+  const Works is_healthy = at_least(world, Reach::kFair);
+  const std::optional<NodeId> leader = world.leader();
+  if (!leader || !parts_->scenario.service || !has_quorum(whole_cluster(world), is_healthy, leader))
+    return probe_way_out(how);
+  std::vector<NodeId> healthy;
+  bool are_all_healthy = true;
+  for (const raft::Member& each : world.members().members()) {
+    if (has_quorum(whole_cluster(world), is_healthy, each.id) && is_healthy(*leader, each.id)) {
+      healthy.push_back(each.id);
+    } else if (takes_part(world, each.id)) {
+      are_all_healthy = false;
+    }
+  }
   const auto must_serve = [&](NodeId id) {
-    const std::optional<NodeId> leader = world.leader();
-    return world.members().find(id) != nullptr && can_vote(world, id) &&
-           !has_broken_disk(world, *how.faults, id) &&
-           (!leader || must_cooperate(world, *leader, id)) &&
-           !find_blame(world, *how.faults).is_stuck;
+    return world.members().find(id) != nullptr &&
+           must_cooperate(world, world.leader().value_or(id), id) &&
+           has_quorum(whole_cluster(world), at_least(world, Reach::kImpaired), id);
   };
   const auto report = [&](const char* rule, NodeId id, const std::string& what,
                           const Witnesses& witnesses = {}) {
@@ -119,12 +131,13 @@ void ServiceRun::probe(const ProgressProbe& how) {
     violations_.report(rule, fmt::format("after the last fault, at {}, {}", name_of(id), what),
                        {.nodes = {id}, .witnesses = witnesses});
   };
+  probe_way_out(how);
   world.set_network({});  // over slow links, a healthy call may time out
   Probe& client = parts_->prober(how);
-  for (NodeId id; id.value() < world.config().all_nodes() && !violation(); id = id.next()) {
-    if (!must_serve(id)) continue;
+  for (const NodeId id : healthy) {
+    if (violation() || !must_serve(id)) continue;
     const Server& server = parts_->cluster.server(id);
-    const auto failure = client.try_member(id, parts_->spec.has_clients());
+    const auto failure = client.try_member(id, parts_->spec.has_clients() && are_all_healthy);
     if (failure && must_serve(id))
       return report("call-succeeds", id, "again and again " + *failure,
                     {{CallRef{client.last_call()}, "the last try"}});

@@ -27,9 +27,6 @@ class ServiceRun {
   void disarm_alarms();
   // For a cluster that works: calls succeed at each member, and leave nothing behind.
   void probe(const ProgressProbe& how);
-  // way-out: if disks have a size and all members work, a client of each can delete all keys,
-  // compact, and write again.
-  void probe_way_out(const ProgressProbe& how);
 
   // Nullptr: nothing in the scenario uses the service.
   Cluster* cluster();
@@ -38,6 +35,11 @@ class ServiceRun {
 
  private:
   struct Parts;
+
+  // way-out: if disks have a size and all members work, a client of each can delete all keys,
+  // compact, and write again.
+  void probe_way_out(const ProgressProbe& how);
+
   Violations violations_;
   Marks marks_;
   std::unique_ptr<Parts> parts_;

@@ -315,6 +315,11 @@ Result<Selector> parse_selector(std::string_view text) {
       return Selector{.kind = Selector::Kind::kFollower, .number = *number};
     }
   }
+  if (text.starts_with("in[") && text.ends_with(']')) {
+    const auto state = find_word(kTransientNames, text.substr(3, text.size() - 4));
+    if (!state) return expected("in[STATE] with " + one_of(kTransientNames), text);
+    return Selector{.kind = Selector::Kind::kIn, .number = static_cast<std::uint32_t>(*state)};
+  }
   if (is_free_name(text)) {
     return Selector{.kind = Selector::Kind::kName, .number = 0, .name = std::string(text)};
   }

@@ -124,7 +124,9 @@ struct AnswerText {
   std::string operator()(const node::Elsewhere&) const { return "redirect "; }
   std::string operator()(const node::Rejected&) const { return "rejected "; }
   std::string operator()(const node::Unknown&) const { return "unknown "; }
-  std::string operator()(const node::Overloaded&) const { return "overloaded "; }
+  std::string operator()(const node::Overloaded& refusal) const {
+    return fmt::format("overloaded ({}) ", describe(refusal.why));
+  }
   std::string operator()(const node::DiskFull&) const { return "disk full "; }
   std::string operator()(const node::PutRefused& refused) const;
   std::string operator()(const node::Impossible& answer) const {
@@ -201,6 +203,7 @@ struct EventName {
   const char* operator()(const node::DoubtOver&) const { return "reports that its doubt is"; }
   const char* operator()(const node::Ignored&) const { return "ignores"; }
   const char* operator()(const node::Stopped&) const { return "stopped"; }
+  const char* operator()(const node::Refuses&) const { return "refuses"; }
   const char* operator()(const node::CompactsForRoom&) const { return "compacts"; }
   const char* operator()(const node::DiskIsFull&) const { return "reports that its disk"; }
   const char* operator()(const node::DiskHasRoom&) const { return "reports that its disk"; }

@@ -1,6 +1,6 @@
-// The random search draws a whole scenario from a seed: a cluster with its timings, limits,
-// network, disks and clients, and a mix of faults of a few kinds. The scenario can be run, written
-// to a file and read back like any other.
+// The random search draws a whole scenario from a seed: machines, a workload, a starting state and
+// faults, each from a random stream of its own. The scenario can be run, written to a file and read
+// back like any other.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
-// Building blocks for the chains of the random search (hunt_faults.cc, hunt_links.cc and others). A
-// chain is a step at a fixed time and the steps that follow it. All steps are optional, because the
-// node that a step needs may be gone. Also the draws that several kinds of chains share.
+// Building blocks for the steps of the random search. A chain is a step at a fixed time and the
+// steps that follow it. All steps are optional, because the node that a step needs may be gone.
 #pragma once
 
 #include <fmt/format.h>
@@ -16,13 +15,6 @@
 #include "sim/world/draws.h"
 
 namespace vesper::sim {
-
-struct FaultWindow {
-  Duration from;
-  Duration to;
-  // For faults that make a node fetch its whole log again: the second half is left for that.
-  Duration middle() const { return from + (to - from) / 2; }
-};
 
 inline Duration ms(std::uint64_t count) {
   return Duration::milliseconds(static_cast<std::int64_t>(count));
@@ -60,114 +52,139 @@ Does& add_step(Scenario& scenario, Trigger trigger, Duration time) {
   return step.action.emplace<Does>();
 }
 
-// Appends steps, one chain after another. Each call returns the new step's action. A class for each
-// family of faults derives from it, and has a function for each kind of chain.
-class StepChain {
+// Random choices. One draw per statement: compilers evaluate arguments in different orders.
+class Dice : public RandomStream {
  public:
-  StepChain(RandomStream& draws, Scenario& scenario)
-      : draws_(draws),
-        scenario_(scenario),
-        nodes_(scenario.cluster.nodes.value()),
-        election_(scenario.cluster.election_timeout_max.value()) {}
+  explicit Dice(const RandomStream& draws) : RandomStream(draws) {}
 
-  // Sets when the next chain begins.
-  void at(Duration time) { at_ = time; }
+  bool percent(std::uint64_t chance) { return chance_ppm(chance * 10'000); }
+  template <class T = std::uint64_t>
+  T one_of(std::initializer_list<std::type_identity_t<T>> choices) {
+    return choices.begin()[below(choices.size())];
+  }
+  Duration percent_of(Duration time, std::uint64_t least, std::uint64_t most) {
+    return time * static_cast<std::int64_t>(between(least, most)) / 100;
+  }
+  // One of the rows, by their member `weight`. Requires: not all are 0.
+  const auto& weighted(const auto& rows) {
+    std::uint64_t total = 0;
+    for (const auto& row : rows) total += row.weight;
+    auto row = std::begin(rows);
+    for (std::uint64_t left = below(total); left >= row->weight; ++row) left -= row->weight;
+    return *row;
+  }
+};
 
- protected:
-  // Appends the first step of a chain.
+// Appends steps, one chain after another. Most calls return the new step's action.
+class StepChain : public Dice {
+ public:
+  StepChain(const RandomStream& draws, Scenario& of) : Dice(draws), scenario(of) {}
+
+  void begin(Duration at) {
+    add_step<actions::Note>(scenario, Trigger::kAt, at);
+    time_ = at;
+    expect_to_wait({});
+  }
+  // About when all chains so far are over.
+  Duration end() const { return end_; }
+  void expect_to_wait(Duration time) {
+    time_ = time_ + time;
+    end_ = std::max(end_, time_);
+  }
+
   template <class Does>
-  Does& first() {
-    return add_step<Does>(scenario_, Trigger::kAt, at_);
+  Does& then(Duration after = {}) {
+    expect_to_wait(after);
+    return add_step<Does>(scenario, Trigger::kAfter, after);
   }
   template <class Does>
-  Does& then(Duration after) {
-    return add_step<Does>(scenario_, Trigger::kAfter, after);
+  Does& on(const Selector& who, Duration after = {}) {
+    Does& action = then<Does>(after);
+    action.nodes = {who};
+    return action;
   }
   template <class Does>
-  Does& when(Condition condition) {
-    Does& action = add_step<Does>(scenario_, Trigger::kWhen, Duration());
-    scenario_.steps.back().when = std::move(condition);
+  Does& on_link(const Selector& from, const Selector& to, Duration after = {}) {
+    Does& action = then<Does>(after);
+    action.from = {from};
+    action.to = {to};
+    return action;
+  }
+  template <class Does>
+  Does& when(const std::string& condition) {
+    Does& action = triggered<Does>(Trigger::kWhen);
+    scenario.steps.back().when = Condition::parse(condition).value();
     return action;
   }
   template <class Does>
   Does& on_message(MessageMatch message) {
-    Does& action = add_step<Does>(scenario_, Trigger::kOnMessage, Duration());
-    message.same_instant = false;  // saves the rehearsal
-    scenario_.steps.back().message = std::move(message);
+    Does& action = triggered<Does>(Trigger::kOnMessage);
+    message.same_instant = true;
+    scenario.steps.back().message = std::move(message);
     return action;
   }
   template <class Does>
   Does& on_disk(DiskMatch operation) {
-    Does& action = add_step<Does>(scenario_, Trigger::kOnDisk, Duration());
-    scenario_.steps.back().disk = std::move(operation);
+    Does& action = triggered<Does>(Trigger::kOnDisk);
+    scenario.steps.back().disk = std::move(operation);
     return action;
   }
-  // A name that no other chain uses.
-  std::string fresh_name() const { return fmt::format("x{}", scenario_.steps.size()); }
+  // For faults that would block it.
+  void await_bootstrap() {
+    if (!scenario.cluster.preformed) when<actions::Note>("successes + served > 0");
+  }
+  // The fault of the last step ends by itself, while the chain goes on.
+  void lasts(Duration time) {
+    if (are_for_good) return;
+    scenario.steps.back().lasts = time;
+    end_ = std::max(end_, time_ + time);
+  }
 
+  // A name that no other chain uses.
+  std::string fresh_name() const { return fmt::format("x{}", scenario.steps.size()); }
   // Sets the node that the step works on, and names it for later steps.
-  Selector choose(OnNodes& step, Selector node) {
+  Selector choose(OnNodes& step, Selector node) const {
     step.nodes = {std::move(node)};
     step.as = fresh_name();
     return named(step.as);
   }
+  // Waits for such a node.
+  Selector pin(const Selector& node) { return choose(then<actions::Note>(), node); }
 
   // Either much shorter than the election timeout, or 0.8 to 4 times as long.
   Duration some_time() {
-    const bool is_short = draws_.chance_ppm(400'000);
-    const std::uint64_t percent = is_short ? draws_.between(1, 40) : draws_.between(80, 400);
-    return election_ * static_cast<std::int64_t>(percent) / 100;
+    return percent(40) ? percent_of(election, 1, 40) : percent_of(election, 80, 400);
   }
   CrashLoss some_loss() {
-    constexpr std::array<CrashLoss, 4> kLosses = {CrashLoss::kKeep, CrashLoss::kLoseAll,
-                                                  CrashLoss::kLoseRandom, CrashLoss::kTear};
-    return kLosses[draws_.below(kLosses.size())];
+    using enum CrashLoss;
+    return one_of<CrashLoss>({kKeep, kLoseAll, kLoseAll, kLoseRandom, kLoseRandom, kTear});
   }
-  Selector any_node() { return node_number(draws_.below(nodes_)); }
-  Selector leader_or_any() { return draws_.chance_ppm(350'000) ? the_leader() : any_node(); }
+  Selector any_node() { return node_number(below(nodes)); }
+  Selector any_follower() { return follower(below(std::max<std::uint64_t>(nodes - 1, 1))); }
+  Selector leader_or_any() { return percent(40) ? the_leader() : any_node(); }
+  std::vector<Selector> shuffled_nodes() {
+    std::vector<Selector> order;
+    for (std::uint64_t id = 0; id < nodes; ++id) {
+      order.push_back(node_number(id));
+      std::swap(order.back(), order[static_cast<std::size_t>(below(id + 1))]);
+    }
+    return order;
+  }
 
-  RandomStream& draws_;
-  Scenario& scenario_;
-  const std::uint64_t nodes_;
-  const Duration election_;
+  Scenario& scenario;
+  const std::uint64_t nodes = scenario.cluster.nodes.value();
+  const Duration election = scenario.cluster.election_timeout_max.value();
+  bool are_for_good = false;  // the faults that follow
 
  private:
-  Duration at_;
+  template <class Does>
+  Does& triggered(Trigger trigger) {
+    expect_to_wait(election / 2);
+    return add_step<Does>(scenario, trigger, Duration());
+  }
+
+  Duration time_;
+  Duration end_;
 };
-
-// Calls `act` at random times in the window, on average once in each `gap`.
-template <class Act>
-void at_random_times(RandomStream& draws, FaultWindow window, Duration gap, Act act) {
-  for (Duration at = window.from + exponential(draws, gap); at < window.to;
-       at = at + exponential(draws, gap)) {
-    act(at);
-  }
-}
-
-// Some of these kinds of chains, each with a probability between these two. Swarm testing: many
-// faults of a few kinds find bugs that a mix of all kinds hides.
-template <class Kinds>
-auto some_of(const Kinds& all, RandomStream& draws, std::uint64_t least_ppm,
-             std::uint64_t most_ppm) {
-  std::vector<typename Kinds::value_type> kept;
-  while (kept.empty()) {
-    const bool is_fixed = least_ppm == most_ppm;
-    const std::uint64_t keep_ppm = is_fixed ? least_ppm : draws.between(least_ppm, most_ppm);
-    for (const auto kind : all) {
-      if (draws.chance_ppm(keep_ppm)) kept.push_back(kind);
-    }
-  }
-  return kept;
-}
-
-// Appends chains of these kinds at random times.
-template <class Chains, class Kinds>
-void draw_chains(RandomStream& draws, FaultWindow window, Duration gap, Chains& chains,
-                 const Kinds& kinds) {
-  at_random_times(draws, window, gap, [&](Duration at) {
-    chains.at(at);
-    (chains.*kinds[draws.below(kinds.size())])();
-  });
-}
 
 }  // namespace vesper::sim

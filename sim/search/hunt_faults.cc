@@ -1,340 +1,310 @@
 #include "sim/search/hunt_faults.h"
 
-#include <fmt/format.h>
-
-#include <algorithm>
-#include <array>
-#include <utility>
-
-namespace vesper::sim {
+namespace vesper::sim::hunt {
 
 namespace {
 
-// Writes the chains of one seed.
-class Chains : public StepChain {
- public:
-  using StepChain::StepChain;
+// --- Processes ---
 
-  void crash_leader() { crash_and_restart(first<actions::Crash>(), the_leader()); }
+void restart_after(StepChain& chain, const Selector& who, Duration time) {
+  chain.on<actions::Crash>(who, time).on_crash = chain.some_loss();
+  chain.on<actions::Restart>(who, ms(chain.below(chain.percent(50) ? 20 : 800)));
+}
 
-  void crash_random() { crash_and_restart(first<actions::Crash>(), any_node()); }
+void crash_repeatedly(StepChain& chain, const Selector& who) {
+  const Duration most = chain.percent(60) ? ms(20) : chain.election;
+  restart_after(chain, who, {});
+  for (std::uint64_t left = chain.between(1, 5); left > 0; --left)
+    restart_after(chain, who, chain.between(Duration(), most));
+}
 
-  void crash_all() {
-    auto& crash = first<actions::Crash>();
-    crash.nodes = {everybody()};
-    crash.on_crash = maybe_loss();
-    const std::uint64_t start = draws_.below(nodes_);
-    for (std::uint64_t i = 0; i < nodes_; ++i) {
-      const Duration gap = draws_.chance_ppm(500'000) ? Duration() : ms(draws_.below(300));
-      then<actions::Restart>(gap).nodes = {node_number((start + i) % nodes_)};
-    }
-  }
+void crash_at_disk(StepChain& chain, const Selector& who) {
+  DiskMatch at{.node = who};
+  at.op = chain.one_of<const char*>(
+      {"", "", "", "sync", "write", "create", "rename", "remove", "sync-directory"});
+  if (chain.percent(60))
+    at.lane = chain.percent(40) ? storage::DiskLane::kLog : storage::DiskLane::kBackground;
+  at.nth = chain.between(1, at.op.empty() ? 10 : 2);
+  at.after = chain.percent(50);
+  auto& step = chain.on_disk<actions::Crash>(std::move(at));
+  step.nodes = {named("writer")};
+  step.on_crash = chain.some_loss();
+  chain.lasts(chain.some_time() / 2);
+}
 
-  void crash_after_append() {
-    first<actions::Note>();
-    auto& crash =
-        on_message<actions::Crash>({.type = "AppendRequest", .nth = draws_.between(1, 8)});
-    crash_and_restart(crash, named("sender"));
-  }
+void crash_at_message(StepChain& chain, const Selector& who) {
+  auto& step = chain.on_message<actions::Crash>({.from = {who}, .nth = chain.between(1, 6)});
+  step.mid_turn = chain.percent(40);
+  step.nodes = {named(step.mid_turn || chain.percent(60) ? "sender" : "receiver")};
+  step.on_crash = chain.some_loss();
+  chain.lasts(chain.some_time());
+}
 
-  void crash_after_vote() {
-    const Selector leader = choose(first<actions::Crash>(), the_leader());
-    auto& crash = on_message<actions::Crash>({.type = "VoteReply", .nth = draws_.between(1, 2)});
-    const Selector voter = choose(crash, named("sender"));
-    crash.on_crash = draws_.chance_ppm(700'000) ? CrashLoss::kLoseAll : CrashLoss::kLoseRandom;
-    then<actions::Restart>(ms(draws_.between(1, 60))).nodes = {voter};
-    then<actions::Restart>(some_time()).nodes = {leader};
-  }
+void stop_gracefully(StepChain& chain, const Selector& who) {
+  const Duration down = chain.some_time();
+  chain.on<actions::Stop>(who).down_for = down;
+  chain.expect_to_wait(down);
+}
 
-  void partition_random() {
-    auto& step = first<actions::Partition>();
-    step.groups.resize(2 + (nodes_ > 4 && draws_.chance_ppm(200'000) ? 1 : 0));
-    for (std::uint64_t node = 0; node < nodes_; ++node) {
-      step.groups[draws_.below(step.groups.size())].push_back(node_number(node));
-    }
-    std::erase_if(step.groups, [](const auto& group) { return group.empty(); });
-    if (step.groups.size() == 1) step.groups.push_back({the_rest()});
-    then<actions::Heal>(some_time() * 2);
-  }
+void pause_process(StepChain& chain, const Selector& who) {
+  chain.on<actions::Pause>(who);
+  chain.lasts(chain.some_time());
+}
 
-  void isolate_leader_with_minority() {
-    auto& step = first<actions::Partition>();
-    step.groups = {{the_leader()}, {the_rest()}};
-    for (std::uint64_t i = 0; i + 1 < (nodes_ - 1) / 2; ++i) step.groups[0].push_back(follower(i));
-    then<actions::Heal>(some_time() * 2);
-  }
+void slow_down(StepChain& chain, const Selector& who) {
+  chain.on<actions::Slow>(who).delay = chain.some_time();
+  chain.lasts(chain.some_time() * 2);
+}
 
-  void isolate_and_return() {
-    first<actions::Partition>().groups = {{any_node()}, {the_rest()}};
-    then<actions::Heal>(election_ * static_cast<std::int64_t>(draws_.between(2, 6)));
+// Not with lease reads, which trust the clocks within their drift limit (core/raft/lease.cc). The
+// rest of the core uses clocks only to decide when to try something, never what is true.
+void disturb_clock(StepChain& chain, const Selector& who) {
+  if (chain.scenario.cluster.lease_reads) return;
+  auto& clock = chain.on<actions::Clock>(who);
+  if (chain.percent(40)) {
+    clock.jump = ms(chain.between(1, chain.percent(60) ? 2'000 : 600'000));
+    return;
   }
+  if (chain.percent(50)) {
+    clock.stands_still = true;
+  } else {
+    clock.drift_ppm = Drift{static_cast<std::int64_t>(chain.below(600'001)) - 300'000};
+  }
+  chain.lasts(chain.some_time() * 2);
+}
 
-  void read_at_old_leader() {
-    const Selector old = choose(first<actions::Note>(), the_leader());
-    const bool one_way = draws_.chance_ppm(400'000);
-    if (one_way) {
-      auto& cut = then<actions::Cut>(Duration());
-      cut.from = {the_rest()};
-      cut.to = {old};
-    } else {
-      then<actions::Partition>(Duration()).groups = {{old}, {the_rest()}};
-    }
-    const auto put = [&](Duration after, const Selector& where) {
-      auto& step = then<actions::Put>(after);
-      step.nodes = {where};
-      step.key = "k0";
-      step.value = fmt::format("\"at {}\"", scenario_.steps.size());
-    };
-    const auto get = [&](Duration after) {
-      auto& step = then<actions::Get>(after);
-      step.nodes = {old};
-      step.key = "k0";
-    };
-    put(ms(1), old);
-    for (int round = 0; round < 3; ++round) {
-      put(election_ * static_cast<std::int64_t>(draws_.between(20, 90)) / 100, the_leader());
-      get(ms(draws_.between(1, 60)));
-    }
-    then<actions::Heal>(some_time());
-  }
+// Flips a bit of a value, or makes the node apply a put that no other has. No model says what such
+// a node replies, so no client may read the key, or depend on the store's size. A new member would
+// copy a wrong state, and two voters cannot tell which of them is right.
+void alter_memory(StepChain& chain, const Selector& who) {
+  const Scenario& scenario = chain.scenario;
+  const ClusterSpec& cluster = scenario.cluster;
+  const bool has_quota = cluster.store.bytes_max != StoreSpec().bytes_max ||
+                         cluster.store.quota.value() != 0 || scenario.disk.size.value() != Size();
+  if (cluster.check_interval.value() == Duration() || chain.nodes < 3 ||
+      cluster.spares.value() > 0 || has_quota || scenario.service->has_clients() ||
+      has_step<actions::ByClient>(scenario) || has_disaster(scenario) ||
+      has_step<actions::Alter>(scenario))
+    return;
+  const bool is_bit = chain.percent(50);
+  if (is_bit) chain.then<actions::Put>() = {{{the_leader()}}, "altered", "\"sound\""};
+  chain.then<actions::Alter>(chain.some_time()) = {{{who}}, "altered", is_bit ? "" : "\"wrong\""};
+}
 
-  void cut_one_way() {
-    auto& cut = first<actions::Cut>();
-    cut.from = {draws_.chance_ppm(500'000) ? the_leader() : any_node()};
-    cut.to = {draws_.chance_ppm(500'000) ? the_rest() : any_node()};
-    if (draws_.chance_ppm(500'000)) std::swap(cut.from, cut.to);
-    then<actions::Heal>(some_time() * 2);
-  }
+// --- Links ---
 
-  void pause() {
-    const Selector name = choose(first<actions::Pause>(), leader_or_any());
-    then<actions::Resume>(some_time()).nodes = {name};
-  }
+// Some or all of the node's links, in one direction or in both.
+template <class Does>
+Does& on_links_of(StepChain& chain, const Selector& who) {
+  // A leader sends far more than it receives.
+  if (chain.are_for_good && chain.percent(60)) return chain.on_link<Does>(who, the_rest());
+  Does& step = chain.on_link<Does>(who, chain.percent(80) ? the_rest() : chain.any_follower());
+  if (chain.nodes >= 5 && chain.percent(20)) step.to = {follower(0), follower(1)};
+  step.both = chain.percent(30);
+  if (chain.percent(35)) std::swap(step.from, step.to);
+  chain.lasts(chain.some_time() * 2);
+  return step;
+}
 
-  void hold_messages() {
-    first<actions::Note>();
-    // One draw per statement, because compilers evaluate arguments in different orders.
-    const std::uint64_t nth = draws_.between(1, 4);
-    const char* const type = some_type();
-    on_message<actions::Hold>({.type = type, .nth = nth, .count = draws_.between(1, 12)});
-    then<actions::Release>(some_time() * 2);
-  }
+template <class Does>
+void break_links(StepChain& chain, const Selector& who) {
+  on_links_of<Does>(chain, who);
+}
 
-  void delay_messages() {
-    first<actions::Note>();
-    const std::uint64_t nth = draws_.between(1, 4);
-    const char* const type = some_type();
-    auto& step =
-        on_message<actions::Delay>({.type = type, .nth = nth, .count = draws_.between(1, 30)});
-    step.delay.min = some_time();
+// Heartbeats pass, and little else.
+void lose_entries(StepChain& chain, const Selector& who) {
+  auto& link = on_links_of<actions::Link>(chain, who);
+  if (chain.percent(50)) {
+    link.drop_above = Size{chain.between(100, 600)};
+  } else {
+    link.drop_bulk = Parts{1'000'000};
   }
+}
 
-  void repeat_messages() {
-    first<actions::Note>();
-    const std::uint64_t count = draws_.between(5, 50);
-    on_message<actions::Duplicate>({.type = some_type(), .count = count});
+void degrade_links(StepChain& chain, const Selector& who) {
+  auto& link = on_links_of<actions::Link>(chain, who);
+  if (chain.percent(50)) {
+    link.drop = Parts{chain.between(100'000, 700'000)};
+  } else {
+    link.delay = DelaySpec{.min = chain.percent_of(chain.election, 10, 100)};
   }
+}
 
-  // One follower misses entries for a while, so logs get different tails and rejections need hints.
-  void starve_follower() {
-    first<actions::Note>();
-    on_message<actions::Drop>(
-        {.type = "AppendRequest",
-         .to = {follower(draws_.below(std::max<std::uint64_t>(nodes_ - 1, 1)))},
-         .count = draws_.between(5, 60)});
-  }
+// --- Disks ---
 
-  void slow_disk() {
-    auto& step = first<actions::Disk>();
-    const Selector name = choose(step, leader_or_any());
-    step.sync.min = ms(draws_.between(20, 400));
-    auto& back = then<actions::Disk>(some_time() * 2);
-    back.nodes = {name};
-    back.sync = scenario_.disk.sync;
+void slow_disk(StepChain& chain, const Selector& who) {
+  auto& disk = chain.on<actions::Disk>(who);
+  disk.sync.min = ms(chain.between(20, 400));
+  if (chain.percent(40)) {
+    disk.sync = chain.scenario.disk.sync;
+    disk.spikes = Parts{chain.between(10'000, 300'000)};
+    disk.spike = DelaySpec{.min = ms(chain.between(50, 1'500))};
   }
+  chain.lasts(chain.some_time() * 2);
+}
 
-  void network_burst() {
-    auto& burst = first<actions::Network>();
-    burst.drop = scenario_.network.drop;
-    if (draws_.chance_ppm(600'000)) burst.drop = Parts{draws_.between(100'000, 500'000)};
-    if (draws_.chance_ppm(500'000)) burst.duplicate = Parts{draws_.between(100'000, 600'000)};
-    if (draws_.chance_ppm(500'000)) {
-      burst.delay = DelaySpec{.distribution = Distribution::kUniform,
-                              .min = ms(1),
-                              .mean = {},
-                              .max = ms(1) + election_ * 3 / 4};
-    }
-    auto& back = then<actions::Network>(some_time() * 2);
-    back.delay = scenario_.network.delay;
-    back.drop = scenario_.network.drop;
-    back.duplicate = scenario_.network.duplicate;
-  }
+// With a lasting error, the node is restarted while its disk still fails, and stops again.
+void fail_disk(StepChain& chain, const Selector& who) {
+  using enum DiskOperation;
+  const bool lasts = chain.percent(30);
+  auto& error = chain.on<actions::DiskError>(who);
+  error.operation =
+      chain.one_of<DiskOperation>({kRead, kRead, kWrite, kCreate, kRename, kSync, kSync});
+  error.lasting = lasts;
+  if (chain.percent(25)) return chain.expect_to_wait(chain.election);
+  restart_after(chain, who, chain.some_time());
+  if (!lasts) return;
+  chain.on<actions::DiskMend>(who, chain.some_time());
+  restart_after(chain, who, {});
+}
 
-  void fail_sync() {
-    const Selector node = choose(first<actions::FailSync>(), leader_or_any());
-    then<actions::Crash>(some_time() + ms(500)).nodes = {node};
-    then<actions::Restart>(some_time()).nodes = {node};
+// Mostly the earlier one again, because a cluster must stop if a majority has lost data.
+Selector victim_of_damage(StepChain& chain, const Selector& who) {
+  chain.await_bootstrap();
+  for (const Step& step : chain.scenario.steps) {
+    if (node::is_any_of<actions::Damage, actions::Wipe>(step.action) &&
+        chain.percent(chain.nodes < 5 ? 90 : 50))
+      return nodes_of(step.action)->nodes.front();
   }
+  return who;
+}
 
-  // Leaders crash one after another while only some logs have their entries (Raft paper, figure 8).
-  void churn() {
-    first<actions::Note>();
-    Selector before;
-    const std::uint64_t rounds = draws_.between(3, 6);
-    for (std::uint64_t round = 0; round < rounds; ++round) {
-      on_message<actions::Drop>({.type = "AppendRequest",
-                                 .nth = draws_.between(1, 3),
-                                 .count = draws_.between(1, nodes_ * 2)});
-      auto& crash =
-          on_message<actions::Crash>({.type = "AppendRequest", .nth = draws_.between(1, nodes_)});
-      const Selector name = choose(crash, named("sender"));
-      crash.on_crash = draws_.chance_ppm(600'000) ? CrashLoss::kKeep : CrashLoss::kLoseRandom;
-      if (round > 0) then<actions::Restart>(ms(draws_.between(1, 100))).nodes = {before};
-      before = name;
-    }
-    then<actions::Restart>(some_time()).nodes = {before};
-  }
+// The node runs on for a while, and may read or send the damaged part.
+void rot(StepChain& chain, const Selector& who) {
+  using enum DamagePart;
+  const Selector victim = victim_of_damage(chain, who);
+  chain.on<actions::Damage>(victim).part =
+      chain.one_of<DamagePart>({kFraming, kSmallFile, kRecord, kFirstRecord, kSegment, kSnapshot,
+                                kSnapshot, kMisdirected, kMisdirected, kLostWrite, kLostWrite});
+  restart_after(chain, victim, chain.some_time());
+}
 
-  void hand_over() {
-    auto& step = first<actions::Transfer>();
-    if (draws_.chance_ppm(500'000)) step.to = any_node();
+// The node finds damage in the middle of its log and removes the segments after it. It crashes
+// while no other node can repair it, and the disk brings one of these segments back.
+void return_cut_segment(StepChain& chain, const Selector& who) {
+  const Selector victim = victim_of_damage(chain, who);
+  chain.then<actions::Partition>().groups = {{victim}, {the_rest()}};
+  for (const DamagePart part : {DamagePart::kSegment, DamagePart::kOldName}) {
+    chain.on<actions::Crash>(victim, ms(chain.between(50, 500)));
+    chain.on<actions::Damage>(victim).part = part;
+    chain.on<actions::Restart>(victim);
   }
+  chain.then<actions::Heal>(ms(chain.below(100)));
+  restart_after(chain, victim, chain.some_time());
+}
 
-  void hand_over_often() {
-    first<actions::Transfer>();
-    const std::uint64_t times = draws_.between(2, 6);
-    for (std::uint64_t i = 0; i < times; ++i) then<actions::Transfer>(some_time());
-  }
+// Power fails while a value is written that is nearly all zeros, which is damage at version 2, or
+// that looks like the WAL's own framing and may not fit into a segment.
+void tear_value(StepChain& chain, const Selector& who) {
+  const ClusterSpec& cluster = chain.scenario.cluster;
+  if (cluster.store.memory_limit.value() != 0) return;
+  actions::Put put{{{the_leader()}}, "torn", chain.fresh_name()};
+  put.sparse = cluster.version.value() >= kVersion3.value() && chain.percent(50);
+  for (const std::uint64_t bytes = chain.between(2'000, 20'000);
+       !put.sparse && put.value.size() < bytes;)
+    put.value += "VGR3VMR3.";
+  chain.then<actions::Put>() = put;
+  chain.on_disk<actions::Crash>(
+      {.node = who, .op = "write", .lane = storage::DiskLane::kLog, .after = true}) = {
+      {{named("writer")}}, CrashLoss::kLoseSector};
+  chain.on<actions::Restart>(who, chain.some_time());
+  // So that snapshots stay small.
+  chain.then<actions::Put>(chain.election) = {{{the_leader()}}, "torn", chain.fresh_name()};
+}
 
-  // The target lacks entries when the transfer begins.
-  void hand_over_to_a_laggard() {
-    const Selector target = follower(draws_.below(std::max<std::uint64_t>(nodes_ - 1, 1)));
-    first<actions::Note>();
-    on_message<actions::Drop>(
-        {.type = "AppendRequest", .to = {target}, .count = draws_.between(2, 30)});
-    then<actions::Transfer>(ms(draws_.between(1, 100))).to = target;
-  }
-
-  // The leader or the target crashes when TimeoutNow is sent. This step comes before the transfer,
-  // because the leader may send TimeoutNow in the same turn in which it is asked.
-  void hand_over_and_crash() {
-    first<actions::Note>();
-    auto& crash = on_message<actions::Crash>({.type = "TimeoutNow"});
-    const char* const who = draws_.chance_ppm(500'000) ? "sender" : "receiver";
-    crash_and_restart(crash, named(who));
-    first<actions::Transfer>();
-  }
-
-  void hand_over_late() {
-    first<actions::Note>();
-    on_message<actions::Hold>({.type = "TimeoutNow", .count = draws_.between(1, 12)});
-    then<actions::Release>(some_time());
-    first<actions::Transfer>();
-  }
-
-  void hand_over_cut_off() {
-    const Selector old = choose(first<actions::Note>(), the_leader());
-    then<actions::Transfer>(Duration());
-    const Duration soon = us(draws_.below(8'000));
-    then<actions::Partition>(soon).groups = {{old}, {the_rest()}};
-    then<actions::Heal>(some_time());
-  }
-
-  void slow_down() {
-    auto& slow = first<actions::Slow>();
-    const Selector node = choose(slow, leader_or_any());
-    slow.delay = some_time();
-    auto& usual = then<actions::Slow>(some_time() * 3);
-    usual.nodes = {node};
-  }
-
-  // Flips a bit of a value that all nodes hold, or makes one node apply a put that no other has.
-  void alter() {
-    const Selector node = leader_or_any();
-    const bool is_bit = draws_.chance_ppm(500'000);
-    if (is_bit) {
-      auto& put = first<actions::Put>();
-      put.nodes = {the_leader()};
-      put.key = "altered";
-      put.value = "\"sound\"";
-    } else {
-      first<actions::Note>();
-    }
-    auto& alter = then<actions::Alter>(ms(draws_.between(1, 2'000)));
-    alter.nodes = {node};
-    alter.key = "altered";
-    if (!is_bit) alter.value = "\"wrong\"";
-  }
-
- private:
-  std::optional<CrashLoss> maybe_loss() {
-    if (draws_.chance_ppm(500'000)) return std::nullopt;
-    return some_loss();
-  }
-  const char* some_type() {
-    constexpr std::array<const char*, 9> kTypes = {
-        "AppendRequest", "AppendRequest",  "AppendReply",    "VoteRequest",     "VoteReply",
-        "PreVoteReply",  "PreVoteRequest", "HeartbeatReply", "HeartbeatRequest"};
-    return kTypes[draws_.below(kTypes.size())];
-  }
-  void crash_and_restart(actions::Crash& crash, Selector who) {
-    const Selector name = choose(crash, std::move(who));
-    crash.on_crash = maybe_loss();
-    then<actions::Restart>(some_time()).nodes = {name};
-  }
+constexpr FaultKind kProcessFaults[] = {
+    {crash, 5, true},      {pause_process, 2, true}, {slow_down, 1, true}, {crash_repeatedly, 2},
+    {crash_at_message, 3}, {stop_gracefully, 2},     {disturb_clock, 2},   {alter_memory, 2},
 };
 
-using Chain = void (Chains::*)();
-constexpr std::array<Chain, 6> kTransferChains = {
-    &Chains::hand_over,           &Chains::hand_over_often, &Chains::hand_over_to_a_laggard,
-    &Chains::hand_over_and_crash, &Chains::hand_over_late,  &Chains::hand_over_cut_off};
-constexpr std::array<Chain, 19> kChains = {&Chains::crash_leader,
-                                           &Chains::crash_random,
-                                           &Chains::crash_all,
-                                           &Chains::crash_after_append,
-                                           &Chains::crash_after_vote,
-                                           &Chains::partition_random,
-                                           &Chains::isolate_leader_with_minority,
-                                           &Chains::isolate_and_return,
-                                           &Chains::read_at_old_leader,
-                                           &Chains::cut_one_way,
-                                           &Chains::pause,
-                                           &Chains::hold_messages,
-                                           &Chains::delay_messages,
-                                           &Chains::repeat_messages,
-                                           &Chains::starve_follower,
-                                           &Chains::slow_disk,
-                                           &Chains::network_burst,
-                                           &Chains::fail_sync,
-                                           &Chains::churn};
+constexpr FaultKind kLinkFaults[] = {
+    {isolate, 3, true},
+    {break_links<actions::Cut>, 3, true},
+    {break_links<actions::Clog>, 2, true},
+    {lose_entries, 2, true},
+    {narrow_links, 3, true},
+    {degrade_links, 2, true},
+};
+
+constexpr FaultKind kDiskFaults[] = {
+    {slow_disk, 2, true},
+    {stall_disk, 4, true},
+    {fill_disk, 7, true},
+    {crash_at_disk, 6},
+    {fail_disk, 3},
+    {damage, 2},
+    {rot, 3},
+    {return_cut_segment},
+    {tear_value},
+};
 
 }  // namespace
 
-void draw_hunt_faults(RandomStream& draws, FaultWindow window, Scenario& scenario) {
-  const std::vector<Chain> kept = some_of(kChains, draws, 150'000, 700'000);
-  Chains chains(draws, scenario);
-  const Duration gap = ms(draws.between(1200, 3500));
-  draw_chains(draws, window, gap, chains, kept);
+void crash(StepChain& chain, const Selector& who) {
+  chain.on<actions::Crash>(who).on_crash = chain.some_loss();
+  chain.lasts(chain.some_time());
 }
 
-void draw_hunt_alteration(RandomStream& draws, FaultWindow window, Scenario& scenario) {
-  Chains chains(draws, scenario);
-  chains.at(window.from + draws.between(Duration(), window.to - window.from));
-  chains.alter();
+void isolate(StepChain& chain, const Selector& who) {
+  chain.on_link<actions::Cut>(who, the_rest()).both = true;
+  chain.lasts(chain.some_time() * 2);
 }
 
-void draw_hunt_transfers(RandomStream draws, FaultWindow window, Scenario& scenario) {
-  if (!draws.chance_ppm(400'000)) return;
-  Chains chains(draws, scenario);
-  const Duration gap = ms(draws.between(2000, 9000));
-  draw_chains(draws, window, gap, chains, kTransferChains);
+// To a part of what the clients write, beside the heartbeats and read indexes. A leader could not
+// give way over a link that cannot carry even those (core/FAILURES.md).
+void narrow_links(StepChain& chain, const Selector& who) {
+  constexpr std::uint64_t kControlBytes = 200;
+  const std::uint64_t share = chain.between(1, 10);
+  std::uint64_t bytes = kControlBytes * (chain.scenario.service->has_clients() ? 100 : 40);
+  for (const ClientsSpec& each : chain.scenario.clients)
+    bytes += each.rate.value().per_kilosecond *
+             (kControlBytes + each.value_bytes.value() * share / 100) / 1000;
+  const Bandwidth narrow = Bandwidth::of_bytes(bytes);
+  on_links_of<actions::Link>(chain, who).bandwidth = narrow;
 }
 
-void draw_hunt_slow_nodes(RandomStream draws, FaultWindow window, Scenario& scenario) {
-  if (!draws.chance_ppm(100'000)) return;
-  Chains chains(draws, scenario);
-  const Duration gap = ms(draws.between(2000, 9000));
-  draw_chains(draws, window, gap, chains, std::array{&Chains::slow_down});
+void stall_disk(StepChain& chain, const Selector& who) {
+  auto& stall = chain.on<actions::DiskStall>(who);
+  if (chain.percent(60))
+    stall.lane = chain.percent(50) ? storage::DiskLane::kLog : storage::DiskLane::kBackground;
+  chain.lasts(chain.some_time() * 2);
 }
 
-}  // namespace vesper::sim
+// If writes inside files need no space, a log notices a full disk only when its segment is full.
+void fill_disk(StepChain& chain, const Selector& who) {
+  auto& full = chain.on<actions::DiskFull>(who);
+  full.room = chain.below(chain.one_of({1, 1, 1, 2'000, 6'000, 100'000}));
+  full.in_place = chain.percent(50);
+  chain.lasts(ms(chain.between(300, 6'000)));
+}
+
+void damage(StepChain& chain, const Selector& who) {
+  using enum DamagePart;
+  const Selector victim = victim_of_damage(chain, who);
+  chain.on<actions::Crash>(victim);
+  chain.on<actions::Damage>(victim).part =
+      chain.one_of<DamagePart>({kRecord, kRecord, kLastRecord, kFirstRecord, kSegment, kSnapshot,
+                                kSnapshot, kSector, kFraming, kName, kOldName});
+  chain.on<actions::Restart>(victim, chain.some_time() / 2);
+}
+
+std::span<const FaultKind> process_faults() {
+  return kProcessFaults;
+}
+
+std::span<const FaultKind> link_faults() {
+  return kLinkFaults;
+}
+
+std::span<const FaultKind> disk_faults() {
+  return kDiskFaults;
+}
+
+FaultKind draw_lasting_fault(Dice& draws) {
+  std::vector<FaultKind> kinds;
+  for (const auto all : {process_faults(), link_faults(), disk_faults()})
+    std::ranges::copy_if(all, std::back_inserter(kinds), &FaultKind::may_last);
+  return draws.weighted(kinds);
+}
+
+}  // namespace vesper::sim::hunt

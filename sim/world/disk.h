@@ -73,6 +73,7 @@ class SimDisk final : public storage::Disk {
   Result<SharedBytes> look_at(const std::string& name,
                               storage::FileRange range = {0, SIZE_MAX}) const;
   std::vector<storage::FileInfo> files() const;
+  bool has_file(const std::string& name) const { return names_.contains(name); }
   bool is_idle() const { return lanes_[0].batches.empty() && lanes_[1].batches.empty(); }
   bool is_idle(storage::DiskLane of) const { return lanes_[index(of)].batches.empty(); }
   void set_config(const DiskSpec& config);

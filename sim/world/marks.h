@@ -9,6 +9,8 @@
 #include <iterator>
 #include <string_view>
 
+#include "sim/world/transient.h"
+
 namespace vesper::sim {
 
 inline constexpr const char* kMarkNames[] = {
@@ -175,19 +177,51 @@ class Mark {
   std::size_t place_ = 0;
 };
 
+// The kinds of faults that are counted for each transient state in which they strike a node.
+enum class Strike : std::uint8_t {
+  kCrash,
+  kStop,
+  kPause,
+  kCut,
+  kBadLink,
+  kSlowness,
+  kDiskStall,
+  kDiskFull,
+  kDiskError,
+  kDamage,
+  kClock
+};
+inline constexpr std::string_view kStrikeNames[] = {
+    "crash",      "stop",      "pause",      "cut",    "bad link",   "slowness",
+    "disk stall", "full disk", "disk error", "damage", "clock fault"};
+inline constexpr std::size_t kPairs = std::size(kTransientNames) * std::size(kStrikeNames);
+
+// The rules whose time in force is counted. Safety always is.
+enum class Rule : std::uint8_t { kSafety, kProgress, kRate, kLoad };
+inline constexpr std::string_view kRuleNames[] = {"safety", "progress", "service-rate", "load"};
+
+inline constexpr std::size_t kCounts = kMarks + kPairs + std::size(kRuleNames);
+
 class Marks {
  public:
   void hit(Mark mark, std::uint64_t times = 1) { times_[mark.place()] += times; }
   std::uint64_t operator[](Mark mark) const { return times_[mark.place()]; }
-  void add(const Marks& other) {
-    for (std::size_t i = 0; i < kMarks; ++i) times_[i] += other.times_[i];
+  void hit(Transient state, Strike fault) {
+    ++times_[kMarks + static_cast<std::size_t>(state) * std::size(kStrikeNames) +
+             static_cast<std::size_t>(fault)];
   }
-  // All counters, in the order of kMarkNames.
-  std::array<std::uint64_t, kMarks>& times() { return times_; }
-  const std::array<std::uint64_t, kMarks>& times() const { return times_; }
+  void add_time(Rule rule, std::uint64_t milliseconds) {
+    times_[kMarks + kPairs + static_cast<std::size_t>(rule)] += milliseconds;
+  }
+  void add(const Marks& other) {
+    for (std::size_t i = 0; i < kCounts; ++i) times_[i] += other.times_[i];
+  }
+  // All counters, in the order of their names: marks, pairs, rules.
+  std::array<std::uint64_t, kCounts>& times() { return times_; }
+  const std::array<std::uint64_t, kCounts>& times() const { return times_; }
 
  private:
-  std::array<std::uint64_t, kMarks> times_{};
+  std::array<std::uint64_t, kCounts> times_{};
 };
 
 }  // namespace vesper::sim

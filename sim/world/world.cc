@@ -94,6 +94,13 @@ void World::run_until(Instant at) {
   advance_to(at);
 }
 
+void World::set_heartbeat_interval(Duration interval) {
+  for (const auto& each : WorldImpl::members) {
+    if (each->node != nullptr && each->node->raft() != nullptr)
+      const_cast<raft::Raft*>(each->node->raft())->set_heartbeat_interval(interval);
+  }
+}
+
 void WorldImpl::after(Duration delay, std::function<void()> task) {
   const std::uint32_t slot = tasks.put(std::move(task));
   queue.push(

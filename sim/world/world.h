@@ -40,6 +40,8 @@ class World : private WorldImpl {
   using WorldImpl::advance_to;
   // Processes every event up to and including `at`, then advances to `at`.
   void run_until(Instant at);
+  // Of the nodes that run. Heartbeats are nearly all that idle time costs.
+  void set_heartbeat_interval(Duration interval);
   // Runs the task as an event of its own.
   using WorldImpl::after;
 
@@ -111,6 +113,7 @@ class World : private WorldImpl {
   // Gives the clock its configured speed again. Earlier jumps remain.
   void calm_clock(NodeId node);
   bool is_clock_as_usual(NodeId node) const;
+  std::int64_t drift_ppm(NodeId node) const { return member(node).clock.drift_ppm(); }
   // Whether stall_disk holds up the node's log writes.
   bool is_log_stalled(NodeId node) const {
     return member(node).disk.is_stalled(storage::DiskLane::kLog);
@@ -251,7 +254,7 @@ class World : private WorldImpl {
     const auto found = member(from).uplinks.find(to);
     return found == member(from).uplinks.end() ? Duration() : found->second.pipe.backlog();
   }
-  // Whether neither direction is cut, partitioned or clogged. Checkers ask sim/check/reach.h.
+  // Whether neither direction is cut, partitioned or clogged. Checkers ask sim/check/liveness/reach.h.
   bool is_connected(NodeId a, NodeId b) const;
   // The leader of the highest term among nodes that are up and not paused.
   std::optional<NodeId> leader() const {

@@ -38,17 +38,18 @@ def is_stale(output: Path, source: str) -> bool:
 
 
 class Linker:
-    """Links vesper-sim as an ordinary build does, but with another core."""
+    """Links a program as an ordinary build does, but with another core."""
 
-    def __init__(self, build: Path, program: Path) -> None:
-        self.build, self.program = build, program
-        commands = must(["ninja", "-C", build, "-t", "commands", "apps/vesper-sim"], "reading the build").output
+    def __init__(self, build: Path, program: Path, target: str = "apps/vesper-sim") -> None:
+        self.build, self.program, self.target = build, program, target
+        commands = must(["ninja", "-C", build, "-t", "commands", target], "reading the build").output
         self.words = shlex.split(commands.splitlines()[-1])
         self.compiler = self.words[0]
 
     def link(self, core: list[Path], *flags: str) -> float:
-        instead = {"apps/vesper-sim": [self.program], "core/libvesper_core.a": core, "core/libvesper_service.a": []}
-        command = [each for word in self.words for each in map(str, instead.get(word, [word]))]
+        instead = {self.target: [self.program], "core/libvesper_core.a": core, "core/libvesper_service.a": []}
+        words = [word for place, word in enumerate(self.words) if word not in instead or word not in self.words[:place]]
+        command = [each for word in words for each in map(str, instead.get(word, [word]))]
         return float(must([*command, *flags], "linking", cwd=self.build).cpu)
 
 
@@ -85,8 +86,9 @@ class Builder:
         unit, output = CHANGED / "unit.cc", CHANGED / "unit.o"
         unit.write_text("".join(f'#include "{source}"\n' for source in affected))
         kept = [object_of(source) for source in self.sources if source not in affected]
+        linker = Linker(self.linker.build, planted_runs.TESTS, planted_runs.TESTS_TARGET) if planted.test else self.linker
         level = 1 if planted.seeds > SHORT_SEARCH else 0
         # The linker takes the first copy of an inline function: the changed one, or else an optimised one.
         if any(file.endswith(".h") for file in texts):
-            return self.compile([f"-O{level}"], unit, output) + self.linker.link([output, *kept])
-        return self.compile([f"-O{level}", "-include", f"O{level}.h"], unit, output) + self.linker.link([*kept, output])
+            return self.compile([f"-O{level}"], unit, output) + linker.link([output, *kept])
+        return self.compile([f"-O{level}", "-include", f"O{level}.h"], unit, output) + linker.link([*kept, output])

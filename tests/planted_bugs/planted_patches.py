@@ -6,7 +6,8 @@
             or URL: what happened there
     seeds: N         the hunt must find it within N seeds,
     or scenario: S   scenario S, written for the broken rule, must fail,
-    or verify: S     two runs of scenario S must differ
+    or verify: S     two runs of scenario S must differ,
+    or test: T       the bug only moves a threshold, and the unit test tests/sim/T_test.cc must fail
 
 One or more replacements follow. The old text must be in its file exactly once; line breaks and indentation do not count.
 
@@ -25,10 +26,10 @@ KINDS = ("election", "replication", "commit", "persistence", "snapshot", "member
          "detection", "determinism", "store", "forwarding", "watches", "leases", "users", "service")
 # A source begins with a report that anyone can look up.
 REFERENCE = re.compile(r"[\w.-]+/[\w.-]+ (?:issue|pull request) #\d+|https://[^\s:]+")
-FINDERS = ("seeds", "scenario", "verify")
+FINDERS = ("seeds", "scenario", "verify", "test")
 KEYS = ("kind", "source", *FINDERS)
 # Matches a misspelled key.
-LIKE_A_KEY = re.compile(r"#\s*(kind|source|seeds?|scenario|verify)s?\s*:", re.IGNORECASE)
+LIKE_A_KEY = re.compile(r"#\s*(kind|source|seeds?|scenario|verify|test)s?\s*:", re.IGNORECASE)
 
 
 class BadPatch(Exception):
@@ -45,6 +46,7 @@ class Planted:
     scenario: str
     verify: str  # a scenario
     replacements: list  # of (file, old text, new text)
+    test: str = ""
 
     @property
     def name(self):
@@ -101,7 +103,7 @@ def planted_from(path, text):
     source = values.get("source", "our own")
     return Planted(path, " ".join(what), values["kind"], "" if source == "our own" else source,
                    int(values.get("seeds", 0)), values.get("scenario", ""), values.get("verify", ""),
-                   list(replacements_in(path.name, text)))
+                   list(replacements_in(path.name, text)), values.get("test", ""))
 
 
 def check_values(name, text, values, what):
@@ -112,7 +114,7 @@ def check_values(name, text, values, what):
     if values.get("kind") not in KINDS:
         raise BadPatch(f"{name} needs a line '# kind: K', K one of {', '.join(KINDS)}")
     if sum(key in values for key in FINDERS) != 1:
-        raise BadPatch(f"{name} needs either a line '# seeds: N', '# scenario: NAME' or '# verify: NAME'")
+        raise BadPatch(f"{name} needs either a line '# seeds: N', '# scenario: NAME', '# verify: NAME' or '# test: NAME'")
     if not re.fullmatch(r"[1-9]\d*", values.get("seeds", "1")):
         raise BadPatch(f"{name}: '{values['seeds']}' is not a number of seeds")
     for key in ("scenario", "verify"):

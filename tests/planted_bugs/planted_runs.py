@@ -20,6 +20,8 @@ COPY = WORK / "source"
 UNITY = ("-Dunity=on", "-Dunity_size=128", "-Db_staticpic=false")
 BUILD = COPY / "build"
 PROGRAM = WORK / "vesper-sim"
+TESTS = WORK / "sim_test"
+TESTS_TARGET = "tests/sim/sim_test"
 FOLDERS = ("core", "sim", "net", "apps", "tests", "scenarios")
 JOBS = str(os.cpu_count() or 1)
 STEPS = re.compile(r"^(before|after): +steps=(\d+) ", re.MULTILINE)
@@ -77,12 +79,13 @@ def sync_copy():
             path.unlink()
 
 
-def build():
+def build(*more_targets):
     """Builds the copy, without a bug."""
     environment = {**({"CXX": "ccache clang++"} if shutil.which("ccache") else {}), **os.environ}
     again = ["--reconfigure"] if (BUILD / "build.ninja").exists() else []
     must(["meson", "setup", *again, "-Ddebug=false", *UNITY, BUILD, COPY], "meson setup", env=environment)
-    must(["ninja", "-C", BUILD, "apps/vesper-sim"], "the build", env={**os.environ, "CCACHE_BASEDIR": str(COPY)})
+    must(["ninja", "-C", BUILD, "apps/vesper-sim", *more_targets], "the build",
+         env={**os.environ, "CCACHE_BASEDIR": str(COPY)})
 
 
 def simulate(*arguments):

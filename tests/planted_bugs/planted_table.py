@@ -20,7 +20,7 @@ class Row:
     @property
     def finder(self):
         planted = self.planted
-        return planted.scenario or (f"verify {planted.verify}" if planted.verify else str(planted.seeds))
+        return planted.scenario or planted.test or (f"verify {planted.verify}" if planted.verify else str(planted.seeds))
 
     def small(self):
         """Steps before and after, and the seconds that it took."""
@@ -87,7 +87,9 @@ def markdown(bugs):
     return "\n".join([
         "# Planted bugs", "",
         "Planted bugs test the simulator: each `.bug` file here is a patch that a hunt or a scenario must detect.",
+        "A unit test detects one that only moves a threshold.",
         "[Plant a bug](../../core/CONTRIBUTING.md#plant-a-bug) shows how to write and run one, and how to generate this page.",
         "A bug from another implementation names its report. [Some known bugs are not planted](EQUIVALENT.md).", "",
-        "| kind | bugs | of other implementations | for the hunt to find | for a scenario to find |", "|---|---|---|---|---|",
+        "| kind | bugs | of other implementations | for the hunt to find | for a scenario or test |",
+        "|---|---|---|---|---|",
         *(row(kind, [bug for bug in bugs if bug.kind == kind]) for kind in planted_patches.KINDS), row("all", bugs), ""])

@@ -1,5 +1,5 @@
 // Which faults excuse a cluster that cannot work, and which do not.
-#include "sim/scenario/blame.h"
+#include "sim/check/liveness/blame.h"
 
 #include <doctest/doctest.h>
 
@@ -22,7 +22,7 @@ struct Bench {
     REQUIRE_FALSE(blame().is_stuck);
   }
   void run(std::int64_t seconds) { world.run_until(world.now() + Duration::seconds(seconds)); }
-  Blame blame() const { return find_blame(world, faults); }
+  Blame blame() const { return find_blame(world, faults, whole_cluster(world)); }
   bool says(const std::string& text) const { return blame().text.find(text) != std::string::npos; }
 };
 

@@ -2,7 +2,7 @@
 // nodes do.
 #include <doctest/doctest.h>
 
-#include "sim/check/quorums.h"
+#include "sim/check/liveness/lineage_groups.h"
 #include "sim/check/revisions.h"
 #include "tests/sim/fed_checker.h"
 
@@ -26,7 +26,6 @@ class Machines {
   void restore(std::uint32_t node, ClusterId cluster = kRestored, StoreContents found = kBackup) {
     const Incarnation incarnation(++incarnations_);
     crash(node);
-    quorums.on_fault({}, ProcessFault{ProcessFault::Kind::kRestored, NodeId(node)});
     lineages.on_directory_restored(
         {}, {.node = NodeId(node), .incarnation = incarnation, .cluster = cluster}, kBackup);
     views[node] = {.id = NodeId(node), .cluster = cluster, .incarnation = incarnation};
@@ -59,21 +58,20 @@ class Machines {
     apply(leader, value);
     apply(follower, value);
   }
-  void observe(bool are_connected = true) {
-    quorums.observe({}, [=](NodeId, NodeId) { return are_connected; });
-  }
   void stop(std::uint32_t node, ErrorCode code = ErrorCode::kMismatch) {
-    quorums.on_stopped({}, NodeId(node), {code, "a peer says so"});
+    quorums.judge_stop(NodeId(node), {{}, {code, "a peer says so"}, has_disk_error}, works);
   }
 
+  bool are_connected = true;
+  bool has_disk_error = false;
+  const Works works = [this](NodeId a, NodeId b) { return a == b || are_connected; };
   LineageChecker lineages{3};
-  QuorumChecker quorums{3, lineages};
+  LineageGroups quorums{lineages};
   std::array<node::NodeView, 3> views;
 
  private:
   void ready(std::uint32_t node, const raft::Ready& ready) {
     lineages.on_ready({}, views[node], ready);
-    quorums.on_ready({}, views[node], ready);
   }
 
   std::uint64_t incarnations_ = 0;
@@ -183,10 +181,10 @@ TEST_CASE("a member of a quorum does not stop, and a stale one may") {
   all.restore(0);
   all.restore(1);
   all.work(1, 0);
-  all.observe();
-  CHECK(all.quorums.quorums() == std::vector<QuorumChecker::Quorum>{{NodeId(0), NodeId(1)}});
-  CHECK(all.quorums.leader_of(all.quorums.quorums().front()) == NodeId(1));
-  bool are_connected = true;
+  std::vector<Group> groups = all.quorums.groups();
+  std::erase_if(groups, [&](const Group& each) { return !has_quorum(each, all.works); });
+  REQUIRE(groups.size() == 1);
+  CHECK(groups[0].nodes == std::vector{NodeId(0), NodeId(1)});
   std::string expected = "none";
   SUBCASE("a member of the quorum") {
     all.stop(0);
@@ -200,15 +198,13 @@ TEST_CASE("a member of a quorum does not stop, and a stale one may") {
     all.stop(2);
   }
   SUBCASE("one that is cut off") {
+    all.are_connected = false;
     all.stop(0);
-    are_connected = false;
   }
   SUBCASE("one whose disk has failed") {
-    all.quorums.on_disk_error({}, NodeId(0), DiskOperation::kSync);
+    all.has_disk_error = true;
     all.stop(0, ErrorCode::kIo);
   }
-
-  all.observe(are_connected);
 
   CHECK(broken(all.quorums) == expected);
 }
@@ -225,7 +221,6 @@ TEST_CASE("a restored directory that has had no leader waits, unless its token w
   all.crash(2);
 
   all.stop(0);
-  all.observe();
 
   CHECK(broken(all.quorums) == expected);
 }

@@ -2,10 +2,10 @@ sim_env = property_env
 sim_env.set('VESPER_SCENARIOS', meson.project_source_root() / 'scenarios')
 
 # The simulator's own parts, its checkers, and the language of scenarios. The longest test starts first.
-names = ['altered', 'blame', 'budget', 'check_damage', 'check_lineages', 'check_members', 'check_reads', 'check_room', 'check_safety',
+names = ['altered', 'blame', 'check_damage', 'check_lineages', 'check_members', 'check_reads', 'check_room', 'check_safety',
          'call_faults', 'check_sessions', 'check_settled', 'check_snapshots', 'coverage',
          'disasters', 'disk', 'disk_faults', 'draws',
-         'event_queue', 'explore', 'history', 'history_checker', 'limits', 'linearizability', 'links', 'memory_budget', 'observers',
+         'event_queue', 'explore', 'history', 'history_checker', 'limits', 'linearizability', 'links', 'liveness', 'memory_budget', 'observers',
          'overload', 'progress', 'reach', 'recovery', 'replay', 'scenario_files', 'scenario_keys', 'scenario_language', 'scenario_links',
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'serve_plan', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'store', 'turns', 'witnesses', 'world', 'world_nodes']

@@ -1,5 +1,5 @@
 // When a cluster without progress is a violation, and when it is excused.
-#include "sim/check/progress.h"
+#include "sim/check/liveness/progress.h"
 
 #include <doctest/doctest.h>
 
@@ -12,28 +12,15 @@ Instant at(std::int64_t milliseconds) {
   return Instant() + Duration::milliseconds(milliseconds);
 }
 
-// A leader within 100 ms, a success within 50 ms more, an answer to each request within 40 ms.
+// A leader within 100 ms, an answer to each request within 40 ms.
 struct Watched {
-  ProgressChecker checker{3,
-                          {.elect = Duration::milliseconds(100),
-                           .answer = Duration::milliseconds(50),
-                           .request = Duration::milliseconds(40)}};
-  Situation situation{.has_majority = true,
-                      .has_leader = true,
-                      .last_fault_at = {},
-                      .puts = {.is_asked = true},
-                      .gets = {.is_asked = true}};
+  ProgressChecker checker{
+      3, {.elect = Duration::milliseconds(100), .request = Duration::milliseconds(40)}};
+  Situation situation{.has_majority = true, .has_leader = true, .last_fault_at = {}};
 
   // Calls the checker once per millisecond, from `from` up to and including `to`.
   void watch(std::int64_t from, std::int64_t to) {
     for (std::int64_t now = from; now <= to; ++now) checker.observe(at(now), situation);
-  }
-  void serve(std::int64_t from, std::int64_t to) {
-    for (std::int64_t now = from; now <= to; ++now) {
-      ++situation.puts.successes;
-      ++situation.gets.successes;
-      checker.observe(at(now), situation);
-    }
   }
   void ask(std::uint64_t request, std::uint32_t node, std::int64_t now) {
     checker.on_request_taken(at(now), NodeId(node), RequestId(request));
@@ -78,16 +65,16 @@ TEST_CASE("without a majority no leader is required, and the time starts again")
 TEST_CASE("a cluster that loses its leader has the full time again to elect one") {
   Watched cluster;
 
-  cluster.serve(0, 500);
+  cluster.watch(0, 500);
   cluster.situation.has_leader = false;
-  cluster.serve(501, 601);
+  cluster.watch(501, 601);
   CHECK(cluster.is_fine());
   cluster.situation.has_leader = true;
-  cluster.serve(602, 700);
+  cluster.watch(602, 700);
   cluster.situation.has_leader = false;
-  cluster.serve(701, 801);
+  cluster.watch(701, 801);
   CHECK(cluster.is_fine());
-  cluster.serve(802, 802);
+  cluster.watch(802, 802);
 
   CHECK(cluster.invariant() == "progress");
 }
@@ -107,48 +94,6 @@ TEST_CASE("after a fault, an election has its full time again") {
 
 // --- Requests ---
 
-TEST_CASE("with a leader, both puts and gets must succeed") {
-  struct {
-    const char* why;
-    bool puts;
-    bool gets;
-    const char* said;
-  } const rows[] = {
-      {"nothing succeeds", false, false, "no put"},
-      {"only gets do", false, true, "no put"},
-      {"only puts do", true, false, "no get"},
-  };
-  for (const auto& row : rows) {
-    CAPTURE(row.why);
-    Watched cluster;
-    const auto serve = [&](std::int64_t from, std::int64_t to) {
-      for (std::int64_t now = from; now <= to; ++now) {
-        if (row.puts) ++cluster.situation.puts.successes;
-        if (row.gets) ++cluster.situation.gets.successes;
-        cluster.watch(now, now);
-      }
-    };
-
-    cluster.serve(0, 300);
-    serve(301, 450);
-    CHECK(cluster.is_fine());
-    serve(451, 451);
-
-    REQUIRE(cluster.invariant() == "progress");
-    CHECK(cluster.checker.violation()->detail.find(row.said) != std::string::npos);
-  }
-}
-
-TEST_CASE("a cluster without requests may be idle") {
-  Watched cluster;
-  cluster.situation.puts.is_asked = false;
-  cluster.situation.gets.is_asked = false;
-
-  cluster.watch(0, 1000);
-
-  CHECK(cluster.is_fine());
-}
-
 TEST_CASE("a node must answer each request within the time limit") {
   struct {
     std::int64_t answered_at;
@@ -158,9 +103,9 @@ TEST_CASE("a node must answer each request within the time limit") {
     Watched cluster;
     cluster.ask(1, 1, 100);
 
-    cluster.serve(100, row.answered_at - 1);
+    cluster.watch(100, row.answered_at - 1);
     cluster.answer(1, 1, row.answered_at);
-    cluster.serve(row.answered_at, 300);
+    cluster.watch(row.answered_at, 300);
 
     CHECK(cluster.invariant() == row.expected);
   }
@@ -173,9 +118,9 @@ TEST_CASE("each request has its own deadline, in whatever order requests are ans
 
   cluster.answer(2, 0, 135);
   cluster.answer(1, 0, 136);
-  cluster.serve(136, 170);
+  cluster.watch(136, 170);
   CHECK(cluster.is_fine());
-  cluster.serve(171, 171);
+  cluster.watch(171, 171);
 
   CHECK(cluster.invariant() == "request-hangs");
 }
@@ -207,7 +152,7 @@ TEST_CASE("a process that ended or was paused does not have to answer, all other
     Watched cluster;
     cluster.ask(1, 1, 100);
     disturbance.happen(cluster.checker);
-    cluster.serve(110, 500);
+    cluster.watch(110, 500);
     CHECK(cluster.invariant() == disturbance.expected);
   }
 }
@@ -216,7 +161,7 @@ TEST_CASE("a violation contains the time at which it was found") {
   Watched cluster;
   cluster.ask(1, 0, 100);
 
-  cluster.serve(141, 141);
+  cluster.watch(141, 141);
 
   REQUIRE_FALSE(cluster.is_fine());
   CHECK(cluster.checker.violation()->at == at(141));

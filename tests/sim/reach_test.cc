@@ -1,5 +1,5 @@
 // Equal faults get equal verdicts, whichever words made them, and excuse no more than they must.
-#include "sim/check/reach.h"
+#include "sim/check/liveness/reach.h"
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>
@@ -100,7 +100,9 @@ TEST_CASE("heavy loss excuses a stall, light loss does not, and both are named")
 TEST_CASE("the links and machines that a hunt begins with excuse nothing") {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     CAPTURE(seed);
-    CHECK_FALSE(is_degraded(World(world_config_of(drawn(hunt_scenario(seed), seed)), {})));
+    World world(world_config_of(drawn(hunt_scenario(seed), seed)), {});
+    world.start();
+    CHECK(worst_reach(world) >= Reach::kFair);
   }
 }
 

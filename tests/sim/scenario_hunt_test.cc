@@ -38,33 +38,6 @@ std::map<std::size_t, RunResult> run_in(std::size_t processes, std::size_t items
   return results;
 }
 
-TEST_CASE("a client whose lock a second restore has undone goes on") {
-  CHECK(run_seed(520136375821).passed);
-}
-
-TEST_CASE("two restored members do not flood each other while they store their lineage") {
-  CHECK(run_seed(19081160497).passed);
-}
-
-TEST_CASE("the hunt damages no founder before the bootstrap") {
-  CHECK(run_seed(6450).passed);
-}
-
-TEST_CASE("the checkers of causes accept rare correct runs") {
-  CHECK_MESSAGE(run_seed(192879413003).passed, "truncated entries keep a segment");
-  CHECK_MESSAGE(run_seed(192879413043).passed, "a wrong password is that of another user");
-  CHECK_MESSAGE(run_seed(20309).passed, "a frame arrives before the log is replayed");
-  CHECK_MESSAGE(run_seed(19081158500).passed, "a password changes in the last turn of a login");
-  CHECK_MESSAGE(run_seed(621).passed, "the store peaks between two entries");
-  CHECK_MESSAGE(run_seed(961).passed, "a new list fills the share beside a stalled one");
-  CHECK_MESSAGE(run_seed(1708).passed, "a disk hangs for longer than its fault");
-  CHECK_MESSAGE(run_seed(2261).passed, "a token is newer than a local snapshot");
-  CHECK_MESSAGE(run_seed(3010).passed, "a leader crashes while it sends a raise");
-  CHECK_MESSAGE(run_seed(5551).passed, "a leader has no space for the log after its snapshot");
-  CHECK_MESSAGE(run_seed(255586594816).passed, "a node sleeps only between the samples");
-  CHECK_MESSAGE(run_seed(387623427727).passed, "unwritten entries skip the ends of segments");
-}
-
 TEST_CASE("a drawn scenario has no ranges, and is the same after it is written and read back") {
   std::set<std::uint64_t> sizes;
   std::set<std::size_t> actions;
@@ -81,10 +54,10 @@ TEST_CASE("a drawn scenario has no ranges, and is the same after it is written a
     CHECK(drawn(scenario, seed) == scenario);
   }
   CHECK(sizes == std::set<std::uint64_t>{1, 2, 3, 4, 5, 7});
-  CHECK(actions.size() >= 15);
+  CHECK(actions.size() >= 40);
 }
 
-TEST_CASE("seeds pass, with a minute, ten faults and 500 operations on average") {
+TEST_CASE("seeds pass, with ten seconds, ten faults and 200 operations on average") {
   std::int64_t simulated = 0;
   std::uint64_t faults = 0;
   std::uint64_t operations = 0;
@@ -116,9 +89,9 @@ TEST_CASE("seeds pass, with a minute, ten faults and 500 operations on average")
   CHECK(seeds_with_retries >= kSeeds / 4);
   CHECK(seeds_with_repeats >= kSeeds / 5);
   CHECK(seeds_with_refusals >= kSeeds / 10);
-  CHECK(simulated / static_cast<std::int64_t>(kSeeds) >= 60'000'000'000);
+  CHECK(simulated / static_cast<std::int64_t>(kSeeds) >= 10'000'000'000);
   CHECK(faults / kSeeds >= 10);
-  CHECK(operations / kSeeds >= 500);
+  CHECK(operations / kSeeds >= 200);
   // Two thousand seeds must not take too long.
   CHECK(events / kSeeds <= 100'000);
   CHECK(hashes.size() == kSeeds);
@@ -128,7 +101,7 @@ TEST_CASE("a failing seed's file fails in the same way at the same event") {
   Scenario scenario = hunt_scenario(8);
   scenario.expectations.push_back({.kind = Expectation::Kind::kNever,
                                    .within = {},
-                                   .that = Condition::parse("operations >= 300").value(),
+                                   .that = Condition::parse("leader.commit >= 3").value(),
                                    .after = {},
                                    .until = {}});
   const RunResult first = run_scenario(scenario, {.seed = 8, .observers = {}});

@@ -163,6 +163,9 @@ void add_expectations(Page& page) {
   last.may({"that", "true at the end"}, end.that);
   last.may({"linearizable", "checks linearizability"}, end.linearizable);
   last.may({"progress", "checks that a connected quorum serves and agrees"}, end.progress);
+  last.may(
+      {"recovery", "demands [the rate of service](../sim/INVARIANTS.md#liveness), as hunts do"},
+      end.recovery);
   page.table("## `[final]`", last, offered("final.zz = 1"));
 }
 

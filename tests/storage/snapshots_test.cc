@@ -51,7 +51,7 @@ class Maker {
       REQUIRE(machine_.apply(i, entry.shared_payload()).ok());
       snapshots_.on_applied(entry, raft_, machine_);
     }
-    snapshots_.want(kLast);
+    snapshots_.want(kLast, node::SnapshotCause::kRequested);
   }
 
   Snapshots& snapshots() { return snapshots_; }

@@ -9,7 +9,7 @@ namespace vesper::node {
 // --- Opening ---
 
 void Backups::take(RequestId id, const OpenBackup& request) {
-  if (!make_room()) return in_.answers.add(id, Overloaded());
+  if (!make_room()) return in_.answers.add(id, Overloaded{Overload::kBackups});
   open_.push_back(
       {.id = id, .form = request.form, .deadline = in_.clock.now() + in_.options.call_timeout});
 }

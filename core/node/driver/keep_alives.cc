@@ -7,7 +7,7 @@ KeepAlives::KeepAlives(const Inputs& inputs, const Random& random)
 
 void KeepAlives::add(RequestId request, KeepAlive asked) {
   if (waiting_.size() >= in_.options.waiting_keep_alives_max) {
-    return in_.answers.add(request, Overloaded());
+    return in_.answers.add(request, Overloaded{Overload::kRequests});
   }
   const Instant now = in_.clock.now();
   waiting_.push_back({request, asked, now + in_.options.call_timeout});

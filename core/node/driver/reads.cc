@@ -25,7 +25,7 @@ void Reads::add_without_retry(RequestId request, const kv::Operation& operation,
                               Duration timeout, AnswerOf answer) {
   const Instant now = in_.clock.now();
   const RequestId batch = in_.read_index.next_id();
-  if (!in_.read_index.ask(now)) return in_.answers.add(request, Overloaded());
+  if (!in_.read_index.ask(now)) return in_.answers.add(request, Overloaded{Overload::kReads});
   scratch_.clear();
   kv::encode_operation(operation, scratch_);
   waiting_.push_back({request, SharedBytes::copy_of(scratch_), now + timeout, batch,
@@ -124,7 +124,8 @@ void Reads::refuse_late() {
   const Instant now = in_.clock.now();
   const auto first = long_.begin() + static_cast<std::ptrdiff_t>(in_.options.long_reads_max);
   const auto end = std::find_if(first, long_.end(), [&](auto& each) { return now < each.late_at; });
-  for (auto late = first; late != end; ++late) in_.answers.add(late->request, Overloaded());
+  for (auto late = first; late != end; ++late)
+    in_.answers.add(late->request, Overloaded{Overload::kDeadline});
   long_.erase(first, end);
 }
 

@@ -223,6 +223,7 @@ void StoreDriver::decide(Instant now) {
   forwards_.run_turn(now);
   writes_.send(now);
   reads_.ask(now);
+  replication_.set_short_of_memory(budget_.is_tight());
   replication_.health().on_forwarded(writes_.on_their_way(now), now);
   replication_.health().pace().on_served(answers_.total, all_work());
 }
@@ -233,8 +234,9 @@ std::optional<Answer> StoreDriver::propose(Proposal proposal, Instant now) {
   // A leader compacts only what it has applied, so its followers must not get far ahead of that.
   const bool lags = raft_.commit() > applied_.plus(unapplied_.size()) &&
                     (room_to_apply() == 0 || !raft_.has_more_committed());
-  if ((lags || budget_.is_tight()) && proposal.has_put) return Overloaded();
-  if (!budget_.reserve_copies(proposal.command, applied_)) return Overloaded();
+  if (lags && proposal.has_put) return Overloaded{Overload::kApply};
+  if (budget_.is_tight() && proposal.has_put) return Overloaded{Overload::kMemory};
+  if (!budget_.reserve_copies(proposal.command, applied_)) return Overloaded{Overload::kMemory};
   return replication_.append(proposal, now);
 }
 

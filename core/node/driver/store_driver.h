@@ -65,7 +65,6 @@ class StoreDriver final : private Proposer, private FrameSink {
   NodeCounts counts() const {
     return {.watches = watches_.counts(),
             .failed_writes = writes_.failed(),
-            .overloaded = answers_.overloaded,
             .backlog = writes_.backlog(),
             .work = all_work()};
   }

@@ -30,10 +30,10 @@ void Writes::add(RequestId request, const Arrival& arrival) {
   if (patience && !window_.has_spare_room(write.cost) &&
       window_.takes_longer(turns_.weight_before(flow), *patience / 3 * 2)) {
     window_.on_crowded();
-    return in_.answers.add(request, Overloaded());
+    return in_.answers.add(request, Overloaded{Overload::kDeadline});
   }
   if (backlog_bytes_ > in_.options.waiting_write_bytes_max)
-    return in_.answers.add(request, Overloaded());
+    return in_.answers.add(request, Overloaded{Overload::kWrites});
   expires_at_ = std::min(expires_at_, write.deadline);
   const bool is_admitted = backlog_.empty() && has_room(write);
   if (is_admitted && !is_call) return propose_once(std::move(write), arrival.bytes, now);
@@ -52,7 +52,8 @@ void Writes::admit_backlog(Instant now) {
   while (may_admit()) {
     const auto next = backlog_.find(turns_.front());
     if (is_late(next->second, now)) {
-      in_.answers.add(take(next, FairQueue::Exit::kDropped).request, Overloaded());
+      in_.answers.add(take(next, FairQueue::Exit::kDropped).request,
+                      Overloaded{Overload::kDeadline});
       continue;
     }
     Write write = take(next, FairQueue::Exit::kServed);
@@ -117,7 +118,7 @@ void Writes::propose_once(Write write, ByteView command, Instant now) {
   send_queue(now);
   const bool is_blocked = sent_ < queue_.size() && queue_[sent_].number != 0;
   const Proposal proposal{.command = command, .has_put = write.has_put, .is_urgent = true};
-  if (auto refusal = is_blocked ? Overloaded() : in_.log.propose(proposal, now))
+  if (auto refusal = is_blocked ? Overloaded{Overload::kWrites} : in_.log.propose(proposal, now))
     return in_.answers.add(write.request, std::move(*refusal));
   write.number = ++last_number_;
   write.position = {in_.raft.term(), in_.raft.log().last_index()};

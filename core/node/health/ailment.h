@@ -1,7 +1,10 @@
 // Why a node that runs does not do its share of the work.
 #pragma once
 
+#include <array>
 #include <cstdint>
+
+#include "core/base/reason.h"
 
 namespace vesper::node {
 
@@ -14,23 +17,19 @@ enum class Ailment : std::uint8_t {
   kSlowUplink,  // a follower's writes do not reach its leader
 };
 
-// A clause for logs and probes.
+inline constexpr auto kAilments = std::to_array<Reason>({
+    {"disk_full", "this node's disk is full"},
+    {"disk_hangs", "this node's disk hangs"},
+    {"slow", "this node commits far more slowly than others could: check its link, CPU and disk"},
+    {"cut_off", "this node is cut off from several members that others reach"},
+    {"behind", "this node is behind the others"},
+    {"slow_uplink", "this node's writes do not reach the leader in time"},
+});
+// The others are those of followers.
+inline constexpr std::size_t kLeaderAilments = 4;
+
 constexpr const char* describe(Ailment ailment) {
-  switch (ailment) {
-    case Ailment::kDiskFull:
-      return "this node's disk is full";
-    case Ailment::kDiskHangs:
-      return "this node's disk hangs";
-    case Ailment::kSlow:
-      return "this node commits far more slowly than others could: check its link, CPU and disk";
-    case Ailment::kCutOff:
-      return "this node is cut off from several members that others reach";
-    case Ailment::kBehind:
-      return "this node is behind the others";
-    case Ailment::kSlowUplink:
-      return "this node's writes do not reach the leader in time";
-  }
-  return "";
+  return kAilments.at(static_cast<std::size_t>(ailment)).text;
 }
 
 }  // namespace vesper::node

@@ -21,6 +21,19 @@ constexpr std::uint64_t kLightTraffic = std::uint64_t{64} * 1024;
 
 Pace::Pace(const Inputs& inputs) : in_(inputs), election_(in_.raft.config().election_timeout_min) {}
 
+// What a sick link makes it send again is no work that a successor would have.
+void Pace::on_sent(const raft::Message& message, std::size_t bytes) {
+  if (const auto* append = std::get_if<raft::AppendRequest>(&message.body)) {
+    Index& sent = sent_to_[message.to];
+    if (append->entries.empty() || append->entries.back().index() <= sent) return;
+    const auto fresh = std::min<std::uint64_t>(
+        append->entries.back().index().value() - sent.value(), append->entries.size());
+    bytes = bytes / append->entries.size() * static_cast<std::size_t>(fresh);
+    sent = append->entries.back().index();
+  }
+  sample_.bytes += bytes;
+}
+
 void Pace::on_served(std::uint64_t answers, std::uint64_t work) {
   const std::uint64_t effort = answers * kBytesOfAnswer + work * kBytesOfWork;
   sample_.turn_effort = std::max(sample_.turn_effort, effort - std::exchange(effort_, effort));
@@ -70,6 +83,7 @@ void Pace::run_turn(Instant now) {
 void Pace::begin_sample() {
   const auto& leader = std::get<raft::Leader>(in_.raft.role());
   sample_ = {.term = in_.raft.term(), .round = leader.last_round.next()};
+  for (auto& [peer, sent] : sent_to_) sent = Index();
   sample_.began_idle = in_.raft.commit() == in_.raft.log().last_index();
   if (in_.machine.version() >= kVersion5) sample_.last = in_.raft.log().last_index();
   for (const raft::Progress& each : leader.progress) {

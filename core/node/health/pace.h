@@ -7,6 +7,7 @@
 // decided here (succession.h).
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "core/node/freshness.h"
@@ -29,7 +30,9 @@ class Pace {
   };
   explicit Pace(const Inputs& inputs);
 
-  // Entries or snapshots that it has sent, or writes that were forwarded to it.
+  // Entries or a part of a snapshot.
+  void on_sent(const raft::Message& message, std::size_t bytes);
+  // Writes that were forwarded to it.
   void on_traffic(std::size_t bytes) { sample_.bytes += bytes; }
   // Both count since the start. The second is in units of kv::Work.
   void on_served(std::uint64_t answers, std::uint64_t work);
@@ -74,7 +77,8 @@ class Pace {
   Instant complaint_ends_;
   Workload worst_;  // of these three
   Duration strain_;
-  Duration probation_;  // the quick time that is left of it
+  Duration probation_;               // the quick time that is left of it
+  std::map<NodeId, Index> sent_to_;  // in this sample
   std::uint64_t effort_ = 0;
 };
 

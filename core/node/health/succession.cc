@@ -92,7 +92,14 @@ bool Succession::is_open(Instant now) const {
 bool Succession::is_outdone(Instant now) const {
   if (!is_open(now) || now - question_->asked_at < election_) return false;
   const std::optional<Workload> symptom = in_.pace.symptom();
-  return symptom && symptom->time >= question_->took / 2 && is_quorum(in_.raft, question_->offers);
+  if (!symptom || symptom->time < question_->took / 2 || question_->offers.empty()) return false;
+  // A voter that was cut off before cannot answer. Each offer shows that a quorum is alive.
+  std::set<NodeId> against = question_->offers;
+  for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
+    if (each.member() != in_.raft.id() && each.heard_at + election_ < question_->asked_at)
+      against.insert(each.member());
+  }
+  return is_quorum(in_.raft, against);
 }
 
 // Keep-alives wait for a checkpoint that only removes deadlines.

@@ -2,7 +2,8 @@
 // Its heartbeats still arrive, so nobody else would replace it.
 //
 // - If it is slow (pace.h), it asks the voters to prove that they are faster (trial.h), and gives
-//   way once a quorum has. If all are equally slow, or the load is too high, none can.
+//   way once those that have, and those that it does not hear, are a quorum. If all are equally
+//   slow, or the load is too high, none can.
 // - If it has long been cut off from several voters, their clients get nothing. It gives way to a
 //   voter that reaches all. With one cut link, nobody can tell which end is sick.
 // - If its disk takes nothing (disk_health.h), any voter is better, and needs no proof.

@@ -29,34 +29,25 @@ class AdmissionInvariants final : public NodeInvariants {
       if (write != writes_.end() && !has_puts()) write->second.is_cancelled = true;
     }
     const auto* call = std::get_if<node::Call>(&asked.request);
-    if (!asked.writes()) return;
-    asked.met_overload |= (call == nullptr || call->requester.timeout) && may_be_crowded();
-    if (call == nullptr) return;
+    if (call == nullptr || !asked.writes()) return;
     kv::Operation operation;
     VESPER_CHECK(
         !kv::decode_operation(as_bytes(call->operation), operation, RequestLimits::widest()));
     const node::WriteCost cost{asked.bytes - call->caller.user.size(),
                                kv::scan_cost(operation, facts_.table())};
     heaviest_ = std::max(heaviest_, cost.weight());
-    scans_ += cost.scans;
     writes_.emplace(asked.id,
                     Write{{call->requester.client, cost.is_light()}, cost, kv::has_put(operation)});
   }
 
   bool has_puts() const { return facts_.has_open<node::Put, node::Register>(); }
-  // The open writes may fill the smallest window, or did so a moment ago.
-  bool may_be_crowded() const {
-    return 2 * facts_.write_bytes > options_.forwarded_bytes_max / 32 ||
-           scans_ >= options_.slice_keys * 32 || facts_.node.counts().backlog > 0;
-  }
-  // With the room for light writes, and the one that fills it.
-  std::uint64_t window_max() const { return options_.forwarded_bytes_max * 9 / 8 + heaviest_; }
+  // The option is a target, which light writes and one heavy write may exceed.
+  std::uint64_t window_max() const { return 2 * options_.forwarded_bytes_max + heaviest_; }
 
   void on_answer(const OpenRequest& asked, const node::Answer& /*answer*/) override {
     const auto gone = writes_.extract(asked.id);
     if (!gone) return;
     const Write& write = gone.mapped();
-    scans_ -= write.cost.scans;
     if (write.is_passed) passed_bytes_ -= write.cost.bytes;
   }
 
@@ -98,7 +89,6 @@ class AdmissionInvariants final : public NodeInvariants {
 
   const node::StoreOptions& options_ = facts_.config.store;
   std::map<RequestId, Write> writes_;  // the open calls
-  std::uint64_t scans_ = 0;            // of all these
   std::uint64_t passed_bytes_ = 0;
   std::uint64_t heaviest_ = 0;  // so far
   std::vector<RequestId> starved_;

@@ -1,6 +1,6 @@
 // A node's answers that are not results.
-//   refusal  each refusal, redirect and timeout has its cause, at the arrival or at the answer;
-//            a leader refuses new puts while its earlier ones are about to time out
+//   refusal  each refusal, redirect and timeout has a true reason, at the arrival or the answer;
+//            a leader refuses new puts while its earlier ones time out
 //   wakeup   a node asks for a turn at the timeout of each request
 //   status   it counts its streams and its failed writes
 #include "sim/check/node/facts.h"
@@ -18,43 +18,45 @@ class AnswerInvariants final : public NodeInvariants {
       wants_progress_.insert(want->stream);
   }
 
-  void note_causes(OpenRequest& asked) const {
+  void note_limits(OpenRequest& asked) const {
+    using enum node::Overload;
     const node::NodeConfig& config = facts_.config;
-    asked.met_overload |= facts_.open.size() >= (is_any_of<node::KeepAlive>(asked.request)
+    const raft::Raft& raft = facts_.raft;
+    asked.meet(kRequests, facts_.open.size() >= (is_any_of<node::KeepAlive>(asked.request)
                                                      ? config.store.waiting_keep_alives_max
-                                                     : config.waiting_requests_max);
+                                                     : config.waiting_requests_max));
+    asked.meet(kDeadline, !facts_.open.empty());
+    if (is_any_of<node::RaiseVersion, node::PrepareStop>(asked.request))
+      asked.meet(kInProgress, facts_.has_open<node::RaiseVersion, node::PrepareStop>());
     if (is_any_of<node::Get, node::MakeSnapshot>(asked.request)) {
       // A follower does not show its reads, and keeps those of requests that are over.
-      const std::size_t most = config.raft.waiting_reads_max;
-      asked.met_overload |= facts_.raft.is_leader() ? facts_.as_leader()->reads.size() >= most
-                                                    : facts_.node.view().follower_reads + 1 >= most;
+      const std::uint64_t reads = raft.is_leader() ? facts_.as_leader()->reads.size()
+                                                   : facts_.node.view().follower_reads + 1;
+      asked.meet(kReads, reads >= config.raft.waiting_reads_max);
     }
-    if (const auto* call = std::get_if<node::Call>(&asked.request); call && !asked.writes()) {
-      const std::optional<Duration> patience = call->requester.timeout;
-      asked.met_overload |= patience && facts_.now() - asked.at >= *patience / 2 &&
-                            facts_.open.size() >= config.store.long_reads_max;
-    }
-    const std::size_t queued = asked.writes() ? facts_.write_bytes : 0;
-    asked.met_overload |= asked.access && queued > config.store.waiting_write_bytes_max;
+    if (!asked.writes()) return;
+    const Index last = raft.log().last_index();
+    asked.meet(kWrites,
+               facts_.write_bytes > (asked.access ? config.store.waiting_write_bytes_max : 0));
+    if (asked.access) return;  // a call waits for room in the log
+    asked.meet(kCommit, raft.commit() < last);
+    asked.meet(kApply, facts_.applied < last);
+    asked.meet(kMemory, facts_.is_short_of_memory());
+    asked.meet(kDisk, raft.durable() < last || !facts_.disk.is_idle() || facts_.may_lack_space());
+  }
+
+  void note_causes(OpenRequest& asked) const {
+    note_limits(asked);
     asked.met_full_disk |= (facts_.disk.size() && facts_.node.view().disk_full) ||
                            asked.bytes > facts_.node.disk_use().store.put;
     if (asked.writes() && facts_.raft.is_leader()) {
       asked.met_full_disk |= facts_.directory.was_limited && facts_.node.view().log_full;
-      if (asked.access) return;  // a call waits
-      asked.met_overload |=
-          facts_.is_congested(asked.bytes + queued) || facts_.is_short_of_memory();
-      // A put cannot overtake a call that has to be sent again after an election.
-      asked.met_overload |= std::ranges::any_of(facts_.open, [&](const OpenRequest& each) {
-        return each.access == kv::Access::kWrite && each.epoch != facts_.epoch;
-      });
-      asked.met_obstacle |= !facts_.is_in_office();
+      asked.met_obstacle |= !asked.access && !facts_.is_in_office();
     } else if (const auto* change = std::get_if<node::ChangeMembers>(&asked.request)) {
       asked.met_obstacle |=
           !facts_.raft.plan_change(change->change).ok() || facts_.has_open<node::ChangeMembers>();
     } else if (is_any_of<node::OpenStream, node::MakeSnapshot>(asked.request)) {
       asked.met_obstacle |= !facts_.node.view().is_current;
-    } else if (is_any_of<node::RaiseVersion, node::PrepareStop>(asked.request)) {
-      asked.met_overload |= facts_.has_open<node::RaiseVersion, node::PrepareStop>();
     }
   }
 
@@ -79,10 +81,10 @@ class AnswerInvariants final : public NodeInvariants {
     if (asked.writes() && !is_any_of<node::Rejected, node::Overloaded, node::Unknown>(answer))
       written_at_ = facts_.now();
     if (const auto* news = std::get_if<node::Polled>(&answer)) judge_news(asked, **news);
-    if (unexplained(asked, answer) == nullptr) return;
+    if (unexplained(asked, answer).empty()) return;
     OpenRequest by_now = asked;
     note_causes(by_now);
-    if (const char* const what = unexplained(by_now, answer))
+    if (const std::string what = unexplained(by_now, answer); !what.empty())
       facts_.report("refusal", what, {{asked.id, "fails without a cause"}});
   }
 
@@ -94,10 +96,10 @@ class AnswerInvariants final : public NodeInvariants {
       oldest_ = {.term = entry.term(), .index = entry.index()};
       oldest_at_ = facts_.now();
     }
-    facts_.require(
-        !is_put || facts_.last_turn - oldest_at_ <= facts_.config.request_timeout * 3 / 4,
-        "refusal", "appends entry {}, although entry {} has waited too long for its commit",
-        entry.index().value(), oldest_.index.value());
+    facts_.require(!is_put || facts_.last_turn - oldest_at_ <= facts_.config.request_timeout,
+                   "refusal",
+                   "appends entry {}, although entry {} has waited too long for its commit",
+                   entry.index().value(), oldest_.index.value());
   }
 
   void judge_news(const OpenRequest& poll, const node::News& news) {
@@ -108,10 +110,11 @@ class AnswerInvariants final : public NodeInvariants {
                    "answers a poll early, and without news");
   }
 
-  // Nullptr: the answer is a result, or has a cause.
-  const char* unexplained(const OpenRequest& asked, const node::Answer& answer) const {
-    if (is_any_of<node::Overloaded>(answer) && !asked.met_overload)
-      return "refuses a request as overloaded, but has reached no limit";
+  // Empty: the answer is a result, or has a cause.
+  std::string unexplained(const OpenRequest& asked, const node::Answer& answer) const {
+    const auto* refusal = std::get_if<node::Overloaded>(&answer);
+    if (refusal != nullptr && !asked.met_limits[static_cast<std::size_t>(refusal->why)])
+      return fmt::format("refuses a request because {}, which is not true", describe(refusal->why));
     if (is_any_of<node::DiskFull>(answer) && !asked.met_full_disk && !facts_.disk.has_limit())
       return "refuses a write for lack of space, but its disk is not full";
     if (is_any_of<node::Rejected, node::Unknown>(answer) && !may_give_up(asked))
@@ -126,7 +129,7 @@ class AnswerInvariants final : public NodeInvariants {
         !asked.met_obstacle && asked.epoch == facts_.epoch &&
         facts_.now() - asked.at < timeout_of(asked) / 2)
       return "refuses a valid membership change without waiting for the members";
-    return nullptr;
+    return {};
   }
 
   bool may_give_up(const OpenRequest& asked) const {

@@ -47,7 +47,7 @@ class BackupInvariants final : public NodeInvariants {
     if (is_any_of<node::OpenBackup>(asked.request)) {
       std::erase_if(by_offset_,
                     [&](Instant at) { return facts_.last_turn - at > node::kBackupAbandoned * 2; });
-      asked.met_overload |= opening_++ + downloads_.size() + by_offset_.size() >= 2;
+      asked.meet(node::Overload::kBackups, opening_++ + downloads_.size() + by_offset_.size() >= 2);
       asked.met_obstacle |= !facts_.node.view().is_current;
     }
     if (const auto* close = std::get_if<node::CloseBackup>(&asked.request))

@@ -98,12 +98,12 @@ class NodeDispatcher final : public NodeChecker {
   }
 
   void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override {
+    highest_commit_ = std::max(highest_commit_, view.commit);
     if (ready.write == WriteId() && ready.chunks_received.empty()) return;
     Life* const life = enter(at, view.id);
     if (life == nullptr) return;
     life->idle_writes = 0;
     if (view.role == node::Role::kLeader && !ready.entries.empty()) {
-      life->proposals.emplace_back(view.last, life->last_turn);
       for (const raft::Entry& entry : ready.entries) {
         if (entry.term() == view.term) tell_proposed(*life, entry);
       }
@@ -152,8 +152,6 @@ class NodeDispatcher final : public NodeChecker {
     life.last_turn = life.now();
     Index& highest = life.directory.highest_entry;
     highest = std::max(highest, life.raft.log().last_index());
-    while (!life.proposals.empty() && life.proposals.front().first <= life.raft.commit())
-      life.proposals.pop_front();
     life.require(life.batched_messages == 0 ||
                      node.next_deadline() <= life.last_turn + Duration::milliseconds(20),
                  "wakeup", "holds a message back for more than 20 ms");
@@ -177,8 +175,8 @@ class NodeDispatcher final : public NodeChecker {
 
   void begin_life(const node::Node& node, const SimDisk& disk) {
     const std::size_t id = node.config().id.value();
-    lives_[id] = std::make_unique<Life>(
-        NodeFacts{node, disk, directories_[id], highest_format_, violations_, marks_});
+    lives_[id] = std::make_unique<Life>(NodeFacts{node, disk, directories_[id], highest_format_,
+                                                  highest_commit_, violations_, marks_});
     for (const auto make :
          {admission_invariants, answer_invariants, backup_invariants, compaction_invariants,
           disk_invariants, forwarding_invariants, health_invariants, memory_invariants,
@@ -195,7 +193,6 @@ class NodeDispatcher final : public NodeChecker {
     const std::pair leadership(life->raft.term(), life->raft.leader());
     if (std::exchange(life->leadership, leadership) != leadership) {
       ++life->epoch;
-      life->proposals.clear();
       life->may_hold_back = false;
     }
     return life;
@@ -211,6 +208,7 @@ class NodeDispatcher final : public NodeChecker {
   std::vector<std::unique_ptr<Life>> lives_;
   std::vector<DirectoryFacts> directories_;
   ClusterVersion highest_format_;
+  Index highest_commit_;
   LeaseLedger leases_;
 };
 

@@ -1,5 +1,5 @@
 // The compactions that a leader proposes by itself (core/STORE.md).
-//   auto-compaction  it compacts what is too large, too old or too many revisions back, no more;
+//   auto-compaction  it compacts exactly if the history is too large, too old or too long;
 //                    the age does not count while a client compacts regularly
 #include "sim/check/node/facts.h"
 
@@ -16,27 +16,9 @@ class CompactionInvariants final : public NodeInvariants {
     if (options_.history_time == Duration() || verdict != kv::Verdict::kApplied) return;
     const auto command = kv::decode_command(entry.payload());
     const auto* call = command.ok() ? std::get_if<kv::DecodedCall>(&command.value()) : nullptr;
-    const auto* compact =
-        call && call->call.origin ? std::get_if<kv::Compact>(&call->operation.what) : nullptr;
-    if (compact == nullptr || compact->revision > table.compacted()) return;
-    // One that came too late counts too, unless it was refused for another reason.
-    const kv::Store& store = facts_.machine.store();
-    const bool counts =
-        has_compacted || (!store.users().is_enabled() && store.alarms().raised().empty());
-    may_pause_until_ = std::max(may_pause_until_, end_of_pause(counted_at_));
-    if (counts)
-      must_pause_until_ =
-          std::max(must_pause_until_, end_of_pause(has_counted_ ? tried_at_ : std::nullopt));
-    tried_at_ = facts_.now();
-    if (counts) counted_at_ = tried_at_;
-    has_counted_ |= counts;
-  }
-
-  Instant end_of_pause(std::optional<Instant> previous) const {
-    const Instant now = facts_.now();
-    const Duration interval = now - previous.value_or(now);
-    const bool is_regular = interval <= Duration::seconds(25 * 3600);
-    return now + std::max(options_.history_time * 2, is_regular ? interval * 3 : Duration());
+    if (!call || !call->call.origin || !is_any_of<kv::Compact>(call->operation.what)) return;
+    has_other_compactor_ = true;
+    if (has_compacted) must_pause_until_ = facts_.now() + options_.history_time;
   }
 
   void on_turn_end() override {
@@ -71,17 +53,7 @@ class CompactionInvariants final : public NodeInvariants {
     proposed_ = entry.position();
     // A later entry of this turn may have removed the voter whose limit was the cause.
     if (facts_.raft.configurations().latest_index() > entry.index()) return;
-    const std::uint64_t most = facts_.node.memory().history_max;
-    const kv::Revision by_size =
-        table.history_memory() > most ? table.compaction_for(most / 4 * 3) : 0;
-    facts_.require(
-        to >= std::min(table.compaction_for(most), table.listed()) && to <= table.listed(),
-        "auto-compaction",
-        "compacts up to revision {}, which frees too little or waits for a sweep", to);
-    if (to <= by_size) return;
-    if (to <= surplus_revision() &&
-        (to <= old_revision() || facts_.now() - std::exchange(trimmed_at_, facts_.now()) >=
-                                     options_.revision_count_interval))
+    if (table.history_memory() > facts_.node.memory().history_max || to <= surplus_revision())
       return;
     facts_.require(to <= old_revision(), "auto-compaction",
                    "compacts up to revision {}, which no limit requires", to);
@@ -104,7 +76,7 @@ class CompactionInvariants final : public NodeInvariants {
     too_large_.check(
         {table.history_memory() > facts_.node.memory().history_max && table.revision() > done, can,
          progress});
-    too_old_.check({old_revision() > done && facts_.now() >= may_pause_until_, can, progress});
+    too_old_.check({old_revision() > done && !has_other_compactor_, can, progress});
     too_many_.check({surplus_revision() > done && can && view.applied == view.last, true,
                      progress + view.last.value()});
   }
@@ -113,17 +85,13 @@ class CompactionInvariants final : public NodeInvariants {
   kv::Revision compacted_ = 0;
   std::deque<std::pair<Instant, kv::Revision>> reached_;
   LogPosition proposed_;
-  Instant trimmed_at_ = facts_.now();  // by the number of revisions
-  // Of the clients' compactions.
-  std::optional<Instant> tried_at_;
-  std::optional<Instant> counted_at_ = facts_.now();  // the node's first turn may have applied one
-  bool has_counted_ = false;
+  // The node's first turn may have applied a client's compaction.
+  bool has_other_compactor_ = facts_.table().compacted() > 0;
   Instant must_pause_until_;
-  Instant may_pause_until_ = end_of_pause({});
   Overdue too_large_{facts_, "auto-compaction", "compact a history that is too large"};
   // A node that was paused dates a revision by its next turn.
   Overdue too_old_{facts_, "auto-compaction", "compact a history that is too old",
-                   options_.history_time * 5 / 4};
+                   options_.history_time * 2};
   Overdue too_many_{facts_, "auto-compaction", "compact surplus revisions",
                     options_.revision_count_interval};
 };

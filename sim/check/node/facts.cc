@@ -22,30 +22,9 @@ bool NodeFacts::is_short_of_memory() const {
   return use.store() + use.replies + backup_excess() > MemoryPlan(use.usable).store(use.keys);
 }
 
-bool NodeFacts::is_short_of_disk(std::size_t bytes) const {
-  if (!disk.size()) return false;
-  const node::DiskUse use = node.disk_use();
-  const std::uint64_t segment = storage::DiskPlan({*disk.size(), use.capacity}).segment();
-  const std::uint64_t unwritten = node.memory().log - raft.log().memory();
-  return use.log + 2 * (segment + bytes + unwritten) > use.log_max / 4 * 3 ||
-         use.next_snapshot > use.snapshot_max || node.view().disk_full;
-}
-
-bool NodeFacts::is_congested(std::size_t bytes) const {
-  constexpr std::size_t kFramingBytes = 160;
-  if (!raft.is_leader()) return false;
-  const std::size_t uncommitted = as_leader()->uncommitted_bytes;
-  if (uncommitted > 0 && uncommitted + bytes + kFramingBytes > config.raft.uncommitted_bytes_max)
-    return true;
-  if (is_short_of_disk(uncommitted + bytes) ||
-      (uncommitted > 0 && uncommitted + bytes + kFramingBytes > node.disk_use().store.uncommitted))
-    return true;
-  const Instant oldest = proposals.empty() ? last_turn : proposals.front().second;
-  if (raft.commit() < raft.log().last_index() && now() - oldest > config.request_timeout * 3 / 4)
-    return true;
-  if (raft.commit() > applied || 2 * node.memory().log > config.unwritten_bytes_max) return true;
-  const std::uint64_t reserve = std::min(limits::kReserveBytes, config.wal.segment_bytes / 4);
-  return node.view().log_room < reserve + 2 * bytes + 1024;
+bool NodeFacts::can_append() const {
+  return is_in_office() && applied == raft.log().last_index() && disk.is_idle() &&
+         !may_lack_space();
 }
 
 bool NodeFacts::is_in_office() const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <fmt/format.h>
+#include <bitset>
 
 #include "core/node/disk_use.h"
 #include "sim/check/violation.h"
@@ -25,10 +26,13 @@ struct OpenRequest {
   std::uint64_t restored = 0;
   bool is_cancelled = false;
   // The causes of a refusal at its arrival.
-  bool met_overload = false;
+  std::bitset<node::kOverloads.size()> met_limits;
   bool met_full_disk = false;
   bool met_obstacle = false;
 
+  void meet(node::Overload limit, bool is_reached) {
+    if (is_reached) met_limits.set(static_cast<std::size_t>(limit));
+  }
   bool writes() const {
     return access == kv::Access::kWrite || is_any_of<node::Put, node::Register>(request);
   }
@@ -47,6 +51,7 @@ struct NodeFacts {
   const SimDisk& disk;
   DirectoryFacts& directory;
   ClusterVersion& highest_format;  // that any node has had
+  Index& highest_commit;           // likewise
   Violations& violations;
   Marks& marks;
   const node::NodeConfig& config = node.config();
@@ -63,8 +68,6 @@ struct NodeFacts {
   std::pair<Term, std::optional<NodeId>> leadership;
   std::deque<OpenRequest> open;  // oldest first
   std::size_t write_bytes = 0;   // of the writes among them
-  // The leader's uncommitted entries up to each index were proposed at this time or later.
-  std::deque<std::pair<Index, Instant>> proposals;
   // At version 4, a leader may hold writes back after a voter has offered to take over.
   bool may_hold_back = false;
 
@@ -82,13 +85,12 @@ struct NodeFacts {
   std::uint64_t backup_excess() const;
   // With that, history has used up the store's share of the memory.
   bool is_short_of_memory() const;
-  // The WAL would pass three quarters of its share of a finite disk, or no snapshot fits.
-  bool is_short_of_disk(std::size_t bytes = 0) const;
-  // A limit of the leader's Raft log leaves no room for a command of about this size.
-  bool is_congested(std::size_t bytes) const;
   // It leads, and is not about to hand over.
   bool is_in_office() const;
-  bool can_append(std::size_t bytes = 0) const { return is_in_office() && !is_congested(bytes); }
+  // Whether its disk may refuse a write.
+  bool may_lack_space() const { return disk.size() || disk.has_limit() || node.view().disk_full; }
+  // It is in office and has no backlog, so no limit can keep it from appending an entry.
+  bool can_append() const;
 
   template <class... Values>
   void require(bool holds, const char* invariant, fmt::format_string<const Values&...> otherwise,

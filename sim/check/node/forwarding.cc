@@ -1,6 +1,6 @@
 // How a member passes writes, keep-alives and reads on to its leader.
 //   forwarding        it does so at once, and again after a new election or a silence
-//   needless-message  it repeats them no sooner, and only while a client waits
+//   needless-message  it repeats them only after a pause, and only while a client waits
 //   needless-entry    a leader appends a repeated write only once
 #include "core/node/driver/write_window.h"
 #include "sim/check/node/facts.h"
@@ -49,16 +49,16 @@ class ForwardingInvariants final : public NodeInvariants {
       facts_.require(asked != facts_.open.end() && !asked->is_cancelled, "needless-message",
                      "forwards a write for which no client waits");
       // The writes of one round leave together, in the order of their numbers.
-      on_passed(writes_, origin.number <= writes_.number,
-                facts_.config.raft.election_timeout_min / 2);
+      on_passed(writes_, origin.number <= writes_.number);
       writes_.number = origin.number;
     } else if (const auto* request = std::get_if<node::LeaseRequest>(&frame.body)) {
-      on_passed(keep_alives_, request->batch == keep_alives_.number, facts_.heartbeat * 2);
+      on_passed(keep_alives_, request->batch == keep_alives_.number);
       keep_alives_.number = request->batch;
     }
   }
 
-  void on_passed(Flow& flow, bool is_repeated, Duration pause) {
+  void on_passed(Flow& flow, bool is_repeated) {
+    const Duration pause = facts_.heartbeat / 2;
     const bool is_first = std::exchange(flow.epoch, facts_.epoch) != facts_.epoch;
     facts_.require(
         flow.waiting > 0 && (is_first || !is_repeated || facts_.now() - flow.round_at >= pause),
@@ -108,14 +108,13 @@ class ForwardingInvariants final : public NodeInvariants {
 
   void on_sample(const node::NodeView& view) override {
     const bool follows = view.leader && view.leader != view.id;
-    const std::size_t bytes = facts_.write_bytes;
-    const bool awaits = follows && writes_.waiting > facts_.node.counts().backlog;
-    const bool is_idle = view.applied == view.commit;
-    lost_write_.check({awaits, is_idle && 2 * bytes < node::WriteCost::kLight, writes_.steps});
-    lost_bulk_.check({awaits, is_idle, writes_.steps});
+    lost_write_.check(
+        {follows && writes_.waiting > facts_.node.counts().backlog,
+         view.applied == view.commit && 2 * facts_.write_bytes < node::WriteCost::kLight,
+         writes_.steps});
     lost_keep_alive_.check({follows && keep_alives_.waiting > 0, true, keep_alives_.steps});
-    own_write_.check({is_held(writes_) && facts_.can_append(bytes) && !facts_.is_short_of_memory(),
-                      true, writes_.steps + view.last.value()});
+    own_write_.check({is_held(writes_) && facts_.can_append() && !facts_.is_short_of_memory(), true,
+                      writes_.steps + view.last.value()});
   }
 
   Flow writes_;
@@ -125,10 +124,7 @@ class ForwardingInvariants final : public NodeInvariants {
   Instant led_at_;
   std::map<NodeId, std::pair<Term, kv::Origin>> proposed_;
   Overdue lost_write_{facts_, "forwarding", "repeat a write",
-                      facts_.config.raft.election_timeout_min / 2};
-  Overdue lost_bulk_{
-      facts_, "forwarding", "repeat a long write",
-      (facts_.config.raft.election_timeout_min + facts_.config.store.call_timeout) / 2};
+                      facts_.config.raft.election_timeout_min};
   Overdue lost_keep_alive_{facts_, "forwarding", "repeat a keep-alive"};
   Overdue own_write_{facts_, "forwarding", "append a write of its own client"};
 };

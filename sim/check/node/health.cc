@@ -1,6 +1,6 @@
 // How a node uses its disk and its time (core/FAILURES.md).
 //   disk-full  it reports a full disk only until there is space again
-//   handover   a leader hands over unasked if its disk is full or hangs
+//   handover   the ailment for which a leader hands over, or a follower refuses calls, is true
 //   fence      after an idle time or a graceful stop, it restarts without needing a quorum
 //   wakeup     it asks for a turn soon while it has entries to apply, and not when it has no work
 #include "sim/check/node/facts.h"
@@ -18,7 +18,6 @@ class HealthInvariants final : public NodeInvariants {
 
   void on_answer(const OpenRequest& /*asked*/, const node::Answer& answer) override {
     if (is_any_of<node::ReadyToStop>(answer)) expect_fence(facts_.node.view());
-    has_refused_ |= is_any_of<node::DiskFull>(answer);
   }
 
   void on_stored(const raft::Ready& ready) override {
@@ -41,23 +40,45 @@ class HealthInvariants final : public NodeInvariants {
                      "disk-full", "reports a change of its disk's space, but there is none");
     }
     const auto* handover = std::get_if<node::HandsOver>(&event.body);
-    if (handover == nullptr) return;
-    ++handovers_;
-    if (!handover->why) return;
-    if (handover->why == node::Ailment::kCutOff)
-      return facts_.marks.hit("half cut leader handed over");
+    if (handover == nullptr || !handover->why) return;
+    facts_.require(is_true(*handover->why, event.view), "handover",
+                   "hands over because {}, which is not true", describe(*handover->why));
+    if (handover->why == node::Ailment::kCutOff) facts_.marks.hit("half cut leader handed over");
     if (handover->why == node::Ailment::kSlow)
-      return handover->resigns ? facts_.marks.hit("slow leader resigned")
-                               : facts_.marks.hit("slow leader handed over");
-    const Instant now = facts_.now();
-    const bool is_full = facts_.disk.size() ? event.view.disk_full : event.view.log_full;
-    facts_.require((is_full || now - rested_at_ >= facts_.election * 4) &&
-                       now - std::exchange(handed_over_at_, now) >= facts_.election,
-                   "handover", "hands over too early or without a cause, and says: {}",
-                   describe(*handover->why));
+      facts_.marks.hit(handover->resigns ? Mark("slow leader resigned")
+                                         : Mark("slow leader handed over"));
+  }
+
+  void on_received(const node::Frame& frame) override {
+    const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
+    if (probe != nullptr && probe->step == node::LinkProbe::Step::kOffer)
+      outdone_in_ = facts_.raft.term();
+  }
+
+  bool is_true(node::Ailment ailment, const node::NodeView& view) const {
+    const auto is_silent = [&](const raft::Progress& each) {
+      return each.member() != view.id &&
+             facts_.now() - each.heard_at > facts_.config.raft.election_timeout_min;
+    };
+    switch (ailment) {
+      case node::Ailment::kDiskFull:
+        return view.disk_full || view.log_full;
+      case node::Ailment::kDiskHangs:
+        return facts_.now() - rested_at_ >= facts_.election;
+      case node::Ailment::kSlow:
+        return outdone_in_ == view.term;
+      case node::Ailment::kCutOff:
+        return std::ranges::count_if(facts_.as_leader()->progress, is_silent) > 1;
+      case node::Ailment::kBehind:
+        return view.applied < facts_.highest_commit;
+      case node::Ailment::kSlowUplink:
+        return forwarded_in_ == view.term;
+    }
+    VESPER_UNREACHABLE();
   }
 
   void on_turn_end() override {
+    if (facts_.write_bytes > 0) forwarded_in_ = facts_.raft.term();
     const Duration pause = std::max(facts_.config.store.slice_pause, kLeisure);
     // Each sample may meet the first of two turns, so a sleep between them counts.
     if (hurries_ && facts_.node.next_deadline() > facts_.last_turn + pause) ++sleeps_;
@@ -67,7 +88,6 @@ class HealthInvariants final : public NodeInvariants {
     }
     if (!facts_.disk.is_idle() || is_told_full_) return;
     rested_at_ = facts_.last_turn;
-    has_refused_ = false;
     const bool has_work = facts_.applied < facts_.raft.commit() || facts_.table().is_sweeping();
     if (!has_work || appended_at_ == facts_.last_turn || facts_.is_short_of_memory() ||
         is_stopping_)
@@ -84,11 +104,7 @@ class HealthInvariants final : public NodeInvariants {
         {view.disk_full && !facts_.disk.has_limit() && !facts_.disk.size(), facts_.disk.is_idle()});
     notice_.check({(view.disk_full || view.log_full) != is_told_full_});
 
-    const bool hangs = facts_.disk.is_stalled(storage::DiskLane::kLog) &&
-                       !facts_.disk.is_idle(storage::DiskLane::kLog);
-    has_refused_ &= view.log_full;
-    handover_.check({(hangs || has_refused_) && has_successor(), true, handovers_});
-
+    ailment_.check({view.ailment && !is_true(*view.ailment, view)});
     stop_.check({facts_.has_open<node::PrepareStop>(),
                  facts_.disk.is_idle() && !view.disk_full && !view.log_full});
     if (fence_ && !facts_.directory.was_damaged && !view.doubt) {
@@ -110,26 +126,15 @@ class HealthInvariants final : public NodeInvariants {
                  sleeps_});
   }
 
-  bool has_successor() const {
-    return facts_.is_in_office() && !facts_.raft.configuration().is_joint() &&
-           std::ranges::any_of(facts_.as_leader()->progress, [&](const auto& each) {
-             return each.member() != facts_.config.id &&
-                    facts_.raft.configuration().is_voter(each.member()) && each.is_intact() &&
-                    facts_.now() - each.heard_at + facts_.heartbeat <
-                        facts_.config.raft.election_timeout_min;
-           });
-  }
-
   static constexpr Duration kLeisure = Duration::milliseconds(1);
 
   const std::optional<Index> fence_ = std::exchange(facts_.directory.fence, std::nullopt);
   Instant appended_at_ = facts_.now();
   Instant rested_at_ = facts_.now();  // when the disk last had space and no work
-  Instant handed_over_at_;
-  std::uint64_t handovers_ = 0;
+  Term forwarded_in_;
+  Term outdone_in_;  // a voter has offered to take over
   std::uint64_t sleeps_ = 0;
   bool hurries_ = false;  // at the last sample
-  bool has_refused_ = false;
   bool is_stopping_ = false;
   std::uint64_t restored_ = 0;
   // A node with a budget may report a full disk in its first turn, which no checker sees.
@@ -137,8 +142,7 @@ class HealthInvariants final : public NodeInvariants {
   bool is_told_full_ = may_have_told_ && facts_.node.view().disk_full;
   Overdue recovery_{facts_, "disk-full", "notice that its disk has space", facts_.election * 3};
   Overdue notice_{facts_, "disk-full", "report a change of its disk's space"};
-  Overdue handover_{facts_, "handover", "leave the leadership to a node with a better disk",
-                    facts_.election * 4};
+  Overdue ailment_{facts_, "handover", "stop claiming an ailment that it does not have"};
   Overdue stop_{facts_, "fence", "get ready to stop"};
   Overdue spin_{facts_, "wakeup", "sleep",
                 Duration::seconds(2) + facts_.config.store.slice_pause * 100};

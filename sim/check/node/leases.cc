@@ -17,6 +17,7 @@ class LeaseInvariants final : public NodeInvariants {
     Duration clock;
     std::int64_t samples = 0;
     Round round;                                      // at the last one
+    Index last;                                       // likewise
     std::map<kv::Revision, Instant> checkpointed_at;  // by the serial of the lease
   };
 
@@ -87,10 +88,10 @@ class LeaseInvariants final : public NodeInvariants {
     constexpr std::int64_t kSamplesToSettle = 4;
     if (store().lease_count() == 0 || !leads() || facts_.machine.version() < kVersion4) return;
     const Round earlier = std::exchange(office_.round, facts_.as_leader()->last_round);
-    const bool commits = facts_.proposals.empty() ||
-                         facts_.now() - facts_.proposals.front().second <= facts_.heartbeat * 2;
+    const bool commits =
+        facts_.applied >= std::exchange(office_.last, facts_.raft.log().last_index());
     if (!commits || !facts_.raft.is_confirmed_by(facts_.raft.configuration(), earlier) ||
-        !facts_.can_append() || ++office_.samples <= kSamplesToSettle)
+        !facts_.is_in_office() || facts_.may_lack_space() || ++office_.samples <= kSamplesToSettle)
       return;
     ledger_.served = ledger_.served + facts_.heartbeat;
     if (office_.samples % kSamplesToSettle != 1) return;

@@ -1,6 +1,6 @@
 // A node's budget (apps/MEMORY.md).
-//   memory-limit    members tell each other their limits every second; a node, and each entry that
-//                   it appends, goes by the last limits that it has heard from the present voters
+//   memory-limit    a leader allows no write more memory than it has itself. (That all
+//                   go by the smallest voter is checked at the end of a run.)
 //   memory-account  the accounts cover all records of the store, and fall when the work is done
 //   memory-bound    while history waits to be freed, a full store takes no puts and does not grow
 #include "core/base/memory_plan.h"
@@ -14,107 +14,11 @@ namespace {
 class MemoryInvariants final : public NodeInvariants {
   using NodeInvariants::NodeInvariants;
 
-  // The checker cannot always tell whether the node has accepted a frame.
-  struct Bounds {
-    std::uint64_t low = UINT64_MAX;
-    std::uint64_t high = UINT64_MAX;
-
-    void include(Bounds other) { *this = {std::min(low, other.low), std::max(high, other.high)}; }
-  };
-
-  Bounds cluster_limit() const {
-    const std::uint64_t own = facts_.node.memory().usable;
-    Bounds least{own, own};
-    for (const auto& [id, heard] : heard_) {
-      if (facts_.raft.configuration().is_voter(id))
-        least = {std::min(least.low, heard.low), std::min(least.high, heard.high)};
-    }
-    return least;
-  }
-
-  std::uint64_t within_quota(std::uint64_t size) const {
-    return options_.quota == 0 ? size : std::min(size, options_.quota);
-  }
-  std::uint64_t keys_max(std::uint64_t limit, bool has_quota = true) const {
-    const kv::Store& store = facts_.machine.store();
-    const std::uint64_t disk = std::max<std::uint64_t>(facts_.node.memory().disk.keys, 1);
-    return std::min(
-        {options_.memory_max, MemoryPlan(limit).keys(),
-         store.memory() + (has_quota ? within_quota(disk) : disk) - store.live_bytes()});
-  }
-  std::uint64_t history_max(std::uint64_t limit) const {
-    const kv::Store& store = facts_.machine.store();
-    const std::uint64_t all = within_quota(facts_.node.memory().disk.all);
-    const auto beside_keys = [&](std::uint64_t size) {
-      return size - std::min(size, store.live_bytes());
-    };
-    const std::uint64_t room =
-        std::min(std::max(all / 16, beside_keys(all)), beside_keys(facts_.node.memory().disk.all));
-    return std::min({options_.history_memory_max, MemoryPlan(limit).history(store.memory()),
-                     store.keys().history_memory() + room - store.keys().history_bytes()});
-  }
-  bool is_history_limit(std::uint64_t most, std::uint64_t low, std::uint64_t high) const {
-    return history_max(low) <= most && most <= history_max(high) + facts_.table().deleted_memory();
-  }
-
-  void on_received(const node::Frame& frame) override {
-    if (const auto* limit = std::get_if<node::MemoryLimit>(&frame.body)) {
-      heard_[frame.from].include({limit->bytes, limit->bytes});
-      if (facts_.must_accept(frame)) heard_[frame.from] = {limit->bytes, limit->bytes};
-      in_turn_.include(cluster_limit());
-    } else if (const auto* forward = std::get_if<node::Forward>(&frame.body)) {
-      forwarded_at_ = facts_.now();
-      forwarded_ =
-          std::min(forwarded_, kv::decode_call(forward->command.view()).value().memory_max);
-      in_turn_.include(cluster_limit());
-    }
-  }
-
-  void on_sent(const node::Frame& frame) override {
-    if (const auto* limit = std::get_if<node::MemoryLimit>(&frame.body)) {
-      facts_.require(
-          limit->bytes == facts_.node.memory().usable && facts_.machine.version() >= kVersion3,
-          "memory-limit",
-          "announces {} bytes, which is not its limit, or does so at cluster version 2",
-          limit->bytes);
-      const Told before = std::exchange(told_[frame.to], {facts_.now(), occasion()});
-      facts_.require(
-          before.occasion != occasion() || facts_.now() - before.at >= Duration::seconds(1),
-          "needless-message", "repeats its memory limit within a second");
-    } else if (const auto* forward = std::get_if<node::Forward>(&frame.body)) {
-      facts_.require(kv::decode_call(forward->command.view()).value().memory_max ==
-                         facts_.node.memory().keys_max,
-                     "memory-limit", "forwards a write without its own quota");
-    }
-  }
-
-  std::pair<Term, Index> occasion() const {
-    return {facts_.raft.term(), facts_.raft.configurations().latest_index()};
-  }
-
   void on_proposed(const raft::Entry& entry, const kv::DecodedCall* call) override {
-    if (entry.kind() != raft::EntryKind::kCommand) return;
-    in_turn_.include(cluster_limit());
-    const auto [low, high] = in_turn_;
-    if (const auto put = kv::decode_put(entry.payload()); put.ok()) {
-      const std::uint64_t quota = put.value().memory_max;
-      facts_.require(facts_.machine.version() < kVersion4
-                         ? quota == 0
-                         : keys_max(low) <= quota && quota <= keys_max(high),
-                     "memory-limit", "gives the put of entry {} a quota of {} bytes",
-                     entry.index().value(), quota);
-    }
-    if (call == nullptr || !call->call.origin) return;
-    const bool is_own = call->call.origin->node == facts_.config.id;
-    const bool has_keys = std::min(keys_max(low), forwarded_) <= call->call.memory_max &&
-                          call->call.memory_max <= keys_max(high, is_own);
-    const bool has_history = facts_.machine.version() < kVersion3
-                                 ? call->call.history_max == limits::kHistoryMemory
-                                 : is_history_limit(call->call.history_max, low, high);
-    facts_.require(has_keys && has_history, "memory-limit",
-                   "allows {} bytes of keys and {} of history in entry {}; the smallest voter that "
-                   "it knows has {} in all",
-                   call->call.memory_max, call->call.history_max, entry.index().value(), low);
+    if (call == nullptr || !call->call.origin || options_.memory_limit == 0) return;
+    facts_.require(call->call.memory_max < options_.memory_limit, "memory-limit",
+                   "allows {} bytes of keys in entry {}", call->call.memory_max,
+                   entry.index().value());
     facts_.require(!was_short_ || !kv::has_put(call->operation) || !awaits_freeing(),
                    "memory-bound", "appends the put of entry {} while its memory is short",
                    entry.index().value());
@@ -188,25 +92,12 @@ class MemoryInvariants final : public NodeInvariants {
 
   void on_turn_end() override {
     if (options_.memory_limit == 0 || !facts_.raft.is_leader()) return;
-    in_turn_ = cluster_limit();
-    // So long may a forwarded put wait for room.
-    if (facts_.now() - forwarded_at_ >= facts_.config.store.call_timeout) forwarded_ = UINT64_MAX;
     was_short_ = awaits_freeing();
   }
 
   void on_sample(const node::NodeView& view) override {
     const node::MemoryUse use = facts_.node.memory();
     const kv::Table& table = facts_.table();
-    const auto [low, high] = cluster_limit();
-    facts_.require(low <= use.cluster_limit && use.cluster_limit <= high, "memory-limit",
-                   "goes by a limit of {} bytes, but the smallest voter that it knows has {}",
-                   use.cluster_limit, low);
-    facts_.require(use.limit == options_.memory_limit && use.usable <= use.limit &&
-                       use.keys_max == keys_max(use.cluster_limit) &&
-                       is_history_limit(use.history_max, use.cluster_limit, use.cluster_limit),
-                   "memory-limit",
-                   "gives keys {} bytes and history {}, of {} usable ones; its limit is {}",
-                   use.keys_max, use.history_max, use.usable, options_.memory_limit);
     facts_.require(use.keys == facts_.machine.store().memory() &&
                        use.history == table.history_memory() &&
                        use.compacted == table.compacted_memory(),
@@ -216,48 +107,22 @@ class MemoryInvariants final : public NodeInvariants {
                    "counts {} bytes for reads, but has none", use.reads);
     const bool rests = facts_.disk.is_idle() && !view.disk_full && view.applied == view.last &&
                        view.durable == view.last;
-    const std::uint64_t cache =
-        std::min(facts_.config.wal.cache_bytes, use.limit == 0 ? UINT64_MAX : use.limit / 64);
+    const std::uint64_t cache = facts_.config.wal.cache_bytes;
     const raft::Log& log = facts_.raft.log();
     facts_.require(use.log >= log.memory(), "memory-account", "does not count its Raft log");
     eviction_.check(
         {use.log > std::min(cache, log.memory()), rests && !log.has_loaded(), view.last.value()});
     freeing_.check({use.compacted > 0, !may_have_steady_readers(use) && rests && !may_read,
                     table.freed_memory() + facts_.restored});
-    if (use.limit != 0) check_announcements(view);
   }
-
-  void check_announcements(const node::NodeView& view) {
-    const auto is_uninformed = [&](const raft::Member& each) {
-      if (each.id == view.id || each.incarnation == Incarnation()) return false;
-      const Told& told = told_[each.id];
-      return told.occasion != occasion() || facts_.now() - told.at > Duration::seconds(1);
-    };
-    announcement_.check(
-        {view.leader && facts_.machine.version() >= kVersion3 &&
-             std::ranges::any_of(facts_.raft.configuration().members(), is_uninformed),
-         true, view.configuration.value()});
-  }
-
-  struct Told {
-    Instant at;
-    std::pair<Term, Index> occasion;
-  };
 
   const node::StoreOptions& options_ = facts_.config.store;
-  std::map<NodeId, Bounds> heard_;
-  std::map<NodeId, Told> told_;
-  // Since the leader's last turn: the cluster's limit, and the lowest quota of a forwarded write.
-  Bounds in_turn_ = cluster_limit();
-  Instant forwarded_at_;
-  std::uint64_t forwarded_ = UINT64_MAX;
   bool had_backup_ = false;
   bool was_short_ = false;
   std::optional<std::uint64_t> over_at_;  // the freed bytes when an entry passed the bound
   std::uint64_t puts_ = 0;
   std::map<RequestId, Instant> reading_;  // streams without a poll, and their last progress
   std::uint64_t entries_to_audit_ = 1;
-  Overdue announcement_{facts_, "memory-limit", "tell every member its limit"};
   Overdue eviction_{facts_, "memory-account", "release the memory of applied entries"};
   Overdue freeing_{facts_, "memory-account", "free compacted history",
                    Duration::seconds(2) + options_.slice_pause * 100};

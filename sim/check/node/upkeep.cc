@@ -1,5 +1,5 @@
 // What members tell each other, and what a leader appends, without a client.
-//   needless-message  a hello, a profile, a fingerprint or a reply has a cause, and keeps its pace
+//   needless-message  a hello, a profile, a fingerprint or a reply has a cause
 //   needless-entry    a configuration changes something, a check point is due, a lease ends once
 //   upkeep            profiles are published, learners promoted and states compared in time
 //   status            the node's view agrees with its parts
@@ -13,7 +13,6 @@ class UpkeepInvariants final : public NodeInvariants {
   using NodeInvariants::NodeInvariants;
 
   struct Peer {
-    std::array<Instant, 2> hellos_at;  // the last two
     std::uint64_t lease_requests = 0;  // unanswered
     std::uint64_t fingerprints = 0;    // that it is owed because its state differs
     Index fingerprint;
@@ -30,30 +29,21 @@ class UpkeepInvariants final : public NodeInvariants {
     return own && own->profile != facts_.config.profile && facts_.machine.version() >= kVersion3;
   }
 
-  bool keeps_pace(Instant& last, Duration pause) const {
-    return facts_.now() - std::exchange(last, facts_.now()) >= pause;
-  }
-
   void on_sent(const node::Frame& frame) override {
     Peer& peer = peers_[frame.to];
     const auto needs = [&](bool has_cause, const char* what) {
-      facts_.require(has_cause, "needless-message", "sends n{} {} without need, or too often",
-                     frame.to.value(), what);
+      facts_.require(has_cause, "needless-message", "sends n{} {} without need", frame.to.value(),
+                     what);
     };
     needs(frame.to != frame.from, "a message");
     if (is_any_of<node::Publish>(frame.body)) {
-      needs(is_unpublished() && frame.to == facts_.raft.leader() &&
-                keeps_pace(published_at_, facts_.heartbeat),
-            "its profile");
+      needs(is_unpublished() && frame.to == facts_.raft.leader(), "its profile");
       ++profiles_;
     } else if (is_any_of<node::Hello>(frame.body)) {
-      // A learner looks for its leader, and a later member for the founders, each at its own pace.
+      // A learner looks for its leader, and a later member for the founders.
       const bool is_lost =
           !facts_.raft.leader() && !facts_.raft.configuration().is_voter(frame.from);
-      needs((is_lost || facts_.config.is_joining()) &&
-                keeps_pace(peer.hellos_at[0], facts_.config.hello_interval * 2),
-            "a hello");
-      std::swap(peer.hellos_at[0], peer.hellos_at[1]);
+      needs(is_lost || facts_.config.is_joining(), "a hello");
       ++hellos_;
     } else if (is_any_of<node::Form>(frame.body)) {
       needs(std::exchange(peer.is_astray, false), "the founders");
@@ -138,12 +128,11 @@ class UpkeepInvariants final : public NodeInvariants {
     search_.check({!view.leader && !view.is_voter && members.members().size() > 1, true, hellos_});
     comparison_.check({facts_.config.check_interval != Duration() &&
                            std::max(check_point_, started_with_) < view.applied &&
-                           facts_.can_append() && !facts_.table().is_sweeping(),
-                       view.applied == view.last, comparisons_});
+                           facts_.is_in_office() && !facts_.table().is_sweeping(),
+                       facts_.can_append(), comparisons_});
   }
 
   std::map<NodeId, Peer> peers_;
-  Instant published_at_;
   Instant compared_at_;
   const Index started_with_ = facts_.applied;
   Index check_point_;

@@ -181,7 +181,7 @@ void Judge::judge_error(const service::RpcError& error) const {
 
 void Judge::judge_no_leader() const {
   const node::NodeView& view = facts_.world.view(member_.id);
-  // A follower that cannot use its leader. The calls at the end of a run show that this ends.
+  // A follower that cannot use its leader. The invariant `handover` checks its reason.
   if (view.ailment && view.leader != view.id)
     return facts_.marks.hit("sick follower refused a call");
   if (view.leader) return report("has-leader", "ends with \"no leader\", but the member has one");

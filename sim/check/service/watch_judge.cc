@@ -81,7 +81,15 @@ class WatchJudge final : public Judge {
     const std::uint64_t restored = node.view().restored;
     const bool is_replaced = std::exchange(restored_, restored) != restored ||
                              (table().changes().empty() && table().revision() > 1);
-    if (!has_stalled && !is_replaced && node.memory().shortage != node::Shortage::kLasting) return;
+    // A new leader that is short of memory waits for no reader.
+    const bool takes_over =
+        node.raft()->is_leader() &&
+        std::exchange(led_, node.raft()->log().term_at(std::max(
+                                node.view().applied, node.view().base))) != node.raft()->term() &&
+        node.memory().limit != 0;
+    if (!has_stalled && !is_replaced && !takes_over &&
+        node.memory().shortage != node::Shortage::kLasting)
+      return;
     for (auto& [id, watcher] : watchers_) watcher.kept.reset();
     unsent_from_.reset();
   }
@@ -342,6 +350,7 @@ class WatchJudge final : public Judge {
   Instant progress_at_;                      // by the member's clock
   std::size_t taken_ = 0;                    // bytes since then
   std::optional<kv::Revision> unsent_from_;  // of the last reply, if that is a position
+  Term led_;  // of the last entry that its member had applied as a leader
   std::uint64_t restored_ = 0;
   node::Polled last_read_;
   int blind_reads_ = 0;  // in a row

@@ -1,0 +1,31 @@
+// Says why a cluster cannot work: which nodes it needs, and which fault keeps each of them away. A
+// stopped clock is no such fault, because the node can still vote.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "sim/check/liveness/ledger.h"
+#include "sim/check/liveness/quorums.h"
+
+namespace vesper::sim {
+
+struct Blame {
+  // Some configuration in force has no working majority.
+  bool is_stuck = false;
+  // A fault explains every missing node.
+  bool is_proved = false;
+  // "needs 2 of {n0, n1, n2}; n1: ...; n2: ...". Empty if not stuck.
+  std::string text;
+};
+Blame find_blame(const World& world, const FaultLedger& faults, const Group& group);
+
+// Whether a sick leader must give way (core/FAILURES.md). Unless its disk takes nothing, that needs
+// version 5, and a quorum whose links lose nothing, so that it can prove itself.
+bool must_give_way(const World& world, const Group& group, NodeId leader);
+// What still hinders the cluster without excusing it, as the end of a failure's text; or empty.
+std::string lasting_hindrances(const World& world);
+// Why the cluster has not formed, if a fault keeps a founder away.
+std::optional<std::string> why_not_formed(const World& world, const FaultLedger& faults);
+
+}  // namespace vesper::sim

@@ -1,0 +1,161 @@
+#include "sim/check/liveness/capacity.h"
+#include "sim/check/liveness/reach.h"
+#include "sim/world/draws.h"
+
+#include <algorithm>
+
+namespace vesper::sim {
+
+namespace {
+
+// A frame without a payload.
+constexpr std::uint64_t kFramingBytes = 128;
+// The window of a snapshot. Not the core's constant: the checker must notice if that shrinks.
+constexpr std::int64_t kPromisedPieces = 16;
+
+Duration times(Duration each, std::uint64_t count) {
+  return each * static_cast<std::int64_t>(count);
+}
+
+// An exponential delay is longer once in a million draws.
+Duration longest_of(const DelaySpec& delay) {
+  const Duration least = delay.min.value();
+  if (delay.distribution == Distribution::kExponential)
+    return least + (delay.mean.value() - least) * 14;
+  return std::max(least, delay.max.value());
+}
+
+}  // namespace
+
+std::uint64_t LogAmount::framed_bytes() const {
+  return bytes + entries * kFramingBytes;
+}
+
+Capacity::Capacity(const WorldConfig& config) : Capacity(config, all_machines(config)) {}
+
+Capacity::Capacity(const WorldConfig& config, NodeId a, NodeId b)
+    : Capacity(config, std::vector{a, b}) {}
+
+Capacity::Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes) : config_(config) {
+  for (const NodeId node : nodes) {
+    const DiskSpec disk = own_or(config.disks, node, config.disk);
+    const Duration spike = disk.spikes.value() == Parts() ? Duration() : longest_of(disk.spike);
+    sync_ = std::max(sync_, longest_of(disk.sync) + spike * 2);
+    mean_sync_ = std::max(
+        mean_sync_, mean_of(disk.sync) + times(spike / 1'000'000, disk.spikes.value().per_million));
+    if (disk.size.value() != Size()) disk_size_ = std::min(disk_size_, disk.size.value().bytes);
+    throughput_ = slower_of(throughput_, disk.throughput.value());
+    const CpuSpec cpu = own_or(config.cpus, node, config.cpu);
+    per_input_ = std::max(per_input_, cpu.per_input.value());
+    per_kib_ = std::max(per_kib_, cpu.per_kib.value());
+    per_key_ = std::max(per_key_, cpu.per_key.value());
+    for (const NodeId to : nodes) {
+      if (to == node) continue;
+      const LinkSpec link = own_or(config.links, std::pair(node, to), config.network);
+      delay_ = std::max(delay_, longest_of(link.delay));
+      mean_delay_ = std::max(mean_delay_, mean_of(link.delay));
+      bandwidth_ = slower_of(bandwidth_, link.bandwidth.value());
+      // A queue that is shorter than the window drops what it has, and a probe follows.
+      if (const std::uint64_t queue = link.queue.value().bytes; queue > 0)
+        window_bytes_ = std::min(window_bytes_, queue / 2 + 1);
+    }
+  }
+  for (const ClientsSpec& each : config.clients) {
+    const std::uint64_t puts =
+        each.rate.value().per_kilosecond * each.put.value().per_million / 1'000'000;
+    written_each_second_ += puts * (each.value_bytes.value() + kFramingBytes) / 1000;
+    longest_value_ = std::max(longest_value_, each.value_bytes.value());
+  }
+}
+
+bool Capacity::is_limited() const {
+  return bandwidth_.is_limited() || throughput_.is_limited() ||
+         per_input_ + per_kib_ + per_key_ > Duration();
+}
+
+// Snapshots may take half of a disk, and a leader handles the bytes once for each node.
+Duration Capacity::time_to_pass(std::uint64_t bytes) const {
+  return bandwidth_.time_for(bytes) + throughput_.time_for(bytes) * 2 +
+         times(per_kib_ * config_.all_nodes() + per_key_, bytes / 1024);
+}
+
+Duration Capacity::time_for(LogAmount amount, Duration round_trip,
+                            std::uint64_t window_bytes) const {
+  const raft::RaftConfig& raft = config_.node.raft;
+  const std::uint64_t bytes = amount.framed_bytes();
+  const std::uint64_t appends = std::min<std::uint64_t>(
+      amount.entries, amount.entries / raft.append_entries_max + 2 * bytes / raft.append_bytes_max);
+  const std::uint64_t windows =
+      appends / raft.inflight_appends_max +
+      std::min(amount.entries + bytes / window_bytes_, bytes / window_bytes);
+  return time_to_pass(bytes) + times(round_trip, windows) + times(turn_delay_, appends);
+}
+
+// Members tell each other of their disks once a second, so they cannot turn one over much faster.
+Duration Capacity::time_to_commit(LogAmount amount) const {
+  constexpr std::uint64_t kTurnoverMs = 16'000;
+  const node::NodeConfig& node = config_.node;
+  const auto admitted = std::min<std::uint64_t>(
+      {node.raft.uncommitted_bytes_max, node.unwritten_bytes_max, node.store.forwarded_bytes_max});
+  return time_for(amount, mean_round_trip(), std::min(window_bytes_, admitted / 2 + 1)) +
+         times(Duration::milliseconds(1), amount.bytes * kTurnoverMs / disk_size_);
+}
+
+Duration Capacity::time_for_snapshot(std::uint64_t bytes) const {
+  const node::SnapshotOptions& options = config_.node.snapshots;
+  const std::uint64_t pieces = bytes / options.chunk_bytes + 1;
+  const std::uint64_t disk_steps = pieces + bytes / (options.io_blocks * storage::kSectorBytes);
+  return time_to_pass(bytes + pieces * kFramingBytes) +
+         times(round_trip(), pieces) / kPromisedPieces + times(sync_, bytes / options.sync_bytes) +
+         times(turn_delay_, disk_steps);
+}
+
+// The smallest window of a member has 32 slices of scans, and a 32nd of the largest one's bytes.
+Duration Capacity::time_to_apply() const {
+  constexpr std::uint64_t kShortWriteBytes = 32;
+  const node::StoreOptions& store = config_.node.store;
+  std::uint64_t keys = (32 * store.slice_keys + store.forwarded_bytes_max / 32 / kShortWriteBytes) *
+                       config_.all_nodes();
+  for (const ClientsSpec& each : config_.clients) keys += each.keys.value();
+  return std::max(times(per_key_, keys),
+                  times(store.slice_pause + turn_delay_, keys / store.slice_keys));
+}
+
+bool Capacity::carries_heartbeats() const {
+  const raft::RaftConfig& raft = config_.node.raft;
+  // A turn may take a request of each client, and has slices for writes, reads and watchers.
+  std::uint64_t inputs = std::uint64_t{4} * config_.all_nodes();
+  std::uint64_t bytes = 0;
+  for (const ClientsSpec& each : config_.clients) {
+    inputs += each.count.value();
+    bytes += each.count.value() * (each.value_bytes.value() + kFramingBytes);
+  }
+  const Duration turn = times(per_input_, inputs) +
+                        times(per_kib_ * config_.all_nodes(), bytes / 1024) +
+                        times(per_key_, 3 * config_.node.store.slice_keys);
+  const Duration beats = bandwidth_.time_for(8 * kFramingBytes);
+  return beats < raft.heartbeat_interval && raft.heartbeat_interval + beats + round_trip() +
+                                                    turn * 2 + throughput_.time_for(bytes) * 2 <
+                                                raft.election_timeout_min;
+}
+
+bool Capacity::carries_puts() const {
+  const raft::RaftConfig& raft = config_.node.raft;
+  const std::uint64_t two_puts = 2 * longest_value_ + kFramingBytes;
+  const bool has_window = raft.inflight_appends_max > 1 ||
+                          (raft.append_entries_max > 1 && raft.append_bytes_max >= two_puts);
+  return has_window && mean_round_trip() + time_to_pass(longest_value_) + per_input_ * 8 <
+                           config_.node.request_timeout / 2;
+}
+
+bool Capacity::is_overloaded() const {
+  return time_to_pass(written_each_second_) > Duration::milliseconds(500);
+}
+
+Duration Capacity::time_to_refill(Instant at) const {
+  const auto seconds = static_cast<std::uint64_t>(at.nanoseconds() / 1'000'000'000);
+  return time_to_pass(
+      std::min<std::uint64_t>(written_each_second_ * seconds, config_.node.store.memory_max));
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,51 @@
+// The one record of what faults have done to each machine, and so of which stops they explain.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "sim/world/observer.h"
+
+namespace vesper::sim {
+
+class FaultLedger final : public WorldObserver {
+ public:
+  explicit FaultLedger(std::size_t nodes) : nodes_(nodes) {}
+
+  struct Stop {
+    Instant at;
+    Error reason;
+    bool is_explained = false;  // by a fault of the run, or by the node's removal
+  };
+  struct Node {
+    Instant changed_at;        // last crash, start, pause or resume
+    std::optional<Stop> stop;  // since the last start
+    std::optional<Instant> wiped;
+    std::optional<Instant> damaged;  // last damage to its disk or memory
+    std::optional<Instant> error;    // last disk error since the last start
+    std::optional<Instant> stalled;  // since when its disk is stalled
+    std::optional<Instant> full;     // since when its disk is full
+    bool was_full = false;           // at some time since the last start
+  };
+  const Node& node(NodeId id) const { return nodes_[id.value()]; }
+  // When a fault last changed which links work.
+  Instant links_changed_at() const { return links_changed_at_; }
+
+  void on_start(Instant at, NodeId node, std::uint64_t life) override;
+  void on_crash(Instant at, NodeId node) override { nodes_[node.value()].changed_at = at; }
+  void on_stopped(Instant at, NodeId node, const Error& reason) override;
+  void on_wipe(Instant at, NodeId node) override { nodes_[node.value()].wiped = at; }
+  void on_altered(Instant at, NodeId node) override;
+  void on_damage(Instant at, NodeId node) override { nodes_[node.value()].damaged = at; }
+  void on_disk_error(Instant at, NodeId node, DiskOperation /*operation*/) override {
+    nodes_[node.value()].error = at;
+  }
+  void on_fault(Instant at, const Fault& fault) override;
+
+ private:
+  bool is_any_altered_ = false;
+  std::vector<Node> nodes_;
+  Instant links_changed_at_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,106 @@
+#include "sim/check/liveness/lineage_groups.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace vesper::sim {
+
+void LineageGroups::on_start(Instant /*at*/, NodeId node, std::uint64_t /*life*/) {
+  const Directory* const own = lineages_.directory_of(node);
+  if (own == nullptr || !own->has_applied) return;
+  for (const auto& [peer, configuration] : configurations_) {
+    const Directory* const other = lineages_.directory_of(peer);
+    if (other != nullptr && other->has_applied && other->lineage > own->lineage)
+      return marks_.hit("member of an old lineage returned");
+  }
+}
+
+void LineageGroups::on_configuration(Instant /*at*/, const node::NodeView& view, Index /*index*/,
+                                     const raft::Configuration& configuration) {
+  configurations_[view.id] = configuration;
+  const Directory* const own = lineages_.find(view.id, view.cluster, view.incarnation);
+  for (NodeId node; own != nullptr && node < configuration.next_id(); node = node.next()) {
+    if (configuration.find(node) == nullptr) removals_.emplace(node, own);
+  }
+}
+
+void LineageGroups::on_applied(Instant /*at*/, const node::NodeView& view,
+                               const raft::Entry& /*entry*/, const node::Applied& /*applied*/) {
+  const Directory* const own = lineages_.directory_of(view.id);
+  if (own->has_applied) have_applied_.insert(own);
+}
+
+void LineageGroups::on_frame(Instant /*at*/, const FrameStep& step) {
+  if (step.kind != FrameStep::Kind::kArrived) return;
+  const Directory* const own = lineages_.directory_of(step.to);
+  if (own == nullptr || own->restore == 0 || exposed_.contains(own)) return;
+  const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
+  if (!frame.ok() || frame.value().cluster != own->cluster) return;
+  const Directory* const sender =
+      lineages_.find(step.from, own->cluster, frame.value().incarnation);
+  if (sender == nullptr || (sender->restore == own->restore && !exposed_.contains(sender))) return;
+  // It knows that this directory is not the one that it has worked with.
+  const auto known = sender->partners.find(own->node);
+  if (known != sender->partners.end() && known->second != own) return;
+  exposed_.insert(own);
+}
+
+std::vector<Group> LineageGroups::groups() const {
+  std::map<LineageChecker::LineageId, Group> by_lineage;
+  std::map<std::pair<ClusterId, std::uint32_t>, Group> by_restore;
+  for (const auto& each : configurations_) {
+    const Directory* const own = lineages_.directory_of(each.first);
+    if (own == nullptr) continue;
+    const auto join = [&](Group& group) {
+      group.nodes.push_back(each.first);
+      group.require(each.second);
+    };
+    if (own->has_applied) join(by_lineage[*own->lineage]);
+    if (!exposed_.contains(own)) join(by_restore[{own->cluster, own->restore}]);
+  }
+  std::vector<Group> all;
+  for (const auto& [restore, group] : by_restore) all.push_back(group);
+  for (const auto& [lineage, group] : by_lineage) {
+    if (std::ranges::count(all, group.nodes, &Group::nodes) == 0) all.push_back(group);
+  }
+  return all;
+}
+
+bool LineageGroups::was_removed(const Directory& directory) const {
+  const auto [first, last] = removals_.equal_range(directory.node);
+  return std::any_of(first, last, [&](const auto& each) {
+    const Directory& witness = *each.second;
+    return witness.cluster == directory.cluster &&
+           (!directory.has_applied || witness.lineage == directory.lineage);
+  });
+}
+
+void LineageGroups::judge_stop(NodeId node, const FaultLedger::Stop& stop, const Works& works) {
+  const Works before = [&](NodeId a, NodeId b) { return (a == node && b == node) || works(a, b); };
+  const bool was_in_quorum = std::ranges::any_of(
+      groups(), [&](const Group& each) { return has_quorum(each, before, node); });
+  const bool has_run = configurations_.erase(node) == 1;
+  const Directory* const own = lineages_.directory_of(node);
+  if (own == nullptr ||
+      (stop.reason.code == ErrorCode::kRemoved ? was_removed(*own)
+                                               : stop.is_explained || own->is_damaged))
+    return;
+  const auto report = [&](const char* invariant, const char* what) {
+    violations_.set_now(stop.at);
+    violations_.report(invariant,
+                       fmt::format("{} {}: {}", name_of(node), what, stop.reason.message),
+                       {.nodes = {node}});
+  };
+  if (!has_run) {
+    report("explained-stop", "does not start, and its disk had no fault");
+  } else if (was_in_quorum) {
+    report("quorum-stops", "stops, although it is in a connected quorum");
+  } else if (own->restore > 0 && !own->lineage && !lineages_.is_restored_again(own->cluster)) {
+    report("quorum-stops", "was restored, and stops instead of waiting for the others");
+  } else {
+    marks_.hit("stale member stopped");
+  }
+}
+
+}  // namespace vesper::sim

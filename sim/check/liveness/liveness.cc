@@ -1,0 +1,199 @@
+#include "sim/check/liveness/liveness.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace vesper::sim {
+
+namespace {
+
+// Beside a partial fault, a leader may stay if it is only a little slower, and a successor that is
+// sick too is slow to give way (core/FAILURES.md).
+constexpr Duration kTolerableSlowness = Duration::milliseconds(400);
+constexpr Duration kTimeForHandovers = Duration::seconds(90);
+
+// On a slow clock the timeout passes later, and the node's turn may come a little after it.
+Duration longest_request(const World& world, NodeId node) {
+  constexpr std::int64_t kMillion = 1'000'000;
+  const std::int64_t speed = kMillion + std::min<std::int64_t>(world.drift_ppm(node), 0);
+  return world.config().node.request_timeout / speed * kMillion + world.turn_delay_max(node) * 2 +
+         Duration::milliseconds(100);
+}
+
+}  // namespace
+
+Liveness::Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery)
+    : config_(config), demands_recovery_(demands_recovery), lineage_groups_(lineages) {}
+
+Observers Liveness::observers(bool may_have_disaster) {
+  Observers all{&faults_, &progress_, &rate_, this};
+  if (checks_load_) all.add(load_);
+  if (may_have_disaster) all.add(lineage_groups_);
+  return all;
+}
+
+const Violation* Liveness::first_violation() const {
+  const std::array<const Checker*, 5> checkers{this, &lineage_groups_, &progress_, &rate_, &load_};
+  for (const Checker* const each : checkers) {
+    if (each->violation()) return &*each->violation();
+  }
+  return demands_recovery_ && rate_.shortfall() ? &*rate_.shortfall() : nullptr;
+}
+
+Marks Liveness::marks() const {
+  Marks marks = marks_;
+  marks.add(lineage_groups_.marks());
+  marks.add(load_.marks());
+  return marks;
+}
+
+Duration Liveness::election_deadline() const {
+  return config_.node.raft.election_timeout_max * 10 + Duration::seconds(2);
+}
+
+Duration Liveness::deadline(Instant fault_at) const {
+  return election_deadline() * 2 + config_.node.request_timeout * 4 +
+         capacity_.time_to_refill(fault_at);
+}
+
+std::optional<NodeId> Liveness::leader_of(const World& world, const Group& group) {
+  if (!world.had_disaster()) return world.leader();
+  const ClusterId cluster = world.view(group.nodes.front()).cluster;
+  std::optional<NodeId> found;
+  std::pair<bool, Term> best;
+  for (const NodeId node : all_machines(world.config())) {
+    if (!takes_part(world, node)) continue;
+    const node::NodeView& view = world.view(node);
+    const std::pair rank(raft::has(group.nodes, node), view.term);
+    if (view.role != node::Role::kLeader || view.cluster != cluster || rank <= best) continue;
+    best = rank;
+    found = node;
+  }
+  return found;
+}
+
+void Liveness::on_node_event(Instant /*at*/, const node::NodeEvent& event) {
+  if (node::is_any_of<node::Formed, node::InDoubt, node::DoubtOver, node::DiskIsFull,
+                      node::DiskHasRoom>(event.body))
+    ++changes_of_nodes_;
+}
+
+void Liveness::observe(const World& world, bool has_deadlines) {
+  const Instant now = world.now();
+  count_time(now);
+  if (!is_calm_) calm_since_ = now;
+  const std::tuple state(world.counts().faults + world.members_version() + world.roles_version() +
+                             lineage_groups_.version() + changes_of_nodes_,
+                         world.is_intercepting(), world.held() > 0);
+  has_deadlines_ = has_deadlines;
+  if (std::exchange(surveyed_, state) != state) survey(world);
+  progress_.observe(now, situation_);
+  if (checks_load_ && !world.had_disaster()) load_.observe(world, calm_since_);
+}
+
+void Liveness::count_time(Instant now) {
+  const auto time = static_cast<std::uint64_t>((now - counted_to_).nanoseconds() / 1'000'000);
+  if (time == 0) return;
+  counted_to_ = counted_to_ + Duration::milliseconds(static_cast<std::int64_t>(time));
+  marks_.add_time(Rule::kSafety, time);
+  if (situation_.has_majority) marks_.add_time(Rule::kProgress, time);
+  if (rate_.is_in_force(now)) marks_.add_time(Rule::kRate, time);
+  if (checks_load_ && load_.is_in_force(now)) marks_.add_time(Rule::kLoad, time);
+}
+
+void Liveness::survey(const World& world) {
+  violations_.set_now(world.now());
+  judge_stops(world);
+  groups_ = world.had_disaster() ? lineage_groups_.groups() : std::vector{whole_cluster(world)};
+  for (const NodeId node : all_machines(config_)) progress_.allow(longest_request(world, node));
+
+  const Instant fault_at = world.last_fault_at();
+  const Reach worst = worst_reach(world);
+  RateChecker::Terms terms{.deadline = deadline(fault_at)};
+  // A lost message is repeated after a heartbeat.
+  if (worst < Reach::kClear) terms.slack = config_.node.raft.heartbeat_interval * 4;
+  if (worst < Reach::kFair) {
+    terms.slack = terms.slack + kTolerableSlowness;
+    terms.deadline = terms.deadline + kTimeForHandovers;
+  }
+  situation_ = {.has_leader = true, .last_fault_at = fault_at + capacity_.time_to_refill(fault_at)};
+  for (const Group& group : groups_) {
+    if (has_deadlines_ && has_quorum(group, at_least(world, Reach::kFair)))
+      admit(world, group, terms);
+  }
+  is_calm_ = situation_.has_majority && worst >= Reach::kFair;
+  calm_since_ = is_calm_ ? std::max(calm_since_, fault_at) : world.now();
+  rate_.set_terms(terms);
+  const bool has_new_fault =
+      std::exchange(surveyed_faults_, world.counts().faults) != world.counts().faults;
+  if (has_new_fault || (terms.serving.none() && world.counts().successes > 0)) rate_.restart();
+
+  const Works is_whole = [&](NodeId a, NodeId b) {
+    return a != b ||
+           !(world.is_struck(a) || world.is_wiped(a) || (world.is_up(a) && world.view(a).doubt));
+  };
+  if (!world.had_disaster() && std::exchange(has_data_, has_quorum(groups_.front(), is_whole)) &&
+      !has_data_)
+    marks_.hit("fault budget left");
+}
+
+// The group has a healthy quorum.
+void Liveness::admit(const World& world, const Group& group, RateChecker::Terms& terms) {
+  const std::optional<NodeId> leader = leader_of(world, group);
+  // A bootstrap needs all initial members, and all their links.
+  const auto is_forming = [&](NodeId node) {
+    return node.value() < config_.nodes && takes_part(world, node) &&
+           is_in(world, node, Transient::kBootstrap);
+  };
+  if (!leader && !world.had_disaster() && std::ranges::any_of(group.nodes, is_forming) &&
+      (why_not_formed(world, faults_) || worst_reach(world) < Reach::kFair))
+    return;
+  situation_.has_majority = true;
+  situation_.has_leader &= leader.has_value();
+  const Works is_healthy = at_least(world, Reach::kFair);
+  const bool is_sick = leader && !leads_quorum(group, is_healthy, *leader);
+  if (is_sick && !must_give_way(world, group, *leader)) return;
+  terms.needs_handover |= is_sick;
+  if (leader) terms.serving[leader->value()] = terms.leaders[leader->value()] = true;
+  for (const NodeId node : group.nodes) {
+    const auto has_it = [&](const std::vector<NodeId>& voters) { return raft::has(voters, node); };
+    if (!std::ranges::all_of(group.voters, has_it) || !is_healthy(node, node)) continue;
+    if (leader && !is_sick ? is_healthy(*leader, node) : has_quorum(group, is_healthy, node))
+      terms.serving.set(node.value());
+  }
+}
+
+// A scenario may provoke a stop that the ledger does not know, such as by too little memory. That
+// fails only if it takes the quorum away.
+void Liveness::judge_stops(const World& world) {
+  for (const NodeId node : std::exchange(stopped_, {})) {
+    const std::optional<FaultLedger::Stop>& stop = faults_.node(node).stop;
+    if (!stop) continue;  // a step has started it again
+    if (world.had_disaster()) {
+      // It need not know yet of a peer that has just started.
+      const Works is_known = [&](NodeId a, NodeId b) {
+        return at_least(world, Reach::kPoor)(a, b) &&
+               (a != b ||
+                stop->at - faults_.node(a).changed_at > config_.node.raft.election_timeout_min);
+      };
+      lineage_groups_.judge_stop(node, *stop, is_known);
+      continue;
+    }
+    lineage_groups_.on_crash(stop->at, node);
+    if (stop->is_explained) continue;
+    const bool has_less_memory = stop->reason.code == ErrorCode::kLimit && config_.memory_swing > 0;
+    if ((demands_recovery_ && !has_less_memory) || stop->reason.code == ErrorCode::kIo) {
+      violations_.report("explained-stop",
+                         fmt::format("{} stops, and no fault explains it: {}", name_of(node),
+                                     stop->reason.message),
+                         {.nodes = {node}});
+    } else if (const Group all = whole_cluster(world);
+               situation_.has_majority && !has_quorum(all, at_least(world, Reach::kPoor))) {
+      violations_.report("progress", "no majority works, and no fault explains it: " +
+                                         find_blame(world, faults_, all).text);
+    }
+  }
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,79 @@
+// The model of liveness (sim/INVARIANTS.md). After each change of the world it finds the healthy
+// quorums, and tells the checkers of this folder what is owed. It reads only the world.
+//   explained-stop  a node stops itself only for a fault, or because it was removed
+#pragma once
+
+#include <tuple>
+
+#include "sim/check/liveness/blame.h"
+#include "sim/check/liveness/lineage_groups.h"
+#include "sim/check/liveness/load.h"
+#include "sim/check/liveness/progress.h"
+#include "sim/check/liveness/rate.h"
+
+namespace vesper::sim {
+
+class Liveness final : public Checker {
+ public:
+  // `demands_recovery`: see FinalSpec::recovery. The references must outlive this.
+  Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery);
+
+  Observers observers(bool may_have_disaster);
+  // Those of them that know only one history.
+  Observers of_one_history() { return {&load_}; }
+  // Call it after each event. `has_deadlines`: otherwise only stops and single requests are judged.
+  void observe(const World& world, bool has_deadlines);
+  // Nullptr: none of the checkers has one.
+  const Violation* first_violation() const;
+  Marks marks() const;
+
+  const FaultLedger& faults() const { return faults_; }
+  const RateChecker& rate() const { return rate_; }
+  // As of the last observe.
+  const std::vector<Group>& groups() const { return groups_; }
+  // It may be outside of the group, if that is a restore.
+  static std::optional<NodeId> leader_of(const World& world, const Group& group);
+  // Since when a quorum has worked without any fault beginning, ending or lasting in part.
+  Instant calm_since() const { return calm_since_; }
+  // How long a healthy quorum may take to elect a leader; and to serve again after a fault.
+  Duration election_deadline() const;
+  Duration deadline(Instant fault_at) const;
+
+  void on_stopped(Instant /*at*/, NodeId node, const Error& /*reason*/) override {
+    stopped_.push_back(node);
+  }
+  void on_node_event(Instant at, const node::NodeEvent& event) override;
+
+ private:
+  void survey(const World& world);
+  void judge_stops(const World& world);
+  void admit(const World& world, const Group& group, RateChecker::Terms& terms);
+  void count_time(Instant now);
+
+  const WorldConfig& config_;
+  const bool demands_recovery_;
+  const Capacity capacity_{config_};
+  const bool checks_load_ =
+      (capacity_.is_limited() || demands_recovery_) && capacity_.carries_heartbeats();
+  FaultLedger faults_{config_.all_nodes()};
+  LineageGroups lineage_groups_;
+  ProgressChecker progress_{config_.all_nodes(), {.elect = election_deadline()}};
+  RateChecker rate_{config_};
+  LoadChecker load_{config_};
+
+  std::vector<NodeId> stopped_;  // in this event
+  std::uint64_t changes_of_nodes_ = 0;
+  std::tuple<std::uint64_t, bool, bool>
+      surveyed_;  // the world's changes, and what withholds messages
+  std::uint64_t surveyed_faults_ = 0;
+  bool has_deadlines_ = true;
+  std::vector<Group> groups_;
+  Situation situation_;
+  bool is_calm_ = false;
+  bool has_data_ = true;  // a quorum of disks has all that it acknowledged
+  Instant calm_since_;
+  Instant counted_to_;
+  Marks marks_;
+};
+
+}  // namespace vesper::sim

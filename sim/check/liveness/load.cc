@@ -1,0 +1,272 @@
+#include "sim/check/liveness/load.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "core/node/disk_use.h"
+#include "core/store/command.h"
+#include "sim/check/liveness/reach.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+namespace {
+
+std::int64_t whole_ms(Duration time) {
+  return time.nanoseconds() / 1'000'000;
+}
+
+bool is_running(const World& world, NodeId node) {
+  return world.is_up(node) && !world.has_stopped(node) && world.node(node).raft() != nullptr;
+}
+
+// A member that is down is no excuse: the others are a quorum.
+bool has_lasting_fault(const World& world) {
+  for (const raft::Member& each : world.members().members()) {
+    if (!is_running(world, each.id)) continue;
+    const node::NodeView& view = world.view(each.id);
+    if (world.is_paused(each.id) || view.disk_full || view.doubt) return true;
+    if (world.disk(each.id).has_old_latency()) return true;
+    for (const raft::Member& other : world.members().members()) {
+      if (reach_between(world, each.id, other.id) != Reach::kClear) return true;
+    }
+  }
+  return false;
+}
+
+std::uint64_t snapshot_bytes_on(const SimDisk& disk) {
+  std::uint64_t bytes = 0;
+  for (const storage::FileInfo& file : disk.files()) {
+    if (file.name.starts_with("snapshot")) bytes = std::max(bytes, file.size);
+  }
+  return bytes;
+}
+
+}  // namespace
+
+void LoadChecker::excuse(Instant at) {
+  excused_at_ = at;
+  renewals_.clear();
+  kept_.clear();
+  races_.clear();
+  drained_at_.clear();
+  pieces_.clear();
+}
+
+// A leader needs up to two timeouts to notice that a fault has taken its quorum.
+bool LoadChecker::is_settled(Instant at) const {
+  return at - excused_at_ > config_.node.raft.election_timeout_max * 2;
+}
+
+void LoadChecker::observe(const World& world, Instant undisturbed_since) {
+  const Instant now = world.now();
+  if (undisturbed_since > excused_at_) excuse(undisturbed_since);
+  if (now < next_look_ && (!reign_ || world.leader() == reign_->leader)) return;
+  next_look_ = now + config_.node.raft.heartbeat_interval;
+  violations_.set_now(now);
+  if (has_lasting_fault(world)) excuse(now);
+  watch_leader(world);
+  if (excused_at_ == now) return;
+  newest_snapshot_ = world.view(reign_->leader).snapshot;
+  snapshot_bytes_ = snapshot_bytes_on(world.disk(reign_->leader));
+  for (const raft::Member& each : world.members().members()) {
+    if (each.id != reign_->leader && is_running(world, each.id)) watch_member(world, each.id);
+  }
+}
+
+// --- The leader ---
+
+void LoadChecker::watch_leader(const World& world) {
+  const Instant now = world.now();
+  const std::optional<Reign> before = std::exchange(reign_, std::nullopt);
+  if (const auto leader = world.leader()) reign_ = {*leader, world.node(*leader).raft()->term()};
+  const std::uint64_t waits = world.counts().queued + world.counts().late_turns;
+  const bool is_loaded = std::exchange(waits_, waits) != waits;
+  if (reign_ && reign_ == before) {
+    if (is_loaded && is_settled(now)) marks_.hit("leader kept under load");
+    if (is_loaded && !kept_.empty()) marks_.hit("lease kept under load");
+    return;
+  }
+  if (before && is_settled(now)) {
+    violations_.report(
+        "load-election",
+        fmt::format("{} no longer leads term {}, although nothing but load has happened for {} ms",
+                    name_of(before->leader), before->term.value(), whole_ms(now - excused_at_)),
+        {.nodes = {before->leader}});
+  }
+  excuse(now);
+}
+
+void LoadChecker::on_node_event(Instant at, const node::NodeEvent& event) {
+  // Among equal machines, no other leader would do better.
+  const bool are_equal = config_.links.empty() && config_.disks.empty() && config_.cpus.empty();
+  const auto* handover = std::get_if<node::HandsOver>(&event.body);
+  // A write that a fault has delayed counts as hung after four timeouts.
+  const bool follows_fault = at - excused_at_ <= config_.node.raft.election_timeout_max * 5;
+  if ((handover != nullptr && (!handover->why || !are_equal || follows_fault)) ||
+      (std::holds_alternative<node::MembersInForce>(event.body) &&
+       event.view.role == node::Role::kLeader) ||
+      std::holds_alternative<node::DiskIsFull>(event.body))
+    excuse(at);
+}
+
+// --- Leases ---
+
+void LoadChecker::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                               OperationId /*operation*/) {
+  const auto* asked = std::get_if<node::KeepAlive>(&request);
+  if (asked == nullptr || !asked->renews || !reign_ || !is_settled(at)) return;
+  if (node != reign_->leader && !races_.contains(node)) return;  // no member
+  renewals_[id] = {asked->lease, at};
+  const auto found = kept_.find(asked->lease);
+  if (found == kept_.end()) return;
+  Kept& kept = found->second;
+  if (at - kept.renewed_at > kept.gap_max) return;
+  // etcd's client gives a lease up after its time without an answer. A renewal may wait for the
+  // batch before it, the check before its own, and its own; each waits until the log is applied.
+  if (at - kept.answered_at >
+      std::max(kept.gap_max * 2, kept.gap_max + Capacity(config_).time_to_apply() * 3)) {
+    violations_.set_now(at);
+    violations_.report(
+        "load-lease",
+        fmt::format("no renewal of lease {} has been answered for {} ms, without a fault",
+                    asked->lease, whole_ms(at - kept.answered_at)),
+        {.nodes = {node}, .witnesses = {{kept.renewal, "gets no time"}}});
+  }
+  kept.renewed_at = at;
+  kept.renewal = id;
+}
+
+void LoadChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
+                                      const node::Answer& answer) {
+  const auto renewal = renewals_.extract(id);
+  const auto* time = std::get_if<node::LeaseTime>(&answer);
+  if (!renewal || time == nullptr) return;
+  // The other half is for the way to the leader.
+  const Duration half = Duration::seconds(time->granted) / 2;
+  if (half < config_.node.raft.election_timeout_min) return;
+  Kept& kept = kept_[renewal.mapped().lease];
+  if (kept.renewed_at < renewal.mapped().at) kept = {half, renewal.mapped().at, id};
+  kept.answered_at = at;
+}
+
+void LoadChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                             const node::Applied& /*applied*/) {
+  if (entry.index().value() != bytes_up_to_.size()) return;
+  bytes_up_to_.push_back(bytes_up_to_.back() + entry.payload().size());
+  if (entry.kind() != raft::EntryKind::kCommand || !kv::is_call(entry.payload())) return;
+  const Result<kv::Command> command = kv::decode_command(entry.payload());
+  const auto* call = command.ok() ? std::get_if<kv::DecodedCall>(&command.value()) : nullptr;
+  const auto* revoke = call != nullptr ? std::get_if<kv::Revoke>(&call->operation.what) : nullptr;
+  if (revoke == nullptr) return;
+  std::erase_if(renewals_, [&](const auto& each) { return each.second.lease == revoke->lease; });
+  const auto ended = kept_.extract(revoke->lease);
+  if (!ended || call->call.origin || at - ended.mapped().renewed_at > ended.mapped().gap_max)
+    return;
+  violations_.set_now(at);
+  violations_.report(
+      "load-lease",
+      fmt::format(
+          "lease {} expires without a fault, although members got a renewal at least every {} ms",
+          revoke->lease, whole_ms(ended.mapped().gap_max)),
+      {.nodes = {view.id},
+       .entries = {entry.index()},
+       .witnesses = {{entry.index(), "ends the lease"},
+                     {ended.mapped().renewal, "is its last renewal"}}});
+}
+
+// --- Catching up ---
+
+LogAmount LoadChecker::between(Index from, Index to) const {
+  const auto place = [&](Index index) {
+    return static_cast<std::size_t>(
+        std::min<std::uint64_t>(index.value(), bytes_up_to_.size() - 1));
+  };
+  return {place(to) - place(from), bytes_up_to_[place(to)] - bytes_up_to_[place(from)]};
+}
+
+// There is always time for a snapshot: the leader may cut the log that the member is fetching.
+LoadChecker::Race LoadChecker::begin_race(const World& world, NodeId member) {
+  const NodeId leader = reign_->leader;
+  const Index base = world.view(leader).base;
+  return {.began = world.now(),
+          .from = std::max(world.view(member).commit, base),
+          .ahead = Capacity(config_, leader, member).time_for_snapshot(snapshot_bytes_) +
+                   world.backlog(leader, member),
+          .busy = busy_[leader] + busy_[member],
+          .needs_snapshot = world.view(member).last < base};
+}
+
+void LoadChecker::watch_member(const World& world, NodeId member) {
+  if (!races_.contains(member)) {
+    // What was sent during a fault may be rejected, and sent again.
+    const Instant drained_at = world.now() + world.backlog(reign_->leader, member) * 2;
+    if (world.now() < drained_at_.try_emplace(member, drained_at).first->second) return;
+    races_[member] = begin_race(world, member);
+  }
+  Race& race = races_[member];
+  const Instant now = world.now();
+  const NodeId leader = reign_->leader;
+  if (race.due == Instant::never()) {
+    const Capacity capacity(config_, leader, member);
+    const Index last(bytes_up_to_.size() - 1);
+    const Duration needed = race.ahead + (busy_[leader] + busy_[member] - race.busy) / 2 +
+                            capacity.time_for(between(race.from, last));
+    if (now - race.began < needed * 2) return;
+    race.goal = last;
+    // The leader must first notice what is missing.
+    race.due = now + config_.node.raft.election_timeout_max + capacity.round_trip() * 4;
+  }
+  const Index reached = world.node(member).raft()->commit();
+  // A disk with a size holds only so much of the log, and clients come first (apps/DISK.md).
+  const auto is_outgrown = [&](NodeId id) {
+    const node::DiskUse use = world.node(id).disk_use();
+    return use.capacity != 0 &&
+           2 * between(race.from, Index(UINT64_MAX)).framed_bytes() > use.log_max;
+  };
+  if (reached >= race.goal) {
+    if (race.needs_snapshot) marks_.hit("member caught up over a slow link");
+    race = begin_race(world, member);
+  } else if (is_outgrown(member) || is_outgrown(leader)) {
+    // The imagined transfer would need another snapshot too.
+    race = begin_race(world, member);
+  } else if (now > race.due) {
+    violations_.report("catch-up",
+                       fmt::format("{} has reached entry {} after {} ms, but half of its link's "
+                                   "speed would have brought it to {}",
+                                   name_of(member), reached.value(), whole_ms(now - race.began),
+                                   race.goal.value()),
+                       {.nodes = {member, leader}});
+  }
+}
+
+// Within its budget, the leader must keep the log from a member's snapshot up to its own newest,
+// unless that is far more than another snapshot.
+void LoadChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
+  // Right after a fault, the leader may still take the member for silent.
+  if (ready.chunks_received.empty() || !races_.contains(view.id) ||
+      at - excused_at_ < config_.node.raft.election_timeout_min)
+    return;
+  const LogPosition last = ready.chunks_received.back().snapshot.last;
+  const Piece before = pieces_[view.id];
+  if (last.index < std::max(before.snapshot, races_[view.id].from)) return;  // it was delayed
+  pieces_[view.id] = {last.index, newest_snapshot_};
+  const bool is_abandoned = view.commit < before.snapshot;
+  if (last.index == before.snapshot || (!is_abandoned && last.index > before.newest)) return;
+  const std::uint64_t needed =
+      between(before.snapshot, std::max(last.index, newest_snapshot_)).framed_bytes();
+  const bool has_size = own_or(config_.disks, reign_->leader, config_.disk).size.value() != Size();
+  if (has_size ||
+      needed > std::min<std::uint64_t>(config_.node.snapshots.bytes, 2 * snapshot_bytes_))
+    return;
+  violations_.set_now(at);
+  violations_.report(
+      "catch-up",
+      fmt::format("{} needs a second snapshot, because {} has not kept the entries {} to {}",
+                  name_of(view.id), name_of(reign_->leader), before.snapshot.next().value(),
+                  last.index.value()),
+      {.nodes = {view.id, reign_->leader}});
+}
+
+}  // namespace vesper::sim

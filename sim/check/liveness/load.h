@@ -1,0 +1,110 @@
+// What a cluster owes its clients under any load, while its links, disks or processors stay slow:
+//   load-election  the leader stays
+//   load-lease     a lease that is renewed within each half of its time does not expire, and its
+//                  client hears so before it has to give the lease up
+//   catch-up       a member gets the log no later than a transfer at half of the possible speed,
+//                  and needs only one snapshot for that
+// They apply while there is no other cause: no recent fault, no loss, and machines that can carry
+// the heartbeats (capacity.h).
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "sim/check/liveness/capacity.h"
+#include "sim/check/violation.h"
+#include "sim/world/marks.h"
+
+namespace vesper::sim {
+
+class World;
+
+class LoadChecker final : public Checker {
+ public:
+  // The configuration must outlive this.
+  explicit LoadChecker(const WorldConfig& config) : config_(config) {}
+
+  bool is_in_force(Instant at) const {
+    return at < next_look_ + config_.node.raft.election_timeout_min && is_settled(at);
+  }
+  // Call it after each event. `undisturbed_since`: a quorum works, and no step disturbs it.
+  void observe(const World& world, Instant undisturbed_since);
+  const Marks& marks() const { return marks_; }
+
+  void on_fault(Instant at, const Fault& /*fault*/) override { excuse(at); }
+  void on_stopped(Instant at, NodeId /*node*/, const Error& /*reason*/) override { excuse(at); }
+  void on_node_event(Instant at, const node::NodeEvent& event) override;
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override;
+  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
+                  const node::Applied& applied) override;
+  void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override;
+  void on_busy(Instant /*at*/, NodeId node, Duration lasts) override {
+    busy_[node] = busy_[node] + lasts;
+  }
+
+ private:
+  struct Reign {
+    NodeId leader;
+    Term term;
+    bool operator==(const Reign&) const = default;
+  };
+  // A lease whose renewals have all been sent in time, since one that was answered.
+  struct Kept {
+    Duration gap_max;
+    Instant renewed_at;
+    RequestId renewal;
+    Instant answered_at;
+  };
+  struct Renewal {
+    kv::LeaseId lease = 0;
+    Instant at;
+  };
+  // An imagined transfer of all that a member lacks, and of what is committed meanwhile. If the
+  // writes are faster, it never ends. Otherwise the member must soon be as far.
+  struct Race {
+    Instant began;
+    Index from;
+    Duration ahead;  // for a snapshot, and for what was in the link's queue
+    Duration busy;   // of both processors, when it began
+    bool needs_snapshot = false;
+    Index goal;  // where it has ended
+    Instant due = Instant::never();
+  };
+
+  // The last piece that a member has received.
+  struct Piece {
+    Index snapshot;
+    Index newest;  // the leader's at that time
+  };
+
+  // Something else than load has happened.
+  void excuse(Instant at);
+  bool is_settled(Instant at) const;
+  void watch_leader(const World& world);
+  // The entries after `from` up to `to`, as far as any node has applied them.
+  LogAmount between(Index from, Index to) const;
+  Race begin_race(const World& world, NodeId member);
+  void watch_member(const World& world, NodeId member);
+
+  const WorldConfig& config_;
+  Marks marks_;
+  Instant next_look_;
+  Instant excused_at_;
+  std::optional<Reign> reign_;
+  Index newest_snapshot_;                  // of the leader, at the last look
+  std::uint64_t snapshot_bytes_ = 0;       // likewise
+  std::uint64_t waits_ = 0;                // of frames and turns, at the last look
+  std::map<RequestId, Renewal> renewals_;  // without an answer
+  std::map<kv::LeaseId, Kept> kept_;
+  std::vector<std::uint64_t> bytes_up_to_{0};  // by index, of all payloads
+  std::map<NodeId, Duration> busy_;
+  std::map<NodeId, Instant> drained_at_;
+  std::map<NodeId, Race> races_;
+  std::map<NodeId, Piece> pieces_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,145 @@
+#include "sim/check/liveness/rate.h"
+#include "core/node/node.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace vesper::sim {
+
+namespace {
+
+using node::is_any_of;
+
+constexpr std::int64_t kSlowdownMax = 4;
+constexpr std::int64_t kWindowRequests = 12;
+
+}  // namespace
+
+void RateChecker::restart() {
+  has_yardstick_ = true;
+  counts_until_ = {};
+  open_.clear();
+  for (Flow* const flow : flows_) *flow = {flow->name, flow->owes_progress, flow->yardstick};
+}
+
+void RateChecker::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                               OperationId /*operation*/) {
+  if (!terms_.serving[node.value()] || !carries_puts_) return;
+  const auto offer = [&](std::size_t bytes) {
+    load_.offered = {load_.offered.entries + 1, load_.offered.bytes + bytes};
+  };
+  if (const auto* put = std::get_if<node::Put>(&request)) {
+    if (terms_.leaders[node.value()]) offer(put->value.size());
+    open_[id] = {&puts_, at};
+  } else if (const auto* call = std::get_if<node::Call>(&request)) {
+    offer(call->operation.size());
+    open_[id] = {&calls_, at};
+  } else if (is_any_of<node::Register>(request)) {
+    open_[id] = {&puts_, at};
+  } else if (is_any_of<node::Get>(request)) {
+    open_[id] = {&gets_, at};
+  } else if (is_any_of<node::KeepAlive>(request)) {
+    open_[id] = {&keep_alives_, at};
+  }
+}
+
+void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
+                                      const node::Answer& answer) {
+  const auto asked = open_.extract(id);
+  const auto* redirect = std::get_if<node::Elsewhere>(&answer);
+  if (!asked || (redirect != nullptr && terms_.leaders[redirect->leader.value()])) return;
+  // To refuse what does not fit on the disks is a result, which `way-out` judges.
+  const bool may_be_full = config_.disk.size.value() != Size() ||
+                           std::ranges::any_of(config_.disks, [](const auto& each) {
+                             return each.second.size.value() != Size();
+                           });
+  const bool succeeds =
+      is_any_of<node::DiskFull>(answer)
+          ? may_be_full
+          : !is_any_of<node::Rejected, node::Elsewhere, node::Overloaded, node::Unknown>(answer);
+  const auto count = [&](Tally& tally) {
+    ++tally.requests;
+    if (succeeds) ++tally.successes;
+    if (is_any_of<node::Overloaded>(answer)) ++tally.shed;
+    tally.waited = tally.waited + (at - asked.mapped().at);
+  };
+  Flow& flow = *asked.mapped().flow;
+  if (!has_yardstick_ && asked.mapped().at > first_success_) count(flow.yardstick);
+  if (succeeds && terms_.leaders.any()) first_success_ = std::min(first_success_, at);
+  if (!flow.window) flow.window = {at, load_};
+  count(flow.window->tally);
+  flow.answered_at = at;
+  counts_until_ = at + config_.node.raft.election_timeout_max;
+  if (flow.window->tally.requests >= kWindowRequests &&
+      at - flow.window->began >= config_.node.raft.election_timeout_max * 2)
+    close_window(at, flow);
+}
+
+// Writes then go at the speed of the readers that hold the memory (apps/MEMORY.md).
+void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
+  if (config_.node.store.memory_limit != 0 && !open_.empty() &&
+      node.memory().shortage != node::Shortage::kNone)
+    ++load_.turns_without_memory;
+}
+
+// The yardstick may have had luck, or no request. A forwarded one takes two round trips.
+Duration RateChecker::longest_wait(const Flow& flow) const {
+  const Duration usual =
+      flow.yardstick.waited / std::max<std::int64_t>(flow.yardstick.successes, 1);
+  return std::max(usual, capacity_.mean_round_trip() * 2) * kSlowdownMax + terms_.slack;
+}
+
+bool RateChecker::is_good(const Flow& flow) const {
+  const Tally& now = flow.window->tally;
+  return 2 * now.successes >= now.requests && 4 * now.successes >= 3 * (now.requests - now.shed) &&
+         now.waited <= longest_wait(flow) * now.successes;
+}
+
+void RateChecker::close_window(Instant at, Flow& flow) {
+  const Window window = *flow.window;
+  const LogAmount offered{load_.offered.entries - window.load.offered.entries,
+                          load_.offered.bytes - window.load.offered.bytes};
+  const Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
+  was_overloaded_ =
+      work * 2 > at - window.began || load_.turns_without_memory > window.load.turns_without_memory;
+  const auto is_overdue = [&](std::optional<Instant>& since, bool is_met) {
+    since = is_met ? std::nullopt : std::optional(since.value_or(window.began));
+    return since && at - *since > terms_.deadline;
+  };
+  const auto whole_ms = [](Duration time) { return time.nanoseconds() / 1'000'000; };
+  if (is_overdue(flow.failing_since,
+                 window.tally.successes > 0 || terms_.needs_handover || !flow.owes_progress)) {
+    violations_.set_now(at);
+    violations_.report("progress",
+                       fmt::format("a majority has been up for {} ms and no {} has succeeded",
+                                   whole_ms(at - *flow.failing_since), flow.name));
+  }
+  if (is_overdue(flow.poor_since,
+                 is_good(flow) || (was_overloaded_ && window.tally.successes > 0))) {
+    shortfalls_.set_now(at);
+    shortfalls_.report(
+        "service-rate",
+        fmt::format("a quorum has been healthy for {} ms, but {} of the last {} {}s succeeded, and "
+                    "they took {} ms on average; most must succeed, within {} ms",
+                    whole_ms(at - *flow.poor_since), window.tally.successes, window.tally.requests,
+                    flow.name, whole_ms(window.tally.waited / window.tally.requests),
+                    whole_ms(longest_wait(flow))));
+  }
+  flow.window.reset();
+}
+
+bool RateChecker::is_recovering(Instant now) const {
+  constexpr Duration kClientsGone = Duration::seconds(5);
+  const auto is_late = [&](const auto& each) {
+    return now - each.second.at > longest_wait(*each.second.flow);
+  };
+  const auto is_poor = [&](const Flow* flow) {
+    return now - flow->answered_at < kClientsGone &&
+           (flow->poor_since || (flow->window && !was_overloaded_ && !is_good(*flow)));
+  };
+  return std::ranges::any_of(flows_, is_poor) ||
+         (!was_overloaded_ && std::ranges::any_of(open_, is_late));
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,105 @@
+// The service that a healthy quorum gives, for each kind of request. Its rate is what one client
+// would get: successes for each second of waiting. The yardstick is the rate before the first fault.
+//   progress      within the deadline, some put and some get succeed
+//   service-rate  within the deadline, there is a window of time in which most requests succeed,
+//                 at a quarter of the yardstick's rate. An overloaded cluster owes no rate
+#pragma once
+
+#include <array>
+#include <bitset>
+#include <map>
+
+#include "sim/check/liveness/capacity.h"
+#include "sim/check/violation.h"
+
+namespace vesper::sim {
+
+class RateChecker final : public Checker {
+ public:
+  // What the world's present state lets the clients expect.
+  struct Terms {
+    std::bitset<limits::kNodes> serving;  // the nodes whose requests count
+    std::bitset<limits::kNodes> leaders;
+    bool needs_handover = false;  // a leader is sick
+    Duration deadline;
+    Duration slack;  // for each request, beyond the yardstick's share
+  };
+
+  // The configuration must outlive this.
+  explicit RateChecker(const WorldConfig& config) : config_(config) {}
+
+  void set_terms(const Terms& terms) { terms_ = terms; }
+  // The deadlines begin again, and the yardstick is complete.
+  void restart();
+  // Whether the latest requests of some kind are served worse than they must be in the end.
+  bool is_recovering(Instant now) const;
+  // Whether requests come, and have a rate to keep.
+  bool is_in_force(Instant now) const { return !was_overloaded_ && now < counts_until_; }
+  // Of service-rate. violation() has that of progress.
+  const std::optional<Violation>& shortfall() const { return shortfalls_.first(); }
+
+  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
+                    OperationId operation) override;
+  void on_request_answered(Instant at, NodeId node, RequestId id,
+                           const node::Answer& answer) override;
+  void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
+  void on_busy(Instant /*at*/, NodeId node, Duration lasts) override {
+    if (terms_.leaders[node.value()]) load_.busy = load_.busy + lasts;
+  }
+
+ private:
+  struct Tally {
+    std::int64_t requests = 0;
+    std::int64_t successes = 0;
+    Duration waited;
+    std::int64_t shed = 0;  // refused for a limit, which the invariant `refusal` checks
+  };
+  // Since the start.
+  struct Load {
+    LogAmount offered;
+    Duration busy;  // of leaders
+    std::uint64_t turns_without_memory = 0;
+  };
+  struct Window {
+    Instant began;
+    Load load;  // at that time
+    Tally tally;
+  };
+  // The requests of one kind.
+  struct Flow {
+    const char* name;
+    bool owes_progress = false;
+    Tally yardstick;
+    std::optional<Window> window;
+    Instant answered_at;
+    std::optional<Instant> poor_since;
+    std::optional<Instant> failing_since;
+  };
+  struct Asked {
+    Flow* flow;
+    Instant at;
+  };
+
+  Duration longest_wait(const Flow& flow) const;
+  bool is_good(const Flow& flow) const;
+  void close_window(Instant at, Flow& flow);
+
+  const WorldConfig& config_;
+  const Capacity capacity_{config_};
+  const bool carries_puts_ = capacity_.carries_puts();
+  Terms terms_;
+  Instant first_success_ = Instant::never();  // the yardstick begins with it
+  Instant counts_until_;
+  bool has_yardstick_ = false;
+  bool was_overloaded_ = false;
+  Load load_;
+  Flow puts_{"put", true};
+  Flow gets_{"get", true};
+  Flow calls_{"call"};
+  Flow keep_alives_{"keep-alive"};
+  const std::array<Flow*, 4> flows_{&puts_, &gets_, &calls_, &keep_alives_};
+  std::map<RequestId, Asked> open_;
+  Violations shortfalls_;
+};
+
+}  // namespace vesper::sim

@@ -1,0 +1,230 @@
+#include "sim/check/liveness/reach.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "sim/world/draws.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+namespace {
+
+// Shares of messages that arrive, in parts per million.
+constexpr std::uint64_t kAllArrive = 1'000'000;
+constexpr std::uint64_t kFairRoundTrips = 600'000;
+constexpr std::uint64_t kHardlyAnyArrive = 100;
+
+// A small append, and the heartbeats beside it.
+constexpr std::uint64_t kExchangeBytes = 512;
+constexpr std::int64_t kExchangeInputs = 8;
+
+Duration shortest_timeout(const World& world) {
+  const node::NodeConfig& node = world.config().node;
+  return std::min(node.raft.election_timeout_min, node.request_timeout);
+}
+
+std::string percent_lost(std::uint64_t arriving) {
+  const std::uint64_t lost = kAllArrive - arriving;
+  std::string text = fmt::format("{}.{:04}", lost / 10'000, lost % 10'000);
+  text.erase(text.find_last_not_of('0') + 1);
+  if (text.back() == '.') text.pop_back();
+  return text + '%';
+}
+
+// One direction of a link.
+class OneWay {
+ public:
+  OneWay(const World& world, NodeId from, NodeId to)
+      : world_(world), from_(from), to_(to), link_(world.network().config(from, to)) {}
+
+  std::uint64_t arriving_on_average() const {
+    const auto bad = static_cast<std::uint64_t>(link_.burst.mean_bad.value().nanoseconds()) / 1000;
+    const auto good =
+        static_cast<std::uint64_t>(link_.burst.mean_good.value().nanoseconds()) / 1000;
+    return arriving(
+        {link_.burst.drop.value().per_million * bad / std::max<std::uint64_t>(bad + good, 1)});
+  }
+  // Bursts that outlast a timeout do not average out.
+  std::uint64_t arriving_at_worst() const {
+    const bool are_long = link_.burst.mean_bad.value() >= shortest_timeout(world_);
+    return are_long ? arriving(link_.burst.drop.value()) : arriving_on_average();
+  }
+  Duration time() const {
+    // A queue counts only where a fault has narrowed the link; elsewhere it is the nodes' own work.
+    const Duration queue =
+        link_.bandwidth == configured().bandwidth ? Duration() : world_.backlog(from_, to_);
+    return queue + mean_of(link_.delay) + link_.bandwidth.value().time_for(kExchangeBytes);
+  }
+  bool is_withheld() const { return is_recent(world_.network().intercepted(from_, to_).withheld); }
+  bool is_partial() const {
+    return link_.drop_above.value() != Size() || link_.drop_bulk.value() != Parts();
+  }
+  bool is_filtered() const {
+    return is_withheld() && is_recent(world_.network().intercepted(from_, to_).passed);
+  }
+
+  // The best that a round trip with this direction can be.
+  Reach reach() const {
+    if (world_.network().is_silent(from_, to_) || arriving_on_average() <= kHardlyAnyArrive)
+      return Reach::kDead;
+    if (is_withheld() || is_partial()) return Reach::kPoor;
+    if (is_worse_than_configured() || world_.is_intercepting() || world_.held() > 0 ||
+        world_.config().lost_frames.contains({from_, to_}))
+      return Reach::kImpaired;
+    const bool is_clear =
+        arriving(link_.burst.drop.value()) == kAllArrive && link_.replay.value() == Parts();
+    return is_clear ? Reach::kClear : Reach::kFair;
+  }
+
+  bool is_worse_than_configured() const {
+    const LinkSpec usual = configured();
+    return link_.delay != usual.delay || link_.bandwidth != usual.bandwidth ||
+           link_.drop.value() > usual.drop.value() ||
+           link_.duplicate.value() > usual.duplicate.value() ||
+           link_.corrupt.value() > usual.corrupt.value() ||
+           link_.replay.value() > usual.replay.value() ||
+           (link_.burst.drop.value() > Parts() && link_.burst != usual.burst);
+  }
+
+  // Empty: it loses nothing.
+  std::string losses() const {
+    const std::string ends = fmt::format("from {} to {}", name_of(from_), name_of(to_));
+    if (world_.network().is_silent(from_, to_)) return "frame after frame is lost " + ends;
+    if (is_withheld()) return "a step drops, holds or delays messages " + ends;
+    if (is_partial()) return "long messages or entries are lost " + ends;
+    if (arriving_at_worst() == kAllArrive) return {};
+    return fmt::format("the link {} loses {} of its messages{}", ends,
+                       percent_lost(arriving_at_worst()),
+                       arriving_at_worst() == arriving_on_average() ? "" : " in long bursts");
+  }
+
+ private:
+  LinkSpec configured() const {
+    return own_or(world_.config().links, std::pair(from_, to_), world_.config().network);
+  }
+
+  std::uint64_t arriving(Parts lost_in_bursts) const {
+    std::uint64_t share = kAllArrive;
+    for (const Parts lost : {link_.drop.value(), link_.corrupt.value(), lost_in_bursts})
+      share = share * (kAllArrive - lost.per_million) / kAllArrive;
+    return share;
+  }
+  // A node repeats in this time what it still needs, so an older loss explains no stall.
+  bool is_recent(std::optional<Instant> at) const {
+    return at && world_.is_intercepting() &&
+           world_.now() - *at <= world_.config().node.raft.election_timeout_max * 10;
+  }
+
+  const World& world_;
+  NodeId from_;
+  NodeId to_;
+  const LinkSpec& link_;
+};
+
+}  // namespace
+
+std::vector<NodeId> all_machines(const WorldConfig& config) {
+  std::vector<NodeId> all;
+  for (std::uint32_t id = 0; id < config.all_nodes(); ++id) all.emplace_back(id);
+  return all;
+}
+
+bool takes_part(const World& world, NodeId node) {
+  return world.is_up(node) && !world.is_paused(node) && !world.has_stopped(node) &&
+         !world.is_wiped(node);
+}
+
+bool has_broken_disk(const World& world, NodeId node) {
+  // Without its background lane, the log gets no next segment.
+  constexpr auto kBackground = storage::DiskLane::kBackground;
+  const SimDisk& disk = world.disk(node);
+  // Before version 4, a leader does not know that a member's disk is too small.
+  const kv::StateMachine* const machine = world.node(node).machine();
+  const bool may_be_outgrown = disk.size() && machine != nullptr && machine->version() < kVersion4;
+  // Between two tries to store a snapshot, a node does not know that it has no room.
+  const std::optional<NodeId> leader = world.leader();
+  if (disk.has_limit() && leader && world.view(node).last < world.view(*leader).base) return true;
+  return world.is_log_stalled(node) ||
+         (disk.is_stalled(kBackground) && !disk.is_idle(kBackground)) ||
+         ((disk.has_limit() || may_be_outgrown) && world.view(node).disk_full);
+}
+
+bool is_as_configured(const World& world, NodeId node) {
+  const WorldConfig& config = world.config();
+  const SimDisk& disk = world.disk(node);
+  return !world.is_log_stalled(node) && !disk.is_stalled(storage::DiskLane::kBackground) &&
+         disk.config() == own_or(config.disks, node, config.disk) &&
+         world.turn_delay_max(node) == config.turn_delay_max && world.is_clock_as_usual(node);
+}
+
+Reach reach_of(const World& world, NodeId node) {
+  if (has_broken_disk(world, node) || why_too_slow(world, node)) return Reach::kPoor;
+  return is_as_configured(world, node) && !world.disk(node).has_limit() ? Reach::kClear
+                                                                        : Reach::kImpaired;
+}
+
+Reach reach_between(const World& world, NodeId a, NodeId b) {
+  if (a == b) return Reach::kClear;
+  if (!world.is_connected(a, b)) return Reach::kCut;
+  const OneWay out(world, a, b);
+  const OneWay back(world, b, a);
+  const bool is_poor =
+      out.arriving_at_worst() * back.arriving_at_worst() < kFairRoundTrips * kAllArrive ||
+      out.time() + back.time() >= shortest_timeout(world);
+  return std::min({out.reach(), back.reach(), is_poor ? Reach::kPoor : Reach::kClear});
+}
+
+std::string obstacles_between(const World& world, NodeId a, NodeId b) {
+  const OneWay out(world, a, b);
+  const OneWay back(world, b, a);
+  std::vector<std::string> all{out.losses(), back.losses()};
+  if (out.arriving_at_worst() == 0) all.pop_back();  // it adds nothing
+  std::erase(all, "");
+  if (const Duration time = out.time() + back.time(); time * 2 >= shortest_timeout(world)) {
+    all.push_back(fmt::format("a round trip between {} and {} takes {} ms, with a timeout of {} ms",
+                              name_of(a), name_of(b), time.nanoseconds() / 1'000'000,
+                              shortest_timeout(world).nanoseconds() / 1'000'000));
+  }
+  return fmt::format("{}", fmt::join(all, " and "));
+}
+
+bool is_filtered(const World& world, NodeId a, NodeId b) {
+  return OneWay(world, a, b).is_filtered() || OneWay(world, b, a).is_filtered();
+}
+
+std::optional<std::string> why_too_slow(const World& world, NodeId node) {
+  const DiskSpec& disk = world.disk(node).config();
+  const CpuSpec cpu = own_or(world.config().cpus, node, world.config().cpu);
+  const Duration spike =
+      mean_of(disk.spike) / 1'000'000 * static_cast<std::int64_t>(disk.spikes.value().per_million);
+  // A write waits for the sync before its own.
+  const Duration of_disk =
+      (mean_of(disk.sync) + spike + disk.throughput.value().time_for(kExchangeBytes)) * 2;
+  const Duration of_cpu = world.turn_delay_max(node) + cpu.per_input.value() * kExchangeInputs +
+                          cpu.per_kib.value() + cpu.per_key.value();
+  if (of_disk + of_cpu < shortest_timeout(world)) return std::nullopt;
+  return fmt::format("its {} is so slow that a write takes {} ms, with a timeout of {} ms",
+                     of_disk > of_cpu ? "disk" : "processor",
+                     (of_disk + of_cpu).nanoseconds() / 1'000'000,
+                     shortest_timeout(world).nanoseconds() / 1'000'000);
+}
+
+Reach worst_reach(const World& world) {
+  Reach worst = Reach::kClear;
+  for (const NodeId a : all_machines(world.config())) {
+    if (!takes_part(world, a)) continue;
+    worst = std::min(worst, reach_of(world, a));
+    for (NodeId b; b < a; b = b.next()) {
+      const Reach link = takes_part(world, b) ? reach_between(world, a, b) : Reach::kCut;
+      if (link > Reach::kDead) worst = std::min(worst, link);
+    }
+  }
+  return worst;
+}
+
+}  // namespace vesper::sim

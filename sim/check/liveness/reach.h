@@ -1,0 +1,56 @@
+// How well machines and links work. Every check of liveness asks here. The answer follows from what
+// the world does, not from the words of the scenario that made it so, and not from how well the
+// nodes cope: a node cannot excuse its own stall.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "core/base/types.h"
+#include "sim/world/world.h"
+
+namespace vesper::sim {
+
+// How well a request and its reply pass a link or a machine, from worst to best.
+enum class Reach : std::uint8_t {
+  kCut,       // a cut, a partition or a clog; or a node that cannot vote
+  kDead,      // by losses, which is the same to the nodes
+  kPoor,      // too lossy or too slow for the timeouts: it may work, but need not
+  kImpaired,  // it must work in the end, but is worse than the configuration that sets the deadlines
+  kFair,      // healthy, although some messages are lost or replayed
+  kClear,     // healthy, and every message arrives
+};
+
+std::vector<NodeId> all_machines(const WorldConfig& config);
+// The node's process runs on its own data. Its log may be in doubt.
+bool takes_part(const World& world, NodeId node);
+inline bool can_vote(const World& world, NodeId node) {
+  return takes_part(world, node) && !world.view(node).doubt;
+}
+// Whether no fault slows its disk or processor, or disturbs its clock.
+bool is_as_configured(const World& world, NodeId node);
+// Of its disk, processor and clock. Requires: takes_part.
+Reach reach_of(const World& world, NodeId node);
+// Of the link alone.
+Reach reach_between(const World& world, NodeId a, NodeId b);
+inline bool must_cooperate(const World& world, NodeId a, NodeId b) {
+  return reach_between(world, a, b) >= Reach::kImpaired;
+}
+// The worst among the machines that take part and their links, without those that fail entirely.
+// Below kFair, the world has a partial fault.
+Reach worst_reach(const World& world);
+
+// "the link from n0 to n1 loses 90% of its messages". Empty: only a cut, or nothing, is in the way.
+std::string obstacles_between(const World& world, NodeId a, NodeId b);
+// Whether a step withholds some of their messages and lets others pass. If heartbeats pass, no
+// node can tell that another leader would do better.
+bool is_filtered(const World& world, NodeId a, NodeId b);
+
+// Why the node's machine cannot answer within the timeouts over any link; nothing if it can.
+std::optional<std::string> why_too_slow(const World& world, NodeId node);
+
+// Whether the disk accepts no writes because it is stalled or full. Requires: the node is up.
+bool has_broken_disk(const World& world, NodeId node);
+
+}  // namespace vesper::sim

@@ -1,0 +1,175 @@
+// What operators do in the random search: transfers, restarts, membership changes and recoveries.
+#include "sim/search/hunt_faults.h"
+
+namespace vesper::sim::hunt {
+
+namespace {
+
+// Sometimes for longer than a lease lasts.
+void hand_over_often(StepChain& chain, const Selector& /*who*/) {
+  const Duration term = ms(chain.between(100, 1900));
+  for (std::uint64_t left = chain.percent(20) ? 25 : chain.between(2, 5); left > 0; --left)
+    chain.then<actions::Transfer>(term);
+}
+
+void restart_in_turn(StepChain& chain, const Selector& /*who*/) {
+  chain.on<actions::RollingRestart>(everybody()).down_for = ms(chain.between(1, 300));
+  chain.expect_to_wait(ms(700 * chain.nodes));
+}
+
+// The transfer holds writes up, and fails.
+void hand_over_in_vain(StepChain& chain, const Selector& /*who*/) {
+  if (chain.nodes < 3) return;
+  const Selector target = chain.pin(chain.any_follower());
+  draw_lasting_fault(chain).add(chain, target);
+  chain.then<actions::Transfer>().to = target;
+}
+
+void raise_version(StepChain& chain, const Selector& who) {
+  if (chain.scenario.cluster.version.value() == kNewestVersion.value()) return;
+  chain.then<actions::RaiseVersion>().to = chain.between(kVersion3.value(), kNewestVersion.value());
+  if (chain.percent(50)) chain.weighted(disk_faults()).add(chain, who);
+}
+
+// The lineages of a disaster go by directories, and know no copy of one.
+void copy_or_move(StepChain& chain, const Selector& who) {
+  if (chain.nodes < 3 || has_disaster(chain.scenario)) return;
+  chain.await_bootstrap();
+  if (chain.percent(50)) {
+    chain.on<actions::MoveMachine>(who);
+  } else {
+    chain.on<actions::CloneMachine>(who).beside = chain.any_node();
+  }
+  draw_lasting_fault(chain).add(chain, chain.percent(50) ? who : chain.any_node());
+}
+
+std::vector<Selector> machines_from(std::uint64_t first, std::uint64_t end) {
+  std::vector<Selector> all;
+  for (std::uint64_t id = first; id < end; ++id) all.push_back(node_number(id));
+  return all;
+}
+
+// Each restore leaves out a minority, which keeps what an earlier one, or the first cluster, has
+// left on its disk.
+void restore(StepChain& chain, actions::Restore how, bool is_first) {
+  std::vector<Selector> nodes = chain.shuffled_nodes();
+  const std::uint64_t minority = (chain.nodes - 1) / 2;
+  const bool is_whole = minority == 0 || chain.percent(is_first ? 60 : 15);
+  chain.then<actions::Note>(chain.election * (is_first ? 0 : 2) + chain.some_time() / 2);
+  if (chain.percent(80)) chain.on<actions::Crash>(everybody());
+  for (std::uint64_t absent = is_whole ? 0 : chain.between(1, minority); absent > 0; --absent) {
+    how.nodes = {nodes.back()};
+    nodes.pop_back();
+    if (chain.percent(30)) (chain.then<actions::Restore>() = how).start = false;
+  }
+  const Duration gap = chain.percent(60) ? Duration() : chain.some_time() / 2;
+  for (const Selector& node : nodes) {
+    how.nodes = gap == Duration() ? nodes : std::vector{node};
+    chain.then<actions::Restore>(gap) = how;
+    if (gap == Duration()) break;
+  }
+  if (chain.percent(25)) chain.on<actions::Restart>(chain.any_node(), chain.election);
+}
+
+void restore_repeatedly(StepChain& chain) {
+  actions::Restore how{.from = "backup", .bump_revision = chain.percent(70)};
+  chain.on<actions::Snapshot>(the_leader());
+  chain.scenario.steps.back().name = how.from;
+  const std::uint64_t rounds = chain.one_of({1, 1, 2, 2, 3});
+  for (std::uint64_t round = 0; round < rounds; ++round) {
+    if (chain.percent(20)) how.token = fmt::format("token{}", round);
+    restore(chain, how, round == 0);
+  }
+}
+
+// The survivor goes on alone, and new machines join it.
+void force_and_regrow(StepChain& chain) {
+  const Selector survivor = chain.pin(chain.leader_or_any());
+  chain.when<actions::Note>(survivor.name + ".durable > 0");
+  if (chain.percent(70)) chain.on<actions::Crash>(everybody());
+  chain.on<actions::ForceNewCluster>(survivor, chain.some_time() / 4);
+  if (chain.percent(40)) chain.on<actions::Restart>(chain.any_node(), chain.election);
+  chain.scenario.cluster.spares = chain.between(1, 2);
+  auto& regrow = chain.then<actions::Members>(chain.some_time());
+  regrow.nodes = machines_from(chain.nodes, chain.scenario.cluster.machines());
+  regrow.nodes.push_back(survivor);
+  regrow.leader_promotes = chain.percent(50);
+}
+
+constexpr FaultKind kOperations[] = {
+    {hand_over, 2},    {hand_over_in_vain, 3}, {save_snapshot, 2}, {hand_over_often},
+    {restart_in_turn}, {raise_version, 3},     {copy_or_move, 2},  {change_members, 8},
+};
+
+}  // namespace
+
+std::span<const FaultKind> operations() {
+  return kOperations;
+}
+
+void hand_over(StepChain& chain, const Selector& /*who*/) {
+  auto& step = chain.then<actions::Transfer>();
+  if (chain.percent(60)) step.to = chain.any_follower();
+}
+
+// Otherwise all nodes have their snapshots at the same entries.
+void save_snapshot(StepChain& chain, const Selector& who) {
+  chain.on<actions::Snapshot>(who);
+  chain.scenario.steps.back().name = "saved" + chain.fresh_name();
+}
+
+// Up to two voters leave and up to two join. Once in a run, one leaves because its disk is lost.
+void change_members(StepChain& chain, const Selector& /*who*/) {
+  const Scenario& scenario = chain.scenario;
+  if (scenario.cluster.spares.value() == 0 || has_step<actions::ForceNewCluster>(scenario)) return;
+  std::vector<Selector> voters = machines_from(0, chain.nodes);
+  std::uint64_t next = chain.nodes;
+  for (const Step& step : scenario.steps) {
+    if (const auto* earlier = std::get_if<actions::Members>(&step.action)) voters = earlier->nodes;
+    next = std::max<std::uint64_t>(next, voters.back().number + 1);
+  }
+  for (std::uint64_t gone = chain.below(3); gone > 0 && voters.size() > 1; --gone) {
+    const auto leaving = voters.begin() + static_cast<std::ptrdiff_t>(chain.below(voters.size()));
+    // A sole initial member with an empty disk bootstraps another cluster if it is cut off.
+    if (chain.nodes > 1 && voters.size() > 2 && !has_step<actions::Wipe>(scenario) &&
+        !has_disaster(scenario) && chain.percent(20)) {
+      chain.when<actions::Wipe>("successes + served > 0") = {{{*leaving}}, chain.percent(35)};
+      if (chain.percent(60)) chain.lasts(chain.some_time());
+    }
+    voters.erase(leaving);
+  }
+  for (std::uint64_t come = chain.one_of({0, 1, 1, 2});
+       come > 0 && next < scenario.cluster.machines(); --come)
+    voters.push_back(node_number(next++));
+  chain.then<actions::Members>() = {{voters}, chain.percent(25)};
+  chain.expect_to_wait(chain.election);
+}
+
+// The operator first asks too early.
+void upgrade(StepChain& chain, Duration at) {
+  chain.scenario.cluster.old_nodes = 1;
+  chain.scenario.cluster.upgrade_at = at;
+  chain.begin(at);
+  chain.then<actions::RaiseVersion>().to = kNewestVersion.value();
+  chain.on<actions::RollingRestart>(everybody(), chain.some_time());
+  chain.then<actions::RaiseVersion>(chain.some_time() * 2).to = kNewestVersion.value();
+}
+
+void recover_from_disaster(StepChain& chain) {
+  const bool forces = chain.scenario.cluster.spares.value() == 0 && chain.percent(50);
+  forces ? force_and_regrow(chain) : restore_repeatedly(chain);
+  chain.on<actions::Restart>(everybody(), chain.election + chain.some_time());
+}
+
+void outgrow_and_wipe(StepChain& chain) {
+  chain.scenario.cluster.spares = chain.nodes + 1;
+  const std::vector<Selector> all = machines_from(0, chain.scenario.cluster.machines());
+  chain.then<actions::Members>().nodes = all;
+  chain.when<actions::Note>(fmt::format("changes == 1 and running == {}", all.size()));
+  if (chain.percent(50)) chain.then<actions::Transfer>(chain.some_time()).to = all.back();
+  chain.then<actions::Wipe>(chain.some_time()).nodes = machines_from(0, chain.nodes);
+  chain.then<actions::Restart>(chain.some_time()).nodes = machines_from(0, chain.nodes);
+  chain.expect_to_wait(chain.election * 8);
+}
+
+}  // namespace vesper::sim::hunt

@@ -1,0 +1,215 @@
+// The clients of the random search.
+#include "sim/search/hunt_setting.h"
+
+namespace vesper::sim::hunt {
+
+namespace {
+
+ClientsSpec draw_clients(Dice& draws) {
+  ClientsSpec clients;
+  clients.count = draws.between(3, 10);
+  clients.keys = draws.between(1, 8);
+  clients.rate = Rate{draws.one_of({6, 20, 20, 20, 20, 60}) * draws.between(800, 2200)};
+  clients.put = Parts{draws.between(250'000, 800'000)};
+  clients.value_bytes = draws.percent(40) ? draws.between(200, 1000) : draws.between(8, 64);
+  clients.timeout = ms(draws.between(300, 3000));
+  clients.stray = Parts{draws.one_of({20'000, 150'000, 500'000})};
+  if (draws.percent(40)) clients.follower_reads = Parts{draws.between(50'000, 700'000)};
+  if (draws.percent(15)) clients.lose_requests = Parts{draws.between(5'000, 100'000)};
+  if (draws.percent(15)) clients.lose_answers = Parts{draws.between(5'000, 100'000)};
+  if (draws.percent(15))
+    clients.delay = {
+        .distribution = Distribution::kUniform, .min = ms(1), .max = ms(draws.between(2, 200))};
+  return clients;
+}
+
+// In half of the seeds, clients use sessions and retry. Often the limits are so low that sessions
+// or their numbers run out.
+void draw_sessions(Dice& draws, Scenario& scenario) {
+  if (!draws.percent(50)) return;
+  ClientsSpec& clients = scenario.clients.front();
+  clients.sessions = true;
+  clients.twice = Parts{draws.one_of({0, 50'000, 300'000})};
+  const std::uint64_t count = clients.count.value();
+  if (draws.percent(40)) {
+    scenario.cluster.sessions_max = draws.between(std::max<std::uint64_t>(count / 2, 1), count);
+  }
+  if (draws.percent(40)) scenario.cluster.session_numbers_max = draws.between(1, 4);
+}
+
+// A second group takes over a part of the requests, and makes calls. History is short, so that
+// compactions are frequent and snapshots stay small. Often a few keys already take several turns.
+void draw_calls(Dice& draws, Scenario& scenario) {
+  ClientsSpec& first = scenario.clients.front();
+  const std::uint64_t all = first.rate.value().per_kilosecond;
+  const std::uint64_t share = all * draws.between(30, 75) / 100;
+  first.rate = Rate{all - share};
+  StoreSpec& store = scenario.cluster.store;
+  store.history_bytes_max =
+      (first.value_bytes.value() + kv::kRecordOverhead) * draws.between(8, 48);
+  if (draws.percent(30)) store.history_time = ms(draws.between(1'000, 5'000));
+  store.slice_keys = draws.one_of({2, 8, 1024, 1024});
+  store.slice_pause = us(draws.between(100, 8'000));
+  scenario.clients.push_back({.count = draws.between(4, 12),
+                              .keys = draws.one_of({3, 9, 60}),
+                              .rate = Rate{share},
+                              .put = Parts{draws.between(400'000, 800'000)},
+                              .timeout = ms(draws.between(200, 3000)),
+                              .calls = true});
+  const Range<std::uint64_t> keys = scenario.clients.back().keys;
+  // Streams cost many turns, so only some seeds have them. Most bugs of watchers need small slices.
+  const Rate renewals{draws.between(500, 4'000)};
+  const Rate watches{draws.between(1'000, 10'000)};
+  if (draws.percent(50))
+    scenario.clients.push_back({.count = 2, .rate = renewals, .keepers = true});
+  if (draws.chance_ppm(store.slice_keys.value() < limits::kSliceKeys ? 700'000 : 200'000))
+    scenario.clients.push_back({.count = 2, .keys = keys, .rate = watches, .watchers = true});
+}
+
+// Small and unequal limits, which bound the history. The keys fit, so that progress can be checked.
+void draw_memory(Dice& draws, Scenario& scenario) {
+  const ClientsSpec& first = scenario.clients.front();
+  const std::uint64_t keys = first.keys.value() * (first.value_bytes.value() + 128) +
+                             scenario.clients[1].keys.value() * 128 + 8192;
+  if (!draws.percent(30) || keys > 32'768) return;
+  StoreSpec& store = scenario.cluster.store;
+  store.memory_limit = 8 * keys;
+  store.memory_step = draws.below(4 * keys);
+  store.memory_swing = draws.below(4 * keys);
+  store.history_bytes_max = limits::kHistoryMemory;
+}
+
+// Compaction by count, a store that becomes full, or so many keys that their tree has three levels.
+void draw_store_limits(Dice& draws, Scenario& scenario) {
+  StoreSpec& store = scenario.cluster.store;
+  ClientsSpec& first = scenario.clients.front();
+  if (draws.percent(15)) {
+    store.history_revisions = draws.between(2, 40);
+    store.revision_count_interval = ms(draws.between(1'000, 6'000));
+  }
+  if (store.memory_limit.value() != 0) return;
+  if (draws.percent(9)) {
+    store.bytes_max = first.keys.value() * (first.value_bytes.value() + kv::kRecordOverhead) +
+                      draws.between(500, 3'000);
+    if (draws.percent(40)) store.quota = std::exchange(store.bytes_max, StoreSpec().bytes_max);
+  } else if (scenario.cluster.snapshot_entries == ClusterSpec().snapshot_entries &&
+             store.slice_keys.value() >= limits::kSliceKeys && first.value_bytes.value() <= 64 &&
+             draws.percent(15)) {
+    first.keys = 100'000;
+    first.put = Parts{950'000};
+  }
+}
+
+void draw_service_clients(Dice& draws, ServiceSpec& spec) {
+  spec.writers = draws.between(1, 2);
+  spec.watchers = draws.below(4);
+  spec.lease_holders = draws.below(3);
+  if (draws.percent(70)) spec.candidates = draws.between(2, 4);
+  spec.operators = draws.below(3);
+  if (draws.percent(30)) spec.compact_every = ms(draws.between(1500, 6000));
+  spec.think_time = ms(draws.between(100, 600));
+  spec.fault_every = ms(draws.between(4000, 30'000));
+}
+
+void draw_service_limits(Dice& draws, ServiceSpec& spec, StoreSpec& store) {
+  if (draws.percent(80)) spec.token_seconds = draws.between(3, 8);
+  if (draws.percent(15)) spec.requests_max = draws.between(3, 8);
+  if (draws.percent(15)) spec.stream_bytes = draws.between(24, 64) * 1024;
+  spec.message_bytes = draws.between(250, 1000);
+  spec.keep_alive_window = draws.between(1, 8);
+  spec.call_slots = draws.between(1, 3);
+  spec.renews_tokens = draws.percent(80);
+  if (draws.percent(20)) spec.tokens_max = 4;
+  spec.bcrypt = draws.percent(40);
+  spec.converts_snapshots = draws.percent(50);
+  if (draws.percent(30)) spec.short_event_bytes = draws.between(100, 600);
+  if (draws.percent(30)) store.progress_interval = ms(draws.between(200, 3000));
+  if (draws.percent(40)) return;
+  // Then the age of the history limits it before its size does.
+  store.history_bytes_max = std::max<std::uint64_t>(store.history_bytes_max.value(), 12 * 1024);
+  store.history_time = draws.percent(20) ? Duration() : ms(draws.between(1000, 3000));
+}
+
+Duration put_and_get(Dice& draws, Scenario& scenario) {
+  scenario.clients.push_back(draw_clients(draws));
+  draw_sessions(draws, scenario);
+  // Mostly just enough for an election and a yardstick; otherwise for a longer log.
+  return scenario.cluster.election_timeout_max.value() +
+         ms(draws.between(500, draws.percent(75) ? 1000 : 8000));
+}
+
+// They fill a segment or a narrowed link at once.
+Duration put_large_values(Dice& draws, Scenario& scenario) {
+  const Duration ready = put_and_get(draws, scenario);
+  scenario.clients.front().value_bytes = draws.between(3'000, 14'000);
+  scenario.clients.front().rate = Rate{draws.between(10'000, 25'000)};
+  scenario.clients.front().count = draws.between(8, 20);
+  scenario.clients.front().put = Parts{draws.between(600'000, 950'000)};
+  scenario.cluster.store.history_bytes_max = 32 * 1024;
+  scenario.cluster.snapshot_chunk_bytes = 4096 * draws.between(1, 8);
+  return ready;
+}
+
+Duration use_store(Dice& draws, Scenario& scenario) {
+  const Duration ready = put_and_get(draws, scenario);
+  draw_calls(draws, scenario);
+  scenario.clients[1].users = draws.percent(40);
+  draw_memory(draws, scenario);
+  draw_store_limits(draws, scenario);
+  return ready;
+}
+
+Duration use_service(Dice& draws, Scenario& scenario) {
+  const Duration ready = use_store(draws, scenario);
+  ServiceSpec& spec = *scenario.service;
+  ClusterSpec& cluster = scenario.cluster;
+  draw_service_clients(draws, spec);
+  draw_service_limits(draws, spec, cluster.store);
+  spec.users = scenario.clients[1].users;
+  // These clients need more than a few entries, or the end of one lease, in each round trip.
+  if (scenario.network.delay.mean.value() + scenario.disk.sync.mean.value() > ms(10)) {
+    cluster.store.slice_keys = limits::kSliceKeys;
+    cluster.inflight_appends_max = ClusterSpec().inflight_appends_max;
+  }
+  // Some of their tokens, leases and locks come to an end only after many seconds.
+  scenario.duration = ms(draws.between(4'000, draws.percent(70) ? 12'000 : 40'000));
+  return ready;
+}
+
+struct WorkloadKind {
+  // A share of the CPU time, and the measured cost of a run. Both are relative to the other rows.
+  constexpr WorkloadKind(Duration (*how)(Dice&, Scenario&), const char* called, std::uint64_t share,
+                         std::uint64_t cost)
+      : draw(how), name(called), weight(share * 10'000 / cost) {}
+
+  Duration (*draw)(Dice&, Scenario&);
+  const char* name;
+  std::uint64_t weight;
+};
+
+constexpr WorkloadKind kWorkloads[] = {
+    {put_and_get, "puts and gets", 9, 17},
+    {put_large_values, "large values", 9, 20},
+    {use_store, "all operations of the store", 26, 24},
+    {use_service, "all calls of the service", 30, 95},
+    {fill_links, "large values on narrow links", 2, 18},
+    {feed_far_member, "a far member that needs a snapshot", 3, 40},
+    {fill_cpus, "costly transactions", 4, 280},
+    {fill_disks, "more data than the disks hold", 9, 85},
+    {read_slowly, "slow readers", 4, 60},
+    {pause_backups, "backups that pause", 3, 70},
+    {shrink_store, "a store that shrinks", 1, 15},
+};
+
+}  // namespace
+
+Duration draw_workload(Dice& draws, Scenario& scenario) {
+  const WorkloadKind& kind = draws.weighted(kWorkloads);
+  scenario.description = fmt::format(
+      "Drawn at random, with {}: every invariant holds, and the cluster recovers.", kind.name);
+  scenario.duration = {};
+  scenario.service.emplace().window_bytes = draws.between(50, 600);  // so that watchers fall behind
+  return kind.draw(draws, scenario);
+}
+
+}  // namespace vesper::sim::hunt
