@@ -82,7 +82,7 @@ void DiskLimits::derive() {
   VESPER_CHECK(!rooms_.empty());
   std::ranges::sort(rooms_);
   const std::uint64_t room = std::min(least, rooms_[(rooms_.size() - 1) / 2]);
-  // If the quorum needs a voter with a full disk, puts would use up the room that it has for deletes.
+  // If the quorum needs a voter with a full disk, puts would use up its room for deletes.
   const bool needs_full_disk =
       full > 0 && rooms_.size() - full - silent < raft::majority_of(rooms_.size());
   // History gets half of what the keys leave. The rest is for puts that pass a compaction, and for

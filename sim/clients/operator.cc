@@ -56,7 +56,8 @@ void Operator::change_members_in(Duration delay) {
     if (generation != generation_ || world_.now() >= wanted_.until) return;
     if (world_.disaster_count() != wanted_.disasters) return;
     start_spares();
-    if (!go_on_with_members()) change_members_in(kOperatorPause);
+    if (!go_on_with_members()) return change_members_in(kOperatorPause);
+    wanted_.voters.clear();
   });
 }
 

@@ -20,6 +20,9 @@ class Operator {
   // Changes the voters to these, one request at a time: it adds, starts and promotes new machines,
   // and removes others. It retries for 20 s, or until a disaster.
   void want_members(std::vector<NodeId> voters, bool leader_promotes = false);
+  bool is_changing_members() const {
+    return !wanted_.voters.empty() && world_.now() < wanted_.until;
+  }
   // Moves the machine, and asks the leader to record that until it has.
   void move(NodeId node);
   // Stops and starts each node, when the one before knows a leader again. Replaces an earlier list.

@@ -183,7 +183,9 @@ class KeeperProgram final : public StoreProgram {
   using StoreProgram::StoreProgram;
 
   // In phases, so that leases that were kept alive expire too.
-  void step(std::uint64_t number) override {
+  void step(std::uint64_t /*number*/) override {
+    const auto phase = static_cast<std::uint64_t>(world_.now().nanoseconds() /
+                                                  Duration::seconds(12).nanoseconds());
     const std::uint64_t drawn = 1 + draws_.below(kLeaseIds);
     const auto lease = static_cast<kv::LeaseId>(drawn);
     const auto on_end = [this](const Response& response) {
@@ -192,7 +194,7 @@ class KeeperProgram final : public StoreProgram {
       if ((renewed && renewed->seconds > 0) || (info && info->time.granted > 0))
         ++counts_.keep_alives;
     };
-    if ((number / 24 + drawn) % 3 == 0) return void(call(service::GetLease{lease}, on_end));
+    if ((phase + drawn) % 3 == 0) return void(call(service::GetLease{lease}, on_end));
     const std::uint64_t stream = call(service::OpenKeepAliveStream(), on_end);
     client_.send(stream, service::RenewLease{lease});
     client_.half_close(stream);

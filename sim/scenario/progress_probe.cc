@@ -19,6 +19,18 @@ std::uint64_t applied_by_all(const World& world) {
   return sum;
 }
 
+// A member applies nothing while a snapshot or one batch of entries is on its way, perhaps twice.
+Duration longest_transfer(const World& world) {
+  const std::optional<NodeId> leader = world.leader();
+  if (!leader) return {};
+  const Capacity capacity(world.config());
+  const Duration batch = capacity.is_limited()
+                             ? capacity.time_for({1, world.config().node.raft.append_bytes_max})
+                             : Duration();
+  return std::min(kCatchUpMax,
+                  (capacity.time_for_snapshot(world.view(*leader).snapshot_bytes) + batch) * 2);
+}
+
 // From version 3 on the leader must have the profile that the node was started with; before, none.
 std::optional<std::string> wrong_profile(const World& world, NodeId leader, NodeId node) {
   const raft::Member* const known = world.node(leader).raft()->configuration().find(node);
@@ -33,7 +45,7 @@ std::optional<std::string> wrong_profile(const World& world, NodeId leader, Node
 // Which working node disagrees with the leader, and how; nothing if all agree. Only nodes count
 // that the leader reaches at least so well.
 std::optional<std::string> disagreement(const World& world, const Group& group, NodeId leader,
-                                        Reach least) {
+                                        Reach least, bool has_written = true) {
   const node::NodeView& first = world.view(leader);
   if (first.applied != first.last)
     return fmt::format("n{} has not applied its whole log", leader.value());
@@ -45,10 +57,6 @@ std::optional<std::string> disagreement(const World& world, const Group& group, 
         std::min(reach_of(world, node), reach_between(world, leader, node)) < least)
       continue;
     const node::NodeView& view = world.view(node);
-    // The store has outgrown this member's disk. It must catch up after the probe of way-out.
-    if (view.disk_full &&
-        world.node(leader).disk_use().next_snapshot > world.node(node).disk_use().snapshot_max)
-      continue;
     if (view.doubt) return fmt::format("n{} is in doubt about its log", node.value());
     if (view.applied != first.applied) {
       return fmt::format("n{} has applied {} and the leader n{} {}", node.value(),
@@ -56,8 +64,8 @@ std::optional<std::string> disagreement(const World& world, const Group& group, 
     }
     if (auto wrong = wrong_profile(world, leader, node)) return wrong;
     // A node that has reported a different state did all that it can: without a majority, nobody
-    // knows which state is right.
-    if (view.state_hash != first.state_hash && view.differences == 0) {
+    // knows which state is right. An idle cluster compares no states.
+    if (has_written && view.state_hash != first.state_hash && view.differences == 0) {
       return fmt::format("n{} and the leader n{} differ after entry {}", node.value(),
                          leader.value(), first.applied.value());
     }
@@ -99,8 +107,9 @@ class GroupProbe {
       : world_(world), crowd_(crowd), how_(how), node_(node) {}
 
   Probed run() {
-    const Instant last_end = world_.now() + how_.bound + kCatchUpMax;
-    Instant end = world_.now() + how_.bound;
+    const Duration patience = how_.bound + longest_transfer(world_);
+    const Instant last_end = world_.now() + patience + kCatchUpMax;
+    Instant end = world_.now() + patience;
     std::uint64_t applied = applied_by_all(world_);
     std::optional<std::string> missing;
     while (const Group* const group = find_group()) {
@@ -111,7 +120,7 @@ class GroupProbe {
       if (!how_.step()) return {};
       if (const std::uint64_t reached = applied_by_all(world_); reached > applied) {
         applied = reached;
-        end = std::min(last_end, world_.now() + how_.bound);
+        end = std::min(last_end, world_.now() + patience);
       }
     }
     return {};
@@ -131,14 +140,15 @@ class GroupProbe {
 
   // Sends the next request if one is due. Returns what is still missing.
   std::optional<std::string> advance(const Group& group, Reach least) {
-    const std::optional<NodeId> leader = Liveness::leader_of(world_, group);
+    const std::optional<NodeId> leader = leader_of(world_, group);
     if (!leader) return "no leader";
     if (crowd_.open() > 0) return "an operation has no answer";
     const WorldCounts& counts = world_.counts();
     // A write would hide that only a write makes the nodes agree. But a sick leader needs writes to
     // notice its ailment.
     if (!puts_ && leads_quorum(group, at_least(world_, Reach::kFair), *leader)) {
-      if (auto differs = disagreement(world_, group, *leader, Reach::kFair)) return differs;
+      if (auto differs = disagreement(world_, group, *leader, Reach::kFair, /*has_written=*/false))
+        return differs;
     }
     const bool has_room = !is_over_quota(world_.node(*leader));
     if (has_room && puts_.value_or(counts.put_successes) == counts.put_successes) {

@@ -315,7 +315,24 @@ class Run final : private StepWatcher {
   void await_recovery() {
     constexpr Duration kLongest = Duration::seconds(200);
     const Instant end = world_.now() + kLongest;
-    while (!is_broken() && checks_.is_recovering(world_) && world_.next_at() < end) world_.step();
+    while (!is_broken() && (checks_.is_recovering(world_) || awaits_members()) &&
+           world_.next_at() < end)
+      world_.step();
+  }
+
+  // Among healthy members that are not overloaded, an operator's change takes no longer than an
+  // election.
+  bool awaits_members() {
+    const Liveness& liveness = checks_.liveness();
+    if (!script_.admin().is_changing_members() || !liveness.are_all_well()) return false;
+    if (world_.now() - liveness.calm_since() <= liveness.election_deadline()) return true;
+    const auto lags = [&](const raft::Member& each) {
+      return world_.is_up(each.id) &&
+             world_.view(each.id).last < world_.view(world_.leader().value_or(each.id)).commit;
+    };
+    if (std::ranges::any_of(world_.members().members(), lags)) return false;  // see `catch-up`
+    fail("progress", "all members are healthy, but a change of the members does not complete");
+    return false;
   }
 
   void judge_end() {

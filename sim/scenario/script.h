@@ -58,6 +58,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // middle of an operation, because no step could complete the crash. Ends a rolling restart.
   void stop_crashing();
 
+  const Operator& admin() const { return stage_.admin; }
   // When the step ran; nothing if it has not run.
   std::optional<Instant> ran_at(const std::string& step_name) const;
   // The first step that is not optional and has not run; nullptr if there is none.

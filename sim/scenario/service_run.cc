@@ -94,7 +94,7 @@ void ServiceRun::probe_way_out(const ProgressProbe& how) {
   Probe& client = parts_->prober(how);
   for (const NodeId id : order) {
     const auto failure = client.try_way_out(id, 4096);
-    if (!failure) continue;
+    if (!failure || world.members().find(id) == nullptr) continue;
     violations_.set_now(world.now());
     return violations_.report(
         "way-out",

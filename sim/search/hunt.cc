@@ -26,7 +26,7 @@ void draw_start(Dice draws, ClusterSpec& cluster) {
 // Swarm testing: many faults of a few kinds find bugs that a mix of all kinds hides.
 std::vector<FaultKind> draw_kinds(Dice& draws) {
   std::vector<FaultKind> kinds{{crash}};
-  const std::uint64_t share = draws.between(15, 80);
+  const std::uint64_t share = draws.one_of({8, 25, 70});
   for (const auto all :
        {process_faults(), link_faults(), disk_faults(), fault_sequences(), operations()})
     std::ranges::copy_if(all, std::back_inserter(kinds),
@@ -72,7 +72,7 @@ Selector provoke(StepChain& chain, Transient state) {
   Selector who = chain.pin(chain.leader_or_any());
   const Duration time = chain.percent_of(chain.election, 100, 300);
   const auto take_away = [&](const Selector& node) {
-    (chain.percent(50) ? crash : isolate)(chain, node);
+    chain.one_of<decltype(&crash)>({crash, crash, isolate, isolate, pause_process})(chain, node);
     chain.lasts(time);
   };
   if (state == kRestart || state == kFullDisk) {
@@ -82,6 +82,8 @@ Selector provoke(StepChain& chain, Transient state) {
     take_away(the_leader());
   } else if (state == kCatchUp || state == kInstall) {
     take_away(who);
+    // It misses more than writes.
+    if (chain.percent(35)) change_members(chain, who);
     chain.then<actions::Note>(time * 9 / 10);
     if (state == kInstall && chain.percent(50)) save_snapshot(chain, the_leader());
   } else if (state == kHandover) {
@@ -119,7 +121,8 @@ void strike(StepChain& chain, std::span<const FaultKind> kinds, const Selector& 
 // Mostly a fault that leads to a transient state, and a second one in it. `ends_load`: the clients
 // stop then, so that no later request heals the damage.
 void draw_episode(StepChain& chain, std::span<const FaultKind> kinds, bool ends_load) {
-  static constexpr FaultKind kDepositions[] = {{crash, 2}, {isolate, 2}, {hand_over}};
+  static constexpr FaultKind kDepositions[] = {
+      {crash, 2}, {isolate, 2}, {pause_process}, {hand_over}};
   const Aim aim = chain.weighted(aims_in(chain.scenario));
   const bool is_aimed = chain.percent(70);
   const Selector who = is_aimed ? aim_at(chain, aim.state) : chain.pin(chain.leader_or_any());

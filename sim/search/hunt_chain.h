@@ -131,7 +131,7 @@ class StepChain : public Dice {
   }
   // For faults that would block it.
   void await_bootstrap() {
-    if (!scenario.cluster.preformed) when<actions::Note>("successes + served > 0");
+    if (!scenario.cluster.preformed) when<actions::Note>("successes > 0 or leader exists");
   }
   // The fault of the last step ends by itself, while the chain goes on.
   void lasts(Duration time) {

@@ -46,11 +46,6 @@ void stop_gracefully(StepChain& chain, const Selector& who) {
   chain.expect_to_wait(down);
 }
 
-void pause_process(StepChain& chain, const Selector& who) {
-  chain.on<actions::Pause>(who);
-  chain.lasts(chain.some_time());
-}
-
 void slow_down(StepChain& chain, const Selector& who) {
   chain.on<actions::Slow>(who).delay = chain.some_time();
   chain.lasts(chain.some_time() * 2);
@@ -242,6 +237,11 @@ constexpr FaultKind kDiskFaults[] = {
 
 void crash(StepChain& chain, const Selector& who) {
   chain.on<actions::Crash>(who).on_crash = chain.some_loss();
+  chain.lasts(chain.some_time());
+}
+
+void pause_process(StepChain& chain, const Selector& who) {
+  chain.on<actions::Pause>(who);
   chain.lasts(chain.some_time());
 }
 

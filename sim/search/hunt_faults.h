@@ -22,6 +22,7 @@ std::span<const FaultKind> disk_faults();
 // One of these that may last for good.
 FaultKind draw_lasting_fault(Dice& draws);
 void crash(StepChain& chain, const Selector& who);
+void pause_process(StepChain& chain, const Selector& who);
 void isolate(StepChain& chain, const Selector& who);
 void narrow_links(StepChain& chain, const Selector& who);
 void stall_disk(StepChain& chain, const Selector& who);
@@ -40,7 +41,7 @@ void change_members(StepChain& chain, const Selector& who);
 void upgrade(StepChain& chain, Duration at);
 // A backup is restored, often more than once, or a node forces a new cluster. Old members return.
 void recover_from_disaster(StepChain& chain);
-// A small cluster grows, and then all its initial members lose their disks. Not during other faults:
+// A small cluster grows, and all its initial members lose their disks. Not during other faults:
 // initial members that nobody can reach do bootstrap a second cluster.
 void outgrow_and_wipe(StepChain& chain);
 

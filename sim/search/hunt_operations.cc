@@ -7,8 +7,9 @@ namespace {
 
 // Sometimes for longer than a lease lasts.
 void hand_over_often(StepChain& chain, const Selector& /*who*/) {
-  const Duration term = ms(chain.between(100, 1900));
-  for (std::uint64_t left = chain.percent(20) ? 25 : chain.between(2, 5); left > 0; --left)
+  const bool is_long = chain.percent(25);
+  const Duration term = ms(chain.between(is_long ? 1000 : 100, 1900));
+  for (std::uint64_t left = is_long ? 25 : chain.between(2, 5); left > 0; --left)
     chain.then<actions::Transfer>(term);
 }
 
@@ -97,7 +98,7 @@ void force_and_regrow(StepChain& chain) {
 }
 
 constexpr FaultKind kOperations[] = {
-    {hand_over, 2},    {hand_over_in_vain, 3}, {save_snapshot, 2}, {hand_over_often},
+    {hand_over, 2},    {hand_over_in_vain, 3}, {save_snapshot, 2}, {hand_over_often, 2},
     {restart_in_turn}, {raise_version, 3},     {copy_or_move, 2},  {change_members, 8},
 };
 
@@ -133,7 +134,8 @@ void change_members(StepChain& chain, const Selector& /*who*/) {
     // A sole initial member with an empty disk bootstraps another cluster if it is cut off.
     if (chain.nodes > 1 && voters.size() > 2 && !has_step<actions::Wipe>(scenario) &&
         !has_disaster(scenario) && chain.percent(20)) {
-      chain.when<actions::Wipe>("successes + served > 0") = {{{*leaving}}, chain.percent(35)};
+      chain.when<actions::Wipe>("successes > 0 or leader exists") = {{{*leaving}},
+                                                                     chain.percent(35)};
       if (chain.percent(60)) chain.lasts(chain.some_time());
     }
     voters.erase(leaving);

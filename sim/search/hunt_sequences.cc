@@ -229,10 +229,10 @@ constexpr FaultKind kSequences[] = {
     {send_strays},
     {crash_after_vote},
     {churn},
-    {read_at_old_leader},
-    {answer_earlier_term},
-    {acknowledge_truncated_entries},
-    {read_beside_successor},
+    {read_at_old_leader, 3},
+    {answer_earlier_term, 3},
+    {acknowledge_truncated_entries, 3},
+    {read_beside_successor, 3},
     {hand_over_late, 2},
 };
 

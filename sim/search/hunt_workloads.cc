@@ -159,6 +159,17 @@ Duration use_store(Dice& draws, Scenario& scenario) {
   return ready;
 }
 
+// So often that a keep-alive meets each short state, and for long enough that leases expire.
+Duration keep_leases(Dice& draws, Scenario& scenario) {
+  scenario.clients.push_back(
+      {.count = 3, .keys = 3, .rate = Rate{12'000}, .put = Parts{950'000}, .calls = true});
+  scenario.clients.push_back(
+      {.count = 6, .rate = Rate{draws.between(5'000, 40'000)}, .keepers = true});
+  scenario.cluster.store.history_bytes_max = 2048;
+  scenario.duration = ms(draws.between(6'000, 20'000));
+  return ms(3000);
+}
+
 Duration use_service(Dice& draws, Scenario& scenario) {
   const Duration ready = use_store(draws, scenario);
   ServiceSpec& spec = *scenario.service;
@@ -190,8 +201,9 @@ struct WorkloadKind {
 constexpr WorkloadKind kWorkloads[] = {
     {put_and_get, "puts and gets", 9, 17},
     {put_large_values, "large values", 9, 20},
-    {use_store, "all operations of the store", 26, 24},
-    {use_service, "all calls of the service", 30, 95},
+    {use_store, "all operations of the store", 21, 24},
+    {keep_leases, "many keep-alives", 8, 30},
+    {use_service, "all calls of the service", 27, 95},
     {fill_links, "large values on narrow links", 2, 18},
     {feed_far_member, "a far member that needs a snapshot", 3, 40},
     {fill_cpus, "costly transactions", 4, 280},

@@ -79,7 +79,7 @@ std::string why_apart(const World& world, const FaultLedger& faults, NodeId a, N
 // or cannot notice it because a step picks single messages. Between two leaders, any node may be
 // the one.
 bool has_lame_leader(const World& world, const Group& group, const std::vector<NodeId>& working) {
-  const std::optional<NodeId> leader = world.leader();
+  const std::optional<NodeId> leader = leader_of(world, group);
   const auto is_lame = [&](NodeId node) {
     return !leads_quorum(group, at_least(world, Reach::kImpaired), node);
   };

@@ -54,6 +54,8 @@ Capacity::Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes) 
       const LinkSpec link = own_or(config.links, std::pair(node, to), config.network);
       delay_ = std::max(delay_, longest_of(link.delay));
       mean_delay_ = std::max(mean_delay_, mean_of(link.delay));
+      reorders_ |= !link.bandwidth.value().is_limited() &&
+                   link.delay.distribution != Distribution::kConstant;
       bandwidth_ = slower_of(bandwidth_, link.bandwidth.value());
       // A queue that is shorter than the window drops what it has, and a probe follows.
       if (const std::uint64_t queue = link.queue.value().bytes; queue > 0)
@@ -88,7 +90,16 @@ Duration Capacity::time_for(LogAmount amount, Duration round_trip,
   const std::uint64_t windows =
       appends / raft.inflight_appends_max +
       std::min(amount.entries + bytes / window_bytes_, bytes / window_bytes);
-  return time_to_pass(bytes) + times(round_trip, windows) + times(turn_delay_, appends);
+  // A segment may stay half empty. The next one is created, written and named, each with a sync.
+  const std::uint64_t segments = 2 * bytes / config_.node.wal.segment_bytes;
+  return time_to_pass(bytes) + times(mean_sync_ * 4, segments) + times(round_trip, windows) +
+         times(turn_delay_, appends);
+}
+
+// Over a link that reorders, all that overtakes the first message of a window is sent again.
+Duration Capacity::time_for(LogAmount amount) const {
+  return time_for(amount, round_trip(), window_bytes_) +
+         times(mean_round_trip(), reorders_ ? amount.entries : 0);
 }
 
 // Members tell each other of their disks once a second, so they cannot turn one over much faster.
@@ -107,7 +118,7 @@ Duration Capacity::time_for_snapshot(std::uint64_t bytes) const {
   const std::uint64_t disk_steps = pieces + bytes / (options.io_blocks * storage::kSectorBytes);
   return time_to_pass(bytes + pieces * kFramingBytes) +
          times(round_trip(), pieces) / kPromisedPieces + times(sync_, bytes / options.sync_bytes) +
-         times(turn_delay_, disk_steps);
+         times(turn_delay_, disk_steps) + times(mean_delay_ * 2, reorders_ ? pieces : 0);
 }
 
 // The smallest window of a member has 32 slices of scans, and a 32nd of the largest one's bytes.

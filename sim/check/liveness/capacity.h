@@ -30,9 +30,7 @@ class Capacity {
     return mean_delay_ * 2 + turn_delay_ * 2 + mean_sync_ + time_to_pass(longest_value_);
   }
   // Until a member has stored this, if the leader keeps its window full.
-  Duration time_for(LogAmount amount) const {
-    return time_for(amount, round_trip(), window_bytes_);
-  }
+  Duration time_for(LogAmount amount) const;
   // On average, until clients have written this within the limits of the nodes and their disks.
   Duration time_to_commit(LogAmount amount) const;
   Duration time_for_snapshot(std::uint64_t bytes) const;
@@ -60,6 +58,7 @@ class Capacity {
   Bandwidth bandwidth_;
   std::uint64_t window_bytes_ = limits::kInflightBytes;  // what passes in one round trip
   std::uint64_t disk_size_ = UINT64_MAX;
+  bool reorders_ = false;
   Bandwidth throughput_;
   Duration delay_;
   Duration sync_;

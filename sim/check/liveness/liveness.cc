@@ -21,6 +21,17 @@ Duration longest_request(const World& world, NodeId node) {
          Duration::milliseconds(100);
 }
 
+// How long a fault that ends now still has effects: a turn is late, or what waits in a link is
+// rejected and sent again.
+Duration aftermath_of(const World& world) {
+  Duration longest;
+  for (const NodeId from : all_machines(world.config())) {
+    for (NodeId to; to.value() < world.config().all_nodes(); to = to.next())
+      longest = std::max(longest, world.turn_delay_max(from) + world.backlog(from, to) * 2);
+  }
+  return longest;
+}
+
 }  // namespace
 
 Liveness::Liveness(const WorldConfig& config, const LineageChecker& lineages, bool demands_recovery)
@@ -57,22 +68,6 @@ Duration Liveness::deadline(Instant fault_at) const {
          capacity_.time_to_refill(fault_at);
 }
 
-std::optional<NodeId> Liveness::leader_of(const World& world, const Group& group) {
-  if (!world.had_disaster()) return world.leader();
-  const ClusterId cluster = world.view(group.nodes.front()).cluster;
-  std::optional<NodeId> found;
-  std::pair<bool, Term> best;
-  for (const NodeId node : all_machines(world.config())) {
-    if (!takes_part(world, node)) continue;
-    const node::NodeView& view = world.view(node);
-    const std::pair rank(raft::has(group.nodes, node), view.term);
-    if (view.role != node::Role::kLeader || view.cluster != cluster || rank <= best) continue;
-    best = rank;
-    found = node;
-  }
-  return found;
-}
-
 void Liveness::on_node_event(Instant /*at*/, const node::NodeEvent& event) {
   if (node::is_any_of<node::Formed, node::InDoubt, node::DoubtOver, node::DiskIsFull,
                       node::DiskHasRoom>(event.body))
@@ -89,7 +84,8 @@ void Liveness::observe(const World& world, bool has_deadlines) {
   has_deadlines_ = has_deadlines;
   if (std::exchange(surveyed_, state) != state) survey(world);
   progress_.observe(now, situation_);
-  if (checks_load_ && !world.had_disaster()) load_.observe(world, calm_since_);
+  if (checks_load_ && !world.had_disaster())
+    load_.observe(world, std::clamp(settled_at_, calm_since_, now));
 }
 
 void Liveness::count_time(Instant now) {
@@ -124,9 +120,20 @@ void Liveness::survey(const World& world) {
   }
   is_calm_ = situation_.has_majority && worst >= Reach::kFair;
   calm_since_ = is_calm_ ? std::max(calm_since_, fault_at) : world.now();
+  const auto is_healthy = [&](const raft::Member& each) {
+    return !world.has_begun(each.id) ||
+           (can_vote(world, each.id) && world.leader() &&
+            reach_between(world, each.id, *world.leader()) == Reach::kClear);
+  };
+  are_all_healthy_ = demands_recovery_ && is_calm_ && !world.had_disaster() &&
+                     !capacity_.is_limited() &&
+                     std::ranges::all_of(world.members().members(), is_healthy);
   rate_.set_terms(terms);
   const bool has_new_fault =
       std::exchange(surveyed_faults_, world.counts().faults) != world.counts().faults;
+  // The state before it counts too, because the fault may be the end of a slowness.
+  const Duration earlier = std::exchange(aftermath_, aftermath_of(world));
+  if (has_new_fault) settled_at_ = std::max(settled_at_, fault_at + std::max(earlier, aftermath_));
   if (has_new_fault || (terms.serving.none() && world.counts().successes > 0)) rate_.restart();
 
   const Works is_whole = [&](NodeId a, NodeId b) {
@@ -168,9 +175,11 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
 // fails only if it takes the quorum away.
 void Liveness::judge_stops(const World& world) {
   for (const NodeId node : std::exchange(stopped_, {})) {
-    const std::optional<FaultLedger::Stop>& stop = faults_.node(node).stop;
+    std::optional<FaultLedger::Stop> stop = faults_.node(node).stop;
     if (!stop) continue;  // a step has started it again
     if (world.had_disaster()) {
+      // Forcing a new cluster needs room for a snapshot beside the whole log.
+      stop->is_explained |= stop->reason.code == ErrorCode::kNoSpace && world.disk(node).size();
       // It need not know yet of a peer that has just started.
       const Works is_known = [&](NodeId a, NodeId b) {
         return at_least(world, Reach::kPoor)(a, b) &&

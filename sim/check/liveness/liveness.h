@@ -31,10 +31,10 @@ class Liveness final : public Checker {
   const RateChecker& rate() const { return rate_; }
   // As of the last observe.
   const std::vector<Group>& groups() const { return groups_; }
-  // It may be outside of the group, if that is a restore.
-  static std::optional<NodeId> leader_of(const World& world, const Group& group);
   // Since when a quorum has worked without any fault beginning, ending or lasting in part.
   Instant calm_since() const { return calm_since_; }
+  // Whether all members are healthy and connected, and the load is light.
+  bool are_all_well() const { return are_all_healthy_ && !rate_.is_overloaded(); }
   // How long a healthy quorum may take to elect a leader; and to serve again after a fault.
   Duration election_deadline() const;
   Duration deadline(Instant fault_at) const;
@@ -70,8 +70,11 @@ class Liveness final : public Checker {
   std::vector<Group> groups_;
   Situation situation_;
   bool is_calm_ = false;
+  bool are_all_healthy_ = false;
   bool has_data_ = true;  // a quorum of disks has all that it acknowledged
   Instant calm_since_;
+  Duration aftermath_;  // at the last survey
+  Instant settled_at_;  // when that of the faults so far is over
   Instant counted_to_;
   Marks marks_;
 };

@@ -50,7 +50,6 @@ void LoadChecker::excuse(Instant at) {
   renewals_.clear();
   kept_.clear();
   races_.clear();
-  drained_at_.clear();
   pieces_.clear();
 }
 
@@ -199,12 +198,7 @@ LoadChecker::Race LoadChecker::begin_race(const World& world, NodeId member) {
 }
 
 void LoadChecker::watch_member(const World& world, NodeId member) {
-  if (!races_.contains(member)) {
-    // What was sent during a fault may be rejected, and sent again.
-    const Instant drained_at = world.now() + world.backlog(reign_->leader, member) * 2;
-    if (world.now() < drained_at_.try_emplace(member, drained_at).first->second) return;
-    races_[member] = begin_race(world, member);
-  }
+  if (!races_.contains(member)) races_[member] = begin_race(world, member);
   Race& race = races_[member];
   const Instant now = world.now();
   const NodeId leader = reign_->leader;
@@ -225,13 +219,21 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
     return use.capacity != 0 &&
            2 * between(race.from, Index(UINT64_MAX)).framed_bytes() > use.log_max;
   };
+  // The goal may travel in one message with later entries.
+  const auto time_for_batch = [&] {
+    const std::uint64_t later =
+        between(race.goal, Index(UINT64_MAX)).bytes +
+        std::get<raft::Leader>(world.node(leader).raft()->role()).uncommitted_bytes;
+    return Capacity(config_, leader, member)
+        .time_for({1, std::min<std::uint64_t>(later, config_.node.raft.append_bytes_max)});
+  };
   if (reached >= race.goal) {
     if (race.needs_snapshot) marks_.hit("member caught up over a slow link");
     race = begin_race(world, member);
   } else if (is_outgrown(member) || is_outgrown(leader)) {
     // The imagined transfer would need another snapshot too.
     race = begin_race(world, member);
-  } else if (now > race.due) {
+  } else if (now > race.due && now > race.due + time_for_batch()) {
     violations_.report("catch-up",
                        fmt::format("{} has reached entry {} after {} ms, but half of its link's "
                                    "speed would have brought it to {}",

@@ -102,7 +102,6 @@ class LoadChecker final : public Checker {
   std::map<kv::LeaseId, Kept> kept_;
   std::vector<std::uint64_t> bytes_up_to_{0};  // by index, of all payloads
   std::map<NodeId, Duration> busy_;
-  std::map<NodeId, Instant> drained_at_;
   std::map<NodeId, Race> races_;
   std::map<NodeId, Piece> pieces_;
 };

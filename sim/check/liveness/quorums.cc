@@ -55,6 +55,22 @@ Group whole_cluster(const World& world) {
   return all;
 }
 
+std::optional<NodeId> leader_of(const World& world, const Group& group) {
+  if (!world.had_disaster()) return world.leader();
+  const ClusterId cluster = world.view(group.nodes.front()).cluster;
+  std::optional<NodeId> found;
+  std::pair<bool, Term> best;
+  for (const NodeId node : all_machines(world.config())) {
+    if (!takes_part(world, node)) continue;
+    const node::NodeView& view = world.view(node);
+    const std::pair rank(raft::has(group.nodes, node), view.term);
+    if (view.role != node::Role::kLeader || view.cluster != cluster || rank <= best) continue;
+    best = rank;
+    found = node;
+  }
+  return found;
+}
+
 Works at_least(const World& world, Reach least) {
   return [&world, least](NodeId a, NodeId b) {
     return a == b ? can_vote(world, a) && reach_of(world, a) >= least

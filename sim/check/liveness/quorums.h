@@ -20,6 +20,8 @@ struct Group {
 
 // Requires: there was no disaster.
 Group whole_cluster(const World& world);
+// It may be outside of the group, if that is a restore.
+std::optional<NodeId> leader_of(const World& world, const Group& group);
 
 // Whether the link between two nodes is good enough; for one node twice, whether that node is.
 using Works = std::function<bool(NodeId, NodeId)>;

@@ -80,7 +80,7 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
 void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
   if (config_.node.store.memory_limit != 0 && !open_.empty() &&
       node.memory().shortage != node::Shortage::kNone)
-    ++load_.turns_without_memory;
+    ++load_.shortages;
 }
 
 // The yardstick may have had luck, or no request. A forwarded one takes two round trips.
@@ -92,7 +92,8 @@ Duration RateChecker::longest_wait(const Flow& flow) const {
 
 bool RateChecker::is_good(const Flow& flow) const {
   const Tally& now = flow.window->tally;
-  return 2 * now.successes >= now.requests && 4 * now.successes >= 3 * (now.requests - now.shed) &&
+  return kSlowdownMax * now.successes >= now.requests &&
+         4 * now.successes >= 3 * (now.requests - now.shed) &&
          now.waited <= longest_wait(flow) * now.successes;
 }
 
@@ -101,8 +102,7 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   const LogAmount offered{load_.offered.entries - window.load.offered.entries,
                           load_.offered.bytes - window.load.offered.bytes};
   const Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
-  was_overloaded_ =
-      work * 2 > at - window.began || load_.turns_without_memory > window.load.turns_without_memory;
+  was_overloaded_ = work * 2 > at - window.began || load_.shortages > window.load.shortages;
   const auto is_overdue = [&](std::optional<Instant>& since, bool is_met) {
     since = is_met ? std::nullopt : std::optional(since.value_or(window.began));
     return since && at - *since > terms_.deadline;

@@ -1,5 +1,5 @@
 // The service that a healthy quorum gives, for each kind of request. Its rate is what one client
-// would get: successes for each second of waiting. The yardstick is the rate before the first fault.
+// would get: successes per second of waiting. The yardstick is the rate before the first fault.
 //   progress      within the deadline, some put and some get succeed
 //   service-rate  within the deadline, there is a window of time in which most requests succeed,
 //                 at a quarter of the yardstick's rate. An overloaded cluster owes no rate
@@ -33,6 +33,7 @@ class RateChecker final : public Checker {
   void restart();
   // Whether the latest requests of some kind are served worse than they must be in the end.
   bool is_recovering(Instant now) const;
+  bool is_overloaded() const { return was_overloaded_ || !carries_puts_; }
   // Whether requests come, and have a rate to keep.
   bool is_in_force(Instant now) const { return !was_overloaded_ && now < counts_until_; }
   // Of service-rate. violation() has that of progress.
@@ -57,8 +58,8 @@ class RateChecker final : public Checker {
   // Since the start.
   struct Load {
     LogAmount offered;
-    Duration busy;  // of leaders
-    std::uint64_t turns_without_memory = 0;
+    Duration busy;                // of leaders
+    std::uint64_t shortages = 0;  // turns without enough memory
   };
   struct Window {
     Instant began;

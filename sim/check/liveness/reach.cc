@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/node/disk_use.h"
 #include "sim/world/draws.h"
 #include "sim/world/world.h"
 
@@ -143,15 +144,20 @@ bool has_broken_disk(const World& world, NodeId node) {
   // Without its background lane, the log gets no next segment.
   constexpr auto kBackground = storage::DiskLane::kBackground;
   const SimDisk& disk = world.disk(node);
-  // Before version 4, a leader does not know that a member's disk is too small.
+  if (world.is_log_stalled(node) || (disk.is_stalled(kBackground) && !disk.is_idle(kBackground)))
+    return true;
   const kv::StateMachine* const machine = world.node(node).machine();
-  const bool may_be_outgrown = disk.size() && machine != nullptr && machine->version() < kVersion4;
+  if (machine == nullptr || (!disk.has_limit() && !disk.size())) return false;
+  // A restored node must store its lineage before it follows a leader.
+  if (disk.has_limit() && is_in(world, node, Transient::kRestore)) return true;
   // Between two tries to store a snapshot, a node does not know that it has no room.
-  const std::optional<NodeId> leader = world.leader();
-  if (disk.has_limit() && leader && world.view(node).last < world.view(*leader).base) return true;
-  return world.is_log_stalled(node) ||
-         (disk.is_stalled(kBackground) && !disk.is_idle(kBackground)) ||
-         ((disk.has_limit() || may_be_outgrown) && world.view(node).disk_full);
+  const NodeId followed = world.view(node).leader.value_or(node);
+  const NodeId leader = takes_part(world, followed) ? followed : node;
+  if (!world.view(node).disk_full && world.view(node).last >= world.view(leader).base) return false;
+  // The store outgrows a smaller disk while its member is away, and at any time before version 4.
+  if (machine->version() < kVersion4 && world.view(node).disk_full) return true;
+  return disk.has_limit() || (node != leader && world.node(leader).disk_use().next_snapshot >
+                                                    world.node(node).disk_use().snapshot_max);
 }
 
 bool is_as_configured(const World& world, NodeId node) {

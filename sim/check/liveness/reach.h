@@ -17,7 +17,7 @@ enum class Reach : std::uint8_t {
   kCut,       // a cut, a partition or a clog; or a node that cannot vote
   kDead,      // by losses, which is the same to the nodes
   kPoor,      // too lossy or too slow for the timeouts: it may work, but need not
-  kImpaired,  // it must work in the end, but is worse than the configuration that sets the deadlines
+  kImpaired,  // it must work in the end, but a fault makes it worse than configured
   kFair,      // healthy, although some messages are lost or replayed
   kClear,     // healthy, and every message arrives
 };

@@ -119,6 +119,10 @@ class NodeDispatcher final : public NodeChecker {
     const std::pair state(view.commit, last);
     const bool has_work = view.durable < view.last || view.doubt || view.disk_full;
     if (std::exchange(life->written, state) != state || has_work) life->idle_writes = 0;
+    // Old segments go one by one.
+    if (life->idle_writes > 0 &&
+        std::exchange(life->disk_used, life->disk.used()) > life->disk.used())
+      life->idle_writes = 0;
     life->require(++life->idle_writes <= kIdleWritesMax, "needless-write",
                   "keeps writing its WAL, although nothing changes");
   }
@@ -170,6 +174,7 @@ class NodeDispatcher final : public NodeChecker {
     Instant next_sample;
     std::uint64_t batched_messages = 0;
     std::pair<Index, WriteId> written;
+    std::uint64_t disk_used = 0;
     int idle_writes = 0;
   };
 

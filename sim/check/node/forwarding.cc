@@ -58,7 +58,7 @@ class ForwardingInvariants final : public NodeInvariants {
   }
 
   void on_passed(Flow& flow, bool is_repeated) {
-    const Duration pause = facts_.heartbeat / 2;
+    const Duration pause = std::min(facts_.heartbeat, facts_.config.raft.election_timeout_min / 2);
     const bool is_first = std::exchange(flow.epoch, facts_.epoch) != facts_.epoch;
     facts_.require(
         flow.waiting > 0 && (is_first || !is_repeated || facts_.now() - flow.round_at >= pause),

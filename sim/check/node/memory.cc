@@ -98,6 +98,9 @@ class MemoryInvariants final : public NodeInvariants {
   void on_sample(const node::NodeView& view) override {
     const node::MemoryUse use = facts_.node.memory();
     const kv::Table& table = facts_.table();
+    facts_.require(options_.quota == 0 ||
+                       use.history_max <= options_.quota + use.history + table.deleted_memory(),
+                   "memory-limit", "allows {} bytes of history, beyond its quota", use.history_max);
     facts_.require(use.keys == facts_.machine.store().memory() &&
                        use.history == table.history_memory() &&
                        use.compacted == table.compacted_memory(),

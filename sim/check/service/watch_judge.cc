@@ -81,12 +81,11 @@ class WatchJudge final : public Judge {
     const std::uint64_t restored = node.view().restored;
     const bool is_replaced = std::exchange(restored_, restored) != restored ||
                              (table().changes().empty() && table().revision() > 1);
-    // A new leader that is short of memory waits for no reader.
+    // It may have been a new leader, which waits for no reader if it is short of memory.
+    const Term applied =
+        node.raft()->log().term_at(std::max(node.view().applied, node.view().base));
     const bool takes_over =
-        node.raft()->is_leader() &&
-        std::exchange(led_, node.raft()->log().term_at(std::max(
-                                node.view().applied, node.view().base))) != node.raft()->term() &&
-        node.memory().limit != 0;
+        std::exchange(term_, applied) != node.raft()->term() && node.memory().limit != 0;
     if (!has_stalled && !is_replaced && !takes_over &&
         node.memory().shortage != node::Shortage::kLasting)
       return;
@@ -350,7 +349,7 @@ class WatchJudge final : public Judge {
   Instant progress_at_;                      // by the member's clock
   std::size_t taken_ = 0;                    // bytes since then
   std::optional<kv::Revision> unsent_from_;  // of the last reply, if that is a position
-  Term led_;  // of the last entry that its member had applied as a leader
+  Term term_;                                // of the last entry that its member had applied
   std::uint64_t restored_ = 0;
   node::Polled last_read_;
   int blind_reads_ = 0;  // in a row
