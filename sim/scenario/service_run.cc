@@ -77,6 +77,8 @@ void ServiceRun::stop_clients() {
 void ServiceRun::probe_way_out(const ProgressProbe& how) {
   if (!parts_ || !has_finite_disk(parts_->scenario)) return;
   World& world = parts_->cluster.world;
+  // Before version 4, a leader does not know that another disk is smaller than its own.
+  if (world.config().version < kVersion4 && !world.config().disks.empty()) return;
   const std::vector<raft::Member> members = world.members().members();
   std::vector<NodeId> order;
   for (const raft::Member& each : members) {

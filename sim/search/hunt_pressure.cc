@@ -267,13 +267,13 @@ Duration shrink_store(Dice& draws, Scenario& scenario) {
   add_step<actions::Note>(scenario, Trigger::kAt, ms(1000));
   then_restart_all(scenario, {});
   const bool deletes = draws.percent(70);
-  const std::string key(deletes ? draws.between(1, 900) : 1, 'k');
+  const std::string key(deletes ? draws.between(1, 900) : 1, 'q');
   const std::string value(1000 - key.size(), 'v');
   for (int i = 0; i < 20; ++i) {
     const std::string number = std::to_string(i);
     then(ms(i == 0 ? 3000 : 0), verbs::Put{{}, deletes ? key + number : key, value + number});
   }
-  if (deletes) then({}, verbs::Delete{{}, {"k", true}});
+  if (deletes) then({}, verbs::Delete{{}, {"q", true}});
   then_save(scenario, {}, "owner");
   if (!loses_memory) then_restart_all(scenario, ms(draws.below(100)));
   then(ms(3000), verbs::Put{{}, "tidy", "1"});

@@ -17,8 +17,8 @@ from planted_runs import COPY, PROGRAM, WORK, must
 OBJECTS = WORK / "objects"
 CHANGED = WORK / "changed"  # its files hide those of the copy
 PRECOMPILED = '#include <fmt/format.h>\n#include "core/node/node.h"\n'
-# The optimiser takes longer than it saves in a search of at most so many seeds.
-SHORT_SEARCH = 500
+# The optimiser takes longer than it saves for a bug with at most this limit, which is mostly found in 100 seeds.
+SHORT_SEARCH = 3000
 
 
 @functools.cache

@@ -27,7 +27,6 @@ bool has_lasting_fault(const World& world) {
     if (!is_running(world, each.id)) continue;
     const node::NodeView& view = world.view(each.id);
     if (world.is_paused(each.id) || view.disk_full || view.doubt) return true;
-    if (world.disk(each.id).has_old_latency()) return true;
     for (const raft::Member& other : world.members().members()) {
       if (reach_between(world, each.id, other.id) != Reach::kClear) return true;
     }

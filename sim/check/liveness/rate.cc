@@ -35,6 +35,10 @@ void RateChecker::on_submitted(Instant at, NodeId node, RequestId id, const node
   } else if (const auto* call = std::get_if<node::Call>(&request)) {
     offer(call->operation.size());
     open_[id] = {&calls_, at};
+  } else if (const auto* cancel = std::get_if<node::Cancel>(&request)) {
+    // Its client has less patience than the rule.
+    const auto asked = open_.find(cancel->call);
+    if (asked != open_.end() && at - asked->second.at < longest_wait(calls_)) open_.erase(asked);
   } else if (is_any_of<node::Register>(request)) {
     open_[id] = {&puts_, at};
   } else if (is_any_of<node::Get>(request)) {
@@ -104,7 +108,7 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   const Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
   was_overloaded_ = work * 2 > at - window.began || load_.shortages > window.load.shortages;
   const auto is_overdue = [&](std::optional<Instant>& since, bool is_met) {
-    since = is_met ? std::nullopt : std::optional(since.value_or(window.began));
+    since = is_met ? std::nullopt : std::optional(since.value_or(at));
     return since && at - *since > terms_.deadline;
   };
   const auto whole_ms = [](Duration time) { return time.nanoseconds() / 1'000'000; };

@@ -164,7 +164,7 @@ bool is_as_configured(const World& world, NodeId node) {
   const WorldConfig& config = world.config();
   const SimDisk& disk = world.disk(node);
   return !world.is_log_stalled(node) && !disk.is_stalled(storage::DiskLane::kBackground) &&
-         disk.config() == own_or(config.disks, node, config.disk) &&
+         !disk.has_old_latency() && disk.config() == own_or(config.disks, node, config.disk) &&
          world.turn_delay_max(node) == config.turn_delay_max && world.is_clock_as_usual(node);
 }
 
