@@ -14,6 +14,10 @@ Use use_of(const raft::Entry& entry) {
   return entry.kind() == raft::EntryKind::kCommand ? Use::kEntry : Use::kProtocolEntry;
 }
 
+bool cannot_free_room(const DiskHealth::Inputs& in) {
+  return in.budget.is_full() || (in.budget.is_limited() && in.snapshots.was_refused());
+}
+
 // Clients repeat these with each refused put, and would use up the room of deletes.
 bool adds_lease_or_session(ByteView bytes) {
   const Result<kv::Command> command = kv::decode_command(bytes);
@@ -45,7 +49,7 @@ bool DiskHealth::writes_within(Duration time, Instant now) const {
 
 bool DiskHealth::is_short_of_room() const {
   const storage::Wal& wal = in_.wal;
-  if (in_.budget.is_full() && has_refused_) return true;
+  if (has_refused_ && cannot_free_room(in_)) return true;
   return wal.is_full() && (has_refused_ || !wal.has_room(Use::kClientWrite, 0));
 }
 
@@ -64,6 +68,8 @@ std::optional<Answer> DiskHealth::admit(const Proposal& proposal) {
     room = in_.budget.claim(DiskBudget::Need::kPut, bytes);
   }
   if (room == kNow) return std::nullopt;
+  // The budget waits for a snapshot. That takes for ever if the disk has less room than it reports.
+  has_refused_ |= in_.snapshots.was_refused();
   if (room == kSoon) return Overloaded{Overload::kDisk};
   has_refused_ |= in_.budget.is_full();
   return DiskFull();
@@ -122,11 +128,12 @@ void DiskHealth::keep_room(Instant now) {
     try_at_.reset();
     if (is_full) try_at_ = now + pause;
   }
-  has_refused_ = has_refused_ && (in_.wal.is_limited() || in_.budget.is_full());
+  has_refused_ = has_refused_ && (in_.wal.is_limited() || cannot_free_room(in_));
   if (!is_full) return;
   if (now >= *try_at_) {
+    if (!in_.wal.is_full() || !in_.snapshots.yield_to_log(in_.raft.durable()))
+      in_.snapshots.try_again();
     in_.wal.try_again();
-    in_.snapshots.try_again();
     try_at_ = now + pause;
   }
 }

@@ -166,6 +166,11 @@ void Snapshots::finish() {
   add(file);
 }
 
+bool Snapshots::yield_to_log(Index durable) {
+  if (making_ && !making_ticket_ && making_->header().last.index > durable) give_up_making();
+  return applied_.index > durable;
+}
+
 // The incomplete file only takes room, so it is removed.
 void Snapshots::give_up_making() {
   if (making_) ends_capture_ = true;
