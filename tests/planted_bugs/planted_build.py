@@ -17,7 +17,7 @@ from planted_runs import COPY, PROGRAM, WORK, must
 OBJECTS = WORK / "objects"
 CHANGED = WORK / "changed"  # its files hide those of the copy
 PRECOMPILED = '#include <fmt/format.h>\n#include "core/node/node.h"\n'
-# The optimiser takes longer than it saves for a bug with at most this limit, which is mostly found in 100 seeds.
+# The optimiser takes longer than it saves for a bug with at most this limit: most need only 100 seeds.
 SHORT_SEARCH = 3000
 
 
@@ -86,7 +86,9 @@ class Builder:
         unit, output = CHANGED / "unit.cc", CHANGED / "unit.o"
         unit.write_text("".join(f'#include "{source}"\n' for source in affected))
         kept = [object_of(source) for source in self.sources if source not in affected]
-        linker = Linker(self.linker.build, planted_runs.TESTS, planted_runs.TESTS_TARGET) if planted.test else self.linker
+        linker = self.linker
+        if planted.test:
+            linker = Linker(linker.build, planted_runs.TESTS, planted_runs.TESTS_TARGET)
         level = 1 if planted.seeds > SHORT_SEARCH else 0
         # The linker takes the first copy of an inline function: the changed one, or else an optimised one.
         if any(file.endswith(".h") for file in texts):

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/raft/quorum.h"
+#include "sim/check/liveness/capacity.h"
 
 namespace vesper::sim {
 
@@ -96,6 +97,7 @@ bool has_lame_leader(const World& world, const Group& group, const std::vector<N
 
 bool must_give_way(const World& world, const Group& group, NodeId leader) {
   return has_broken_disk(world, leader) || (world.node(leader).machine()->version() >= kVersion5 &&
+                                            Capacity(world.config()).is_prompt() &&
                                             has_quorum(group, at_least(world, Reach::kClear)));
 }
 

@@ -42,6 +42,11 @@ class Capacity {
   // Whether some of the clients' puts can be in time under any load. That needs more than one entry
   // in each round trip, and well under the request timeout for one value.
   bool carries_puts() const;
+  // Whether the timeouts leave room for the several round trips of a keep-alive, or of a handover.
+  bool is_prompt() const {
+    return mean_round_trip() * 8 <=
+           std::min(config_.node.request_timeout, config_.node.raft.election_timeout_min * 2);
+  }
   // Whether the clients may write more than half of what the machines carry.
   bool is_overloaded() const;
   // What the limits add to the recovery from a fault at this time: a quorum may need a member that

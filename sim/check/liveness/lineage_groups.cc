@@ -32,7 +32,8 @@ void LineageGroups::on_applied(Instant /*at*/, const node::NodeView& view,
 }
 
 void LineageGroups::on_frame(Instant /*at*/, const FrameStep& step) {
-  if (step.kind != FrameStep::Kind::kArrived) return;
+  const bool is_replayed = step.kind == FrameStep::Kind::kRepeated;
+  if (step.kind != FrameStep::Kind::kArrived && !is_replayed) return;
   const Directory* const own = lineages_.directory_of(step.to);
   if (own == nullptr || own->restore == 0 || exposed_.contains(own)) return;
   const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
@@ -42,7 +43,7 @@ void LineageGroups::on_frame(Instant /*at*/, const FrameStep& step) {
   if (sender == nullptr || (sender->restore == own->restore && !exposed_.contains(sender))) return;
   // It knows that this directory is not the one that it has worked with.
   const auto known = sender->partners.find(own->node);
-  if (known != sender->partners.end() && known->second != own) return;
+  if (!is_replayed && known != sender->partners.end() && known->second != own) return;
   exposed_.insert(own);
 }
 

@@ -65,7 +65,9 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
   const auto count = [&](Tally& tally) {
     ++tally.requests;
     if (succeeds) ++tally.successes;
-    if (is_any_of<node::Overloaded>(answer)) ++tally.shed;
+    const bool has_timed_out =
+        !succeeds && at - asked.mapped().at >= config_.node.request_timeout * 9 / 10;
+    if (has_timed_out || is_any_of<node::Overloaded>(answer)) ++tally.shed;
     tally.waited = tally.waited + (at - asked.mapped().at);
   };
   Flow& flow = *asked.mapped().flow;
@@ -106,7 +108,8 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   const LogAmount offered{load_.offered.entries - window.load.offered.entries,
                           load_.offered.bytes - window.load.offered.bytes};
   const Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
-  was_overloaded_ = work * 2 > at - window.began || load_.shortages > window.load.shortages;
+  was_overloaded_ = !capacity_.is_prompt() || work * 2 > at - window.began ||
+                    load_.shortages > window.load.shortages;
   const auto is_overdue = [&](std::optional<Instant>& since, bool is_met) {
     since = is_met ? std::nullopt : std::optional(since.value_or(at));
     return since && at - *since > terms_.deadline;
@@ -120,7 +123,8 @@ void RateChecker::close_window(Instant at, Flow& flow) {
                                    whole_ms(at - *flow.failing_since), flow.name));
   }
   if (is_overdue(flow.poor_since,
-                 is_good(flow) || (was_overloaded_ && window.tally.successes > 0))) {
+                 is_good(flow) ||
+                     (was_overloaded_ && (window.tally.successes > 0 || !flow.owes_progress)))) {
     shortfalls_.set_now(at);
     shortfalls_.report(
         "service-rate",

@@ -53,7 +53,7 @@ class RateChecker final : public Checker {
     std::int64_t requests = 0;
     std::int64_t successes = 0;
     Duration waited;
-    std::int64_t shed = 0;  // refused for a limit, which the invariant `refusal` checks
+    std::int64_t shed = 0;  // timed out or refused for a limit, which only lowers the rate
   };
   // Since the start.
   struct Load {

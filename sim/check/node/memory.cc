@@ -25,7 +25,8 @@ class MemoryInvariants final : public NodeInvariants {
   }
 
   bool awaits_freeing() const {
-    return facts_.table().compacted_memory() + facts_.table().history_memory() > 0 &&
+    return (facts_.table().compacted_memory() > 0 ||
+            facts_.table().compacted() < facts_.table().revision()) &&
            facts_.is_short_of_memory();
   }
 
