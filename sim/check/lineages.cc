@@ -140,6 +140,23 @@ void LineageChecker::on_leader(Directory& leader, const node::NodeView& view) {
       {.nodes = {view.id, applied.first}, .entries = {last}});
 }
 
+void LineageChecker::on_frame(Instant /*at*/, const FrameStep& step) {
+  if (step.kind != FrameStep::Kind::kArrived ||
+      std::ranges::count(directories_, step.from, &Directory::node) < 2)
+    return;
+  const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
+  if (!frame.ok()) return;
+  for (Directory& each : directories_) {
+    if (each.node == step.from && each.incarnation == frame.value().incarnation &&
+        &each != directory_of(step.from))
+      machines_[step.to.value()].late_senders.push_back(&each);
+  }
+}
+
+void LineageChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
+  machines_[node.config().id.value()].late_senders.clear();
+}
+
 // The directory that has asked. Several of one node may have campaigned in that term: then it is
 // the one that is known to the sender, or else the newest with its cluster id.
 LineageChecker::Directory* LineageChecker::addressee(const Directory& sender,
@@ -147,6 +164,12 @@ LineageChecker::Directory* LineageChecker::addressee(const Directory& sender,
   const auto has_asked = [&](const Directory& each) {
     return each.node == reply.to && each.campaigns.contains(reply.term);
   };
+  for (Directory* const late : machines_[sender.node.value()].late_senders) {
+    const auto known = sender.partners.find(reply.to);
+    if (has_asked(*late) && late->cluster == sender.cluster &&
+        (known == sender.partners.end() || known->second == late))
+      return late;
+  }
   Directory* const now = machines_[reply.to.value()].directory;
   const auto partner = sender.partners.find(reply.to);
   if (partner != sender.partners.end() && has_asked(*partner->second) &&

@@ -66,6 +66,8 @@ class LineageChecker final : public Checker {
   void on_crash(Instant /*at*/, NodeId node) override { machines_[node.value()].process = nullptr; }
   void on_wipe(Instant /*at*/, NodeId node) override { machines_[node.value()] = {}; }
   void on_damage(Instant at, NodeId node) override;
+  void on_frame(Instant at, const FrameStep& step) override;
+  void on_turn_end(Instant at, const node::Node& node, const SimDisk& disk) override;
   void on_node_event(Instant at, const node::NodeEvent& event) override;
   void on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) override;
   void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
@@ -77,6 +79,8 @@ class LineageChecker final : public Checker {
   struct Machine {
     Directory* directory = nullptr;
     const node::Node* process = nullptr;
+    // Replaced directories whose late frames have arrived since its last turn.
+    std::vector<Directory*> late_senders;
   };
   struct Applied {
     NodeId first;

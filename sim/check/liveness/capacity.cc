@@ -96,10 +96,10 @@ Duration Capacity::time_for(LogAmount amount, Duration round_trip,
          times(turn_delay_, appends);
 }
 
-// Over a link that reorders, all that overtakes the first message of a window is sent again.
+// Over a link that reorders, each entry may overtake another, and cost a rejection and a probe.
 Duration Capacity::time_for(LogAmount amount) const {
   return time_for(amount, round_trip(), window_bytes_) +
-         times(mean_round_trip(), reorders_ ? amount.entries : 0);
+         times(mean_round_trip(), reorders_ ? 3 * amount.entries : 0);
 }
 
 // Members tell each other of their disks once a second, so they cannot turn one over much faster.

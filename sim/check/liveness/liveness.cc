@@ -182,9 +182,11 @@ void Liveness::judge_stops(const World& world) {
   for (const NodeId node : std::exchange(stopped_, {})) {
     std::optional<FaultLedger::Stop> stop = faults_.node(node).stop;
     if (!stop) continue;  // a step has started it again
+    const bool has_less_memory = stop->reason.code == ErrorCode::kLimit && config_.memory_swing > 0;
     if (world.had_disaster()) {
       // Forcing a new cluster needs room for a snapshot beside the whole log.
       stop->is_explained |= stop->reason.code == ErrorCode::kNoSpace && world.disk(node).size();
+      stop->is_explained |= has_less_memory;
       // It need not know yet of a peer that has just started.
       const Works is_known = [&](NodeId a, NodeId b) {
         return at_least(world, Reach::kPoor)(a, b) &&
@@ -196,7 +198,6 @@ void Liveness::judge_stops(const World& world) {
     }
     lineage_groups_.on_crash(stop->at, node);
     if (stop->is_explained) continue;
-    const bool has_less_memory = stop->reason.code == ErrorCode::kLimit && config_.memory_swing > 0;
     if ((demands_recovery_ && !has_less_memory) || stop->reason.code == ErrorCode::kIo) {
       violations_.report("explained-stop",
                          fmt::format("{} stops, and no fault explains it: {}", name_of(node),
