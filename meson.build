@@ -66,13 +66,11 @@ subdir('tests')
 foreach folder : ['scenarios', 'tests/property/examples', 'tests/serve/examples']
   install_subdir(folder, install_dir: data_dir / folder, strip_directory: true, install_tag: 'runtime')
 endforeach
-install_data('apps/AUDIT.md',
-  'README.md', 'apps/CONTAINERS.md', 'apps/DISK.md', 'apps/ETCD_FLAGS.md', 'apps/IMPORT.md', 'apps/INSTALL.md',
-  'apps/MEMBERS.md', 'apps/MEMORY.md', 'apps/OPERATIONS.md', 'apps/PRODUCTION.md', 'apps/README.md', 'apps/RECOVERY.md',
-  'apps/REPLACE_ETCD.md', 'apps/RUNNING.md', 'apps/SECURITY.md', 'apps/SNAPSHOTS.md', 'apps/UNDO.md', 'apps/UPGRADE.md',
+install_subdir('apps/manual', install_dir: data_dir / 'apps', install_tag: 'doc')
+install_data('README.md',
   'apps/packaging/etc/alerts.yml', 'apps/packaging/etc/vesperd.conf', 'apps/packaging/statefulset.yaml',
-  'apps/playground/screenshot.png', 'core/CONTRIBUTING.md', 'core/FAILURES.md', 'core/FORMATS.md', 'core/README.md',
-  'core/STORE.md', 'net/ADMIN.md', 'net/ETCD.md', 'net/INTERNALS.md', 'net/README.md', 'sim/PROPERTIES.md',
+  'apps/playground/screenshot.png', 'core/CONTRIBUTING.md', 'core/FORMATS.md', 'core/README.md',
+  'core/STORE.md', 'net/INTERNALS.md', 'sim/PROPERTIES.md',
   'sim/INVARIANTS.md', 'sim/README.md', 'sim/REPLAY.md', 'sim/SERVE.md',
   'sim/property/vesper/property.h', 'tests/README.md', 'tests/compare/README.md',
   'tests/compare/goodput.svg', 'tests/compare/sick_member.svg', 'tests/compare/workloads.svg',

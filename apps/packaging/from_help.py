@@ -37,7 +37,7 @@ def roff(text):
 
 def examples() -> list[str]:
     """The sections of INSTALL.md."""
-    text = (pathlib.Path(__file__).parent / "../INSTALL.md").read_text()
+    text = (pathlib.Path(__file__).parent / "../manual/INSTALL.md").read_text()
     lines = [".SH EXAMPLES"]
     for part in text[text.index("## "):].split("\n\n"):
         if part.startswith("## "):

@@ -1,4 +1,4 @@
-// How a node divides its limit of memory (apps/MEMORY.md). What no share takes is for the program,
+// How a node divides its limit of memory (apps/manual/MEMORY.md). What no share takes is for the program,
 // its connections, and the gaps that the allocator leaves.
 #pragma once
 

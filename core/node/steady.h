@@ -1,5 +1,5 @@
 // A client that keeps reading is **steady**. A node keeps what it still needs, and makes writes
-// wait if that uses up the memory (apps/MEMORY.md).
+// wait if that uses up the memory (apps/manual/MEMORY.md).
 #pragma once
 
 #include "core/base/time.h"

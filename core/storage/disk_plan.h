@@ -1,4 +1,4 @@
-// How a node divides its volume (apps/DISK.md): between the newest snapshot, the next one, and the
+// How a node divides its volume (apps/manual/DISK.md): between the newest snapshot, the next one, and the
 // WAL. All are bytes.
 #pragma once
 

@@ -1,4 +1,4 @@
-// GET and PUT /request: reads or writes one key. net/README.md has a table of the replies.
+// GET and PUT /request: reads or writes one key. apps/manual/REST.md has a table of the replies.
 #pragma once
 
 #include <deque>

@@ -1,4 +1,4 @@
-// Decides which finished requests get a line in the log and in the audit log (apps/AUDIT.md).
+// Decides which finished requests get a line in the log and in the audit log (apps/manual/AUDIT.md).
 // Router owns it; only the loop's thread calls it.
 #pragma once
 

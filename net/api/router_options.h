@@ -9,7 +9,7 @@
 
 namespace vesper::net {
 
-// When `etcdctl snapshot save` gets etcd's form of a snapshot (apps/SNAPSHOTS.md).
+// When `etcdctl snapshot save` gets etcd's form of a snapshot (apps/manual/SNAPSHOTS.md).
 enum class SnapshotForm : std::uint8_t {
   kAutomatic,  // at cluster version 3, if etcd can check all passwords
   kEtcd,       // unless etcd would lock root out. New passwords get a bcrypt hash too

@@ -10,7 +10,7 @@ from pods import Image, Pod
 from testbed import PATIENCE, Testbed, eventually, must
 
 PODS = "/api/v1/namespaces/kube-system/pods"
-# As in apps/REPLACE_ETCD.md.
+# As in apps/manual/REPLACE_ETCD.md.
 REPOSITORY, TAG = "localhost/vesper", "3.6.5-vesper"
 SHARED_FILES = ("sa.key", "sa.pub", *(f"{name}.{kind}" for name in ("ca", "front-proxy-ca", "etcd/ca")
                                       for kind in ("crt", "key")))

@@ -1,4 +1,4 @@
-"""The steps of apps/REPLACE_ETCD.md and the way back, beneath an apiserver."""
+"""The steps of apps/manual/REPLACE_ETCD.md and the way back, beneath an apiserver."""
 
 import json
 

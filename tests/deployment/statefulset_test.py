@@ -1,4 +1,4 @@
-"""Follows apps/CONTAINERS.md. A real apiserver and controller make the pods, which then run in the image."""
+"""Follows apps/manual/CONTAINERS.md. A real apiserver and controller make the pods, which then run in the image."""
 
 import base64
 import os
@@ -24,7 +24,7 @@ def apply_the_page(bed):
     api = Apiserver(bed, machine, store.urls)
     controllers = api.start_controllers("statefulset")
     os.symlink(ROOT / "apps", "apps")
-    for command in commands_of("apps/CONTAINERS.md", "shell-session"):
+    for command in commands_of("apps/manual/CONTAINERS.md", "shell-session"):
         done = run(["sh", "-c", command.text], env={**os.environ, "KUBECONFIG": api.kubeconfig})
         check_equal((done.returncode, done.stderr), (0, ""), command.text)
     eventually(lambda: len(api.objects(f"{NAMESPACE}/pods")) == 3, "all pods exist, although none is ready")

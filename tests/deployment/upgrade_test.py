@@ -1,4 +1,4 @@
-"""The steps of apps/UPGRADE.md on clusters of earlier releases, while clients write.
+"""The steps of apps/manual/UPGRADE.md on clusters of earlier releases, while clients write.
 
 With VESPER_UPGRADE_FROM, it builds no release, and starts from the vesperd in that folder."""
 

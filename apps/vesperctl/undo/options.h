@@ -1,4 +1,4 @@
-// The commands history and undo (apps/UNDO.md).
+// The commands history and undo (apps/manual/UNDO.md).
 #pragma once
 
 #include <chrono>

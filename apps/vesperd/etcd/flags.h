@@ -1,4 +1,4 @@
-// The flags of etcd 3.4 to 3.7, and what vesperd does with each. apps/ETCD_FLAGS.md lists them for
+// The flags of etcd 3.4 to 3.7, and what vesperd does with each. apps/manual/ETCD_FLAGS.md lists them for
 // users. Pure.
 #pragma once
 

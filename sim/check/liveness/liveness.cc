@@ -9,7 +9,7 @@ namespace vesper::sim {
 namespace {
 
 // Beside a partial fault, a leader may stay if it is only a little slower, and a successor that is
-// sick too is slow to give way (core/FAILURES.md).
+// sick too is slow to give way (apps/manual/FAILURES.md).
 constexpr Duration kTolerableSlowness = Duration::milliseconds(400);
 constexpr Duration kTimeForHandovers = Duration::seconds(90);
 

@@ -212,7 +212,7 @@ void LoadChecker::watch_member(const World& world, NodeId member) {
     race.due = now + config_.node.raft.election_timeout_max + capacity.round_trip() * 4;
   }
   const Index reached = world.node(member).raft()->commit();
-  // A disk with a size holds only so much of the log, and clients come first (apps/DISK.md).
+  // A disk with a size holds only so much of the log, and clients come first (apps/manual/DISK.md).
   const auto is_outgrown = [&](NodeId id) {
     const node::DiskUse use = world.node(id).disk_use();
     return use.capacity != 0 &&

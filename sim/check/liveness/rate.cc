@@ -82,7 +82,7 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
     close_window(at, flow);
 }
 
-// Writes then go at the speed of the readers that hold the memory (apps/MEMORY.md).
+// Writes then go at the speed of the readers that hold the memory (apps/manual/MEMORY.md).
 void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
   if (config_.node.store.memory_limit != 0 && !open_.empty() &&
       node.memory().shortage != node::Shortage::kNone)

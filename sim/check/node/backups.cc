@@ -1,4 +1,4 @@
-// Backups from a node's memory (apps/SNAPSHOTS.md), and the memory that a saved state needs.
+// Backups from a node's memory (apps/manual/SNAPSHOTS.md), and the memory that a saved state needs.
 //   backup-possible  a node opens one whatever its disk does, and ends it early only for a cause;
 //                    one takes the place of a promised snapshot that does not fit on the disk
 //   backup-content   it has exactly the state at its entry, however the store has changed since

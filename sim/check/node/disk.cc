@@ -1,4 +1,4 @@
-// A node's budget on a disk with a size (apps/DISK.md).
+// A node's budget on a disk with a size (apps/manual/DISK.md).
 //   disk-budget  its accounts are those of its files; it goes by the space that is there; what it
 //                announces leaves room for two snapshots
 #include "core/storage/snapshot_format.h"

@@ -1,4 +1,4 @@
-// How a node uses its disk and its time (core/FAILURES.md).
+// How a node uses its disk and its time (apps/manual/FAILURES.md).
 //   disk-full  it reports a full disk only until there is space again
 //   handover   the ailment for which a leader hands over, or a follower refuses calls, is true
 //   fence      after an idle time or a graceful stop, it restarts without needing a quorum

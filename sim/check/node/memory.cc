@@ -1,4 +1,4 @@
-// A node's budget (apps/MEMORY.md).
+// A node's budget (apps/manual/MEMORY.md).
 //   memory-limit    a leader allows no write more memory than it has itself. (That all
 //                   go by the smallest voter is checked at the end of a run.)
 //   memory-account  the accounts cover all records of the store, and fall when the work is done

@@ -1,4 +1,4 @@
-// When a node makes snapshots, and what it keeps (core/FAILURES.md).
+// When a node makes snapshots, and what it keeps (apps/manual/FAILURES.md).
 //   snapshot-due  the cause that it gives for each is true; it makes the one that it has promised,
 //                 and does not let its log grow without end
 //   retention     it removes old entries, their segments, and old or incomplete snapshots, unless a

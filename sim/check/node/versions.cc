@@ -1,4 +1,4 @@
-// How the cluster version is raised (apps/UPGRADE.md).
+// How the cluster version is raised (apps/manual/UPGRADE.md).
 //   version  a leader raises it exactly when an operator asks and each member has confirmed that it
 //            reads the new one; members answer at once and truly; no directory is behind its state
 #include "sim/check/node/facts.h"

@@ -201,7 +201,7 @@ class ServiceChecker final : public ServiceObserver, public ModelListener {
     effects_.on_members(facts_.world.members());
   }
 
-  // By the rule of apps/MEMORY.md.
+  // By the rule of apps/manual/MEMORY.md.
   void check_usable_memory(const Life& life) const {
     const node::Node& node = facts_.world.node(life.id);
     const std::uint64_t limit = node.config().store.memory_limit;
