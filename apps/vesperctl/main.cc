@@ -29,7 +29,8 @@ void add_commands(CLI::App& app, Work& work) {
       "vesperctl ADDRESS KEY          gets a key\n"
       "vesperctl ADDRESS KEY VALUE    puts a key\n\n"
       "Exit status: 0 success, 1 failed or the key does not exist, 2 wrong usage,\n"
-      "3 no node could be reached, or none answered");
+      "3 no node could be reached, or none answered,\n"
+      "4 the result of undo or history is incomplete");
   app.set_version_flag("--version", vesper::app::version_text("vesperctl"));
   app.require_subcommand(1);
   for (const auto add : {add_keys,   add_watch,       add_lease,         add_status,  add_doctor,
