@@ -289,7 +289,8 @@ def the_shortest_lease_outlasts_an_election(programs):
 def the_manual_names_every_flag(programs):
     with Deployment(programs) as cluster:
         known = set(re.findall(r" --([\w-]+)", must([cluster.etcd, "--help"])))
-        named = set(re.findall(r"`([\w-]+)`", (ROOT / "apps/manual/ETCD_FLAGS.md").read_text()))
+        pages = [(ROOT / "apps/manual" / name).read_text() for name in ("ETCD_FLAGS.md", "CERTIFICATES.md")]
+        named = set(re.findall(r"`([\w-]+)`", "".join(pages)))
         check(len(known) > 100, known)
         check_equal(known - named, set(), "flags that the manual lacks")
 

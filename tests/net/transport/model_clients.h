@@ -1,5 +1,5 @@
 // The clients of the transport test, each with one connection. They judge how each call ends, and
-// know when grpc-go and clientv3 would repeat it (apps/manual/REST.md, "Retries by gRPC clients").
+// know when grpc-go and clientv3 would repeat it (apps/manual/RETRIES.md, "Retries by gRPC clients").
 #pragma once
 
 #include <nghttp2/nghttp2.h>
@@ -99,7 +99,7 @@ class GrpcClient final : public ModelClient {
   bool has_goaway_ = false;
 };
 
-// As in apps/manual/REST.md.
+// As in apps/manual/RETRIES.md.
 inline constexpr std::size_t kAllowedResets = 10'000;
 
 }  // namespace vesper::transport_test
