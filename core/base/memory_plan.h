@@ -1,5 +1,5 @@
-// How a node divides its limit of memory (apps/manual/MEMORY.md). What no share takes is for the program,
-// its connections, and the gaps that the allocator leaves.
+// How a node divides its limit of memory (apps/manual/MEMORY.md). What no share takes is for the
+// program, its connections, and the gaps that the allocator leaves.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// A finished call as the fields of a JSON object, for the log and the audit log (apps/manual/AUDIT.md).
-// They never contain a value, a password or a token.
+// A finished call as the fields of a JSON object, for the log and the audit log
+// (apps/manual/AUDIT.md). They never contain a value, a password or a token.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// Decides which finished requests get a line in the log and in the audit log (apps/manual/AUDIT.md).
-// Router owns it; only the loop's thread calls it.
+// Decides which finished requests get a line in the log and in the audit log
+// (apps/manual/AUDIT.md). Router owns it; only the loop's thread calls it.
 #pragma once
 
 #include <optional>

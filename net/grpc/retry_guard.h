@@ -1,6 +1,7 @@
 // Enforces one rule: a client never gets a signal on which it repeats a call by itself, if that
-// call may take effect. apps/manual/RETRIES.md lists the signals. Handlers only say what a call may have
-// done (Effect). GrpcCall asks about every status, and GrpcFramer about every reset and GOAWAY.
+// call may take effect. apps/manual/RETRIES.md lists the signals. Handlers only say what a call may
+// have done (Effect). GrpcCall asks about every status, and GrpcFramer about every reset and
+// GOAWAY.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// The flags of etcd 3.4 to 3.7, and what vesperd does with each. apps/manual/ETCD_FLAGS.md lists them for
-// users. Pure.
+// The flags of etcd 3.4 to 3.7, and what vesperd does with each. apps/manual/ETCD_FLAGS.md lists
+// them for users. Pure.
 #pragma once
 
 #include <cstdint>

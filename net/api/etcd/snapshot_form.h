@@ -1,5 +1,5 @@
-// Decides which form of a snapshot a client gets (apps/manual/SNAPSHOTS.md). etcd's tools refuse vesper's
-// own form. So a file that would lock its users out of etcd is never sent without a sign.
+// Decides which form of a snapshot a client gets (apps/manual/SNAPSHOTS.md). etcd's tools refuse
+// vesper's own form. So a file that would lock its users out of etcd is never sent without a sign.
 #pragma once
 
 #include "core/service/snapshot_converter.h"

@@ -1,4 +1,5 @@
-// The rules for what clients of the service see. They follow apps/manual/ETCD.md; sim/README.md lists them.
+// The rules for what clients of the service see. They follow apps/manual/ETCD.md; sim/README.md
+// lists them.
 #pragma once
 
 #include "sim/check/calls.h"

@@ -1,5 +1,6 @@
 // The clients of the transport test, each with one connection. They judge how each call ends, and
-// know when grpc-go and clientv3 would repeat it (apps/manual/RETRIES.md, "Retries by gRPC clients").
+// know when grpc-go and clientv3 would repeat it (apps/manual/RETRIES.md, "Retries by gRPC
+// clients").
 #pragma once
 
 #include <nghttp2/nghttp2.h>
