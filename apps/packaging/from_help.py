@@ -10,7 +10,7 @@ import sys
 
 SUMMARIES = {"vesperd": "one node of a replicated key-value store", "vesperctl": "use and operate a vesper cluster",
              "vesper-sim": "run vesper clusters in a deterministic simulator"}
-FILES = {"README.md": "The first page of the manual.", "scenarios": "The scenarios and incidents.",
+FILES = {"apps/manual/README.md": "The index of the manual.", "scenarios": "The scenarios and incidents.",
          "tests/property/examples": "Examples of property tests."}
 SECTION = re.compile(r"^([A-Z][\w ,-]*):\n((?:  .*\n)+)", re.MULTILINE)
 # The text begins in the same line after two spaces, or in the next one, and continues in indented lines.

@@ -139,7 +139,8 @@ def run_page(programs, page):
         built.mkdir(parents=True)
         for program in (programs.vesperd, programs.vesperctl, programs.vesper_sim):
             (built / os.path.basename(program)).symlink_to(program)
-        pathlib.Path(folder, "scenarios").symlink_to(ROOT / "scenarios")
+        for name in ("scenarios", "tests"):
+            pathlib.Path(folder, name).symlink_to(ROOT / name)
         for name, content in files_of(page):
             pathlib.Path(folder, name).write_text(content)
         for command in commands:

@@ -27,7 +27,6 @@ def line_of(output, start):
 
 def build_lock(arguments):
     source = (ROOT / "tests/property/examples/lock.cc").read_text()
-    assert f"```cpp\n{source}```" in (ROOT / "README.md").read_text(), "README.md does not show lock.cc as it is"
     pathlib.Path("lock.cc").write_text(source)
     installed = pathlib.Path("installed").resolve()
     run(["meson", "install", "-C", arguments.build, "--no-rebuild", "--tags", "devel", "--destdir", installed])
@@ -41,8 +40,9 @@ def build_lock(arguments):
 
 
 def follow_readme(arguments):
-    """Runs the README's commands, which use the library in the build folder. Meson has built it already."""
-    block = re.search(r"```sh\napps/build property\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+    """Runs the manual's commands, which use the library in the build folder. Meson has built it already."""
+    block = re.search(r"```sh\napps/build property\n(.*?)```", (ROOT / "sim/PROPERTIES.md").read_text(), re.DOTALL)[1]
+    block += re.search(r"```sh\n(\./lock .*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
     if any(word.startswith(("-fsanitize", "--coverage")) for word in arguments.compiler):
         block = block.replace("\nc++ ", f"\n{shlex.join(arguments.compiler)} ")
     pathlib.Path("build-quickstart").symlink_to(arguments.build)

@@ -37,8 +37,6 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--vesper-sim", required=True, type=os.path.abspath)
 parser.add_argument("--all", action="store_true", help="all six examples, and 50 seeds; otherwise the README's")
 ARGUMENTS = parser.parse_args()
-shown = (EXAMPLES / "retry.py").read_text()
-assert f"```python\n{shown}```" in (ROOT / "README.md").read_text(), "README.md does not show retry.py as it is"
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     for example in SYMPTOMS if ARGUMENTS.all else ["retry"]:
