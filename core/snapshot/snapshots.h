@@ -125,7 +125,7 @@ class Snapshots {
   // Nor does it keep those entries, or older snapshots, for members or operators that read them.
   void abandon_readers(Index before) { served_from_ = std::max(served_from_, before); }
 
-  // The WAL has no room for the entries after `durable`. A snapshot that includes one could never be
+  // The WAL has no room for the entries after `durable`. A snapshot that includes one can never be
   // completed, so it gives its room up. Returns whether a new one would be such a snapshot.
   bool yield_to_log(Index durable);
   // Whether the disk had no room for the last snapshot.

@@ -254,7 +254,7 @@ class World : private WorldImpl {
     const auto found = member(from).uplinks.find(to);
     return found == member(from).uplinks.end() ? Duration() : found->second.pipe.backlog();
   }
-  // Whether neither direction is cut, partitioned or clogged. Checkers ask sim/check/liveness/reach.h.
+  // Whether neither direction is cut, partitioned or clogged. Checkers ask reach_between.
   bool is_connected(NodeId a, NodeId b) const;
   // The leader of the highest term among nodes that are up and not paused.
   std::optional<NodeId> leader() const {
