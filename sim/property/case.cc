@@ -139,16 +139,18 @@ class PlanDriver final : public sim::Driver {
   }
 
   // While the programs only wait, for example for a long lease, heartbeats are as rare as the
-  // election timeout allows. That needs a network that neither loses nor delays them.
+  // election timeout allows. A network that loses some needs two in that time.
   void pace_heartbeats() {
     const std::pair activity(model_.now().revision, world_.counts().faults);
     if (std::exchange(activity_, activity) != activity) active_at_ = world_.now();
-    const bool is_idle = world_.now() - active_at_ > kIdleAfter && plan_.cluster.loss_percent == 0;
+    const bool is_idle = world_.now() - active_at_ > kIdleAfter;
     if (std::exchange(is_idle_, is_idle) == is_idle) return;
     const raft::RaftConfig& usual = world_.config().node.raft;
     const Duration rare =
-        usual.election_timeout_min * 9 / 10 - to_duration(plan_.cluster.latency) * 20;
-    world_.set_heartbeat_interval(std::max(usual.heartbeat_interval, is_idle ? rare : Duration()));
+        usual.election_timeout_min * 9 / 10 - to_duration(plan_.cluster.latency) * 5;
+    world_.set_heartbeat_interval(
+        std::max(usual.heartbeat_interval,
+                 is_idle ? rare / (plan_.cluster.loss_percent == 0 ? 1 : 2) : Duration()));
   }
 
   // One event may commit several revisions, or none.

@@ -115,7 +115,7 @@ void Liveness::survey(const World& world) {
   // A lost message is repeated after a heartbeat.
   if (worst < Reach::kClear) terms.slack = config_.node.raft.heartbeat_interval * 4;
   if (worst < Reach::kFair) {
-    terms.slack = terms.slack + kTolerableSlowness;
+    terms.slack = terms.slack + kTolerableSlowness + capacity_.mean_round_trip() * 8;
     terms.deadline = terms.deadline + kTimeForHandovers;
   }
   situation_ = {.has_leader = true, .last_fault_at = fault_at + capacity_.time_to_refill(fault_at)};
