@@ -139,18 +139,22 @@ class PlanDriver final : public sim::Driver {
   }
 
   // While the programs only wait, for example for a long lease, heartbeats are as rare as the
-  // election timeout allows. A network that loses some needs two in that time.
+  // election timeout allows. A network that loses some needs three in that time.
   void pace_heartbeats() {
     const std::pair activity(model_.now().revision, world_.counts().faults);
     if (std::exchange(activity_, activity) != activity) active_at_ = world_.now();
-    const bool is_idle = world_.now() - active_at_ > kIdleAfter;
+    // Each election renews all leases, so rare heartbeats must not cause one after another.
+    if (is_idle_ && world_.now() != active_at_ && world_.leader() != leader_)
+      has_lost_leader_ = true;
+    leader_ = world_.leader();
+    const bool is_idle = !has_lost_leader_ && world_.now() - active_at_ > kIdleAfter;
     if (std::exchange(is_idle_, is_idle) == is_idle) return;
     const raft::RaftConfig& usual = world_.config().node.raft;
     const Duration rare =
         usual.election_timeout_min * 9 / 10 - to_duration(plan_.cluster.latency) * 5;
     world_.set_heartbeat_interval(
         std::max(usual.heartbeat_interval,
-                 is_idle ? rare / (plan_.cluster.loss_percent == 0 ? 1 : 2) : Duration()));
+                 is_idle ? rare / (plan_.cluster.loss_percent == 0 ? 1 : 3) : Duration()));
   }
 
   // One event may commit several revisions, or none.
@@ -269,6 +273,8 @@ class PlanDriver final : public sim::Driver {
   std::pair<kv::Revision, std::uint64_t> activity_;
   Instant active_at_;
   bool is_idle_ = false;
+  std::optional<NodeId> leader_;
+  bool has_lost_leader_ = false;
   Revision checked_ = 0;
 };
 
