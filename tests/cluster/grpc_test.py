@@ -80,9 +80,11 @@ def the_server_keeps_deadlines_and_cancelled_calls_free_their_places(programs):
         cluster.kill(1)
         client = Connection(cluster.addresses[0])
         check_equal(client.status(framed(KEY), headers={"grpc-timeout": "50m"}), (200, 4), "a deadline")
-        client.ping()  # that call keeps its place until the node's next turn
-        waiting = [client.call(framed(KEY)) for _ in range(18)]
         local = framed(pb.RangeRequest(key=b"k", serializable=True).SerializeToString())
+        waiting = [client.call(framed(KEY)) for _ in range(17)]
+        # That call keeps its place until the node's next turn.
+        wait_until(lambda: client.status(local) == (200, 0), "the place of the late call")
+        waiting.append(client.call(framed(KEY)))
         check_equal(client.status(local), (200, 8), "one call too many")
         for stream in waiting:
             client.h2.reset_stream(stream)
