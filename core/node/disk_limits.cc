@@ -10,17 +10,18 @@ constexpr Duration kDiskLimitInterval = Duration::seconds(1);
 
 namespace {
 
-// Only a leader can tell.
+// Whether it takes no entries now. Only a leader can tell.
 bool is_silent(const raft::Raft& raft, NodeId member) {
   const auto* leader = std::get_if<raft::Leader>(&raft.role());
   if (leader == nullptr || member == raft.id()) return false;
-  Instant latest;
-  Instant own;
-  for (const raft::Progress& each : leader->progress) {
-    latest = std::max(latest, each.heard_at);
-    if (each.member() == member) own = each.heard_at;
-  }
-  return latest - own > raft.config().election_timeout_min;
+  const auto own = std::ranges::find(leader->progress, member, &raft::Progress::member);
+  if (own == leader->progress.end()) return true;
+  const Instant latest =
+      std::ranges::max_element(leader->progress, {}, &raft::Progress::heard_at)->heard_at;
+  // One that has never answered this leader was probably away before.
+  const Duration patience = own->match() == Index() ? raft.config().heartbeat_interval * 2
+                                                    : raft.config().election_timeout_min;
+  return own->sending || latest - own->heard_at > patience;
 }
 
 }  // namespace

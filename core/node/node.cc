@@ -56,7 +56,10 @@ const char* role_name(Role role) {
 // --- Start ---
 
 Node::Node(NodeConfig config, Environment environment)
-    : config_(std::move(config)), environment_(environment) {
+    : config_(std::move(config)),
+      disk_(environment.disk),
+      environment_{environment.clock,   environment.network,  disk_,
+                   environment.clients, environment.observer, environment.random} {
   VESPER_CHECK(config_.cluster_size <= limits::kNodes);
   VESPER_CHECK(config_.is_joining() || config_.id.value() < config_.cluster_size);
 }
@@ -150,6 +153,7 @@ void Node::on_request(RequestId id, const Request& request) {
 
 void Node::on_disk_done(storage::DiskDone done) {
   if (stopped()) return;
+  disk_.on_done(done.batch);
   if (!done.status.ok() && done.status.error().code == ErrorCode::kVanished) {
     stop(done.status.error());
     if (running_) running_->end_requests();

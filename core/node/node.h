@@ -22,6 +22,7 @@
 #include "core/node/ports.h"
 #include "core/node/store_options.h"
 #include "core/snapshot/snapshots.h"
+#include "core/storage/counting_disk.h"
 #include "core/storage/wal.h"
 
 namespace vesper::node {
@@ -139,6 +140,7 @@ class Node final : public FrameSink, public Reporter {
 
   const NodeConfig& config() const { return config_; }
   Environment& environment() { return environment_; }
+  const storage::CountingDisk& disk() const { return disk_; }
   Instant now() const { return environment_.clock.now(); }
   // The data directory's identity; Forming creates it.
   storage::Identity& identity() { return identity_; }
@@ -162,6 +164,7 @@ class Node final : public FrameSink, public Reporter {
   bool is_of_this_list(const Frame& frame);
 
   const NodeConfig config_;
+  storage::CountingDisk disk_;
   Environment environment_;
   storage::Identity identity_;
   Answers answers_;

@@ -138,7 +138,8 @@ void Replication::on_frame(Frame& frame) {
 
 void Replication::on_disk_done(storage::DiskDone done) {
   if (done.batch.ticket == kMeasureTicket) return disk_budget_.on_measured(done);
-  if (done.batch.lane == storage::DiskLane::kBackground) disk_health_.end_background_wait();
+  if (done.batch.lane == storage::DiskLane::kBackground)
+    disk_health_.on_background_done(node_.now());
   if (done.batch.ticket >= kSnapshotTickets) {
     const Status status = done.batch.ticket >= kIntakeTickets
                               ? intake_.on_disk_done(done, node_.now(), raft_)
@@ -327,16 +328,12 @@ void Replication::flush_log(Instant now) {
 
 void Replication::evict_entries(Instant now) {
   for (const LogPosition needed : raft_.evict(wal_.options().cache_bytes)) reader_.request(needed);
-  // A snapshot that is being written keeps compacted history in memory.
-  const bool holds_memory = is_short_of_memory_ && snapshots_.making_bytes() > 0;
-  const auto* leader = std::get_if<raft::Leader>(&raft_.role());
-  const bool holds_follower = leader != nullptr && snapshots_.memory() > 0 &&
-                              std::ranges::any_of(leader->progress, [](const auto& each) {
-                                return each.sending.has_value();
-                              });
-  if (reader_.is_reading() || waits_for_snapshot() || holds_memory || holds_follower)
-    return disk_health_.on_background_wait(now);
-  disk_health_.end_background_wait();
+  using enum DiskHealth::Background;
+  const bool entries_wait = reader_.is_reading() || waits_for_snapshot();
+  disk_health_.set_background(entries_wait                         ? kHoldsEntries
+                              : node_.disk().has_background_work() ? kBusy
+                                                                   : kIdle,
+                              now);
 }
 
 void Replication::conclude(Instant now) {

@@ -81,7 +81,6 @@ class Replication {
   void read_snapshot(RequestId id, const ReadSnapshot& request);
   // Of all applied entries.
   std::uint64_t log_bytes() const { return snapshots_.log_bytes(); }
-  void set_short_of_memory(bool is_short) { is_short_of_memory_ = is_short; }
   void want_snapshot(Index at_least) { snapshots_.want(at_least, SnapshotCause::kRequested); }
   void on_applied(const raft::Entry& entry, kv::Verdict verdict);
   void stop_after_turn(Error error) { fatal_ = std::move(error); }
@@ -159,7 +158,6 @@ class Replication {
   std::optional<Error> fatal_;         // this turn is the last
   std::uint64_t observed_ticket_ = 0;  // the last log batch reported to the observer
   Reported reported_;
-  bool is_short_of_memory_ = false;
   Index reported_snapshot_;
   Counts counts_;
   std::vector<std::byte> scratch_;

@@ -223,7 +223,6 @@ void StoreDriver::decide(Instant now) {
   forwards_.run_turn(now);
   writes_.send(now);
   reads_.ask(now);
-  replication_.set_short_of_memory(budget_.is_tight());
   replication_.health().on_forwarded(writes_.on_their_way(now), now);
   replication_.health().pace().on_served(answers_.total, all_work());
 }

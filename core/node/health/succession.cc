@@ -127,7 +127,10 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
 }
 
 void Succession::give_way(Ailment ailment, Instant now) {
-  const bool resigns = ailment == Ailment::kSlow && question_->has_tried_transfer;
+  // A successor may lack entries that only the hung disk has.
+  const bool resigns = ailment == Ailment::kSlow
+                           ? question_->has_tried_transfer
+                           : !tried_.empty() && in_.disk_health.background_hangs(now);
   if (resigns) tried_.clear();  // only a long log can win the election
   const std::optional<NodeId> successor = next_successor(ailment, now);
   if (!successor) return;
