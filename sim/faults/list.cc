@@ -133,7 +133,11 @@ bool Calm::run(Stage& stage) const {
   stage.endings.clear();
   if (stage.clients != nullptr) stage.clients->resume_all();
   for (const NodeId node : stage.all()) {
-    if (raft::has(kept, node)) continue;
+    if (raft::has(kept, node)) {
+      // No machine works on for ever while its clock stands still.
+      if (!world.is_clock_as_usual(node)) world.change_clock(node, {.stands_still = false});
+      continue;
+    }
     world.end_clone(node);
     world.forward_old_addresses(node);
     world.mend_disk(node);

@@ -19,6 +19,14 @@ std::uint64_t applied_by_all(const World& world) {
   return sum;
 }
 
+// A disk that a fault has slowed may need long for what it has been given.
+bool is_any_storing(const World& world) {
+  return std::ranges::any_of(all_machines(world.config()), [&](NodeId node) {
+    return takes_part(world, node) && !has_broken_disk(world, node) &&
+           !is_as_configured(world, node) && !world.disk(node).is_idle();
+  });
+}
+
 // A member applies nothing while a snapshot or one batch of entries is on its way, perhaps twice.
 Duration longest_transfer(const World& world) {
   const std::optional<NodeId> leader = world.leader();
@@ -113,6 +121,8 @@ class GroupProbe {
     std::uint64_t applied = applied_by_all(world_);
     std::optional<std::string> missing;
     while (const Group* const group = find_group()) {
+      if (world_.next_at() > end && is_any_storing(world_))
+        end = std::min(last_end, end + patience);
       const bool is_late = world_.next_at() > end;
       missing = advance(*group, is_late ? Reach::kImpaired : Reach::kPoor);
       if (!missing) return {};

@@ -35,9 +35,11 @@ void LineageGroups::on_frame(Instant /*at*/, const FrameStep& step) {
   const bool is_replayed = step.kind == FrameStep::Kind::kRepeated;
   if (step.kind != FrameStep::Kind::kArrived && !is_replayed) return;
   const Directory* const own = lineages_.directory_of(step.to);
-  if (own == nullptr || own->restore == 0 || exposed_.contains(own)) return;
+  if (own == nullptr || (!is_replayed && (own->restore == 0 || exposed_.contains(own)))) return;
   const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
-  if (!frame.ok() || frame.value().cluster != own->cluster) return;
+  if (!frame.ok()) return;
+  if (frame.value().cluster != own->cluster && is_replayed) misled_.emplace(own, step.from);
+  if (frame.value().cluster != own->cluster || own->restore == 0) return;
   const Directory* const sender =
       lineages_.find(step.from, own->cluster, frame.value().incarnation);
   if (sender == nullptr || (sender->restore == own->restore && !exposed_.contains(sender))) return;
@@ -78,11 +80,13 @@ bool LineageGroups::was_removed(const Directory& directory) const {
 }
 
 void LineageGroups::judge_stop(NodeId node, const FaultLedger::Stop& stop, const Works& works) {
-  const Works before = [&](NodeId a, NodeId b) { return (a == node && b == node) || works(a, b); };
+  const Directory* const own = lineages_.directory_of(node);
+  const Works before = [&](NodeId a, NodeId b) {
+    return (a == node && b == node) || (works(a, b) && !misled_.contains({own, a}));
+  };
   const bool was_in_quorum = std::ranges::any_of(
       groups(), [&](const Group& each) { return has_quorum(each, before, node); });
   const bool has_run = configurations_.erase(node) == 1;
-  const Directory* const own = lineages_.directory_of(node);
   if (own == nullptr ||
       (stop.reason.code == ErrorCode::kRemoved ? was_removed(*own)
                                                : stop.is_explained || own->is_damaged))

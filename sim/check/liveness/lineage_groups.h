@@ -47,6 +47,8 @@ class LineageGroups final : public Checker {
   std::set<const Directory*> exposed_;  // to another restore
   // Each node that a directory has seen removed.
   std::multimap<NodeId, const Directory*> removals_;
+  // A replayed frame has told this directory that the peer is of another cluster.
+  std::set<std::pair<const Directory*, NodeId>> misled_;
   Marks marks_;
 };
 

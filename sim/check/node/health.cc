@@ -55,6 +55,11 @@ class HealthInvariants final : public NodeInvariants {
       outdone_in_ = facts_.raft.term();
   }
 
+  void on_sent(const node::Frame& frame) override {
+    const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
+    if (probe != nullptr && frame.to == facts_.raft.leader()) measured_in_ = facts_.raft.term();
+  }
+
   bool is_true(node::Ailment ailment, const node::NodeView& view) const {
     const auto is_silent = [&](const raft::Progress& each) {
       return each.member() != view.id &&
@@ -72,13 +77,12 @@ class HealthInvariants final : public NodeInvariants {
       case node::Ailment::kBehind:
         return view.applied < facts_.highest_commit;
       case node::Ailment::kSlowUplink:
-        return forwarded_in_ == view.term;
+        return measured_in_ == view.term;
     }
     VESPER_UNREACHABLE();
   }
 
   void on_turn_end() override {
-    if (facts_.write_bytes > 0) forwarded_in_ = facts_.raft.term();
     const Duration pause = std::max(facts_.config.store.slice_pause, kLeisure);
     // Each sample may meet the first of two turns, so a sleep between them counts.
     if (hurries_ && facts_.node.next_deadline() > facts_.last_turn + pause) ++sleeps_;
@@ -131,8 +135,8 @@ class HealthInvariants final : public NodeInvariants {
   const std::optional<Index> fence_ = std::exchange(facts_.directory.fence, std::nullopt);
   Instant appended_at_ = facts_.now();
   Instant rested_at_ = facts_.now();  // when the disk last had space and no work
-  Term forwarded_in_;
-  Term outdone_in_;  // a voter has offered to take over
+  Term measured_in_;                  // it has probed the link to its leader
+  Term outdone_in_;                   // a voter has offered to take over
   std::uint64_t sleeps_ = 0;
   bool hurries_ = false;  // at the last sample
   bool is_stopping_ = false;

@@ -61,6 +61,12 @@ class VersionInvariants final : public NodeInvariants {
         members.members(), [&](const auto& each) { return raise_->confirmed.contains(each.id); });
   }
 
+  // The members may change within a turn, so only settled ones count.
+  bool must_raise() const {
+    return is_confirmed(facts_.raft.configuration()) && !raise_->may_have_ignored &&
+           facts_.raft.configurations().latest_index() <= facts_.raft.commit();
+  }
+
   void on_answer(const OpenRequest& asked, const node::Answer& answer) override {
     if (!raise_ || raise_->request != asked.id) return;
     check_format();
@@ -69,10 +75,10 @@ class VersionInvariants final : public NodeInvariants {
       facts_.require(raised->version == version && version >= raise_->to, "version",
                      "reports a raise, but the version is {}", version.value());
     } else if (is_any_of<node::Impossible>(answer)) {
-      facts_.require(
-          (!is_confirmed(facts_.raft.configuration()) || raise_->may_have_ignored) &&
-              format_ < raise_->to && facts_.now() - asked.at >= facts_.config.request_timeout / 2,
-          "version", "refuses a raise that all members have confirmed, or does not wait for them");
+      facts_.require(!must_raise() && format_ < raise_->to &&
+                         facts_.now() - asked.at >= facts_.config.request_timeout / 2,
+                     "version",
+                     "refuses a raise that all members have confirmed, or does not wait for them");
     }
     raise_.reset();
   }
@@ -121,8 +127,8 @@ class VersionInvariants final : public NodeInvariants {
     if (format_ >= raise_->to || !facts_.raft.is_leader() ||
         facts_.raft.configurations().latest_index() > facts_.raft.commit())
       return;
-    facts_.require(!is_confirmed(facts_.raft.configuration()) || raise_->may_have_ignored,
-                   "version", "does not raise the version, although all members have confirmed it");
+    facts_.require(!must_raise(), "version",
+                   "does not raise the version, although all members have confirmed it");
     const auto is_recent = [&](const auto& each) {
       return facts_.now() - each.second <= facts_.heartbeat;
     };
