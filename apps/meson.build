@@ -8,6 +8,10 @@ version = static_library('version', include_directories: root,
     command: ['git', '--git-dir', meson.project_source_root() / '.git', 'rev-parse', '--short=12', 'HEAD']))
 usage = static_library('usage', 'help.cc', 'spelling.cc', dependencies: core, override_options: cold)
 
+etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/flags.cc',
+  'vesperd/etcd/invocation.cc', 'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc',
+  dependencies: [net, openssl, yaml], override_options: cold)
+
 # jemalloc is faster than glibc's allocator, and returns freed memory to the system without stopping a node.
 # Sanitizers bring their own allocator.
 allocator = []
@@ -27,16 +31,23 @@ sim_commands = static_library('sim_commands',
   'vesper-sim/plan.cc', 'vesper-sim/replay.cc', 'vesper-sim/report.cc', 'vesper-sim/result.cc', 'vesper-sim/run.cc',
   'vesper-sim/shard.cc', 'vesper-sim/shard_file.cc', 'vesper-sim/shrink.cc', 'vesper-sim/trail.cc',
   'vesper-sim/verify.cc', 'vesper-sim/watch.cc', 'vesper-sim/words.cc', 'vesper-sim/catalog.cc',
-  'vesper-sim/serve/program.cc', 'vesper-sim/serve/reduce.cc', 'vesper-sim/serve/serve.cc', 'vesper-sim/serve/trial.cc',
   cpp_args: ['-DVESPER_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
              '-DVESPER_DATADIR="@0@"'.format(get_option('prefix') / data_dir)],
   cpp_pch: 'pch/sim.h', dependencies: [sim, cli11, rapidjson], override_options: cold)
+serve_command = static_library('serve_command',
+  'vesper-sim/serve/account.cc', 'vesper-sim/serve/cluster_process.cc', 'vesper-sim/serve/control_socket.cc',
+  'vesper-sim/serve/program.cc', 'vesper-sim/serve/reduce.cc', 'vesper-sim/serve/serve.cc',
+  'vesper-sim/serve/served_port.cc', 'vesper-sim/serve/stand_in.cc', 'vesper-sim/serve/trial.cc',
+  dependencies: [sim, net, openssl], override_options: cold)
 vesper_sim = executable('vesper-sim',
   'vesper-sim/serve/live.cc', 'vesper-sim/serve/live_replay.cc', 'vesper-sim/serve/member_socket.cc',
-  link_whole: [core_lib, service_lib, sim_libs, sim_commands], link_with: [source_id, usage, version],
+  'vesper-sim/serve/served_socket.cc',
+  link_whole: [core_lib, service_lib, sim_libs, sim_commands, serve_command],
+  link_with: [etcd_flags, source_id, usage, version],
   # Otherwise libfmt and libstdc++ would call unoptimised copies of their own templates.
   # One flag for each: mold 1.10 never ends on a list.
-  link_args: ['-Wl,--exclude-libs=libvesper_sim_cold.a', '-Wl,--exclude-libs=libsim_commands.a'],
+  link_args: ['-Wl,--exclude-libs=libvesper_sim_cold.a', '-Wl,--exclude-libs=libsim_commands.a',
+              '-Wl,--exclude-libs=libserve_command.a', '-Wl,--exclude-libs=libetcd_flags.a'],
   dependencies: [sim_allocator, sim, net, openssl, nghttp2], install: true)
 
 vesperctl_commands = static_library('vesperctl_commands',
@@ -61,15 +72,14 @@ vesperctl = executable('vesperctl',
   dependencies: [net, httplib, openssl, nghttp2, rapidjson], install: true)
 
 vesperd_start = static_library('vesperd_start',
-  'vesperd/config_file.cc', 'vesperd/etcd/adapter.cc', 'vesperd/etcd/flags.cc', 'vesperd/etcd/invocation.cc',
-  'vesperd/etcd/security.cc', 'vesperd/etcd/values.cc', 'vesperd/etcd/yaml_file.cc', 'vesperd/etcd_restore.cc',
+  'vesperd/config_file.cc', 'vesperd/etcd_restore.cc',
   'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/loop_watchdog.cc', 'vesperd/main.cc',
   'vesperd/memory_limit.cc', 'vesperd/options.cc', 'vesperd/port.cc', 'vesperd/secret.cc', 'vesperd/settings.cc',
   'vesperd/start.cc', 'vesperd/stop.cc', 'vesperd/member_folder.cc',
   'vesperd/wal_directory.cc', 'vesperd/working_directory.cc',
-  dependencies: [net, cli11, httplib, openssl, rapidjson, systemd, yaml], override_options: cold)
+  dependencies: [net, cli11, httplib, openssl, rapidjson, systemd], override_options: cold)
 vesperd = executable('vesperd',
-  link_whole: [core_lib, service_lib, net_lib, vesperd_start], link_with: [source_id, usage, version],
+  link_whole: [core_lib, service_lib, net_lib, vesperd_start], link_with: [etcd_flags, source_id, usage, version],
   dependencies: [allocator, net], install: true)
 
 # playground/build compiles it to WebAssembly. A test program includes it, to check that it still fits the simulator.

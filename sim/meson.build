@@ -31,7 +31,7 @@ sim_sources = files(
   'search/explore/state.cc',
   'serve/recording.cc', 'serve/remote_clients.cc',
   'service/call.cc', 'service/call_fault.cc', 'service/connection.cc', 'service/connection_faults.cc',
-  'service/injector.cc', 'service/server.cc', 'service/target.cc',
+  'service/injector.cc', 'service/injector_cluster.cc', 'service/server.cc', 'service/target.cc',
   'world/answers.cc', 'world/clone.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc',
   'world/links.cc', 'world/named.cc', 'world/old_frames.cc', 'world/starter.cc', 'world/tamper.cc',
   'world/transient.cc', 'world/world.cc', 'world/world_disasters.cc', 'world/world_faults.cc', 'world/world_frames.cc',
@@ -47,7 +47,7 @@ sim_cold_sources = files(
   'search/hunt_pressure.cc', 'search/hunt_sequences.cc', 'search/hunt_workloads.cc', 'search/shrink.cc',
   'search/shrink_frames.cc', 'search/shrink_settings.cc', 'search/shrink_steps.cc', 'search/shrink_turns.cc',
   'search/explore/to_scenario.cc',
-  'serve/plan.cc',
+  'serve/control.cc', 'serve/plan.cc', 'serve/recipes.cc',
   'service/invalid_operations.cc',
 )
 # The page of a picture, as C++.

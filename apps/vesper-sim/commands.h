@@ -62,6 +62,13 @@ struct ServeCommand {
   std::optional<std::uint64_t> seed;
   std::optional<std::string> seeds;  // A..B
   bool no_faults = false;
+  bool no_errors = false;
+  bool strict = false;
+  bool has_stand_in = false;
+  std::vector<std::string> variables;  // NAME or NAME=TEXT
+  std::vector<std::string> unset;
+  std::optional<double> max_seconds;  // of everything
+  std::uint64_t recording_bytes_max = std::uint64_t{256} << 20;
   bool keep_going = false;
   std::size_t jobs = 1;
   std::optional<double> timeout;  // of one run, in seconds
@@ -73,6 +80,9 @@ struct ServeCommand {
   std::string junit_file;
 };
 int serve_command(const ServeCommand& command);
+// What the script `etcd` of `serve --etcd` runs.
+inline constexpr std::string_view kStandInWord = "serve-as-etcd";
+int stand_in_command(const std::string& socket, const std::vector<std::string>& words);
 
 struct MergeCommand {
   std::vector<std::string> files;  // the files of all shards of a hunt, or their folders

@@ -112,6 +112,38 @@ std::string to_seconds(std::string& text) {
   return {};
 }
 
+std::string to_bytes(std::string& text) {
+  const Result<sim::Size> size = sim::parse_size(text);
+  if (!size.ok() || size.value().bytes == 0) return "needs a size, such as 100MB or 1GiB";
+  text = std::to_string(size.value().bytes);
+  return {};
+}
+
+std::string check_variable(const std::string& text) {
+  return text.empty() || text[0] == '=' ? "needs the name of a variable" : "";
+}
+
+void add_suite_options(CLI::App& serve, ServeCommand& command) {
+  serve.add_flag("--etcd", command.has_stand_in,
+                 "Puts a stand-in for etcd on the command's PATH, for suites that start their own");
+  serve
+      .add_option("--env", command.variables,
+                  "Sets this variable to the endpoints, or to a text with {endpoints}, {url}, "
+                  "{host} or {port}")
+      ->allow_extra_args(false)
+      ->check(check_variable)
+      ->type_name("NAME[=TEXT]");
+  serve.add_option("--unset", command.unset, "Leaves out this variable, such as ETCDCTL_ENDPOINTS")
+      ->allow_extra_args(false)
+      ->check(check_variable)
+      ->type_name("NAME");
+  serve
+      .add_flag("--no-errors", command.no_errors,
+                "Draws only delays and lag, for suites that expect no call to fail")
+      ->excludes("--no-faults");
+  group(serve, "Existing suites", {"--etcd", "--env", "--unset", "--port", "--no-errors"});
+}
+
 // `words`: those after "--".
 void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words) {
   auto command = std::make_shared<ServeCommand>(ServeCommand{.words = words});
@@ -128,6 +160,13 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
                   "Range of seeds, A..B, both included (default: 1..20, or the seed in the file)")
       ->excludes("--seed");
   serve.add_flag("--no-faults", command->no_faults, "Injects no fault, and by default runs once");
+  serve.add_flag("--strict", command->strict,
+                 "Fails if a fault of the scenario or of a test never fires, or has no effect");
+  serve
+      .add_option("--max-time", command->max_seconds,
+                  "Ends the whole search, with its reruns, after this time")
+      ->transform(CLI::Validator(to_seconds, ""))
+      ->type_name("TIME");
   serve.add_flag("--keep-going", command->keep_going, "Does not stop at the first failed seed");
   add_jobs(serve, command->jobs, "Number of runs at the same time, each with its own cluster");
   serve
@@ -150,14 +189,20 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
       ->capture_default_str();
   serve.add_option("--record", command->recording,
                    "Writes the recording of the failed run, or else the last one, to this file");
+  serve
+      .add_option("--record-size", command->recording_bytes_max,
+                  "Stops recording a run at this size (default: 256MiB)")
+      ->transform(CLI::Validator(to_bytes, ""))
+      ->type_name("SIZE");
   serve.add_option("--html", command->picture_file, "Writes a picture of that run to this file");
   add_junit(serve, command->junit_file);
-  group(serve, "Output", {"--out", "--record", "--html", "--junit"});
+  add_suite_options(serve, *command);
+  group(serve, "Output", {"--out", "--record", "--record-size", "--html", "--junit"});
   serve.footer(
-      "The command runs once for each seed; a range of seeds begins with a run without faults. It "
-      "gets the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS, the first member in "
-      "ETCD_HOST and ETCD_PORT, and VESPER_SEED. Without a command, the cluster serves until "
-      "Ctrl-C, with faults only from a seed or a scenario.\n"
+      "The command runs without faults, and then once for each seed, with faults that are planned "
+      "from its calls. It gets the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS, the "
+      "first member in ETCD_HOST and ETCD_PORT, VESPER_SEED, and the URL VESPER_CONTROL, at which "
+      "tests inject faults. Without a command, the cluster serves until Ctrl-C.\n"
       "Exit status: 0 passed, 1 the command or an expectation failed, 2 bad input, or the command "
       "cannot start or passes without connecting.");
   serve.allow_extras()->callback([command, &work, &serve] {
@@ -292,6 +337,8 @@ void add_words(CLI::App& app, Work& work) {
 }
 
 int run_main(int argc, char** argv) {
+  if (argc > 2 && argv[1] == kStandInWord)
+    return stand_in_command(argv[2], {argv + 3, argv + argc});
   CLI::App app(
       "Runs clusters in a deterministic simulation, and checks invariants after every event.\n"
       "Exit status: 0 passed, 1 a violation, 2 bad input.",

@@ -293,7 +293,7 @@ void require_valid(const Plan<Program>& plan) {
     require_between("Operation::client", each.client, 0, kClientsMax - 1);
     require_time("Operation::at", each.at);
     if (!each.fault) continue;
-    require_between("ClientFault::kind", each.fault->kind, 0, ClientFault::kSilence);
+    require_between("ClientFault::kind", each.fault->kind, 0, ClientFault::kOutage);
     require_between("ClientFault::call", each.fault->call, 1, INT32_MAX);
     require_time("ClientFault::length", each.fault->length);
   }

@@ -235,8 +235,17 @@ std::optional<sim::FaultChoice> Process::take_request_fault() {
   using Kind = sim::CallFault::Kind;
   if (take_fault(ClientFault::kLoseRequest)) return {{Kind::kLoseRequest}};
   if (take_fault(ClientFault::kLoseAnswer)) return {{Kind::kLoseReply}};
-  if (const std::optional<Time> length = take_fault(ClientFault::kDelayRequest))
-    return {{Kind::kLateRequest, to_duration(*length)}};
+  constexpr std::pair<ClientFault::Kind, Kind> kWithLength[] = {
+      {ClientFault::kDelayRequest, Kind::kLateRequest},
+      {ClientFault::kTimeout, Kind::kError},
+      {ClientFault::kTimeoutAfter, Kind::kErrorReply},
+      {ClientFault::kEndLease, Kind::kEndLease},
+      {ClientFault::kLagMember, Kind::kLagMember},
+      {ClientFault::kCutMember, Kind::kCutMember},
+      {ClientFault::kOutage, Kind::kOutage}};
+  for (const auto& [asked, kind] : kWithLength) {
+    if (const std::optional<Time> length = take_fault(asked)) return {{kind, to_duration(*length)}};
+  }
   return std::nullopt;
 }
 
@@ -248,11 +257,15 @@ std::optional<sim::FaultChoice> Process::fault_for(const sim::Target& target) {
     return {{Kind::kSilence, silent_until_ - world_.now()}};
   }
   if (!request_fault_) return std::nullopt;
-  if (const std::optional<Duration> delay = request_fault_->length) {
+  const std::optional<Duration> delay = request_fault_->length;
+  if (delay) shared_.timeline.changes_at(world_.now() + *delay + kCallTimeout);
+  if (request_fault_->kind == Kind::kLateRequest) {
     note("its request is delayed");
-    shared_.timeline.changes_at(world_.now() + *delay + kCallTimeout);
     world_.after(*delay,
                  [this, text = last_call_] { note("its delayed request arrives: " + text); });
+  } else if (delay) {
+    note(fmt::format("its call meets the fault {}",
+                     sim::kCallFaultWords[static_cast<std::size_t>(request_fault_->kind)]));
   } else {
     note(request_fault_->kind == Kind::kLoseRequest ? "its request is lost" : "its answer is lost");
   }

@@ -214,9 +214,10 @@ std::string literal_of(const Fault& fault) {
 }
 
 std::string literal_of(const Operation<std::string>& operation) {
-  constexpr std::array kKinds{"kPauseBefore", "kPauseAfter",  "kCrashBefore",
-                              "kCrashAfter",  "kLoseRequest", "kDelayRequest",
-                              "kLoseAnswer",  "kCutOff",      "kSilence"};
+  constexpr std::array kKinds{"kPauseBefore", "kPauseAfter",   "kCrashBefore",  "kCrashAfter",
+                              "kLoseRequest", "kDelayRequest", "kLoseAnswer",   "kCutOff",
+                              "kSilence",     "kTimeout",      "kTimeoutAfter", "kEndLease",
+                              "kLagMember",   "kCutMember",    "kOutage"};
   std::string text = fmt::format("{{.client = {}, .at = {}ms, .what = {}", operation.client,
                                  operation.at.count(), operation.what);
   if (const auto& fault = operation.fault) {

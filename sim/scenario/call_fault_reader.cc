@@ -11,10 +11,14 @@ void read_aim(TableReader reader, const Scenario& scenario, CallFault& fault) {
   aim.keys(reader);
   reader.finish();
   std::vector methods(std::begin(kCallMethods), std::end(kCallMethods));
-  std::erase_if(methods, [&](std::string_view each) { return !fits(fault.kind, each); });
+  std::erase_if(methods, [&](std::string_view each) {
+    return !fits({.kind = fault.kind, .aim = {std::string(each)}, .error = fault.error}, each);
+  });
   if (!aim.method.empty() && !find_word(methods, aim.method))
-    reader.problem_at("method",
-                      fmt::format("{} needs {}", name_in_file(fault.kind), one_of(methods)));
+    reader.problem_at(
+        "method", fmt::format("{} needs {}",
+                              fault.error ? name_in_file(*fault.error) : name_in_file(fault.kind),
+                              one_of(methods)));
   if (aim.method.starts_with("Lease") && !aim.key.empty())
     reader.problem_at("key", aim.method + " has no key: aim with nth alone");
   if (!aim.client.empty() && !has_client(scenario, aim.client))
@@ -36,7 +40,12 @@ CallFault read_call_fault(const toml::table& table, const Scenario& scenario, Pr
   const toml::node* const aim = reader.take("on_call");
   reader.needs("do", fault.kind);
   reader.may("for", fault.length);
+  reader.may("error", fault.error);
   reader.finish();
+  const bool may_commit =
+      fault.kind == CallFault::Kind::kErrorReply && fault.error <= CallError::kStopped;
+  if (fault.error && fault.kind != CallFault::Kind::kError && !may_commit)
+    reader.problem_at("error", "needs do = \"error\"; error_reply takes only timeouts and stopped");
   if (aim == nullptr || !aim->is_table()) {
     reader.problem(R"(expected on_call, such as { method = "Txn", key = "jobs/", nth = 2 })");
   } else {

@@ -11,11 +11,27 @@
 namespace vesper::sim {
 
 struct Cluster;
+struct Scenario;
+struct Step;
 class StoreModel;
+
+// The scenario of a live run, which takes further steps.
+class OpenScenario {
+ public:
+  static constexpr std::size_t kAddedStepsMax = 2000;
+
+  virtual ~OpenScenario() = default;
+  virtual const Scenario& scenario() const = 0;
+  // Arms it now. Requires: it is drawn, has no client, and needs no past or stored value.
+  virtual void add_step(const Step& step) = 0;
+  // Whether a step or the end of one waits for its time.
+  virtual bool has_timed_step() const = 0;
+};
 
 class Driver {
  public:
   virtual ~Driver() = default;
+  virtual void on_live_start(OpenScenario& /*scenario*/) {}
   // Called at the start, and after each event until it is done.
   virtual std::optional<Violation> after_event() = 0;
   // The run then goes to its final checks, whatever its duration is.

@@ -27,7 +27,7 @@ namespace {
 constexpr std::uint64_t kEventsMost = 1'000'000;
 constexpr Duration kEventsWithin = Duration::milliseconds(1);
 
-class Run final : private StepWatcher {
+class Run final : private StepWatcher, OpenScenario {
  public:
   Run(Scenario scenario, const RunOptions& options)
       : scenario_(std::move(scenario)),
@@ -58,6 +58,7 @@ class Run final : private StepWatcher {
     }
     if (options.make_driver)
       driver_ = options.make_driver(*service_.cluster(), checks_.calls().model());
+    if (is_live_) driver_->on_live_start(*this);
   }
 
   // The first of these steps that passes over a message, and then never happens.
@@ -115,6 +116,14 @@ class Run final : private StepWatcher {
     if (failed() || is_enough()) return;
     if (world_.now() < end && !ends_early()) world_.advance_to(end);
     judge_end();
+  }
+
+  const Scenario& scenario() const override { return scenario_; }
+  bool has_timed_step() const override { return script_.next_at() != Instant::never(); }
+  void add_step(const Step& step) override {
+    VESPER_CHECK(scenario_.steps.size() < scenario_.steps.capacity());
+    scenario_.steps.push_back(step);
+    script_.arm_added();
   }
 
   void before_step(const Stage& stage, const std::vector<NodeId>& nodes) override {
@@ -431,7 +440,7 @@ class Run final : private StepWatcher {
                        step.name.empty() ? "" : fmt::format(" ({})", step.name));
   }
 
-  const Scenario scenario_;
+  Scenario scenario_;
   const bool is_live_;
   Checks checks_;
   NamedKeys named_keys_{scenario_};
@@ -476,6 +485,8 @@ RunResult run_scenario(const Scenario& scenario, const RunOptions& options) {
     early.push_back(*missed);
     std::erase(open, *missed);
   }
+  // Running actions refer to their steps.
+  if (options.is_live) chosen.steps.reserve(chosen.steps.size() + OpenScenario::kAddedStepsMax);
   Run run(std::move(chosen), options);
   for (const std::size_t step : early) run.remark_on_earlier_message(step);
   return run.run();

@@ -78,11 +78,17 @@ void Script::start() {
   }
 }
 
+void Script::arm_added() {
+  ran_.emplace_back();
+  arm(ran_.size() - 1);
+  settled_roles_.reset();
+}
+
 void Script::arm(std::size_t step) {
   const Step& armed = scenario_.steps[step];
   switch (armed.trigger) {
     case Trigger::kAt:
-      timed_.emplace(Instant() + armed.time.value(), step);
+      timed_.emplace(std::max(Instant() + armed.time.value(), world_.now()), step);
       return;
     case Trigger::kAfter:
       timed_.emplace(world_.now() + armed.time.value(), step);
@@ -101,7 +107,8 @@ void Script::arm(std::size_t step) {
 }
 
 void Script::arm_early(std::size_t step) {
-  if (!follows_sender(scenario_, step) || scenario_.steps[step].message.same_instant == false)
+  if (step >= listed_ || !follows_sender(scenario_, step) ||
+      scenario_.steps[step].message.same_instant == false)
     return;
   rules_.push_back({.step = step, .is_early = true});
   world_.intercept(this);
@@ -124,7 +131,7 @@ void Script::mark_done(std::size_t step) {
   if (rest != stage_.unfinished.end() && !rest->second()) return awaited_.push_back(step);
   ran_[step] = world_.now();
   const std::size_t next = step + 1;
-  if (next < scenario_.steps.size() && scenario_.steps[next].trigger != Trigger::kAt) arm(next);
+  if (next < listed_ && scenario_.steps[next].trigger != Trigger::kAt) arm(next);
 }
 
 bool Script::waits_for_roles(const Step& step) const {
@@ -154,8 +161,7 @@ void Script::run_steps() {
     }
     polled_.erase(polled_.begin() + static_cast<std::ptrdiff_t>(i));
     if (std::exchange(gives_up_optional_, false)) {
-      std::erase_if(polled_,
-                    [&](std::size_t waiting) { return scenario_.steps[waiting].optional; });
+      std::erase_if(polled_, [&](std::size_t waiting) { return is_optional(waiting); });
     }
     mark_done(index);
     run_triggered_by_steps();
@@ -442,11 +448,13 @@ bool Script::run(const Step& step) {
 }
 
 void Script::give_up_optional() {
-  const auto is_optional = [&](std::size_t step) { return scenario_.steps[step].optional; };
   for (auto timed = timed_.begin(); timed != timed_.end();) {
     const bool chained = scenario_.steps[timed->second].trigger != Trigger::kAt;
     timed = chained && is_optional(timed->second) ? timed_.erase(timed) : std::next(timed);
   }
+  std::erase_if(awaited_, [&](std::size_t step) {
+    return stage_.unfinished.contains(step) && is_optional(step) && is_optional(step + 1);
+  });
   // run_steps is going through polled_ now, and removes them itself.
   gives_up_optional_ = true;
   for (Rule& rule : rules_) rule.spent = rule.spent || (!rule.is_early && is_optional(rule.step));

@@ -42,6 +42,8 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   void read_keys_in(const NamedKeys& keys) { keys_ = &keys; }
   // Arms the first steps. Call it once, after the world's start.
   void start();
+  // The scenario has got one more step. It follows no other, and yields to a calm.
+  void arm_added();
   // When the next timed step or the end of a fault is due; Instant::never() if there is none.
   Instant next_at() const {
     const Instant step = timed_.empty() ? Instant::never() : timed_.begin()->first;
@@ -109,6 +111,9 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   // Returns false if the step cannot run yet.
   bool run(const Step& step);
   void give_up_optional();
+  bool is_optional(std::size_t step) const {
+    return step >= listed_ || scenario_.steps[step].optional;
+  }
   bool has_disturbing_rule() const override;
   // Whether only a change of World::roles_version can let this polled step run.
   bool waits_for_roles(const Step& step) const;
@@ -121,6 +126,7 @@ class Script : public ConditionContext, public Interceptor, public DiskWatcher {
   Fate fate_of(std::size_t step, std::uint64_t count) const;
 
   const Scenario& scenario_;
+  const std::size_t listed_ = scenario_.steps.size();  // at the start
   World& world_;
   const StoreModel* const model_;
   const NamedKeys* keys_ = nullptr;

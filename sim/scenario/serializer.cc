@@ -289,6 +289,7 @@ class Writer {
     table("[[fault]]");
     line("on_call", inline_table(pairs_of(fault.aim)));
     line("do", text_of(fault.kind));
+    if (fault.error) line("error", text_of(fault.error));
     if (fault.length) line("for", text_of(fault.length));
   }
 

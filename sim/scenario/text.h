@@ -75,6 +75,8 @@ template <>
 inline constexpr std::string_view kNames<kv::Rights>[] = {"none", "read", "write", "readwrite"};
 template <>
 inline constexpr std::span<const std::string_view> kNames<CallFault::Kind> = kCallFaultWords;
+template <>
+inline constexpr std::span<const std::string_view> kNames<CallError> = kCallErrorWords;
 
 template <class Enum>
 constexpr std::string_view name_in_file(Enum value) {

@@ -29,6 +29,7 @@ auto fields_of(T& value) {
   else if constexpr (kCount == 3) { auto& [a, b, c] = value; return std::tie(a, b, c); }
   else if constexpr (kCount == 4) { auto& [a, b, c, d] = value; return std::tie(a, b, c, d); }
   else if constexpr (kCount == 5) { auto& [a, b, c, d, e] = value; return std::tie(a, b, c, d, e); }
+  else if constexpr (kCount == 6) { auto& [a, b, c, d, e, f] = value; return std::tie(a, b, c, d, e, f); }
   else { auto& [a, b, c, d, e, f, g] = value; return std::tie(a, b, c, d, e, f, g); }
   // clang-format on
 }
@@ -55,6 +56,9 @@ void write(const T& value, ByteWriter& out) {
   } else if constexpr (requires { value.has_value(); }) {
     write(value.has_value(), out);
     if (value) write(*value, out);
+  } else if constexpr (requires { value.capacity(); }) {
+    write(value.size(), out);
+    for (const auto& each : value) write(each, out);
   } else if constexpr (requires { value.index(); }) {
     write(value.index(), out);
     std::visit([&](const auto& each) { write(each, out); }, value);
@@ -101,7 +105,12 @@ bool read(T& value, ByteReader& in) {
   } else if constexpr (std::is_same_v<T, service::Key>) {
     for (char& each : value) each = static_cast<char>(in.u8());
   } else if constexpr (requires { value.has_value(); }) {
-    if (in.varint() != 0) return read(value.emplace(), in);
+    // One at the end may be missing, so a later version can add it.
+    if (in.remaining() > 0 && in.varint() != 0) return read(value.emplace(), in);
+  } else if constexpr (requires { value.capacity(); }) {
+    for (std::uint64_t left = in.varint(); left > 0; --left) {
+      if (!read(value.emplace_back(), in)) return false;
+    }
   } else if constexpr (requires { value.index(); }) {
     return read_variant(value, in);
   } else {

@@ -23,12 +23,19 @@ struct Cancel {};
 struct Disconnect {};
 // Ends the run.
 struct Stop {};
+// A request to the control URL (sim/SERVE.md), or one of `serve` itself. It ends like a call.
+struct Control {
+  enum class Kind : std::uint8_t { kStep, kFault, kCalm, kTest, kFail, kClear };
+  Kind kind = Kind::kCalm;
+  std::string text;  // the keys of a table in TOML, a test's name, or its message
+};
 
 }  // namespace inputs
 
 struct Input {
-  using What = std::variant<inputs::Stop, inputs::Connect, inputs::Open, service::Message,
-                            inputs::HalfClose, inputs::Read, inputs::Cancel, inputs::Disconnect>;
+  using What =
+      std::variant<inputs::Stop, inputs::Connect, inputs::Open, service::Message, inputs::HalfClose,
+                   inputs::Read, inputs::Cancel, inputs::Disconnect, inputs::Control>;
   std::uint64_t connection = 0;
   std::uint64_t call = 0;
   What what;

@@ -10,7 +10,7 @@
 namespace vesper::sim::recording {
 
 // Raise it when a struct here, in inputs.h or in core/service/requests.h changes.
-inline constexpr std::uint32_t kVersion = 1;
+inline constexpr std::uint32_t kVersion = 2;
 
 struct Head {
   std::string program;   // its version
@@ -32,6 +32,7 @@ struct Choice {
 struct End {
   std::uint64_t events = 0;
   std::uint64_t hash = 0;
+  std::optional<std::uint64_t> cut_at;  // the turn in which the file was full, and the run went on
 };
 using Record = std::variant<Head, Arrival, Choice, End>;
 

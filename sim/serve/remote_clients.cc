@@ -99,6 +99,7 @@ const Connection* RemoteClients::find(std::uint64_t connection) const {
 
 void RemoteClients::apply(Input input, const std::shared_ptr<const std::string>& bytes) {
   if (is_any_of<inputs::Stop>(input.what)) return stop();
+  if (is_any_of<inputs::Control>(input.what)) return control(input);
   if (const auto* to = std::get_if<inputs::Connect>(&input.what))
     return connect(input.connection, to->member);
   if (!remotes_.contains(input.connection)) return;
@@ -119,6 +120,15 @@ void RemoteClients::apply(Input input, const std::shared_ptr<const std::string>&
   if (is_any_of<inputs::HalfClose>(input.what)) return connection.half_close(id);
   connection.cancel(id);
   finish(remote, input.call, service::RpcError{service::Code::kCancelled, "cancelled"});
+}
+
+void RemoteClients::control(const Input& input) {
+  const auto& request = std::get<inputs::Control>(input.what);
+  const Status begun =
+      controller_->carry_out(request, [this, input] { on_end(input.connection, input.call, {}); });
+  if (begun.ok()) return on_control(request);
+  on_end(input.connection, input.call,
+         {service::RpcError{service::Code::kInvalidArgument, begun.error().message}});
 }
 
 void RemoteClients::connect(std::uint64_t id, NodeId member) {

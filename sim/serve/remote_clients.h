@@ -3,6 +3,7 @@
 #pragma once
 
 #include "sim/scenario/runner.h"
+#include "sim/serve/control.h"
 #include "sim/serve/recording.h"
 #include "sim/service/server.h"
 
@@ -16,6 +17,7 @@ class RemoteClients : public Driver {
   // The facade must outlive the run.
   RemoteClients(Cluster& cluster, const Facade& facade);
 
+  void on_live_start(OpenScenario& run) final { controller_.emplace(cluster_, run); }
   std::optional<Violation> after_event() final;
   bool is_done() const final { return is_done_; }
   bool take_input(Instant next) final;
@@ -29,10 +31,12 @@ class RemoteClients : public Driver {
   // Not for the calls of a broken connection.
   virtual void on_end(std::uint64_t /*connection*/, std::uint64_t /*call*/,
                       const service::Ending& /*ending*/) {}
+  virtual void on_control(const inputs::Control& /*accepted*/) {}
   // Nullptr: it is refused or closed.
   const Connection* find(std::uint64_t connection) const;
 
   Cluster& cluster_;
+  std::optional<Controller> controller_;
 
  private:
   struct Remote {
@@ -43,6 +47,7 @@ class RemoteClients : public Driver {
   };
 
   void apply(Input input, const std::shared_ptr<const std::string>& bytes);
+  void control(const Input& input);
   void connect(std::uint64_t id, NodeId member);
   void open(Remote& remote, Input input, const std::shared_ptr<const std::string>& bytes);
   void finish(Remote& remote, std::uint64_t call, const std::optional<service::RpcError>& error);

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "core/base/check.h"
 
 namespace vesper::sim {
@@ -19,18 +21,46 @@ std::string ordinal_of(std::uint64_t nth) {
 
 bool fits(CallFault::Kind kind, std::string_view method) {
   using enum CallFault::Kind;
-  if (kind == kCompact) return method.starts_with("Watch");
-  if (kind == kLateRequest) return !method.starts_with("Watch") && method != "LeaseKeepAlive";
+  if (kind == kCompact) return method.starts_with("Watch") || method == "Range";
+  if (kind == kLateWatch) return method == "Watch";
+  if (kind == kLagMember) return method == "Range";
+  if (kind == kLateRequest || kind == kErrorReply)
+    return !method.starts_with("Watch") && method != "LeaseKeepAlive";
   return method != "WatchEvents" ||
          (kind != kLoseRequest && kind != kHoldRequest && kind != kStallRequest);
+}
+
+bool fits(const CallFault& fault, std::string_view method) {
+  if (!fits(fault.kind, method)) return false;
+  if (!fault.aim.method.empty() && fault.aim.method != method) return false;
+  if (fault.kind == CallFault::Kind::kCompact && fault.aim.method.empty()) return method != "Range";
+  constexpr std::string_view kNeedSpace[] = {"Put",  "Txn",      "LeaseGrant",
+                                             "Lock", "Campaign", "Proclaim"};
+  return fault.error != CallError::kNoSpace || std::ranges::count(kNeedSpace, method) > 0;
+}
+
+service::RpcError error_of(const CallFault& fault) {
+  using enum service::Code;
+  const std::string timeout = service::timed_out().message + ", possibly due to ";
+  const service::RpcError errors[] = {
+      service::timed_out(),
+      {kUnavailable, timeout + "previous leader failure"},
+      {kUnavailable, timeout + "connection lost"},
+      service::server_stopped(),
+      service::no_leader(),
+      {kUnavailable, "etcdserver: leader changed"},
+      service::too_many_requests(),
+      {kResourceExhausted, "etcdserver: mvcc: database space exceeded"},
+      {kUnauthenticated, "etcdserver: invalid auth token"}};
+  return errors[static_cast<std::size_t>(fault.error.value_or(CallError::kTimeout))];
 }
 
 std::string describe(const CallAim& aim) {
   std::string what = aim.method.empty() ? "call" : aim.method;
   if (what == "WatchEvents") what = "batch of events";
-  return fmt::format("the {} {}{}{}", ordinal_of(aim.nth), what,
-                     aim.client.empty() ? "" : " of " + aim.client,
-                     aim.key.empty() ? "" : " on " + aim.key);
+  return fmt::format(
+      "the {} {}{}{}{}", ordinal_of(aim.nth), what, aim.client.empty() ? "" : " of " + aim.client,
+      aim.key.empty() ? "" : " on " + aim.key, aim.test.empty() ? "" : " in " + aim.test);
 }
 
 std::string describe(const CallFault& fault) {
@@ -67,7 +97,24 @@ std::string tell_of(const CallFault& fault, Duration lasts, bool has_committed) 
     case kWithholdKeepAlives:
       return fmt::format("keep-alives were withheld from {} {}", call,
                          fault.length ? "for " + time : "until the lease expired");
+    case kError:
+    case kErrorReply:
+      return fmt::format("{} failed{} with \"{}\"", call, has_committed ? " after its commit" : "",
+                         error_of(fault).message);
+    case kEndLease:
+      return "an operator revoked the lease at " + call + (ms == 0 ? "" : ", which took " + time);
+    case kLateWatch:
+      return call + " started late, after a write had passed";
+    case kLagMember:
+      return fmt::format("the member of {} lagged behind the others for {}", call, time);
+    case kCutMember:
+      return fmt::format("the member of {} was cut off from the others for {}", call, time);
+    case kRestartMember:
+      return fmt::format("the member of {} shut down for {}", call, time);
+    case kOutage:
+      return fmt::format("all members crashed at {}, and were down for {}", call, time);
     case kCompact:
+      if (fault.aim.method == "Range") return "the revision of " + call + " was compacted";
       return fmt::format("the watch was interrupted at {}, and compacted before it resumed", call);
   }
   VESPER_UNREACHABLE();

@@ -98,6 +98,16 @@ void Connection::carry_to_client(Output output) {
                        [self = shared_from_this(), output = std::move(output)] { output(); });
 }
 
+Connection::Input Connection::opening(const Attempt& attempt) {
+  return [this, attempt](service::Service& running) {
+    streams_.emplace(attempt.id, std::make_shared<Stream>(Stream{attempt}));
+    waiting_.insert(attempt.id);
+    if (is_going_away_) return refuse_waiting();
+    if (free_slots_ == 0) cluster_.marks.hit("call waited for a slot");
+    begin_calls(running);
+  };
+}
+
 Connection::Input Connection::for_stream(std::uint64_t id, StreamInput input) {
   return [this, id, input = std::move(input)](service::Service& running) {
     if (const SharedStream stream = own_or(streams_, id, {})) input(running, *stream);
@@ -123,13 +133,7 @@ void Connection::open(const Attempt& attempt, Listener listener) {
   if (client_.empty() && !attempt.is_relayed)
     client_ = cluster_.client_name(attempt.options.credentials.client);
   listeners_.emplace(attempt.id, Awaited{std::move(listener), attempt});
-  Input input = [this, attempt](service::Service& running) {
-    streams_.emplace(attempt.id, std::make_shared<Stream>(Stream{attempt}));
-    waiting_.insert(attempt.id);
-    if (is_going_away_) return refuse_waiting();
-    if (free_slots_ == 0) cluster_.marks.hit("call waited for a slot");
-    begin_calls(running);
-  };
+  Input input = opening(attempt);
   if (!faults_.is_aiming()) return to_server(attempt.id, std::move(input));
   pass(up_, attempt.id,
        [this, attempt, input] { send_aimed(attempt, target_of(*attempt.call), input); });

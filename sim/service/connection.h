@@ -88,6 +88,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // These two ignore faults.
   void carry_to_server(Input input);
   void carry_to_client(Output output);
+  Input opening(const Attempt& attempt);
   Input for_stream(std::uint64_t id, StreamInput input);
   void to_server(std::uint64_t id, Input input);
   void to_stream(std::uint64_t id, StreamInput input);
@@ -100,12 +101,13 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool is_blocked(Direction& way, std::uint64_t id);
   // The result ends the hold, and keeps the connection alive.
   Injector::Then hold(Direction& way, std::uint64_t id);
-  // The same for a stream's replies, which are then lost with the stream.
-  Injector::Then interrupt(std::uint64_t id);
+  // The same for a call's replies, which are then lost: the call ends so.
+  Injector::Then interrupt(std::uint64_t id, const service::Ending& ending);
   void sever();
   std::optional<Injector::Hit> aim(const Attempt& attempt, Target target);
   void send_aimed(const Attempt& attempt, const Target& target, const Input& input);
   void send_late(const Injector::Hit& hit, const Input& input);
+  void send_stale(Attempt attempt, kv::Revision revision);
   // No reply: the call ends.
   void reply_aimed(const Attempt& attempt, const service::Reply* reply, const Output& output);
   void strike(const Injector::Hit& hit, Direction& way, std::uint64_t id, bool has_committed);

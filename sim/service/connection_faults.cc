@@ -6,6 +6,9 @@ namespace vesper::sim {
 
 namespace {
 
+// Until every member has applied a write.
+constexpr Duration kTimeToSpread = Duration::milliseconds(200);
+
 const kv::Part* first_part_of(const service::Reply* reply) {
   const auto* done = reply ? std::get_if<service::Executed>(&reply->body) : nullptr;
   return done && !done->outcome->parts.empty() ? &done->outcome->parts.front() : nullptr;
@@ -22,9 +25,9 @@ bool tells_of_success(const service::Reply* reply) {
 bool waits_for_reply(const Injector::Hit& hit) {
   using enum CallFault::Kind;
   const CallFault::Kind kind = hit.fault.kind;
-  return kind == kLoseReply || kind == kHoldReply || kind == kStallReply ||
+  return kind == kLoseReply || kind == kHoldReply || kind == kStallReply || kind == kErrorReply ||
          (kind == kCompact && hit.target.revision == 0) ||
-         (kind == kWithholdKeepAlives && hit.target.method == "LeaseGrant");
+         ((kind == kWithholdKeepAlives || kind == kEndLease) && hit.target.method == "LeaseGrant");
 }
 
 }  // namespace
@@ -76,6 +79,8 @@ std::optional<Injector::Hit> Connection::aim(const Attempt& attempt, Target targ
   target.is_outside = is_outside_;
   target.member = member_;
   target.timeout = attempt.options.timeout;
+  target.needs_leader = attempt.options.needs_leader;
+  target.has_token = is_any_of<service::Token>(attempt.options.credentials.authorization);
   return faults_.aim(std::move(target));
 }
 
@@ -87,6 +92,11 @@ void Connection::send_aimed(const Attempt& attempt, const Target& target, const 
     if (listeners_.contains(id)) listeners_.at(id).at_reply.push_back(*hit);
   } else if (hit) {
     strike(*hit, up_, id, false);
+    if (hit->fault.kind == CallFault::Kind::kError) return;
+  }
+  const auto* const range = attempt.call->operation<kv::Range>();
+  if (range != nullptr && range->serializable && range->revision <= 0 && listeners_.contains(id)) {
+    if (const auto stale = faults_.read_stale(member_)) return send_stale(attempt, *stale);
   }
   if (target.method == "LeaseKeepAlive" && faults_.is_withheld(target.lease))
     faults_.wait({}, hold(up_, id),
@@ -107,12 +117,32 @@ void Connection::send_late(const Injector::Hit& hit, const Input& input) {
   faults_.wait(faults_.fire(hit), arrive, [this, due] { return faults_.revision() >= due; });
 }
 
+// The member reads from its history, and the client is told that this is the present.
+void Connection::send_stale(Attempt attempt, kv::Revision revision) {
+  kv::Range range = *attempt.call->operation<kv::Range>();
+  range.revision = revision;
+  const service::Execute request(kv::Operation{range});
+  attempt.call = std::make_shared<ClientCall>(
+      ClientCall{attempt.call->id, request, {}, copy_call(as_text(request.operation), {})});
+  auto& on_reply = listeners_.at(attempt.id).on_reply;
+  on_reply = [tell_client = on_reply, revision](service::Reply reply) {
+    auto& outcome = std::get<service::Executed>(reply.body).outcome;
+    outcome = std::make_shared<kv::Outcome>(*outcome);
+    reply.revision = outcome->revision = revision;
+    std::get<kv::Ranged>(outcome->parts.front()).revision = revision;
+    tell_client(reply);
+  };
+  to_server(attempt.id, opening(attempt));
+}
+
 void Connection::reply_aimed(const Attempt& attempt, const service::Reply* reply,
                              const Output& output) {
   const std::uint64_t id = attempt.id;
   if (is_lost_ || !listeners_.contains(id)) return;
   const auto* granted = std::get_if<kv::Granted>(first_part_of(reply));
   if (granted) faults_.on_lease(granted->lease, client_);
+  const bool is_stale = attempt.call != listeners_.at(id).attempt.call;
+  if (reply && !is_stale) faults_.on_shown(member_, reply->revision);
   const bool is_created = reply && is_any_of<service::WatchCreated>(reply->body);
   std::optional<Injector::Hit> hit = reply ? aim(attempt, target_of(*reply)) : std::nullopt;
   auto& waiting = listeners_.at(id).at_reply;
@@ -124,10 +154,8 @@ void Connection::reply_aimed(const Attempt& attempt, const service::Reply* reply
   if (granted) hit->target.lease = granted->lease;
   // A watcher without a revision has to learn one before it can resume.
   const bool passes = is_created && hit->fault.kind == CallFault::Kind::kCompact;
-  if (passes) {
-    hit->target.revision = reply->revision + 1;
-    to_client(id, output);
-  }
+  if (reply && hit->target.revision == 0) hit->target.revision = reply->revision + 1;
+  if (passes) to_client(id, output);
   strike(*hit, down_, id, hit->target.writes && tells_of_success(reply));
   if (!passes) to_client(id, output);
 }
@@ -137,7 +165,8 @@ void Connection::strike(const Injector::Hit& hit, Direction& way, std::uint64_t 
   using enum CallFault::Kind;
   const kv::Revision needed = hit.target.revision;
   if (hit.fault.kind == kCompact && needed > faults_.revision() + 1) return;
-  const Duration length = faults_.fire(hit, has_committed);
+  const std::optional<Duration> length = faults_.fire(hit, has_committed);
+  if (!length) return;
   switch (hit.fault.kind) {
     case kLoseRequest:
     case kLoseReply:
@@ -153,25 +182,49 @@ void Connection::strike(const Injector::Hit& hit, Direction& way, std::uint64_t 
     case kStallRequest:
     case kStallReply:
       return faults_.wait(length, hold(way, id));
-    case kCompact:
-      return faults_.wait(length,
-                          [this, needed, then = &way == &up_ ? hold(up_, id) : interrupt(id)] {
-                            faults_.compact_beyond(needed, then);
-                          });
+    case kCompact: {
+      const service::RpcError error{service::Code::kUnavailable, "the stream was reset"};
+      const bool breaks = &way == &down_ && hit.target.method != "Range";
+      const Injector::Then then = breaks ? interrupt(id, {error}) : hold(way, id);
+      return faults_.wait(length, [this, needed, then] { faults_.compact_beyond(needed, then); });
+    }
+    case kError:
+    case kErrorReply: {
+      // etcd lets clients repeat the calls of leases, whatever their effect was.
+      const bool may_act = hit.fault.kind == kErrorReply && !hit.target.method.starts_with("Lease");
+      return faults_.wait(
+          length, interrupt(id, {error_of(hit.fault),
+                                 may_act ? service::Effect::kPossible : service::Effect::kNone}));
+    }
+    case kEndLease:
+      return faults_.end_leases(
+          hit.target, [this, length, then = hold(way, id)] { faults_.wait(length, then); });
+    case kLateWatch: {
+      const auto has_passed = [this, before = faults_.revision()] {
+        return faults_.revision() > before;
+      };
+      const auto start = [this, has_passed, confirm = faults_.await_effect(),
+                          then = hold(way, id)] {
+        if (has_passed()) confirm();
+        faults_.wait(kTimeToSpread, then);
+      };
+      return faults_.wait(length, start, has_passed);
+    }
     case kWithholdKeepAlives:
     case kLateRequest:
+    case kLagMember:
+    case kCutMember:
+    case kRestartMember:
+    case kOutage:
       return;
   }
 }
 
-Injector::Then Connection::interrupt(std::uint64_t id) {
-  return [this, id, release = hold(down_, id)] {
+Injector::Then Connection::interrupt(std::uint64_t id, const service::Ending& ending) {
+  return [this, id, ending, release = hold(down_, id)] {
     std::erase_if(down_.held, [id](const auto& each) { return each.first == id; });
     to_stream(id, [this](service::Service& running, Stream& stream) { drop(running, stream); });
-    to_client(id, [this, id] {
-      const service::RpcError error{service::Code::kUnavailable, "the stream was reset"};
-      end_at_client(id, {error}, Cause::kStatus);
-    });
+    to_client(id, [this, id, ending] { end_at_client(id, ending, Cause::kStatus); });
     release();
   };
 }

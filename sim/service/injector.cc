@@ -13,9 +13,6 @@ constexpr std::size_t kKeySetsCounted = 512;
 constexpr std::size_t kLeaseUsesKept = 128;
 // After a lease's time to live: for its revocation, and for a rival to act.
 constexpr Duration kRivalTime = Duration::seconds(2);
-constexpr std::uint64_t kCompactorId = 899;
-constexpr const char* kCompactorName = "the compactor";
-constexpr std::string_view kCompactorKey = "~vesper-sim/compact";
 
 std::string_view before_digits(std::string_view key) {
   key = key.substr(0, 100);
@@ -39,7 +36,7 @@ bool any_starts_with(const auto& keys, std::string_view prefix) {
 
 bool is_aimed_at(const CallFault& fault, const Target& target) {
   const CallAim& aim = fault.aim;
-  return (aim.method.empty() || aim.method == target.method) && fits(fault.kind, target.method) &&
+  return fits(fault, target.method) && (aim.test.empty() || aim.test == target.test) &&
          (aim.client.empty() || aim.client == target.client) &&
          any_starts_with(target.keys, aim.key);
 }
@@ -60,19 +57,14 @@ std::set<kv::LeaseId> holders_among(const std::set<kv::LeaseId>& leases, const k
   return holders;
 }
 
-std::vector<const kv::Store*> running_stores(const World& world) {
-  std::vector<const kv::Store*> stores;
-  for (const raft::Member& each : world.members().members()) {
-    if (each.id.value() >= world.config().all_nodes() || !world.is_up(each.id)) continue;
-    if (const auto* machine = world.node(each.id).machine()) stores.push_back(&machine->store());
-  }
-  return stores;
-}
-
 Duration usual_length(CallFault::Kind kind, Duration lease_time) {
   using enum CallFault::Kind;
   if (kind == kLoseRequest || kind == kLoseReply || kind == kReset) return {};
-  if (kind == kLateRequest) return Duration::seconds(1);
+  if (kind == kError || kind == kErrorReply || kind == kEndLease) return {};
+  if (kind == kLateRequest || kind == kLateWatch || kind == kLagMember || kind == kRestartMember)
+    return Duration::seconds(1);
+  if (kind == kCutMember) return Duration::seconds(20);
+  if (kind == kOutage) return Duration::seconds(12);
   if (kind == kCompact) return Duration::milliseconds(300);
   return kind == kWithholdKeepAlives ? lease_time : lease_time + kRivalTime;
 }
@@ -82,7 +74,7 @@ Duration usual_length(CallFault::Kind kind, Duration lease_time) {
 // --- Aiming ---
 
 void Injector::count(Target& target) {
-  Counts& counts = counts_[target.method];
+  Counts& counts = counts_[{test_, target.method}];
   target.nth = target.nth_of_method = ++counts.all;
   if (target.keys.empty() || counts.by_keys.size() == kKeySetsCounted) return;
   std::set<std::string> heads;
@@ -96,8 +88,9 @@ void Injector::count(Target& target) {
 }
 
 std::optional<Injector::Hit> Injector::aim(Target target) {
-  if (target.method.empty() || target.client == kCompactorName) return std::nullopt;
+  if (target.method.empty() || target.client == kOperatorName) return std::nullopt;
   if (target.lease != 0) on_lease(target.lease, target.client);
+  target.test = test_;
   std::optional<Hit> hit;
   for (std::size_t place = 0; place < listed_.size(); ++place) {
     Listed& each = listed_[place];
@@ -109,34 +102,50 @@ std::optional<Injector::Hit> Injector::aim(Target target) {
     target.at = cluster_.world.now();
     target.lease_time = leases_of(target).longest;
     const std::optional<FaultChoice> choice = chooser_(target);
-    const CallAim here{std::string(target.method), target.prefix, target.nth};
-    if (choice && fits(choice->kind, target.method))
-      hit = {{choice->kind, here, choice->length}, target};
+    if (choice && fits(choice->kind, target.method)) hit = {choice->at(target), target};
   }
   if (hit) hit->target.keys.clear();
   return hit;
 }
 
-Duration Injector::fire(const Hit& hit, bool has_committed) {
+std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
   using enum CallFault::Kind;
   const auto& [fault, target, listed] = hit;
   const Leases leases = leases_of(target);
   const Duration lasts = fault.length.value_or(usual_length(fault.kind, leases.longest));
   FiredFault fired{fault,         cluster_.world.now(), tell_of(fault, lasts, has_committed),
                    target.client, target.call,          lasts};
-  if (fault.kind == kWithholdKeepAlives) {
-    if (leases.ids.empty()) return {};
-    withhold(leases, fault.length);
-  } else if (fault.kind >= kHoldRequest && fault.kind <= kStallReply && !leases.ids.empty()) {
+  if ((fault.kind == kWithholdKeepAlives || fault.kind == kEndLease) && leases.ids.empty())
+    return std::nullopt;
+  if (fault.kind >= kHoldRequest && fault.kind <= kStallReply && !leases.ids.empty()) {
     withhold(leases, lasts);
     fired.sentence += ", as were the keep-alives";
   }
   if (listed) listed_[*listed].has_fired = true;
+  fired.is_asked_for = listed && listed_[*listed].is_asked_for;
   ++cluster_.world.counts().faults;
   note(target.client, target.member, fired.sentence, lasts, target.call);
   if (fired_.size() < kFiredKept) fired_.push_back(fired);
   if (listener_) listener_(fired);
+  const NodeId member = target.member;
+  if (fault.kind == kWithholdKeepAlives) {
+    withhold(leases, fault.length);
+    // Clients renew after a third of the time, so no lease expires before the rest has passed.
+    if (!fault.length) cluster_.world.after(lasts * 2 / 3, await_effect());
+  } else if (fault.kind == kLagMember) {
+    lags_[member].on_stale_read = await_effect();
+    wait(lasts, [this, member] { lags_[member].on_stale_read = nullptr; });
+  } else if (fault.kind >= kCutMember) {
+    // Not within the member's turn.
+    cluster_.world.after(
+        {}, [this, kind = fault.kind, member, lasts] { strike_members(kind, member, lasts); });
+  }
   return lasts;
+}
+
+Injector::Then Injector::await_effect() {
+  fired_.back().is_idle = true;
+  return [this, place = fired_.size() - 1] { fired_[place].is_idle = false; };
 }
 
 void Injector::note(const std::string& client, NodeId member, const std::string& text,
@@ -172,6 +181,14 @@ void Injector::end_waits() {
     if (ends) cluster_.world.after({}, each.then);
     return ends;
   });
+}
+
+void Injector::calm() {
+  for (Listed& each : listed_) {
+    if (each.is_asked_for) each.seen = each.fault.aim.nth;
+  }
+  for (Wait& each : waits_) each.until = cluster_.world.now();
+  end_waits();
 }
 
 void Injector::stop() {
@@ -225,7 +242,7 @@ const kv::Store* Injector::newest_store() const {
   const auto changes = [](const kv::Store* of) {
     return of->keys().revision() + of->leases().revision();
   };
-  for (const kv::Store* each : running_stores(cluster_.world)) {
+  for (const kv::Store* each : running_stores()) {
     if (newest == nullptr || changes(each) > changes(newest)) newest = each;
   }
   return newest;
@@ -273,60 +290,6 @@ void Injector::withhold(const Leases& leases, std::optional<Duration> length) {
       return store != nullptr && !store->lease(lease);
     });
   }
-}
-
-// --- Compaction ---
-
-kv::Revision Injector::revision() const {
-  const kv::Store* const store = newest_store();
-  return store == nullptr ? 0 : store->keys().revision();
-}
-
-// Until it is done, or refused for good.
-void Injector::execute(const kv::Operation& operation, const Then& then) {
-  if (is_stopped_) return then();
-  World& world = cluster_.world;
-  const auto again = [this, operation, then] {
-    wait(Duration::milliseconds(100), [this, operation, then] { execute(operation, then); });
-  };
-  const std::optional<NodeId> leader = world.leader();
-  if (!leader || !cluster_.server(*leader).is_listening()) return again();
-  const service::Execute request(operation);
-  const auto call = std::make_shared<ClientCall>(
-      ClientCall{++cluster_.last_id, request, {}, copy_call(as_text(request.operation), {})});
-  const auto tell = [&world, id = call->id](const CallStep::What& what) {
-    world.audience().tell<&WorldObserver::on_call_step>(world.now(),
-                                                        CallStep{id, what, kCompactorName});
-  };
-  const auto on_end = [tell, again, then](const service::Ending& ending, Connection::Cause) {
-    tell(CallStep::Finished{ending.error});
-    ending.error&& ending.error->code == service::Code::kUnavailable ? again() : then();
-  };
-  tell(CallStep::Began{*call});
-  cluster_.client_names[kCompactorId] = kCompactorName;
-  const service::Credentials root{{}, std::string(kv::kRoot), kCompactorId};
-  const std::shared_ptr<Connection> connection = cluster_.server(*leader).accept();
-  connection->open({++cluster_.last_id, call, {root}, *leader},
-                   {[](const service::Reply&) {}, on_end});
-  world.after(Duration::seconds(2), [connection] { connection->reset(); });
-}
-
-void Injector::compact_beyond(kv::Revision needed, const Then& then) {
-  const auto compact = [this, then] {
-    const kv::Revision to = revision();
-    const auto is_everywhere = [this, to] {
-      return std::ranges::all_of(running_stores(cluster_.world), [&](const kv::Store* each) {
-        return each->keys().compacted() >= to;
-      });
-    };
-    execute({kv::Compact{to}},
-            [this, then, is_everywhere] { wait(Duration::seconds(1), then, is_everywhere); });
-  };
-  if (revision() > needed) return compact();
-  // Only the past can be compacted, and a watcher may need the next revision.
-  execute({kv::Put{kCompactorKey}}, [this, compact] {
-    execute({kv::Delete{{kCompactorKey, {}}}}, compact);
-  });
 }
 
 }  // namespace vesper::sim

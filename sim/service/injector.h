@@ -1,5 +1,6 @@
 // Decides which calls meet a fault, and keeps what the faults of all connections share: the counts,
-// the clients' leases and links, and the record. connection_faults.cc has what a connection does.
+// the clients' leases and links, and the record. connection_faults.cc has what a connection does,
+// and injector_cluster.cc what is done to the members and their store.
 #pragma once
 
 #include <functional>
@@ -18,9 +19,19 @@ namespace vesper::sim {
 
 struct Cluster;
 
+// The client that compacts and revokes for faults.
+inline constexpr const char* kOperatorName = "an operator";
+
 struct FaultChoice {
   CallFault::Kind kind = CallFault::Kind::kLoseReply;
   std::optional<Duration> length;
+  std::optional<CallError> error;
+
+  // It hits the same call in another run.
+  CallFault at(const Target& call) const {
+    return {
+        kind, {std::string(call.method), call.prefix, call.nth, {}, call.test}, length, 0, error};
+  }
 };
 // Asked for each target that no listed fault hits. A kind that does not fit is ignored.
 using FaultChooser = std::function<std::optional<FaultChoice>(const Target&)>;
@@ -40,7 +51,9 @@ class Injector {
   explicit Injector(Cluster& cluster) : cluster_(cluster) {}
 
   // --- For a run. Calls and leases count from the first of these two on ---
-  void add(const CallFault& fault) { listed_.push_back({fault}); }
+  void add(const CallFault& fault, bool is_asked_for = false) {
+    listed_.push_back({fault, is_asked_for});
+  }
   void set_chooser(FaultChooser chooser) { chooser_ = std::move(chooser); }
   void set_listener(std::function<void(const FiredFault&)> tell) { listener_ = std::move(tell); }
   // The first 10,000.
@@ -49,8 +62,11 @@ class Injector {
   std::vector<CallFault> unfired() const;
   // Whether a fault still holds something back.
   bool is_busy() const { return !waits_.empty(); }
+  // Ends the faults that have fired, and disarms those that a test has asked for.
+  void calm();
   // Ends all faults, and begins no more.
   void stop();
+  void begin_test(std::string name) { test_ = std::move(name); }
 
   // False: nothing changes.
   bool set_link(const ClientLink& link, ClientLink::Fault fault, bool is_on);
@@ -73,14 +89,24 @@ class Injector {
   bool has_link_faults() const { return !links_.empty(); }
   std::optional<Hit> aim(Target target);
   void on_lease(kv::LeaseId lease, const std::string& client);
-  // Records it, and withholds the keep-alives that it asks for. Returns its length.
-  Duration fire(const Hit& hit, bool has_committed = false);
+  using Then = std::function<void()>;
+  // Records it, and does its part at leases and members. Returns its length; nothing if the call
+  // has no lease for it to act on.
+  std::optional<Duration> fire(const Hit& hit, bool has_committed = false);
+  // The fault that has just fired counts as idle until the result is called.
+  Then await_effect();
+  // A member has told a client of this revision, so it cannot go back behind it.
+  void on_shown(NodeId member, kv::Revision revision);
+  // What a serializable read sees there; nothing unless the member lags.
+  std::optional<kv::Revision> read_stale(NodeId member);
   bool is_withheld(kv::LeaseId lease) const { return withheld_.contains(lease); }
   // The highest of any member.
   kv::Revision revision() const;
   // Makes a watch from this revision impossible, as another client could.
-  using Then = std::function<void()>;
   void compact_beyond(kv::Revision needed, const Then& then);
+  void end_leases(const Target& of, const Then& then) { revoke(leases_of(of).ids, then); }
+  // Removes all keys, and the latest leases.
+  void clear_store(const Then& then);
   // `then` runs as an event of its own: after the time, once `is_over` holds, or at the stop.
   void wait(std::optional<Duration> most, Then then, std::function<bool()> is_over = {});
   // Call it after each turn of a member.
@@ -89,8 +115,13 @@ class Injector {
  private:
   struct Listed {
     CallFault fault;
+    bool is_asked_for = false;
     std::uint64_t seen = 0;
     bool has_fired = false;
+  };
+  struct Lag {
+    kv::Revision shown = 1;
+    Then on_stale_read;  // set while the member lags
   };
   struct Wait {
     Instant until;
@@ -103,9 +134,12 @@ class Injector {
   };
 
   void count(Target& target);
+  std::vector<const kv::Store*> running_stores() const;
   const kv::Store* newest_store() const;
   Leases leases_of(const Target& target) const;
   void withhold(const Leases& leases, std::optional<Duration> length);
+  void strike_members(CallFault::Kind kind, NodeId member, Duration length);
+  void revoke(std::vector<kv::LeaseId> leases, const Then& then);
   void note(const std::string& client, NodeId member, const std::string& text, Duration lasts = {},
             std::uint64_t call = 0) const;
   void execute(const kv::Operation& operation, const Then& then);
@@ -121,11 +155,13 @@ class Injector {
     std::uint64_t all = 0;
     std::map<std::set<std::string>, std::uint64_t> by_keys;  // each up to its first digit
   };
-  std::map<std::string_view, Counts> counts_;                  // by method
+  std::string test_;
+  std::map<std::pair<std::string, std::string_view>, Counts> counts_;  // by test and method
   std::list<std::pair<kv::LeaseId, std::string>> lease_uses_;  // the latest ones, with the client
   std::multiset<kv::LeaseId> withheld_;
   std::multiset<std::pair<ClientLink, ClientLink::Fault>> links_;
   std::list<Wait> waits_;
+  std::map<NodeId, Lag> lags_;
 };
 
 }  // namespace vesper::sim

@@ -14,11 +14,14 @@ void add_keys_to(Target& target, const kv::Operation& operation) {
   };
   if (const auto* get = std::get_if<kv::Range>(&operation.what)) {
     target.keys.push_back(get->keys.key);
+    target.revision = std::max<kv::Revision>(get->revision, 0);
+    target.is_serializable = get->serializable;
   } else if (const auto* put = std::get_if<kv::Put>(&operation.what)) {
     add_written(put->key);
     if (put->lease != 0) target.lease = put->lease;
   } else if (const auto* erase = std::get_if<kv::Delete>(&operation.what)) {
     add_written(erase->keys.key);
+    target.deletes = true;
   } else if (const auto* txn = std::get_if<kv::Transaction>(&operation.what)) {
     for (const kv::Operation& each : txn->success) add_keys_to(target, each);
     for (const kv::Operation& each : txn->failure) add_keys_to(target, each);
@@ -62,7 +65,10 @@ Target target_of(const service::Reply& reply) {
   const auto* news = std::get_if<service::WatchEvents>(&reply.body);
   if (news == nullptr || news->events.empty()) return {};
   Target target{.method = "WatchEvents", .revision = news->events.front().revision()};
-  for (const kv::Event& each : news->events) target.keys.push_back(each.key());
+  for (const kv::Event& each : news->events) {
+    target.keys.push_back(each.key());
+    target.deletes |= each.change.is_deletion();
+  }
   return target;
 }
 

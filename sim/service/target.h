@@ -10,7 +10,9 @@ struct Target {
   std::vector<std::string_view> keys;  // a written one is first. Views into the call or message
   bool writes = false;                 // in any branch
   kv::LeaseId lease = 0;               // that it renews, or gives to a key
-  kv::Revision revision = 0;           // the first that a watcher asks for or gets; 0: the next
+  kv::Revision revision = 0;           // of a Range, or the first of a watcher; 0: the present
+  bool deletes = false;                // or tells of a deletion
+  bool is_serializable = false;
 
   // The connection adds these:
   std::uint64_t call = 0;  // ClientCall::id
@@ -18,9 +20,12 @@ struct Target {
   bool is_outside = false;  // a real program, whose other connections are not known
   NodeId member;
   std::optional<Duration> timeout;
+  bool needs_leader = false;
+  bool has_token = false;
 
   // The injector adds these:
   Instant at;
+  std::string test;                 // the counts are of this one
   std::string prefix;               // of the first key, without what looks like an id
   std::uint64_t nth = 0;            // of this method and prefix
   std::uint64_t nth_of_method = 0;  // with any key

@@ -18,6 +18,9 @@ TEST_CASE("a fault of a client decides what the program sees, and whether its wr
       {ClientFault::kLoseRequest, "unknown later "},
       {ClientFault::kDelayRequest, "unknown later written "},
       {ClientFault::kLoseAnswer, "written unknown later "},
+      {ClientFault::kTimeout, "later unknown "},
+      {ClientFault::kTimeoutAfter, "written later unknown "},
+      {ClientFault::kOutage, "unknown later "},
   };
   for (const auto& row : rows) {
     std::string events;

@@ -45,7 +45,7 @@ def survivors():
     return [pid for pid in read("pids").split() if os.path.exists(f"/proc/{pid}")]
 
 
-class Serve(unittest.TestCase):
+class ServeCase(unittest.TestCase):
     def setUp(self):
         os.chdir(self.enterContext(tempfile.TemporaryDirectory()))
         self.addCleanup(os.chdir, "/")
@@ -72,6 +72,8 @@ class Serve(unittest.TestCase):
         replayed = subprocess.run([PROGRAM, "replay", recording], capture_output=True, text=True, check=False)
         self.assertIn(re.search(r"recording: .* (hash=\w+)", text)[1], replayed.stdout)
 
+
+class Serve(ServeCase):
     def test_the_command_gets_its_words_the_endpoints_and_no_other_file(self):
         with open(os.devnull) as inherited:
             script = f'{A}; env >env; printf "<%s>" "$@" >/dev/stderr; cat; exec ls -m /proc/self/fd'
@@ -115,8 +117,8 @@ class Serve(unittest.TestCase):
         self.assertIn("with 1 of 2 faults", self.serve(scenario(lose_replies("ab")), *shell(script), status=1))
 
     def test_a_failure_without_faults_is_told_as_such(self):
-        self.assertIn("it fails without any fault", self.serve(*shell(f"{A}; echo >>runs; false"), status=1))
-        self.assertEqual(read("runs"), "\n")
+        self.assertRegex(self.serve(*shell(f"{A}; false"), status=1), r"it fails without any fault, in (\d+) of \1 runs\n")
+        self.assertRegex(self.serve(*shell(f"{A}; ! mkdir once"), status=1), r"in 1 of \d+ runs: it is flaky")
         text = self.serve(scenario(lose_replies("a")), *shell(f"{A}; false"), status=1)
         self.assertIn("it also fails without any fault", text)
 
@@ -164,6 +166,8 @@ class Serve(unittest.TestCase):
         for words, message in (("--seeds 2..1", "A..B"), ("--seeds ''", "A..B"), ("--timeout nan", "30s"),
                                ("--timeout 0", "30s"), ("--no-fault", "--no-faults"), (f"--port {taken}", str(taken)),
                                (f"--port {taken} --jobs 2", "share"), ("--html no/file", "no/file"),
+                               ("--record-size 0B", "100MB"), ("--max-time x", "30s"), ("--env =a", "name"),
+                               (f"'{file}' --no-errors", "own faults"),
                                ("--junit .", "directory"), (f"--out '{file}'", "directory"),
                                (f"'{file}' --no-faults", "refer")):
             self.assertIn(message, self.serve(*shlex.split(words), "--", "touch", "ran", status=2))
@@ -208,7 +212,7 @@ class Serve(unittest.TestCase):
 
     def test_without_a_command_it_serves_until_a_signal(self):
         process = self.start(scenario(lose_replies("a")), "--record", "run", "--html", "run.html")
-        variables = process.stdout.readline() + process.stdout.readline()
+        variables = "".join(process.stdout.readline() for _ in range(3))
         subprocess.run(["sh", "-c", f"{variables}{PUT} ! {A} && {A}"], check=True)
         self.assertIn("was lost", process.stdout.readline())
         os.killpg(process.pid, signal.SIGINT)
@@ -217,9 +221,14 @@ class Serve(unittest.TestCase):
         self.assertIn("<html", read("run.html"))
 
 
-if __name__ == "__main__":
+def main():
+    global PROGRAM
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--vesper-sim", required=True, type=os.path.abspath)
     arguments, rest = parser.parse_known_args()
     PROGRAM = arguments.vesper_sim
     unittest.main(argv=sys.argv[:1] + rest)
+
+
+if __name__ == "__main__":
+    main()

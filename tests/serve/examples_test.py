@@ -5,6 +5,7 @@ import argparse
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 import tomllib
 
@@ -28,9 +29,16 @@ def check_example(name, *command):
     assert 1 <= len(scenario.get("fault", []) + scenario.get("step", [])) <= 2, report
     assert simulate("replay", smallest.with_suffix(".rec")).split("hash=")[1][:16] in report
     simulate("serve", smallest, "--", *command, "--fixed")
-    fixed = simulate("serve", "--seeds", "1..50" if ARGUMENTS.all else "1..5", "--jobs", "4", "--", *command, "--fixed")
+    fixed = simulate("serve", "--seeds", "1..50" if ARGUMENTS.all else "1..2", "--jobs", "4", "--", *command, "--fixed")
     assert "\nfired: " in fixed, fixed
     print(f"ok {command[-1]}\n   broken: {report.splitlines()[-1]}\n   fixed: {fixed.splitlines()[-1]}", flush=True)
+
+
+def check_helper(file, language, tests, *command):
+    """The manual's helper is a part of this file."""
+    assert (ROOT / "sim/SERVE.md").read_text().split(f"```{language}\n")[1].split("```")[0] in file.read_text()
+    simulate("serve", "--no-faults", "--strict", "--junit", "junit.xml", "--timeout", "4m", "--", *command, file)
+    assert pathlib.Path("junit.xml").read_text().count('name="serve seed 1: ') == tests
 
 
 parser = argparse.ArgumentParser(description=__doc__)
@@ -39,6 +47,8 @@ parser.add_argument("--all", action="store_true", help="all six examples, and 50
 ARGUMENTS = parser.parse_args()
 with tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
+    check_helper(EXAMPLES / "controlled_test.py", "python", 2, sys.executable, "-m", "pytest", "-p", "no:cacheprovider")
+    check_helper(EXAMPLES / "control/control_test.go", "go", 1, "env", f"GOCACHE={folder}/go", "go", "test", "-vet=off")
     for example in SYMPTOMS if ARGUMENTS.all else ["retry"]:
         check_example(example, EXAMPLES / f"{example}.py")
     if ARGUMENTS.all:

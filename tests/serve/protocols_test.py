@@ -174,7 +174,7 @@ def a_program_may_change_the_members(programs):
 
 def drawn_faults_are_replayed(programs):
     outputs = ""
-    for seed in range(1, 5):
+    for seed in range(1, 9):
         with served(programs, "", "--seed", str(seed)) as cluster:
             for i in range(6):
                 with contextlib.suppress(OSError):

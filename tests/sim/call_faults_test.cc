@@ -87,10 +87,10 @@ TEST_CASE("random faults break no invariant, and their file hits the same calls"
     const auto choose = [&](Cluster& cluster, const StoreModel&) {
       cluster.faults.set_chooser(
           [draws = cluster.draws(Cluster::Draws::kClientFaults, 0)](const Target&) mutable {
-            const std::uint64_t kind = draws.below(120);
-            return kind < std::size(kCallFaultWords)
-                       ? std::optional(FaultChoice{static_cast<Kind>(kind)})
-                       : std::nullopt;
+            const std::uint64_t kind = draws.below(200);
+            FaultChoice choice{static_cast<Kind>(kind)};
+            if (choice.kind >= Kind::kCutMember) choice.length = Duration::milliseconds(500);
+            return kind < std::size(kCallFaultWords) ? std::optional(choice) : std::nullopt;
           });
       cluster.faults.set_listener([&](const FiredFault& fired) {
         scenario.call_faults.push_back(fired.fault);
@@ -139,7 +139,9 @@ TEST_CASE("the parser says what is wrong with a fault") {
       {"fault = [{do = 'reset'}]", "expected on_call, such as"},
       {"fault = [{do = 'lose', on_call = {}}]", "lose_request, lose_reply"},
       {"fault = [{do = 'reset', on_call.method = 'Get'}]", "one of Range, Put"},
-      {"fault = [{do = 'compact', on_call.method = 'Put'}]", "one of Watch, WatchEvents"},
+      {"fault = [{do = 'compact', on_call.method = 'Put'}]", "one of Range, Watch, WatchEvents"},
+      {"fault = [{do = 'error', error = 'no_space', on_call.method = 'Range'}]", "no_space needs"},
+      {"fault = [{do = 'error_reply', error = 'no_leader', on_call = {}}]", "only timeouts"},
       {"fault = [{do = 'reset', on_call.nth = 0}]", "nth"},
       {"fault = [{do = 'reset', on_call.client = 'b'}]", "no step has client"},
       {"fault = [{do = 'reset', on_call = {method = 'LeaseGrant', key = 'k'}}]", "has no key"},

@@ -176,6 +176,8 @@ void add_fault(Page& page) {
   fault.add({"do", "[what happens](README.md#faults-of-calls)"}, {key_list::words(kCallFaultWords)},
             true);
   fault.may({"for", "its length; the default depends on `do`"}, usual.length);
+  fault.add({"error", "for `error` and `error_reply`; default: `timeout`"},
+            {key_list::words(kCallErrorWords)});
   page.table("## `[[fault]]`", fault, offered("fault = [{do = 'reset', zz = 1}]"));
 
   KeyList aim{"[[fault]].on_call"};
@@ -183,6 +185,8 @@ void add_fault(Page& page) {
   aim.may({"key", "a prefix of one of its keys"}, usual.aim.key);
   aim.may({"nth", "which match it hits"}, usual.aim.nth);
   aim.may({"client", "the named client that makes it"}, usual.aim.client);
+  aim.may({"test", "[the test](../sim/SERVE.md#control-faults-from-a-test) that makes it"},
+          usual.aim.test);
   page.table("### `on_call`", aim, offered("fault = [{do = 'reset', on_call.zz = 1}]"));
 }
 

@@ -1,135 +1,157 @@
-// The faults that `vesper-sim serve` draws reach the usual bugs within 20 seeds, and let a correct
+// The faults that `vesper-sim serve` plans reach the usual bugs within 20 seeds, and let a correct
 // program finish.
 #include <doctest/doctest.h>
 
-#include <map>
-#include <set>
-#include <vector>
-
 #include "sim/serve/plan.h"
 
-namespace vesper::sim {
+namespace vesper::sim::serve_plan_test {
 namespace {
 
-Target planned_call(std::string_view method, std::string_view prefix, std::int64_t ttl = 0) {
-  Target call;
-  call.method = method;
-  call.keys = {prefix};
-  call.prefix = prefix;
-  call.writes = method == "Put" || method == "Txn" || method == "DeleteRange";
-  call.lease_time = Duration::seconds(ttl);
-  return call;
+using enum CallFault::Kind;
+using Calls = std::vector<Target>;
+using Faults = std::map<std::size_t, FaultChoice>;  // by the place of the call
+
+Target call(std::string_view method, std::string_view prefix, std::int64_t ttl = 0) {
+  Target made;
+  made.method = method;
+  made.keys = {prefix};
+  made.prefix = prefix;
+  made.deletes = method == "DeleteRange";
+  made.writes = method == "Put" || method == "Txn" || made.deletes;
+  made.lease_time = Duration::seconds(ttl);
+  return made;
 }
 
-// By the place of the call.
-std::map<std::size_t, FaultChoice> planned_faults(std::uint64_t seed, std::vector<Target> calls,
-                                                  Duration gap = Duration::milliseconds(5)) {
-  const FaultChooser chooser = draw_chooser(seed);
+Calls repeated(int times, const Calls& calls, Calls before = {}) {
+  for (; times > 0; --times) before.insert(before.end(), calls.begin(), calls.end());
+  return before;
+}
+
+Calls counted(Calls calls) {
   std::map<std::string, std::uint64_t> counts;
-  std::map<std::size_t, FaultChoice> faults;
   Instant now;
-  for (std::size_t place = 0; place < calls.size(); ++place) {
-    Target& call = calls[place];
-    call.at = now = now + gap;
-    call.nth = ++counts[std::string(call.method) + call.prefix];
-    if (const auto choice = chooser(call)) faults[place] = *choice;
+  for (Target& each : calls) {
+    each.at = now = now + Duration::milliseconds(50);
+    each.nth = ++counts[each.test + std::string(each.method) + ' ' + each.prefix];
+    each.nth_of_method = ++counts[each.test + std::string(each.method)];
+  }
+  return calls;
+}
+
+FaultPlan plan_of(const Calls& calls, Recipe::Harm worst = Recipe::Harm::kLong) {
+  Rehearsal rehearsal;
+  for (const Target& each : counted(calls)) rehearsal.add(each);
+  return rehearsal.plan(counted(calls).back().at, worst);
+}
+
+Faults faults_of(const FaultPlan& plan, std::uint64_t seed, const Calls& calls) {
+  PlannedChooser chooser(plan, seed);
+  Faults faults;
+  std::size_t place = 0;
+  for (const Target& each : counted(calls)) {
+    if (const auto choice = chooser(each)) faults[place] = *choice;
+    ++place;
   }
   return faults;
 }
 
-TEST_CASE("serve plan: the first seeds hit the first call that fits") {
-  using enum CallFault::Kind;
-  CHECK(planned_faults(1, {planned_call("Put", "a")}).at(0).kind == kLoseReply);
-  CHECK(planned_faults(3, {planned_call("Watch", "a")}).at(0).kind == kCompact);
-  CHECK(planned_faults(3, {planned_call("LeaseKeepAlive", "", 5)}).at(0).kind ==
-        kWithholdKeepAlives);
-
-  std::vector calls(30, planned_call("Put", "a"));
-  calls.push_back(planned_call("Put", "a", 60));
-  const FaultChoice pause = planned_faults(2, calls).at(30);
-  CHECK(pause.kind == kStallRequest);
-  CHECK((pause.length > Duration::seconds(60)));
-  calls.back().lease = 1;
-  CHECK(planned_faults(4, {calls.back()}).at(0).kind == kStallReply);
-}
-
-TEST_CASE("serve plan: the first four writes to a prefix lose a reply, also after a long set-up") {
-  std::vector calls(1000, planned_call("Put", "stock/"));
-  calls.resize(1004, planned_call("Put", "orders/"));
-  std::set<std::size_t> hit;
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    for (const auto& [place, fault] : planned_faults(seed, calls)) {
-      if (place >= 1000 && fault.kind == CallFault::Kind::kLoseReply) hit.insert(place);
-    }
+// The places that the first seeds hit with each kind.
+std::map<CallFault::Kind, std::set<std::size_t>> hits_of(const Calls& calls,
+                                                         std::uint64_t seeds = 20,
+                                                         Recipe::Harm worst = Recipe::Harm::kLong) {
+  const FaultPlan plan = plan_of(calls, worst);
+  std::map<CallFault::Kind, std::set<std::size_t>> hits;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    const Faults faults = faults_of(plan, seed, calls);
+    CHECK_MESSAGE(!faults.empty(), seed);
+    for (const auto& [place, fault] : faults) hits[fault.kind].insert(place);
   }
-  CHECK(hit.size() == 4);
+  return hits;
 }
 
-TEST_CASE("serve plan: a holder's write waits beyond its lease, if possible within its deadline") {
-  Target call = planned_call("Put", "a", 5);
-  call.timeout = Duration::milliseconds(998);
-  CHECK((planned_faults(2, {call}).at(0).length == Duration::seconds(7)));
-  call.timeout = Duration::seconds(6);
-  CHECK((planned_faults(2, {call}).at(0).length == Duration::milliseconds(5800)));
+Calls cache() {
+  return repeated(10, {call("Put", "a/"), call("WatchEvents", "a/")},
+                  {call("Range", "a/"), call("Watch", "a/")});
+}
+
+TEST_CASE("serve plan: the default seeds try each kind of fault on a watch") {
+  const auto hits = hits_of(cache());
+  for (const auto kind :
+       {kLoseReply, kLoseRequest, kCompact, kLateWatch, kCutMember, kSilence, kOutage, kError})
+    CHECK(hits.contains(kind));
+}
+
+TEST_CASE("serve plan: a rare call is hit after a long set-up") {
+  const Calls calls = repeated(1, {call("Txn", "b")}, repeated(1000, {call("Put", "a/")}));
+  CHECK(hits_of(calls, 1)[kLoseReply].contains(1000));
+}
+
+TEST_CASE("serve plan: a call is found although its key differs from run to run") {
+  CHECK(faults_of(plan_of({call("Put", "xq")}), 1, {call("Put", "zw")}).size() == 1);
+}
+
+TEST_CASE("serve plan: a holder loses its lease of an hour at once, within its deadline") {
+  Target write = call("Put", "data", 3600);
+  write.timeout = Duration::milliseconds(899);
+  const FaultPlan plan = plan_of({write});
+  const FaultChoice fault = faults_of(plan, 2, {write}).at(0);
+  CHECK(fault.kind == kEndLease);
+  CHECK(fault.length == Duration::milliseconds(600));
+  for (const PlannedRun& run : plan.runs)
+    CHECK(run.faults.at(0).fault.length <= Duration::seconds(20));
 }
 
 TEST_CASE("serve plan: a transaction may arrive after its retry, a plain put does not") {
-  using enum CallFault::Kind;
-  std::set<std::string_view> late;
-  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-    for (const std::string_view method : {"Put", "Txn"}) {
-      const std::vector calls(10, planned_call(method, "a"));
-      for (const auto& [place, fault] : planned_faults(seed, calls)) {
-        if (fault.kind == kLateRequest || fault.kind == kHoldRequest) late.insert(method);
-      }
-    }
-  }
-  CHECK((late == std::set<std::string_view>{"Txn"}));
+  CHECK(hits_of({call("Put", "a"), call("Txn", "b")}, 100)[kLateRequest] ==
+        std::set<std::size_t>{1});
 }
 
-TEST_CASE("serve plan: one seed compacts only the first delete") {
-  std::vector calls(100, planned_call("WatchEvents", "a/"));
-  calls[70] = planned_call("DeleteRange", "a/");
-  const auto faults = planned_faults(8, calls);
-  CHECK(faults.size() == 1);
-  CHECK(faults.at(71).kind == CallFault::Kind::kCompact);
+TEST_CASE("serve plan: the first compaction hides a delete") {
+  Calls calls = cache();
+  calls[9].deletes = true;
+  CHECK(hits_of(calls, 2)[kCompact] == std::set<std::size_t>{9});
+}
+
+TEST_CASE("serve plan: the listing that recovers from a fault fails too, but only once") {
+  Calls calls = cache();
+  const FaultPlan plan = plan_of(calls);
+  CHECK(faults_of(plan, 2, calls).size() == 1);
+  calls.insert(calls.begin() + 8, 2, call("Range", "a/"));
+  const Faults faults = faults_of(plan, 2, calls);
+  CHECK(faults.size() == 2);
+  CHECK(faults.contains(8));
 }
 
 TEST_CASE("serve plan: at most two of eight calls in a row meet a fault") {
-  std::vector calls(100, planned_call("Put", "a"));
-  for (std::size_t place = 0; place < calls.size(); ++place) calls[place].prefix.append(place, 'a');
-  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-    std::vector<std::size_t> hit;
-    for (const auto& [place, fault] : planned_faults(seed, calls)) hit.push_back(place);
-    for (std::size_t each = 2; each < hit.size(); ++each) CHECK(hit[each] - hit[each - 2] >= 8);
+  const Calls calls =
+      repeated(4, {call("Put", "a"), call("Put", "b"), call("Txn", "c"), call("Txn", "d")});
+  const FaultPlan plan = plan_of(calls);
+  for (std::uint64_t seed = 1; seed <= plan.runs.size(); ++seed) {
+    const Faults faults = faults_of(plan, seed, calls);
+    for (const auto& each : faults)
+      CHECK(std::distance(faults.find(each.first), faults.lower_bound(each.first + 8)) <= 2);
   }
 }
 
-TEST_CASE("serve plan: a long run keeps meeting faults, but none outlasts a lease of an hour") {
-  using enum CallFault::Kind;
-  const std::set brief{kLoseRequest, kLoseReply, kReset, kLateRequest};
-  std::vector calls(1000, planned_call("Put", "events/", 3600));
-  calls.resize(2000, planned_call("LeaseKeepAlive", "", 3600));
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    const auto faults = planned_faults(seed, calls, Duration::milliseconds(150));
-    CHECK((faults.upper_bound(1500) != faults.end()));
-    for (const auto& each : faults) {
-      const FaultChoice& fault = each.second;
-      CHECK((fault.length ? *fault.length < Duration::seconds(6) : brief.contains(fault.kind)));
-    }
-  }
+TEST_CASE("serve plan: no long fault begins while a test waits for its result") {
+  auto hits = hits_of(repeated(5, {call("Range", "done")}, cache()), 500);
+  for (const auto kind : {kOutage, kCutMember, kSilence})
+    CHECK(*hits.at(kind).rbegin() < cache().size() - 2);
 }
 
-TEST_CASE("serve plan: a short run has faults of nodes or of calls, not both") {
-  const std::vector calls(50, planned_call("Put", "a"));
-  int with_nodes = 0;
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    if (draw_scenario(seed, Duration::seconds(10)).steps.empty()) continue;
-    ++with_nodes;
-    CHECK(planned_faults(seed, calls).empty());
-  }
-  CHECK(with_nodes == 2);
+TEST_CASE("serve plan: each named test has its own faults in one run") {
+  Calls calls(4, call("Put", "a"));
+  for (std::size_t i = 0; i < calls.size(); ++i) calls[i].test = std::to_string(i);
+  CHECK(hits_of(calls, 1)[kLoseReply].size() == 4);
+}
+
+TEST_CASE("serve plan: without errors, calls only wait or lag") {
+  Calls calls = cache();
+  calls[0].is_serializable = true;
+  std::set<CallFault::Kind> kinds;
+  for (const auto& each : hits_of(calls, 100, Recipe::Harm::kNoError)) kinds.insert(each.first);
+  CHECK(kinds == std::set{kStallRequest, kStallReply, kLateWatch, kLagMember});
 }
 
 }  // namespace
-}  // namespace vesper::sim
+}  // namespace vesper::sim::serve_plan_test

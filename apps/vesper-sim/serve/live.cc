@@ -9,10 +9,11 @@
 #include <cstring>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/serve/control_socket.h"
 #include "apps/vesper-sim/serve/live_replay.h"
 #include "apps/vesper-sim/serve/member_socket.h"
+#include "apps/vesper-sim/serve/stand_in.h"
 #include "core/base/version.h"
-#include "net/server/listener.h"
 #include "sim/scenario/serializer.h"
 #include "sim/serve/remote_clients.h"
 
@@ -22,14 +23,15 @@ namespace {
 
 using LiveClock = std::chrono::steady_clock;
 
-// The cryptography of the simulator is fake, so nothing else may be served.
-constexpr const char* kLoopback = "127.0.0.1";
 // While the run is behind the wall clock, it turns to the sockets so often.
 constexpr std::chrono::microseconds kPollInterval{500};
 // Further connections wait in the backlog.
 constexpr std::size_t kSocketsMost = 4096;
 // If the process has no descriptor left.
 constexpr std::chrono::milliseconds kAcceptAgainAfter{50};
+// Beyond the usual pause between calls: until all faults end, and from then until the verdict.
+constexpr Duration kQuietUntilCalm = Duration::seconds(15);
+constexpr Duration kQuietUntilHang = Duration::seconds(9);
 
 class RecordingFile {
  public:
@@ -44,10 +46,13 @@ class RecordingFile {
     return status_;
   }
   void write(const auto& record) {
-    if (!file_ || !status_.ok()) return;
+    if (!file_ || !status_.ok() || has_ended_) return;
     const std::vector<std::byte> bytes = sim::recording::framed(record);
     check(std::fwrite(bytes.data(), bytes.size(), 1, file_.get()) == 1);
+    bytes_ += bytes.size();
+    has_ended_ = std::is_same_v<decltype(record), const sim::recording::End&>;
   }
+  std::uint64_t bytes() const { return bytes_; }
   Status flush() {
     if (file_ && status_.ok()) check(std::fflush(file_.get()) == 0);
     return status_;
@@ -62,28 +67,8 @@ class RecordingFile {
   std::string path_;
   File file_;
   Status status_;
-};
-
-struct MemberPort {
-  net::FileDescriptor reserved;  // only bound: it keeps the port while the member is down
-  net::FileDescriptor listener;
-
-  Status listen() {
-    const std::uint16_t port = net::port_of(reserved);
-    auto bound = net::bind_socket(kLoopback, port);
-    if (!bound.ok()) return bound.error();
-    listener = std::move(bound.value());
-    if (::listen(listener.get(), SOMAXCONN) == 0 &&
-        ::fcntl(listener.get(), F_SETFL, O_NONBLOCK) == 0)
-      return {};
-    return Error{ErrorCode::kIo,
-                 fmt::format("cannot listen on port {}: {}", port, std::strerror(errno))};
-  }
-  // Also ends the copies in forked processes.
-  void refuse() {
-    ::shutdown(listener.get(), SHUT_RDWR);
-    listener.close();
-  }
+  std::uint64_t bytes_ = 0;
+  bool has_ended_ = false;
 };
 
 // What outlives the simulated cluster.
@@ -91,17 +76,26 @@ struct LiveRun final : sim::WorldObserver {
   explicit LiveRun(const LiveOptions& wanted) : options(wanted) {}
   void on_fault(Instant at, const sim::Fault& fault) override {
     const bool is_first_election = std::exchange(is_new, false);
-    if (options.on_fault && !is_first_election) options.on_fault(at, describe(fault));
+    // The sentence of an aimed fault covers what it does to the members.
+    if (!is_first_election && has_steps) tell_fault(at, describe(fault), {});
+  }
+  void tell_fault(Instant at, const std::string& sentence, Duration lasts) {
+    faults_end = std::max(faults_end.value_or(at), at + lasts);
+    options.tell(news::Fault{at - Instant(), sentence, lasts, longest_lease});
   }
 
   const LiveOptions& options;
-  std::vector<MemberPort> ports;
+  ServedPorts ports;  // that of the control URL follows those of the members
+  StandIns stand_ins;
   net::Addresses addresses;
   sim::Facade facade;
   RecordingFile recording;
   LiveResult result;
   Status status;
   bool is_new = true;
+  bool has_steps = !options.scenario.steps.empty();
+  std::optional<Instant> faults_end;
+  Duration longest_lease;
 };
 
 class LiveClients final : public sim::RemoteClients {
@@ -109,36 +103,91 @@ class LiveClients final : public sim::RemoteClients {
   LiveClients(sim::Cluster& cluster, LiveRun& run)
       : RemoteClients(cluster, run.facade), run_(run), shared_{net::AddressBook(run.addresses)} {
     cluster.faults.set_chooser([this](const sim::Target& target) { return choose(target); });
-    cluster.faults.set_listener([&tell = run.options.on_fault](const sim::FiredFault& fired) {
-      if (tell) tell(fired.at, fired.sentence);
+    cluster.faults.set_listener([&run](const sim::FiredFault& fired) {
+      run.tell_fault(fired.at, fired.sentence, fired.lasts);
     });
   }
   ~LiveClients() override {
-    for (MemberPort& each : run_.ports) each.refuse();
+    end_pause();
     run_.result.fired = cluster_.faults.fired();
     run_.result.unfired = cluster_.faults.unfired();
-    run_.result.calls = shared_.calls;
+    traffic_.calls = shared_.calls;
+    traffic_.has_met_tls = shared_.has_met_tls;
   }
 
  private:
+  using Control = sim::inputs::Control;
+
   std::optional<sim::FaultChoice> choose(const sim::Target& target) {
     ++questions_;
-    const auto choice = run_.options.chooser ? run_.options.chooser(target) : std::nullopt;
+    run_.longest_lease = std::max(run_.longest_lease, target.lease_time);
+    if (target.method != "LeaseKeepAlive") {
+      end_pause();
+      // It may wait for a lock that a fault has left without a holder.
+      const bool waits =
+          target.method == "Watch" || target.method == "Lock" || target.method == "Campaign";
+      if (waits) awaits_lease_until_ = target.at + target.lease_time;
+    }
+    if (!run_.options.chooser || is_controlled_) return std::nullopt;
+    const auto choice = run_.options.chooser(target);
     if (choice) run_.recording.write(sim::recording::Choice{questions_, *choice});
     return choice;
   }
-  void on_step(std::size_t step) override { run_.result.steps_run[step] = cluster_.world.now(); }
+  void on_control(const Control& accepted) override {
+    if (accepted.kind <= Control::Kind::kTest)
+      is_controlled_ = accepted.kind != Control::Kind::kTest;
+    run_.has_steps |= accepted.kind == Control::Kind::kStep;
+    if (accepted.kind != Control::Kind::kCalm) end_pause();
+    run_.options.tell(accepted);
+  }
+  void on_step(std::size_t step) override {
+    run_.result.steps_run.insert(step);
+    if (step >= run_.options.scenario.steps.size())
+      run_.result.steps_asked_for.push_back(controller_->run().scenario().steps[step]);
+  }
   void on_reply(std::uint64_t connection, std::uint64_t call,
                 const service::Reply& reply) override {
-    if (sockets_.contains(connection)) sockets_.at(connection).on_reply(call, reply);
+    if (sockets_.contains(connection)) sockets_.at(connection)->on_reply(call, reply);
   }
   void on_end(std::uint64_t connection, std::uint64_t call,
               const service::Ending& ending) override {
-    if (sockets_.contains(connection)) sockets_.at(connection).on_end(call, ending);
+    if (connection == 0) is_clearing_ = false;
+    update_ports();  // a test that has started a member may connect at once
+    if (sockets_.contains(connection)) sockets_.at(connection)->on_end(call, ending);
+  }
+
+  void pass(sim::Input::What what) {
+    shared_.inputs.push_back(sim::recording::encode({.what = std::move(what)}));
+  }
+
+  void end_pause() {
+    const Instant now = cluster_.world.now();
+    traffic_.longest_pause = std::max(traffic_.longest_pause, now - called_at_.value_or(now));
+    called_at_ = now;
+    hangs_at_.reset();
+  }
+
+  // A fault with a length has all of it.
+  void watch_pause() {
+    const Instant now = cluster_.world.now();
+    const std::optional<Duration> usual = run_.options.usual_pause;
+    if (!usual || !run_.faults_end || !called_at_ || controller_->run().has_timed_step()) return;
+    if (!hangs_at_ && now > std::max(*called_at_ + *usual + kQuietUntilCalm, *run_.faults_end)) {
+      hangs_at_ = std::max(now + *usual, awaits_lease_until_) + kQuietUntilHang;
+      pass(Control{Control::Kind::kCalm});
+    } else if (hangs_at_ && now > *hangs_at_) {
+      hangs_at_ = Instant::never();
+      run_.options.tell(news::Hangs());
+    }
   }
 
   std::optional<sim::recording::Arrival> await(std::uint64_t turn, Instant next) override {
     if (turn == 1) begin();
+    if (run_.recording.bytes() >= run_.options.recording_bytes_max &&
+        !std::exchange(run_.result.is_recording_full, true))
+      run_.recording.write(
+          sim::recording::End{cluster_.world.counts().events, cluster_.world.hash(), turn});
+    watch_pause();
     const net::LoopTime due = origin_ + std::chrono::nanoseconds(next.nanoseconds());
     while (shared_.inputs.empty()) {
       const net::LoopTime now = LiveClock::now();
@@ -163,17 +212,19 @@ class LiveClients final : public sim::RemoteClients {
 
   void begin() {
     update_ports();
-    std::vector<std::string> founders = run_.facade.urls;
-    founders.resize(cluster_.world.config().nodes);
-    if (run_.status.ok()) run_.options.on_ready(founders);
+    news::Ready ready{run_.facade.urls, run_.ports.back()->url.line};
+    ready.urls.resize(cluster_.world.config().nodes);
+    if (run_.status.ok()) run_.options.tell(ready);
     origin_ = LiveClock::now() - std::chrono::nanoseconds(cluster_.world.now().nanoseconds());
   }
 
   void update_ports() {
-    for (std::size_t i = 0; i < run_.ports.size() && run_.status.ok(); ++i) {
-      MemberPort& port = run_.ports[i];
-      if (cluster_.servers[i]->is_listening() == port.listener.is_open()) continue;
-      port.listener.is_open() ? port.refuse() : void(run_.status = port.listen());
+    for (const auto& port : run_.ports) {
+      if (port->member && !cluster_.server(*port->member).is_listening()) {
+        port->listener.close();
+      } else if (!port->listener.is_open() && run_.status.ok()) {
+        run_.status = port->listen();
+      }
     }
   }
 
@@ -181,13 +232,14 @@ class LiveClients final : public sim::RemoteClients {
   net::LoopTime update_sockets(net::LoopTime now) {
     net::LoopTime wanted = net::kNever;
     for (auto each = sockets_.begin(); each != sockets_.end();) {
-      MemberSocket& socket = each->second;
+      ServedSocket& socket = *each->second;
       const sim::Connection* const connection = find(each->first);
-      const bool is_broken = connection == nullptr || connection->is_broken();
-      if (!is_broken && !connection->takes_calls()) socket.go_away();
-      wanted = std::min(
-          wanted, socket.flush(now, !is_broken && (connection->is_silent() ||
-                                                   cluster_.world.is_paused(socket.member()))));
+      const bool works = connection != nullptr && !connection->is_broken();
+      if (works && !connection->takes_calls()) socket.go_away();
+      const bool freezes =
+          works && (connection->is_silent() || cluster_.world.is_paused(*socket.member()));
+      wanted = std::min(wanted, socket.flush(now, freezes));
+      const bool is_broken = socket.member() && !works;
       each = is_broken || socket.is_over() ? sockets_.erase(each) : std::next(each);
     }
     return wanted;
@@ -195,12 +247,13 @@ class LiveClients final : public sim::RemoteClients {
 
   void poll(net::LoopTime until) {
     const net::LoopTime now = LiveClock::now();
-    const bool accepts = sockets_.size() < kSocketsMost && now >= accept_at_;
+    const bool accepts = sockets_.size() < kSocketsMost && now >= accept_at_ && !is_clearing_;
     std::vector<pollfd> all;
-    for (const auto& [id, socket] : sockets_) all.push_back(socket.awaited());
-    for (const MemberPort& port : run_.ports)
-      all.push_back({accepts ? port.listener.get() : -1, POLLIN});
+    for (const auto& [id, socket] : sockets_) all.push_back(socket->awaited());
+    for (const auto& port : run_.ports)
+      all.push_back({accepts ? port->listener.get() : -1, POLLIN});
     all.push_back({run_.options.stop_descriptor, POLLIN});
+    run_.stand_ins.add_files(all);
     const std::int64_t left = std::chrono::nanoseconds(std::max(until, now) - now).count();
     const timespec timeout{left / 1'000'000'000, left % 1'000'000'000};
     if (::ppoll(all.data(), all.size(), &timeout, nullptr) < 0 && errno != EINTR)
@@ -208,27 +261,44 @@ class LiveClients final : public sim::RemoteClients {
           Error{ErrorCode::kIo, fmt::format("cannot wait for sockets: {}", std::strerror(errno))};
     auto ready = all.begin();
     for (auto& [id, socket] : sockets_) {
-      if (const short events = ready++->revents) socket.on_ready(events);
+      if (const short events = ready++->revents) socket->on_ready(events);
     }
-    for (std::size_t member = 0; member < run_.ports.size(); ++member) {
-      if (ready++->revents != 0) accept(member);
+    for (const auto& port : run_.ports) {
+      if (ready++->revents != 0) accept(port);
     }
-    if (ready->revents != 0 || !run_.status.ok())
-      shared_.inputs.push_back(sim::recording::encode({.what = sim::inputs::Stop()}));
+    if (ready++->revents != 0 || !run_.status.ok()) pass(sim::inputs::Stop());
+    if (std::any_of(ready, all.end(), std::mem_fn(&pollfd::revents)) &&
+        run_.stand_ins.update(run_.ports)) {
+      is_clearing_ = true;
+      pass(Control{Control::Kind::kClear});
+    }
     polled_at_ = LiveClock::now();
   }
 
-  void accept(std::size_t member) {
-    net::FileDescriptor socket(::accept4(run_.ports[member].listener.get(), nullptr, nullptr,
-                                         SOCK_CLOEXEC | SOCK_NONBLOCK));
-    if (!socket.is_open()) return void(accept_at_ = LiveClock::now() + kAcceptAgainAfter);
-    const std::uint64_t id = ++run_.result.connections;
-    sockets_.try_emplace(id, shared_, *cluster_.servers[member], id, std::move(socket));
+  void accept(const std::shared_ptr<ServedPort>& port) {
+    net::Channel channel = port->accept();
+    if (!channel.is_open()) return void(accept_at_ = LiveClock::now() + kAcceptAgainAfter);
+    const Accepted accepted{shared_, port, ++accepted_};
+    std::unique_ptr<ServedSocket>& socket = sockets_[accepted.id];
+    if (port->member) {
+      ++traffic_.connections;
+      socket = std::make_unique<MemberSocket>(accepted, std::move(channel),
+                                              cluster_.server(*port->member));
+    } else {
+      socket = std::make_unique<ControlSocket>(accepted, std::move(channel));
+    }
   }
 
   LiveRun& run_;
+  Traffic& traffic_ = run_.result.traffic;
   SocketContext shared_;
-  std::map<std::uint64_t, MemberSocket> sockets_;
+  std::map<std::uint64_t, std::unique_ptr<ServedSocket>> sockets_;
+  std::uint64_t accepted_ = 0;
+  bool is_controlled_ = false;  // until the next test begins
+  bool is_clearing_ = false;    // the store, for a new stand-in
+  std::optional<Instant> called_at_;
+  std::optional<Instant> hangs_at_;
+  Instant awaits_lease_until_;
   std::uint64_t questions_ = 0;
   net::LoopTime origin_;  // of the run's time
   net::LoopTime polled_at_;
@@ -243,25 +313,28 @@ Result<LiveResult> run_live(const LiveOptions& options) {
     ::setrlimit(RLIMIT_NOFILE, &files);
   }
   LiveRun run(options);
-  const std::size_t machines = sim::drawn(options.scenario, options.seed).cluster.machines();
+  const std::size_t machines = options.scenario.cluster.machines();
   if (options.first_port + machines - 1 > UINT16_MAX)
     return Error{ErrorCode::kIo, fmt::format("there are no {} ports from {} on: choose a lower one",
                                              machines, options.first_port)};
   std::vector<std::string> urls;
+  const auto listen = [&](std::uint32_t port, std::optional<NodeId> member) {
+    const net::ListenUrl url{"http://", "127.0.0.1", static_cast<std::uint16_t>(port)};
+    return run.ports.emplace_back(std::make_shared<ServedPort>(ServedPort{url, member}))->listen();
+  };
   for (std::uint32_t id = 0; id < machines; ++id) {
-    auto bound = net::bind_socket(
-        kLoopback,
-        static_cast<std::uint16_t>(options.first_port == 0 ? 0 : options.first_port + id));
-    if (!bound.ok()) return bound.error();
-    urls.push_back(fmt::format("http://{}:{}", kLoopback, net::port_of(bound.value())));
+    VESPER_TRY(listen(options.first_port == 0 ? 0 : options.first_port + id, NodeId(id)));
+    urls.push_back(run.ports.back()->url.line);
     run.addresses.emplace(NodeId(id), net::parse_address(urls.back()).value());
-    run.ports.push_back({std::move(bound.value())});
   }
+  VESPER_TRY(listen(0, std::nullopt));
+  if (!options.stand_in_folder.empty())
+    VESPER_TRY(run.stand_ins.open(options.stand_in_folder, options.scenario.cluster.nodes.value()));
   run.facade = facade_of(urls);
   if (!options.recording.empty()) VESPER_TRY(run.recording.create(options.recording));
   run.recording.write(sim::recording::Head{std::string(kVesperVersion),
-                                           sim::serialize_scenario(options.scenario), options.seed,
-                                           raft::joined(urls)});
+                                           sim::serialize_scenario(options.scenario),
+                                           options.scenario.seed, raft::joined(urls)});
   VESPER_TRY(run.recording.flush());
   const auto make = [&](sim::Cluster& cluster, const sim::StoreModel& /*model*/) {
     return std::make_unique<LiveClients>(cluster, run);
@@ -269,7 +342,8 @@ Result<LiveResult> run_live(const LiveOptions& options) {
   sim::Observers observers = options.observers;
   observers.add(run);
   run.result.run = sim::run_for_remote_clients(
-      options.scenario, {.seed = options.seed, .observers = observers, .make_driver = make});
+      options.scenario,
+      {.seed = options.scenario.seed, .observers = observers, .make_driver = make});
   run.recording.write(sim::recording::End{run.result.run.counts.events, run.result.run.hash});
   VESPER_TRY(run.status);
   VESPER_TRY(run.recording.flush());

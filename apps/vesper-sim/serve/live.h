@@ -1,35 +1,61 @@
 // One live run: the members of a scenario listen on loopback ports and follow the wall clock. The
-// first leader is elected at once, so the times of steps count from about `on_ready`. The run ends
+// first leader is elected at once, so the times of steps count from about news::Ready. The run ends
 // when it is stopped or fails, whatever the scenario's duration is. It starts no thread.
 #pragma once
 
 #include "sim/scenario/runner.h"
+#include "sim/serve/inputs.h"
 #include "sim/service/injector.h"
 
 namespace vesper::app {
 
+// What a run tells as it goes.
+namespace news {
+// A first call would succeed.
+struct Ready {
+  std::vector<std::string> urls;  // of the initial members
+  std::string control;
+};
+struct Fault {
+  Duration at;
+  std::string sentence;
+  Duration lasts;
+  Duration lease;  // the longest so far
+};
+struct Hangs {};
+}  // namespace news
+using LiveNews = std::variant<news::Ready, news::Fault, news::Hangs, sim::inputs::Control>;
+
 struct LiveOptions {
-  sim::Scenario scenario;
-  std::uint64_t seed = 1;
-  sim::FaultChooser chooser;     // optional
+  sim::Scenario scenario;        // drawn
+  sim::FaultChooser chooser;     // optional; not asked while a test controls the faults
   std::uint16_t first_port = 0;  // of n0, and the others follow it; 0: the system chooses
+  std::string stand_in_folder;   // empty: none
   std::string recording;         // a path; empty: none
-  int stop_descriptor = -1;      // the run stops when this is readable or closed
-  // Gets the founders' URLs when a first call would succeed.
-  std::function<void(const std::vector<std::string>&)> on_ready;
-  // Optional. Gets each fault of a node or a call as it happens.
-  std::function<void(Instant, const std::string&)> on_fault;
+  std::uint64_t recording_bytes_max = 0;
+  // If the calls stop for much longer after a fault, all faults end. Soon after, the command hangs.
+  std::optional<Duration> usual_pause;
+  int stop_descriptor = -1;  // the run stops when this is readable or closed
+  std::function<void(const LiveNews&)> tell;
   sim::Observers observers;
+};
+
+struct Traffic {
+  std::uint64_t connections = 0;
+  std::uint64_t calls = 0;
+  Duration longest_pause;    // after a call
+  bool has_met_tls = false;  // on a port for plain text
 };
 
 struct LiveResult {
   sim::RunResult run;
   std::vector<sim::FiredFault> fired;
   std::vector<sim::CallFault> unfired;
-  std::map<std::size_t, Instant> steps_run;  // by their place in the scenario
-  std::uint64_t connections = 0;
-  std::uint64_t calls = 0;
+  std::set<std::size_t> steps_run;         // by their place in the scenario
+  std::vector<sim::Step> steps_asked_for;  // at the control URL, if they have run
+  Traffic traffic;
   Duration worst_lag;  // behind the wall clock
+  bool is_recording_full = false;
 };
 
 // Errors: kIo, for a port or the recording.

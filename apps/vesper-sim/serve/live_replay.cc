@@ -19,8 +19,9 @@ namespace {
 
 class RecordedClients final : public sim::RemoteClients {
  public:
-  RecordedClients(sim::Cluster& cluster, const sim::Facade& facade, sim::recording::Reader reader)
-      : RemoteClients(cluster, facade), reader_(std::move(reader)) {
+  RecordedClients(sim::Cluster& cluster, const sim::Facade& facade, sim::recording::Reader reader,
+                  std::optional<std::uint64_t>& hash_at_cut)
+      : RemoteClients(cluster, facade), reader_(std::move(reader)), hash_at_cut_(hash_at_cut) {
     cluster.faults.set_chooser([this](const sim::Target& /*target*/) {
       const auto choice = take(&sim::recording::Choice::nth, ++questions_);
       return choice ? std::optional(choice->fault) : std::nullopt;
@@ -29,6 +30,7 @@ class RecordedClients final : public sim::RemoteClients {
 
  private:
   std::optional<sim::recording::Arrival> await(std::uint64_t turn, Instant /*next*/) override {
+    if (turn == reader_.end().cut_at) hash_at_cut_ = cluster_.world.hash();
     return take(&sim::recording::Arrival::turn, turn);
   }
 
@@ -42,6 +44,7 @@ class RecordedClients final : public sim::RemoteClients {
   }
 
   sim::recording::Reader reader_;
+  std::optional<std::uint64_t>& hash_at_cut_;
   std::uint64_t questions_ = 0;
 };
 
@@ -53,7 +56,8 @@ struct FirstFault final : sim::WorldObserver {
     if (!sim::only_fires_timer(fault)) at = at.value_or(now);
   }
   void on_call_step(Instant now, const sim::CallStep& step) override {
-    if (sim::is_any_of<sim::CallStep::Noted>(step.what)) at = at.value_or(now);
+    if (sim::is_any_of<sim::CallStep::Noted>(step.what) && step.client != sim::kTestsName)
+      at = at.value_or(now);
   }
   void on_event_end(Instant /*now*/, std::uint64_t event) override {
     if (!at) events_before = event;
@@ -95,14 +99,16 @@ Result<sim::RunResult> replay_live(const sim::recording::Reader& recording,
   const auto scenario = sim::parse_scenario(head.scenario, "its scenario");
   if (!scenario.ok()) return scenario.error();
   const sim::Facade facade = facade_of(raft::split_urls(head.urls));
+  std::optional<std::uint64_t> hash_at_cut;
   const auto make = [&](sim::Cluster& cluster, const sim::StoreModel& /*model*/) {
-    return std::make_unique<RecordedClients>(cluster, facade, recording);
+    return std::make_unique<RecordedClients>(cluster, facade, recording, hash_at_cut);
   };
   sim::RunResult result = sim::run_for_remote_clients(
       scenario.value(), {.seed = head.seed,
                          .observers = observers,
                          .events_most = stops_at.value_or(recording.end().events + 1),
                          .make_driver = make});
+  result.hash = hash_at_cut.value_or(result.hash);
   if (stops_at || result.hash == recording.end().hash) return result;
   return Error{ErrorCode::kDiverged,
                fmt::format("the replay has the hash {:016x}, but the run had {:016x}: use the "

@@ -1,19 +1,8 @@
 #include "apps/vesper-sim/serve/member_socket.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-
-#include "sim/serve/recording.h"
-
 namespace vesper::app {
 
 namespace {
-
-static_assert(POLLIN == EPOLLIN && POLLOUT == EPOLLOUT && POLLERR == EPOLLERR &&
-              POLLHUP == EPOLLHUP && POLLRDHUP == EPOLLRDHUP);
-
-// After the client has closed its side. The server itself would wait for a lost reply for ever.
-constexpr std::chrono::seconds kHalfClosedTime{10};
 
 constexpr std::string_view kPathsOfProcess[] = {"/", "/status", "/cluster", "/metrics",
                                                 "/debug/vars"};
@@ -29,62 +18,22 @@ service::Reply detached(service::Reply reply) {
 
 }  // namespace
 
-MemberSocket::MemberSocket(SocketContext& shared, const sim::Server& member, std::uint64_t id,
-                           net::FileDescriptor socket)
-    : ClientApi({*this, shared.addresses, shared.vitals, {}}, net::Secret()),
-      shared_(shared),
-      member_(member),
-      id_(id) {
-  const int on = 1;
-  ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+MemberSocket::MemberSocket(const Accepted& accepted, net::Channel channel,
+                           const sim::Server& member)
+    : ServedSocket(accepted),
+      ClientApi({*this, shared_.addresses, shared_.vitals, {}}, net::Secret()),
+      member_(member) {
   pass(0, sim::inputs::Connect{view().id});
-  server_.emplace(static_cast<Reactor&>(*this),
-                  net::HttpLimits{.message_bytes = RequestLimits().message_bytes()},
-                  static_cast<HttpHandler&>(*this));
-  server_->add(net::Channel(std::move(socket)), server_->clients().find(std::string("loopback")),
-               net::Seat::kOrdinary, net::Audience::kClients);
+  start(*this, std::move(channel));
 }
 
 // The server cancels its calls as it ends, and those that remain hold shares of its budgets.
 MemberSocket::~MemberSocket() {
-  if (server_->has_socket(net::ConnectionId{1})) ::shutdown(watched_.fd, SHUT_RDWR);  // no GOAWAY
   pass(0, sim::inputs::Disconnect());
-  user_->on_stop();
+  hang_up();
   calls_.clear();
+  server_.reset();
 }
-
-void MemberSocket::pass(std::uint64_t call, sim::Input::What what) {
-  shared_.inputs.push_back(sim::recording::encode({id_, call, std::move(what)}));
-}
-
-// --- The loop ---
-
-Status MemberSocket::watch(int descriptor, std::uint32_t events, Source& source) {
-  watched_ = {descriptor, static_cast<short>(events)};
-  source_ = &source;
-  return {};
-}
-
-pollfd MemberSocket::awaited() const {
-  if (given_up_at_ != net::kNever) return is_frozen_ ? pollfd{-1} : watched_;
-  return {watched_.fd, static_cast<short>((is_frozen_ ? 0 : watched_.events) | POLLRDHUP)};
-}
-
-void MemberSocket::on_ready(short events) {
-  now_ = read_clock();
-  if ((events & (POLLRDHUP | POLLHUP | POLLERR)) != 0) given_up_at_ = now_ + kHalfClosedTime;
-  if (is_frozen_) return;
-  source_->on_ready(static_cast<std::uint32_t>(events & (watched_.events | POLLHUP | POLLERR)));
-}
-
-net::LoopTime MemberSocket::flush(net::LoopTime time, bool freezes) {
-  now_ = time;
-  if (std::exchange(is_frozen_, freezes) && freezes) return given_up_at_;
-  user_->end_round();
-  return std::min(given_up_at_, user_->next_deadline());
-}
-
-// --- Calls ---
 
 std::optional<net::HttpReply> MemberSocket::handle(net::HttpTicket ticket,
                                                    net::HttpRequest request) {

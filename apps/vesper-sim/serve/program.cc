@@ -125,7 +125,8 @@ Program::Program(const std::vector<std::string>& words, const Variables& variabl
     dup2(written.get(), STDERR_FILENO);
     dup3(channel_.child.get(), kKeeperChannel, O_CLOEXEC);
     closefrom(kKeeperChannel + 1);
-    for (const auto& [name, value] : variables) setenv(name.c_str(), value.c_str(), 1);
+    for (const auto& [name, value] : variables)
+      value ? setenv(name.c_str(), value->c_str(), 1) : unsetenv(name.c_str());
     const End end = keep_command(words);
     send(kKeeperChannel, &end, sizeof end, MSG_NOSIGNAL);
     end_descendants();

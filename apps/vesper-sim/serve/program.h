@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,7 +26,7 @@ bool read_some(int file, std::string& text);
 
 class Program {
  public:
-  using Variables = std::map<std::string, std::string>;
+  using Variables = std::map<std::string, std::optional<std::string>>;  // none: it is removed
   struct End {
     int start_error = 0;  // an errno
     int wait_status = 0;

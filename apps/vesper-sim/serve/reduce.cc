@@ -31,20 +31,9 @@ bool makes_calls(const sim::Step& step) {
 struct Suspect {
   std::optional<std::size_t> call;
   sim::StepSpan steps;
-  int rank = 0;  // the likeliest cause has the lowest
 };
 
-int rank_of(const sim::CallFault& fault) {
-  using enum sim::CallFault::Kind;
-  if (fault.kind == kCompact) return -4;
-  if (fault.kind == kLoseRequest || fault.kind == kSilence) return -1;
-  const bool leaves_doubt =
-      fault.kind == kLoseReply || fault.kind == kLateRequest || fault.kind == kReset;
-  if (!leaves_doubt) return -2;
-  return fault.aim.method == "Range" ? -1 : -3;
-}
-
-// Among equals the latest comes first, since programs stop when they see an error.
+// The latest comes first, since programs stop when they see an error.
 std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
   std::vector<Suspect> all;
   for (const sim::StepSpan chain : sim::chains_of(scenario.steps)) {
@@ -56,11 +45,8 @@ std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
       if (goes_whole) break;
     }
   }
-  for (std::size_t i = 0; i < scenario.call_faults.size(); ++i)
-    all.push_back({.call = i, .rank = rank_of(scenario.call_faults[i])});
+  for (std::size_t i = 0; i < scenario.call_faults.size(); ++i) all.push_back({.call = i});
   std::reverse(all.begin(), all.end());
-  std::stable_sort(all.begin(), all.end(),
-                   [](const Suspect& a, const Suspect& b) { return a.rank < b.rank; });
   return all;
 }
 
@@ -122,14 +108,14 @@ class Reducer {
         continue;
       // A failure that comes and goes may need no fault at all.
       if (best_.failed_reruns < best_.reruns) find_smaller({kNoSuspect, kNoSuspect});
-      if (is_late_) break;
+      if (is_late_ || trials_.is_out_of_time()) break;
     }
     return std::move(best_);
   }
 
  private:
   void keep(TrialResult failed) {
-    const std::vector<std::size_t>& run = failed.steps_run;
+    const std::vector<std::size_t>& run = failed.report.faults.steps_run;
     // The picture and the sentences stay true without the steps that did not run.
     if (failed.recording.is_open()) {
       failed.scenario =

@@ -9,9 +9,9 @@
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/plan.h"
+#include "apps/vesper-sim/serve/account.h"
 #include "apps/vesper-sim/serve/live_replay.h"
 #include "apps/vesper-sim/serve/reduce.h"
-#include "sim/serve/plan.h"
 
 namespace vesper::app {
 
@@ -19,28 +19,10 @@ namespace {
 
 constexpr Seeds kServedSeeds{1, 20};
 constexpr std::size_t kReducedMost = 10;
-// Nodes meet drawn faults for so long.
-constexpr Duration kFaultHorizon = Duration::seconds(3600);
-
-// Its last lines, indented.
-std::string tail_of(std::string_view output) {
-  constexpr std::size_t kBytes = 4000;
-  constexpr int kLines = 30;
-  output.remove_prefix(output.size() - std::min(output.size(), kBytes));
-  std::string text;
-  for (int lines = 0; lines < kLines && !output.empty(); ++lines) {
-    if (output.back() == '\n') output.remove_suffix(1);
-    const std::size_t begin = output.rfind('\n') + 1;
-    text.insert(0, fmt::format("  | {}\n", output.substr(begin)));
-    output = output.substr(0, begin);
-  }
-  return text;
-}
+// Without faults, to tell a flaky command from a broken one.
+constexpr std::size_t kRunsForRate = 10;
 
 std::string verdict_on(const Reduced& reduced, std::size_t faults) {
-  if (!reduced.smallest.recording.is_open()) return {};  // the simulator has crashed
-  if (reduced.smallest.faults() == 0)
-    return fmt::format("it {}fails without any fault\n", faults > 0 ? "also " : "");
   if (reduced.reruns == 0) return "it was not run again with these faults: see --shrink-seconds\n";
   return fmt::format("with {} of {} faults, it failed in {} of {} reruns{}\n",
                      reduced.smallest.faults(), faults, reduced.failed_reruns, reduced.reruns,
@@ -59,10 +41,16 @@ class Serving {
 
   int run(Seeds seeds) {
     const double start = wall_seconds();
-    if (draws_ && seeds.count() > 1) rehearse(seeds.first);
+    if (draws_ && !command_.words.empty()) rehearse(seeds.first);
     if (status_ == kExitPassed) search(seeds);
     for (TrialResult& each : failed_) explain(std::move(each));
     if (last_) print_as_text(save(*last_, command_.recording, command_.picture_file));
+    if (trials_.is_out_of_time()) {
+      print_as_text(
+          fmt::format("note: --max-time is over after {} of {} seeds\n", runs_, seeds.count()));
+      if (runs_ == 0) status_ = kExitBadInput;
+    }
+    if (!plan_.runs.empty() && seeds.count() > 1) print_as_text(account_of(plan_, tried_));
     std::vector<std::string> kinds;
     for (const auto& [kind, count] : fired_) kinds.push_back(fmt::format("{} {}", kind, count));
     if (!kinds.empty()) {
@@ -73,21 +61,30 @@ class Serving {
                                 draws_ || has_faults(base_) ? "" : ". Add some with --seeds"));
     }
     if (seeds.count() > 1 && status_ != kExitBadInput)
-      print_as_text(fmt::format("seeds={} failures={} without_faults={} wall={:.1f}s\n", runs_,
-                                failures_, calm_runs_, wall_seconds() - start));
+      print_as_text(
+          fmt::format("seeds={} failures={} without_faults={} wall={:.1f}s repeated_errors={}\n",
+                      runs_, failures_, calm_runs_, wall_seconds() - start, repeated_errors_));
     return junit_.finish(command_.junit_file, status_);
   }
 
  private:
-  // A run without faults shows that the command works, and how long it takes.
+  FaultSource source_of(FaultSource::Kind kind) const {
+    return {kind, command_.no_errors ? sim::Recipe::Harm::kNoError : sim::Recipe::Harm::kLong,
+            &plan_};
+  }
+
+  // A run without faults shows that the command works, what it calls, and how long it takes.
   void rehearse(std::uint64_t seed) {
-    std::optional plan = TrialPlan{sim::drawn(base_, seed)};
+    std::optional plan =
+        TrialPlan{sim::drawn(base_, seed), source_of(FaultSource::Kind::kRehearsal)};
     trials_.run([&] { return std::exchange(plan, std::nullopt); },
                 [&](TrialResult result) {
                   if (!result.run.passed) return take(std::move(result));
                   print_as_text(fmt::format("without faults it passes: calls={} wall={:.3f}s\n",
-                                            result.calls, result.seconds));
-                  trials_.expect_seconds(result.seconds);
+                                            result.report.traffic.calls, result.seconds));
+                  trials_.expect(result);
+                  plan_ = std::move(result.report.plan);
+                  has_passed_calmly_ = true;
                   return true;
                 });
   }
@@ -99,11 +96,8 @@ class Serving {
       const std::uint64_t seed = seeds.first++;
       TrialPlan plan{.scenario = sim::drawn(base_, seed), .is_shown = is_alone};
       if (command_.no_faults) plan.scenario = without_faults(plan.scenario);
-      if (draws_) plan.chooser = sim::draw_chooser(seed);
-      // Drawn steps need a leader and two followers.
-      if (!draws_ || plan.scenario.cluster.nodes.value() < 3) return plan;
-      for (const sim::Step& step : sim::draw_scenario(seed, kFaultHorizon).steps)
-        plan.scenario.steps.push_back(step);
+      using enum FaultSource::Kind;
+      if (draws_) plan.source = source_of(command_.words.empty() ? kRandom : kPlan);
       return plan;
     };
     trials_.run(next, [&](TrialResult result) { return take(std::move(result)); });
@@ -121,23 +115,34 @@ class Serving {
       return false;
     }
     ++runs_;
-    if (result.faults() == 0) ++calm_runs_;
-    for (const std::size_t step : result.steps_run)
-      ++fired_[sim::word_of(result.scenario.steps[step].action).name];
-    for (const sim::CallFault& fault : result.scenario.call_faults)
-      ++fired_[sim::kCallFaultWords[static_cast<std::size_t>(fault.kind)]];
+    const FaultReport& faults = result.report.faults;
+    if (faults.effective.empty()) ++calm_runs_;
+    for (const std::string& word : faults.effective) ++fired_[word];
+    for (const std::size_t fault : faults.tried) tried_.emplace(plan_.run_of(run.seed), fault);
+    if (command_.strict && run.passed && (!faults.unfired.empty() || !run.remarks.empty())) {
+      result.run.passed = false;
+      result.run.violation = sim::kStrict;
+      result.run.detail = faults.unfired.empty()
+                              ? run.remarks[0].text
+                              : faults.unfired.substr(0, faults.unfired.find('\n'));
+    }
+    const std::string notes = faults.unfired + result.report.notes;
     print_as_text(
         fmt::format("{} scenario={} seed={}{} calls={} faults={} wall={:.3f}s hash={:016x}\n{}",
                     run.passed ? "PASS" : "FAIL", name_, run.seed,
-                    run.passed ? "" : " violation=" + run.violation, result.calls, result.faults(),
-                    result.seconds, run.hash, result.notes));
+                    run.passed ? "" : " violation=" + run.violation, result.report.traffic.calls,
+                    faults.effective.size(), result.seconds, run.hash, notes));
+    add_tests(result);
     if (run.passed) {
-      junit_.add_passed(case_of(result), result.seconds, result.story + result.notes);
+      junit_.add_passed(case_of(result), result.seconds, result.story + notes);
       last_ = std::move(result);
       return true;
     }
     status_ = kExitViolation;
-    if (++failures_ <= kReducedMost) {
+    ++failures_;
+    // One of those that only repeat an error is explained.
+    const bool is_new = !repeats_error(result) || ++repeated_errors_ == 1;
+    if (run.violation != sim::kStrict && is_new && failed_.size() < kReducedMost) {
       failed_.push_back(std::move(result));
     } else {
       junit_.add_failed(case_of(result), result.seconds, account_of(result));
@@ -149,12 +154,42 @@ class Serving {
     return fmt::format("{} seed {}", name_, result.run.seed);
   }
 
-  static std::string account_of(const TrialResult& result) {
-    const sim::RunResult& run = result.run;
-    return fmt::format("{}: {}{}\n{}{}{}", run.violation, run.detail,
-                       run.line == 0 ? "" : fmt::format(" (line {})", run.line),
-                       run.found.empty() ? "" : "found: " + run.found + '\n',
-                       tail_of(result.output), result.story);
+  void add_tests(const TrialResult& result) {
+    for (const TestResult& test : result.tests) {
+      const std::string name = case_of(result) + ": " + test.name;
+      if (!test.failure) {
+        junit_.add_passed(name, test.seconds, test.story);
+        continue;
+      }
+      const std::string text = account_of(test);
+      junit_.add_failed(name, test.seconds, text);
+      print_as_text("  " + text.substr(0, text.find('\n') + 1));
+    }
+  }
+
+  // The run has failed without a fault of `serve`.
+  std::string verdict_on_calm(const TrialResult& failed, bool had_faults, double until) const {
+    if (!failed.story.empty()) return "it fails with only the faults that it asks for\n";
+    std::size_t runs = has_passed_calmly_ ? 2 : 1;
+    std::size_t failures = 1;
+    std::size_t left =
+        draws_ && failed.report.traffic.calls > 0 && failed.run.violation != kCommandHangs
+            ? kRunsForRate - runs
+            : 0;
+    trials_.run(
+        [&]() -> std::optional<TrialPlan> {
+          if (left == 0 || wall_seconds() >= until) return std::nullopt;
+          --left;
+          return TrialPlan{failed.scenario};
+        },
+        [&](const TrialResult& result) {
+          ++runs;
+          if (!result.run.passed) ++failures;
+          return true;
+        });
+    return fmt::format("it {}fails without any fault, in {} of {} runs{}\n",
+                       had_faults ? "also " : "", failures, runs,
+                       failures < runs ? ": it is flaky" : "");
   }
 
   void explain(TrialResult failed) {
@@ -166,10 +201,14 @@ class Serving {
     if (faults > 0 && seconds > 0)
       print_as_text(fmt::format("rerunning seed {} with fewer faults, for up to {:.0f} s\n",
                                 failed.run.seed, seconds));
+    const double until = wall_seconds() + seconds;
     Reduced reduced = reduce_faults(trials_, std::move(failed), seconds);
     TrialResult& result = reduced.smallest;
-    std::string text =
-        account_of(result) + (command_.words.empty() ? "" : verdict_on(reduced, faults));
+    std::string text = account_of(result);
+    // Without a recording, the simulator has crashed.
+    if (!command_.words.empty() && result.recording.is_open())
+      text += result.faults() == 0 ? verdict_on_calm(result, faults > 0, until)
+                                   : verdict_on(reduced, faults);
     const std::string stem =
         std::filesystem::path(command_.out) / fmt::format("{}_{}", name_, result.run.seed);
     std::error_code error;  // the writes report it
@@ -192,7 +231,12 @@ class Serving {
     std::string line = "vesper-sim serve";
     if (has_file || !command_.scenario.empty())
       line += ' ' + shell_word(has_file ? file : command_.scenario);
-    if (!has_file) line += fmt::format(" --seed {}", result.run.seed);
+    if (!has_file)
+      line +=
+          fmt::format(" --seed {}{}", result.run.seed, command_.no_errors ? " --no-errors" : "");
+    if (command_.has_stand_in) line += " --etcd";
+    for (const std::string& each : command_.variables) line += " --env " + shell_word(each);
+    for (const std::string& each : command_.unset) line += " --unset " + shell_word(each);
     if (command_.port != 0) line += fmt::format(" --port {}", command_.port);
     if (command_.timeout || result.run.violation == kCommandHangs)
       line += fmt::format(" --timeout {}", command_.timeout.value_or(std::ceil(result.seconds)));
@@ -233,7 +277,11 @@ class Serving {
   std::uint64_t runs_ = 0;
   std::uint64_t calm_runs_ = 0;
   std::uint64_t failures_ = 0;
-  std::map<std::string_view, std::uint64_t> fired_;  // by kind
+  std::uint64_t repeated_errors_ = 0;
+  bool has_passed_calmly_ = false;
+  sim::FaultPlan plan_;
+  TriedFaults tried_;
+  std::map<std::string, std::uint64_t> fired_;  // by kind
   std::vector<TrialResult> failed_;
   std::optional<TrialResult> last_;  // for --record and --html
 };
@@ -266,13 +314,15 @@ int serve_command(const ServeCommand& command) {
   const bool has_file = !command.scenario.empty();
   const bool has_words = !command.words.empty();
   const Result<sim::Scenario> loaded =
-      has_file ? load_scenario(command.scenario) : sim::default_scenario();
+      has_file ? load_scenario(command.scenario)
+               : sim::Scenario{.name = "serve", .cluster = {.nodes = 3}};
   if (!loaded.ok())
     return refuse_to_serve(loaded.error().message +
                            (has_words ? "" : "\nA command to test comes after --"));
   const sim::Scenario& base = loaded.value();
-  const bool draws = !command.no_faults && !has_faults(base) &&
-                     (command.seed || command.seeds || (has_words && !has_file));
+  const bool draws =
+      !command.no_faults && !has_faults(base) &&
+      (command.seed || command.seeds || command.no_errors || (has_words && !has_file));
   const std::uint64_t seed = command.seed.value_or(base.seed);
   const std::optional<Seeds> seeds = command.seeds            ? parse_seeds(*command.seeds)
                                      : draws && !command.seed ? kServedSeeds
@@ -280,6 +330,11 @@ int serve_command(const ServeCommand& command) {
   if (!seeds) return refuse_to_serve("--seeds: expected A..B with A <= B, such as 1..20");
   if (seeds->count() > 1 && !has_words)
     return refuse_to_serve("--seeds needs a command after --. Without one, use --seed");
+  if (!has_words && (command.has_stand_in || command.max_seconds || !command.variables.empty()))
+    return refuse_to_serve("--etcd, --env and --max-time need a command after --");
+  if (command.no_errors && has_faults(base))
+    return refuse_to_serve(
+        "--no-errors limits what seeds draw, but the scenario has its own faults");
   if (command.jobs > 1 && command.port != 0)
     return refuse_to_serve("runs at the same time cannot share --port: remove it, or --jobs");
   if (command.no_faults && has_faults(without_faults(sim::drawn(base, seed))))

@@ -8,14 +8,14 @@
 #include <cctype>
 #include <climits>
 #include <cstring>
+#include <filesystem>
 #include <list>
 
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/result.h"
-#include "apps/vesper-sim/serve/live.h"
+#include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/program.h"
-#include "apps/vesper-sim/serve/reduce.h"
 #include "net/json/json.h"
 
 namespace vesper::app {
@@ -26,92 +26,33 @@ constexpr int kEndingSignals[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
 volatile sig_atomic_t ending_signal = 0;
 
 constexpr std::size_t kTextKept = 512 * 1024;  // of the output's beginning, and of its end
-constexpr double kFirstTimeout = 120;
-constexpr double kQuietSeconds = 20;  // then a note tells what the run waits for
-// A default timeout is extended by the first faults, up to so many seconds.
-constexpr int kFaultsThatExtend = 16;
-constexpr double kExtensionMost = 600;
+constexpr double kQuietSeconds = 20;           // then a note tells what the run waits for
+constexpr double kExtensionMost = 600;         // of a default timeout, by faults
+constexpr std::size_t kTestsKept = 100'000;
 
-double in_seconds(Duration time) {
-  return static_cast<double>(time.nanoseconds()) * 1e-9;
-}
-
-// --- The cluster's process. It sends one JSON object in each line ---
-
-void add_call_fault(const sim::CallFault& fault, JsonObject& json) {
-  json.add("kind", static_cast<unsigned>(fault.kind)).add("method", fault.aim.method);
-  json.add("key", fault.aim.key).add("nth", fault.aim.nth).add("client", fault.aim.client);
-  if (fault.length) json.add("length", fault.length->nanoseconds());
-}
-
-sim::CallFault call_fault_in(JsonMembers& in) {
-  sim::CallFault fault{static_cast<sim::CallFault::Kind>(in.number("kind")),
-                       {in.text("method"), in.text("key"), in.number("nth"), in.text("client")}};
-  if (in.has("length"))
-    fault.length = Duration::nanoseconds(static_cast<std::int64_t>(in.number("length")));
-  return fault;
-}
-
-void add_live_result(const sim::Scenario& scenario, const LiveResult& live, JsonObject& json) {
-  std::string notes;
-  const auto never = [&](const std::string& what, std::uint32_t line) {
-    // Drawn steps have no line, and most lie beyond the end of the run.
-    if (line != 0) notes += fmt::format("never fired: {} (line {})\n", what, line);
-  };
-  json.array("steps");
-  for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
-    const sim::Step& step = scenario.steps[i];
-    if (!live.steps_run.contains(i)) {
-      never(fmt::format("the step {}", sim::word_of(step.action).name), step.line.value);
-    } else if (is_fault(step)) {
-      json.element(i);
+// As --env and --unset ask.
+Program::Variables variables_of(const ServeCommand& command, const news::Ready& ready) {
+  const std::string& url = ready.urls.front();
+  const std::map<std::string, std::string> parts{{"{endpoints}", raft::joined(ready.urls)},
+                                                 {"{url}", url},
+                                                 {"{host}", "127.0.0.1"},
+                                                 {"{port}", url.substr(url.rfind(':') + 1)}};
+  std::vector<std::string> wanted{"ETCD_ENDPOINTS", "ETCDCTL_ENDPOINTS", "ETCD_HOST={host}",
+                                  "ETCD_PORT={port}", "VESPER_CONTROL=" + ready.control};
+  wanted.insert(wanted.end(), command.variables.begin(), command.variables.end());
+  Program::Variables variables;
+  for (const std::string& each : wanted) {
+    const std::size_t sign = each.find('=');
+    std::string value = sign == std::string::npos ? "{endpoints}" : each.substr(sign + 1);
+    for (const auto& [name, part] : parts) {
+      for (std::size_t at; (at = value.find(name)) != std::string::npos;)
+        value.replace(at, name.size(), part);
     }
+    variables[each.substr(0, sign)] = value;
   }
-  for (const sim::CallFault& fault : live.unfired) never(describe(fault), fault.line);
-  for (const sim::Remark& remark : live.run.remarks) {
-    const auto is_its = [&](const sim::CallFault& fault) { return fault.line == remark.line; };
-    if (std::none_of(live.unfired.begin(), live.unfired.end(), is_its))
-      notes += remark_line(remark) + '\n';
-  }
-  if (live.worst_lag > Duration::milliseconds(500)) {
-    notes +=
-        fmt::format("note: the cluster fell {:.1f} s behind the wall clock, so calls were slow\n",
-                    in_seconds(live.worst_lag));
-  }
-  json.end().add("notes", notes).add("connections", live.connections).add("calls", live.calls);
-  add_result(live.run, json);
+  for (const std::string& name : command.unset) variables[name].reset();
+  return variables;
 }
-
-void serve_cluster(const TrialPlan& plan, LiveOptions options) {
-  for (const int each : kEndingSignals) signal(each, SIG_IGN);  // the parent stops the run
-  const auto tell = [&](JsonObject& json) {
-    write_all(options.stop_descriptor, json.finish() + '\n');
-  };
-  Duration lease;  // the longest so far
-  options.chooser = [&](const sim::Target& target) {
-    lease = std::max(lease, target.lease_time);
-    return plan.chooser ? plan.chooser(target) : std::nullopt;
-  };
-  options.on_ready = [&](const std::vector<std::string>& urls) {
-    tell(JsonObject().add("endpoints", fmt::format("{}", fmt::join(urls, ","))));
-  };
-  options.on_fault = [&](Instant at, const std::string& sentence) {
-    const std::string line = fmt::format("at {:.3f}s: {}\n", in_seconds(at - Instant()), sentence);
-    tell(JsonObject().add("story", line).add("lease", with_decimals(in_seconds(lease), 0)));
-  };
-  const Result<LiveResult> live = run_live(options);
-  if (!live.ok()) return tell(JsonObject().add("error", live.error().message));
-  for (const sim::FiredFault& fired : live.value().fired) {
-    JsonObject json;
-    add_call_fault(fired.fault, json);
-    tell(json);
-  }
-  JsonObject json;
-  add_live_result(plan.scenario, live.value(), json);
-  tell(json);
-}
-
-// --- This process ---
 
 std::string why_not_started(const std::string& name, int error) {
   const char* const advice =
@@ -125,27 +66,36 @@ std::string why_not_started(const std::string& name, int error) {
 
 class Trial {
  public:
-  Trial(const ServeCommand& command, const TrialPlan& plan, double timeout)
+  Trial(const ServeCommand& command, const TrialPlan& plan, const TrialLimits& limits)
       : command_(command),
         is_shown_(plan.is_shown),
-        timeout_(timeout),
+        timeout_(command.timeout.value_or(limits.seconds)),
         result_{.scenario = plan.scenario} {
     result_.scenario.call_faults.clear();
     LiveOptions options{.scenario = plan.scenario,
-                        .seed = plan.scenario.seed,
                         .first_port = command.port,
+                        .recording_bytes_max = command.recording_bytes_max,
                         .stop_descriptor = channel_.child.get()};
     if (!command.words.empty() || !command.recording.empty() || !command.picture_file.empty())
       options.recording = create_recording();
+    if (command.has_stand_in)
+      options.stand_in_folder = folder_ =
+          create_temporary([](char* path) { return mkdtemp(path) != nullptr; });
+    if (!command.timeout && !command.words.empty()) options.usual_pause = limits.usual_pause;
     if (error_.empty()) {
       cluster_.emplace([&](WatchedProcess::Shared& shared) {
         options.observers.add(shared.last);
-        serve_cluster(plan, options);
+        for (const int each : kEndingSignals) signal(each, SIG_IGN);  // the parent stops the run
+        serve_cluster(options, plan.source);
         return 0;
       });
       if (!cluster_->has_started()) error_ = "the system refuses a process: lower --jobs";
     }
     channel_.child.close();
+  }
+
+  ~Trial() {
+    if (std::error_code ignored; !folder_.empty()) std::filesystem::remove_all(folder_, ignored);
   }
 
   void add_files(std::vector<pollfd>& polled) const {
@@ -155,19 +105,18 @@ class Trial {
 
   // Takes what has arrived. Gives the result once all processes of the run are gone.
   std::optional<TrialResult> advance() {
-    const bool is_serving = read_some(channel_.parent.get(), lines_);
-    for (std::size_t end; (end = lines_.find('\n')) != std::string::npos; lines_.erase(0, end + 1))
-      take_line(std::string_view(lines_).substr(0, end));
+    const bool is_serving = read_some(channel_.parent.get(), arrived_);
+    while (const auto message = take_message<ClusterMessage>(arrived_)) take(*message);
     if (program_) {
       take_output();
-      if (elapsed() > kQuietSeconds && !std::exchange(is_slow_, true)) {
+      if (elapsed() > kQuietSeconds + extension_ && !std::exchange(is_slow_, true)) {
         print_as_text(
             fmt::format("note: the command still runs, and has {:.0f} s in all (--timeout)\n",
                         timeout_ + extension_),
             STDERR_FILENO);
       }
       const bool has_ended = program_->has_ended();
-      is_late_ = !has_ended && elapsed() > timeout_ + extension_;
+      is_late_ = !has_ended && (is_quiet_ || elapsed() > timeout_ + extension_);
       is_cut_ = !has_ended && !is_serving;
       if (has_ended || is_late_ || is_cut_ || ending_signal != 0) stop();
     } else if (ending_signal != 0 ||
@@ -186,52 +135,82 @@ class Trial {
  private:
   double elapsed() const { return wall_seconds() - start_; }
 
-  std::string create_recording() {
+  // Empty: it has failed.
+  std::string create_temporary(const std::function<bool(char*)>& create) {
     const char* const wanted = std::getenv("TMPDIR");
-    const std::string folder = wanted != nullptr && *wanted != '\0' ? wanted : "/tmp";
+    const std::string folder =
+        std::filesystem::absolute(wanted != nullptr && *wanted != '\0' ? wanted : "/tmp");
     std::string path = folder + "/vesper-XXXXXX";
-    result_.recording = net::FileDescriptor(mkstemp(path.data()));
-    if (!result_.recording.is_open() || unlink(path.c_str()) != 0)
-      error_ =
-          fmt::format("cannot create a file in {}: {}. Set TMPDIR", folder, std::strerror(errno));
+    if (create(path.data())) return path;
+    error_ =
+        fmt::format("cannot create a file in {}: {}. Set TMPDIR", folder, std::strerror(errno));
+    return {};
+  }
+
+  std::string create_recording() {
+    create_temporary([&](char* path) {
+      result_.recording = net::FileDescriptor(mkstemp(path));
+      return result_.recording.is_open() && unlink(path) == 0;
+    });
     return path_of(result_.recording);
   }
 
-  void take_line(std::string_view line) {
-    JsonMembers in(line);
-    if (in.has("endpoints")) return begin(in.text("endpoints"));
-    if (in.has("kind")) return result_.scenario.call_faults.push_back(call_fault_in(in));
-    if (in.has("error")) {
-      error_ = in.text("error");
-    } else if (in.has("story")) {
-      if (is_shown_) print_as_text(in.text("story"));
-      if (result_.story.size() < kTextKept) result_.story += in.text("story");
-      // The fault may outlast a lease, and a correct program may then wait for another to expire.
-      if (!command_.timeout && ++told_ <= kFaultsThatExtend)
-        extension_ = std::min((told_ + 1) * (in.seconds("lease") + 1), kExtensionMost);
-    } else {
-      result_.run = read_result(in);
-      result_.notes = in.text("notes");
-      result_.calls = in.number("calls");
-      has_connected_ = in.number("connections") > 0;
-      for (const auto& step : in.list("steps", "a list"))
-        result_.steps_run.push_back(step.GetUint64());
-    }
+  template <class... Each>
+  void take(const std::variant<Each...>& message) {
+    std::visit([this](const auto& each) { this->take(each); }, message);
   }
 
-  void begin(const std::string& endpoints) {
+  void take(const news::Ready& ready) {
     start_ = wall_seconds();
     if (command_.words.empty())
-      return print_as_text(fmt::format("ETCD_ENDPOINTS={0}\nETCDCTL_ENDPOINTS={0}\n", endpoints));
-    const std::string first = endpoints.substr(0, endpoints.find(','));
-    const std::size_t host = first.rfind('/') + 1;
-    const std::size_t colon = first.rfind(':');
-    program_.emplace(command_.words,
-                     Program::Variables{{"ETCD_ENDPOINTS", endpoints},
-                                        {"ETCDCTL_ENDPOINTS", endpoints},
-                                        {"ETCD_HOST", first.substr(host, colon - host)},
-                                        {"ETCD_PORT", first.substr(colon + 1)},
-                                        {"VESPER_SEED", std::to_string(result_.scenario.seed)}});
+      return print_as_text(
+          fmt::format("ETCD_ENDPOINTS={0}\nETCDCTL_ENDPOINTS={0}\nVESPER_CONTROL={1}\n",
+                      raft::joined(ready.urls), ready.control));
+    Program::Variables variables = variables_of(command_, ready);
+    variables.try_emplace("VESPER_SEED", std::to_string(result_.scenario.seed));
+    if (const char* const path = std::getenv("PATH"); !folder_.empty()) {
+      variables["PATH"] = folder_ + ':' + (path != nullptr ? path : "/usr/bin:/bin");
+      variables.try_emplace("TEST_ASSET_ETCD", folder_ + "/etcd");  // envtest does not search PATH
+    }
+    program_.emplace(command_.words, variables);
+  }
+
+  void take(const news::Fault& fault) {
+    const std::string line = fmt::format("at {:.3f}s: {}\n", in_seconds(fault.at), fault.sentence);
+    if (is_shown_) print_as_text(line);
+    if (result_.story.size() >= kTextKept) return;
+    result_.story += line;
+    if (!result_.tests.empty()) result_.tests.back().story += line;
+    // A correct program has to reconnect, and may then wait for a lease to expire.
+    fault_seconds_ += in_seconds(fault.lasts) + 1;
+    if (!command_.timeout)
+      extension_ = std::min(fault_seconds_ + in_seconds(fault.lease), kExtensionMost);
+  }
+
+  void take(const news::Hangs& /*news*/) { is_quiet_ = true; }
+
+  void take(const sim::inputs::Control& request) {
+    using enum sim::inputs::Control::Kind;
+    if (request.kind == kFail && !result_.tests.empty())
+      result_.tests.back().failure = request.text;
+    if (request.kind != kTest || result_.tests.size() == kTestsKept) return;
+    end_test();
+    result_.tests.push_back({request.text});
+  }
+
+  void take(const ClusterReport& report) {
+    error_ = report.error;
+    if (!error_.empty()) return;
+    JsonMembers in(report.run);
+    result_.run = read_result(in);
+    result_.scenario.call_faults = report.faults.fired;
+    result_.report = report;
+    end_test();
+  }
+
+  void end_test() {
+    const double began = std::exchange(test_began_, elapsed());
+    if (!result_.tests.empty()) result_.tests.back().seconds = test_began_ - began;
   }
 
   void take_output() {
@@ -284,18 +263,32 @@ class Trial {
     if (!is_cut_) judge_command(end_.wait_status);
   }
 
+  // For a command that could not reach the cluster.
+  std::string advice(bool is_absent) const {
+    if (result_.report.traffic.has_met_tls)
+      return ". It spoke TLS to a port for plain text: use http://, or pass --etcd and let it "
+             "start etcd with its certificates";
+    if (result_.output.find("conflicting environment variable") != std::string::npos)
+      return ". etcdctl refuses --endpoints beside its variable: pass --unset ETCDCTL_ENDPOINTS";
+    if (!is_absent) return {};
+    return ". It never connected. If it does not read ETCD_ENDPOINTS, name its variable with --env "
+           "or its port with --port; if it starts etcd itself, pass --etcd";
+  }
+
   void judge_command(int status) {
-    const bool is_absent = !has_connected_ && result_.faults() == 0;
+    const bool is_absent = result_.report.traffic.connections == 0 && result_.story.empty();
     std::string how = fmt::format("the command exited with status {}", WEXITSTATUS(status));
     if (WIFSIGNALED(status)) how = signal_text(WTERMSIG(status)) + " ended the command";
     if (is_late_)
       how = fmt::format(
-          "the command still ran after {:.1f} s, and was ended. If it does not hang, raise "
-          "--timeout",
-          result_.seconds);
-    if (is_absent) how += ". It never connected: it must use ETCD_ENDPOINTS, or see --port";
+          "the command {} after {:.1f} s, and was ended. If it does not hang, raise --timeout",
+          is_quiet_ ? "had long stopped calling" : "still ran", result_.seconds);
+    how += advice(is_absent);
+    if (is_late_ && !result_.tests.empty()) result_.tests.back().failure = how;
     if (is_late_) return fail(kCommandHangs, how);
-    if (status == 0) {
+    if (status == 0 && std::ranges::none_of(result_.tests, [](const TestResult& each) {
+          return each.failure.has_value();
+        })) {
       if (is_absent) fail(kNotTested, how + ". go test needs -count=1 against cached results");
     } else if (result_.run.passed || is_absent) {
       fail(kCommandFailed, how);
@@ -308,17 +301,19 @@ class Trial {
   const bool is_shown_;
   const double timeout_;
   double extension_ = 0;
-  int told_ = 0;  // faults
+  double fault_seconds_ = 0;
+  double test_began_ = 0;
   double start_ = wall_seconds();
   TrialResult result_;
   Channel channel_;
-  std::string lines_;
+  std::string arrived_;
+  std::string folder_;  // of the stand-in
   std::optional<WatchedProcess> cluster_;
   std::optional<Program> program_;
   Program::End end_;
   std::string error_;
   std::size_t left_out_ = 0;  // of the output
-  bool has_connected_ = false;
+  bool is_quiet_ = false;
   bool is_slow_ = false;
   bool is_late_ = false;
   bool is_cut_ = false;  // the cluster's side failed while the command ran
@@ -327,7 +322,7 @@ class Trial {
 }  // namespace
 
 Trials::Trials(const ServeCommand& command)
-    : command_(command), timeout_(command.timeout.value_or(kFirstTimeout)) {
+    : command_(command), deadline_(wall_seconds() + command.max_seconds.value_or(1e9)) {
   struct sigaction action {};
   action.sa_flags = SA_RESTART;
   action.sa_handler = [](int number) { ending_signal = number; };
@@ -342,18 +337,18 @@ int Trials::interruption() {
   return ending_signal;
 }
 
-void Trials::expect_seconds(double seconds) {
-  timeout_ = command_.timeout.value_or(20 + 3 * seconds);
+void Trials::expect(const TrialResult& usual) {
+  limits_ = {20 + 3 * usual.seconds, usual.report.traffic.longest_pause};
 }
 
 void Trials::run(const std::function<std::optional<TrialPlan>()>& next,
                  const std::function<bool(TrialResult)>& take) const {
   std::list<Trial> running;
-  while (true) {
+  while (!is_out_of_time()) {
     while (running.size() < command_.jobs && ending_signal == 0) {
       const std::optional<TrialPlan> plan = next();
       if (!plan) break;
-      running.emplace_back(command_, *plan, timeout_);
+      running.emplace_back(command_, *plan, limits_);
     }
     if (running.empty()) return;
     std::vector<pollfd> polled;

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/serve/cluster_process.h"
 #include "net/loop/file_descriptor.h"
-#include "sim/service/injector.h"
 
 namespace vesper::app {
 
@@ -19,23 +19,39 @@ inline constexpr std::string_view kNotTested = "setup";
 inline constexpr std::string_view kInterrupted = "interrupted";
 
 struct TrialPlan {
-  sim::Scenario scenario;     // drawn
-  sim::FaultChooser chooser;  // optional
-  bool is_shown = false;      // prints the command's output and the faults as they come
+  sim::Scenario scenario;  // drawn
+  FaultSource source;
+  bool is_shown = false;  // prints the command's output and the faults as they come
+};
+
+// One that the command has named at the control URL.
+struct TestResult {
+  std::string name;
+  double seconds = 0;
+  std::string story;
+  std::optional<std::string> failure;
 };
 
 struct TrialResult {
-  std::size_t faults() const { return steps_run.size() + scenario.call_faults.size(); }
+  // Those that a rerun can leave out.
+  std::size_t faults() const {
+    return report.faults.steps_run.size() + scenario.call_faults.size();
+  }
 
   sim::RunResult run;
-  sim::Scenario scenario;              // with the faults of calls that fired, and no others
-  std::vector<std::size_t> steps_run;  // only faults
-  std::string story;                   // a line for each fault that fired
-  std::string notes;                   // lines on what was not tested
-  std::uint64_t calls = 0;
+  sim::Scenario scenario;  // with the faults of calls that fired, and no others
+  ClusterReport report;
+  std::string story;  // a line for each fault that fired
+  std::vector<TestResult> tests;
   double seconds = 0;
   std::string output;             // its beginning and its end
   net::FileDescriptor recording;  // a file without a name; closed: there is none
+};
+
+// These hold until a run without faults is known.
+struct TrialLimits {
+  double seconds = 120;
+  Duration usual_pause = Duration::seconds(50);
 };
 
 class Trials {
@@ -44,8 +60,10 @@ class Trials {
   explicit Trials(const ServeCommand& command);
   // The signal that has done so, or 0.
   static int interruption();
-  // Without --timeout, later runs get a limit that fits this time of a run without faults.
-  void expect_seconds(double seconds);
+  // Without --timeout, later runs get limits that fit this run without faults.
+  void expect(const TrialResult& usual);
+  // By --max-time. No run starts then, and those that are under way have no result.
+  bool is_out_of_time() const { return wall_seconds() >= deadline_; }
 
   // Runs what `next` gives, --jobs at a time, until `take` returns false.
   void run(const std::function<std::optional<TrialPlan>()>& next,
@@ -53,7 +71,8 @@ class Trials {
 
  private:
   const ServeCommand& command_;
-  double timeout_;
+  const double deadline_;
+  TrialLimits limits_;
 };
 
 // A path for this process and its forks.

@@ -76,6 +76,13 @@ struct ClientFault {
     // The process runs on, but from before the call and for the length, nothing passes
     kCutOff,   // between it and any node
     kSilence,  // on the connections of its watches and renewals; calls to other nodes work
+    // gen::client_fault() draws none of the rest. They need a call as kLoseRequest does.
+    kTimeout,       // it gets etcd's timeout after the length, and has no effect
+    kTimeoutAfter,  // the same, but it takes effect
+    kEndLease,      // an operator revokes the client's leases, and the request waits for the length
+    kLagMember,     // for the length, serializable reads at its node are stale
+    kCutMember,     // its node loses the others for the length
+    kOutage,        // all nodes are down for the length
   };
   Kind kind = kPauseBefore;
   int call = 1;  // counted from 1

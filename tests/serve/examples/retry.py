@@ -5,6 +5,7 @@ import sys
 import time
 
 import etcd3
+import grpc
 
 etcd = etcd3.client(os.environ["ETCD_HOST"], os.environ["ETCD_PORT"], timeout=2)
 txn = etcd.transactions
@@ -14,7 +15,7 @@ def retry(call):
     while True:
         try:
             return call()
-        except etcd3.Etcd3Exception:
+        except (etcd3.Etcd3Exception, grpc.RpcError):
             time.sleep(0.05)
 
 

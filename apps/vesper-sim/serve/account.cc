@@ -1,0 +1,98 @@
+#include "apps/vesper-sim/serve/account.h"
+
+#include <fmt/format.h>
+
+#include <sstream>
+
+#include "core/base/text.h"
+
+namespace vesper::app {
+
+namespace {
+
+// How clients print the errors of faults.
+constexpr const char* kErrorWords[] = {
+    "etcdserver: ",      "unavailable",        "deadline exceeded", "connectionfailed",
+    "connectiontimeout", "connection refused", "connection reset",  "connection aborted"};
+
+bool has_error_words(const std::string& output) {
+  std::istringstream lines(ascii_lower_case(tail_of(output)));
+  for (std::string line; std::getline(lines, line);) {
+    const auto has = [&](const char* word) { return line.find(word) != std::string::npos; };
+    // etcd's Go client logs each failed attempt.
+    if (!has("retrying of unary invoker") && std::ranges::any_of(kErrorWords, has)) return true;
+  }
+  return false;
+}
+
+bool repeats_error(const TestResult& test) {
+  return !test.story.empty() && has_error_words(*test.failure);
+}
+
+}  // namespace
+
+std::string tail_of(std::string_view output) {
+  constexpr std::size_t kBytes = 4000;
+  constexpr int kLines = 30;
+  output.remove_prefix(output.size() - std::min(output.size(), kBytes));
+  std::string text;
+  for (int lines = 0; lines < kLines && !output.empty(); ++lines) {
+    if (output.back() == '\n') output.remove_suffix(1);
+    const std::size_t begin = output.rfind('\n') + 1;
+    text.insert(0, fmt::format("  | {}\n", output.substr(begin)));
+    output = output.substr(0, begin);
+  }
+  return text;
+}
+
+bool repeats_error(const TrialResult& failed) {
+  if (failed.faults() == 0 || failed.run.violation != kCommandFailed) return false;
+  std::optional<bool> all_do;
+  for (const TestResult& test : failed.tests) {
+    if (test.failure) all_do = all_do.value_or(true) && repeats_error(test);
+  }
+  return all_do.value_or(has_error_words(failed.output));
+}
+
+std::string account_of(const TestResult& failed) {
+  return fmt::format("test {} {}\n{}{}", failed.name,
+                     repeats_error(failed) ? "repeats the injected error" : "fails",
+                     tail_of(*failed.failure), failed.story);
+}
+
+std::string account_of(const TrialResult& failed) {
+  const sim::RunResult& run = failed.run;
+  std::string tests;
+  std::string repeaters;
+  for (const TestResult& test : failed.tests) {
+    if (test.failure) (repeats_error(test) ? repeaters : tests) += account_of(test);
+  }
+  tests += repeaters;
+  return fmt::format("{}: {}{}\n{}{}{}{}", run.violation, run.detail,
+                     run.line == 0 ? "" : fmt::format(" (line {})", run.line),
+                     run.found.empty() ? "" : "found: " + run.found + '\n', tail_of(failed.output),
+                     tests.empty() ? failed.story : tests,
+                     repeats_error(failed) ? "it seems to repeat only the injected error. For "
+                                             "tests that expect no errors, pass --no-errors\n"
+                                           : "");
+}
+
+std::string account_of(const sim::FaultPlan& plan, const TriedFaults& tried) {
+  constexpr std::size_t kNamed = 3;
+  std::size_t pairs = 0;
+  std::vector<std::string> left;
+  for (std::size_t run = 0; run < plan.runs.size(); ++run) {
+    for (std::size_t i = 0; i < plan.runs[run].faults.size(); ++i, ++pairs) {
+      if (!tried.contains({run, i}) && left.size() < kNamed)
+        left.push_back(describe(plan.runs[run].faults[i].fault));
+    }
+  }
+  std::string text =
+      fmt::format("tried: {} of {} pairs of a call and a fault; --seeds 1..{} aims at all\n",
+                  tried.size(), pairs, plan.runs.size());
+  if (const std::size_t more = pairs - tried.size() - left.size(); more > 0)
+    left.push_back(fmt::format("and {} more", more));
+  return left.empty() ? text : text + fmt::format("not tried: {}\n", fmt::join(left, "; "));
+}
+
+}  // namespace vesper::app

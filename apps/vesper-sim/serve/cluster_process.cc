@@ -1,0 +1,99 @@
+#include "apps/vesper-sim/serve/cluster_process.h"
+
+#include <fmt/core.h>
+
+#include "apps/vesper-sim/result.h"
+#include "apps/vesper-sim/serve/messages.h"
+#include "apps/vesper-sim/serve/reduce.h"
+
+namespace vesper::app {
+
+namespace {
+
+FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live,
+                      const std::vector<sim::CallAim>& hits) {
+  FaultReport report;
+  const auto list = [&](const char* why, const std::string& what, std::uint32_t line) {
+    report.unfired +=
+        fmt::format("{}: {}{}\n", why, what, line == 0 ? "" : fmt::format(" (line {})", line));
+  };
+  for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
+    const sim::Step& step = scenario.steps[i];
+    const std::string word(sim::word_of(step.action).name);
+    if (!live.steps_run.contains(i) && !step.optional)
+      list("never fired", "the step " + word, step.line.value);
+    if (!live.steps_run.contains(i) || !is_fault(step)) continue;
+    report.steps_run.push_back(i);
+    const auto is_idle = [&](const sim::Remark& each) {
+      return each.line == step.line.value && each.kind == std::string(sim::Remark::kNoEffect);
+    };
+    if (std::ranges::none_of(live.run.remarks, is_idle)) report.effective.push_back(word);
+  }
+  for (const sim::Step& step : live.steps_asked_for) {
+    if (is_fault(step)) report.effective.emplace_back(sim::word_of(step.action).name);
+  }
+  for (const sim::CallFault& fault : live.unfired) list("never fired", describe(fault), fault.line);
+  for (const sim::FiredFault& each : live.fired) {
+    if (!each.is_asked_for) report.fired.push_back(each.fault);
+    if (each.is_idle) {
+      if (each.is_asked_for || each.fault.line != 0)
+        list("without effect", describe(each.fault), each.fault.line);
+      continue;
+    }
+    report.effective.emplace_back(sim::kCallFaultWords[static_cast<std::size_t>(each.fault.kind)]);
+    if (const auto hit = std::ranges::find(hits, each.fault.aim); hit != hits.end())
+      report.tried.push_back(static_cast<std::size_t>(hit - hits.begin()));
+  }
+  return report;
+}
+
+std::string notes_on(const LiveResult& live) {
+  std::string notes;
+  for (const sim::Remark& remark : live.run.remarks) {
+    if (std::ranges::count(live.unfired, remark.line, &sim::CallFault::line) == 0)
+      notes += remark_line(remark) + '\n';
+  }
+  if (live.worst_lag > Duration::milliseconds(500))
+    notes +=
+        fmt::format("note: the cluster fell {:.1f} s behind the wall clock, so calls were slow\n",
+                    in_seconds(live.worst_lag));
+  if (live.is_recording_full)
+    notes +=
+        "note: the recording has only the start of the run, with another hash: see --record-size\n";
+  return notes;
+}
+
+}  // namespace
+
+void serve_cluster(LiveOptions options, const FaultSource& source) {
+  using enum FaultSource::Kind;
+  const auto send = [&](const ClusterMessage& message) {
+    send_message(options.stop_descriptor, message);
+  };
+  options.tell = send;
+  sim::Rehearsal rehearsal;
+  std::optional<sim::PlannedChooser> planned;
+  if (source.kind == kRandom) {
+    options.chooser = sim::random_chooser(options.scenario.seed, source.worst);
+  } else if (source.kind == kPlan && !source.plan->runs.empty()) {
+    options.chooser = std::ref(planned.emplace(*source.plan, options.scenario.seed));
+  } else if (source.kind == kRehearsal) {
+    options.chooser = [&](const sim::Target& call) {
+      rehearsal.add(call);
+      return std::nullopt;
+    };
+  }
+  const Result<LiveResult> ended = run_live(options);
+  if (!ended.ok()) return send(ClusterReport{ended.error().message});
+  const LiveResult& live = ended.value();
+  JsonObject json;
+  add_result(live.run, json);
+  send(ClusterReport{.run = json.finish(),
+                     .faults = faults_of(options.scenario, live,
+                                         planned ? planned->hits() : std::vector<sim::CallAim>()),
+                     .traffic = live.traffic,
+                     .notes = notes_on(live),
+                     .plan = rehearsal.plan(live.run.at, source.worst)});
+}
+
+}  // namespace vesper::app

@@ -1,0 +1,32 @@
+// Plain structs between the processes of `serve`: each is its u32 length and its fields.
+#pragma once
+
+#include "apps/vesper-sim/jobs.h"
+#include "sim/serve/codec.h"
+
+namespace vesper::app {
+
+template <class Message>
+void send_message(int file, const Message& message) {
+  std::vector<std::byte> fields;
+  ByteWriter of_fields(fields);
+  sim::codec::write(message, of_fields);
+  std::vector<std::byte> bytes;
+  ByteWriter out(bytes);
+  out.u32(static_cast<std::uint32_t>(fields.size()));
+  out.bytes(fields);
+  write_all(file, as_text(bytes));
+}
+
+// Removes the first one from what has arrived. Nothing: it is not complete yet.
+template <class Message>
+std::optional<Message> take_message(std::string& arrived) {
+  ByteReader in(as_bytes(arrived));
+  ByteReader fields(in.bytes(in.u32()));
+  Message message;
+  if (!in.ok() || !sim::codec::read(message, fields)) return std::nullopt;
+  arrived.erase(0, in.offset());
+  return message;
+}
+
+}  // namespace vesper::app

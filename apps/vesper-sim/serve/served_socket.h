@@ -1,0 +1,80 @@
+// One TCP connection of a live run. Each has a server of its own and is that server's loop, so that
+// a fault can freeze it alone, with its timers and its answers to pings.
+#pragma once
+
+#include <poll.h>
+
+#include "apps/vesper-sim/serve/served_port.h"
+#include "net/api/client_api.h"
+#include "net/api/own_names.h"
+#include "sim/serve/inputs.h"
+
+namespace vesper::app {
+
+// What all sockets of a run share.
+struct SocketContext {
+  const net::AddressBook addresses;
+  net::OwnNames names{{"127.0.0.1"}};
+  net::Vitals vitals;
+  std::deque<std::string> inputs;  // encoded; the run has not taken them yet
+  std::uint64_t calls = 0;
+  bool has_met_tls = false;  // on a port for plain text
+};
+
+struct Accepted {
+  SocketContext& shared;  // outlives the socket
+  std::shared_ptr<ServedPort> port;
+  std::uint64_t id = 0;
+};
+
+class ServedSocket : public net::Reactor {
+ public:
+  explicit ServedSocket(const Accepted& accepted)
+      : shared_(accepted.shared), port_(accepted.port), id_(accepted.id) {}
+
+  // --- From the run ---
+  virtual void on_reply(std::uint64_t /*call*/, const service::Reply& /*reply*/) {}
+  virtual void on_end(std::uint64_t call, const service::Ending& ending) = 0;
+  std::optional<NodeId> member() const { return port_->member; }
+  void go_away() { server_->go_away(); }
+
+  // --- From the loop ---
+  pollfd awaited() const;
+  void on_ready(short events);
+  // Sends what it has, and runs its timers. Returns when it wants the next call at the latest.
+  // `freezes`: after that it does nothing, until a call without it.
+  net::LoopTime flush(net::LoopTime time, bool freezes);
+  bool is_over() {
+    return !server_->has_socket(net::ConnectionId{1}) || now_ >= given_up_at_ || port_->is_gone;
+  }
+
+ protected:
+  // For the constructor and the destructor of the handler.
+  void start(net::HttpHandler& handler, net::Channel channel);
+  void hang_up();
+  void pass(std::uint64_t call, sim::Input::What what);
+
+  SocketContext& shared_;
+  const std::shared_ptr<ServedPort> port_;
+  std::optional<net::HttpServer> server_;
+
+ private:
+  void add(User& user) override { user_ = &user; }
+  Status watch(int descriptor, std::uint32_t events, Source& source) override;
+  void change(int /*descriptor*/, std::uint32_t events, Source& /*source*/) override {
+    watched_.events = static_cast<short>(events);
+  }
+  net::LoopTime now() const override { return now_; }
+  net::LoopTime read_clock() const final { return std::chrono::steady_clock::now(); }
+
+  const std::uint64_t id_;
+  User* user_ = nullptr;
+  Source* source_ = nullptr;
+  pollfd watched_{};
+  net::LoopTime now_ = read_clock();
+  net::LoopTime given_up_at_ = net::kNever;
+  bool is_frozen_ = false;
+  bool is_new_ = true;
+};
+
+}  // namespace vesper::app

@@ -1,0 +1,131 @@
+#include "apps/vesper-sim/serve/stand_in.h"
+
+#include <fmt/core.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include <filesystem>
+
+#include "apps/shell_word.h"
+#include "apps/vesper-sim/commands.h"
+#include "apps/vesper-sim/serve/messages.h"
+#include "apps/vesper-sim/serve/program.h"
+#include "apps/vesperd/etcd/adapter.h"
+#include "apps/vesperd/etcd/invocation.h"
+
+namespace vesper::app {
+
+struct EtcdOutcome {
+  std::optional<int> status;  // none: it runs
+  std::string text;
+};
+
+Status StandIns::open(const std::string& folder, std::size_t members) {
+  members_ = members;
+  entrance_.url = {"unix://" + folder + "/socket", folder + "/socket"};
+  const std::string script =
+      fmt::format("#!/bin/sh\nexec {} {} {} \"$@\"\n",
+                  shell_word(std::filesystem::read_symlink("/proc/self/exe").string()),
+                  kStandInWord, shell_word(entrance_.url.host));
+  const std::string path = folder + "/etcd";
+  if (!write_file(path, script) || ::chmod(path.c_str(), 0700) != 0 ||
+      ::access(path.c_str(), X_OK) != 0)
+    return Error{ErrorCode::kIo, "cannot create the executable " + path + ": set TMPDIR"};
+  return entrance_.listen();
+}
+
+void StandIns::add_files(std::vector<pollfd>& polled) const {
+  polled.push_back({entrance_.listener.get(), POLLIN});
+  for (const Process& each : processes_) polled.push_back({each.link.get(), POLLIN});
+}
+
+bool StandIns::update(ServedPorts& ports) {
+  if (const int link = ::accept(entrance_.listener.get(), nullptr, nullptr); link >= 0)
+    processes_.push_back({net::FileDescriptor(link)});
+  // Ends come first: a start may need their ports.
+  processes_.remove_if([&](Process& each) {
+    if (read_some(each.link.get(), each.arrived)) return false;
+    for (const auto& port : each.ports) {
+      port->is_gone = true;
+      port->listener.close();
+      std::erase(ports, port);
+    }
+    return true;
+  });
+  for (Process& each : processes_) {
+    const auto asked = take_message<EtcdStart>(each.arrived);
+    if (!asked) continue;
+    const Result<std::string> text = start(*asked, each);
+    if (!text.ok()) each.ports.clear();
+    ports.insert(ports.end(), each.ports.begin(), each.ports.end());
+    send_message(
+        each.link.get(),
+        text.ok() ? EtcdOutcome{each.ports.empty() ? std::optional(0) : std::nullopt, text.value()}
+                  : EtcdOutcome{kExitBadInput, "etcd: " + text.error().message + '\n'});
+  }
+  return std::exchange(must_clear_, false);
+}
+
+Result<std::string> StandIns::start(const EtcdStart& asked, Process& process) {
+  using enum etcd_start::Input::Action;
+  std::error_code ignored;
+  std::filesystem::current_path(asked.directory, ignored);
+  const auto input = etcd_start::read_input({"etcd", asked.words, asked.environment});
+  if (!input.ok()) return input.error();
+  if (input.value().action == kVersion) return etcd_start::version_line() + '\n';
+  if (input.value().action == kHelp) return etcd_start::help_text();
+  VesperdOptions options;
+  VESPER_TRY(etcd_start::adapt(input.value().values, options));
+  process.cluster = input.value().values.text("initial-cluster");
+  std::set<NodeId> taken;
+  for (const Process& other : processes_) {
+    if (other.ports.empty()) continue;
+    if (other.cluster != process.cluster || other.cluster.find(',') == std::string::npos)
+      return Error{ErrorCode::kInvalid,
+                   "vesper-sim serve has one cluster, and another etcd uses it: run the tests one "
+                   "after another, as with go test -p 1"};
+    taken.insert(*other.ports[0]->member);
+  }
+  NodeId member;
+  while (taken.contains(member) && member.next().value() < members_) member = member.next();
+
+  static net::Logger logger(std::nullopt, net::LogLevel::kWarning);
+  const auto tls = options.client_tls
+                       ? std::make_shared<net::NodeTls>(*options.client_tls, "", logger)
+                       : nullptr;
+  if (tls) VESPER_TRY(tls->load());
+  std::string text = "ready to serve client requests\n";
+  for (const auto& [url, audience] : options.listeners) {
+    if (net::has_peers(audience)) continue;
+    ServedPort& port = *process.ports.emplace_back(
+        std::make_shared<ServedPort>(ServedPort{url, member, url.is_tls() ? tls : nullptr}));
+    VESPER_TRY(port.listen());
+    text += fmt::format("the simulated member {} listens at {}\n", name_of(member), port.url.line);
+  }
+  const bool is_new =
+      std::filesystem::create_directories(options.data_directory + "/member", ignored);
+  must_clear_ |= std::exchange(was_used_, true) && is_new && taken.empty();
+  return text;
+}
+
+int stand_in_command(const std::string& socket, const std::vector<std::string>& words) {
+  const net::FileDescriptor link(::socket(AF_UNIX, SOCK_STREAM, 0));
+  sockaddr_un address{AF_UNIX};
+  socket.copy(address.sun_path, sizeof address.sun_path - 1);
+  std::error_code ignored;
+  EtcdStart start{std::filesystem::current_path(ignored), words};
+  for (char** each = environ; *each != nullptr; ++each) start.environment.emplace_back(*each);
+  if (::connect(link.get(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0)
+    send_message(link.get(), start);
+  pollfd polled{link.get(), POLLIN};
+  for (std::string arrived; ::poll(&polled, 1, -1) > 0 && read_some(link.get(), arrived);) {
+    const auto outcome = take_message<EtcdOutcome>(arrived);
+    if (!outcome) continue;
+    write_all(outcome->status == 0 ? STDOUT_FILENO : STDERR_FILENO, outcome->text);
+    if (outcome->status) return *outcome->status;
+  }
+  fmt::print(stderr, "etcd: the run of vesper-sim serve is over\n");
+  return kExitViolation;
+}
+
+}  // namespace vesper::app

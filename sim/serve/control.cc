@@ -1,0 +1,89 @@
+#include "sim/serve/control.h"
+
+#include <fmt/core.h>
+
+#include "sim/scenario/parser.h"
+#include "sim/scenario/serializer.h"
+
+namespace vesper::sim {
+
+// A calm cannot bring back a quorum that has lost its disks.
+constexpr Duration kLongestCalm = Duration::seconds(5);
+
+Status Controller::carry_out(const inputs::Control& request, const Injector::Then& done) {
+  using enum inputs::Control::Kind;
+  World& world = cluster_.world;
+  switch (request.kind) {
+    case kCalm:
+      return calm(done);
+    case kClear:
+      cluster_.faults.clear_store(done);
+      return {};
+    case kStep:
+      VESPER_TRY(add_step(request.text));
+      break;
+    case kFault: {
+      Result<Scenario> parsed = parse("fault", request.text);
+      if (!parsed.ok()) return parsed.error();
+      parsed.value().call_faults.back().line = 0;
+      cluster_.faults.add(parsed.value().call_faults.back(), /*is_asked_for=*/true);
+      break;
+    }
+    case kTest:
+      cluster_.faults.begin_test(request.text);
+      [[fallthrough]];
+    case kFail:
+      const std::string text = request.kind == kTest ? request.text + " begins" : "the test fails";
+      world.audience().tell<&WorldObserver::on_call_step>(
+          world.now(), CallStep{0, CallStep::Noted{text}, kTestsName});
+  }
+  world.after({}, done);
+  return {};
+}
+
+// As the last table of the run's file, so that it may use the names that earlier steps gave.
+Result<Scenario> Controller::parse(const char* table, const std::string& keys) const {
+  Scenario file = run_.scenario();
+  file.duration = Scenario().duration;
+  const Result<Scenario> parsed =
+      parse_scenario(fmt::format("{}\n[[{}]]\n{}", serialize_scenario(file), table, keys), "");
+  if (parsed.ok()) return drawn(parsed.value(), file.seed);
+  const std::string& located = parsed.error().message;
+  return Error{ErrorCode::kInvalid, located.substr(located.find(' ') + 1)};
+}
+
+Status Controller::add_step(const std::string& keys) {
+  if (added_steps_ == OpenScenario::kAddedStepsMax)
+    return Error{ErrorCode::kLimit,
+                 fmt::format("a run takes at most {} steps: split the suite", added_steps_)};
+  Result<Scenario> parsed = parse("step", keys);
+  if (!parsed.ok()) return parsed.error();
+  Step& step = parsed.value().steps.back();
+  if (is_any_of<actions::ByClient>(step.action) || !step.when.stored_values().empty() ||
+      !step.when.past_values().empty())
+    return Error{ErrorCode::kInvalid,
+                 "named clients, and conditions on keys or on the past, need a scenario file"};
+  step.line = {};
+  run_.add_step(step);
+  ++added_steps_;
+  return {};
+}
+
+Status Controller::calm(const Injector::Then& done) {
+  const std::vector<Step>& steps = run_.scenario().steps;
+  // The steps of a file may have run at any time.
+  if (steps.size() > std::min(calm_steps_, added_steps_))
+    VESPER_TRY(add_step("after = '0s'\ndo = 'calm'"));
+  calm_steps_ = steps.size();
+  cluster_.faults.calm();
+  const auto all_serve = [&world = cluster_.world] {
+    return world.leader() && std::ranges::all_of(world.members().members(), [&](const auto& each) {
+             return each.id.value() >= world.config().nodes ||
+                    (world.is_up(each.id) && world.view(each.id).leader == world.leader());
+           });
+  };
+  cluster_.faults.wait(kLongestCalm, done, all_serve);
+  return {};
+}
+
+}  // namespace vesper::sim

@@ -1,0 +1,134 @@
+#!/usr/bin/python3
+"""What vesper-sim serve offers to test suites: the control URL, its faults, the stand-in for etcd, and limits."""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+from xml.etree import ElementTree
+
+from command_test import A, B, ServeCase, lose_replies, main, read, scenario, shell
+
+# `at N WORDS` runs etcdctl at the Nth member. `start FLAGS` starts the stand-in, and sets pid and url.
+TOOLS = """at() { n=$1; shift; ETCDCTL_ENDPOINTS=$(echo $ETCD_ENDPOINTS | cut -d, -f$n) etcdctl --command-timeout 60s "$@"; }
+start() { : >log; etcd "$@" 2>log & pid=$!; until [ -s log ]; do sleep 0.01; done; url=$(sed -n 's/.* listens at //p' log); }
+"""
+
+
+def control(path, body="", *options):
+    text = body if isinstance(body, str) else json.dumps(body)
+    return f"curl -s --noproxy '*' $VESPER_CONTROL/{path} {shlex.join(['--data-binary', text, *options])}; echo; "
+
+
+def fault(do, method, **more):
+    return control("fault", {"do": do, "on_call": {"method": method}, **more})
+
+
+class Suites(ServeCase):
+    def controlled(self, script, *options, status=0):
+        text = self.serve("--no-faults", "--record", "run", *options, *shell(TOOLS + script), status=status)
+        self.assert_replays("run", text)
+        return text
+
+    def test_a_step_acts_before_its_reply_and_a_calm_ends_it(self):
+        text = self.controlled("set -e; " + control("step", {"do": "crash", "node": "leader", "as": "old"})
+                               + f"{A} && exit 1; " + control("step", {"do": "restart", "node": "old"})
+                               + control("step", {"do": "partition", "groups": [["n0"], ["rest"]]})
+                               + control("step", {"after": "1h", "do": "pause", "node": "n0"})
+                               + fault("error", "Put") + control("calm") + A)
+        self.assertEqual(text.count('"success"'), 6)
+        self.assertIn("never fired: error at the first Put\n", text)
+        self.assertIn("fired: crash 1, partition 1\n", text)
+
+    def test_bad_requests_change_nothing(self):
+        cases = [(control("step", {"do": "crush"}), "[[step]]: do: expected one of"),
+                 (control("step", {"do": "crash", "node": "n7"}), "node: "),
+                 (control("step", {"do": "heal", "a\n[[step]]\nb": 1}), "unknown"),
+                 (control("step", {"do": "heal", "when": "count(a) > 1"}), "need a scenario file"),
+                 (control("step", "[" * 9000), "JSON object"), (control("fault", "{} {}"), "JSON object"),
+                 (fault("compact", "Put"), "compact needs"), (control("test"), "name"), (control("nope"), "/calm"),
+                 (control("test", "x" * 70_000), "65536"), (control("calm", "", "-XGET"), "POST"),
+                 (control("step", {"do": "crash", "node": "all"}, "-HOrigin: http://example.com"), "fail")]
+        text = self.controlled("".join(request for request, _ in cases) + A)
+        for (_, words), line in zip(cases, text.splitlines()):
+            self.assertIn(words, line)
+        self.assertIn(" faults=0 ", text)
+
+    def test_results_go_by_test(self):
+        script = (control("test", "<one>") + control("calm") + f"{A} || exit 9; " + control("test", "two")
+                  + f"{A} || {{ {control('fail', 'the job is lost')} }}")
+        text = self.serve("--junit", "junit.xml", *shell(script), status=1)
+        self.assertRegex(text, r"test two fails\n  \| the job is lost\nat .*the first Put on a in two was lost")
+        self.assertIn("failed in 3 of 3 reruns", text)
+        cases = {each.get("name"): each.find("failure") is None for each in ElementTree.parse("junit.xml").getroot()}
+        self.assertEqual(cases, {"serve seed 1: <one>": True, "serve seed 1: two": False, "serve seed 1": False})
+
+    def test_errors_with_and_without_effect(self):
+        text = self.controlled(fault("error", "Put", error="too_many_requests") + "at 1 put a 1; "
+                               + fault("error_reply", "Put") + "at 1 put b 2; echo keys $(at 1 get '' --prefix); "
+                               + fault("compact", "Range") + "! at 1 get b --rev 2")
+        self.assertEqual(re.findall("Error: etcdserver: (.*)", text),
+                         ["too many requests", "request timed out", "mvcc: required revision has been compacted"])
+        self.assertIn("keys b 2\n", text)
+
+    def test_a_lagging_member_never_goes_back(self):
+        text = self.controlled("at 2 put a 1; at 1 put a 2; " + fault("lag_member", "Range", **{"for": "1h"})
+                               + "echo got $(for how in s s l s; do at 2 get a --consistency $how; done)", "--strict")
+        self.assertIn("got a 1 a 1 a 2 a 2\n", text)
+
+    def test_a_lease_ends_now_and_a_fault_without_effect_does_not_count(self):
+        text = self.controlled("at 1 put a 1 --lease $(at 1 lease grant 600 | cut -d' ' -f2); "
+                               + fault("withhold_keep_alives", "Range") + "echo first $(at 1 get a); "
+                               + fault("end_lease", "Range") + "echo then $(at 1 get a)")
+        self.assertRegex(text, "(?s)first a 1\n.*then\n.*without effect: withhold_keep_alives.*fired: end_lease 1\n")
+
+    def test_strict_fails_a_scenario_that_tests_nothing(self):
+        self.assertIn("violation=strict", self.serve(scenario(lose_replies("b")), "--strict", *shell(A), status=1))
+        self.serve(scenario(lose_replies("b")), "--strict", *shell(f"! {B}"))
+
+    def test_a_suite_without_retries(self):
+        command = ["--shrink-seconds", "0", *shell(TOOLS + "at 1 put a 1 && at 1 get a")]
+        self.assertRegex(self.serve(*command, status=1), "(?s)pass --no-errors.*not tried: .*repeated_errors=1")
+        self.assertRegex(self.serve("--no-errors", "--seeds", "1..2", *command), "(?s)tried: 2 of 2 .*without_faults=0")
+
+    def test_variables_and_advice(self):
+        command = shell("etcdctl --endpoints $ALL put a 1 && [ $MINE = etcd3://$ETCD_HOST:$ETCD_PORT ]")
+        options = ["--no-faults", "--env", "ALL", "--env", "MINE=etcd3://{host}:{port}"]
+        self.assertRegex(self.serve(*options, *command, status=1), "(?s)--unset ETCDCTL_ENDPOINTS.*rerun: .*--env ALL")
+        self.serve(*options, "--unset", "ETCDCTL_ENDPOINTS", *command)
+        self.assertIn("It spoke TLS", self.serve(*shell("curl -m 2 --noproxy '*' https://$ETCD_HOST:$ETCD_PORT"), status=1))
+
+    def test_the_stand_in_has_tls_and_a_store_for_each_data_directory(self):
+        subprocess.run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=a -addext subjectAltName=IP:127.0.0.1 "
+                       "-keyout key -out cert".split(), check=True, capture_output=True)
+        text = self.controlled("""etcd --version; etcd --nope; command -v etcd >path
+            for folder in one one two; do
+              start --data-dir $folder --listen-client-urls https://127.0.0.1:0 --cert-file cert --key-file key
+              export ETCDCTL_ENDPOINTS=$url ETCDCTL_CACERT=cert
+              echo "<$(etcdctl get a --print-value-only)>"; etcdctl put a 1
+              etcd --listen-client-urls http://127.0.0.1:0; kill $pid; wait
+            done""", "--etcd")
+        self.assertRegex(text, "(?s)^etcd Version: .*--nope.*another etcd uses it")
+        self.assertEqual(re.findall("<(.*)>", text), ["", "1", ""])
+        self.assertFalse(os.path.exists(read("path").strip()))
+
+    def test_faults_end_when_the_calls_have_stopped_and_then_it_hangs(self):
+        script = f"{A} || {{ {control('step', {'do': 'pause', 'node': 'n2'})} sleep 999; }}"
+        lease = "at 1 put b 1 --lease $(at 1 lease grant 500 | cut -d' ' -f2); "  # it extends the limit for busy commands
+        text = self.serve("--shrink-seconds", "0", *shell(TOOLS + control("calm") + lease + control("test", "a") + script),
+                          status=1)
+        self.assertRegex(text, "(?s)had long stopped calling.*resume n2")
+
+    def test_the_whole_search_has_a_limit(self):
+        self.assertIn("over after 0 of 20 seeds", self.serve("--max-time", "1s", *shell(f"{A}; sleep 999"), status=2))
+
+    def test_a_full_recording_replays_its_start(self):
+        text = self.serve("--no-faults", "--record", "run", "--record-size", "1kB", "--html", "run.html",
+                          *shell(f"for i in $(seq 40); do {A}; done"))
+        self.assertRegex(text, "(?s)calls=40 .*only the start of the run.*picture: run.html")
+        self.assertLess(os.path.getsize("run"), 1200)
+
+
+if __name__ == "__main__":
+    main()
