@@ -5,6 +5,8 @@
 #include <span>
 #include <vector>
 
+#include "core/base/json_object.h"
+
 namespace vesper::sim {
 
 void Coverage::add(const Marks& run) {
@@ -60,22 +62,18 @@ std::string Coverage::report() const {
 }
 
 std::string Coverage::json() const {
-  std::vector<std::string> reached;
-  std::vector<std::string> never;
+  JsonObject json({.is_spaced = true});
+  json.add("runs", runs_).object("reached");
+  std::vector<std::string_view> never;
   for (std::size_t i = 0; i < kMarks; ++i) {
     if (reached_[i] == 0) {
-      never.push_back(fmt::format("\"{}\"", kMarkNames[i]));
+      never.emplace_back(kMarkNames[i]);
     } else {
-      reached.push_back(fmt::format("\"{}\": {{\"runs\": {}, \"times\": {}}}", kMarkNames[i],
-                                    reached_[i], total_.times()[i]));
+      json.object(kMarkNames[i]).add("runs", reached_[i]).add("times", total_.times()[i]).end();
     }
   }
-  std::vector<std::string> pairs = untried_pairs();
-  for (std::string& each : pairs) each = '"' + each + '"';
-  return fmt::format(R"({{"runs": {}, "reached": {{{}}}, "never_reached": [{}], )"
-                     R"("untried_pairs": [{}], "percent_in_force": {{{}}}}})",
-                     runs_, fmt::join(reached, ", "), fmt::join(never, ", "),
-                     fmt::join(pairs, ", "), times_in_force(R"("{}": {})"));
+  json.end().add("never_reached", never).add("untried_pairs", untried_pairs());
+  return json.add("percent_in_force", RawJson{'{' + times_in_force(R"("{}": {})") + '}'}).finish();
 }
 
 }  // namespace vesper::sim

@@ -6,6 +6,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "core/base/json_object.h"
 #include "core/node/wire.h"
 #include "sim/picture/summaries.h"
 #include "sim/scenario/trace.h"
@@ -159,11 +160,7 @@ void Picture::add_voters(Instant at, NodeId id, Seen& node) {
   for (const raft::Member& member : node.node->raft()->configuration().members()) {
     if (member.standing != raft::Standing::kLearner) voters.push_back(member.id);
   }
-  if (std::exchange(node.voters, voters) == voters) return;
-  begin_record(Kind::kVoters, at);
-  add_value(id);
-  for (const NodeId voter : voters) add_value(voter);
-  json_.EndArray();
+  if (std::exchange(node.voters, voters) != voters) add(Kind::kVoters, at, id, voters);
 }
 
 // Also before the picture begins, because a link stays cut.
@@ -178,7 +175,7 @@ void Picture::add_links(Instant at, const Fault& fault) {
     begin_record(Kind::kGroups, at);
     for (const std::vector<NodeId>& group : partition->groups) {
       json_.StartArray();
-      for (const NodeId node : group) add_value(node);
+      add_value(group);
       json_.EndArray();
     }
   } else if (network != nullptr && network->kind == NetworkFault::Kind::kHealed) {
@@ -422,10 +419,7 @@ void Picture::on_fault(Instant at, const Fault& fault) {
       add(Kind::kLife, at, process->node, static_cast<std::uint64_t>(Life::kResumed));
     }
   }
-  begin_record(Kind::kFault, at);
-  add_value(describe(fault));
-  for (const NodeId node : nodes_of(fault)) add_value(node);
-  json_.EndArray();
+  add(Kind::kFault, at, describe(fault), nodes_of(fault));
 }
 
 void Picture::on_event_end(Instant at, std::uint64_t event) {
@@ -487,56 +481,24 @@ std::string Picture::json(std::string_view scenario, const RunResult& result,
   if (microseconds(result.at) > told_time_) add_moment(std::max(event_, told_event_), result.at);
   add_operations(result.evidence);
   json_.EndArray();
-  rapidjson::StringBuffer buffer;
-  Json json(buffer);
-  const auto text = [&](const char* name, std::string_view value) {
-    json.Key(name);
-    json.String(value.data(), static_cast<rapidjson::SizeType>(value.size()));
-  };
-  const auto number = [&](const char* name, std::uint64_t value) {
-    json.Key(name);
-    json.Uint64(value);
-  };
-  const auto numbers = [&](const char* name, const auto& values) {
-    json.Key(name);
-    json.StartArray();
-    for (const auto& value : values) json.Uint64(value.value());
-    json.EndArray();
-  };
-  json.StartObject();
-  text("scenario", scenario);
-  text("seed", std::to_string(result.seed));  // JavaScript would round a long number
-  text("hash", fmt::format("{:016x}", result.hash));
-  number("skipped", begin_);
-  if (later_events_) number("later", *later_events_);
-  if (recorded) number("recorded", recorded->value());
+  JsonObject json;
+  json.add("scenario", scenario);
+  json.add("seed", std::to_string(result.seed));  // JavaScript would round a long number
+  json.add("hash", hash_digits(result.hash)).add("skipped", begin_);
+  if (later_events_) json.add("later", *later_events_);
+  if (recorded) json.add("recorded", *recorded);
   std::vector<std::string_view> remarks;
   for (const Remark& each : result.remarks) remarks.push_back(each.text);
-  text("idle", fmt::to_string(fmt::join(remarks, "; ")));
-  number("nodes", nodes_.size());
-  text("violation", result.violation);
-  text("detail", result.detail);
-  text("found", result.found);
-  text("stuck", result.stuck);
-  text("limits", limits_);
-  numbers("witnesses", result.evidence.nodes);
-  numbers("entries", result.evidence.entries);
-  json.Key("patterns");
-  json.StartArray();
+  json.add("idle", fmt::to_string(fmt::join(remarks, "; "))).add("nodes", nodes_.size());
+  json.add("violation", result.violation).add("detail", result.detail).add("found", result.found);
+  json.add("stuck", result.stuck).add("limits", limits_);
+  json.add("witnesses", result.evidence.nodes).add("entries", result.evidence.entries);
   std::vector<std::string_view> patterns(patterns_.size());
   for (const auto& [pattern, place] : patterns_)
     patterns[static_cast<std::size_t>(place)] = pattern;
-  for (const std::string_view pattern : patterns) {
-    json.String(pattern.data(), static_cast<rapidjson::SizeType>(pattern.size()));
-  }
-  json.EndArray();
-  json.Key("checks");
-  const std::string checks = fmt::format("[{}]", fmt::join(checks_, ","));
-  json.RawValue(checks.data(), checks.size(), rapidjson::kArrayType);
-  json.Key("records");
-  json.RawValue(records_.GetString(), records_.GetSize(), rapidjson::kArrayType);
-  json.EndObject();
-  return {buffer.GetString(), buffer.GetSize()};
+  json.add("patterns", patterns);
+  json.add("checks", RawJson{fmt::format("[{}]", fmt::join(checks_, ","))});
+  return json.add("records", RawJson{{records_.GetString(), records_.GetSize()}}).finish();
 }
 
 }  // namespace vesper::sim

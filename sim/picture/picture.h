@@ -138,6 +138,9 @@ class Picture final : public WorldObserver {
   void add_value(std::uint64_t number) { json_.Uint64(number); }
   void add_value(std::string_view text);
   void add_value(NodeId node) { json_.Uint(node.value()); }
+  void add_value(const std::vector<NodeId>& nodes) {
+    for (const NodeId node : nodes) add_value(node);
+  }
   // A text as the number of its pattern, and the numbers in it: "vote 3" is "vote \t" and 3.
   void add_pattern(std::string_view text);
   void add_entry(Instant at, const raft::Entry& entry);
@@ -153,9 +156,8 @@ class Picture final : public WorldObserver {
   // What the nodes themselves say, so that a test can compare the page with it.
   void add_check(std::uint64_t event);
 
-  using Json = rapidjson::Writer<rapidjson::StringBuffer>;
   rapidjson::StringBuffer records_;
-  Json json_{records_};
+  rapidjson::Writer<rapidjson::StringBuffer> json_{records_};
   const std::uint64_t begin_;
   OperationLog log_{begin_};
   static constexpr std::uint64_t kAtOnceMost = 2000;
