@@ -37,6 +37,7 @@ void OperationLog::end(Instant at, Logged& operation, Outcome outcome, std::stri
 // --- Clients of a node ---
 
 void OperationLog::on_invoke(Instant at, const Operation& operation) {
+  on_moment(at);
   Logged* logged = std::exchange(service_put_, nullptr);
   if (logged == nullptr) {
     if (operation.call == nullptr && event_ < begin_) return;
@@ -50,11 +51,13 @@ void OperationLog::on_invoke(Instant at, const Operation& operation) {
 }
 
 void OperationLog::on_retry(Instant at, OperationId id, NodeId node) {
+  on_moment(at);
   if (Logged* const logged = named(id))
     logged->notes.emplace_back(stamp(at), "asks " + name_of(node));
 }
 
 void OperationLog::on_answer(Instant at, OperationId id, const node::Answer& answer) {
+  on_moment(at);
   Logged* const logged = named(id);
   if (logged == nullptr || (logged->asked.topic == Topic::kWatcher && is_done(answer))) return;
   if (const SharedBytes* const value = value_of(answer))
@@ -63,6 +66,7 @@ void OperationLog::on_answer(Instant at, OperationId id, const node::Answer& ans
 }
 
 void OperationLog::on_give_up(Instant at, OperationId id) {
+  on_moment(at);
   if (Logged* const logged = named(id)) end(at, *logged, Outcome::kUnknown, "no answer in time");
 }
 
@@ -80,6 +84,7 @@ void OperationLog::on_noted(Instant at, const CallStep& step) {
 }
 
 void OperationLog::on_call_step(Instant at, const CallStep& step) {
+  on_moment(at);
   if (is_any_of<CallStep::Noted>(step.what)) return on_noted(at, step);
   Logged*& call = names_[CallRef{step.call}];
   if (const auto* began = std::get_if<CallStep::Began>(&step.what)) {
@@ -183,6 +188,7 @@ OperationLog::Logged* OperationLog::served_by(NodeId node, const Summary& asked)
 
 void OperationLog::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
                                 OperationId operation) {
+  on_moment(at);
   Logged* logged = named(operation);
   const bool is_of_service = operation == OperationId();
   if (!is_of_service && logged == nullptr) return;
@@ -202,6 +208,7 @@ void OperationLog::on_submitted(Instant at, NodeId node, RequestId id, const nod
 
 void OperationLog::on_request_answered(Instant at, NodeId node, RequestId id,
                                        const node::Answer& answer) {
+  on_moment(at);
   Logged* const logged = named(id);
   if (logged == nullptr || (logged->asked.topic == Topic::kWatcher && is_done(answer))) return;
   if (logged->end) {
@@ -217,6 +224,7 @@ void OperationLog::on_request_answered(Instant at, NodeId node, RequestId id,
 
 void OperationLog::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                               const node::Applied& /*applied*/) {
+  on_moment(at);
   if (entry.index() <= applied_ || entry.kind() != raft::EntryKind::kCommand) return;
   applied_ = entry.index();
   if (const auto call = kv::decode_call(entry.payload())) {
@@ -238,6 +246,7 @@ void OperationLog::on_applied(Instant at, const node::NodeView& view, const raft
 }
 
 void OperationLog::on_store_change(Instant at, const StoreChange& change) {
+  on_moment(at);
   entries_.emplace(RevisionRef(static_cast<std::uint64_t>(change.revision)), change.entry);
   entries_.emplace(RulesRef(change.rules), change.entry);
   if (const auto* grant = std::get_if<kv::Grant>(&change.operation.what)) {

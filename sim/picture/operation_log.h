@@ -1,5 +1,5 @@
 // Records what all clients ask and get, in words, and what their writes do to the store. It knows
-// each operation by all the names that a rule may use for it (OperationRef). Picture owns one.
+// each operation by all the names that a rule may use for it (OperationRef). Picture extends it.
 #pragma once
 
 #include <deque>
@@ -25,7 +25,7 @@ struct Summary {
   std::string value;    // of a put, or what a get has found
 };
 
-class OperationLog final : public WorldObserver {
+class OperationLog : public WorldObserver {
  public:
   struct Stamp {
     Instant at;
@@ -97,6 +97,13 @@ class OperationLog final : public WorldObserver {
     replied_ = {};
   }
 
+ protected:
+  // Before each step of a client, a request or the store.
+  virtual void on_moment(Instant /*at*/) {}
+
+  const std::uint64_t begin_;
+  std::uint64_t event_ = 0;  // the last one that is over
+
  private:
   Stamp stamp(Instant at) const { return {at, event_ + 1}; }
   Logged* named(const OperationRef& name) const {
@@ -110,8 +117,6 @@ class OperationLog final : public WorldObserver {
   // The only open call at this node that asks the same.
   Logged* served_by(NodeId node, const Summary& asked) const;
 
-  const std::uint64_t begin_;
-  std::uint64_t event_ = 0;  // the last one that is over
   std::deque<Logged> operations_;
   std::map<OperationRef, Logged*> names_;
   std::map<OperationRef, Index> entries_;  // of revisions and changes of the rules

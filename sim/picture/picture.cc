@@ -74,7 +74,7 @@ bool only_fires_timer(const Fault& fault) {
   return process != nullptr && process->kind == ProcessFault::Kind::kTimerFired;
 }
 
-Picture::Picture(std::uint64_t begin) : begin_(begin) {
+Picture::Picture(std::uint64_t begin) : OperationLog(begin) {
   json_.StartArray();
 }
 
@@ -110,7 +110,7 @@ void Picture::append(Kind kind, const Values&... values) {
   json_.EndArray();
 }
 
-void Picture::add_value(const std::optional<OperationLog::Stamp>& stamp) {
+void Picture::add_value(const std::optional<Stamp>& stamp) {
   json_.Uint64(stamp ? stamp->event : 0);
   json_.Int64(stamp ? microseconds(stamp->at) : 0);
 }
@@ -367,48 +367,8 @@ void Picture::on_frame(Instant at, const FrameStep& step) {
   json_.EndArray();
 }
 
-OperationLog& Picture::log_at(Instant at) {
+void Picture::on_moment(Instant at) {
   if (is_recording()) add_moment(event_ + 1, at);
-  return log_;
-}
-
-void Picture::on_invoke(Instant at, const Operation& operation) {
-  log_at(at).on_invoke(at, operation);
-}
-
-void Picture::on_retry(Instant at, OperationId id, NodeId node) {
-  log_at(at).on_retry(at, id, node);
-}
-
-void Picture::on_answer(Instant at, OperationId id, const node::Answer& answer) {
-  log_at(at).on_answer(at, id, answer);
-}
-
-void Picture::on_give_up(Instant at, OperationId id) {
-  log_at(at).on_give_up(at, id);
-}
-
-void Picture::on_call_step(Instant at, const CallStep& step) {
-  log_at(at).on_call_step(at, step);
-}
-
-void Picture::on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
-                           OperationId operation) {
-  log_at(at).on_submitted(at, node, id, request, operation);
-}
-
-void Picture::on_request_answered(Instant at, NodeId node, RequestId id,
-                                  const node::Answer& answer) {
-  log_at(at).on_request_answered(at, node, id, answer);
-}
-
-void Picture::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
-                         const node::Applied& applied) {
-  log_at(at).on_applied(at, view, entry, applied);
-}
-
-void Picture::on_store_change(Instant at, const StoreChange& change) {
-  log_at(at).on_store_change(at, change);
 }
 
 void Picture::on_fault(Instant at, const Fault& fault) {
@@ -430,25 +390,24 @@ void Picture::on_event_end(Instant at, std::uint64_t event) {
     }
     add_check(event);
   }
-  log_.on_event_end(at, event);
-  event_ = event;
+  OperationLog::on_event_end(at, event);
   at_once_ = std::exchange(now_, at) == at ? at_once_ + 1 : 0;
 }
 
 // --- The result ---
 
 void Picture::add_operations(const Evidence& evidence) {
-  const std::vector<OperationLog::Named> witnesses = log_.witnesses(evidence);
-  const auto witness_number = [&](const OperationLog::Logged* operation) -> std::size_t {
+  const std::vector<Named> witnesses = OperationLog::witnesses(evidence);
+  const auto witness_number = [&](const Logged* operation) -> std::size_t {
     for (std::size_t i = 0; i < witnesses.size(); ++i) {
       if (witnesses[i].operation == operation) return i + 1;
     }
     return 0;
   };
-  const auto is_before = [this](const std::optional<OperationLog::Stamp>& stamp) {
+  const auto is_before = [this](const std::optional<Stamp>& stamp) {
     return stamp && stamp->event <= begin_;
   };
-  for (const OperationLog::Logged& each : log_.operations()) {
+  for (const Logged& each : operations()) {
     const std::size_t witness = witness_number(&each);
     if (witness == 0 && (each.is_internal || is_before(each.end))) continue;
     const Summary& asked = each.asked;
@@ -464,12 +423,12 @@ void Picture::add_operations(const Evidence& evidence) {
     }
     if (witness != 0) append(Kind::kWitness, witness - 1, witnesses[witness - 1].role);
   }
-  for (const OperationLog::Change& each : log_.changes()) {
+  for (const Change& each : changes()) {
     if (is_before(each.when)) continue;
     append(Kind::kChange, each.when, static_cast<std::uint64_t>(each.revision), each.text,
-           witness_number(log_.find(each.entry)));
+           witness_number(find(each.entry)));
   }
-  for (const OperationLog::Lifetime& each : log_.lifetimes()) {
+  for (const Lifetime& each : lifetimes()) {
     if (is_before(each.end)) continue;
     append(Kind::kLifetime, std::to_string(each.lease), each.key, each.text, each.start, each.end);
   }

@@ -23,7 +23,7 @@ namespace vesper::sim {
 // A live run fires a timer to have a leader at once.
 bool only_fires_timer(const Fault& fault);
 
-class Picture final : public WorldObserver {
+class Picture final : public OperationLog {
  public:
   // A browser cannot show millions of events.
   static constexpr std::uint64_t kEventsMost = 150'000;
@@ -60,18 +60,6 @@ class Picture final : public WorldObserver {
                    std::uint64_t state_hash) override;
   void on_node_event(Instant at, const node::NodeEvent& event) override;
   void on_frame(Instant at, const FrameStep& step) override;
-  void on_invoke(Instant at, const Operation& operation) override;
-  void on_retry(Instant at, OperationId id, NodeId node) override;
-  void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
-  void on_give_up(Instant at, OperationId id) override;
-  void on_call_step(Instant at, const CallStep& step) override;
-  void on_submitted(Instant at, NodeId node, RequestId id, const node::Request& request,
-                    OperationId operation) override;
-  void on_request_answered(Instant at, NodeId node, RequestId id,
-                           const node::Answer& answer) override;
-  void on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
-                  const node::Applied& applied) override;
-  void on_store_change(Instant at, const StoreChange& change) override;
   void on_fault(Instant at, const Fault& fault) override;
   void on_event_end(Instant at, std::uint64_t event) override;
 
@@ -134,7 +122,7 @@ class Picture final : public WorldObserver {
   void add(Kind kind, Instant at, const Values&... values);
   template <class... Values>
   void append(Kind kind, const Values&... values);
-  void add_value(const std::optional<OperationLog::Stamp>& stamp);
+  void add_value(const std::optional<Stamp>& stamp);
   void add_value(std::uint64_t number) { json_.Uint64(number); }
   void add_value(std::string_view text);
   void add_value(NodeId node) { json_.Uint(node.value()); }
@@ -151,19 +139,16 @@ class Picture final : public WorldObserver {
   void add_disk(Instant at, NodeId id, Seen& node);
   void add_log(Instant at, NodeId id, Seen& node);
   // For what happens at this time, which becomes a moment of the picture.
-  OperationLog& log_at(Instant at);
+  void on_moment(Instant at) override;
   void add_operations(const Evidence& evidence);
   // What the nodes themselves say, so that a test can compare the page with it.
   void add_check(std::uint64_t event);
 
   rapidjson::StringBuffer records_;
   rapidjson::Writer<rapidjson::StringBuffer> json_{records_};
-  const std::uint64_t begin_;
-  OperationLog log_{begin_};
   static constexpr std::uint64_t kAtOnceMost = 2000;
   std::uint64_t at_once_ = 0;  // events at this instant so far
   Instant now_;
-  std::uint64_t event_ = 0;  // the last one that is over
   std::uint64_t told_event_ = 0;
   std::int64_t told_time_ = 0;  // microseconds
   std::optional<std::uint64_t> later_events_;
