@@ -1,6 +1,7 @@
 sim_sources = files(
   'check/altered.cc', 'check/applied.cc', 'check/calls.cc', 'check/coverage.cc', 'check/evidence.cc',
   'check/history.cc', 'check/history_checker.cc', 'check/leases.cc', 'check/lineage_clients.cc', 'check/lineages.cc',
+  'check/json_members.cc',
   'check/linearizability.cc', 'check/logs.cc', 'check/marker.cc', 'check/memberships.cc', 'check/promotions.cc',
   'check/reads.cc', 'check/recovery.cc', 'check/revisions.cc', 'check/room.cc', 'check/rules_model.cc',
   'check/safety.cc', 'check/sessions.cc', 'check/store_model.cc', 'check/terms.cc', 'check/witness.cc',

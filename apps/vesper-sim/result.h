@@ -2,49 +2,13 @@
 // to their parent, and shard files contain them.
 #pragma once
 
-#include <rapidjson/document.h>
-
-#include <cstdint>
-#include <string>
-#include <string_view>
-
 #include "core/base/json_object.h"
+#include "sim/check/json_members.h"
 #include "sim/scenario/runner.h"
 
 namespace vesper::app {
 
-// Reads the members of one object. error() names the first that is missing or has the wrong type.
-class JsonMembers {
- public:
-  explicit JsonMembers(std::string_view line);
-
-  bool has(const char* name) const { return error_.empty() && json_.HasMember(name); }
-  std::uint64_t number(const char* name) { return number_of(find(name), name); }
-  double seconds(const char* name);
-  bool truth(const char* name);
-  std::string text(const char* name) { return text_of(find(name), name); }
-  // Written as 16 hexadecimal digits.
-  std::uint64_t hash(const char* name) { return hash_of(find(name), name); }
-  // `what`: what it must be, for the error. `length`: how many elements it must have; 0: any.
-  rapidjson::Value::ConstArray list(const char* name, const char* what, std::size_t length = 0);
-
-  // For the elements of a list.
-  std::uint64_t number_of(const rapidjson::Value* value, const char* name);
-  std::string text_of(const rapidjson::Value* value, const char* name);
-  std::uint64_t hash_of(const rapidjson::Value* value, const char* name);
-  static const rapidjson::Value* find_in(const rapidjson::Value& object, const char* name);
-
-  void fail(const char* name, std::string_view what);
-  const std::string& error() const { return error_; }
-
- private:
-  const rapidjson::Value* find(const char* name) const {
-    return error_.empty() ? find_in(json_, name) : nullptr;
-  }
-
-  rapidjson::Document json_;
-  std::string error_;
-};
+using sim::JsonMembers;
 
 void add_remark(const sim::Remark& remark, JsonObject& json);
 void add_remarks(const sim::RunResult& result, JsonObject& json);

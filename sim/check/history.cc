@@ -1,12 +1,12 @@
 #include "sim/check/history.h"
 
 #include <fmt/format.h>
-#include <rapidjson/document.h>
-#include <rapidjson/error/en.h>
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
+
+#include "sim/check/json_members.h"
 
 namespace vesper::sim {
 
@@ -19,78 +19,30 @@ Error invalid(std::string what) {
   return {ErrorCode::kInvalid, std::move(what)};
 }
 
-// Reads the members of one JSON object. The first missing or mistyped one is the error.
-class LineReader {
- public:
-  explicit LineReader(const rapidjson::Document& line) : line_(line) {}
-
-  std::uint64_t number(const char* name) {
-    const auto* value = find(name);
-    if (value != nullptr && value->IsUint64()) return value->GetUint64();
-    fail(name, "a whole number that is not negative");
-    return 0;
-  }
-  Instant time(const char* name) {
-    const std::uint64_t nanoseconds = number(name);
-    if (nanoseconds > INT64_MAX) fail(name, "a time of at most 9223372036854775807 ns");
-    return Instant::from_nanoseconds(static_cast<std::int64_t>(nanoseconds));
-  }
-  std::string text(const char* name) {
-    const auto* value = find(name);
-    if (value != nullptr && value->IsString())
-      return {value->GetString(), value->GetStringLength()};
-    fail(name, "a string");
-    return {};
-  }
-  std::optional<std::string> text_or_null(const char* name) {
-    const auto* value = find(name);
-    if (value != nullptr && value->IsNull()) return std::nullopt;
-    return text(name);
-  }
-  void fail(const char* name, const char* what) {
-    if (error_.empty()) error_ = fmt::format("\"{}\" must be {}", name, what);
-  }
-  const std::string& error() const { return error_; }
-
- private:
-  const rapidjson::Value* find(const char* name) const {
-    const auto member = line_.FindMember(name);
-    return member == line_.MemberEnd() ? nullptr : &member->value;
-  }
-  const rapidjson::Document& line_;
-  std::string error_;
-};
+Instant instant_in(JsonMembers& in, const char* name) {
+  const std::uint64_t nanoseconds = in.number(name);
+  if (nanoseconds > INT64_MAX) in.fail(name, "a time of at most 9223372036854775807 ns");
+  return Instant::from_nanoseconds(static_cast<std::int64_t>(nanoseconds));
+}
 
 Result<HistoryOperation> parse_line(std::string_view text) {
-  rapidjson::Document line;
-  line.Parse<rapidjson::kParseValidateEncodingFlag | rapidjson::kParseIterativeFlag>(text.data(),
-                                                                                     text.size());
-  if (line.HasParseError()) {
-    return invalid(fmt::format("column {}: {}", line.GetErrorOffset() + 1,
-                               rapidjson::GetParseError_En(line.GetParseError())));
+  JsonMembers in(text, /*needs_utf8=*/true);
+  if (!in.error().empty()) return invalid(in.error());
+  if (in.count() != kLineMembers) {
+    return invalid(fmt::format("found {} members, expected {}", in.count(), kLineMembers));
   }
-  if (!line.IsObject()) return invalid("expected a JSON object");
-  if (line.MemberCount() != kLineMembers) {
-    return invalid(fmt::format("found {} members, expected {}", line.MemberCount(), kLineMembers));
-  }
-  LineReader in(line);
   HistoryOperation operation;
   operation.client = in.number("client");
   const std::string op = in.text("op");
   if (op != "put" && op != "get") in.fail("op", "\"put\" or \"get\"");
   operation.kind = op == "put" ? OperationKind::kPut : OperationKind::kGet;
   operation.key = in.text("key");
-  operation.value = in.text_or_null("value");
-  operation.start = in.time("start");
-  operation.end = in.time("end");
-  const std::string outcome = in.text("outcome");
-  bool is_outcome = false;
-  for (std::uint8_t i = 0; i < std::size(kOutcomes); ++i) {
-    if (outcome != kOutcomes[i]) continue;
-    operation.outcome = static_cast<HistoryOutcome>(i);
-    is_outcome = true;
-  }
-  if (!is_outcome) in.fail("outcome", "\"ok\", \"fail\" or \"unknown\"");
+  if (!in.is_null("value")) operation.value = in.text("value");
+  operation.start = instant_in(in, "start");
+  operation.end = instant_in(in, "end");
+  const auto* outcome = std::find(kOutcomes, std::end(kOutcomes), in.text("outcome"));
+  operation.outcome = static_cast<HistoryOutcome>(outcome - kOutcomes);
+  if (outcome == std::end(kOutcomes)) in.fail("outcome", "\"ok\", \"fail\" or \"unknown\"");
   if (op == "put" && !operation.value) in.fail("value", "a string: the put's JSON text");
   if (operation.end < operation.start) in.fail("end", "no earlier than \"start\"");
   if (!in.error().empty()) return invalid(in.error());
