@@ -1,7 +1,5 @@
 #include "sim/check/altered.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "core/raft/quorum.h"
@@ -12,19 +10,14 @@ void Altered::on_diverged(NodeId node, const Error& reason) {
   nodes_[node.value()].since.reset();
   // Without a majority of correct nodes, the altered ones may outvote the others.
   if (is_altered(node) || !has_sound_majority()) return;
-  violations_.report(
-      "consistency",
-      fmt::format("n{} stops, but no fault altered its state: {}", node.value(), reason.message),
-      {.nodes = {node}});
+  violations_.blame({node}, "consistency", " stops, but no fault altered its state: {}",
+                    reason.message);
 }
 
 void Altered::on_differs(NodeId node) {
   if (any()) return;
-  violations_.report("consistency",
-                     fmt::format("n{} reports that another node's state differs, but "
-                                 "no fault altered a state",
-                                 node.value()),
-                     {.nodes = {node}});
+  violations_.blame({node}, "consistency",
+                    " reports that another node's state differs, but no fault altered a state");
 }
 
 bool Altered::any() const {

@@ -26,11 +26,9 @@ void AppliedChecker::on_recovered(const node::NodeView& view, std::uint64_t life
 void AppliedChecker::on_restored(const node::NodeView& view, LogPosition last,
                                  std::uint64_t state_hash) {
   if (last.index <= applied_by_[view.id.value()]) {
-    violations_.report(
-        "snapshot",
-        fmt::format("n{} goes back from entry {} to a snapshot up to entry {}", view.id.value(),
-                    applied_by_[view.id.value()].value(), last.index.value()),
-        {.nodes = {view.id}, .entries = {last.index}});
+    violations_.blame({view.id, last.index}, "snapshot",
+                      " goes back from entry {} to a snapshot up to entry {}",
+                      applied_by_[view.id.value()].value(), last.index.value());
   }
   applied_by_[view.id.value()] = last.index;
   altered_.on_restored(view.id);
@@ -49,23 +47,20 @@ void AppliedChecker::match_snapshot(const node::NodeView& view, LogPosition last
   }
   if (is_known && altered_.any()) return altered_.on_inherited(view.id);
   if (last.index <= applied_again_) return;
-  violations_.report("snapshot",
-                     fmt::format("n{} restores a snapshot up to entry {} of term {}, {}",
-                                 view.id.value(), last.index.value(), last.term.value(),
-                                 is_known                ? "but the entries give another state"
-                                 : last.index > settled_ ? "but no node has applied that entry"
-                                                         : "but all nodes have newer snapshots"),
-                     {.nodes = {view.id}, .entries = {last.index}});
+  violations_.blame({view.id, last.index}, "snapshot",
+                    " restores a snapshot up to entry {} of term {}, {}", last.index.value(),
+                    last.term.value(),
+                    is_known                ? "but the entries give another state"
+                    : last.index > settled_ ? "but no node has applied that entry"
+                                            : "but all nodes have newer snapshots");
 }
 
 void AppliedChecker::on_applied(const node::NodeView& view, const raft::Entry& entry,
                                 const node::Applied& applied) {
   Index& last = applied_by_[view.id.value()];
   if (entry.index() != last.next()) {
-    violations_.report("state-machine-safety",
-                       fmt::format("n{} applies entry {} after entry {}", view.id.value(),
-                                   entry.index().value(), last.value()),
-                       {.nodes = {view.id}, .entries = {entry.index()}});
+    violations_.blame({view.id, entry.index()}, "state-machine-safety",
+                      " applies entry {} after entry {}", entry.index().value(), last.value());
     return;
   }
   last = entry.index();
@@ -89,13 +84,11 @@ void AppliedChecker::on_applied(const node::NodeView& view, const raft::Entry& e
       first.verdict == applied.verdict) {
     return;
   }
-  violations_.report(
-      "state-machine-safety",
-      fmt::format("n{} applies entry {} of term {} where another node applied {} of term {}{}",
-                  view.id.value(), entry.index().value(), entry.term().value(),
-                  entry.index().value(), first.term.value(),
-                  first.checksum == entry.checksum() ? ": the states differ" : ""),
-      {.nodes = {view.id}, .entries = {entry.index()}});
+  violations_.blame({view.id, entry.index()}, "state-machine-safety",
+                    " applies entry {} of term {} where another node applied {} of term {}{}",
+                    entry.index().value(), entry.term().value(), entry.index().value(),
+                    first.term.value(),
+                    first.checksum == entry.checksum() ? ": the states differ" : "");
 }
 
 void AppliedChecker::on_first_applied(const node::NodeView& view, const raft::Entry& entry,
@@ -107,11 +100,9 @@ void AppliedChecker::on_first_applied(const node::NodeView& view, const raft::En
   if (!owner) return on_first_put(view, entry, verdict);
   sessions_.on_opened(entry.index(), *owner);
   if (++registrations_applied_ <= registrations_asked_) return;
-  violations_.report(
-      "only-client-commands",
-      fmt::format("n{} applies entry {}, a registration, but clients asked only for {}",
-                  view.id.value(), entry.index().value(), registrations_asked_),
-      {.nodes = {view.id}, .entries = {entry.index()}});
+  violations_.blame({view.id, entry.index()}, "only-client-commands",
+                    " applies entry {}, a registration, but clients asked only for {}",
+                    entry.index().value(), registrations_asked_);
 }
 
 void AppliedChecker::on_first_put(const node::NodeView& view, const raft::Entry& entry,
@@ -124,10 +115,8 @@ void AppliedChecker::on_first_put(const node::NodeView& view, const raft::Entry&
     put = puts_.find(name);
   }
   if (put == nullptr || put->once != command.value().once) {
-    violations_.report("only-client-commands",
-                       fmt::format("n{} applies entry {}, which no client sent", view.id.value(),
-                                   entry.index().value()),
-                       {.nodes = {view.id}, .entries = {entry.index()}});
+    violations_.blame({view.id, entry.index()}, "only-client-commands",
+                      " applies entry {}, which no client sent", entry.index().value());
     return;
   }
   if (verdict == kv::Verdict::kDenied || verdict == kv::Verdict::kStopped) return;  // see calls.h

@@ -1,7 +1,5 @@
 #include "sim/check/logs.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <functional>
 #include <utility>
@@ -52,23 +50,15 @@ void LogChecker::extend(ShadowLog& log, ShadowLog::Cell cell) const {
   log.push(cell);
 }
 
-// `what` follows the node's name. `entry`: the one in question; 0: none.
-void LogChecker::report(const node::NodeView& view, Index entry, const char* invariant,
-                        const std::string& what) {
-  Evidence evidence{.nodes = {view.id}};
-  if (entry != Index()) evidence.entries = {entry};
-  violations_.report(invariant, name_of(view.id) + what, std::move(evidence));
-}
-
 bool LogChecker::is_committed(const node::NodeView& view, LogPosition last) {
   const auto old = snapshots_.find(last.index);
   const bool is_old = old != snapshots_.end() && old->second == last.term;
   const bool is_held = settled() <= last.index && last.index <= committed_.last() &&
                        committed_.at(last.index).term == last.term;
   if (is_held || is_old) return true;
-  report(view, last.index, "snapshot-committed",
-         fmt::format(" has a snapshot up to entry {} of term {}, which is not committed",
-                     last.index.value(), last.term.value()));
+  violations_.blame({view.id, last.index}, "snapshot-committed",
+                    " has a snapshot up to entry {} of term {}, which is not committed",
+                    last.index.value(), last.term.value());
   return false;
 }
 
@@ -88,12 +78,12 @@ void LogChecker::on_recovered(const node::NodeView& view, const raft::Log* log) 
   if (!from_untouched || !view.doubt) node.untouched.reset();
   // The writes of a preset directory are unknown, so a node's first life is not checked.
   if (std::exchange(node.has_lived, true) && !path) {
-    report(view, Index(), "durable-log",
-           fmt::format(" restarts with {} entries, a snapshot to {} and term {}; durable were {} "
-                       "entries, a snapshot to {} and term {}, and no later write leaves this",
-                       found.last().value(), view.snapshot.value(), view.term.value(),
-                       node.disk.log.last().value(), node.disk.snapshot.value(),
-                       node.disk.hard_state.term.value()));
+    violations_.blame({view.id}, "durable-log",
+                      " restarts with {} entries, a snapshot to {} and term {}; durable were {} "
+                      "entries, a snapshot to {} and term {}, and no later write leaves this",
+                      found.last().value(), view.snapshot.value(), view.term.value(),
+                      node.disk.log.last().value(), node.disk.snapshot.value(),
+                      node.disk.hard_state.term.value());
   }
   if (view.doubt) {
     if (!node.untouched) node.untouched = node.disk;
@@ -134,9 +124,9 @@ void LogChecker::on_members_recovered(const node::NodeView& view,
     if (index < settled()) continue;
     if (is_same(found.at(index), *memberships_.in_force(node.memory, index).configuration))
       continue;
-    report(view, index, "membership",
-           fmt::format(" starts with members at entry {} that are not those of its log",
-                       index.value()));
+    violations_.blame({view.id, index}, "membership",
+                      " starts with members at entry {} that are not those of its log",
+                      index.value());
   }
 }
 
@@ -220,9 +210,9 @@ void LogChecker::on_restored(const node::NodeView& view, LogPosition last) {
 
 void LogChecker::on_snapshot(const node::NodeView& view) {
   if (view.snapshot > committed_.last()) {
-    report(view, view.snapshot, "snapshot-committed",
-           fmt::format(" has a snapshot up to entry {}, but only {} are committed",
-                       view.snapshot.value(), committed_.last().value()));
+    violations_.blame({view.id, view.snapshot}, "snapshot-committed",
+                      " has a snapshot up to entry {}, but only {} are committed",
+                      view.snapshot.value(), committed_.last().value());
     return;
   }
   note_snapshot(nodes_[view.id.value()], view.snapshot);
@@ -240,9 +230,9 @@ void LogChecker::on_ready(const node::NodeView& view, const raft::Ready& ready) 
   if (!view.doubt) node.lost.clear();
   if (ready.truncate_from) {
     if (view.role == node::Role::kLeader) {
-      report(view, *ready.truncate_from, "leader-append-only",
-             fmt::format(", leader of term {}, removes its entries from {} on", view.term.value(),
-                         ready.truncate_from->value()));
+      violations_.blame({view.id, *ready.truncate_from}, "leader-append-only",
+                        ", leader of term {}, removes its entries from {} on", view.term.value(),
+                        ready.truncate_from->value());
     }
     node.memory.truncate_from(*ready.truncate_from);
   }
@@ -261,9 +251,8 @@ void LogChecker::on_ready(const node::NodeView& view, const raft::Ready& ready) 
 
 void LogChecker::append(Node& node, const node::NodeView& view, const raft::Entry& entry) {
   if (entry.index() != node.memory.last().next()) {
-    report(view, entry.index(), "log-matching",
-           fmt::format(" writes entry {} after entry {}", entry.index().value(),
-                       node.memory.last().value()));
+    violations_.blame({view.id, entry.index()}, "log-matching", " writes entry {} after entry {}",
+                      entry.index().value(), node.memory.last().value());
     return;
   }
   const ShadowLog::Cell cell = cell_of(node.memory, entry);
@@ -289,9 +278,9 @@ void LogChecker::on_configuration(const Node& node, const node::NodeView& view,
     wrong = "was appended before an entry of the leader's term was committed";
   }
   if (wrong != nullptr) {
-    report(view, entry.index(), "membership",
-           fmt::format("'s configuration at entry {} of term {} {}", entry.index().value(),
-                       entry.term().value(), wrong));
+    violations_.blame({view.id, entry.index()}, "membership",
+                      "'s configuration at entry {} of term {} {}", entry.index().value(),
+                      entry.term().value(), wrong);
     return;
   }
   memberships_.add(entry.position(), decoded.value());
@@ -309,9 +298,9 @@ void LogChecker::match(const node::NodeView& view, Index index, ShadowLog::Cell 
           : std::pair(false,
                       other_cells_.try_emplace({index, cell.term}, cell.rolling).first->second);
   if (known.second == cell.rolling) return;
-  report(view, index, "log-matching",
-         fmt::format("'s log up to entry {} of term {} differs from another node's", index.value(),
-                     cell.term.value()));
+  violations_.blame({view.id, index}, "log-matching",
+                    "'s log up to entry {} of term {} differs from another node's", index.value(),
+                    cell.term.value());
 }
 
 void LogChecker::on_log_submitted(NodeId node_id, std::uint64_t ticket, WriteId last) {
@@ -343,9 +332,9 @@ void LogChecker::on_log_durable(NodeId node_id, std::uint64_t ticket) {
 
 void LogChecker::on_commit(Node& node, const node::NodeView& view) {
   if (view.commit < node.commit || view.commit > node.memory.last()) {
-    report(view, view.commit, "commit-monotonic",
-           fmt::format("'s commit index goes from {} to {}, its log ends at {}",
-                       node.commit.value(), view.commit.value(), node.memory.last().value()));
+    violations_.blame({view.id, view.commit}, "commit-monotonic",
+                      "'s commit index goes from {} to {}, its log ends at {}", node.commit.value(),
+                      view.commit.value(), node.memory.last().value());
     return;
   }
   const bool is_news = view.commit > node.commit;
@@ -397,9 +386,9 @@ void LogChecker::on_commit_moved(const Node& node, const node::NodeView& view) {
     const auto copies = std::count_if(nodes_.begin(), nodes_.end(), [&](const Node& each) {
       return was_on_disk(each, node.memory, view.commit);
     });
-    report(view, view.commit, "commit-durable",
-           fmt::format(" commits entry {} in term {}, which is on {} disks of {}",
-                       view.commit.value(), view.term.value(), copies, nodes_.size()));
+    violations_.blame({view.id, view.commit}, "commit-durable",
+                      " commits entry {} in term {}, which is on {} disks of {}",
+                      view.commit.value(), view.term.value(), copies, nodes_.size());
   }
   for (Index index = committed_.last().next(); index <= view.commit; index = index.next()) {
     committed_.push(node.memory.at(index));
@@ -468,17 +457,17 @@ void LogChecker::on_new_leader(const node::NodeView& view) {
   const bool was_asked = node.refused_in && node.refused_in->next() >= view.term;
   if (!latest.configuration->is_voter(view.id) &&
       (latest.index <= view.commit || !is_voter_before()) && !was_asked) {
-    report(view, Index(), "membership",
-           fmt::format(" leads term {}, but is not a voter in its log", view.term.value()));
+    violations_.blame({view.id}, "membership", " leads term {}, but is not a voter in its log",
+                      view.term.value());
     return;
   }
   for (const CommitMark& mark : commits_) {
     if (mark.term >= view.term) break;
     if (mark.index < node.memory.base()) continue;  // settled, so every log holds it
     if (mark.index <= node.memory.last() && node.memory.at(mark.index) == mark.cell) continue;
-    report(view, mark.index, "leader-completeness",
-           fmt::format(" leads term {} without entry {}, committed in term {}", view.term.value(),
-                       mark.index.value(), mark.term.value()));
+    violations_.blame({view.id, mark.index}, "leader-completeness",
+                      " leads term {} without entry {}, committed in term {}", view.term.value(),
+                      mark.index.value(), mark.term.value());
     return;
   }
 }
@@ -490,9 +479,9 @@ void LogChecker::on_send(const node::NodeView& view, const raft::Message& messag
   if (reply == nullptr || !reply->accepted) return;
   const Node& node = nodes_[view.id.value()];
   if (is_on_disk(node, node.memory, reply->match)) return;
-  report(view, reply->match, "durable-acknowledgement",
-         fmt::format(" acknowledges entries up to {}, durable are {}", reply->match.value(),
-                     node.disk.log.last().value()));
+  violations_.blame({view.id, reply->match}, "durable-acknowledgement",
+                    " acknowledges entries up to {}, durable are {}", reply->match.value(),
+                    node.disk.log.last().value());
 }
 
 }  // namespace vesper::sim

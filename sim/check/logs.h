@@ -141,8 +141,6 @@ class LogChecker {
   };
   bool is_in(const Copy& copy, const ShadowLog& log, Index index) const;
   bool was_on_disk(const Node& node, const ShadowLog& log, Index index) const;
-  void report(const node::NodeView& view, Index entry, const char* invariant,
-              const std::string& what);
   bool is_committed(const node::NodeView& view, LogPosition last);
   ShadowLog found_log(const node::NodeView& view, const raft::Log* log);
   ShadowLog::Cell cell_of(const ShadowLog& log, const raft::Entry& entry) const;

@@ -1,7 +1,5 @@
 #include "sim/check/room.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
 namespace vesper::sim {
@@ -22,12 +20,10 @@ void RoomChecker::on_ready(Instant at, const node::NodeView& view, const raft::R
   // 0 means that the disk refused a write inside the log, maybe after these entries had arrived.
   if (view.log_room == 0) return;
   violations_.set_now(at);
-  violations_.report(
-      "vote-room",
-      fmt::format("n{} accepts entries up to {} although its disk is full: {} of the {} "
-                  "bytes that the log must reserve are left",
-                  view.id.value(), ready.entries.back().index().value(), view.log_room, kept),
-      {.nodes = {view.id}});
+  violations_.blame({view.id}, "vote-room",
+                    " accepts entries up to {} although its disk is full: {} of the {} bytes that "
+                    "the log must reserve are left",
+                    ready.entries.back().index().value(), view.log_room, kept);
 }
 
 }  // namespace vesper::sim

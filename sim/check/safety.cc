@@ -44,9 +44,7 @@ void SafetyChecker::on_opened(Instant at, const node::Node& node) {
   // An altered node may have written a snapshot that does not match its header: that is damage too.
   const bool is_altered = applied_.altered().is_altered(view.id);
   if (view.doubt && !disk.is_damaged && !disk.may_be_in_doubt() && !is_altered) {
-    violations_.report("sound-disk",
-                       fmt::format("n{} is in doubt: {}", view.id.value(), view.doubt->where),
-                       {.nodes = {view.id}});
+    violations_.blame({view.id}, "sound-disk", " is in doubt: {}", view.doubt->where);
   }
   disk = {.had_doubt = view.doubt.has_value()};
   terms_.on_recovered(view, life);
@@ -70,8 +68,7 @@ void SafetyChecker::on_stopped(Instant at, NodeId node, const Error& reason) {
   if (reason.code != ErrorCode::kCorruption || disks_[node.value()].is_damaged) return;
   // An altered node may have written a snapshot that does not match its header.
   if (applied_.altered().is_altered(node)) return;
-  violations_.report("sound-disk", fmt::format("n{} stops: {}", node.value(), reason.message),
-                     {.nodes = {node}});
+  violations_.blame({node}, "sound-disk", " stops: {}", reason.message);
 }
 
 void SafetyChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
@@ -97,10 +94,8 @@ void SafetyChecker::on_send(Instant at, const node::NodeView& view, const raft::
       view.doubt && std::holds_alternative<raft::VoteReply>(message.body) &&
       message.term > view.doubt->term && terms_.has_led(message.to, message.term.previous());
   if (view.doubt && takes_part_in_election(message.body) && !helps_its_leader) {
-    violations_.report("doubt-abstains",
-                       fmt::format("n{} sends {} although it is in doubt", view.id.value(),
-                                   raft::message_name(message.body)),
-                       {.nodes = {view.id}});
+    violations_.blame({view.id}, "doubt-abstains", " sends {} although it is in doubt",
+                      raft::message_name(message.body));
   }
   terms_.on_send(view, message, logs_.durable_hard_state(view.id));
   logs_.on_send(view, message);

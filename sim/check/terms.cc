@@ -23,31 +23,25 @@ void TermChecker::on_recovered(const node::NodeView& view, std::uint64_t life) {
   node.vote = view.vote;
   node.led = Term();
   if (view.term < node.sent_term) {
-    violations_.report("hard-state-durable",
-                       fmt::format("n{} restarts in term {} but has spoken in term {}",
-                                   view.id.value(), view.term.value(), node.sent_term.value()),
-                       {.nodes = {view.id}});
+    violations_.blame({view.id}, "hard-state-durable",
+                      " restarts in term {} but has spoken in term {}", view.term.value(),
+                      node.sent_term.value());
   }
   if (view.term == node.granted_term && view.term != Term() && view.vote != node.granted_to) {
-    violations_.report("hard-state-durable",
-                       fmt::format("n{} restarts without its vote of term {} for n{}",
-                                   view.id.value(), view.term.value(), node.granted_to.value()),
-                       {.nodes = {view.id}});
+    violations_.blame({view.id}, "hard-state-durable",
+                      " restarts without its vote of term {} for n{}", view.term.value(),
+                      node.granted_to.value());
   }
 }
 
 void TermChecker::on_view(const node::NodeView& view) {
   Node& node = nodes_[view.id.value()];
   if (view.term < node.term) {
-    violations_.report("term-monotonic",
-                       fmt::format("n{} goes from term {} back to {}", view.id.value(),
-                                   node.term.value(), view.term.value()),
-                       {.nodes = {view.id}});
+    violations_.blame({view.id}, "term-monotonic", " goes from term {} back to {}",
+                      node.term.value(), view.term.value());
   } else if (view.term == node.term && node.vote && view.vote != node.vote) {
-    violations_.report(
-        "vote-once",
-        fmt::format("n{} changes its vote within term {}", view.id.value(), view.term.value()),
-        {.nodes = {view.id}});
+    violations_.blame({view.id}, "vote-once", " changes its vote within term {}",
+                      view.term.value());
   }
   node.term = view.term;
   node.vote = view.vote;
@@ -76,18 +70,14 @@ void TermChecker::on_send(const node::NodeView& view, const raft::Message& messa
   Node& node = nodes_[view.id.value()];
   if (!bears_own_term(message.body)) return;
   if (message.term > durable.term) {
-    violations_.report(
-        "hard-state-durable",
-        fmt::format("n{} sends {} of term {}, but term {} is on its disk", view.id.value(),
-                    raft::message_name(message.body), message.term.value(), durable.term.value()),
-        {.nodes = {view.id}});
+    violations_.blame({view.id}, "hard-state-durable",
+                      " sends {} of term {}, but term {} is on its disk",
+                      raft::message_name(message.body), message.term.value(), durable.term.value());
   }
   if (message.term < node.sent_term) {
-    violations_.report(
-        "hard-state-durable",
-        fmt::format("n{} sends {} of term {} after a message of term {}", view.id.value(),
-                    raft::message_name(message.body), message.term.value(), node.sent_term.value()),
-        {.nodes = {view.id}});
+    violations_.blame(
+        {view.id}, "hard-state-durable", " sends {} of term {} after a message of term {}",
+        raft::message_name(message.body), message.term.value(), node.sent_term.value());
   }
   node.sent_term = message.term;
   if (const auto* reply = std::get_if<raft::VoteReply>(&message.body); reply && reply->granted) {
@@ -101,18 +91,15 @@ void TermChecker::on_send(const node::NodeView& view, const raft::Message& messa
 void TermChecker::on_grant(Node& node, const node::NodeView& view, Term term, NodeId to,
                            const raft::HardState& durable) {
   if (node.granted_term == term && node.granted_to != to) {
-    violations_.report("vote-once",
-                       fmt::format("n{} votes for n{} and n{} in term {}", view.id.value(),
-                                   node.granted_to.value(), to.value(), term.value()),
-                       {.nodes = {view.id}});
+    violations_.blame({view.id}, "vote-once", " votes for n{} and n{} in term {}",
+                      node.granted_to.value(), to.value(), term.value());
   }
   node.granted_term = term;
   node.granted_to = to;
   if (durable.term == term && durable.vote != to) {
-    violations_.report("hard-state-durable",
-                       fmt::format("n{}'s vote for n{} in term {} is sent before it is on disk",
-                                   view.id.value(), to.value(), term.value()),
-                       {.nodes = {view.id}});
+    violations_.blame({view.id}, "hard-state-durable",
+                      "'s vote for n{} in term {} is sent before it is on disk", to.value(),
+                      term.value());
   }
 }
 

@@ -2,6 +2,8 @@
 // because later ones are usually its consequence.
 #pragma once
 
+#include <fmt/format.h>
+
 #include <optional>
 #include <string>
 #include <utility>
@@ -54,6 +56,19 @@ class Violations {
   void report(std::string invariant, std::string detail, Evidence evidence = {}) {
     if (first_) return;
     first_ = Violation{std::move(invariant), std::move(detail), at_, std::move(evidence)};
+  }
+  struct Culprit {
+    NodeId node;
+    Index entry{};  // the one in question; 0: none
+  };
+  // `what` follows the node's name.
+  template <class... Values>
+  void blame(Culprit culprit, const char* invariant, fmt::format_string<Values...> what,
+             Values&&... values) {
+    Evidence evidence{.nodes = {culprit.node}};
+    if (culprit.entry != Index()) evidence.entries = {culprit.entry};
+    report(invariant, name_of(culprit.node) + fmt::format(what, std::forward<Values>(values)...),
+           std::move(evidence));
   }
   const std::optional<Violation>& first() const { return first_; }
 
