@@ -292,12 +292,11 @@ void LogChecker::match(const node::NodeView& view, Index index, ShadowLog::Cell 
   if (index > cells_.last()) return cells_.push(cell);
   const ShadowLog::Cell first = cells_.at(index);
   if (first == cell) return;
-  const auto known =
+  const std::uint64_t known =
       first.term == cell.term
-          ? std::pair(true, first.rolling)
-          : std::pair(false,
-                      other_cells_.try_emplace({index, cell.term}, cell.rolling).first->second);
-  if (known.second == cell.rolling) return;
+          ? first.rolling
+          : other_cells_.try_emplace({index, cell.term}, cell.rolling).first->second;
+  if (known == cell.rolling) return;
   violations_.blame({view.id, index}, "log-matching",
                     "'s log up to entry {} of term {} differs from another node's", index.value(),
                     cell.term.value());
@@ -351,18 +350,16 @@ bool LogChecker::is_in(const Copy& copy, const ShadowLog& log, Index index) cons
 }
 
 bool LogChecker::was_on_disk(const Node& node, const ShadowLog& log, Index index) const {
-  const auto was_in = [&](const Node::Lost& lost) {
-    return is_in({.log = lost.log, .snapshot = lost.snapshot}, log, index);
-  };
-  return is_on_disk(node, log, index) || std::any_of(node.lost.begin(), node.lost.end(), was_in) ||
+  const auto was_in = [&](const Copy& lost) { return is_in(lost, log, index); };
+  return is_in(node.disk, log, index) || std::any_of(node.lost.begin(), node.lost.end(), was_in) ||
          std::any_of(node.wiped.begin(), node.wiped.end(), was_in);
 }
 
 void LogChecker::on_wipe(NodeId id) {
   Node& node = nodes_[id.value()];
-  std::vector<Node::Lost> wiped = std::move(node.wiped);
+  std::vector<Copy> wiped = std::move(node.wiped);
   wiped.push_back({.log = std::move(node.disk.log), .snapshot = node.disk.snapshot});
-  for (Node::Lost& lost : node.lost) wiped.push_back(std::move(lost));
+  for (Copy& lost : node.lost) wiped.push_back(std::move(lost));
   node = {};
   node.wiped = std::move(wiped);
 }
@@ -478,7 +475,7 @@ void LogChecker::on_send(const node::NodeView& view, const raft::Message& messag
   const auto* reply = std::get_if<raft::AppendReply>(&message.body);
   if (reply == nullptr || !reply->accepted) return;
   const Node& node = nodes_[view.id.value()];
-  if (is_on_disk(node, node.memory, reply->match)) return;
+  if (is_in(node.disk, node.memory, reply->match)) return;
   violations_.blame({view.id, reply->match}, "durable-acknowledgement",
                     " acknowledges entries up to {}, durable are {}", reply->match.value(),
                     node.disk.log.last().value());

@@ -89,11 +89,13 @@ class LogChecker {
     std::optional<Index> truncate_from;
     std::uint64_t cells = 0;  // how many of pending_cells belong to it
   };
-  // What a node's disk certainly contains, and the writes that it may contain.
-  struct Disk {
+  struct Copy {
     ShadowLog log;
-    raft::HardState hard_state;
     Index snapshot;
+  };
+  // What a node's disk certainly contains, and the writes that it may contain.
+  struct Disk : Copy {
+    raft::HardState hard_state;
     std::deque<PendingWrite> pending;
     std::deque<ShadowLog::Cell> pending_cells;
     // Hard states of writes that an earlier life did not complete. Until this life has cut the torn
@@ -113,13 +115,9 @@ class LogChecker {
     std::optional<Term> refused_in;  // the last term in which it refused a pre-vote
     bool has_lived = false;
     // What was durable when damage was found. Kept while the node is in doubt.
-    struct Lost {
-      ShadowLog log;
-      Index snapshot;
-    };
-    std::vector<Lost> lost;
+    std::vector<Copy> lost;
     // What was durable when the disk was wiped. Entries committed with these copies stay committed.
-    std::vector<Lost> wiped;
+    std::vector<Copy> wiped;
   };
   // The highest commit index of a term, and its entry.
   struct CommitMark {
@@ -132,13 +130,6 @@ class LogChecker {
     return log.agrees_with(committed_, index);
   }
   bool is_known_committed(const ShadowLog& log, Index index) const;
-  bool is_on_disk(const Node& node, const ShadowLog& log, Index index) const {
-    return is_in({.log = node.disk.log, .snapshot = node.disk.snapshot}, log, index);
-  }
-  struct Copy {
-    const ShadowLog& log;
-    Index snapshot;
-  };
   bool is_in(const Copy& copy, const ShadowLog& log, Index index) const;
   bool was_on_disk(const Node& node, const ShadowLog& log, Index index) const;
   bool is_committed(const node::NodeView& view, LogPosition last);

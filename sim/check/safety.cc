@@ -47,7 +47,7 @@ void SafetyChecker::on_opened(Instant at, const node::Node& node) {
     violations_.blame({view.id}, "sound-disk", " is in doubt: {}", view.doubt->where);
   }
   disk = {.had_doubt = view.doubt.has_value()};
-  terms_.on_recovered(view, life);
+  terms_.on_recovered(view);
   const auto whole = node.raft() == nullptr ? raft::Log() : node.read_whole_log();
   if (!whole.ok()) {
     return violations_.report("durable-log",

@@ -16,9 +16,8 @@ void TermChecker::on_start(NodeId node_id) {
   node.vote.reset();
 }
 
-void TermChecker::on_recovered(const node::NodeView& view, std::uint64_t life) {
+void TermChecker::on_recovered(const node::NodeView& view) {
   Node& node = nodes_[view.id.value()];
-  node.life = life;
   node.term = view.term;
   node.vote = view.vote;
   node.led = Term();
@@ -52,15 +51,15 @@ bool TermChecker::is_new_leader(const node::NodeView& view) {
   Node& node = nodes_[view.id.value()];
   if (node.led == view.term) return false;
   node.led = view.term;
-  const auto [at, is_first] = leaders_.try_emplace(view.term, Leader{view.id, node.life});
+  const auto [at, is_first] = leaders_.try_emplace(view.term, view.id);
   if (!is_first) {
     violations_.report("election-safety",
-                       at->second.node == view.id
+                       at->second == view.id
                            ? fmt::format("n{} leads term {} again after a restart", view.id.value(),
                                          view.term.value())
-                           : fmt::format("n{} and n{} both lead term {}", at->second.node.value(),
+                           : fmt::format("n{} and n{} both lead term {}", at->second.value(),
                                          view.id.value(), view.term.value()),
-                       {.nodes = {at->second.node, view.id}});
+                       {.nodes = {at->second, view.id}});
   }
   return true;
 }

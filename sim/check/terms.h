@@ -30,7 +30,7 @@ class TermChecker {
   // The disk is empty. A node that starts there later is not bound by earlier votes.
   void on_wipe(NodeId node) { nodes_[node.value()] = {}; }
   // The node has read its term and vote from its disk.
-  void on_recovered(const node::NodeView& view, std::uint64_t life);
+  void on_recovered(const node::NodeView& view);
   void on_view(const node::NodeView& view);
   // `durable`: what is known to be on the node's disk.
   void on_send(const node::NodeView& view, const raft::Message& message,
@@ -39,12 +39,11 @@ class TermChecker {
   bool is_new_leader(const node::NodeView& view);
   bool has_led(NodeId node, Term term) const {
     const auto leader = leaders_.find(term);
-    return leader != leaders_.end() && leader->second.node == node;
+    return leader != leaders_.end() && leader->second == node;
   }
 
  private:
   struct Node {
-    std::uint64_t life = 0;
     // In this life.
     Term term;
     std::optional<NodeId> vote;
@@ -54,15 +53,11 @@ class TermChecker {
     Term granted_term;
     NodeId granted_to;
   };
-  struct Leader {
-    NodeId node;
-    std::uint64_t life = 0;
-  };
   void on_grant(Node& node, const node::NodeView& view, Term term, NodeId to,
                 const raft::HardState& durable);
 
   std::vector<Node> nodes_;
-  std::map<Term, Leader> leaders_;
+  std::map<Term, NodeId> leaders_;
   Violations& violations_;
 };
 

@@ -68,10 +68,10 @@ TEST_CASE("two leaders in one term break election safety, two in different terms
 
 TEST_CASE("a node that leads a term again in another life breaks election safety") {
   Terms again;
-  again.checker.on_recovered(view_of(0, 0), 1);
+  again.checker.on_recovered(view_of(0, 0));
   again.lead(0, 1);
   again.checker.on_start(NodeId(0));
-  again.checker.on_recovered(view_of(0, 0), 2);
+  again.checker.on_recovered(view_of(0, 0));
   again.lead(0, 1);
   CHECK(invariant(again.violations) == "election-safety");
 }
@@ -85,7 +85,7 @@ TEST_CASE("in one life a term never decreases; a crash may lose a term that was 
   Terms crashed;
   crashed.checker.on_view(view_of(0, 2));
   crashed.checker.on_start(NodeId(0));
-  crashed.checker.on_recovered(view_of(0, 1), 2);
+  crashed.checker.on_recovered(view_of(0, 1));
   crashed.checker.on_view(view_of(0, 1));
   CHECK(invariant(crashed.violations) == "none");
 }
@@ -132,12 +132,12 @@ TEST_CASE("no term and no vote is sent before it is on disk") {
 TEST_CASE("a restart loses neither a term that was sent nor a vote that was granted") {
   Terms term;
   term.checker.on_send(view_of(0, 2), message(0, 1, 2, raft::HeartbeatReply{}), hard_state(2, 0));
-  term.checker.on_recovered(view_of(0, 1), 2);
+  term.checker.on_recovered(view_of(0, 1));
   CHECK(invariant(term.violations) == "hard-state-durable");
 
   Terms vote;
   vote.grant(0, 1, 1, hard_state(1, 1));
-  vote.checker.on_recovered(view_of(0, 1), 2);
+  vote.checker.on_recovered(view_of(0, 1));
   CHECK(invariant(vote.violations) == "hard-state-durable");
 }
 
