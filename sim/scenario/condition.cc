@@ -144,12 +144,9 @@ class ConditionParser {
     return true;
   }
 
-  void emit(Op::Kind kind) {
-    ops_.push_back(Op{.kind = kind, .compare = {}, .left = {}, .right = {}});
-  }
+  void emit(Op::Kind kind) { ops_.push_back({.kind = kind}); }
 
   void condition(int depth) {
-    if (depth > kDepthMax) return fail("fewer parentheses");
     conjunct(depth);
     while (take("or")) {
       conjunct(depth);
@@ -216,78 +213,53 @@ class ConditionParser {
   }
 
   Compare compare(bool after_node) {
-    constexpr std::array<std::pair<const char*, Compare>, 6> kCompares = {
-        {{"==", Compare::kEqual},
-         {"!=", Compare::kNotEqual},
-         {"<=", Compare::kLessEqual},
-         {">=", Compare::kGreaterEqual},
-         {"<", Compare::kLess},
-         {">", Compare::kGreater}}};
-    for (const auto& [sign, compare] : kCompares) {
-      if (take(sign)) return compare;
+    for (const std::string_view sign : {"==", "<=", ">=", "<", ">"}) {
+      if (take(sign)) return {sign.starts_with('<'), sign.ends_with('='), sign.starts_with('>')};
     }
+    if (take("!=")) return {.if_less = true, .if_greater = true};
     fail(after_node ? "\"exists\", \".\" or a comparison" : "a comparison (== != < <= > >=)");
-    return Compare::kEqual;
+    return {};
   }
 
   Value value(bool roles) {
     Value result = known(roles);
     if (result.kind == Value::Kind::kNumber || !take("at")) return result;
-    if (error_) return result;
-    if (token_.empty() || !is_word_char(token_[0])) {
-      fail("the name of a step");
-      return result;
-    }
+    if (token_.empty() || !is_word_char(token_[0])) fail("the name of a step");
     result.at = token_;
     advance();
     return result;
   }
 
   Value known(bool roles) {
-    Value result;
-    if (error_) return result;
-    if (token_.empty()) {
-      fail("a number, a counter, a node or a field of a node");
-      return result;
-    }
-    if (roles) {
-      if (const auto role = find_role(token_)) {
-        result.number = static_cast<std::uint64_t>(*role);
-        advance();
-        return result;
-      }
+    if (token_.empty()) fail("a number, a counter, a node or a field of a node");
+    if (error_) return {};
+    if (const auto role = find_role(token_); roles && role) {
+      advance();
+      return {.number = static_cast<std::uint64_t>(*role)};
     }
     if (token_[0] >= '0' && token_[0] <= '9') return number();
     if (const auto what = find_word(kStoredNames, token_); what && next_is('('))
       return stored(static_cast<Stored>(*what));
     if (const Counter* const counter = find_counter(token_)) {
-      result.kind = Value::Kind::kCounter;
-      result.counter = counter;
       advance();
-      return result;
+      return {.kind = Value::Kind::kCounter, .counter = counter};
     }
     if (const Field* const field = find_field(token_); field != nullptr && next_is('(')) {
-      result.kind = Value::Kind::kField;
-      result.field = field;
       advance();
       advance();
-      result.node = selector();
+      const Selector node = selector();
       if (!take(")")) fail("\")\"");
-      return result;
+      return {.kind = Value::Kind::kField, .field = field, .node = node};
     }
-    result.node = selector();
-    result.kind = Value::Kind::kNode;
-    if (take(".")) {
-      const Field* const field = find_field(token_);
-      if (field == nullptr) {
-        fail(fmt::format("a field ({})", field_names()));
-        return result;
-      }
-      advance();
-      result.kind = Value::Kind::kField;
-      result.field = field;
+    const Selector node = selector();
+    if (!take(".")) return {.kind = Value::Kind::kNode, .node = node};
+    const Field* const field = find_field(token_);
+    if (field == nullptr) {
+      fail(fmt::format("a field ({})", field_names()));
+      return {};
     }
-    return result;
+    advance();
+    return {.kind = Value::Kind::kField, .field = field, .node = node};
   }
 
   Value number() {
@@ -373,7 +345,7 @@ std::optional<bool> Condition::compare(const Op& op, const ConditionContext& con
   std::optional<std::uint64_t> left = evaluate(op.left, context);
   std::optional<std::uint64_t> right = evaluate(op.right, context);
   if (!left || !right) {
-    const bool differs = op.compare == Compare::kEqual && (left || right) &&
+    const bool differs = !op.compare.if_less && !op.compare.if_greater && (left || right) &&
                          is_nobody(left ? op.right : op.left, context);
     return differs ? std::optional(false) : std::nullopt;
   }
@@ -383,21 +355,8 @@ std::optional<bool> Condition::compare(const Op& op, const ConditionContext& con
     *left ^= kSign;
     *right ^= kSign;
   }
-  switch (op.compare) {
-    case Compare::kEqual:
-      return *left == *right;
-    case Compare::kNotEqual:
-      return *left != *right;
-    case Compare::kLess:
-      return *left < *right;
-    case Compare::kLessEqual:
-      return *left <= *right;
-    case Compare::kGreater:
-      return *left > *right;
-    case Compare::kGreaterEqual:
-      return *left >= *right;
-  }
-  VESPER_UNREACHABLE();
+  if (*left == *right) return op.compare.if_equal;
+  return *left < *right ? op.compare.if_less : op.compare.if_greater;
 }
 
 Condition::Outcome Condition::judge(const ConditionContext& context) const {

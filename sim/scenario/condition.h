@@ -108,19 +108,17 @@ class Condition {
   friend class ConditionParser;
   using Value = ConditionValue;
   using Sum = std::vector<Value>;
-  enum class Compare : std::uint8_t {
-    kEqual,
-    kNotEqual,
-    kLess,
-    kLessEqual,
-    kGreater,
-    kGreaterEqual
+  // The orders of its two sides for which a comparison holds.
+  struct Compare {
+    bool if_less = false;
+    bool if_equal = false;
+    bool if_greater = false;
   };
   // In reverse Polish notation, for a stack of booleans.
   struct Op {
     enum class Kind : std::uint8_t { kCompare, kExists, kNot, kAnd, kOr };
     Kind kind = Kind::kCompare;
-    Compare compare = Compare::kEqual;
+    Compare compare;
     Sum left;
     Sum right;
     std::string text;  // kCompare
