@@ -7,6 +7,7 @@
 #include "apps/shell_word.h"
 #include "apps/vesper-sim/commands.h"
 #include "core/base/hash.h"
+#include "core/base/text.h"
 #include "sim/picture/operation_log.h"
 #include "sim/scenario/serializer.h"
 #include "sim/search/hunt.h"
@@ -16,13 +17,7 @@ namespace vesper::app {
 namespace {
 
 std::optional<std::uint64_t> parse_number(const std::string& text) {
-  if (text.empty() || text.size() > 18) return std::nullopt;
-  std::uint64_t value = 0;
-  for (const char c : text) {
-    if (c < '0' || c > '9') return std::nullopt;
-    value = value * 10 + static_cast<std::uint64_t>(c - '0');
-  }
-  return value;
+  return text.size() > 18 ? std::nullopt : parse_integer<std::uint64_t>(text);
 }
 
 }  // namespace

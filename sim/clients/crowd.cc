@@ -266,9 +266,8 @@ void Crowd::free_slot(std::uint32_t slot) {
 }
 
 Duration Crowd::timeout_of(const OpenOperation& operation) const {
-  const std::uint64_t client = operation.client.value();
-  VESPER_CHECK(client < clients_.size());
-  return crowds_[clients_[client].crowd].timeout.value() + operation.late;
+  VESPER_CHECK(crowd_of(operation) != nullptr);
+  return crowd_of(operation)->timeout.value() + operation.late;
 }
 
 Crowd::Closed Crowd::close(std::uint32_t slot, const node::Answer* answer) {

@@ -13,10 +13,6 @@ constexpr Duration kOperatorPause = Duration::milliseconds(50);
 // After this time it gives up, because the change may be impossible.
 constexpr Duration kOperatorPatience = Duration::seconds(20);
 
-bool has(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
 }  // namespace
 
 void Operator::transfer(NodeId leader, std::optional<NodeId> target) {
@@ -100,13 +96,14 @@ bool Operator::go_on_with_members() {
     if (latest.find(node) != nullptr) continue;
     if (latest.next_id().value() >= world_.config().all_nodes()) return true;
     const std::string address = address_for_next(latest);
-    const bool becomes_voter = wanted_.leader_promotes && has(wanted_.voters, latest.next_id());
+    const bool becomes_voter =
+        wanted_.leader_promotes && raft::has(wanted_.voters, latest.next_id());
     world_.ask(*leader, node::AddMember{address, becomes_voter});
     return false;
   }
   raft::Configuration::Change change;
   for (const raft::Member& each : latest.members()) {
-    const bool is_wanted = has(wanted_.voters, each.id);
+    const bool is_wanted = raft::has(wanted_.voters, each.id);
     if (is_wanted && each.becomes_voter) return false;
     if (!is_wanted) change.remove.push_back(each.id);
     if (is_wanted && each.standing == raft::Standing::kLearner) change.promote.push_back(each.id);

@@ -167,11 +167,7 @@ void ByClient::undo(Stage& stage) const {
   stage.clients->resume(client);
 }
 
-bool ByClient::operator==(const ByClient& other) const {
-  return verb == other.verb && client == other.client && node == other.node &&
-         timeout == other.timeout && needs_leader == other.needs_leader && wait == other.wait &&
-         expect == other.expect;
-}
+bool ByClient::operator==(const ByClient&) const = default;
 
 }  // namespace actions
 }  // namespace vesper::sim

@@ -44,18 +44,15 @@ bool Partition::run(Stage& stage) const {
     if (!group) return false;
     parts.emplace_back();
     for (const NodeId node : *group) {
-      if (std::find(named.begin(), named.end(), node) != named.end()) continue;
+      if (raft::has(named, node)) continue;
       named.push_back(node);
       parts.back().push_back(node);
     }
   }
   for (std::size_t i = 0; i < parts.size(); ++i) {
-    const bool takes_rest = std::any_of(groups[i].begin(), groups[i].end(), [](const Selector& s) {
-      return s.kind == Selector::Kind::kRest;
-    });
-    if (!takes_rest) continue;
+    if (std::ranges::count(groups[i], Selector::Kind::kRest, &Selector::kind) == 0) continue;
     for (const NodeId node : stage.all()) {
-      if (std::find(named.begin(), named.end(), node) == named.end()) parts[i].push_back(node);
+      if (!raft::has(named, node)) parts[i].push_back(node);
     }
     break;  // a second "rest" has no nodes left
   }

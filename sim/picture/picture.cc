@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/json_object.h"
+#include "core/base/text.h"
 #include "core/node/wire.h"
 #include "sim/picture/summaries.h"
 #include "sim/scenario/trace.h"
@@ -127,11 +128,7 @@ void Picture::add_pattern(std::string_view text) {
     const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
     const bool is_number = digits > 0 && digits <= kDigitsMost && (digits == 1 || text[0] != '0');
     if (is_number) {
-      std::uint64_t number = 0;
-      for (const char digit : text.substr(0, digits)) {
-        number = number * 10 + static_cast<std::uint64_t>(digit - '0');
-      }
-      numbers.push_back(number);
+      numbers.push_back(*parse_integer<std::uint64_t>(text.substr(0, digits)));
       pattern += '\t';
     } else {
       pattern += text.substr(0, std::max<std::size_t>(digits, 1));

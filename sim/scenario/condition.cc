@@ -263,16 +263,10 @@ class ConditionParser {
   }
 
   Value number() {
-    Value result;
-    for (const char c : token_) {
-      if (c < '0' || c > '9' || result.number > UINT64_MAX / 100) {
-        fail("a whole number");
-        return result;
-      }
-      result.number = result.number * 10 + static_cast<std::uint64_t>(c - '0');
-    }
+    const auto parsed = parse_integer<std::uint64_t>(token_);
+    if (!parsed || *parsed / 10 > UINT64_MAX / 100) fail("a whole number");
     advance();
-    return result;
+    return {.number = parsed.value_or(0)};
   }
 
   Selector selector() {

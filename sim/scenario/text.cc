@@ -63,12 +63,7 @@ constexpr std::size_t kFrameDigits = 9;
 std::optional<std::uint32_t> parse_number(std::string_view text, std::size_t digits_max) {
   if (text.empty() || text.size() > digits_max) return std::nullopt;
   if (text.size() > 1 && text[0] == '0') return std::nullopt;
-  std::uint32_t number = 0;
-  for (const char c : text) {
-    if (!is_digit(c)) return std::nullopt;
-    number = number * 10 + static_cast<std::uint32_t>(c - '0');
-  }
-  return number;
+  return parse_integer<std::uint32_t>(text);
 }
 
 std::string format_scaled(std::int64_t value, std::int64_t scale) {
@@ -295,9 +290,9 @@ verbs::Revision parse_revision(std::string_view text) {
   std::string_view digits = text.substr(plus + 1);
   while (name.ends_with(' ')) name.remove_suffix(1);
   while (digits.starts_with(' ')) digits.remove_prefix(1);
-  if (digits.empty() || digits.size() > 9 || !std::all_of(digits.begin(), digits.end(), is_digit))
-    return {std::string(text)};
-  return {std::string(name), std::stoull(std::string(digits))};
+  const auto number = parse_integer<std::uint64_t>(digits);
+  if (!number || digits.size() > 9) return {std::string(text)};
+  return {std::string(name), *number};
 }
 
 Result<Selector> parse_selector(std::string_view text) {

@@ -28,10 +28,8 @@ struct Segment {
 };
 
 std::vector<std::string> names(SimDisk& disk) {
-  const auto files = disk.list();
   std::vector<std::string> names;
-  for (const storage::FileInfo& file : files.value()) names.push_back(file.name);
-  std::sort(names.begin(), names.end());
+  for (const storage::FileInfo& file : disk.files()) names.push_back(file.name);
   return names;
 }
 
