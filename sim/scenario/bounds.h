@@ -35,7 +35,7 @@ inline constexpr std::int64_t kDriftPpm = 500'000;
 
 template <class T>
 struct Bound {
-  std::string_view table;  // as in TableReader::name(); empty: any
+  std::string_view table;  // the name of its TableReader; empty: any
   std::string_view key;
   T least;
   T most;

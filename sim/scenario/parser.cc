@@ -37,8 +37,8 @@ class Parser {
     per_node(reader, "cpu", scenario_.cpu, scenario_.cpus);
     for_each(reader, "clients", [&](const toml::table& table) { clients(table); });
     if (const toml::table* table = sub_table(reader, "service")) {
-      spec(*table, "[service]", scenario_.service.emplace());
-      check_turns(TableReader(*table, "[service]", problems_), scenario_.service->only,
+      const TableReader service = spec(*table, "[service]", scenario_.service.emplace());
+      check_turns(service, scenario_.service->only,
                   [&](std::uint64_t id) { return scenario_.service->has_client(id); });
     }
     for_each(reader, "preset", [&](const toml::table& table) { preset(table); });
@@ -104,10 +104,11 @@ class Parser {
   }
 
   template <class Spec>
-  void spec(const toml::table& table, std::string name, Spec& out) {
+  TableReader spec(const toml::table& table, std::string name, Spec& out) {
     TableReader reader(table, std::move(name), problems_);
     visit_fields(reader, out);
     reader.finish();
+    return reader;
   }
 
   static void require_multiple(TableReader& reader, const char* key,
@@ -121,10 +122,8 @@ class Parser {
   }
 
   void cluster(const toml::table& table) {
-    TableReader reader(table, "[cluster]", problems_);
     ClusterSpec& cluster = scenario_.cluster;
-    visit_fields(reader, cluster);
-    reader.finish();
+    TableReader reader = spec(table, "[cluster]", cluster);
     if (cluster.election_timeout_min.low <= cluster.heartbeat_interval.low) {
       reader.problem_at("election_timeout_min", "expected more than the heartbeat interval");
     }
@@ -140,10 +139,8 @@ class Parser {
   }
 
   void clients(const toml::table& table) {
-    TableReader reader(table, "[[clients]]", problems_);
     ClientsSpec& clients = scenario_.clients.emplace_back();
-    visit_fields(reader, clients);
-    reader.finish();
+    TableReader reader = spec(table, "[[clients]]", clients);
     if (!clients.sessions && clients.twice.high.per_million > 0) {
       reader.problem_at("twice", "needs sessions = true: a put without a session is never retried");
     }
@@ -447,36 +444,28 @@ class Parser {
   }
 
   // A word of the list; empty: any.
-  void word(TableReader& reader, std::string_view key, std::span<const std::string_view> words,
-            std::string& out) {
-    reader.field(key, out);
-    if (out.empty() || find_word(words, out)) return;
+  void check_word(TableReader& reader, std::string_view key,
+                  std::span<const std::string_view> words, const std::string& word) {
+    if (word.empty() || find_word(words, word)) return;
     reader.problem_at(key, "expected " + one_of(words));
   }
 
   void disk_operation(const toml::table& table, DiskMatch& match) {
     TableReader reader(table, "[[step]].on_disk", problems_);
-    reader.field("node", match.node);
+    match.keys(reader);
     check_end(reader, "node", match.node);
-    word(reader, "op", kDiskOps, match.op);
-    reader.field("lane", match.lane);
-    reader.field("nth", match.nth);
-    reader.field("after", match.after);
+    check_word(reader, "op", kDiskOps, match.op);
     reader.finish();
   }
 
   void message(const toml::table& table, MessageMatch& match) {
     TableReader reader(table, "[[step]].on_message", problems_);
+    match.keys(reader);
     std::vector types(std::begin(kMessageTypes), std::end(kMessageTypes));
     types.insert(types.end(), std::begin(kCallFrameTypes), std::end(kCallFrameTypes));
-    word(reader, "type", types, match.type);
-    reader.field("from", match.from);
-    reader.field("to", match.to);
+    check_word(reader, "type", types, match.type);
     for (const Selector& each : match.from) check_end(reader, "from", each);
     for (const Selector& each : match.to) check_end(reader, "to", each);
-    reader.field("nth", match.nth);
-    reader.field("count", match.count);
-    reader.field("same_instant", match.same_instant);
     reader.finish();
   }
 

@@ -39,8 +39,6 @@ class TableReader {
   // The value of a key, or nullptr if there is none. The key now counts as known.
   const toml::node* take(std::string_view key);
   bool has(std::string_view key) const { return table_.contains(key); }
-  const toml::node& node() const { return table_; }
-  const std::string& name() const { return name_; }
   void problem(std::string_view what) {
     problems_.report(table_.source(), name_ + ": " + std::string(what));
   }

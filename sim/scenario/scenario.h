@@ -122,6 +122,14 @@ struct DiskMatch {
   std::optional<storage::DiskLane> lane;  // none: any
   std::uint64_t nth = 1;                  // counted from when the step is armed
   bool after = false;                     // crash after the operation, not before it
+
+  void keys(auto& visitor) {
+    visitor.may("node", node);
+    visitor.may("op", op);
+    visitor.may("lane", lane);
+    visitor.may("nth", nth);
+    visitor.may("after", after);
+  }
   bool operator==(const DiskMatch&) const = default;
 };
 
@@ -133,6 +141,15 @@ struct MessageMatch {
   std::uint64_t count = 1;  // how many messages, including the nth
   // Whether messages count that are sent while the previous step happens. None: see run_scenario.
   std::optional<bool> same_instant;
+
+  void keys(auto& visitor) {
+    visitor.may("type", type);
+    visitor.may("from", from);
+    visitor.may("to", to);
+    visitor.may("nth", nth);
+    visitor.may("count", count);
+    visitor.may("same_instant", same_instant);
+  }
   bool operator==(const MessageMatch&) const = default;
 };
 

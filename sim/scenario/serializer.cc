@@ -150,6 +150,13 @@ std::string text_of(const std::optional<T>& value) {
 // Every key of one table with its text, in order.
 class FieldTexts {
  public:
+  explicit FieldTexts(auto& table) {
+    if constexpr (requires { visit_fields(*this, table); }) {
+      visit_fields(*this, table);
+    } else {
+      table.keys(*this);
+    }
+  }
   template <class T>
   void field(std::string_view key, T& member) {
     texts.emplace_back(key, text_of(member));
@@ -164,20 +171,11 @@ class FieldTexts {
   std::set<std::string_view> needed;
 };
 
-template <class Spec>
-std::vector<std::pair<std::string_view, std::string>> texts_of(Spec spec) {
-  FieldTexts visitor;
-  visit_fields(visitor, spec);
-  return std::move(visitor.texts);
-}
-
 // Each "KEY = VALUE", except for optional keys that are as in `blank`.
 template <class Each>
 std::vector<std::string> pairs_of(Each each, Each blank = {}) {
-  FieldTexts said;
-  each.keys(said);
-  FieldTexts usual;
-  blank.keys(usual);
+  const FieldTexts said(each);
+  const FieldTexts usual(blank);
   std::vector<std::string> pairs;
   for (std::size_t i = 0; i < said.texts.size(); ++i) {
     const auto& [key, text] = said.texts[i];
@@ -207,31 +205,9 @@ std::string text_of(const AnswerSpec& answer) {
   return inline_table(pairs_of(answer));
 }
 
-std::string text_of_match(const MessageMatch& match) {
-  std::string text;
-  const auto add = [&](std::string_view key, const std::string& value) {
-    text += fmt::format("{} {} = {}", text.empty() ? "" : ",", key, value);
-  };
-  if (!match.type.empty()) add("type", sim::quoted(match.type));
-  if (!match.from.empty()) add("from", text_of(match.from));
-  if (!match.to.empty()) add("to", text_of(match.to));
-  if (match.nth != 1) add("nth", text_of(match.nth));
-  if (match.count != 1) add("count", text_of(match.count));
-  if (match.same_instant) add("same_instant", text_of(*match.same_instant));
-  return "{" + text + " }";
-}
-
-std::string text_of_match(const DiskMatch& match) {
-  std::string text;
-  const auto add = [&](std::string_view key, const std::string& value) {
-    text += fmt::format("{} {} = {}", text.empty() ? "" : ",", key, value);
-  };
-  if (match.node) add("node", text_of(*match.node));
-  if (!match.op.empty()) add("op", sim::quoted(match.op));
-  if (match.lane) add("lane", text_of(*match.lane));
-  if (match.nth != 1) add("nth", text_of(match.nth));
-  if (match.after) add("after", "true");
-  return "{" + text + " }";
+std::string text_of_match(const auto& match) {
+  const std::vector<std::string> pairs = pairs_of(match);
+  return pairs.empty() ? "{ }" : inline_table(pairs);
 }
 
 std::string text_of_trigger(const Step& step) {
@@ -261,11 +237,7 @@ class Writer {
   // Writes only the keys whose texts differ from those of `base`.
   template <class Spec>
   void differences(const Spec& spec, const Spec& base) {
-    const auto texts = texts_of(spec);
-    const auto defaults = texts_of(base);
-    for (std::size_t i = 0; i < texts.size(); ++i) {
-      if (texts[i] != defaults[i]) line(texts[i].first, texts[i].second);
-    }
+    for (const std::string& pair : pairs_of(spec, base)) out_ += pair + '\n';
   }
   template <class Spec>
   void changed_table(std::string_view name, const Spec& spec, const Spec& base) {
