@@ -21,17 +21,12 @@ class Drawer {
   void field(std::string_view key, Range<Duration>& range) {
     range = stream(key).between(range.low, range.high);
   }
-  void field(std::string_view key, Range<Parts>& range) {
-    range = Parts{stream(key).between(range.low.per_million, range.high.per_million)};
-  }
-  void field(std::string_view key, Range<Rate>& range) {
-    range = Rate{stream(key).between(range.low.per_kilosecond, range.high.per_kilosecond)};
-  }
-  void field(std::string_view key, Range<Size>& range) {
-    range = Size{stream(key).between(range.low.bytes, range.high.bytes)};
-  }
-  void field(std::string_view key, Range<Bandwidth>& range) {
-    range = Bandwidth{stream(key).between(range.low.bits_per_second, range.high.bits_per_second)};
+  // An unsigned number with a unit, such as Rate.
+  template <class Amount>
+  void field(std::string_view key, Range<Amount>& range) {
+    const auto [low] = range.low;
+    const auto [high] = range.high;
+    range = Amount{stream(key).between(low, high)};
   }
   void field(std::string_view key, Range<Drift>& range) {
     const auto width = static_cast<std::uint64_t>(range.high.ppm - range.low.ppm);
@@ -71,50 +66,31 @@ void draw(std::uint64_t seed, std::string_view table, std::uint64_t place, Spec&
 }
 
 // A value that an override did not change becomes the drawn default.
-template <class T>
-void inherit(T& own, const T& undrawn, const T& drawn) {
-  if (own == undrawn) own = drawn;
+template <class Spec>
+void inherit(Spec& own, const Spec& undrawn, const Spec& drawn, auto... members) {
+  ((own.*members = own.*members == undrawn.*members ? drawn.*members : own.*members), ...);
 }
 
 void draw_links(std::uint64_t seed, Scenario& scenario) {
   const LinkSpec undrawn = scenario.network;
   draw(seed, "network", 0, scenario.network);
   for (LinkOverride& link : scenario.links) {
-    inherit(link.link.delay, undrawn.delay, scenario.network.delay);
-    inherit(link.link.drop, undrawn.drop, scenario.network.drop);
-    inherit(link.link.drop_above, undrawn.drop_above, scenario.network.drop_above);
-    inherit(link.link.drop_bulk, undrawn.drop_bulk, scenario.network.drop_bulk);
-    inherit(link.link.duplicate, undrawn.duplicate, scenario.network.duplicate);
-    inherit(link.link.burst, undrawn.burst, scenario.network.burst);
-    inherit(link.link.corrupt, undrawn.corrupt, scenario.network.corrupt);
-    inherit(link.link.replay, undrawn.replay, scenario.network.replay);
-    inherit(link.link.replay_age, undrawn.replay_age, scenario.network.replay_age);
-    inherit(link.link.bandwidth, undrawn.bandwidth, scenario.network.bandwidth);
-    inherit(link.link.queue, undrawn.queue, scenario.network.queue);
+    inherit(link.link, undrawn, scenario.network, &LinkSpec::delay, &LinkSpec::drop,
+            &LinkSpec::drop_above, &LinkSpec::drop_bulk, &LinkSpec::duplicate, &LinkSpec::burst,
+            &LinkSpec::corrupt, &LinkSpec::replay, &LinkSpec::replay_age, &LinkSpec::bandwidth,
+            &LinkSpec::queue);
     draw(seed, "link", link.from * 1000 + link.to, link.link);
   }
 }
 
-void draw_disks(std::uint64_t seed, Scenario& scenario) {
-  const DiskSpec undrawn = scenario.disk;
-  draw(seed, "disk", 0, scenario.disk);
-  for (auto& [node, disk] : scenario.disks) {
-    inherit(disk.sync, undrawn.sync, scenario.disk.sync);
-    inherit(disk.spikes, undrawn.spikes, scenario.disk.spikes);
-    inherit(disk.spike, undrawn.spike, scenario.disk.spike);
-    inherit(disk.size, undrawn.size, scenario.disk.size);
-    inherit(disk.throughput, undrawn.throughput, scenario.disk.throughput);
-    draw(seed, "disk.node", node, disk);
-  }
-}
-
-void draw_cpus(std::uint64_t seed, Scenario& scenario) {
-  const CpuSpec undrawn = scenario.cpu;
-  draw(seed, "cpu", 0, scenario.cpu);
-  for (auto& [node, cpu] : scenario.cpus) {
-    for (const auto cost : {&CpuSpec::per_input, &CpuSpec::per_kib, &CpuSpec::per_key})
-      inherit(cpu.*cost, undrawn.*cost, scenario.cpu.*cost);
-    draw(seed, "cpu.node", node, cpu);
+template <class Spec>
+void draw_per_node(std::uint64_t seed, const std::string& table, Spec& all,
+                   std::map<std::uint32_t, Spec>& own, auto... members) {
+  const Spec undrawn = all;
+  draw(seed, table, 0, all);
+  for (auto& [node, spec] : own) {
+    inherit(spec, undrawn, all, members...);
+    draw(seed, table + ".node", node, spec);
   }
 }
 
@@ -143,8 +119,10 @@ Scenario drawn(Scenario scenario, std::uint64_t seed) {
   cluster.election_timeout_max =
       std::max(cluster.election_timeout_max.value(), cluster.election_timeout_min.value() + tick);
   draw_links(seed, scenario);
-  draw_disks(seed, scenario);
-  draw_cpus(seed, scenario);
+  draw_per_node(seed, "disk", scenario.disk, scenario.disks, &DiskSpec::sync, &DiskSpec::spikes,
+                &DiskSpec::spike, &DiskSpec::size, &DiskSpec::throughput);
+  draw_per_node(seed, "cpu", scenario.cpu, scenario.cpus, &CpuSpec::per_input, &CpuSpec::per_kib,
+                &CpuSpec::per_key);
   // Every node draws its own clock, even if all have the same range.
   for (std::uint32_t node = 0; node < cluster.machines(); ++node) {
     ClockSpec clock = own_or(scenario.clocks, node, scenario.clock);
