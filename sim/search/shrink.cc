@@ -114,8 +114,8 @@ class Shrinker {
       remove_each(Grain::kClient, "single clients");
       remove_each(Grain::kTurn, "single operations");
       remove_each(Grain::kCall, "single calls");
-      remove_chains();
-      remove_steps();
+      remove_by(chains_of, "that belong together");
+      remove_by(single_steps_of, "that are independent");
       while (remove_an_end()) {
       }
       // A removal changes the indexes of what follows, so the list is made again each time.
@@ -193,13 +193,6 @@ class Shrinker {
     }
   }
 
-  void remove_chains() {
-    remove_by([](const Scenario& s) { return chains_of(s.steps); }, "that belong together");
-  }
-  void remove_steps() {
-    remove_by([](const Scenario& s) { return single_steps_of(s.steps); }, "that are independent");
-  }
-
   bool remove_an_end() {
     std::vector<Candidate> candidates;
     for (std::vector<Step>& steps : with_fewer_ends(shrunk_.scenario.steps)) {
@@ -210,11 +203,10 @@ class Shrinker {
   }
 
   // Large groups first, then smaller ones, down to one: most unneeded steps are neighbours.
-  void remove_by(const std::function<std::vector<StepSpan>(const Scenario&)>& spans_of,
-                 const std::string& how) {
-    std::size_t size = std::max<std::size_t>(spans_of(shrunk_.scenario).size(), 1);
+  void remove_by(std::vector<StepSpan> (*spans_of)(const std::vector<Step>&), const char* how) {
+    std::size_t size = std::max<std::size_t>(spans_of(shrunk_.scenario.steps).size(), 1);
     while (size > 0) {
-      const std::vector<StepSpan> spans = spans_of(shrunk_.scenario);
+      const std::vector<StepSpan> spans = spans_of(shrunk_.scenario.steps);
       std::vector<Candidate> candidates;
       for (std::size_t begin = 0; begin < spans.size(); begin += size) {
         const std::size_t end = std::min(begin + size, spans.size());
@@ -323,10 +315,6 @@ class Shrinker {
 };
 
 }  // namespace
-
-Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed) {
-  return shrink_scenario(std::move(scenario), failure, find_failed, {});
-}
 
 Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed,
                        const ListTurns& list_turns) {

@@ -51,9 +51,8 @@ struct Failure {
 // Requires: the scenario is drawn and fails in this way. Ensures: the result is the last candidate
 // that failed, or the scenario itself. It can be written to a file and read back unchanged, and may
 // have another seed. Deterministic if `find_failed` is.
-Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed);
-// Also removes single random clients, and single operations of them.
+// With `list_turns`, it also removes single random clients, and single operations of them.
 Shrunk shrink_scenario(Scenario scenario, const Failure& failure, const FindFailed& find_failed,
-                       const ListTurns& list_turns);
+                       const ListTurns& list_turns = {});
 
 }  // namespace vesper::sim

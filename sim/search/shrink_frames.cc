@@ -21,7 +21,7 @@ std::vector<FrameSpan> lost_of(const Arriving& arriving) {
   return lost;
 }
 
-const LinkOverride* find_link(const Scenario& scenario, const Direction& direction) {
+auto* find_link(auto& scenario, const Direction& direction) {
   const auto found =
       std::find_if(scenario.links.begin(), scenario.links.end(), [&](const LinkOverride& link) {
         return link.from == direction.from && link.to == direction.to;
@@ -61,9 +61,7 @@ Scenario with_arriving(Scenario scenario, const Direction& direction, const Arri
     scenario.links.push_back(
         {.from = direction.from, .to = direction.to, .link = scenario.network});
   }
-  for (LinkOverride& link : scenario.links) {
-    if (link.from == direction.from && link.to == direction.to) link.lose = lost_of(arriving);
-  }
+  find_link(scenario, direction)->lose = lost_of(arriving);
   return scenario;
 }
 

@@ -10,21 +10,19 @@ namespace vesper::sim {
 
 namespace {
 
-const ClusterSpec kUsualCluster;
-const LinkSpec kUsualNetwork;
-const DiskSpec kUsualDisk;
+// Gives these settings of a table their defaults.
+template <class Spec>
+auto defaults_in(Spec Scenario::*table, auto... settings) {
+  return [=](Scenario& s) { (((s.*table).*settings = Spec().*settings), ...); };
+}
 
 const std::vector<Simplification> kUsualSettings = {
     {"the network's losses", [](Scenario& s) { s.network.drop = Parts{}; }},
     {"the network's repetitions", [](Scenario& s) { s.network.duplicate = Parts{}; }},
-    {"the network's delays", [](Scenario& s) { s.network.delay = kUsualNetwork.delay; }},
+    {"the network's delays", defaults_in(&Scenario::network, &LinkSpec::delay)},
     {"bursts of loss", [](Scenario& s) { s.network.burst = {}; }},
     {"corrupted frames", [](Scenario& s) { s.network.corrupt = Parts{}; }},
-    {"old frames",
-     [](Scenario& s) {
-       s.network.replay = Parts{};
-       s.network.replay_age = kUsualNetwork.replay_age;
-     }},
+    {"old frames", defaults_in(&Scenario::network, &LinkSpec::replay, &LinkSpec::replay_age)},
     {"the links' queues", [](Scenario& s) { s.network.queue = {}; }},
     {"the network's bandwidth", [](Scenario& s) { s.network.bandwidth = {}; }},
     {"the disks' size", [](Scenario& s) { s.disk.size = {}; }},
@@ -35,52 +33,32 @@ const std::vector<Simplification> kUsualSettings = {
     {"the cost of keys", [](Scenario& s) { s.cpu.per_key = {}; }},
     {"settings of single links", [](Scenario& s) { s.links.clear(); }},
     {"settings of single disks", [](Scenario& s) { s.disks.clear(); }},
-    {"the disks' delays", [](Scenario& s) { s.disk.sync = kUsualDisk.sync; }},
-    {"the disks' spikes",
-     [](Scenario& s) {
-       s.disk.spikes = kUsualDisk.spikes;
-       s.disk.spike = kUsualDisk.spike;
-     }},
-    {"the effect of crashes on disks", [](Scenario& s) { s.disk.on_crash = kUsualDisk.on_crash; }},
+    {"the disks' delays", defaults_in(&Scenario::disk, &DiskSpec::sync)},
+    {"the disks' spikes", defaults_in(&Scenario::disk, &DiskSpec::spikes, &DiskSpec::spike)},
+    {"the effect of crashes on disks", defaults_in(&Scenario::disk, &DiskSpec::on_crash)},
     {"settings of single clocks", [](Scenario& s) { s.clocks.clear(); }},
     {"the clocks' drift", [](Scenario& s) { s.clock = {}; }},
     {"late turns", [](Scenario& s) { s.cluster.turn_delay_max = Duration(); }},
     {"leases", [](Scenario& s) { s.cluster.lease_reads = false; }},
-    {"the limit of clock drift",
-     [](Scenario& s) { s.cluster.lease_drift_ppm = kUsualCluster.lease_drift_ppm; }},
+    {"the limit of clock drift", defaults_in(&Scenario::cluster, &ClusterSpec::lease_drift_ppm)},
     {"comparisons of states", [](Scenario& s) { s.cluster.check_interval = Duration(); }},
-    {"the speed of memory checks",
-     [](Scenario& s) { s.cluster.scrub_pairs = kUsualCluster.scrub_pairs; }},
-    {"limits of the store", [](Scenario& s) { s.cluster.store = kUsualCluster.store; }},
+    {"the speed of memory checks", defaults_in(&Scenario::cluster, &ClusterSpec::scrub_pairs)},
+    {"limits of the store", defaults_in(&Scenario::cluster, &ClusterSpec::store)},
     {"limits of messages",
-     [](Scenario& s) {
-       s.cluster.append_entries_max = kUsualCluster.append_entries_max;
-       s.cluster.append_bytes_max = kUsualCluster.append_bytes_max;
-       s.cluster.inflight_appends_max = kUsualCluster.inflight_appends_max;
-       s.cluster.uncommitted_bytes_max = kUsualCluster.uncommitted_bytes_max;
-     }},
-    {"limits of sessions",
-     [](Scenario& s) {
-       s.cluster.sessions_max = kUsualCluster.sessions_max;
-       s.cluster.session_numbers_max = kUsualCluster.session_numbers_max;
-     }},
+     defaults_in(&Scenario::cluster, &ClusterSpec::append_entries_max,
+                 &ClusterSpec::append_bytes_max, &ClusterSpec::inflight_appends_max,
+                 &ClusterSpec::uncommitted_bytes_max)},
+    {"limits of sessions", defaults_in(&Scenario::cluster, &ClusterSpec::sessions_max,
+                                       &ClusterSpec::session_numbers_max)},
     {"snapshots",
-     [](Scenario& s) {
-       s.cluster.snapshot_entries = kUsualCluster.snapshot_entries;
-       s.cluster.snapshot_bytes = kUsualCluster.snapshot_bytes;
-       s.cluster.trailing_entries = kUsualCluster.trailing_entries;
-       s.cluster.snapshot_chunk_bytes = kUsualCluster.snapshot_chunk_bytes;
-     }},
-    {"a small log cache",
-     [](Scenario& s) { s.cluster.log_cache_bytes = kUsualCluster.log_cache_bytes; }},
-    {"small segments", [](Scenario& s) { s.cluster.segment_bytes = kUsualCluster.segment_bytes; }},
+     defaults_in(&Scenario::cluster, &ClusterSpec::snapshot_entries, &ClusterSpec::snapshot_bytes,
+                 &ClusterSpec::trailing_entries, &ClusterSpec::snapshot_chunk_bytes)},
+    {"a small log cache", defaults_in(&Scenario::cluster, &ClusterSpec::log_cache_bytes)},
+    {"small segments", defaults_in(&Scenario::cluster, &ClusterSpec::segment_bytes)},
     {"the cluster's times",
-     [](Scenario& s) {
-       s.cluster.election_timeout_min = kUsualCluster.election_timeout_min;
-       s.cluster.election_timeout_max = kUsualCluster.election_timeout_max;
-       s.cluster.heartbeat_interval = kUsualCluster.heartbeat_interval;
-       s.cluster.request_timeout = kUsualCluster.request_timeout;
-     }},
+     defaults_in(&Scenario::cluster, &ClusterSpec::election_timeout_min,
+                 &ClusterSpec::election_timeout_max, &ClusterSpec::heartbeat_interval,
+                 &ClusterSpec::request_timeout)},
     {"the names of the members", [](Scenario& s) { s.cluster.named = false; }},
     {"the forming of the cluster", [](Scenario& s) { s.cluster.preformed = true; }},
 };
