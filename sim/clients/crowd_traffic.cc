@@ -205,9 +205,8 @@ void Crowd::count_answer(const OpenOperation& operation, const node::Answer& ans
   if (failed != nullptr && failed->why == kv::Failure::kDenied) ++counts_.denied;
   if (!is_done(answer)) return;
   ++counts_.successes;
-  const bool is_get = operation.kind == OperationKind::kGet;
   if (operation.at_follower) ++counts_.follower_reads;
-  ++(is_get ? counts_.get_successes : counts_.put_successes);
+  if (operation.kind != OperationKind::kGet) ++counts_.put_successes;
   if (value_of(answer) != nullptr) ++counts_.found;
 }
 

@@ -173,10 +173,7 @@ Status SimDisk::sync_directory() {
   if (refusals_[static_cast<std::size_t>(DiskOperation::kSync)].all) {
     return *refusal_of(DiskOperation::kSync, "the directory");
   }
-  keep_removed();
-  durable_names_ = names_;
-  name_changes_.clear();
-  forget_unreachable();
+  make_names_durable();
   return {};
 }
 
@@ -360,15 +357,14 @@ void SimDisk::lose_names(CrashLoss loss) {
     if (!change.removed.empty()) names_.erase(change.removed);
     if (!change.added.empty()) names_[change.added] = change.file;
   }
+  make_names_durable();
+}
+
+// Also drops the files that have no name. No crash can bring them back.
+void SimDisk::make_names_durable() {
   keep_removed();
   durable_names_ = names_;
   name_changes_.clear();
-  forget_unreachable();
-}
-
-// Drops the files that have no name. No crash can bring them back.
-void SimDisk::forget_unreachable() {
-  VESPER_CHECK(name_changes_.empty());
   std::vector<std::uint32_t> reachable;
   for (const auto& [name, number] : names_) reachable.push_back(number);
   std::sort(reachable.begin(), reachable.end());

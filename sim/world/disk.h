@@ -196,7 +196,7 @@ class SimDisk final : public storage::Disk {
   void keep_removed();
   void lose_sectors(CrashLoss loss);
   void lose_names(CrashLoss loss);
-  void forget_unreachable();
+  void make_names_durable();
 
   NodeId node_;
   Random random_;

@@ -177,7 +177,7 @@ void SimDisk::lose_name(const std::string& name) {
   durable_names_.erase(name);
 }
 
-// Keeps files that lost their durable name, before forget_unreachable drops them.
+// Keeps files that lost their durable name, before make_names_durable drops them.
 void SimDisk::keep_removed() {
   for (const auto& [name, file_number] : durable_names_) {
     const std::uint32_t number = file_number;

@@ -168,16 +168,6 @@ void World::restart(NodeId node, ProcessFault::Kind kind) {
   start_node(member);
 }
 
-void World::pause(NodeId node) {
-  Member& member = WorldImpl::member(node);
-  if (member.node != nullptr && !member.is_paused) WorldImpl::pause(member);
-}
-
-void World::resume(NodeId node) {
-  Member& member = WorldImpl::member(node);
-  if (member.node != nullptr && member.is_paused) WorldImpl::resume(member);
-}
-
 void World::fire_timer(NodeId node) {
   Member& member = WorldImpl::member(node);
   if (member.node == nullptr || member.is_paused || member.has_stopped) return;

@@ -22,13 +22,13 @@ std::uint64_t mark_of(const Member::Frame& frame) {
 
 }  // namespace
 
-void WorldImpl::tell_heard_frame(FrameStep::Kind kind, NodeId to, const Frame& frame) {
-  observers.tell<&WorldObserver::on_frame>(now, FrameStep{.kind = kind,
-                                                          .number = frame.number,
-                                                          .from = frame.from,
-                                                          .to = to,
-                                                          .bytes = frame.bytes.view(),
-                                                          .is_corrupt = frame.is_corrupt});
+void WorldImpl::tell_frame_step(FrameStep step, NodeId to, const Frame& frame) {
+  step.number = frame.number;
+  step.from = frame.from;
+  step.to = to;
+  step.bytes = frame.bytes.view();
+  step.is_corrupt = frame.is_corrupt;
+  observers.tell<&WorldObserver::on_frame>(now, step);
 }
 
 void WorldImpl::lose(FrameStep::Kind why, NodeId to, const Frame& frame) {
@@ -81,12 +81,7 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
 
 Member::Frame WorldImpl::repeated(NodeId to, const Frame& original) {
   Frame frame{.from = original.from, .bytes = original.bytes, .number = ++frames_sent};
-  observers.tell<&WorldObserver::on_frame>(now, FrameStep{.kind = FrameStep::Kind::kRepeated,
-                                                          .number = frame.number,
-                                                          .from = frame.from,
-                                                          .to = to,
-                                                          .bytes = frame.bytes.view(),
-                                                          .original = original.number});
+  tell_frame_step({.kind = FrameStep::Kind::kRepeated, .original = original.number}, to, frame);
   return frame;
 }
 

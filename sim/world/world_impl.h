@@ -57,7 +57,6 @@ struct WorldCounts {
   std::uint64_t answered = 0;
   std::uint64_t successes = 0;  // successful answers, also if a get found no value
   std::uint64_t put_successes = 0;
-  std::uint64_t get_successes = 0;
   std::uint64_t calls = 0;             // that the store carried out or refused
   std::uint64_t keep_alives = 0;       // that found their lease
   std::uint64_t watched = 0;           // events that watchers got
@@ -248,8 +247,6 @@ class WorldImpl {
   void crash(Member& member, CrashLoss loss,
              ProcessFault::Kind kind = ProcessFault::Kind::kCrashed);
   void wipe_disk(Member& member);
-  void pause(Member& member);
-  void resume(Member& member);
   void after_input(Member& member);
   void plan_turn(Member& member);
   void take_turn(Member& member);
@@ -270,7 +267,6 @@ class WorldImpl {
   void count_verdict(Index index, kv::Verdict verdict);
   void note_members(const Member& seen);
   Member* leading_member() const;
-  Member* find_leading_member() const;
   void note_roles_changed() {
     leader_now.reset();
     ++roles_version;
@@ -291,9 +287,10 @@ class WorldImpl {
   // Gives the frame to the node, without a turn.
   void hand_frame(Member& member, const Frame& frame);
   void tell_frame(FrameStep::Kind kind, NodeId to, const Frame& frame) {
-    if (observers.is_heard<&WorldObserver::on_frame>()) tell_heard_frame(kind, to, frame);
+    if (observers.is_heard<&WorldObserver::on_frame>()) tell_frame_step({kind}, to, frame);
   }
-  void tell_heard_frame(FrameStep::Kind kind, NodeId to, const Frame& frame);
+  // Completes the step from the frame.
+  void tell_frame_step(FrameStep step, NodeId to, const Frame& frame);
   void lose(FrameStep::Kind why, NodeId to, const Frame& frame);
 
   // world_limits.cc

@@ -59,13 +59,8 @@ void WorldImpl::on_link_pipe(const Event& event) {
   std::optional<Member::Outgoing> passed = from.uplinks.at(to).pipe.pop(now);
   if (!passed) return;
   await_uplink(queue, from, to);
-  observers.tell<&WorldObserver::on_frame>(now, FrameStep{.kind = FrameStep::Kind::kDeparted,
-                                                          .number = passed->frame.number,
-                                                          .from = from.id,
-                                                          .to = to,
-                                                          .bytes = passed->frame.bytes.view(),
-                                                          .is_corrupt = passed->frame.is_corrupt,
-                                                          .queued = now - passed->sent_at});
+  tell_frame_step({.kind = FrameStep::Kind::kDeparted, .queued = now - passed->sent_at}, to,
+                  passed->frame);
   const Duration delay = links.in_order(now, from.id, to, passed->lane, passed->delay);
   deliver_in(delay + passed->extra, to, std::move(passed->frame));
 }

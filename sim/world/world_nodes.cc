@@ -6,7 +6,7 @@
 #include "core/storage/small_file.h"
 #include "core/store/command.h"
 #include "sim/world/named.h"
-#include "sim/world/world_impl.h"
+#include "sim/world/world.h"
 
 namespace vesper::sim {
 
@@ -241,14 +241,18 @@ void WorldImpl::wipe_disk(Member& member) {
   observers.tell<&WorldObserver::on_wipe>(now, member.id);
 }
 
-void WorldImpl::pause(Member& member) {
+void World::pause(NodeId node) {
+  Member& member = WorldImpl::member(node);
+  if (member.node == nullptr || member.is_paused) return;
   note_roles_changed();
   member.is_paused = true;
   tell(ProcessFault{ProcessFault::Kind::kPaused, member.id});
-  observers.tell<&WorldObserver::on_pause>(now, member.id);
+  observers.tell<&WorldObserver::on_pause>(now(), member.id);
 }
 
-void WorldImpl::resume(Member& member) {
+void World::resume(NodeId node) {
+  Member& member = WorldImpl::member(node);
+  if (member.node == nullptr || !member.is_paused) return;
   note_roles_changed();
   member.is_paused = false;
   tell(ProcessFault{ProcessFault::Kind::kResumed, member.id});
@@ -440,18 +444,14 @@ void WorldImpl::note_members(const Member& seen) {
 
 // Cached, because callers ask after every event and the leader seldom changes.
 Member* WorldImpl::leading_member() const {
-  if (!leader_now) leader_now = find_leading_member();
-  return *leader_now;
-}
-
-Member* WorldImpl::find_leading_member() const {
+  if (leader_now) return *leader_now;
   Member* leader = nullptr;
   for (const auto& each : members) {
     if (each->node == nullptr || each->is_paused || each->has_stopped) continue;
     if (each->standing.role != node::Role::kLeader || !is_in_newest_cluster(*each)) continue;
     if (leader == nullptr || each->standing.term > leader->standing.term) leader = each.get();
   }
-  return leader;
+  return leader_now.emplace(leader);
 }
 
 }  // namespace vesper::sim
