@@ -100,13 +100,9 @@ class Merge {
     const auto [other, is_new] = file_of_shard_.emplace(shard, path);
     if (!is_new) return reader.error(fmt::format("shard {} is also in {}", shard, other->second));
     const HuntPlan part = plan_->part(header.value().shard);
-    while (true) {
-      const std::size_t number = reader.runs();
-      auto next = reader.next();
-      if (!next.ok()) return next.error();
-      if (!next.value()) break;
-      take(plan_->number_of(part, number), std::move(*next.value()));
-    }
+    VESPER_TRY(reader.read_runs([&](std::size_t run, const sim::RunResult& result) {
+      take(plan_->number_of(part, run), result);
+    }));
     wall_ = std::max(wall_, reader.wall());
     if (reader.is_complete()) return {};
     return reader.error_behind(

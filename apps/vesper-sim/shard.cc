@@ -5,8 +5,6 @@
 
 #include <cstdio>
 #include <filesystem>
-#include <functional>
-#include <memory>
 #include <utility>
 
 #include "apps/vesper-sim/commands.h"
@@ -21,11 +19,10 @@ namespace {
 // A shard's file, open for appending, and locked by this process.
 class ShardLog {
  public:
-  using TakeRun = std::function<void(std::size_t run, const sim::RunResult&)>;
+  explicit ShardLog(std::string path) : path_(std::move(path)) {}
   // Creates the file, or reads its results and cuts off a torn line.
   // Errors: it cannot be written, is damaged, is in use, or belongs to another hunt.
-  static Result<std::unique_ptr<ShardLog>> open(const std::string& path, const ShardHeader& header,
-                                                const TakeRun& take);
+  Status open(const ShardHeader& header, const ShardReader::TakeRun& take);
 
   bool was_complete() const { return was_complete_; }
   double wall() const { return wall_; }
@@ -36,11 +33,10 @@ class ShardLog {
   Status sync() { return fsync(fd()) == 0 ? Status() : Status(error("cannot be synced")); }
 
  private:
-  explicit ShardLog(std::string path) : path_(std::move(path)) {}
   int fd() const { return fileno(file_.get()); }
   Status open_locked();
   Result<bool> is_begun(const std::string& first_line) const;
-  Status resume(const ShardHeader& header, const TakeRun& take);
+  Status resume(const ShardHeader& header, const ShardReader::TakeRun& take);
   Error error(const std::string& what) const {
     return {ErrorCode::kIo, fmt::format("{}: {}", path_, what)};
   }
@@ -51,20 +47,14 @@ class ShardLog {
   double wall_ = 0;
 };
 
-Result<std::unique_ptr<ShardLog>> ShardLog::open(const std::string& path, const ShardHeader& header,
-                                                 const TakeRun& take) {
-  std::unique_ptr<ShardLog> log(new ShardLog(path));
-  VESPER_TRY(log->open_locked());
+Status ShardLog::open(const ShardHeader& header, const ShardReader::TakeRun& take) {
+  VESPER_TRY(open_locked());
   const std::string first_line = header_line(header);
-  const Result<bool> is_begun = log->is_begun(first_line);
-  if (!is_begun.ok()) return is_begun.error();
-  if (is_begun.value()) {
-    VESPER_TRY(log->resume(header, take));
-  } else {
-    if (ftruncate(log->fd(), 0) != 0) return log->error("cannot be written");
-    VESPER_TRY(log->add(first_line));
-  }
-  return log;
+  const Result<bool> begun = is_begun(first_line);
+  if (!begun.ok()) return begun.error();
+  if (begun.value()) return resume(header, take);
+  if (ftruncate(fd(), 0) != 0) return error("cannot be written");
+  return add(first_line);
 }
 
 Status ShardLog::open_locked() {
@@ -91,7 +81,7 @@ Result<bool> ShardLog::is_begun(const std::string& first_line) const {
   return text.size() == first_line.size() || !first_line.starts_with(text);
 }
 
-Status ShardLog::resume(const ShardHeader& header, const TakeRun& take) {
+Status ShardLog::resume(const ShardHeader& header, const ShardReader::TakeRun& take) {
   ShardReader reader(file_.get(), path_);
   const Result<ShardHeader> found = reader.header();
   if (!found.ok()) return found.error();
@@ -102,13 +92,7 @@ Status ShardLog::resume(const ShardHeader& header, const TakeRun& take) {
     return reader.error(
         fmt::format("results of shard {}, not {}", found.value().shard.index, header.shard.index));
   }
-  while (true) {
-    const std::size_t run = reader.runs();
-    auto next = reader.next();
-    if (!next.ok()) return next.error();
-    if (!next.value()) break;
-    take(run, *next.value());
-  }
+  VESPER_TRY(reader.read_runs(take));
   was_complete_ = reader.is_complete();
   wall_ = reader.wall();
   if (was_complete_) return {};  // nothing is torn, and some file systems would note a change
@@ -146,10 +130,10 @@ class ShardRun {
         report_(plan_, options_, progress_) {}
 
   int run() {
-    auto opened = ShardLog::open(
-        path_, header_, [this](std::size_t run, const auto& result) { report_.take(run, result); });
+    ShardLog log(path_);
+    const Status opened = log.open(
+        header_, [this](std::size_t run, const auto& result) { report_.take(run, result); });
     if (!opened.ok()) return bad_input(opened.error());
-    ShardLog& log = *opened.value();
     if (log.was_complete()) {
       fmt::print(stderr, "{}: complete, not run again\n", path_);
       return report_.finish(log.wall());

@@ -6,7 +6,6 @@
 
 #include "apps/source_id.h"
 #include "apps/vesper-sim/commands.h"
-#include "apps/vesper-sim/result.h"
 #include "core/base/hash.h"
 #include "core/base/text.h"
 #include "core/base/version.h"
@@ -168,42 +167,39 @@ Result<ShardHeader> ShardReader::header() {
   return header;
 }
 
-Result<std::optional<sim::RunResult>> ShardReader::next() {
+Status ShardReader::read_runs(const TakeRun& take) {
   VESPER_CHECK(part_.has_value());
-  const auto text = line();
-  if (!text.ok()) return text.error();
-  if (!text.value()) return std::optional<sim::RunResult>();
-  if (is_complete_) return error("a line after the end");
-  JsonMembers in(*text.value());
-  if (in.has("end")) {
-    const ShardEnd end{
-        .runs = in.number("runs"), .failures = in.number("failures"), .hash = in.hash("hash")};
-    if (!in.error().empty()) return error(in.error());
-    VESPER_TRY(take_end(end));
-    return next();
+  while (true) {
+    const auto text = line();
+    if (!text.ok()) return text.error();
+    if (!text.value()) return {};
+    if (is_complete_) return error("a line after the end");
+    JsonMembers in(*text.value());
+    VESPER_TRY(in.has("end") ? take_end(in) : take_run(in, take));
   }
-  const std::uint64_t number = in.number("run");
-  sim::RunResult result = read_result(in);
-  wall_ = in.seconds("wall");
-  if (!in.error().empty()) return error(in.error());
-  VESPER_TRY(take_run(result, number));
-  return std::optional(std::move(result));
 }
 
-Status ShardReader::take_run(const sim::RunResult& result, std::uint64_t number) {
+Status ShardReader::take_run(JsonMembers& in, const TakeRun& take) {
+  const std::uint64_t number = in.number("run");
+  const sim::RunResult result = read_result(in);
+  wall_ = in.seconds("wall");
+  if (!in.error().empty()) return error(in.error());
   if (so_far_.runs == part_->size()) return error("more runs than the shard has");
   const std::uint64_t seed = part_->seed_of(so_far_.runs);
   if (number != so_far_.runs || result.seed != seed) {
     return error(fmt::format("run {} of seed {}, but expected run {} of seed {}", number,
                              result.seed, so_far_.runs, seed));
   }
-  ++so_far_.runs;
+  take(so_far_.runs++, result);
   if (!result.passed) ++so_far_.failures;
   so_far_.hash = mix64(so_far_.hash, result.hash);
   return {};
 }
 
-Status ShardReader::take_end(const ShardEnd& end) {
+Status ShardReader::take_end(JsonMembers& in) {
+  const ShardEnd end{
+      .runs = in.number("runs"), .failures = in.number("failures"), .hash = in.hash("hash")};
+  if (!in.error().empty()) return error(in.error());
   if (so_far_.runs != part_->size()) {
     return error(fmt::format("the shard ends after {} of {} runs", so_far_.runs, part_->size()));
   }

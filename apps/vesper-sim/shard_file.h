@@ -30,10 +30,12 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <optional>
 #include <string>
 
 #include "apps/vesper-sim/plan.h"
+#include "apps/vesper-sim/result.h"
 #include "core/base/result.h"
 #include "sim/scenario/runner.h"
 
@@ -73,8 +75,9 @@ class ShardReader {
 
   // Call this first, and once.
   Result<ShardHeader> header();
-  // The next run; nullopt after the last one.
-  Result<std::optional<sim::RunResult>> next();
+  // Gives all runs to `take`, in order.
+  using TakeRun = std::function<void(std::size_t run, const sim::RunResult&)>;
+  Status read_runs(const TakeRun& take);
 
   bool is_complete() const { return is_complete_; }
   std::uint64_t runs() const { return so_far_.runs; }
@@ -88,8 +91,8 @@ class ShardReader {
  private:
   // The next line, after checking its checksum; nullopt at the end of the complete lines.
   Result<std::optional<std::string>> line();
-  Status take_run(const sim::RunResult& result, std::uint64_t number);
-  Status take_end(const ShardEnd& end);
+  Status take_run(JsonMembers& in, const TakeRun& take);
+  Status take_end(JsonMembers& in);
 
   std::FILE* file_;
   std::string path_;
