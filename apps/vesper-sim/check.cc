@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
-#include <cstdio>
-
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "sim/check/linearizability.h"
 
@@ -9,19 +8,12 @@ namespace vesper::app {
 
 int check_command(const std::string& history_file) {
   const Result<std::string> text = read_file(history_file);
-  if (!text.ok()) {
-    fmt::print(stderr, "{}\n", text.error().message);
-    return kExitBadInput;
-  }
+  if (!text.ok()) return refuse_input(text.error().message);
   const Result<sim::History> history = sim::parse_history(text.value());
-  if (!history.ok()) {
-    fmt::print(stderr, "{}: {}\n", history_file, history.error().message);
-    return kExitBadInput;
-  }
-  if (history.value().empty()) {
-    fmt::print(stderr, "{}: no operation: nothing was recorded\n", history_file);
-    return kExitBadInput;
-  }
+  if (!history.ok())
+    return refuse_input(fmt::format("{}: {}", history_file, history.error().message));
+  if (history.value().empty())
+    return refuse_input(fmt::format("{}: no operation: nothing was recorded", history_file));
   const sim::Linearizability judged = sim::check_by_search(history.value());
   if (judged.ok()) {
     fmt::print("PASS history={} operations={}\n", history_file, history.value().size());

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "apps/shell_word.h"
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/picture.h"
 #include "sim/search/explore/explorer.h"
@@ -47,10 +48,8 @@ void print_coverage(const explore::Coverage& coverage, double seconds) {
 int write_path(explore::Explorer& explorer, const std::string& file) {
   const explore::Path& path = *explorer.violation();
   const Result<sim::Scenario> scenario = explore::to_scenario(explorer.system(), path);
-  if (!scenario.ok()) {
-    fmt::print(stderr, "{}: not written: {}\n", file, scenario.error().message);
-    return kExitBadInput;
-  }
+  if (!scenario.ok())
+    return refuse_input(fmt::format("{}: not written: {}", file, scenario.error().message));
   if (!write_scenario(file, scenario.value())) return kExitBadInput;
   const sim::RunResult result =
       sim::run_scenario(scenario.value(), {.seed = scenario.value().seed, .observers = {}});

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
@@ -36,10 +37,8 @@ int run_known_failures(const HuntCommand& command, Junit& junit) {
   if (folder.empty()) return kExitPassed;
   std::error_code error;
   // A hunt creates the folder for its own failures only when it has one.
-  if (!std::filesystem::is_directory(folder, error) && folder != command.write_failures) {
-    fmt::print(stderr, "--known-failures: {} is not a folder\n", folder);
-    return kExitBadInput;
-  }
+  if (!std::filesystem::is_directory(folder, error) && folder != command.write_failures)
+    return refuse_input(fmt::format("--known-failures: {} is not a folder", folder));
   return run_several(scenario_files_in(folder), {.json = command.json, .strict = command.strict},
                      junit);
 }
@@ -85,24 +84,18 @@ int hunt_all(const HuntCommand& command, const HuntPlan& plan, Junit& junit) {
 }  // namespace
 
 int hunt_command(const HuntCommand& command) {
-  if (command.minutes && command.scenarios.size() > 1) {
-    fmt::print(stderr, "--minutes takes one scenario at most: run one hunt for each\n");
-    return kExitBadInput;
-  }
+  if (command.minutes && command.scenarios.size() > 1)
+    return refuse_input("--minutes takes one scenario at most: run one hunt for each");
   const std::optional<Seeds> seeds =
       command.minutes ? draw_new_seeds() : parse_seeds(command.seeds);
   if (!seeds) {
-    fmt::print(stderr, "{}\n",
-               command.minutes
-                   ? "--minutes: cannot get a random number for the first seed from the system"
-                   : fmt::format("--seeds: expected A..B with A <= B, not \"{}\"", command.seeds));
-    return kExitBadInput;
+    return refuse_input(
+        command.minutes
+            ? "--minutes: cannot get a random number for the first seed from the system"
+            : fmt::format("--seeds: expected A..B with A <= B, not \"{}\"", command.seeds));
   }
   const Result<HuntPlan> plan = HuntPlan::make(command.scenarios, *seeds, command.strict);
-  if (!plan.ok()) {
-    fmt::print(stderr, "{}\n", plan.error().message);
-    return kExitBadInput;
-  }
+  if (!plan.ok()) return refuse_input(plan.error().message);
   if (!command.shard.empty()) return hunt_shard(command, plan.value());
   Junit junit;
   const int known = run_known_failures(command, junit);

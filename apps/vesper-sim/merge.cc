@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/report.h"
 #include "apps/vesper-sim/shard_file.h"
@@ -67,7 +68,7 @@ class Merge {
 
   int run() {
     const auto files = files_of(command_.files);
-    if (!files.ok()) return complain({files.error().message});
+    if (!files.ok()) return refuse_input(files.error().message);
     std::vector<std::string> complaints;
     for (const std::string& file : files.value()) {
       const Status status = read(file);
@@ -80,15 +81,10 @@ class Merge {
       const Status status = load_scenarios();
       if (!status.ok()) complaints.push_back(status.error().message);
     }
-    return complaints.empty() ? print() : complain(complaints);
+    return complaints.empty() ? print() : refuse_input(fmt::to_string(fmt::join(complaints, "\n")));
   }
 
  private:
-  static int complain(const std::vector<std::string>& complaints) {
-    for (const std::string& complaint : complaints) fmt::print(stderr, "{}\n", complaint);
-    return kExitBadInput;
-  }
-
   Status read(const std::string& path) {
     const File file(std::fopen(path.c_str(), "r"));
     if (file == nullptr) return Error{ErrorCode::kIo, path + ": cannot be read"};

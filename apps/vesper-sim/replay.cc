@@ -1,9 +1,8 @@
 #include <fmt/format.h>
 
-#include <cstdio>
-
 #include "apps/shell_word.h"
 #include "apps/source_id.h"
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/mapped_file.h"
 #include "apps/vesper-sim/picture.h"
@@ -56,8 +55,7 @@ void say_end(const ReplayCommand& command, const sim::Replayed& replayed) {
 }
 
 int bad_input(const ReplayCommand& command, const Error& error) {
-  fmt::print(stderr, "{}: {}\n", command.recording, error.message);
-  return kExitBadInput;
+  return refuse_input(fmt::format("{}: {}", command.recording, error.message));
 }
 
 int replay_served(const ReplayCommand& command, ByteView file) {
@@ -93,10 +91,7 @@ int replay_served(const ReplayCommand& command, ByteView file) {
 
 int replay_command(const ReplayCommand& command) {
   const auto file = MappedFile::open(command.recording);
-  if (!file.ok()) {
-    fmt::print(stderr, "{}\n", file.error().message);
-    return kExitBadInput;
-  }
+  if (!file.ok()) return refuse_input(file.error().message);
   if (sim::recording::has_magic(file.value().bytes()))
     return replay_served(command, file.value().bytes());
   PrintedTrace trace;

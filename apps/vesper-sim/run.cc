@@ -14,6 +14,7 @@
 
 #include "apps/shell_word.h"
 #include "apps/source_id.h"
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
@@ -167,8 +168,7 @@ void print_result(const Form& form, const sim::RunResult& result, double wall) {
 }
 
 int cannot_write(const std::string& file) {
-  fmt::print(stderr, "{}: cannot be written\n", file);
-  return kExitBadInput;
+  return refuse_input(fmt::format("{}: cannot be written", file));
 }
 
 int run_here(const sim::Scenario& scenario, const Form& form, WatchedProcess::Shared& shared,
@@ -366,16 +366,12 @@ int run_command(const RunCommand& command) {
   if (command.all) names = scenario_files();
   if (names.empty() && command.seed && !command.all) names = {""};
   if (names.empty()) {
-    fmt::print(stderr,
-               "no scenario: name one, or use --all, or --seed N for the random scenario that hunt "
-               "draws\n");
-    return kExitBadInput;
+    return refuse_input(
+        "no scenario: name one, or use --all, or --seed N for the random scenario that hunt draws");
   }
-  if (names.size() > 1 && !(command.trace_file.empty() && command.picture_file.empty())) {
-    fmt::print(stderr,
-               "--trace and --html take one scenario: the next one would overwrite the file\n");
-    return kExitBadInput;
-  }
+  if (names.size() > 1 && !(command.trace_file.empty() && command.picture_file.empty()))
+    return refuse_input(
+        "--trace and --html take one scenario: the next one would overwrite the file");
   Junit junit;
   const int status = names.size() == 1 ? run_one(names.front(), command, true, junit)
                                        : run_several(names, command, junit);

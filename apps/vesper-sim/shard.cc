@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/report.h"
@@ -109,11 +110,6 @@ std::string file_of(const std::string& out, Shard shard) {
       .string();
 }
 
-int bad_input(const Error& error) {
-  fmt::print(stderr, "{}\n", error.message);
-  return kExitBadInput;
-}
-
 class ShardRun {
  public:
   ShardRun(const HuntCommand& command, const HuntPlan& whole, Shard shard)
@@ -133,7 +129,7 @@ class ShardRun {
     ShardLog log(path_);
     const Status opened = log.open(
         header_, [this](std::size_t run, const auto& result) { report_.take(run, result); });
-    if (!opened.ok()) return bad_input(opened.error());
+    if (!opened.ok()) return refuse_input(opened.error().message);
     if (log.was_complete()) {
       fmt::print(stderr, "{}: complete, not run again\n", path_);
       return report_.finish(log.wall());
@@ -152,7 +148,7 @@ class ShardRun {
     }
     if (status_.ok()) status_ = log.sync();
     const int status = report_.finish(wall);
-    return status_.ok() ? status : bad_input(status_.error());
+    return status_.ok() ? status : refuse_input(status_.error().message);
   }
 
  private:
@@ -192,9 +188,8 @@ class ShardRun {
 int hunt_shard(const HuntCommand& command, const HuntPlan& whole) {
   const std::optional<Shard> shard = parse_shard(command.shard);
   if (!shard) {
-    fmt::print(stderr, "--shard: expected I/N with I < N <= {}, not \"{}\"\n", kShardsMost,
-               command.shard);
-    return kExitBadInput;
+    return refuse_input(fmt::format("--shard: expected I/N with I < N <= {}, not \"{}\"",
+                                    kShardsMost, command.shard));
   }
   return ShardRun(command, whole, *shard).run();
 }

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <cstdio>
 #include <functional>
 #include <map>
 #include <optional>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "apps/shell_word.h"
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
 #include "apps/vesper-sim/picture.h"
@@ -124,9 +124,8 @@ int shrink_and_write(const ShrinkJob& job) {
   const auto always = [](const sim::RunResult&) { return true; };
   const std::vector<sim::RunResult> first = run_all({job.scenario}, 1, always, run_explained);
   if (first.empty() || first.front().passed) {
-    fmt::print(stderr, "{} with seed {} passes: there is nothing to shrink\n", job.name,
-               job.scenario.seed);
-    return kExitBadInput;
+    return refuse_input(fmt::format("{} with seed {} passes: there is nothing to shrink", job.name,
+                                    job.scenario.seed));
   }
   const sim::RunResult& wanted = first.front();
   const auto is_time_left = [&] { return wall_seconds() - start < job.seconds; };
@@ -157,9 +156,8 @@ int shrink_and_write(const ShrinkJob& job) {
       run_all({small, small}, job.processes, always, run_explained);
   if (twice.size() != 2 || !is_same(twice[0], wanted) || !is_same(twice[1], wanted) ||
       twice[0].hash != twice[1].hash || twice[0].event != twice[1].event) {
-    fmt::print(stderr,
-               "two runs of the same scenario differ: the simulation is not deterministic\n");
-    return kExitBadInput;
+    return refuse_input(
+        "two runs of the same scenario differ: the simulation is not deterministic");
   }
   small.description = fmt::format("Made small from {} with seed {}. Breaks {}: {}", job.name,
                                   job.scenario.seed, twice[0].violation, twice[0].detail);
@@ -182,18 +180,14 @@ int shrink_command(const ShrinkCommand& command) {
                 .seconds = static_cast<double>(command.seconds)};
   if (command.scenario.empty()) {
     if (!command.seed) {
-      fmt::print(stderr,
-                 "nothing to shrink: name a scenario, or use --seed N for the random scenario that "
-                 "hunt draws\n");
-      return kExitBadInput;
+      return refuse_input(
+          "nothing to shrink: name a scenario, or use --seed N for the random scenario that hunt "
+          "draws");
     }
     job.scenario = sim::hunt_scenario(*command.seed);
   } else {
     const Result<sim::Scenario> loaded = load_scenario(command.scenario);
-    if (!loaded.ok()) {
-      fmt::print(stderr, "{}\n", loaded.error().message);
-      return kExitBadInput;
-    }
+    if (!loaded.ok()) return refuse_input(loaded.error().message);
     job.name = command.scenario;
     job.scenario = sim::drawn(loaded.value(), command.seed.value_or(loaded.value().seed));
   }

@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <cstdio>
 #include <memory>
 
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/jobs.h"
 #include "core/base/random.h"
@@ -67,10 +67,7 @@ int write_trail(const sim::Scenario& scenario, std::uint64_t seed, LastEvent& la
 int trail_command(const TrailCommand& command) {
   const auto heap = scatter_heap(command.heap);
   const Result<sim::Scenario> loaded = load_or_draw(command.scenario, command.seed);
-  if (!loaded.ok()) {
-    fmt::print(stderr, "{}\n", loaded.error().message);
-    return kExitBadInput;
-  }
+  if (!loaded.ok()) return refuse_input(loaded.error().message);
   const sim::Scenario& scenario = loaded.value();
   WatchedProcess process([&](WatchedProcess::Shared& shared) {
     return write_trail(scenario, command.seed.value_or(scenario.seed), shared.last);

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/catalog.h"
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/plan.h"
@@ -131,28 +132,23 @@ int verify_command(const VerifyCommand& command) {
   std::optional<Seeds> seeds;
   if (!command.seeds.empty()) {
     seeds = parse_seeds(command.seeds);
-    if (!seeds) {
-      fmt::print(stderr, "--seeds: expected A..B with A <= B, not \"{}\"\n", command.seeds);
-      return kExitBadInput;
-    }
+    if (!seeds)
+      return refuse_input(
+          fmt::format("--seeds: expected A..B with A <= B, not \"{}\"", command.seeds));
   }
   std::vector<std::string> names = command.all ? scenario_files() : command.scenarios;
   if (names.empty() && !seeds) {
-    fmt::print(stderr,
-               "nothing to verify: name a scenario, or use --all, or --seeds for the random "
-               "scenarios that hunt draws\n");
-    return kExitBadInput;
+    return refuse_input(
+        "nothing to verify: name a scenario, or use --all, or --seeds for the random scenarios "
+        "that hunt draws");
   }
   for (const std::string& name : names) {
     const Result<sim::Scenario> loaded = load_scenario(name);
     if (loaded.ok()) continue;
-    fmt::print(stderr, "{}\n", loaded.error().message);
-    return kExitBadInput;
+    return refuse_input(loaded.error().message);
   }
-  if (!command.against.empty() && access(command.against.c_str(), X_OK) != 0) {
-    fmt::print(stderr, "--against: {} is not a program\n", command.against);
-    return kExitBadInput;
-  }
+  if (!command.against.empty() && access(command.against.c_str(), X_OK) != 0)
+    return refuse_input(fmt::format("--against: {} is not a program", command.against));
   if (names.empty()) names.emplace_back();
   std::uint64_t runs = 0;
   std::uint64_t differing = 0;

@@ -1,8 +1,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <cstdio>
-
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/commands.h"
 #include "sim/faults/list.h"
 
@@ -55,8 +54,8 @@ int words_command(const std::string& name) {
     print_action(action);
   }
   if (is_known) return kExitPassed;
-  fmt::print(stderr, "{}: no action has this name; vesper-sim words lists them\n", name);
-  return kExitBadInput;
+  return refuse_input(
+      fmt::format("{}: no action has this name; vesper-sim words lists them", name));
 }
 
 }  // namespace vesper::app
