@@ -113,25 +113,16 @@ void hit_more(Mark mark, std::uint64_t now, std::uint64_t& before, Marks& marks)
 
 Marks Marker::marks(const World& world) const {
   Marks marks = marks_;
+  marks.add(world.marks());
   const WorldCounts& counts = world.counts();
-  marks.hit("frame lost", counts.lost);
-  marks.hit("frame repeated", counts.duplicated);
-  marks.hit("frame delayed by a rule", counts.delayed);
-  marks.hit("frame held back", counts.held);
   marks.hit("corrupted frame ignored", counts.corrupted);
   marks.hit("frame of the past replayed", counts.replayed);
-  marks.hit("frame lost in a burst", counts.burst_losses);
   marks.hit("frame waited in a clogged link", counts.waited);
   marks.hit("client's request lost", counts.lost_requests);
   marks.hit("client's answer lost", counts.lost_answers);
-  marks.hit("death in the middle of a turn", counts.turn_stops);
-  marks.hit("death at a disk's operation", counts.disk_stops);
-  marks.hit("entries read from the disk", counts.log_reads);
-  marks.hit("store reloaded from a snapshot", counts.reloads);
   marks.hit("transfer done", counts.transfers - counts.missed_transfers);
   marks.hit("put tried again", counts.retries);
   marks.hit("change of members done", counts.changes);
-  marks.hit("disk operation took much longer", counts.spikes);
   marks.hit("frame queued behind another", counts.queued);
   marks.hit("link's queue overflowed", counts.overflows);
   marks.hit("turn waited for the CPU", counts.late_turns);

@@ -219,7 +219,8 @@ class World : private WorldImpl {
   // --- Queries ---
   const WorldConfig& config() const { return WorldImpl::config; }
   const WorldCounts& counts() const { return WorldImpl::counts; }
-  // The next four are described in WorldImpl.
+  // The next five are described in WorldImpl.
+  const Marks& marks() const { return WorldImpl::marks; }
   std::uint64_t hash() const { return WorldImpl::hash; }
   Instant last_fault_at() const { return WorldImpl::last_fault_at; }
   std::uint64_t members_version() const { return WorldImpl::members_version; }

@@ -17,7 +17,7 @@ std::int64_t drift_of(const WorldConfig& config, NodeId node) {
 
 void WorldImpl::note_misdeeds(Member& member) {
   const SimDisk::Misdeeds misdeeds = member.disk.take_misdeeds();
-  counts.spikes += misdeeds.spikes;
+  marks.hit("disk operation took much longer", misdeeds.spikes);
   for (const Fault& damage : misdeeds.damages) {
     tell(damage);
     note_damage(member);

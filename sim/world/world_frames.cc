@@ -32,7 +32,7 @@ void WorldImpl::tell_frame_step(FrameStep step, NodeId to, const Frame& frame) {
 }
 
 void WorldImpl::lose(FrameStep::Kind why, NodeId to, const Frame& frame) {
-  ++counts.lost;
+  marks.hit("frame lost");
   tell_frame(why, to, frame);
 }
 
@@ -55,7 +55,7 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
   Links::Intercepted& last = links.intercepted(from, to);
   (withholds ? last.withheld : last.passed) = now;
   if (fate.ends_turn) {
-    ++counts.turn_stops;
+    marks.hit("death in the middle of a turn");
     members[from.value()]->is_silenced = true;
     members[from.value()]->disk.close();
   }
@@ -65,15 +65,15 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
     case Fate::Kind::kDrop:
       return lose(FrameStep::Kind::kDropped, to, frame);
     case Fate::Kind::kHold:
-      ++counts.held;
+      marks.hit("frame held back");
       held.push_back({to, std::move(frame)});
       return;
     case Fate::Kind::kDuplicate:
-      ++counts.duplicated;
+      marks.hit("frame repeated");
       transmit(to, Frame(frame), Duration());
       return transmit(to, repeated(to, frame), Duration());
     case Fate::Kind::kDelay:
-      ++counts.delayed;
+      marks.hit("frame delayed by a rule");
       return transmit(to, std::move(frame), fate.delay);
   }
   VESPER_UNREACHABLE();
@@ -92,8 +92,8 @@ void WorldImpl::transmit(NodeId to, Frame&& frame, Duration extra) {
   if (arrivals.copies == 0) {
     lose(links.passes(from, to) ? FrameStep::Kind::kDropped : FrameStep::Kind::kCut, to, frame);
   }
-  if (arrivals.is_lost_in_burst) ++counts.burst_losses;
-  if (arrivals.copies > 1) ++counts.duplicated;
+  if (arrivals.is_lost_in_burst) marks.hit("frame lost in a burst");
+  if (arrivals.copies > 1) marks.hit("frame repeated");
   if (arrivals.copies == 1) {
     send_copy(to, std::move(frame), arrivals.after[0], extra);
   } else {

@@ -25,6 +25,7 @@
 #include "sim/world/event_queue.h"
 #include "sim/world/frontend.h"
 #include "sim/world/links.h"
+#include "sim/world/marks.h"
 #include "sim/world/observers.h"
 #include "sim/world/old_frames.h"
 #include "sim/world/pipe.h"
@@ -36,18 +37,11 @@ namespace vesper::sim {
 struct WorldCounts {
   std::uint64_t events = 0;      // all events of the queue
   std::uint64_t deliveries = 0;  // frames that reached a node
-  std::uint64_t lost = 0;        // frames that did not reach a node
-  std::uint64_t duplicated = 0;  // frames that were sent twice
-  std::uint64_t delayed = 0;     // by an interceptor; `held` too
-  std::uint64_t held = 0;
-  std::uint64_t burst_losses = 0;  // part of `lost`
-  std::uint64_t corrupted = 0;     // frames that reached a node with changed bytes
-  std::uint64_t replayed = 0;      // old frames that were sent again
-  std::uint64_t waited = 0;        // frames that waited in a clogged link
+  std::uint64_t corrupted = 0;   // frames that reached a node with changed bytes
+  std::uint64_t replayed = 0;    // old frames that were sent again
+  std::uint64_t waited = 0;      // frames that waited in a clogged link
   std::uint64_t lost_requests = 0;
   std::uint64_t lost_answers = 0;
-  std::uint64_t turn_stops = 0;  // crashes in the middle of a turn
-  std::uint64_t disk_stops = 0;  // crashes at a chosen disk operation
   std::uint64_t timers = 0;
   std::uint64_t turns = 0;         // turns that had an event of their own
   std::uint64_t completions = 0;   // completed disk batches
@@ -73,13 +67,10 @@ struct WorldCounts {
   std::uint64_t follower_reads = 0;    // successful gets that any node could answer
   std::uint64_t doubts = 0;            // starts of a node whose log was shortened by damage
   std::uint64_t repairs = 0;           // ends of such a doubt: the log is repaired
-  std::uint64_t spikes = 0;            // disk operations with a random extra delay
   std::uint64_t served = 0;            // calls of the service that ended without an error
   std::uint64_t store_successes = 0;   // of clients with `calls`, `keepers` or `watchers`
   std::uint64_t store_refusals = 0;    // likewise, such as for a lease that does not exist
   std::uint64_t missed_transfers = 0;  // part of `transfers`: another node than the target won
-  std::uint64_t log_reads = 0;         // of evicted entries
-  std::uint64_t reloads = 0;           // of a leader's snapshot from its file
   std::uint64_t queued = 0;            // frames that waited behind another for a link's bandwidth
   std::uint64_t overflows = 0;         // of such queues
   std::uint64_t late_turns = 0;        // that waited for a busy processor
@@ -326,6 +317,7 @@ class WorldImpl {
   // The hash of all events so far.
   std::uint64_t hash = 0;
   WorldCounts counts;
+  Marks marks;  // of what no condition or check asks for
   // When a fault last began or ended; the start of the world if there was none.
   Instant last_fault_at;
   // Increases whenever World::configurations_in_force may have changed.

@@ -378,7 +378,7 @@ bool WorldImpl::stops_at_disk(Member& member, storage::DiskLane lane) {
   for (std::size_t i = 0; i < ops.size(); ++i) {
     const DiskStop stop = disk_watcher->on_disk_op(member.id, lane, ops[i]);
     if (stop == DiskStop::kNone) continue;
-    ++counts.disk_stops;
+    marks.hit("death at a disk's operation");
     member.disk.stop_at(lane, stop == DiskStop::kAfter ? i + 1 : i);
     return true;
   }
@@ -396,8 +396,9 @@ void WorldImpl::on_disk_done(const Event& event) {
   const std::uint64_t ticket = done.batch.ticket;
   for (const storage::DiskOp& op : done.batch.ops) {
     const auto* const read = std::get_if<storage::ReadFile>(&op);
-    if (read != nullptr && ticket < node::kSnapshotTickets) ++counts.log_reads;
-    if (read != nullptr && ticket >= node::kIntakeTickets && read->offset == 0) ++counts.reloads;
+    if (read != nullptr && ticket < node::kSnapshotTickets) marks.hit("entries read from the disk");
+    if (read != nullptr && ticket >= node::kIntakeTickets && read->offset == 0)
+      marks.hit("store reloaded from a snapshot");
   }
   // The bootstrap has tickets of its own.
   if (done.status.ok() && done.batch.lane == storage::DiskLane::kLog && !member.starter) {
