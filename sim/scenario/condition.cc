@@ -419,23 +419,6 @@ std::string Condition::values(const ConditionContext& context) const {
   return fmt::format("{}", fmt::join(said, ", "));
 }
 
-std::vector<std::string> Condition::names() const {
-  std::vector<std::string> names;
-  for (const Value& value : all_values()) {
-    if (value.node.kind == Selector::Kind::kName) names.push_back(value.node.name);
-  }
-  return names;
-}
-
-std::optional<std::uint32_t> Condition::highest_node() const {
-  std::optional<std::uint32_t> highest;
-  for (const Value& value : all_values()) {
-    if (value.node.kind == Selector::Kind::kNode)
-      highest = std::max(highest.value_or(0), value.node.number);
-  }
-  return highest;
-}
-
 std::vector<ConditionValue> Condition::past_values() const {
   std::vector<Value> all = all_values();
   std::erase_if(all, [](const Value& value) { return value.at.empty(); });

@@ -94,10 +94,7 @@ class Condition {
   std::string values(const ConditionContext& context) const;
   const std::string& text() const { return text_; }
   bool empty() const { return text_.empty(); }
-  // The names given by `as` that it uses.
-  std::vector<std::string> names() const;
-  // The highest node number that it uses, as in "n3".
-  std::optional<std::uint32_t> highest_node() const;
+  std::vector<ConditionValue> all_values() const;
   // Its values that name a step.
   std::vector<ConditionValue> past_values() const;
   // Those of keys and leases.
@@ -125,7 +122,6 @@ class Condition {
   };
   static std::optional<std::uint64_t> evaluate(const Value& value, const ConditionContext& context);
   static std::optional<std::uint64_t> evaluate(const Sum& sum, const ConditionContext& context);
-  std::vector<Value> all_values() const;
   // Nothing if a value is undefined.
   static std::optional<bool> compare(const Op& op, const ConditionContext& context);
 

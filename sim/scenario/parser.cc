@@ -279,8 +279,9 @@ class Parser {
   }
 
   void check_condition(TableReader& reader, std::string_view key, const Condition& condition) {
-    for (const std::string& name : condition.names()) {
-      if (names_.contains(name)) continue;
+    for (const ConditionValue& value : condition.all_values()) {
+      const std::string& name = value.node.name;
+      if (value.node.kind != Selector::Kind::kName || names_.contains(name)) continue;
       const std::string what =
           find_field(name) ? fmt::format("is a field of a node: write leader.{0} or n0.{0}", name)
                            : "is not a node, and no earlier step gives this name";
@@ -291,7 +292,9 @@ class Parser {
       if (value.stored == Stored::kLease) report(reader, rules_.check_lease(key, value.name));
     }
     report(reader, check_disasters(scenario_, key, condition));
-    if (const auto node = condition.highest_node()) check_node(reader, key, *node);
+    for (const ConditionValue& value : condition.all_values()) {
+      if (value.node.kind == Selector::Kind::kNode) check_node(reader, key, value.node.number);
+    }
     for (const ConditionValue& value : condition.past_values()) {
       check_step_name(reader, key, value.at);
     }

@@ -18,11 +18,10 @@ std::optional<RuleProblem> check_place(const Step& step) {
   const auto strikes = [&](std::string_view name) {
     return crash != nullptr && crash->nodes.size() == 1 && crash->nodes[0].name == name;
   };
-  const bool is_mid_turn = crash != nullptr && crash->mid_turn;
-  if (step.trigger == Trigger::kOnDisk && (!strikes("writer") || is_mid_turn)) {
+  if (step.trigger == Trigger::kOnDisk && (!strikes("writer") || is_mid_turn(step))) {
     return RuleProblem{"on_disk", "is allowed only for do = \"crash\" with node = \"writer\""};
   }
-  if (is_mid_turn && (step.trigger != Trigger::kOnMessage || !strikes("sender"))) {
+  if (is_mid_turn(step) && (step.trigger != Trigger::kOnMessage || !strikes("sender"))) {
     return RuleProblem{"mid_turn", "needs on_message, and node = \"sender\""};
   }
   return std::nullopt;

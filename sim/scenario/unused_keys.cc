@@ -35,11 +35,6 @@ class UnusedKeyFinder {
   void add(std::initializer_list<const char*> keys, const char* why) {
     for (const char* key : keys) found_.push_back({table_, key, why});
   }
-  template <class Test>
-  bool any_group(Test test) const {
-    return std::any_of(scenario_.clients.begin(), scenario_.clients.end(),
-                       [&](const ClientsSpec& each) { return std::invoke(test, each); });
-  }
 
   void in_links() {
     if (replays_frames(scenario_)) return;
@@ -77,8 +72,9 @@ class UnusedKeyFinder {
   }
 
   void in_clients(const ClientsSpec& group) {
-    const bool has_calls = any_group(
-        [](const ClientsSpec& each) { return each.calls && !each.keepers && !each.watchers; });
+    const bool has_calls = std::ranges::any_of(scenario_.clients, [](const ClientsSpec& each) {
+      return each.calls && !each.keepers && !each.watchers;
+    });
     if (group.watchers) {
       add({"calls", "keepers"}, "beside watchers: give each kind its own [[clients]]");
       add({"put", "value_bytes"}, "for watchers");
