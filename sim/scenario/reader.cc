@@ -66,6 +66,15 @@ void TableReader::wrong(const toml::node& node, std::string_view key, const Erro
   problems_.report(node.source(), fmt::format("{}: {}: {}", name_, key, error.message));
 }
 
+bool TableReader::read_text(const toml::node& node, std::string_view key, const char* what,
+                            auto parse, auto& out) {
+  if (!node.is_string()) wanted(node, key, what);
+  auto parsed = parse(node.value_or(std::string_view()));
+  if (!parsed.ok()) wrong(node, key, parsed.error());
+  if (parsed.ok()) out = std::move(parsed.value());
+  return parsed.ok();
+}
+
 void TableReader::read(const toml::node& node, std::string_view key, std::string& out) {
   const auto value = node.value_exact<std::string>();
   if (!value) return wanted(node, key, "a string");
@@ -95,31 +104,23 @@ void TableReader::read(const toml::node& node, std::string_view key, std::uint64
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Duration& out) {
-  const auto text = node.value_exact<std::string>();
-  if (!text) return wanted(node, key, "a duration such as \"150ms\"");
-  const Result<Duration> parsed = parse_duration(*text);
-  if (!parsed.ok()) return wrong(node, key, parsed.error());
+  if (!read_text(node, key, "a duration such as \"150ms\"", parse_duration, out)) return;
   const auto* bound = bounds::find(bounds::kDurations, name_, key);
-  if (parsed.value() < bound->least || parsed.value() > bound->most) {
+  if (out < bound->least || out > bound->most) {
     return wanted(node, key,
                   fmt::format("a duration from {} to {}", format_duration(bound->least),
                               format_duration(bound->most)));
   }
-  out = parsed.value();
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Span& out) {
-  const auto text = node.value_exact<std::string>();
-  if (!text) return wanted(node, key, "a span such as \"3s\" or \"10 election timeouts\"");
-  const Result<Span> parsed = parse_span(*text);
-  if (!parsed.ok()) return wrong(node, key, parsed.error());
-  if (parsed.value().fixed > bounds::kDay ||
-      parsed.value().election_timeouts > bounds::kElectionTimeouts) {
+  if (!read_text(node, key, "a span such as \"3s\" or \"10 election timeouts\"", parse_span, out))
+    return;
+  if (out.fixed > bounds::kDay || out.election_timeouts > bounds::kElectionTimeouts) {
     return wanted(node, key,
                   fmt::format("at most {} or {} election timeouts", format_duration(bounds::kDay),
                               bounds::kElectionTimeouts));
   }
-  out = parsed.value();
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Parts& out) {
@@ -131,14 +132,10 @@ void TableReader::read(const toml::node& node, std::string_view key, Parts& out)
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Rate& out) {
-  const auto text = node.value_exact<std::string>();
-  if (!text) return wanted(node, key, "a rate such as \"200/s\"");
-  const Result<Rate> parsed = parse_rate(*text);
-  if (!parsed.ok()) return wrong(node, key, parsed.error());
-  if (parsed.value() > bounds::kRate) {
+  if (!read_text(node, key, "a rate such as \"200/s\"", parse_rate, out)) return;
+  if (out > bounds::kRate) {
     return wanted(node, key, fmt::format("a rate of at most {}", format_rate(bounds::kRate)));
   }
-  out = parsed.value();
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Size& out) {
@@ -152,11 +149,7 @@ void TableReader::read(const toml::node& node, std::string_view key, Size& out) 
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Bandwidth& out) {
-  const auto text = node.value_exact<std::string>();
-  if (!text) return wanted(node, key, "a bandwidth such as \"10Mbit/s\"");
-  const Result<Bandwidth> parsed = parse_bandwidth(*text);
-  if (!parsed.ok()) return wrong(node, key, parsed.error());
-  out = parsed.value();
+  if (!read_text(node, key, "a bandwidth such as \"10Mbit/s\"", parse_bandwidth, out)) return;
   if (out.is_limited() && (out < bounds::kLeastBandwidth || out > bounds::kBandwidth)) {
     wanted(node, key,
            fmt::format("a bandwidth from {} to {}", format_bandwidth(bounds::kLeastBandwidth),
@@ -252,11 +245,7 @@ void TableReader::read(const toml::node& node, std::string_view key, ClientTurns
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Selector& out) {
-  const auto text = node.value_exact<std::string>();
-  if (!text) return wanted(node, key, "a node such as \"n0\" or \"leader\"");
-  auto parsed = parse_selector(*text);
-  if (!parsed.ok()) return wrong(node, key, parsed.error());
-  out = std::move(parsed.value());
+  read_text(node, key, "a node such as \"n0\" or \"leader\"", parse_selector, out);
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, std::vector<Selector>& out) {
@@ -281,11 +270,7 @@ void TableReader::read(const toml::node& node, std::string_view key,
 }
 
 void TableReader::read(const toml::node& node, std::string_view key, Condition& out) {
-  const auto text = node.value_exact<std::string>();
-  if (!text) return wanted(node, key, "a condition such as \"leader.commit >= 20\"");
-  auto parsed = Condition::parse(*text);
-  if (!parsed.ok()) return wrong(node, key, parsed.error());
-  out = std::move(parsed.value());
+  read_text(node, key, "a condition such as \"leader.commit >= 20\"", Condition::parse, out);
 }
 
 void TableReader::read(const toml::node& node, std::string_view key,

@@ -121,6 +121,9 @@ class TableReader {
   // A reader for each table of a list.
   std::vector<TableReader> tables(const toml::node& node, std::string_view key,
                                   std::string_view example);
+  // False: it is not a text that `parse` accepts.
+  bool read_text(const toml::node& node, std::string_view key, const char* what, auto parse,
+                 auto& out);
   // Returns the place of the word in the list.
   std::size_t read_word(const toml::node& node, std::string_view key,
                         std::span<const std::string_view> words);

@@ -51,8 +51,12 @@ struct DurationUnit {
   const char* name;
   std::int64_t nanoseconds;
 };
-constexpr std::array<DurationUnit, 5> kUnits = {
-    {{"m", 60'000'000'000}, {"s", 1'000'000'000}, {"ms", 1'000'000}, {"us", 1'000}, {"ns", 1}}};
+constexpr std::int64_t kSecondNs = 1'000'000'000;
+// A duration is written in the first unit that it reaches, so those after "ns" are only read.
+constexpr DurationUnit kUnits[] = {
+    {"s", kSecondNs},      {"ms", 1'000'000},       {"us", 1'000},           {"ns", 1},
+    {"m", 60 * kSecondNs}, {"h", 3600 * kSecondNs}, {"min", 60 * kSecondNs}, {"sec", kSecondNs},
+    {"\u00b5s", 1'000}};
 
 constexpr Duration kLongest = Duration::nanoseconds(std::int64_t{1} << 58);
 
@@ -108,20 +112,14 @@ Measure take_measure(std::string_view& text) {
 }
 
 std::optional<Duration> duration_of(Measure measure) {
-  constexpr std::int64_t kSecond = 1'000'000'000;
-  constexpr std::array<DurationUnit, 4> kOtherUnits = {
-      {{"h", 3600 * kSecond}, {"min", 60 * kSecond}, {"sec", kSecond}, {"\u00b5s", 1'000}}};
-  for (const auto units :
-       {std::span<const DurationUnit>(kUnits), std::span<const DurationUnit>(kOtherUnits)}) {
-    for (const DurationUnit& unit : units) {
-      if (measure.unit != unit.name) continue;
-      const std::int64_t scale = std::min(unit.nanoseconds, kSecond);
-      const std::int64_t factor = unit.nanoseconds / scale;
-      const auto count = take_decimal(measure.number, scale);
-      if (!count || !measure.number.empty() || *count > kLongest.nanoseconds() / factor)
-        return std::nullopt;
-      return Duration::nanoseconds(*count * factor);
-    }
+  for (const DurationUnit& unit : kUnits) {
+    if (measure.unit != unit.name) continue;
+    const std::int64_t scale = std::min(unit.nanoseconds, kSecondNs);
+    const std::int64_t factor = unit.nanoseconds / scale;
+    const auto count = take_decimal(measure.number, scale);
+    if (!count || !measure.number.empty() || *count > kLongest.nanoseconds() / factor)
+      return std::nullopt;
+    return Duration::nanoseconds(*count * factor);
   }
   return std::nullopt;
 }
@@ -172,10 +170,8 @@ std::string format_duration(Duration duration) {
   const std::string sign = count < 0 ? "-" : "";
   if (count < 0) count = -count;
   if (count == 0) return "0s";
-  for (std::size_t i = 1; i < kUnits.size(); ++i) {
-    if (count >= kUnits[i].nanoseconds || i + 1 == kUnits.size()) {
-      return sign + format_scaled(count, kUnits[i].nanoseconds) + kUnits[i].name;
-    }
+  for (const DurationUnit& unit : kUnits) {
+    if (count >= unit.nanoseconds) return sign + format_scaled(count, unit.nanoseconds) + unit.name;
   }
   VESPER_UNREACHABLE();
 }
