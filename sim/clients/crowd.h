@@ -147,7 +147,6 @@ class Crowd final : private DirectClients {
   void send_answer(std::uint32_t slot);
   void on_answer_arrive(std::uint32_t slot);
   void end_request(std::uint32_t slot, const node::Answer* answer);
-  void end_try(const OpenOperation& operation, const Closed& closed);
   void count_answer(const OpenOperation& operation, const node::Answer& answer);
 
   World& world_;

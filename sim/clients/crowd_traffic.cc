@@ -168,15 +168,10 @@ void Crowd::on_answer_arrive(std::uint32_t slot) {
   end_request(slot, &answer);
 }
 
+// Ends an operation, or one attempt of it.
 void Crowd::end_request(std::uint32_t slot, const node::Answer* answer) {
   const OpenOperation& operation = operations_[slot];
-  end_try(operation, close(slot, answer));
-  if (operation.kind == OperationKind::kRegister) return;
-  observers_.tell<&WorldObserver::on_try_end>(world_.now(), operation.id);
-}
-
-// Ends an operation, or one attempt of it.
-void Crowd::end_try(const OpenOperation& operation, const Closed& closed) {
+  const Closed closed = close(slot, answer);
   if (closed.retry_in) {
     world_.schedule({.at = world_.now() + *closed.retry_in,
                      .what = static_cast<std::uint32_t>(operation.client.value()),
@@ -184,13 +179,14 @@ void Crowd::end_try(const OpenOperation& operation, const Closed& closed) {
                      .who = 0,
                      .kind = EventKind::kClientRetry});
   }
-  if (!closed.is_over) return;
-  if (!closed.told) {
+  if (closed.is_over && closed.told) {
+    count_answer(operation, *closed.told);
+    observers_.tell<&WorldObserver::on_answer>(world_.now(), operation.id, *closed.told);
+  } else if (closed.is_over) {
     observers_.tell<&WorldObserver::on_give_up>(world_.now(), operation.id);
-    return;
   }
-  count_answer(operation, *closed.told);
-  observers_.tell<&WorldObserver::on_answer>(world_.now(), operation.id, *closed.told);
+  if (operation.kind == OperationKind::kRegister) return;
+  observers_.tell<&WorldObserver::on_try_end>(world_.now(), operation.id);
 }
 
 void Crowd::count_answer(const OpenOperation& operation, const node::Answer& answer) {
