@@ -58,7 +58,7 @@ vesperctl_commands = static_library('vesperctl_commands',
   'vesperctl/import_leases.cc', 'vesperctl/import_users.cc', 'vesperctl/keys.cc', 'vesperctl/main.cc',
   'vesperctl/member.cc', 'vesperctl/move_leader.cc', 'vesperctl/operator.cc', 'vesperctl/part_file.cc',
   'vesperctl/ports.cc', 'vesperctl/raise_version.cc', 'vesperctl/recover.cc', 'vesperctl/restore.cc',
-  'vesperctl/status.cc', 'vesperctl/watchdog.cc', 'vesperctl/words.cc',
+  'vesperctl/status.cc', 'vesperctl/words.cc',
   dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
 # These files run for each request or key, so they are optimised.
 vesperctl = executable('vesperctl',

@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include <future>
 #include "net/address/ip_list.h"
 #include "net/http/client.h"
 #include "net/json/base64.h"
@@ -77,12 +78,20 @@ struct Api::Connection {
     if (!result) report_tls_problem(address, client.problem());
     return result;
   }
+  // The library's timeouts apply to single reads, so a server that sends a byte now and then would
+  // hold a client for ever. The stop is repeated, because it may come too early to have an effect.
+  httplib::Result send_within(std::chrono::milliseconds time, httplib::Request& request) {
+    constexpr std::chrono::milliseconds kRepeat{5};
+    auto result = std::async(std::launch::async, [&] { return send(request); });
+    for (; result.wait_for(time) == std::future_status::timeout; time = kRepeat) client->stop();
+    return result.get();
+  }
   std::string address;
   net::HttpClient client;
 };
 
-Status Api::use_tls(const net::TlsFiles& files, const net::TlsRules& rules) {
-  auto made = net::make_context(files, rules);
+Status Api::use_tls(const net::TlsFiles& files) {
+  auto made = net::make_context(files);
   if (!made.ok()) return made.error();
   tls_of_process = std::move(made.value());
   return {};
@@ -107,13 +116,8 @@ const std::string& Api::authorization() {
   return authorization_of_process;
 }
 
-Api::Api(std::chrono::milliseconds answer_timeout)
-    : answer_timeout_(answer_timeout), watchdog_([this] { stop(); }) {}
+Api::Api(std::chrono::milliseconds answer_timeout) : answer_timeout_(answer_timeout) {}
 Api::~Api() = default;
-
-void Api::stop() {
-  connection_->client->stop();
-}
 
 bool Api::is_address(std::string_view text) {
   return net::parse_address(text).ok();
@@ -137,9 +141,7 @@ Reply Api::send(const std::string& address, const char* method, const char* path
   request.body = body;
   if (!body.empty()) request.set_header("Content-Type", "application/json");
   if (!idempotency_key.empty()) request.set_header("Idempotency-Key", idempotency_key);
-  watchdog_.arm(Watchdog::Clock::now() + answer_timeout_);
-  const httplib::Result result = connection_->send(request);
-  watchdog_.disarm();
+  const httplib::Result result = connection_->send_within(answer_timeout_, request);
 
   Reply reply;
   if (!result) {

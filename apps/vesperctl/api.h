@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 
-#include "apps/vesperctl/watchdog.h"
 #include "net/json/json.h"
 #include "net/tls/certificates.h"
 
@@ -52,7 +51,7 @@ class Api {
 
   // Who this process is, for all addresses with https://. Call before any thread starts. Errors:
   // kInvalid. A connection that fails because of TLS says why on standard error, once.
-  static Status use_tls(const net::TlsFiles& files, const net::TlsRules& rules = {});
+  static Status use_tls(const net::TlsFiles& files);
   static const net::TlsContext& tls();
   static bool has_tls_files();
   // The same for a password, as NAME:PASSWORD. It goes to every address.
@@ -79,11 +78,9 @@ class Api {
 
  private:
   struct Connection;
-  void stop();
 
   std::chrono::milliseconds answer_timeout_;
-  std::unique_ptr<Connection> connection_;  // changes only while the watchdog is disarmed
-  Watchdog watchdog_;
+  std::unique_ptr<Connection> connection_;
 };
 
 // The documented request bodies.
