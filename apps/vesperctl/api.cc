@@ -1,7 +1,6 @@
 #include "apps/vesperctl/api.h"
 
 #include <fmt/core.h>
-#include <rapidjson/document.h>
 #include <rapidjson/stringbuffer.h>
 #include <rapidjson/writer.h>
 
@@ -14,6 +13,7 @@
 #include "net/address/ip_list.h"
 #include "net/http/client.h"
 #include "net/json/base64.h"
+#include "net/json/fields.h"
 
 namespace vesper::ctl {
 
@@ -21,18 +21,8 @@ namespace {
 
 // Reads numbers as strings, so that they keep all digits. null: it is not JSON.
 rapidjson::Document parse(const std::string& body) {
-  rapidjson::Document document;
-  document.Parse<rapidjson::kParseIterativeFlag | rapidjson::kParseNumbersAsStringsFlag |
-                 rapidjson::kParseValidateEncodingFlag>(body.data(), body.size());
-  return document;
-}
-
-// null: there is no such member.
-const rapidjson::Value& member(const rapidjson::Value& object, const char* name) {
-  static const rapidjson::Value kNone;
-  if (!object.IsObject()) return kNone;
-  const auto found = object.FindMember(name);
-  return found == object.MemberEnd() ? kNone : found->value;
+  return net::parse_json<rapidjson::kParseNumbersAsStringsFlag |
+                         rapidjson::kParseValidateEncodingFlag>(body);
 }
 
 // A string, or the digits of a number.
@@ -48,8 +38,9 @@ std::string authorization_of_process;
 
 void read_body(Reply& reply) {
   const rapidjson::Document document = parse(reply.body);
-  reply.is_success = reply.status == 200 && text(member(document, "code")) == "success";
-  if (!reply.is_success) reply.redirect = text(member(member(document, "payload"), "message"));
+  reply.is_success = reply.status == 200 && text(net::JsonFields(document)["code"]) == "success";
+  if (!reply.is_success)
+    reply.redirect = text(net::JsonFields(document).object("payload")["message"]);
 }
 
 void report_tls_problem(const std::string& address, const std::string& problem) {
@@ -199,17 +190,17 @@ std::string json_string(std::string_view text) {
 
 std::optional<std::string> string_value_of(const std::string& body) {
   const rapidjson::Document document = parse(body);
-  const auto value = text(member(member(document, "payload"), "value"));
+  const auto value = text(net::JsonFields(document).object("payload")["value"]);
   return value ? std::optional(json_string(*value)) : std::nullopt;
 }
 
 std::string text_of(const std::string& body, const char* name) {
-  return text(member(parse(body), name)).value_or("");
+  return text(net::JsonFields(parse(body))[name]).value_or("");
 }
 
 std::optional<std::string> client_of(const std::string& body) {
   const rapidjson::Document document = parse(body);
-  auto client = text(member(member(document, "payload"), "client"));
+  auto client = text(net::JsonFields(document).object("payload")["client"]);
   const bool is_number =
       client && !client->empty() && client->find_first_not_of("0123456789") == std::string::npos;
   return is_number ? std::move(client) : std::nullopt;

@@ -1,7 +1,6 @@
 // The commands that use etcd's API, in its JSON form: get with options, del, txn, compact, watch
 // and lease.
 #include <fmt/format.h>
-#include <rapidjson/document.h>
 
 #include <iomanip>
 #include <iostream>
@@ -14,10 +13,13 @@
 #include "apps/vesperctl/request.h"
 #include "core/base/text.h"
 #include "net/json/base64.h"
+#include "net/json/fields.h"
 
 namespace vesper::ctl {
 
 namespace {
+
+using net::JsonFields;
 
 // --- Requests ---
 
@@ -81,40 +83,25 @@ std::optional<std::string> operation_of(const std::string& line) {
 
 // --- Replies ---
 
-// Null if it is missing.
-const rapidjson::Value& field_in(const rapidjson::Value& object, const char* name) {
-  static const rapidjson::Value none;
-  return object.IsObject() && object.HasMember(name) ? object[name] : none;
-}
-
-std::string text_in(const rapidjson::Value& object, const char* name, const char* usual = "") {
-  return field_in(object, name).IsString() ? object[name].GetString() : usual;
-}
-
 // The error of a stream is an object.
-std::string error_in(const rapidjson::Value& reply, const char* usual) {
-  return text_in(field_in(reply, "error"), "message", text_in(reply, "error", usual).c_str());
+std::string error_in(JsonFields reply, const char* usual) {
+  return reply.object("error").text("message", reply.text("error", usual).c_str());
 }
 
-std::span<const rapidjson::Value> list_in(const rapidjson::Value& object, const char* name) {
-  if (!field_in(object, name).IsArray()) return {};
-  return {object[name].Begin(), object[name].Size()};
-}
-
-void print_keys(const rapidjson::Value& range, bool keys_only) {
-  for (const rapidjson::Value& each : list_in(range, "kvs")) {
-    std::cout << net::from_base64(text_in(each, "key")).value_or("") << '\n';
-    if (!keys_only) std::cout << net::from_base64(text_in(each, "value")).value_or("") << '\n';
+void print_keys(JsonFields range, bool keys_only) {
+  for (const JsonFields each : range.list("kvs")) {
+    std::cout << net::from_base64(each.text("key")).value_or("") << '\n';
+    if (!keys_only) std::cout << net::from_base64(each.text("value")).value_or("") << '\n';
   }
 }
 
-void print_transaction(const rapidjson::Value& reply) {
-  std::cout << (field_in(reply, "succeeded").IsTrue() ? "SUCCESS\n" : "FAILURE\n");
-  for (const rapidjson::Value& each : list_in(reply, "responses")) {
-    print_keys(field_in(each, "response_range"), false);
-    if (field_in(each, "response_put").IsObject()) std::cout << "OK\n";
-    const rapidjson::Value& deleted = field_in(each, "response_delete_range");
-    if (deleted.IsObject()) std::cout << text_in(deleted, "deleted", "0") << '\n';
+void print_transaction(JsonFields reply) {
+  std::cout << (reply["succeeded"].IsTrue() ? "SUCCESS\n" : "FAILURE\n");
+  for (const JsonFields each : reply.list("responses")) {
+    print_keys(each["response_range"], false);
+    if (each["response_put"].IsObject()) std::cout << "OK\n";
+    const rapidjson::Value& deleted = each["response_delete_range"];
+    if (deleted.IsObject()) std::cout << JsonFields(deleted).text("deleted", "0") << '\n';
   }
 }
 
@@ -133,18 +120,18 @@ int ask_store(const StoreCommand& options, const std::string& method, JsonObject
          (is_sent ? std::string(" did not answer in time") + doubt : " cannot be reached"));
     return kUnreachable;
   }
-  parsed.Parse<rapidjson::kParseIterativeFlag>(reply.body.data(), reply.body.size());
+  parsed = net::parse_json(reply.body);
   if (options.json) std::cout << reply.body << (reply.body.ends_with('\n') ? "" : "\n");
   if (reply.status == 200 &&
-      (field_in(parsed, "header").IsObject() || field_in(parsed, "result").IsObject()))
+      (JsonFields(parsed)["header"].IsObject() || JsonFields(parsed)["result"].IsObject()))
     return kSuccess;
   const bool is_unknown = reply.status == 503 && reply.outcome != "rejected";
   fail(error_in(parsed, "the reply is not that of a node") + (is_unknown ? doubt : ""));
   return is_unknown ? kUnreachable : kFail;
 }
 
-std::int64_t number_in(const rapidjson::Value& object, const char* name) {
-  return std::strtoll(text_in(object, name).c_str(), nullptr, 10);
+std::int64_t number_in(JsonFields object, const char* name) {
+  return std::strtoll(object.text(name).c_str(), nullptr, 10);
 }
 
 // --- Commands that go on: they wait for a node that restarts ---
@@ -161,27 +148,26 @@ struct WatchPrinter {
   std::optional<int> status;
 
   void take(const std::string& line) {
-    rapidjson::Document parsed;
-    parsed.Parse<rapidjson::kParseIterativeFlag>(line.data(), line.size());
-    const rapidjson::Value& result = field_in(parsed, "result");
+    const rapidjson::Document parsed = net::parse_json(line);
+    const JsonFields result = JsonFields(parsed)["result"];
     error = error_in(parsed, error.c_str());
-    if (!result.IsObject()) return;
+    if (!JsonFields(parsed)["result"].IsObject()) return;
     is_heard = true;
-    if (field_in(result, "canceled").IsTrue()) {
+    if (result["canceled"].IsTrue()) {
       const std::string gone = fmt::format(
           "revision {} is compacted, and the oldest is {}: get the keys, and watch from there",
           next, number_in(result, "compact_revision"));
-      fail(text_in(result, "cancel_reason", gone.c_str()));
+      fail(result.text("cancel_reason", gone.c_str()));
       status = kFail;
     }
-    if (next == 0 || !field_in(result, "created").IsTrue())
-      next = number_in(field_in(result, "header"), "revision") + 1;
-    if (options.json && !list_in(result, "events").empty()) std::cout << line;
-    for (const rapidjson::Value& event : list_in(result, "events")) {
+    if (next == 0 || !result["created"].IsTrue())
+      next = number_in(result["header"], "revision") + 1;
+    if (options.json && !result.list("events").empty()) std::cout << line;
+    for (const JsonFields event : result.list("events")) {
       if (!status && !options.json) {
-        std::cout << text_in(event, "type", "PUT") << '\n';
+        std::cout << event.text("type", "PUT") << '\n';
         for (const char* part : {"key", "value"}) {
-          std::cout << net::from_base64(text_in(field_in(event, "kv"), part)).value_or("") << '\n';
+          std::cout << net::from_base64(event.object("kv").text(part)).value_or("") << '\n';
         }
       }
       if (++printed == options.count) status = kSuccess;
@@ -205,7 +191,7 @@ int keep_alive(const LeaseOptions& options) {
       std::this_thread::sleep_for(kReconnectPause);
       continue;
     }
-    const std::int64_t seconds = number_in(field_in(reply, "result"), "TTL");
+    const std::int64_t seconds = number_in(JsonFields(reply)["result"], "TTL");
     if (seconds <= 0) return no_such_lease(options.id);
     if (!options.json) std::cout << fmt::format("lease {:x} lives for {} s\n", options.id, seconds);
     if (!std::cout.flush() || options.once) return kSuccess;
@@ -268,10 +254,10 @@ int run_lease(const LeaseOptions& options) {
     std::cout << fmt::format("{} of {} s left\n", number_in(reply, "TTL"),
                              number_in(reply, "grantedTTL"));
   }
-  for (const rapidjson::Value& key : list_in(reply, "keys")) {
+  for (const rapidjson::Value& key : JsonFields(reply).list("keys")) {
     if (key.IsString()) std::cout << net::from_base64(key.GetString()).value_or("") << '\n';
   }
-  for (const rapidjson::Value& each : list_in(reply, "leases"))
+  for (const JsonFields each : JsonFields(reply).list("leases"))
     std::cout << fmt::format("{:x}\n", number_in(each, "ID"));
   return kSuccess;
 }
@@ -283,7 +269,7 @@ int run_range(const RangeOptions& options) {
   fields.add("keys_only", options.keys_only).add("count_only", options.count_only);
   rapidjson::Document reply;
   if (const int status = ask_store(options, "kv/range", fields, reply)) return status;
-  const std::string count = text_in(reply, "count", "0");
+  const std::string count = JsonFields(reply).text("count", "0");
   if (!options.json) print_keys(reply, options.keys_only);
   if (!options.json && options.count_only) std::cout << count << '\n';
   return count == "0" && !options.is_prefix && !options.count_only ? kFail : kSuccess;
@@ -294,7 +280,8 @@ int run_delete(const KeysOptions& options) {
   add_key_range(fields, options.key, options.is_prefix);
   rapidjson::Document reply;
   const int status = ask_store(options, "kv/deleterange", fields, reply);
-  if (status == kSuccess && !options.json) std::cout << text_in(reply, "deleted", "0") << '\n';
+  if (status == kSuccess && !options.json)
+    std::cout << JsonFields(reply).text("deleted", "0") << '\n';
   return status;
 }
 
@@ -331,7 +318,7 @@ int run_transaction(const TransactionOptions& options) {
   rapidjson::Document reply;
   if (const int status = ask_store(options, "kv/txn", fields, reply)) return status;
   if (!options.json) print_transaction(reply);
-  return field_in(reply, "succeeded").IsTrue() ? kSuccess : kFail;
+  return JsonFields(reply)["succeeded"].IsTrue() ? kSuccess : kFail;
 }
 
 }  // namespace vesper::ctl

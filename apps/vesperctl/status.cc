@@ -1,35 +1,19 @@
 #include "apps/vesperctl/status.h"
 
 #include <fmt/core.h>
-#include <rapidjson/document.h>
 
 #include <algorithm>
 #include <cstdio>
 
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/request.h"
+#include "net/json/fields.h"
 
 namespace vesper::ctl {
 
 namespace {
 
-// These return an empty value if the member is missing or has another type.
-const rapidjson::Value& find(const rapidjson::Value& from, const char* name) {
-  static const rapidjson::Value kNone;
-  if (!from.IsObject()) return kNone;
-  const auto found = from.FindMember(name);
-  return found == from.MemberEnd() ? kNone : found->value;
-}
-
-std::uint64_t number(const rapidjson::Value& from, const char* name) {
-  const rapidjson::Value& value = find(from, name);
-  return value.IsUint64() ? value.GetUint64() : 0;
-}
-
-std::string text(const rapidjson::Value& from, const char* name) {
-  const rapidjson::Value& value = find(from, name);
-  return value.IsString() ? value.GetString() : "";
-}
+using net::JsonFields;
 
 std::int64_t ms_since_1970() {
   using namespace std::chrono;
@@ -37,28 +21,26 @@ std::int64_t ms_since_1970() {
 }
 
 // The node has read its clock between the question and now.
-NodeStatus::Machine machine_in(const rapidjson::Value& json, std::int64_t asked_at) {
-  const auto time = [&](const char* name) { return static_cast<std::int64_t>(number(json, name)); };
-  const rapidjson::Value& minute = find(json, "last_minute");
-  const rapidjson::Value& median = find(minute, "sync_median_ms");
+NodeStatus::Machine machine_in(JsonFields json, std::int64_t asked_at) {
+  const auto time = [&](const char* name) { return static_cast<std::int64_t>(json.whole(name)); };
+  const JsonFields minute = json["last_minute"];
   const std::int64_t its = time("time_ms");
   return {.clock_offset_ms = its - std::max(asked_at, std::min(its, ms_since_1970())),
-          .disk_free = number(json, "disk_free"),
-          .store_size = number(json, "store_size"),
-          .store_limit = number(json, "store_limit"),
+          .disk_free = json.whole("disk_free"),
+          .store_size = json.whole("store_size"),
+          .store_limit = json.whole("store_limit"),
           .certificate_ends = time("certificate_ends"),
           .authority_ends = time("authority_ends"),
-          .syncs = number(minute, "syncs"),
-          .sync_median_ms = median.IsNumber() ? median.GetDouble() : 0,
-          .leaders = number(minute, "leaders")};
+          .syncs = minute.whole("syncs"),
+          .sync_median_ms = minute.number("sync_median_ms"),
+          .leaders = minute.whole("leaders")};
 }
 
-NodeStatus::Memory memory_in(const rapidjson::Value& json) {
-  NodeStatus::Memory memory{number(json, "limit"), number(json, "resident"),
-                            number(json, "usable")};
+NodeStatus::Memory memory_in(JsonFields json) {
+  NodeStatus::Memory memory{json.whole("limit"), json.whole("resident"), json.whole("usable")};
   for (const char* const name :
        {"keys", "history", "log", "snapshots", "requests", "replies", "watchers"})
-    memory.accounts.emplace_back(name, number(find(json, "accounts"), name));
+    memory.accounts.emplace_back(name, json.object("accounts").whole(name));
   return memory;
 }
 
@@ -80,63 +62,59 @@ void print_row(const NodeStatus& node) {
 
 // Null: there is no such reply.
 rapidjson::Document document_in(const Reply& reply) {
-  rapidjson::Document json;
-  if (reply.delivery == Delivery::kAnswered && reply.status == 200)
-    json.Parse<rapidjson::kParseIterativeFlag>(reply.body.data(), reply.body.size());
-  return json;
+  return reply.status == 200 ? net::parse_json(reply.body) : rapidjson::Document();
 }
 
-NodeStatus node_status_in(const rapidjson::Value& json, const std::string& address,
+NodeStatus node_status_in(const rapidjson::Value& value, const std::string& address,
                           std::int64_t asked_at) {
   NodeStatus status;
   status.address = address;
-  if (!json.IsObject()) return status;
+  if (!value.IsObject()) return status;
+  const JsonFields json(value);
 
   status.is_reachable = true;
-  status.id = number(json, "id");
-  status.pid = number(json, "pid");
-  status.phase = text(json, "phase");
-  status.role = text(json, "role");
-  status.term = number(json, "term");
-  if (find(json, "leader").IsUint64()) status.leader = number(json, "leader");
-  status.commit = number(json, "commit");
-  status.applied = number(json, "applied");
-  status.last = number(json, "last");
-  status.keys = number(json, "keys");
-  status.cluster = text(json, "cluster");
-  status.snapshot = number(json, "snapshot");
-  status.snapshot_bytes = number(json, "snapshot_bytes");
-  status.is_disk_full = find(json, "disk_full").IsTrue();
-  status.lost = text(find(json, "doubt"), "where");
-  status.lost_files = text(json, "lost_files");
-  status.ailment = text(json, "ailment");
-  status.commit_wait_ms = number(json, "commit_wait_ms");
-  status.disk_wait_ms = number(json, "disk_wait_ms");
-  if (json.HasMember("free_inodes")) status.free_inodes = number(json, "free_inodes");
-  status.refused_connections = number(find(json, "last_minute"), "refused_connections");
-  status.is_learner = find(json, "voter").IsFalse();
-  status.version = text(json, "version");
-  if (json.HasMember("highest_version")) {
-    status.cluster_version = number(json, "cluster_version");
-    status.format = number(json, "format");
-    status.highest_version = number(json, "highest_version");
+  status.id = json.whole("id");
+  status.pid = json.whole("pid");
+  status.phase = json.text("phase");
+  status.role = json.text("role");
+  status.term = json.whole("term");
+  if (json["leader"].IsUint64()) status.leader = json.whole("leader");
+  status.commit = json.whole("commit");
+  status.applied = json.whole("applied");
+  status.last = json.whole("last");
+  status.keys = json.whole("keys");
+  status.cluster = json.text("cluster");
+  status.snapshot = json.whole("snapshot");
+  status.snapshot_bytes = json.whole("snapshot_bytes");
+  status.is_disk_full = json["disk_full"].IsTrue();
+  status.lost = json.object("doubt").text("where");
+  status.lost_files = json.text("lost_files");
+  status.ailment = json.text("ailment");
+  status.commit_wait_ms = json.whole("commit_wait_ms");
+  status.disk_wait_ms = json.whole("disk_wait_ms");
+  if (value.HasMember("free_inodes")) status.free_inodes = json.whole("free_inodes");
+  status.refused_connections = json.object("last_minute").whole("refused_connections");
+  status.is_learner = json["voter"].IsFalse();
+  status.version = json.text("version");
+  if (value.HasMember("highest_version")) {
+    status.cluster_version = json.whole("cluster_version");
+    status.format = json.whole("format");
+    status.highest_version = json.whole("highest_version");
   }
-  status.memory = memory_in(find(json, "memory"));
-  if (const rapidjson::Value& disk = find(json, "disk"); disk.IsObject()) {
-    const rapidjson::Value& accounts = find(disk, "accounts");
-    status.disk = {number(disk, "capacity"), number(accounts, "log"), number(accounts, "snapshots"),
-                   number(disk, "keys")};
+  status.memory = memory_in(json["memory"]);
+  if (const JsonFields disk = json["disk"]; json["disk"].IsObject()) {
+    const JsonFields accounts = disk["accounts"];
+    status.disk = {disk.whole("capacity"), accounts.whole("log"), accounts.whole("snapshots"),
+                   disk.whole("keys")};
   }
-  status.differences = number(json, "differences");
-  status.is_current = !find(json, "current").IsFalse();
-  status.election_timeout_max = std::chrono::milliseconds(number(json, "election_timeout_max_ms"));
-  if (json.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
-  const rapidjson::Value& callers = find(json, "ignored_callers");
-  for (rapidjson::SizeType i = 0; callers.IsArray() && i < callers.Size(); ++i)
-    status.ignored_callers.emplace_back(number(callers[i], "id"), text(callers[i], "address"));
-  const rapidjson::Value& nodes = find(json, "nodes");
-  for (rapidjson::SizeType i = 0; nodes.IsArray() && i < nodes.Size(); ++i) {
-    if (nodes[i].IsString()) status.nodes.emplace_back(nodes[i].GetString());
+  status.differences = json.whole("differences");
+  status.is_current = !json["current"].IsFalse();
+  status.election_timeout_max = std::chrono::milliseconds(json.whole("election_timeout_max_ms"));
+  if (value.HasMember("time_ms")) status.machine = machine_in(json, asked_at);
+  for (const JsonFields each : json.list("ignored_callers"))
+    status.ignored_callers.emplace_back(each.whole("id"), each.text("address"));
+  for (const rapidjson::Value& node : json.list("nodes")) {
+    if (node.IsString()) status.nodes.emplace_back(node.GetString());
   }
   return status;
 }
@@ -154,13 +132,13 @@ std::vector<NodeStatus> statuses_of_all(const NodeStatus& asked,
   const std::int64_t asked_at = ms_since_1970();
   const rapidjson::Document json =
       document_in(Api(3 * timeout).send(asked.address, "GET", "/cluster", ""));
-  const rapidjson::Value& members = find(json, "members");
-  if (!members.IsArray() || members.Empty()) return all;
+  const auto members = JsonFields(json).list("members");
+  if (members.empty()) return all;
   all.clear();
-  for (const rapidjson::Value& each : members.GetArray()) {
-    all.push_back(number(each, "id") == asked.id
+  for (const JsonFields each : members) {
+    all.push_back(each.whole("id") == asked.id
                       ? asked
-                      : node_status_in(find(each, "status"), text(each, "address"), asked_at));
+                      : node_status_in(each["status"], each.text("address"), asked_at));
   }
   return all;
 }

@@ -21,8 +21,7 @@ class TopTables {
   TopTables(JsonFields top, std::size_t rows) : top_(top), rows_(rows) {}
 
   void print() const {
-    for (const rapidjson::Value& each : top_.list("missing")) {
-      const JsonFields member(each);
+    for (const JsonFields member : top_.list("missing")) {
       const std::string name = member.text("name");
       fmt::print("n{:.0f}{} {}: its clients are not counted\n\n", member.number("id"),
                  name.empty() ? "" : " (" + name + ")", member.text("why"));
@@ -38,7 +37,7 @@ class TopTables {
   static constexpr std::string_view kRateHeads = " work requests/s     keys/s    bytes/s";
 
   void print_clients() const {
-    const std::vector<JsonFields> rows = first_of(top_, "clients");
+    const auto rows = first_of(top_, "clients");
     std::size_t width = 0;
     for (const JsonFields row : rows) width = std::max(width, client(row).size());
     fmt::print("Busiest clients\n{}  {:<{}}  mostly\n", kRateHeads, "client", width);
@@ -61,12 +60,9 @@ class TopTables {
     }
   }
 
-  std::vector<JsonFields> first_of(JsonFields parent, const char* list) const {
-    std::vector<JsonFields> rows;
-    for (const rapidjson::Value& each : parent.list(list)) {
-      if (rows.size() < rows_) rows.emplace_back(each);
-    }
-    return rows;
+  std::span<const rapidjson::Value> first_of(JsonFields parent, const char* list) const {
+    const auto all = parent.list(list);
+    return all.first(std::min(all.size(), rows_));
   }
   std::string rates(JsonFields row) const {
     return fmt::format("{} {:>10.1f} {:>10.1f} {:>10}",
@@ -116,8 +112,7 @@ int run_top(const TopOptions& options) {
   while (true) {
     const Reply reply = client.send("GET", "/top", "");
     if (!reply.is_success) return fail_without_top(options.address, reply);
-    rapidjson::Document parsed;
-    parsed.Parse<rapidjson::kParseIterativeFlag>(reply.body.data(), reply.body.size());
+    const rapidjson::Document parsed = net::parse_json(reply.body);
     const JsonFields top(parsed);
     if (top["room"].IsNull() && client.pause()) continue;
     options.json ? fmt::print("{}\n", reply.body) : TopTables(top, options.rows).print();

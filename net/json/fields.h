@@ -8,9 +8,17 @@
 
 namespace vesper::net {
 
+// Null: it is not JSON.
+template <unsigned kFlags = 0>
+rapidjson::Document parse_json(std::string_view text) {
+  rapidjson::Document document;
+  document.Parse<rapidjson::kParseIterativeFlag | kFlags>(text.data(), text.size());
+  return document;
+}
+
 class JsonFields {
  public:
-  explicit JsonFields(const rapidjson::Value& object) : object_(object) {}
+  JsonFields(const rapidjson::Value& object) : object_(object) {}  // NOLINT: a view of it
 
   const rapidjson::Value& operator[](const char* name) const {
     static const rapidjson::Value kMissing;
@@ -21,9 +29,13 @@ class JsonFields {
   double number(const char* name) const {
     return (*this)[name].IsNumber() ? (*this)[name].GetDouble() : 0;
   }
-  std::string text(const char* name) const {
-    return (*this)[name].IsString() ? (*this)[name].GetString() : "";
+  std::uint64_t whole(const char* name) const {
+    return (*this)[name].IsUint64() ? (*this)[name].GetUint64() : 0;
   }
+  std::string text(const char* name, const char* usual = "") const {
+    return (*this)[name].IsString() ? (*this)[name].GetString() : usual;
+  }
+  JsonFields object(const char* name) const { return (*this)[name]; }
   std::span<const rapidjson::Value> list(const char* name) const {
     const rapidjson::Value& value = (*this)[name];
     if (!value.IsArray()) return {};

@@ -1,7 +1,6 @@
 #include "net/peers/member_list.h"
 
 #include <fmt/format.h>
-#include <rapidjson/document.h>
 #include <rapidjson/error/en.h>
 
 #include <algorithm>
@@ -10,6 +9,7 @@
 #include "core/base/hash.h"
 #include "core/base/limits.h"
 #include "net/address/urls.h"
+#include "net/json/fields.h"
 #include "net/json/json.h"
 
 namespace vesper::net {
@@ -148,8 +148,7 @@ std::string to_json(const MemberList& list) {
 }
 
 Result<MemberList> parse_member_list(std::string_view json) {
-  rapidjson::Document read;
-  read.Parse<rapidjson::kParseIterativeFlag>(json.data(), json.size());
+  const rapidjson::Document read = parse_json(json);
   if (read.HasParseError()) {
     return invalid_list(fmt::format(
         "{} at byte {}", rapidjson::GetParseError_En(read.GetParseError()), read.GetErrorOffset()));
@@ -163,10 +162,7 @@ Result<MemberList> parse_member_list(std::string_view json) {
       !take(from, "last", list.last) || !take(from, "token_hash", list.token_hash)) {
     return invalid_list("a value has the wrong type");
   }
-  const auto members = from.FindMember("members");
-  if (members == from.MemberEnd() || !members->value.IsArray())
-    return invalid_list("it has no members");
-  for (const Json& each : members->value.GetArray()) {
+  for (const Json& each : JsonFields(from).list("members")) {
     auto member = member_of(each);
     if (!member) return invalid_list(fmt::format("element {} is invalid", list.members.size()));
     list.members.push_back(std::move(*member));

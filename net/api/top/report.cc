@@ -86,13 +86,11 @@ void Report::write(JsonObject& json) const {
 }
 
 bool Report::add_written(std::string_view json) {
-  rapidjson::Document parsed;
-  parsed.Parse<rapidjson::kParseIterativeFlag>(json.data(), json.size());
+  const rapidjson::Document parsed = parse_json(json);
   const JsonFields all(parsed);
   if (parsed.HasParseError() || !all["total"].IsObject()) return false;
   total.add(rates_in(JsonFields(all["total"])));
-  for (const rapidjson::Value& each : all.list("clients")) {
-    const JsonFields row(each);
+  for (const JsonFields row : all.list("clients")) {
     clients.push_back({row.text("user"), row.text("address"), row.text("operation"),
                        row.text("prefix"), rates_in(row)});
     clients.back().has_port = row["one_connection"].IsTrue();
