@@ -26,12 +26,6 @@ constexpr int kRoundsMax = 10;
 // It waits for a quorum for so long, and for two election timeouts: the first vote may be split.
 constexpr std::chrono::seconds kQuorumPatience{2};
 
-// Why the backup failed, and the exit status.
-struct Failed {
-  int exit_status = kFail;
-  std::string why;
-};
-
 // 0: it is missing.
 std::uint64_t number_in(const Reply& reply, const char* name) {
   const std::string text = text_of(reply.body, name);
@@ -46,25 +40,22 @@ class Backup {
 
   int run() {
     for (int round = 0; round < kRoundsMax; ++round) {
-      if (!ask_for_snapshot() || !wait_for_snapshot()) return give_up();
+      if (!ask_for_snapshot() || !wait_for_snapshot()) return exit_status_;
       if (fetch()) return options_.is_quiet ? kSuccess : report();
-      if (!was_replaced_) return give_up();
+      if (!was_replaced_) return exit_status_;
     }
-    failed_ = {kFail,
-               "the node dropped the snapshot too often before it was read. Use a faster link, "
-               "wait until fewer keys change, or give the node more memory"};
-    return give_up();
+    fails(
+        "the node dropped the snapshot too often before it was read. Use a faster link, "
+        "wait until fewer keys change, or give the node more memory");
+    return exit_status_;
   }
 
  private:
   // After a failed attempt: pauses and returns true, or returns false after the timeout.
   bool may_go_on(const std::string& why) {
-    if (Clock::now() < until_) {
-      std::this_thread::sleep_for(kPiecePause);
-      return true;
-    }
-    failed_ = {kFail, why};
-    return false;
+    if (Clock::now() >= until_) return fails(why);
+    std::this_thread::sleep_for(kPiecePause);
+    return true;
   }
   void made_progress() { until_ = Clock::now() + options_.timeout; }
 
@@ -84,10 +75,7 @@ class Backup {
         return true;
       }
       std::string why = "no leader was found";
-      if (reply.delivery == Delivery::kNotSent) {
-        failed_ = {kUnreachable, "no node could be reached"};
-        why = failed_.why;
-      }
+      if (reply.delivery == Delivery::kNotSent) why = "no node could be reached";
       if (const std::string error = text_of(reply.body, "error"); !error.empty()) why = error;
       if (reply.is_denied()) return fails(why);
       if (reply.status == 200) {
@@ -101,7 +89,7 @@ class Backup {
         refused_since = Clock::now();
       }
       if (!may_go_on(why)) {
-        if (reply.delivery == Delivery::kNotSent) failed_.exit_status = kUnreachable;
+        if (reply.delivery == Delivery::kNotSent) exit_status_ = kUnreachable;
         return false;
       }
     }
@@ -182,13 +170,9 @@ class Backup {
     return named.ok() || fails(named.error().message);
   }
 
-  bool fails(std::string why) {
-    failed_ = {kFail, std::move(why)};
+  bool fails(const std::string& why) const {
+    fail(fmt::format("the backup of {} failed: {}", options_.address, why));
     return false;
-  }
-  int give_up() const {
-    fmt::print(stderr, "vesperctl: the backup of {} failed: {}\n", options_.address, failed_.why);
-    return failed_.exit_status;
   }
   int report() {
     const storage::SnapshotHeader header = loader_->header();
@@ -209,7 +193,7 @@ class Backup {
   NodeStatus status_;
   std::unique_ptr<node::SnapshotLoader> loader_;
   bool was_replaced_ = false;
-  Failed failed_;
+  int exit_status_ = kFail;  // if it fails
 };
 
 }  // namespace

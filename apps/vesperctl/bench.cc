@@ -170,8 +170,7 @@ int measure(const BenchOptions& options) {
   run.options = options;
   run.name = fmt::format("b{:x}", nanoseconds(Clock::now()));
   if (!run.nodes.ask(options.address, kTryTimeout)) {
-    fmt::print(stderr, "vesperctl: no node could be reached at {}\n", options.address);
-    return kUnreachable;
+    return unreachable(fmt::format("no node could be reached at {}", options.address));
   }
   std::ofstream history;
   if (!options.history_file.empty()) history.open(options.history_file, std::ios::trunc);

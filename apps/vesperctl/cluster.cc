@@ -283,6 +283,16 @@ int fail(const std::string& what) {
   return kFail;
 }
 
+int unreachable(const std::string& what) {
+  fail(what);
+  return kUnreachable;
+}
+
+void say(const std::string& line) {
+  fmt::print("{}\n", line);
+  std::fflush(stdout);
+}
+
 int run_cluster(const ClusterOptions& options) {
   if (options.base_port + options.nodes > 65536) {
     fmt::print(

@@ -15,6 +15,10 @@ namespace vesper::ctl {
 
 // Prints the reason to standard error, and returns kFail.
 int fail(const std::string& what);
+// The same, but returns kUnreachable.
+int unreachable(const std::string& what);
+// Flushes each line, so that the order is right if standard error goes to the same place.
+void say(const std::string& line);
 
 struct StoreCommand {
   std::string address;  // any member

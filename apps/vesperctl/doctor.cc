@@ -25,8 +25,7 @@ int run_doctor(const DoctorOptions& options) {
   const Result<Diagnosis> found = Api::is_address(options.place) ? examine_cluster(options.place)
                                                                  : examine_directory(options.place);
   if (!found.ok()) {
-    fail(found.error().message);
-    return kUnreachable;
+    return unreachable(found.error().message);
   }
   const auto& [subject, findings, notes] = found.value();
   fmt::print("{}\n", subject);

@@ -83,10 +83,6 @@ Result<std::string> read_mark(GrpcClient& cluster) {
 Error cannot(std::string why) {
   return {ErrorCode::kInvalid, std::move(why)};
 }
-void say(const std::string& line) {
-  fmt::print("{}\n", line);
-  std::fflush(stdout);
-}
 
 class Import {
  public:

@@ -116,9 +116,8 @@ int ask_store(const StoreCommand& options, const std::string& method, JsonObject
   const char* const doubt = reads ? "" : "; the request may still take effect";
   if (reply.delivery != Delivery::kAnswered) {
     const bool is_sent = reply.delivery == Delivery::kBroken;
-    fail(options.address +
-         (is_sent ? std::string(" did not answer in time") + doubt : " cannot be reached"));
-    return kUnreachable;
+    return unreachable(options.address + (is_sent ? std::string(" did not answer in time") + doubt
+                                                  : " cannot be reached"));
   }
   parsed = net::parse_json(reply.body);
   if (options.json) std::cout << reply.body << (reply.body.ends_with('\n') ? "" : "\n");
@@ -177,8 +176,7 @@ struct WatchPrinter {
 };
 
 int no_such_lease(std::int64_t id) {
-  fail(fmt::format("lease {:x} has expired, or was never granted", id));
-  return kFail;
+  return fail(fmt::format("lease {:x} has expired, or was never granted", id));
 }
 
 int keep_alive(const LeaseOptions& options) {
@@ -234,9 +232,8 @@ int run_watch(const WatchOptions& options) {
     if (SteadyClock::now() >= gives_up) break;
     std::this_thread::sleep_for(kReconnectPause);
   }
-  fail(fmt::format("cannot watch at {}: {}; continue at another node with --rev {}",
-                   options.address, printer.error, printer.next));
-  return kUnreachable;
+  return unreachable(fmt::format("cannot watch at {}: {}; continue at another node with --rev {}",
+                                 options.address, printer.error, printer.next));
 }
 
 int run_lease(const LeaseOptions& options) {

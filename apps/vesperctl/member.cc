@@ -18,19 +18,8 @@ using net::MemberList;
 // How many members the start command of a new node names, because some may be down.
 constexpr std::size_t kNamedMembers = 3;
 
-std::string name(NodeId id) {
-  return fmt::format("n{}", id.value());
-}
-
 int fail_with(const Error& error) {
-  fmt::print(stderr, "vesperctl: {}\n", error.message);
-  return error.code == ErrorCode::kIo ? kUnreachable : kFail;
-}
-
-// Flushes each line, so that the order is right if standard error goes to the same place.
-void say(const std::string& line) {
-  fmt::print("{}\n", line);
-  std::fflush(stdout);
+  return error.code == ErrorCode::kIo ? unreachable(error.message) : fail(error.message);
 }
 
 std::string number_or_dash(const std::optional<std::uint64_t>& number) {
@@ -51,7 +40,7 @@ void print_table(const MemberList& list) {
                                     : member.has_joined()       ? "-"
                                                                 : "not joined yet";
     const auto& [given, urls] = member.profile;
-    fmt::print("{:<8} {:<28} {:<9} {:<16} {:>9} {:>9}{}\n", name(member.id),
+    fmt::print("{:<8} {:<28} {:<9} {:<16} {:>9} {:>9}{}\n", name_of(member.id),
                raft::joined(peer_urls_of(member)), member.standing, incarnation,
                number_or_dash(member.match), number_or_dash(list.lag(member)),
                given.empty() ? "" : "  " + given + " " + raft::joined(urls));
@@ -59,7 +48,7 @@ void print_table(const MemberList& list) {
   fmt::print("cluster {}, members of entry {}{}{}\n", list.cluster, list.index,
              list.is_joint ? ", joint" : "", list.is_committed ? "" : ", not committed yet");
   if (list.leader) {
-    fmt::print("leader: {} {}\n", name(*list.leader), list.leader_address);
+    fmt::print("leader: {} {}\n", name_of(*list.leader), list.leader_address);
   } else {
     fmt::print("no leader\n");
   }
@@ -82,7 +71,7 @@ bool are_voters(const MemberList& list, const std::vector<std::uint32_t>& ids) {
 void print_flags(const MemberList& list, const MemberLine& added) {
   raft::Urls pairs;
   for (const MemberLine& member : list.members) {
-    const std::string known = member.profile.is_named() ? member.profile.name : name(member.id);
+    const std::string known = member.profile.is_named() ? member.profile.name : name_of(member.id);
     pairs.push_back((member.id == added.id ? "NAME" : known) + "=" + member.address);
   }
   say(
@@ -133,12 +122,12 @@ Status wait_until_joined(Operator& cluster, const std::vector<std::uint32_t>& id
     for (const std::uint32_t id : ids) {
       const MemberLine* member = list.value().find(NodeId(id));
       if (member == nullptr) {
-        return Error{ErrorCode::kInvalid, name(NodeId(id)) + " is not a member of this cluster"};
+        return Error{ErrorCode::kInvalid, name_of(NodeId(id)) + " is not a member of this cluster"};
       }
       if (!member->has_joined()) {
-        missing = name(member->id) + " has not joined yet";
+        missing = name_of(member->id) + " has not joined yet";
       } else if (member->match == 0U) {
-        missing = name(member->id) + " has not received any entries yet";
+        missing = name_of(member->id) + " has not received any entries yet";
       }
     }
     if (missing.empty()) return {};
@@ -177,13 +166,13 @@ int run_member_add(const MemberOptions& options) {
   const auto before = cluster.list();
   if (!before.ok()) return fail_with(before.error());
   if (const MemberLine* there = before.value().find_at(options.new_address)) {
-    return fail_with(
-        {ErrorCode::kInvalid, name(there->id) + " is already a member at " + options.new_address});
+    return fail_with({ErrorCode::kInvalid,
+                      name_of(there->id) + " is already a member at " + options.new_address});
   }
   NodeId id;
   const auto list = with_learner(cluster, options.new_address, id);
   if (!list.ok()) return fail_with(list.error());
-  say(fmt::format("{} is a learner at {}", name(id), options.new_address));
+  say(fmt::format("{} is a learner at {}", name_of(id), options.new_address));
   print_command(list.value(), *list.value().find(id));
   return kSuccess;
 }
@@ -192,15 +181,13 @@ int run_member_promote(const MemberOptions& options) {
   Operator cluster(options.address, options.timeout);
   const auto before = cluster.list();
   if (!before.ok()) return fail_with(before.error());
-  if (!are_voters(before.value(), options.ids)) {
-    std::vector<std::uint32_t> learners;
-    for (const std::uint32_t id : options.ids) {
-      if (!is_voter(before.value(), id)) learners.push_back(id);
-    }
+  std::vector<std::uint32_t> learners = options.ids;
+  std::erase_if(learners, [&](std::uint32_t id) { return is_voter(before.value(), id); });
+  if (!learners.empty()) {
     const Status promoted = promote(cluster, learners, {});
     if (!promoted.ok()) return fail_with(promoted.error());
   }
-  for (const std::uint32_t id : options.ids) say(name(NodeId(id)) + " is a voter");
+  for (const std::uint32_t id : options.ids) say(name_of(NodeId(id)) + " is a voter");
   return kSuccess;
 }
 
@@ -208,7 +195,7 @@ int run_member_remove(const MemberOptions& options) {
   Operator cluster(options.address, options.timeout);
   const Status removed = remove(cluster, options.ids);
   if (!removed.ok()) return fail_with(removed.error());
-  for (const std::uint32_t id : options.ids) say(name(NodeId(id)) + " is removed");
+  for (const std::uint32_t id : options.ids) say(name_of(NodeId(id)) + " is removed");
   return kSuccess;
 }
 
@@ -220,21 +207,21 @@ int run_member_replace(const MemberOptions& options) {
   if (!list.ok()) return fail_with(list.error());
   if (old.value() >= list.value().next_id) {
     return fail_with(
-        {ErrorCode::kInvalid, name(old) + " is not a member of this cluster, and never was"});
+        {ErrorCode::kInvalid, name_of(old) + " is not a member of this cluster, and never was"});
   }
   // If both use the same address, the old node must leave first, to tell them apart.
   const MemberLine* leaving = list.value().find(old);
   if (leaving != nullptr && leaving == list.value().find_at(options.new_address)) {
     const Status removed = remove(cluster, {old.value()});
     if (!removed.ok()) return fail_with(removed.error());
-    say(name(old) + " is removed");
+    say(name_of(old) + " is removed");
   }
   NodeId id;
   list = with_learner(cluster, options.new_address, id);
   if (!list.ok()) return fail_with(list.error());
   const MemberLine added = *list.value().find(id);
   const bool leaves = list.value().find(old) != nullptr;
-  say(fmt::format("{} is a {} at {}", name(id), added.standing, added.address));
+  say(fmt::format("{} is a {} at {}", name_of(id), added.standing, added.address));
   if (!added.has_joined()) print_command(list.value(), added);
 
   const std::vector<std::uint32_t> to_remove =
@@ -246,7 +233,7 @@ int run_member_replace(const MemberOptions& options) {
     changed = remove(cluster, to_remove);
   }
   if (!changed.ok()) return fail_with(changed.error());
-  say(fmt::format("{} is a voter, {} is removed", name(id), name(old)));
+  say(fmt::format("{} is a voter, {} is removed", name_of(id), name_of(old)));
   return kSuccess;
 }
 

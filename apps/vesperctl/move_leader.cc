@@ -10,16 +10,11 @@ namespace {
 
 int report(const Reply& reply, const std::string& asked, const MoveLeaderOptions& options) {
   if (reply.delivery == Delivery::kBroken) {
-    fmt::print(
-        stderr,
-        "vesperctl: {} received the request but did not answer: check with vesperctl status\n",
-        asked);
-    return kFail;
+    return fail(asked + " received the request but did not answer: check with vesperctl status");
   }
   if (reply.delivery == Delivery::kNotSent) {
-    fmt::print(stderr, "vesperctl: no node could be reached at {} within {} ms\n", asked,
-               options.timeout.count());
-    return kUnreachable;
+    return unreachable(
+        fmt::format("no node could be reached at {} within {} ms", asked, options.timeout.count()));
   }
   if (reply.is_success) {
     fmt::print("leader: n{} {}\n", text_of(reply.body, "leader"),
@@ -27,16 +22,10 @@ int report(const Reply& reply, const std::string& asked, const MoveLeaderOptions
     return kSuccess;
   }
   const std::string error = text_of(reply.body, "error");
-  if (!error.empty()) {
-    fmt::print(stderr, "vesperctl: {}: {}\n", asked, error);
-  } else if (reply.outcome == "unknown") {
-    fmt::print(stderr,
-               "vesperctl: {} does not know whether another node leads now: see vesperctl status\n",
-               asked);
-  } else {
-    fmt::print(stderr, "vesperctl: no leader was found within {} ms\n", options.timeout.count());
-  }
-  return kFail;
+  if (!error.empty()) return fail(asked + ": " + error);
+  if (reply.outcome == "unknown")
+    return fail(asked + " does not know whether another node leads now: see vesperctl status");
+  return fail(fmt::format("no leader was found within {} ms", options.timeout.count()));
 }
 
 // Whether nothing was started, and a retry may find a leader.

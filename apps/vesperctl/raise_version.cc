@@ -16,10 +16,10 @@ int run_raise_version(const RaiseVersionOptions& options) {
       return kSuccess;
     }
     if (reply.delivery == Delivery::kAnswered && reply.status != 200 && reply.status != 503) {
-      fmt::print(stderr, "vesperctl: {}: {}\n", client.asked(),
-                 reply.status == 404 ? "this node runs an older release: upgrade every member first"
-                                     : text_of(reply.body, "error"));
-      return kFail;
+      return fail(fmt::format("{}: {}", client.asked(),
+                              reply.status == 404
+                                  ? "this node runs an older release: upgrade every member first"
+                                  : text_of(reply.body, "error")));
     }
     if (client.go_on_after(reply)) continue;
     fmt::print(stderr,

@@ -121,8 +121,7 @@ class Recovery {
 int run_recover(const RecoverOptions& options) {
   const Status recovered = Recovery(options).run();
   if (recovered.ok()) return kSuccess;
-  fmt::print(stderr, "vesperctl: the recovery failed: {}\n", recovered.error().message);
-  return kFail;
+  return fail(fmt::format("the recovery failed: {}", recovered.error().message));
 }
 
 }  // namespace vesper::ctl

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "apps/vesperctl/cluster_client.h"
+#include "apps/vesperctl/commands.h"
 
 namespace vesper::ctl {
 
@@ -113,27 +114,22 @@ int Requester::report_silence(const Reply& reply) const {
   if (may_have_effect_) {
     fmt::print(R"({{"code":"fail"}})"
                "\n");
-    fmt::print(
-        stderr, "vesperctl: {} {}: the put may or may not have taken effect\n", client_.asked(),
-        is_reached ? "received the request but did not answer" : "could not be reached again");
-    return kFail;
+    return fail(fmt::format(
+        "{} {}: the put may or may not have taken effect", client_.asked(),
+        is_reached ? "received the request but did not answer" : "could not be reached again"));
   }
   if (last_answer_) {
     // An earlier answer of another node, e.g. a redirect, but not the leader's.
     fmt::print("{}\n", one_line(last_answer_->body));
-    fmt::print(stderr, "vesperctl: {} {} within {} ms; the request has no effect\n",
-               client_.asked(), is_reached ? "did not answer" : "could not be reached",
-               options_.timeout.count());
-    return kFail;
+    return fail(fmt::format("{} {} within {} ms; the request has no effect", client_.asked(),
+                            is_reached ? "did not answer" : "could not be reached",
+                            options_.timeout.count()));
   }
-  if (is_reached) {
-    fmt::print(stderr, "vesperctl: {} did not answer within {} ms\n", client_.asked(),
-               options_.timeout.count());
-  } else {
-    fmt::print(stderr, "vesperctl: no node could be reached at {} within {} ms\n", options_.address,
-               options_.timeout.count());
-  }
-  return kUnreachable;
+  const auto ms = options_.timeout.count();
+  if (is_reached)
+    return unreachable(fmt::format("{} did not answer within {} ms", client_.asked(), ms));
+  return unreachable(
+      fmt::format("no node could be reached at {} within {} ms", options_.address, ms));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "apps/vesperctl/api.h"
+#include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
 #include "net/json/fields.h"
 
@@ -157,9 +158,8 @@ NodeStatus ask_status(const std::string& address, std::chrono::milliseconds time
 int run_status(const StatusOptions& options) {
   const NodeStatus asked = ask_status(options.address, options.timeout);
   if (!asked.is_reachable) {
-    fmt::print(stderr, "vesperctl: no node could be reached at {} within {} ms\n", options.address,
-               options.timeout.count());
-    return kUnreachable;
+    return unreachable(fmt::format("no node could be reached at {} within {} ms", options.address,
+                                   options.timeout.count()));
   }
   fmt::print("{:<5} {:<28} {:<13} {:>6} {:>9} {:>9} {:>9} {:>8} {:>8}\n", "node", "address", "role",
              "term", "commit", "applied", "last", "keys", "follows");

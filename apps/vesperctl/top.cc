@@ -95,8 +95,7 @@ class TopTables {
 
 int fail_without_top(const std::string& address, const Reply& reply) {
   if (reply.delivery != Delivery::kAnswered) {
-    fail("no node answers at " + address + ": ask another member");
-    return kUnreachable;
+    return unreachable("no node answers at " + address + ": ask another member");
   }
   std::string why = text_of(reply.body, "error");
   if (why.empty()) why = "it cannot answer now: check with vesperctl doctor";
