@@ -8,11 +8,11 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 #include <cstring>
 #include <mutex>
 #include <span>
+#include "core/base/text.h"
 
 namespace vesper::property {
 
@@ -196,9 +196,7 @@ std::optional<timer_t> start_cpu_timer() {
 int allowed_cpu_seconds() {
   const char* const text = std::getenv(kCpuVariable);
   if (text == nullptr || *text == '\0') return kCpuSecondsDefault;
-  int seconds = -1;
-  if (*std::from_chars(text, text + std::strlen(text), seconds).ptr == '\0' && seconds >= 0)
-    return seconds;
+  if (const int seconds = parse_integer<int>(text).value_or(-1); seconds >= 0) return seconds;
   throw std::invalid_argument(fmt::format("{} is {}, but must be a whole number, or 0 for no limit",
                                           kCpuVariable, quote(text)));
 }

@@ -1,7 +1,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <thread>
 
@@ -11,6 +10,7 @@
 #include "apps/vesperctl/progress.h"
 #include "apps/vesperctl/request.h"
 #include "apps/vesperctl/status.h"
+#include "core/base/text.h"
 #include "core/snapshot/loader.h"
 
 namespace vesper::ctl {
@@ -28,10 +28,7 @@ constexpr std::chrono::seconds kQuorumPatience{2};
 
 // 0: it is missing.
 std::uint64_t number_in(const Reply& reply, const char* name) {
-  const std::string text = text_of(reply.body, name);
-  std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return parse_integer<std::uint64_t>(text_of(reply.body, name)).value_or(0);
 }
 
 class Backup {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "apps/vesperctl/api.h"
+#include "core/base/text.h"
 #include "net/address/ip_list.h"
 
 namespace vesper::ctl {
@@ -32,14 +32,12 @@ bool is_timeout(const std::string& word) {
 }
 
 Status read_timeout(std::string_view digits, RequestOptions& options) {
-  std::uint64_t ms = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto read = std::from_chars(digits.data(), end, ms);
-  if (read.ec != std::errc() || read.ptr != end || ms > kTimeoutMsMax) {
+  const auto ms = parse_integer<std::uint64_t>(digits);
+  if (!ms || *ms > kTimeoutMsMax) {
     return invalid("--timeout takes whole milliseconds from 0 to " + std::to_string(kTimeoutMsMax) +
                    ", not '" + app::escape_typed(digits) + "'");
   }
-  options.timeout = std::chrono::milliseconds(ms);
+  options.timeout = std::chrono::milliseconds(*ms);
   return {};
 }
 

@@ -1,6 +1,5 @@
 #include "net/api/replies.h"
 
-#include <charconv>
 #include <utility>
 
 #include "core/base/text.h"
@@ -114,14 +113,6 @@ HttpReply not_done_reply(const node::Answer& answer, const AddressBook& addresse
 std::optional<NodeId> node_id_of(std::string_view text) {
   const auto id = parse_integer<std::uint32_t>(text);
   return id ? std::optional(NodeId(*id)) : std::nullopt;
-}
-
-std::optional<std::uint64_t> take_number(std::string_view& text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || text.front() == '0') return std::nullopt;
-  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  return number;
 }
 
 }  // namespace vesper::net::api

@@ -36,7 +36,5 @@ HttpReply not_done_reply(const node::Answer& answer, const AddressBook& addresse
 
 // nullopt: it is not a whole number of 32 bits.
 std::optional<NodeId> node_id_of(std::string_view text);
-// Removes a number from the front of the text. nullopt: none, 0, or a leading zero.
-std::optional<std::uint64_t> take_number(std::string_view& text);
 
 }  // namespace vesper::net::api

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/limits.h"
+#include "core/base/text.h"
 #include "core/store/version_1.h"
 #include "net/http/query.h"
 #include "net/json/json.h"
@@ -153,11 +154,10 @@ Result<KeyAndValue> parse_body(std::string_view body, bool needs_value) {
 }
 
 Result<ClientKey> parse_idempotency_key(std::string_view text) {
-  const auto client = take_number(text);
-  const bool is_divided = client && text.starts_with('/');
-  if (is_divided) text.remove_prefix(1);
-  const auto number = is_divided ? take_number(text) : std::nullopt;
-  if (!number || !text.empty()) {
+  const std::size_t slash = text.find('/');
+  const auto client = parse_integer<std::uint64_t>(text.substr(0, slash));
+  const auto number = parse_integer<std::uint64_t>(text.substr(slash + 1));
+  if (slash == text.npos || !client || !number || text[0] == '0' || text[slash + 1] == '0') {
     return invalid(
         "the header Idempotency-Key must be <client id>/<number>, two positive integers");
   }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/base/text.h"
 #include "net/http/query.h"
 
 namespace vesper::net::api {
@@ -27,22 +28,13 @@ HttpReply MakeSnapshot::reply(const node::Answer& answer, const AddressBook& add
 }
 
 Result<ReadSnapshot> ReadSnapshot::parse(std::string_view target) {
-  const Error bad =
-      invalid("the query must be index=<index of a snapshot>&offset=<offset of a block>");
-  const std::size_t at = target.find('?');
-  if (at == std::string_view::npos) return bad;
-  std::string_view query = target.substr(at + 1);
-  constexpr std::string_view kIndex = "index=";
-  constexpr std::string_view kOffset = "&offset=";
-  if (!query.starts_with(kIndex)) return bad;
-  query.remove_prefix(kIndex.size());
-  const auto index = take_number(query);
-  if (!index || !query.starts_with(kOffset)) return bad;
-  query.remove_prefix(kOffset.size());
-  if (query == "0") return ReadSnapshot{Index(*index), 0};
-  const auto offset = take_number(query);
-  if (!offset || !query.empty()) return bad;
-  return ReadSnapshot{Index(*index), *offset};
+  std::uint64_t index = 0;
+  std::uint64_t offset = 0;
+  for (const auto& [name, value] : parameters_of(target))
+    (name == "index" ? index : offset) = parse_integer<std::uint64_t>(value).value_or(0);
+  if (index == 0 || target != fmt::format("{}?index={}&offset={}", path_of(target), index, offset))
+    return invalid("the query must be index=<index of a snapshot>&offset=<offset of a block>");
+  return ReadSnapshot{Index(index), offset};
 }
 
 HttpReply ReadSnapshot::reply(const node::Answer& answer, const AddressBook& addresses) const {

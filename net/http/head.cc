@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 
 #include "core/base/text.h"
@@ -273,11 +272,9 @@ std::optional<std::chrono::nanoseconds> parse_grpc_timeout(std::string_view text
   constexpr std::array<std::chrono::nanoseconds, 6> kUnits{1ns, 1us, 1ms, 1s, 1min, 1h};
   if (text.empty()) return std::nullopt;
   const std::size_t unit = std::string_view("numSMH").find(text.back());
-  std::uint32_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), &text.back(), count);
-  if (error != std::errc() || end != &text.back() || unit >= kUnits.size()) return std::nullopt;
-  if (count > 24h / kUnits[unit]) return std::nullopt;
-  return kUnits[unit] * count;
+  const auto count = parse_integer<std::uint32_t>(text.substr(0, text.size() - 1));
+  if (!count || unit >= kUnits.size() || *count > 24h / kUnits[unit]) return std::nullopt;
+  return kUnits[unit] * *count;
 }
 
 }  // namespace vesper::net
