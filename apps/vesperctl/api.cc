@@ -99,8 +99,7 @@ bool Api::has_tls_files() {
 }
 
 void Api::use_password(std::string_view login) {
-  authorization_of_process = "Basic ";
-  net::append_base64(login, authorization_of_process);
+  authorization_of_process = "Basic " + net::to_base64(login);
 }
 
 const std::string& Api::authorization() {

@@ -20,22 +20,17 @@ namespace vesper::ctl {
 namespace {
 
 using net::JsonFields;
+using net::to_base64;
 
 // --- Requests ---
 
-std::string base64_of(std::string_view bytes) {
-  std::string text;
-  net::append_base64(bytes, text);
-  return text;
-}
-
 JsonObject& add_key_range(JsonObject& json, const std::string& key, bool is_prefix) {
-  if (!is_prefix) return json.add("key", base64_of(key));
+  if (!is_prefix) return json.add("key", to_base64(key));
   const std::string zero(1, '\0');
   std::string end = key.substr(0, key.find_last_not_of('\xff') + 1);
   if (!end.empty()) end.back() = static_cast<char>(end.back() + 1);
-  json.add("key", base64_of(key.empty() ? zero : key));
-  return json.add("range_end", base64_of(end.empty() ? zero : end));
+  json.add("key", to_base64(key.empty() ? zero : key));
+  return json.add("range_end", to_base64(end.empty() ? zero : end));
 }
 
 // value("KEY") = "VALUE"
@@ -59,8 +54,8 @@ std::optional<std::string> compare_of(const std::string& line) {
   const auto [name, field] = targets.at(target);
   if (target != "value" && !is_utf8(wanted)) return std::nullopt;
   JsonObject json;
-  json.add("key", base64_of(key)).add("target", name).add("result", relations.at(relation));
-  return json.add(field, target == "value" ? base64_of(wanted) : wanted).finish();
+  json.add("key", to_base64(key)).add("target", name).add("result", relations.at(relation));
+  return json.add(field, target == "value" ? to_base64(wanted) : wanted).finish();
 }
 
 // put KEY VALUE, get KEY [--prefix], del KEY [--prefix]
@@ -72,8 +67,8 @@ std::optional<std::string> operation_of(const std::string& line) {
   }
   JsonObject json;
   if (words.size() == 3 && words[0] == "put") {
-    json.object("request_put").add("key", base64_of(words[1]));
-    return json.add("value", base64_of(words[2])).finish();
+    json.object("request_put").add("key", to_base64(words[1]));
+    return json.add("value", to_base64(words[2])).finish();
   }
   const bool is_prefix = words.size() == 3 && std::erase(words, "--prefix") == 1;
   if (words.size() != 2 || (words[0] != "get" && words[0] != "del")) return std::nullopt;
@@ -203,7 +198,7 @@ const char* add_lease_request(const LeaseOptions& options, JsonObject& json) {
   using enum LeaseOptions::Action;
   if (options.action == kList) return "lease/leases";
   if (options.action == kPut) {
-    json.add("key", base64_of(options.key)).add("value", base64_of(options.value));
+    json.add("key", to_base64(options.key)).add("value", to_base64(options.value));
     json.add("lease", options.id);
     return "kv/put";
   }

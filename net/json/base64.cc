@@ -12,6 +12,12 @@ void append_base64(std::string_view bytes, std::string& out) {
                   static_cast<int>(bytes.size()));
 }
 
+std::string to_base64(std::string_view bytes) {
+  std::string text;
+  append_base64(bytes, text);
+  return text;
+}
+
 std::optional<std::string> from_base64(std::string text) {
   std::erase_if(text, [](char c) { return c == '\n' || c == '\r'; });
   for (int i = 0; i < 2 && text.ends_with('='); ++i) text.pop_back();

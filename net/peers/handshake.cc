@@ -1,17 +1,16 @@
 #include "net/peers/handshake.h"
 
 #include <fmt/format.h>
-#include <openssl/crypto.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <openssl/rand.h>
 
 #include <algorithm>
 #include <optional>
 
+#include <bit>
 #include "core/base/check.h"
 #include "core/base/limits.h"
 #include "core/base/text.h"
+#include "net/auth/cryptography.h"
 
 namespace vesper::net {
 
@@ -25,13 +24,7 @@ std::string hex_of(const Digest& bytes) {
 }
 
 Digest hmac(const std::string& key, const std::string& said) {
-  Digest digest{};
-  unsigned int size = 0;
-  const unsigned char* const made = ::HMAC(::EVP_sha256(), key.data(), static_cast<int>(key.size()),
-                                           reinterpret_cast<const unsigned char*>(said.data()),
-                                           said.size(), digest.data(), &size);
-  VESPER_CHECK(made != nullptr && size == digest.size());
-  return digest;
+  return std::bit_cast<Digest>(auth::OpenSslCryptography().hmac(key, said));
 }
 
 Digest derive(const std::string& key, std::string_view purpose, const PeerCall& call,
@@ -49,8 +42,7 @@ std::string proof_with(const std::string& key, std::string_view claim) {
 }
 
 bool is_same_proof(std::string_view given, const std::string& right) {
-  return given.size() == right.size() &&
-         ::CRYPTO_memcmp(given.data(), right.data(), right.size()) == 0;
+  return auth::OpenSslCryptography().is_equal(given, right);
 }
 
 // Takes `name` and the text after it, up to the next '&', from the front of the query.

@@ -22,14 +22,9 @@ const char* kind_of_change(const kv::Record& record) {
 
 std::string change_as_json(const kv::Record& record, bool has_value) {
   JsonObject json;
-  const auto add_bytes = [&json](const char* name, std::string_view bytes) {
-    std::string text;
-    net::append_base64(bytes, text);
-    json.add(name, text);
-  };
   json.add("revision", record.revision()).add("type", kind_of_change(record));
-  add_bytes("key", record.key());
-  if (has_value) add_bytes("value", record.value());
+  json.add("key", net::to_base64(record.key()));
+  if (has_value) json.add("value", net::to_base64(record.value()));
   if (const kv::LeaseId lease = record.fields().lease)
     json.add("lease", fmt::format("{:x}", lease));
   return json.finish();
