@@ -57,6 +57,8 @@ Error invalid(std::string why) {
 // Collects the headers that the server uses.
 class Framing {
  public:
+  explicit Framing(HttpHead& head) : head_(head) {}
+
   Status header(std::string_view name, std::string_view value) {
     if (equals_ignoring_case(name, "content-length")) return content_length(value);
     if (equals_ignoring_case(name, "transfer-encoding")) return transfer_encoding(value);
@@ -64,10 +66,10 @@ class Framing {
       if (host_) return invalid("two Host headers");
       host_ = value;
     } else if (equals_ignoring_case(name, "origin")) {
-      if (origin_) return invalid("two Origin headers");
-      origin_ = value;
+      if (head_.origin) return invalid("two Origin headers");
+      head_.origin = value;
     } else if (equals_ignoring_case(name, "sec-fetch-site")) {
-      is_of_foreign_page_ |= value == "cross-site" || value == "same-site";
+      head_.is_of_foreign_page |= value == "cross-site" || value == "same-site";
     } else if (equals_ignoring_case(name, "connection")) {
       close_ = close_ || list_has(value, "close");
       keep_ = keep_ || list_has(value, "keep-alive");
@@ -82,57 +84,49 @@ class Framing {
       websocket_protocols_ = value.substr(0, kAuthorizationBytes);
     } else if (equals_ignoring_case(name, "expect")) {
       if (!equals_ignoring_case(value, "100-continue")) return invalid("an unknown Expect header");
-      expects_continue_ = true;
+      head_.expects_continue = !head_.is_http10;
     } else if (equals_ignoring_case(name, "vesper-proof")) {
-      proof_ = value;
+      head_.proof = value;
     } else if (equals_ignoring_case(name, "idempotency-key")) {
-      if (idempotency_key_) return invalid("two Idempotency-Key headers");
-      idempotency_key_ = value;
+      if (head_.idempotency_key) return invalid("two Idempotency-Key headers");
+      head_.idempotency_key = value;
     } else if (equals_ignoring_case(name, "authorization")) {
-      if (!authorization_.empty()) return invalid("two Authorization headers");
-      authorization_ = value.substr(0, kAuthorizationBytes);
+      if (!head_.authorization.empty()) return invalid("two Authorization headers");
+      head_.authorization = value.substr(0, kAuthorizationBytes);
     } else if (equals_ignoring_case(name, "grpc-metadata-hasleader")) {
-      needs_leader_ = value == "true";
+      head_.needs_leader = value == "true";
     } else if (equals_ignoring_case(name, "grpc-metadata-token")) {
       if (!token_.empty()) return invalid("two Grpc-Metadata-Token headers");
       token_ = value.substr(0, kAuthorizationBytes);
     } else if (equals_ignoring_case(name, "grpc-timeout")) {
-      timeout_ = parse_grpc_timeout(value);
+      head_.timeout = parse_grpc_timeout(value);
     }
     return {};
   }
 
-  Status finish(HttpHead& head) const {
-    if (is_chunked_ && length_) {
+  Status finish() {
+    if (head_.is_chunked && length_) {
       return invalid("both Transfer-Encoding and Content-Length");
     }
-    if (is_chunked_ && head.is_http10) return invalid("Transfer-Encoding in HTTP/1.0");
-    if (!host_ && !head.is_http10) return invalid("no Host header");
-    head.is_chunked = is_chunked_;
-    head.content_length = length_.value_or(0);
-    head.keep_alive = !close_ && (!head.is_http10 || keep_);
-    head.expects_continue = expects_continue_ && !head.is_http10;
-    head.host = host_.value_or(std::string_view());
-    head.needs_leader = needs_leader_;
-    head.proof = proof_;
-    head.origin = origin_;
-    head.is_of_foreign_page = is_of_foreign_page_;
-    head.authorization = token_.empty() ? authorization_ : token_;
-    head.timeout = timeout_;
-    head.idempotency_key = idempotency_key_;
-    if (upgrades_ && !head.is_http10) head.upgrade = upgrade_;
-    if (head.method == "GET" && list_has(head.upgrade, "websocket")) finish_websocket(head);
+    if (head_.is_chunked && head_.is_http10) return invalid("Transfer-Encoding in HTTP/1.0");
+    if (!host_ && !head_.is_http10) return invalid("no Host header");
+    head_.content_length = length_.value_or(0);
+    head_.keep_alive = !close_ && (!head_.is_http10 || keep_);
+    head_.host = host_.value_or(std::string_view());
+    if (!token_.empty()) head_.authorization = token_;
+    if (upgrades_ && !head_.is_http10) head_.upgrade = upgrade_;
+    if (head_.method == "GET" && list_has(head_.upgrade, "websocket")) finish_websocket();
     return {};
   }
 
  private:
   // A browser can set no header, so it offers the subprotocols "Bearer, TOKEN".
-  void finish_websocket(HttpHead& head) const {
-    head.websocket_key = websocket_version_ == "13" ? websocket_key_ : std::string_view();
+  void finish_websocket() {
+    head_.websocket_key = websocket_version_ == "13" ? websocket_key_ : std::string_view();
     const std::size_t comma = websocket_protocols_.find(',');
-    head.offers_bearer = trimmed(websocket_protocols_.substr(0, comma)) == "Bearer";
-    if (head.offers_bearer && comma != std::string_view::npos && head.authorization.empty())
-      head.authorization = trimmed(websocket_protocols_.substr(comma + 1));
+    head_.offers_bearer = trimmed(websocket_protocols_.substr(0, comma)) == "Bearer";
+    if (head_.offers_bearer && comma != std::string_view::npos && head_.authorization.empty())
+      head_.authorization = trimmed(websocket_protocols_.substr(comma + 1));
   }
   Status content_length(std::string_view value) {
     if (length_) return invalid("two Content-Length headers");
@@ -141,22 +135,16 @@ class Framing {
     return length_ ? Status() : invalid("a bad Content-Length");
   }
   Status transfer_encoding(std::string_view value) {
-    if (is_chunked_) return invalid("two Transfer-Encoding headers");
+    if (head_.is_chunked) return invalid("two Transfer-Encoding headers");
     if (!equals_ignoring_case(value, "chunked")) return invalid("an unknown Transfer-Encoding");
-    is_chunked_ = true;
+    head_.is_chunked = true;
     return {};
   }
 
+  HttpHead& head_;  // its request line is read first
   std::optional<std::uint64_t> length_;
   std::optional<std::string_view> host_;
-  std::optional<std::string_view> origin_;
-  std::optional<std::string_view> idempotency_key_;
-  std::optional<std::chrono::nanoseconds> timeout_;
   std::string_view token_;
-  std::string_view proof_;
-  bool is_chunked_ = false;
-  bool needs_leader_ = false;
-  bool is_of_foreign_page_ = false;
   bool close_ = false;
   bool keep_ = false;
   bool upgrades_ = false;
@@ -164,8 +152,6 @@ class Framing {
   std::string_view websocket_key_;
   std::string_view websocket_version_;
   std::string_view websocket_protocols_;
-  std::string_view authorization_;
-  bool expects_continue_ = false;
 };
 
 // Removes scheme and host from the absolute form that proxies receive (RFC 9112 section 3.2.2); the
@@ -232,7 +218,7 @@ std::size_t find_head_end(std::string_view bytes, std::size_t from) {
 
 Result<HttpHead> parse_http_head(std::string_view head) {
   HttpHead result;
-  Framing framing;
+  Framing framing(result);
   bool is_first = true;
   while (true) {
     const std::size_t end = head.find('\n');
@@ -252,7 +238,7 @@ Result<HttpHead> parse_http_head(std::string_view head) {
       VESPER_TRY(framing.header(header.value().first, header.value().second));
     }
   }
-  VESPER_TRY(framing.finish(result));
+  VESPER_TRY(framing.finish());
   return result;
 }
 
