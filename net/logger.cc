@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <utility>
@@ -18,12 +17,6 @@ namespace {
 
 constexpr std::size_t kQueueBytes = 256 * 1024;
 constexpr std::size_t kRecentLines = 40;
-// In the order of node::EventBody.
-constexpr std::array kEventKinds{
-    "waiting", "formed",    "recovered",     "role",       "hands_over", "hand_over_failed",
-    "members", "snapshot",  "state_differs", "in_doubt",   "doubt_over", "ignored",
-    "stopped", "disk_full", "disk_has_room", "compaction", "refuses"};
-static_assert(kEventKinds.size() == std::variant_size_v<node::EventBody>);
 // The longest wait of write_out().
 constexpr std::chrono::milliseconds kPatience{200};
 
@@ -43,58 +36,37 @@ const char* level_name(LogLevel level) {
   VESPER_UNREACHABLE();
 }
 
-// The beginning of an event's line, and its level.
-struct EventLine {
-  const node::NodeView& view;
-
-  struct Line {
-    LogLevel level = LogLevel::kInfo;
-    std::string begins;
-  };
-  Line operator()(const node::Waiting&) const { return {LogLevel::kInfo, "waiting "}; }
-  Line operator()(const node::Formed&) const {
-    return {LogLevel::kInfo, fmt::format("cluster {:016x} formed: ", view.cluster.value())};
-  }
-  Line operator()(const node::Recovered&) const { return {LogLevel::kInfo, "recovered: "}; }
-  Line operator()(const node::RoleChanged&) const;
-  Line operator()(const node::HandsOver&) const {
-    return {LogLevel::kInfo, "leadership transfer "};
-  }
-  Line operator()(const node::HandOverFailed&) const {
-    return {LogLevel::kInfo, "leadership transfer "};
-  }
-  Line operator()(const node::MembersInForce&) const {
-    return {LogLevel::kInfo, fmt::format("members of entry {}: ", view.configuration.value())};
-  }
-  Line operator()(const node::HasSnapshot& event) const {
-    return {LogLevel::kInfo, fmt::format("{}: has a snapshot ", describe(event.why))};
-  }
-  Line operator()(const node::StateDiffers&) const {
-    return {LogLevel::kError, "STATE DIFFERS from that of "};
-  }
-  Line operator()(const node::InDoubt&) const {
-    return {LogLevel::kWarning, "in doubt about its log: "};
-  }
-  Line operator()(const node::DoubtOver&) const {
-    return {LogLevel::kWarning, "in doubt about its log: "};
-  }
-  Line operator()(const node::Ignored&) const { return {LogLevel::kWarning, "ignored: "}; }
-  Line operator()(const node::Stopped&) const { return {LogLevel::kError, "stopped: "}; }
-  Line operator()(const node::CompactsForRoom&) const { return {LogLevel::kInfo, "compacts "}; }
-  Line operator()(const node::Refuses&) const { return {LogLevel::kInfo, "refuses "}; }
-  Line operator()(const node::DiskIsFull&) const { return {LogLevel::kWarning, "the disk "}; }
-  Line operator()(const node::DiskHasRoom&) const { return {LogLevel::kWarning, "the disk "}; }
-};
-
 std::string role_text(const node::NodeView& view) {
   std::string text = node::role_name(view.role);
   if (view.role == node::Role::kLeader) return text;
   return text + (view.leader ? fmt::format(", leader n{}", view.leader->value()) : ", no leader");
 }
 
-EventLine::Line EventLine::operator()(const node::RoleChanged&) const {
-  return {LogLevel::kInfo, role_text(view)};
-}
+struct EventLine {
+  const char* kind;
+  LogLevel level;
+  const char* begins;  // a format
+};
+// In the order of node::EventBody.
+constexpr EventLine kEventLines[] = {
+    {"waiting", LogLevel::kInfo, "waiting "},
+    {"formed", LogLevel::kInfo, "cluster {cluster:016x} formed: "},
+    {"recovered", LogLevel::kInfo, "recovered: "},
+    {"role", LogLevel::kInfo, "{role}"},
+    {"hands_over", LogLevel::kInfo, "leadership transfer "},
+    {"hand_over_failed", LogLevel::kInfo, "leadership transfer "},
+    {"members", LogLevel::kInfo, "members of entry {configuration}: "},
+    {"snapshot", LogLevel::kInfo, "{cause}: has a snapshot "},
+    {"state_differs", LogLevel::kError, "STATE DIFFERS from that of "},
+    {"in_doubt", LogLevel::kWarning, "in doubt about its log: "},
+    {"doubt_over", LogLevel::kWarning, "in doubt about its log: "},
+    {"ignored", LogLevel::kWarning, "ignored: "},
+    {"stopped", LogLevel::kError, "stopped: "},
+    {"disk_full", LogLevel::kWarning, "the disk "},
+    {"disk_has_room", LogLevel::kWarning, "the disk "},
+    {"compaction", LogLevel::kInfo, "compacts "},
+    {"refuses", LogLevel::kInfo, "refuses "}};
+static_assert(std::size(kEventLines) == std::variant_size_v<node::EventBody>);
 
 // Ignores errors: there is nowhere to report them.
 void write_whole(std::string_view bytes) {
@@ -246,9 +218,14 @@ std::string Logger::recent() const {
 }
 
 void Logger::event(const node::NodeEvent& event) {
-  const EventLine::Line begun = std::visit(EventLine{event.view}, event.body);
-  line(begun.level, event.view.term, event.view.last, begun.begins + node::describe(event.body),
-       kEventKinds[event.body.index()]);
+  const node::NodeView& view = event.view;
+  const auto [kind, level, begins] = kEventLines[event.body.index()];
+  const auto* const snapshot = std::get_if<node::HasSnapshot>(&event.body);
+  const std::string begun = fmt::format(
+      fmt::runtime(begins), fmt::arg("cluster", view.cluster.value()),
+      fmt::arg("role", role_text(view)), fmt::arg("configuration", view.configuration.value()),
+      fmt::arg("cause", snapshot ? describe(snapshot->why) : ""));
+  line(level, view.term, view.last, begun + node::describe(event.body), kind);
 }
 
 }  // namespace vesper::net
