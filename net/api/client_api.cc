@@ -61,28 +61,6 @@ class RouteResponder final : public ObservedResponder {
   const api::Call call_;
 };
 
-class HealthResponder final : public ObservedResponder {
- public:
-  HealthResponder(const Backend& backend, const CallOrigin& origin, HttpServer& server,
-                  HttpTicket ticket, api::CheckHealth check)
-      : ObservedResponder(origin),
-        backend_(backend),
-        server_(server),
-        ticket_(ticket),
-        check_(check) {}
-
-  void write_reply(const service::Reply& /*reply*/) override {}
-  void write_end(const service::Ending& ending) override {
-    server_.answer(ticket_, backend_.health(check_, ending.error));
-  }
-
- private:
-  const Backend& backend_;
-  HttpServer& server_;
-  const HttpTicket ticket_;
-  const api::CheckHealth check_;
-};
-
 }  // namespace
 
 ClientApi::ClientApi(const Context& context, const Secret& secret)
@@ -139,9 +117,11 @@ std::optional<HttpReply> ClientApi::on_route(HttpServer& server, HttpTicket tick
   if (const auto* check = std::get_if<api::CheckHealth>(&begun)) {
     if (!check->needs_read()) return health(*check, std::nullopt);
     origin.method = "GET /health";
+    const auto answer = [this, &server, ticket, probe = *check](const auto& read_error) {
+      server.answer(ticket, health(probe, read_error));
+    };
     open(service::CheckHealth(), std::move(options),
-         std::make_unique<HealthResponder>(static_cast<Backend&>(*this), origin, server, ticket,
-                                           *check));
+         std::make_unique<EndResponder>(origin, answer));
     return std::nullopt;
   }
   auto& call = std::get<api::Call>(begun);

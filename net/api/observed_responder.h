@@ -5,6 +5,7 @@
 #include <array>
 #include <memory>
 
+#include <functional>
 #include "net/api/finished_call.h"
 
 namespace vesper::net {
@@ -52,6 +53,20 @@ class ObservedResponder : public service::Responder {
   std::unique_ptr<service::Request> request_;
   bool is_reported_ = false;
   std::array<char, FinishedCall::kKeyBytes> key_{};
+};
+
+// For a call of which only the error counts, such as a probe or a check of the caller.
+class EndResponder final : public ObservedResponder {
+ public:
+  using Then = std::function<void(const std::optional<service::RpcError>&)>;
+  EndResponder(const CallOrigin& origin, Then then)
+      : ObservedResponder(origin), then_(std::move(then)) {}
+
+ private:
+  void write_reply(const service::Reply& /*reply*/) override {}
+  void write_end(const service::Ending& ending) override { then_(ending.error); }
+
+  const Then then_;
 };
 
 }  // namespace vesper::net

@@ -46,8 +46,7 @@ const char* why_not_served(std::string_view path, Audience audience) {
   VESPER_UNREACHABLE();
 }
 
-HttpReply page_reply(const HttpRequest& request) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
+HttpReply page_reply() {
   return {.body = kClusterPage,
           .headers =
               {{"Content-Security-Policy",
@@ -55,25 +54,6 @@ HttpReply page_reply(const HttpRequest& request) {
                 "img-src data:; connect-src 'self'; form-action 'none'; frame-ancestors 'none'"}},
           .content_type = "text/html; charset=utf-8"};
 }
-
-HttpReply variables_reply(const HttpRequest& request, const node::NodeView& view) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
-  return api::debug_vars_reply(view);
-}
-
-// For a call whose only use is that the service checks its caller.
-class AdmissionResponder final : public ObservedResponder {
- public:
-  using Then = std::function<void(const std::optional<service::RpcError>&)>;
-  AdmissionResponder(const CallOrigin& origin, Then then)
-      : ObservedResponder(origin), then_(std::move(then)) {}
-
- private:
-  void write_reply(const service::Reply& /*reply*/) override {}
-  void write_end(const service::Ending& ending) override { then_(ending.error); }
-
-  const Then then_;
-};
 
 }  // namespace
 
@@ -159,9 +139,13 @@ std::optional<HttpReply> Router::handle(HttpTicket ticket, HttpRequest request) 
     if (auto refused = peer_access_.admit(request)) return refused;
   }
   if (is_proxy_check(request)) return api::text_reply(200, {});
-  if (path == "/debug/vars") return variables_reply(request, runtime_.view());
+  const bool takes_only_get = path == "/debug/vars" || path == "/status" || path == "/" ||
+                              path == "/cluster" || path == "/top" || is_only_for_members(path);
+  if (takes_only_get && request.method != "GET")
+    return api::method_not_allowed(request.method, "GET");
+  if (path == "/debug/vars") return api::debug_vars_reply(runtime_.view());
   if (path == "/status") return on_status(request);
-  if (path == "/") return page_reply(request);
+  if (path == "/") return page_reply();
   if (path == "/cluster") return on_cluster(ticket, request);
   if (path == "/top" || path == top::kMemberPath) return on_top(ticket, request);
   if (path == "/metrics") return on_metrics(request);
@@ -185,7 +169,6 @@ std::unique_ptr<LongReply> Router::count(std::unique_ptr<LongReply> reply,
 }
 
 HttpReply Router::on_status(const HttpRequest& request) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   const std::chrono::duration<double> uptime = std::chrono::steady_clock::now() - started_;
   return api::status_reply({runtime_, uptime.count(), server_->connections(),
                             request.target.ends_with("?recent"),
@@ -194,7 +177,6 @@ HttpReply Router::on_status(const HttpRequest& request) {
 
 // It must work without a leader, so it does not wait for a login. Only users see the log.
 std::optional<HttpReply> Router::on_cluster(HttpTicket ticket, const HttpRequest& request) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   const auto user = service_.user_of(auth::parse_credentials(request.credentials));
   survey_.ask([this, ticket, user](const auto& members) {
@@ -216,7 +198,6 @@ bool Router::is_known_as_root(const service::Credentials& credentials) {
 }
 
 std::optional<HttpReply> Router::on_top(HttpTicket ticket, const HttpRequest& request) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   if (path_of(request.target) == top::kMemberPath) return top_.member_reply();
   if (!server_->may_wait(ticket)) return overloaded_reply("too many requests in progress");
   const auto answer = [this, ticket](const HttpReply& reply) { server_->answer(ticket, reply); };
@@ -230,7 +211,7 @@ std::optional<HttpReply> Router::on_top(HttpTicket ticket, const HttpRequest& re
     // Only root may list the roles.
     const CallOrigin origin{observers(), "GET /top", request.credentials.address};
     open(service::GetRules{service::GetRules::What::kRoles}, std::move(options),
-         std::make_unique<AdmissionResponder>(origin, go_on));
+         std::make_unique<EndResponder>(origin, go_on));
   }
   return std::nullopt;
 }
@@ -243,7 +224,6 @@ HttpReply Router::on_metrics(const HttpRequest& request) {
 }
 
 HttpReply Router::on_peer(const HttpRequest& request) {
-  if (request.method != "GET") return api::method_not_allowed(request.method, "GET");
   if (request.upgrade != kPeerProtocol) {
     HttpReply reply = error_reply(
         426, std::string("only nodes use this path, with the header Upgrade: ") + kPeerProtocol);

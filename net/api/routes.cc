@@ -15,36 +15,6 @@ Begun begin_with(Result<Parsed> parsed) {
   return error_reply(status, parsed.error().message);
 }
 
-// The methods of each path.
-Begun begin_request(HttpRequest request, const ClientNumbers& clients) {
-  if (request.method == "GET") return begin_with(GetKey::parse(request));
-  if (request.method == "PUT") return begin_with(PutKey::parse(std::move(request), clients));
-  return method_not_allowed(request.method, "GET, PUT");
-}
-Begun begin_session(const HttpRequest& request, const ClientNumbers& clients) {
-  if (request.method == "POST")
-    return Call(OpenSession{OwnerId(request.credentials.client), &clients});
-  return method_not_allowed(request.method, "POST");
-}
-Begun begin_move_leader(const HttpRequest& request) {
-  if (request.method == "POST") return begin_with(MoveLeader::parse(request));
-  return method_not_allowed(request.method, "POST");
-}
-Begun begin_raise_version(const HttpRequest& request) {
-  if (request.method == "POST") return Call(RaiseVersion());
-  return method_not_allowed(request.method, "POST");
-}
-Begun begin_members(const HttpRequest& request) {
-  if (request.method == "GET") return Call(ListMembers());
-  if (request.method == "POST") return begin_with(ChangeMembers::parse(request.body));
-  return method_not_allowed(request.method, "GET, POST");
-}
-Begun begin_snapshot(const HttpRequest& request) {
-  if (request.method == "GET") return begin_with(ReadSnapshot::parse(request.target));
-  if (request.method == "POST") return Call(MakeSnapshot::parse(request.target));
-  return method_not_allowed(request.method, "GET, POST");
-}
-
 }  // namespace
 
 HttpReply method_not_allowed(const std::string& method, const char* allowed) {
@@ -55,12 +25,24 @@ HttpReply method_not_allowed(const std::string& method, const char* allowed) {
 
 Begun begin(HttpRequest request, const ClientNumbers& clients) {
   const std::string_view path = path_of(request.target);
-  if (path == "/request") return begin_request(std::move(request), clients);
-  if (path == "/session") return begin_session(request, clients);
-  if (path == "/move-leader") return begin_move_leader(request);
-  if (path == "/raise-version") return begin_raise_version(request);
-  if (path == "/members") return begin_members(request);
-  if (path == "/snapshot") return begin_snapshot(request);
+  if (request.method == "PUT" && path == "/request")
+    return begin_with(PutKey::parse(std::move(request), clients));
+  if (request.method == "GET") {
+    if (path == "/request") return begin_with(GetKey::parse(request));
+    if (path == "/members") return Call(ListMembers());
+    if (path == "/snapshot") return begin_with(ReadSnapshot::parse(request.target));
+  } else if (request.method == "POST") {
+    if (path == "/session") return Call(OpenSession{OwnerId(request.credentials.client), &clients});
+    if (path == "/move-leader") return begin_with(MoveLeader::parse(request));
+    if (path == "/raise-version") return Call(RaiseVersion());
+    if (path == "/members") return begin_with(ChangeMembers::parse(request.body));
+    if (path == "/snapshot") return Call(MakeSnapshot::parse(request.target));
+  }
+  if (path == "/request") return method_not_allowed(request.method, "GET, PUT");
+  if (path == "/members" || path == "/snapshot")
+    return method_not_allowed(request.method, "GET, POST");
+  if (path == "/session" || path == "/move-leader" || path == "/raise-version")
+    return method_not_allowed(request.method, "POST");
   if (const auto check = CheckHealth::parse(request.target))
     return request.method == "GET" ? Begun(*check) : method_not_allowed(request.method, "GET");
   return error_reply(404, "no such path: " + std::string(path));
