@@ -36,7 +36,7 @@ class Recovery {
     for (const std::string& path : options_.survivors) VESPER_TRY(look_at(path));
     if (!best_) return Error{ErrorCode::kUnavailable, "none of the directories contains an entry"};
     report();
-    auto taken = node::read_survivor(*held_[best_at_], if_damaged(), node::LaterEntries::kApply);
+    auto taken = node::read_survivor(*held_[best_at_], if_damaged());
     if (!taken.ok()) return taken.error();
     if (taken.value().last != *best_) {
       return Error{ErrorCode::kIo, found_[best_at_].path + " has changed while it was read"};
@@ -54,7 +54,7 @@ class Recovery {
   Status look_at(const std::string& path) {
     auto directory = net::PosixDisk::open({.directory = path, .writes = false});
     if (!directory.ok()) return directory.error();
-    auto read = node::read_survivor(*directory.value(), if_damaged(), node::LaterEntries::kApply);
+    auto read = node::read_survivor(*directory.value(), if_damaged());
     if (!read.ok()) return refuse(path, read.error());
     Survivor& survivor = read.value();
     if (!cluster_) cluster_ = {survivor.identity.cluster, path};

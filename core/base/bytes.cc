@@ -5,10 +5,8 @@
 
 namespace vesper {
 
-// calloc, because it can return zero pages that the system allocates on first use.
-SharedBytes::Buffer* SharedBytes::allocate(std::size_t size, bool with_zeros) {
-  const std::size_t bytes = sizeof(Buffer) + size;
-  void* const room = with_zeros ? std::calloc(1, bytes) : std::malloc(bytes);
+SharedBytes::Buffer* SharedBytes::allocate(std::size_t size) {
+  void* const room = std::malloc(sizeof(Buffer) + size);
   if (room == nullptr) throw std::bad_alloc();
   return ::new (room) Buffer;
 }

@@ -41,12 +41,10 @@ class SharedBytes {
   // One allocation; `fill` writes all `size` bytes before anyone else sees them.
   template <class Fill>
   static SharedBytes make(std::size_t size, Fill fill) {
-    return filled(allocate(size, false), size, fill);
-  }
-  // The same, but `fill` gets a buffer of zeros. Large parts that it does not touch use no memory.
-  template <class Fill>
-  static SharedBytes make_of_zeros(std::size_t size, Fill fill) {
-    return filled(allocate(size, true), size, fill);
+    Buffer* const buffer = allocate(size);
+    SharedBytes made(buffer, bytes_of(buffer), size);
+    fill(std::span<std::byte>(bytes_of(buffer), size));
+    return made;
   }
 
   SharedBytes(const SharedBytes& other)
@@ -87,15 +85,9 @@ class SharedBytes {
   struct Buffer {
     std::size_t owners = 1;
   };
-  static Buffer* allocate(std::size_t size, bool with_zeros);
+  static Buffer* allocate(std::size_t size);
   static void free(Buffer* buffer);
   static std::byte* bytes_of(Buffer* buffer) { return reinterpret_cast<std::byte*>(buffer + 1); }
-  template <class Fill>
-  static SharedBytes filled(Buffer* buffer, std::size_t size, Fill fill) {
-    SharedBytes made(buffer, bytes_of(buffer), size);
-    fill(std::span<std::byte>(bytes_of(buffer), size));
-    return made;
-  }
 
   SharedBytes(Buffer* buffer, const std::byte* data, std::size_t size)
       : buffer_(buffer), data_(data), size_(size) {}

@@ -139,8 +139,7 @@ DirectoryPreparer::Batch DirectoryPreparer::force() {
   const auto used = [] { return storage::replace_file(kForcedFile, as_bytes("1\n")); };
   if (!is_first || !identity.value().value_or(storage::Identity()).formed()) return used();
 
-  auto read =
-      read_survivor(environment_.disk, IfDamaged::kRefuse, LaterEntries::kApply, options_.sessions);
+  auto read = read_survivor(environment_.disk, IfDamaged::kRefuse, options_.sessions);
   if (!read.ok() && read.error().code == ErrorCode::kCorruption) {
     return Error{ErrorCode::kCorruption,
                  read.error().message +

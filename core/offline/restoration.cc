@@ -43,13 +43,6 @@ storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
   return {.cluster = identity.cluster, .last = last, .log_bytes = backup.log_bytes};
 }
 
-RestoredSnapshot restored_snapshot(const storage::SnapshotHeader& backup, kv::StateMachine machine,
-                                   const storage::Identity& identity) {
-  const storage::SnapshotHeader end = restore_state(backup, machine, identity);
-  return {end.last,
-          whole_snapshot(end, raft::Configuration::of_founders(identity.founders), machine)};
-}
-
 // The term is the snapshot's. No node votes in it again: elections continue in higher terms.
 std::vector<storage::DiskOp> restored_directory(const storage::Identity& identity,
                                                 LogPosition snapshot,

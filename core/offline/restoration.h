@@ -43,14 +43,6 @@ storage::SnapshotHeader restore_state(const storage::SnapshotHeader& backup,
                                       kv::StateMachine& machine, const storage::Identity& identity,
                                       kv::Revision revision_gap = kRestorationGap);
 
-struct RestoredSnapshot {
-  LogPosition last;
-  SharedBytes file;
-};
-// The same with the whole snapshot in memory.
-RestoredSnapshot restored_snapshot(const storage::SnapshotHeader& backup, kv::StateMachine machine,
-                                   const storage::Identity& identity);
-
 // The operations that complete a data directory after the restored snapshot is durable: the log,
 // which begins after the snapshot, then the identity.
 std::vector<storage::DiskOp> restored_directory(const storage::Identity& identity,

@@ -16,18 +16,9 @@ Status take_entry(const raft::Entry& entry, Survivor& survivor) {
   return {};
 }
 
-Status keep_entry(const raft::Entry& entry, Survivor& survivor) {
-  if (entry.kind() == raft::EntryKind::kCommand) {
-    const auto command = kv::decode_command(entry.payload());
-    if (!command.ok()) return unreadable_entry(entry, command.error());
-  }
-  survivor.last = survivor.entries.emplace_back(entry).position();
-  return {};
-}
-
 }  // namespace
 
-Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged, LaterEntries later,
+Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged,
                                kv::SessionBounds sessions) {
   VESPER_TRY(refuse_divergence_note(disk));
   auto identity = storage::read_identity(disk);
@@ -50,8 +41,7 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged, LaterE
   survivor.last = stored.value().snapshots.newest().last;
   Status applied;
   const auto take = [&](const raft::Entry& entry) {
-    applied =
-        later == LaterEntries::kKeep ? keep_entry(entry, survivor) : take_entry(entry, survivor);
+    applied = take_entry(entry, survivor);
     return applied.ok();
   };
   VESPER_TRY(storage::WalReader(disk, log.wal).scan(log.whole(), survivor.last.index, take));
@@ -60,13 +50,6 @@ Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged, LaterE
     survivor.damage = applied.error().message;
   }
   return survivor;
-}
-
-SharedBytes snapshot_of_all(Survivor survivor) {
-  for (const raft::Entry& entry : std::exchange(survivor.entries, {}))
-    VESPER_CHECK(take_entry(entry, survivor).ok());
-  survivor.machine.raise(kVersion2);  // the lowest that can be written
-  return whole_snapshot(survivor.end(), survivor.configuration, survivor.machine);
 }
 
 }  // namespace vesper::node

@@ -18,7 +18,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "core/node/stored_state.h"
 
@@ -28,29 +27,20 @@ struct Survivor {
   storage::Identity identity;
   LogPosition last;                   // where its log ends
   std::optional<std::string> damage;  // what is missing after that, and why
-  // A state, and the entries after it up to `last`, committed or not.
+  // The state after all entries up to `last`, committed or not.
   kv::StateMachine machine;
   raft::Configuration configuration;
   std::uint64_t log_bytes = 0;
-  std::vector<raft::Entry> entries;
 
-  // Requires: no entries.
   storage::SnapshotHeader end() const {
     return {.cluster = identity.cluster, .last = last, .log_bytes = log_bytes};
   }
 };
 
-// What becomes of the entries after the snapshot. Applied ones take no memory of their own.
-enum class LaterEntries : std::uint8_t { kKeep, kApply };
-
 // Blocking.
 // Errors: kCorruption (as read_stored_state), kDiverged (divergence_note.h), kInvalid (the
 // directory belongs to no cluster), kMismatch, kIo.
 Result<Survivor> read_survivor(storage::Disk& disk, IfDamaged if_damaged,
-                               LaterEntries later = LaterEntries::kKeep,
                                kv::SessionBounds sessions = {});
-
-// The snapshot file of a node that has applied all these entries.
-SharedBytes snapshot_of_all(Survivor survivor);
 
 }  // namespace vesper::node

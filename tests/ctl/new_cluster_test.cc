@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/offline/survivor.h"
+#include "core/snapshot/writer.h"
 #include "tests/ctl/system_calls.h"
 #include "tests/net/temporary_directory.h"
 
@@ -20,7 +21,9 @@ Status make_at(const std::string& directory) {
   survivor.identity.cluster = ClusterId(1);
   survivor.last = {Term(1), Index(1)};
   survivor.configuration = raft::Configuration::of_founders({Incarnation(1)});
-  const SharedBytes file = node::snapshot_of_all(std::move(survivor));
+  survivor.machine.raise(kVersion2);  // the lowest that can be written
+  const SharedBytes file =
+      node::whole_snapshot(survivor.end(), survivor.configuration, survivor.machine);
   const auto read = [&](storage::FileRange range) { return file.slice(range.offset, range.size); };
   auto backup = ctl::verified_backup({file.size(), read}, "backup");
   REQUIRE(backup.ok());

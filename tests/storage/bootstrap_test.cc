@@ -49,7 +49,7 @@ class Start final : Clock, BootstrapPeers, BootstrapLog {
     return run(options).value_or(Error{ErrorCode::kIo, "crashed"});
   }
   Survivor state() {
-    auto read = read_survivor(disk, IfDamaged::kRefuse, LaterEntries::kApply);
+    auto read = read_survivor(disk, IfDamaged::kRefuse);
     REQUIRE_MESSAGE(read.ok(), read.error().message);
     return std::move(read.value());
   }

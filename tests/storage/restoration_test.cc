@@ -70,8 +70,12 @@ TEST_CASE("a restored snapshot has the same keys for another cluster, at much hi
   identity.cluster = kNew;
   identity.founders = kFounders;
 
-  const auto [last, file] = restored_snapshot({.cluster = kOld, .last = kLast, .log_bytes = 12'345},
-                                              old_state(), identity);
+  kv::StateMachine machine = old_state();
+  const auto end =
+      restore_state({.cluster = kOld, .last = kLast, .log_bytes = 12'345}, machine, identity);
+  const LogPosition last = end.last;
+  const SharedBytes file =
+      whole_snapshot(end, raft::Configuration::of_founders(kFounders), machine);
 
   kv::StateMachine restored = std::move(load(file.view(), kNew).value());
   CHECK(restored.store().size() == 899);
