@@ -34,9 +34,6 @@ using VerifiedBackup = node::Backup;
 // Loads and verifies all of it, also if it has format 1. Errors: kCorruption, kMismatch; they begin
 // with the name and contain the place.
 Result<VerifiedBackup> verified_backup(const storage::FileSource& file, const std::string& name);
-inline Result<VerifiedBackup> verified_backup(const SharedBytes& bytes, const std::string& name) {
-  return verified_backup(storage::source_of(bytes), name);
-}
 
 // Errors: kInvalid if the path exists.
 Status refuse_existing(const std::string& directory);

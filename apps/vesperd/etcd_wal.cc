@@ -44,8 +44,7 @@ Result<node::InitialMember> member_in(std::string_view json) {
       in.begin_array();
       while (in.next_element()) in.string(member.peer_urls.emplace_back());
     } else {
-      std::string_view skipped;
-      in.value(skipped);
+      in.skip_value();
     }
   }
   if (!in.end()) return Error{ErrorCode::kCorruption, "a member is not valid JSON: " + in.error()};

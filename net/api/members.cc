@@ -17,7 +17,6 @@ namespace {
 Status read_address(JsonReader& reader, const std::string& name, std::string& address) {
   const bool is_string = reader.peek() == JsonReader::Kind::kString;
   const std::size_t at = reader.offset();
-  if (!reader.ok()) return {};
   if (!is_string) return invalid(fmt::format("\"{}\" is not a string at byte {}", name, at));
   if (!reader.string(address)) return {};
   for (const std::string& url : address.empty() ? raft::Urls(1) : raft::split_urls(address)) {
@@ -33,7 +32,6 @@ Status read_address(JsonReader& reader, const std::string& name, std::string& ad
 
 Status read_ids(JsonReader& reader, const std::string& name, std::vector<NodeId>& ids) {
   if (reader.peek() != JsonReader::Kind::kArray) {
-    if (!reader.ok()) return {};
     return invalid(fmt::format("\"{}\" is not an array at byte {}", name, reader.offset()));
   }
   reader.begin_array();
@@ -79,15 +77,11 @@ Status read_member(JsonReader& reader, const std::string& name, Body& body) {
 }
 
 Status read_body(JsonReader& reader, Body& body) {
-  if (reader.peek() != JsonReader::Kind::kObject) {
-    if (reader.ok()) return invalid("the body is not a JSON object");
-    return invalid("not JSON: " + reader.error());
-  }
+  if (reader.peek() != JsonReader::Kind::kObject) return invalid("the body is not a JSON object");
   reader.begin_object();
   std::string name;
   while (reader.next_member(name)) VESPER_TRY(read_member(reader, name, body));
   reader.end();
-  if (!reader.ok()) return invalid("not JSON: " + reader.error());
   return {};
 }
 
@@ -96,7 +90,9 @@ Status read_body(JsonReader& reader, Body& body) {
 Result<ChangeMembers> ChangeMembers::parse(std::string_view body) {
   JsonReader reader(body);
   Body read;
-  VESPER_TRY(read_body(reader, read));
+  const Status valid = read_body(reader, read);
+  if (!reader.ok()) return invalid("not JSON: " + reader.error());
+  if (!valid.ok()) return valid.error();
   const bool changes = read.has("promote") || read.has("remove");
   const bool moves = read.has("move") || read.has("to");
   const int kinds = changes + moves + read.has("add") + read.has("add_voter");

@@ -21,7 +21,6 @@ struct Payload {
 
 Status read_payload(JsonReader& reader, Payload& payload) {
   if (reader.peek() != JsonReader::Kind::kObject) {
-    if (!reader.ok()) return invalid(reader.error());
     return invalid(fmt::format("payload is not an object at byte {}", reader.offset()));
   }
   reader.begin_object();
@@ -30,7 +29,7 @@ Status read_payload(JsonReader& reader, Payload& payload) {
     const JsonReader::Kind kind = reader.peek();
     if (name == "key") {
       if (payload.key) return invalid(fmt::format("a second key at byte {}", reader.offset()));
-      if (kind != JsonReader::Kind::kString && kind != JsonReader::Kind::kError) {
+      if (kind != JsonReader::Kind::kString) {
         return invalid(fmt::format("the key is not a string at byte {}", reader.offset()));
       }
       reader.string(payload.key.emplace());
@@ -38,34 +37,30 @@ Status read_payload(JsonReader& reader, Payload& payload) {
       if (payload.value) return invalid(fmt::format("a second value at byte {}", reader.offset()));
       reader.value(payload.value.emplace());
     } else {
-      std::string_view skipped;
-      reader.value(skipped);
+      reader.skip_value();
     }
   }
   return {};
 }
 
 Status read_request(JsonReader& reader, std::optional<Payload>& payload) {
-  if (reader.peek() != JsonReader::Kind::kObject && reader.ok()) {
+  if (reader.peek() != JsonReader::Kind::kObject) {
     // Valid JSON but not an object, or not JSON at all.
-    std::string_view skipped;
-    reader.value(skipped);
+    reader.skip_value();
     reader.end();
-    if (reader.ok()) return invalid("the body is not a JSON object");
+    return invalid("the body is not a JSON object");
   }
-  if (!reader.ok() || !reader.begin_object()) return invalid("not JSON: " + reader.error());
+  reader.begin_object();
   std::string name;
   while (reader.next_member(name)) {
     if (name == "payload") {
       if (payload) return invalid(fmt::format("a second payload at byte {}", reader.offset()));
       VESPER_TRY(read_payload(reader, payload.emplace()));
     } else {
-      std::string_view skipped;
-      reader.value(skipped);
+      reader.skip_value();
     }
   }
   reader.end();
-  if (!reader.ok()) return invalid("not JSON: " + reader.error());
   return {};
 }
 
@@ -136,10 +131,10 @@ Result<KeyAndValue> parse_body(std::string_view body, bool needs_value) {
   if (body.empty()) return with_example("the request has no body", needs_value);
   JsonReader reader(body);
   std::optional<Payload> payload;
-  if (const Status read = read_request(reader, payload); !read.ok()) {
-    // An error in the JSON itself takes precedence.
-    return reader.ok() ? read.error() : invalid("not JSON: " + reader.error());
-  }
+  const Status read = read_request(reader, payload);
+  // An error in the JSON itself takes precedence.
+  if (!reader.ok()) return invalid("not JSON: " + reader.error());
+  if (!read.ok()) return read.error();
   if (!payload) return with_example("no payload in the body", needs_value);
   if (!payload->key) return invalid("no key in the payload");
   if (payload->key->empty()) return invalid("the key in the payload is empty");

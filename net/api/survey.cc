@@ -16,8 +16,7 @@ constexpr std::size_t kStatusBytes = 64 * 1024;
 
 std::optional<RawJson> status_in(const PeerReply& reply) {
   JsonReader in(reply.body);
-  std::string_view whole;
-  const bool is_object = in.peek() == JsonReader::Kind::kObject && in.value(whole) && in.end();
+  const bool is_object = in.peek() == JsonReader::Kind::kObject && in.skip_value() && in.end();
   return reply.status == 200 && is_object ? std::optional(RawJson{reply.body}) : std::nullopt;
 }
 

@@ -93,8 +93,7 @@ JsonReader::Kind JsonReader::peek() {
   if (c == '[') return Kind::kArray;
   if (c == '"') return Kind::kString;
   if (c == '-' || is_digit(c)) return Kind::kNumber;
-  if (c == 't') return Kind::kTrue;
-  if (c == 'f') return Kind::kFalse;
+  if (c == 't' || c == 'f') return Kind::kBool;
   if (c == 'n') return Kind::kNull;
   fail(at_end() ? "a value is missing" : "invalid value");
   return Kind::kError;
@@ -125,10 +124,8 @@ bool JsonReader::skip(int depth) {
       return read_string(nullptr);
     case Kind::kNumber:
       return skip_number();
-    case Kind::kTrue:
-      return skip_word("true");
-    case Kind::kFalse:
-      return skip_word("false");
+    case Kind::kBool:
+      return skip_word(here() == 't' ? "true" : "false");
     case Kind::kNull:
       return skip_word("null");
     case Kind::kError:

@@ -20,21 +20,13 @@ class JsonReader {
  public:
   explicit JsonReader(std::string_view text) : text_(text) {}
 
-  enum class Kind : std::uint8_t {
-    kObject,
-    kArray,
-    kString,
-    kNumber,
-    kTrue,
-    kFalse,
-    kNull,
-    kError
-  };
+  enum class Kind : std::uint8_t { kObject, kArray, kString, kNumber, kBool, kNull, kError };
   // The kind of the next value, from its first byte.
   Kind peek();
 
   // Reads one complete value. Ensures: `raw` is its text without blanks around it.
   bool value(std::string_view& raw);
+  bool skip_value() { return skip(0); }
   // Reads a string and decodes its escapes. Half a surrogate pair is an error: not valid Unicode.
   bool string(std::string& decoded);
   // To read an object, call begin_object, then next_member in a loop, and read the value after each

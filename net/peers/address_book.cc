@@ -70,17 +70,6 @@ std::string AddressBook::line_of(const std::optional<NodeId>& id) const {
   return id ? line_of(*id) : std::string();
 }
 
-std::vector<std::string> AddressBook::lines() const {
-  std::vector<std::string> lines;
-  if (members().members().empty()) {
-    for (const auto& [id, address] : list_) lines.push_back(address.line);
-  }
-  for (const raft::Member& member : members().members()) {
-    if (std::string line = line_of(member.id); !line.empty()) lines.push_back(std::move(line));
-  }
-  return lines;
-}
-
 // Operators drop the flags that begin with `initial` later on, and their default is localhost.
 std::string AddressBook::caller_line() const {
   const NodeAddress& listed = list_.at(*own_);

@@ -36,14 +36,12 @@ class AddressBook {
   // The address as its source spells it; empty if unknown.
   std::string line_of(NodeId id) const;
   std::string line_of(const std::optional<NodeId>& id) const;
-  // The members' addresses, or those of the list until a configuration is known. Sorted by id.
-  std::vector<std::string> lines() const;
   // What this node tells the peers that it calls. Requires: `own` is in the list.
   std::string caller_line() const;
 
   // Where clients reach the node; empty if unknown.
   std::string client_line_of(const std::optional<NodeId>& id) const;
-  // As lines(), without the unknown ones.
+  // The known ones of the members, or of the list until there is a configuration. Sorted by id.
   std::vector<std::string> client_lines() const;
 
  private:

@@ -59,7 +59,7 @@ HttpServer::Listener::Listener(HttpServer& owner, FileDescriptor bound, Audience
     : server(owner), socket(std::move(bound)), port(port_of(socket)), audience(serves) {}
 
 void HttpServer::use(FileDescriptor bound, Audience audience) {
-  listeners_.emplace_back(*this, std::move(bound), audience).tls = default_tls_;
+  listeners_.emplace_back(*this, std::move(bound), audience);
 }
 
 Status HttpServer::serve() {

@@ -30,9 +30,8 @@ class HttpServer : private Reactor::User {
   Status bind(const std::string& host, std::uint16_t port);
   // The same with a socket from bind_socket().
   void use(FileDescriptor bound, Audience audience = Audience::kAll);
-  // From now on the last of these ports speaks only TLS; if there is none yet, all will.
-  // `tls` must outlive the server.
-  void use(NodeTls& tls) { (listeners_.empty() ? default_tls_ : listeners_.back().tls) = &tls; }
+  // From now on the last of these ports speaks only TLS. `tls` must outlive the server.
+  void use(NodeTls& tls) { listeners_.back().tls = &tls; }
   // The last of these ports takes plain text beside its TLS.
   void allow_plain_text() { listeners_.back().allows_plain_text = true; }
   // Starts to listen. Clients are served while the loop runs. Requires: bound, and the loop's
@@ -93,7 +92,6 @@ class HttpServer : private Reactor::User {
   ServerContext context_;
   Http1Queues http1_;
   std::list<Listener> listeners_;
-  NodeTls* default_tls_ = nullptr;
   LoopTime accept_again_ = kNever;
   LoopTime shed_at_;  // not before
   std::uint64_t accepted_ = 0;

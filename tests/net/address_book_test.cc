@@ -45,13 +45,13 @@ TEST_CASE("clients of a named member get its client URL, and none before it has 
 
 TEST_CASE("founders are found by the ip list until the configuration has their addresses") {
   net::AddressBook book(net::by_id({address("http://a:1"), address("http://b:2")}));
-  CHECK(book.lines() == std::vector<std::string>{"http://a:1", "http://b:2"});
+  CHECK(book.client_lines() == std::vector<std::string>{"http://a:1", "http://b:2"});
   CHECK(book.line_of(NodeId(2)).empty());
 
   book.roster().meet({with_learner("http://c:3")});
   CHECK(book.line_of(NodeId(0)) == "http://a:1");
   CHECK(book.line_of(NodeId(2)) == "http://c:3");
-  CHECK(book.lines() == std::vector<std::string>{"http://a:1", "http://b:2", "http://c:3"});
+  CHECK(book.client_lines() == std::vector<std::string>{"http://a:1", "http://b:2", "http://c:3"});
 
   raft::Configuration filled = with_learner("http://c:3");
   filled.fill_addresses({"http://A:1", "http://B:2"});
@@ -77,7 +77,7 @@ TEST_CASE("a removed member that is not in the ip list has no address any more")
   REQUIRE(removed.ok());
   book.roster().meet({configuration});
   book.roster().meet({removed.value()});
-  CHECK(book.lines() == std::vector<std::string>{"http://a:1", "http://b:2"});
+  CHECK(book.client_lines() == std::vector<std::string>{"http://a:1", "http://b:2"});
   CHECK(book.line_of(NodeId(0)) == "http://a:1");
   CHECK(book.line_of(NodeId(2)).empty());
 }
@@ -91,7 +91,7 @@ TEST_CASE("the address that a node sends is used only if no other source has one
   CHECK(book.line_of(NodeId(9)) == "http://z:10");
   book.roster().on_call({NodeId(0), {}, "http://elsewhere:1"});
   CHECK(book.line_of(NodeId(0)) == "http://a:1");
-  CHECK(book.lines() == std::vector<std::string>{"http://a:1"});
+  CHECK(book.client_lines() == std::vector<std::string>{"http://a:1"});
 
   // Only limits::kNodes of these addresses are kept. Then that of the lowest id is dropped.
   for (std::uint32_t i = 0; i < limits::kNodes; ++i) {

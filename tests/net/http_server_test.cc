@@ -336,8 +336,8 @@ TEST_CASE("TLS can be chosen before the port is bound") {
   net::EventLoop loop;
   net::HttpServer server(loop, {}, handler);
 
-  server.use(tls);
   REQUIRE(server.bind("127.0.0.1", 0).ok());
+  server.use(tls);
 
   const auto address = net::parse_address("https://127.0.0.1:" + std::to_string(server.port()));
   net::HttpClient client(address.value(), tls.context().get());

@@ -159,8 +159,7 @@ class Calls::Stream final : public ServerStream {
     do {
       if (++count > kJsonRequests) return finish(too_many_requests());
       JsonReader reader(body);
-      std::string_view skipped;
-      const std::size_t size = reader.value(skipped) ? reader.offset() : body.size();
+      const std::size_t size = reader.skip_value() ? reader.offset() : body.size();
       const Result<std::string> protobuf =
           protobuf_of_json(*method_.request, body.substr(0, size), calls_.limits_);
       if (!protobuf.ok()) return refuse({Code::kInvalidArgument, protobuf.error().message});

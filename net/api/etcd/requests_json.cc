@@ -83,11 +83,9 @@ class Transcoder {
       const auto bytes = is_text ? from_base64(std::move(text)) : std::nullopt;
       if (!bytes) return is_not(field, "a string in base64");
       writer.add_bytes(field.number, *bytes);
-    } else if (field.type == Type::kText) {
-      if (in_.peek() != JsonReader::Kind::kString) return is_not(field, "a string");
-      if (in_.string(text)) writer.add_bytes(field.number, text);
-    } else if (field.type == Type::kList && field.values.empty()) {
-      if (in_.peek() != JsonReader::Kind::kString) return is_not(field, "a list of strings");
+    } else if (field.type == Type::kText || (field.type == Type::kList && field.values.empty())) {
+      if (in_.peek() != JsonReader::Kind::kString)
+        return is_not(field, field.type == Type::kText ? "a string" : "a list of strings");
       if (in_.string(text)) writer.add_bytes(field.number, text);
     } else {
       const Result<std::int64_t> found = number(field, raw_value());
