@@ -80,9 +80,6 @@ Result<std::string> count_keys(GrpcClient& cluster) {
 Result<std::string> read_mark(GrpcClient& cluster) {
   return cluster.ask(kRange, Protobuf().with(kRangeRequest["key"], kMark).text);
 }
-Error cannot(std::string why) {
-  return {ErrorCode::kInvalid, std::move(why)};
-}
 
 class Import {
  public:
@@ -125,9 +122,9 @@ class Import {
     const auto cluster = [](const Result<std::string>& reply) {
       return number_at(bytes_at(reply.value(), kHeaderField), kHeader["cluster_id"]);
     };
-    if (cluster(source) == cluster(target)) return cannot("both addresses belong to one cluster");
+    if (cluster(source) == cluster(target)) return invalid("both addresses belong to one cluster");
     if (const std::int64_t keys = number_at(target.value(), kRangeResponse["count"])) {
-      return cannot(fmt::format("{} must be empty, but it has {} keys", options_.target[0], keys));
+      return invalid(fmt::format("{} must be empty, but it has {} keys", options_.target[0], keys));
     }
     base_ = std::max(revision_of(source.value()), revision_of(target.value())) + kRevisionGap;
     return {};
@@ -148,7 +145,7 @@ class Import {
       waiting_.clear();
       source_.disconnect({});
     }
-    return cannot(
+    return invalid(
         "the old cluster compacts before all keys are read: let it keep more history, or restore a "
         "snapshot instead");
   }
@@ -203,15 +200,16 @@ class Import {
     while (const auto message = watch_->take_message()) {
       if (number_at(*message, kWatchResponse["canceled"]) != 0) {
         const std::string_view why = bytes_at(*message, kWatchResponse["cancel_reason"]);
-        return cannot(fmt::format("the old cluster does not send the changes after revision {}: {}",
-                                  received_, why.empty() ? "it has compacted them" : why));
+        return invalid(
+            fmt::format("the old cluster does not send the changes after revision {}: {}",
+                        received_, why.empty() ? "it has compacted them" : why));
       }
       const kv::Revision known = received_;
       for (const std::string_view event : list_at(*message, kWatchResponse["events"])) {
         Change change = Change::of(bytes_at(event, kEvent["kv"]));
         if (change.revision <= known) continue;
         if (change.revision > std::exchange(received_, change.revision) + 1) {
-          return cannot(fmt::format("the old cluster has left out revision {}", received_ - 1));
+          return invalid(fmt::format("the old cluster has left out revision {}", received_ - 1));
         }
         if (number_at(event, kEvent["type"]) != 0) change.value.reset();
         waiting_.push_back(std::move(change));
@@ -244,7 +242,7 @@ class Import {
     const auto skipped =
         target_.ask("/vesper.KV/Skip", Protobuf().with(kCompactionRequest["revision"], base_).text,
                     net::GrpcCode::kOutOfRange);
-    if (!skipped.ok()) return cannot(skipped.error().message + "; is it a member of vesper?");
+    if (!skipped.ok()) return invalid(skipped.error().message + "; is it a member of vesper?");
     return write(std::vector<Step>(1));
   }
 
@@ -255,7 +253,7 @@ class Import {
     for (; !waiting_.empty() && waiting_.front().revision == step.revision; waiting_.pop_front()) {
       const Change& change = waiting_.front();
       if (change.key == kMark)
-        return cannot(fmt::format("the old cluster has the key {}: delete it there", kMark));
+        return invalid(fmt::format("the old cluster has the key {}: delete it there", kMark));
       const std::string operation = change.operation();
       if (!keys.empty() && step.operations.text.size() + operation.size() > kStepBytes) break;
       if (!keys.insert(change.key).second || keys.size() == limits::kTransactionOperations) break;
@@ -302,7 +300,7 @@ class Import {
     if (!is_too_large()) return sent;
     const auto size_of = [](const Step& step) { return step.operations.text.size(); };
     const Step& largest = *std::ranges::max_element(steps, {}, size_of);
-    return cannot(
+    return invalid(
         fmt::format("the write of the key {} has {} bytes, more than the new cluster takes in one "
                     "request (--max-request-bytes)",
                     quoted_key(largest.first_key), size_of(largest)));
@@ -318,7 +316,7 @@ class Import {
       const std::int64_t done = number_at(record, kKeyValue["version"]);
       if (bytes_at(record, kKeyValue["value"]) != mark(done) || done > steps_ ||
           steps_ - done >= std::ssize(steps)) {
-        return cannot(
+        return invalid(
             fmt::format("somebody else has changed the key {} in the new cluster", kMark));
       }
       steps = steps.last(static_cast<std::size_t>(steps_ - done));
@@ -392,14 +390,14 @@ class Import {
     if (!source.ok()) return source.error();
     VESPER_TRY(leases_.renew_all());
     if (revision_of(source.value()) != received_)
-      return cannot("the old cluster has changed again");
+      return invalid("the old cluster has changed again");
     const std::int64_t keys = number_at(source.value(), kRangeResponse["count"]);
     if (revision_of(target.value()) != base_ + steps_ + 1) {
       fail(
           "warning: clients have written to the new cluster too early; the import may have "
           "overwritten that");
     } else if (keys != number_at(target.value(), kRangeResponse["count"])) {
-      return cannot("the two clusters have different numbers of keys");
+      return invalid("the two clusters have different numbers of keys");
     }
     say(fmt::format("switch now: the new cluster has all {} keys and {} leases of revision {}",
                     keys, leases_.size(), received_));
@@ -441,7 +439,7 @@ int vesper::ctl::run_import(const ImportOptions& options) {
   try {
     done = copy.run();
   } catch (const protozero::exception& error) {
-    done = importing::cannot(std::string("a reply is not that of etcd's API: ") + error.what());
+    done = invalid(std::string("a reply is not that of etcd's API: ") + error.what());
   }
   if (done.ok()) return kSuccess;
   return fail("the import failed: " + done.error().message +

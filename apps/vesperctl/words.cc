@@ -18,10 +18,6 @@ constexpr std::string_view kTimeoutIs = "--timeout=";
 constexpr std::string_view kFollower = "--follower";
 constexpr std::uint64_t kTimeoutMsMax = 86'400'000;  // a day
 
-Error invalid(std::string what) {
-  return {ErrorCode::kInvalid, std::move(what)};
-}
-
 Form form_of(Words words) {
   if (words.empty()) return Form::kAny;
   return words[0] == "get" ? Form::kGet : words[0] == "put" ? Form::kPut : Form::kAny;

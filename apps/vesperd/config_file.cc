@@ -17,10 +17,6 @@ bool is_comment_or_end(std::string_view text) {
   return text.empty() || is_one_of(text.front(), "#;");
 }
 
-Error syntax_error(const char* cause) {
-  return {ErrorCode::kInvalid, cause};
-}
-
 // Reads what follows the = of one setting. A list in brackets may have several lines.
 class ValueReader {
  public:
@@ -34,7 +30,7 @@ class ValueReader {
     while (!is_comment_or_end(rest_)) {
       if (is_in_list_ && skip(']')) {
         is_in_list_ = false;
-        return is_comment_or_end(rest_) ? Status() : syntax_error("unexpected text after the ]");
+        return is_comment_or_end(rest_) ? Status() : invalid("unexpected text after the ]");
       }
       if (skip(',')) continue;
       VESPER_TRY(is_one_of(rest_.front(), "\"'`") ? read_quoted() : read_bare());
@@ -60,12 +56,12 @@ class ValueReader {
       }
       if (quote == '"' && rest_[at] == '\\' && at + 1 < rest_.size()) {
         if (is_one_of(rest_[at + 1], "\\btnfruU"))
-          return syntax_error("the backslash could be an escape: write the value in single quotes");
+          return invalid("the backslash could be an escape: write the value in single quotes");
         if (rest_[at + 1] == quote) ++at;
       }
       value += rest_[at];
     }
-    return syntax_error("the quote is not closed");
+    return invalid("the quote is not closed");
   }
 
   Status read_bare() {
@@ -77,13 +73,13 @@ class ValueReader {
     }
     const std::string_view value = trim_blanks(rest_.substr(0, end));
     rest_.remove_prefix(end);
-    if (value.empty()) return syntax_error("the ] has no [");
+    if (value.empty()) return invalid("the ] has no [");
     if (value.starts_with('='))
-      return syntax_error(is_in_list_ ? "the [ is not closed" : "there is a second =");
-    if (value.ends_with(';')) return syntax_error("remove the ; or write the value in quotes");
+      return invalid(is_in_list_ ? "the [ is not closed" : "there is a second =");
+    if (value.ends_with(';')) return invalid("remove the ; or write the value in quotes");
     for (const std::string_view quote : {"\"", "'", "“", "”", "„", "‘", "’", "«", "»"}) {
       if (value.starts_with(quote) || value.ends_with(quote))
-        return syntax_error("write a plain quote (\") at both ends of the value");
+        return invalid("write a plain quote (\") at both ends of the value");
     }
     if (rest_.starts_with('#') && !rest_.starts_with("# ")) setting_.touches_comment = true;
     setting_.values.emplace_back(value);
@@ -125,8 +121,8 @@ Result<std::vector<Setting>> parse_config_file(std::string_view file, std::strin
     ValueReader reader(setting);
     Status read = setting.has_equals_sign ? reader.read_line(text.substr(end + 1)) : Status();
     while (read.ok() && reader.is_in_list()) {
-      read = ++at < lines.size() ? reader.read_line(lines[at].text)
-                                 : syntax_error("the [ is not closed");
+      read =
+          ++at < lines.size() ? reader.read_line(lines[at].text) : invalid("the [ is not closed");
     }
     if (!read.ok())
       return error_in_line(file, setting.line, setting.name + ": " + read.error().message);

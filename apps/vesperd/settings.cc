@@ -14,10 +14,6 @@ namespace {
 
 using Values = std::vector<std::string>;
 
-Error wrong_value(const std::string& cause) {
-  return {ErrorCode::kInvalid, cause};
-}
-
 bool takes_list(const CLI::Option& option) {
   return option.get_expected_max() > 1;
 }
@@ -31,22 +27,22 @@ Result<Values> flag_values(const Setting& setting) {
   for (const char* const no : {"false", "no", "off", "disable", "0", "f", "n", "-"}) {
     if (word == no) return Values{"false"};
   }
-  return wrong_value("must be true or false");
+  return invalid("must be true or false");
 }
 
 Result<Values> values_for(const CLI::Option& option, const Setting& setting) {
   if (option.get_expected_min() == 0) return flag_values(setting);
-  if (!setting.has_equals_sign) return wrong_value("needs = and a value");
+  if (!setting.has_equals_sign) return invalid("needs = and a value");
   if (takes_list(option)) return setting.values;
   if (setting.values.size() > 1)
-    return wrong_value("takes one value: a number without a unit or separators, or text in quotes");
+    return invalid("takes one value: a number without a unit or separators, or text in quotes");
   const std::string value = setting.values.empty() ? "" : setting.values[0];
   const std::string type = option.get_type_name();
   if (setting.touches_comment && (type == "TEXT" || type == "FILE"))
-    return wrong_value("write a value with # in quotes, or put a space before the comment");
+    return invalid("write a value with # in quotes, or put a space before the comment");
   if ((value.starts_with('~') || value.starts_with('$') || value.find("${") != std::string::npos) &&
       ::access(value.c_str(), F_OK) != 0)
-    return wrong_value("~ and variables are not expanded: write the full value");
+    return invalid("~ and variables are not expanded: write the full value");
   return Values{value};
 }
 
@@ -65,7 +61,7 @@ bool Settings::has(const std::string& name) const {
 
 Error Settings::error(const std::string& name, const std::string& cause) const {
   const auto setting = of_file_.find(name);
-  if (setting == of_file_.end()) return wrong_value(find(name)->get_name() + ": " + cause);
+  if (setting == of_file_.end()) return invalid(find(name)->get_name() + ": " + cause);
   return error_in_line(file_, setting->second.line, name + ": " + cause);
 }
 
@@ -74,9 +70,9 @@ Status Settings::add(const Setting& setting) {
   if (option == nullptr) {
     std::string meant = ascii_lower_case(setting.name);
     std::replace(meant.begin(), meant.end(), '_', '-');
-    return wrong_value(find(meant) != nullptr
-                           ? "unknown option; write " + meant
-                           : "unknown option; the names are those in vesperd --help");
+    return invalid(find(meant) != nullptr
+                       ? "unknown option; write " + meant
+                       : "unknown option; the names are those in vesperd --help");
   }
   if (option->count() > 0) return {};
   const Result<Values> values = values_for(*option, setting);
@@ -88,8 +84,7 @@ Status Settings::add(const Setting& setting) {
   } else if (takes_list(*option)) {
     first.values.insert(first.values.end(), values.value().begin(), values.value().end());
   } else if (first.values != values.value()) {
-    return wrong_value("is also set in line " + std::to_string(first.line) +
-                       "; remove one of them");
+    return invalid("is also set in line " + std::to_string(first.line) + "; remove one of them");
   }
   return {};
 }

@@ -28,6 +28,10 @@ struct Error {
   std::string message;
 };
 
+inline Error invalid(std::string why) {
+  return {ErrorCode::kInvalid, std::move(why)};
+}
+
 class [[nodiscard]] Status {
  public:
   Status() = default;

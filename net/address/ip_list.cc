@@ -21,7 +21,7 @@ bool is_ipv6_character(char c) {
          c == '.';
 }
 
-Error invalid(std::string_view text, const std::string& why) {
+Error not_an_address(std::string_view text, const std::string& why) {
   return {ErrorCode::kInvalid, "\"" + std::string(text) + "\" is not http://host:port: " + why};
 }
 
@@ -44,21 +44,22 @@ Addresses by_id(std::vector<NodeAddress> list) {
 
 Result<NodeAddress> parse_address(std::string_view text) {
   if (!text.starts_with("http://") && !text.starts_with("https://"))
-    return invalid(text, "it does not begin with http:// or https://");
+    return not_an_address(text, "it does not begin with http:// or https://");
   const std::string_view rest = text.substr(text.find('/') + 2);
   const std::size_t colon = rest.rfind(':');
-  if (colon == std::string_view::npos || rest.ends_with(']')) return invalid(text, "no port");
+  if (colon == std::string_view::npos || rest.ends_with(']'))
+    return not_an_address(text, "no port");
 
   std::string_view host = rest.substr(0, colon);
   const bool is_ipv6 = host.starts_with('[') && host.ends_with(']') && host.size() > 2;
   if (is_ipv6) host = host.substr(1, host.size() - 2);
-  if (host.empty()) return invalid(text, "no host");
+  if (host.empty()) return not_an_address(text, "no host");
   const bool is_spelt_well =
       std::all_of(host.begin(), host.end(), is_ipv6 ? is_ipv6_character : is_host_character);
-  if (!is_spelt_well) return invalid(text, "the host contains an invalid character");
+  if (!is_spelt_well) return not_an_address(text, "the host contains an invalid character");
 
   const std::uint16_t port = parse_integer<std::uint16_t>(rest.substr(colon + 1)).value_or(0);
-  if (port == 0) return invalid(text, "the port is not a number from 1 to 65535");
+  if (port == 0) return not_an_address(text, "the port is not a number from 1 to 65535");
   return NodeAddress{std::string(text), std::string(host), port};
 }
 

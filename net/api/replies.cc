@@ -54,10 +54,6 @@ struct NotDoneReply {
 
 }  // namespace
 
-Error invalid(std::string why) {
-  return {ErrorCode::kInvalid, std::move(why)};
-}
-
 std::string& append_value(const SharedBytes& value, HttpReply& reply) {
   if (value.size() <= kCopiedBytes) return reply.body += value.text();
   reply.value = value;

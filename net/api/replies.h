@@ -11,8 +11,6 @@
 
 namespace vesper::net::api {
 
-Error invalid(std::string why);
-
 // Up to this size, copying a value into its reply is cheaper than sharing it.
 inline constexpr std::size_t kCopiedBytes = 16 * 1024;
 // Appends a value of any length. Write the text after it to the returned string.

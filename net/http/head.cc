@@ -50,10 +50,6 @@ bool is_clean(std::string_view value) {
   });
 }
 
-Error invalid(std::string why) {
-  return {ErrorCode::kInvalid, std::move(why)};
-}
-
 // Collects the headers that the server uses.
 class Framing {
  public:

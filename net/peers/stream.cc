@@ -14,10 +14,6 @@ namespace {
 // The beginning of a frame, which contains its version.
 constexpr std::size_t kVersionBytes = 12;
 
-Error invalid_stream(const char* why) {
-  return {ErrorCode::kInvalid, why};
-}
-
 }  // namespace
 
 HttpReply answer_call(const OwnIdentity& own, const HttpRequest& request, CalledNode node) {
@@ -56,12 +52,12 @@ Result<std::size_t> PeerStream::take(std::string_view text) {
     const std::size_t size = FrameSeal::piece_size(rest);
     // Nobody makes this node keep bytes before a proof.
     if (size > (is_proven_ ? kPieceBytesMax : FrameSeal::kBytes))
-      return invalid_stream("a piece is too long");
+      return invalid("a piece is too long");
     if (size > rest.size()) break;
     if (!is_proven_)
       VESPER_TRY(take_proof(rest.first(size)));
     else if (!seals_.front().opens(rest.first(size)))
-      return invalid_stream("a wrong seal");
+      return invalid("a wrong seal");
     VESPER_TRY(take_frames(rest.subspan(FrameSeal::kBytes, size - FrameSeal::kBytes)));
     taken += size;
   }
@@ -70,7 +66,7 @@ Result<std::size_t> PeerStream::take(std::string_view text) {
 
 Status PeerStream::take_proof(ByteView piece) {
   std::erase_if(seals_, [piece](FrameSeal& seal) { return !seal.opens(piece); });
-  if (seals_.empty()) return invalid_stream("the caller does not know the secret");
+  if (seals_.empty()) return invalid("the caller does not know the secret");
   is_proven_ = true;
   node_.meet(call_);
   return {};
@@ -98,8 +94,8 @@ Status PeerStream::take_frames(ByteView bytes) {
       if (size.error().code == ErrorCode::kMismatch) node_.deliver(frames.slice(at, kVersionBytes));
       return size.error();
     }
-    if (!size.value() || *size.value() > rest.size()) return invalid_stream("a frame is cut short");
-    if (!is_ours(rest)) return invalid_stream("a frame of another node");
+    if (!size.value() || *size.value() > rest.size()) return invalid("a frame is cut short");
+    if (!is_ours(rest)) return invalid("a frame of another node");
     node_.deliver(frames.slice(at, *size.value()));
     at += *size.value();
   }
