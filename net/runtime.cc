@@ -227,8 +227,7 @@ void Runtime::take_turn() {
 
 // Reports the end first, because ending a recording may wait for a hanging disk.
 void Runtime::end() {
-  const std::uint64_t one = 1;
-  [[maybe_unused]] const ssize_t written = ::write(ended_.get(), &one, sizeof one);
+  ::eventfd_write(ended_.get(), 1);
   on_stop();
 }
 

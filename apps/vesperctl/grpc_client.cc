@@ -283,9 +283,7 @@ Status GrpcClient::renew_token() {
   constexpr auto kUsersAreDisabled = net::GrpcCode::kFailedPrecondition;
   const Result<std::string> reply = ask(kAuthenticate.data(), login_request_, kUsersAreDisabled);
   if (!reply.ok()) return reply.error();
-  std::string_view token;
-  for (net::etcd::FieldReader in(reply.value()); in.next();) in.read(net::etcd::kTokenField, token);
-  use(std::string(token));
+  use(net::etcd::field_of<std::string>(reply.value(), net::etcd::kTokenField));
   return {};
 }
 

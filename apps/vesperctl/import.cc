@@ -48,10 +48,10 @@ struct Change {
   bool only_creates = false;  // a later change has the value
 
   static Change of(std::string_view record) {
-    return {number_at(record, kKeyValue["mod_revision"]),
+    return {field_of(record, kKeyValue["mod_revision"]),
             std::string(bytes_at(record, kKeyValue["key"])),
             std::string(bytes_at(record, kKeyValue["value"])),
-            number_at(record, kKeyValue["lease"])};
+            field_of(record, kKeyValue["lease"])};
   }
   // As a part of a transaction.
   std::string operation() const {
@@ -120,10 +120,10 @@ class Import {
     const auto source = read_mark(source_);
     if (!source.ok()) return source.error();
     const auto cluster = [](const Result<std::string>& reply) {
-      return number_at(bytes_at(reply.value(), kHeaderField), kHeader["cluster_id"]);
+      return field_of(bytes_at(reply.value(), kHeaderField), kHeader["cluster_id"]);
     };
     if (cluster(source) == cluster(target)) return invalid("both addresses belong to one cluster");
-    if (const std::int64_t keys = number_at(target.value(), kRangeResponse["count"])) {
+    if (const std::int64_t keys = field_of(target.value(), kRangeResponse["count"])) {
       return invalid(fmt::format("{} must be empty, but it has {} keys", options_.target[0], keys));
     }
     base_ = std::max(revision_of(source.value()), revision_of(target.value())) + kRevisionGap;
@@ -138,7 +138,7 @@ class Import {
       // At once: later compactions do not harm a watch that is up to date.
       VESPER_TRY(open_watch());
       const Result<bool> is_complete =
-          read_pages(static_cast<std::uint64_t>(number_at(now.value(), kRangeResponse["count"])));
+          read_pages(static_cast<std::uint64_t>(field_of(now.value(), kRangeResponse["count"])));
       if (!is_complete.ok()) return is_complete.error();
       if (is_complete.value()) return {};
       say(fmt::format("the old cluster has compacted revision {}: reading again", first_));
@@ -161,11 +161,11 @@ class Import {
       if (!page.ok()) return page.error();
       if (page.value().empty()) return false;
       next.clear();
-      const bool has_more = number_at(page.value(), kRangeResponse["more"]) != 0;
+      const bool has_more = field_of(page.value(), kRangeResponse["more"]) != 0;
       for (const std::string_view record : list_at(page.value(), kRangeResponse["kvs"])) {
         Change change = Change::of(record);
         // The order of creation counts too: it decides who has a lock, or leads an election.
-        const kv::Revision created = number_at(record, kKeyValue["create_revision"]);
+        const kv::Revision created = field_of(record, kKeyValue["create_revision"]);
         if (created != change.revision)
           waiting_.push_back(
               {.revision = created, .key = change.key, .value = "", .only_creates = true});
@@ -198,7 +198,7 @@ class Import {
     if (watch_ == nullptr) VESPER_TRY(open_watch());
     if (waiting_.empty()) source_.wait();
     while (const auto message = watch_->take_message()) {
-      if (number_at(*message, kWatchResponse["canceled"]) != 0) {
+      if (field_of(*message, kWatchResponse["canceled"]) != 0) {
         const std::string_view why = bytes_at(*message, kWatchResponse["cancel_reason"]);
         return invalid(
             fmt::format("the old cluster does not send the changes after revision {}: {}",
@@ -211,7 +211,7 @@ class Import {
         if (change.revision > std::exchange(received_, change.revision) + 1) {
           return invalid(fmt::format("the old cluster has left out revision {}", received_ - 1));
         }
-        if (number_at(event, kEvent["type"]) != 0) change.value.reset();
+        if (field_of(event, kEvent["type"]) != 0) change.value.reset();
         waiting_.push_back(std::move(change));
       }
     }
@@ -313,7 +313,7 @@ class Import {
       const auto read = read_mark(target_);
       if (!read.ok()) return read.error();
       const std::string_view record = bytes_at(read.value(), kRangeResponse["kvs"]);
-      const std::int64_t done = number_at(record, kKeyValue["version"]);
+      const std::int64_t done = field_of(record, kKeyValue["version"]);
       if (bytes_at(record, kKeyValue["value"]) != mark(done) || done > steps_ ||
           steps_ - done >= std::ssize(steps)) {
         return invalid(
@@ -391,12 +391,12 @@ class Import {
     VESPER_TRY(leases_.renew_all());
     if (revision_of(source.value()) != received_)
       return invalid("the old cluster has changed again");
-    const std::int64_t keys = number_at(source.value(), kRangeResponse["count"]);
+    const std::int64_t keys = field_of(source.value(), kRangeResponse["count"]);
     if (revision_of(target.value()) != base_ + steps_ + 1) {
       fail(
           "warning: clients have written to the new cluster too early; the import may have "
           "overwritten that");
-    } else if (keys != number_at(target.value(), kRangeResponse["count"])) {
+    } else if (keys != field_of(target.value(), kRangeResponse["count"])) {
       return invalid("the two clusters have different numbers of keys");
     }
     say(fmt::format("switch now: the new cluster has all {} keys and {} leases of revision {}",

@@ -35,7 +35,7 @@ Status LeaseCopies::need_some(const std::vector<kv::LeaseId>& ids) {
   std::vector<kv::LeaseId> missing;
   std::vector<std::string> grants;
   for (std::size_t i = 0; i < ids.size(); ++i) {
-    const std::int64_t seconds = number_at(times.value()[i], kLeaseResponse["grantedTTL"]);
+    const std::int64_t seconds = field_of(times.value()[i], kLeaseResponse["grantedTTL"]);
     const auto [copy, is_new] = leases_.try_emplace(ids[i], Copy{.seconds = seconds});
     if (seconds > 0 && seconds != copy->second.seconds) outdated_.insert(ids[i]);
     if (!is_new) continue;
@@ -74,7 +74,7 @@ Status LeaseCopies::follow() {
   if (!listed.ok()) return listed.error();
   std::set<kv::LeaseId> live;
   for (const std::string_view each : list_at(listed.value(), kLeasesField)) {
-    live.insert(number_at(each, kLeaseRequest["ID"]));
+    live.insert(field_of(each, kLeaseRequest["ID"]));
   }
   std::vector<kv::LeaseId> unlisted;
   for (const auto& [id, copy] : leases_) {
@@ -86,7 +86,7 @@ Status LeaseCopies::follow() {
   if (!times.ok()) return times.error();
   for (std::size_t i = 0; i < unlisted.size(); ++i) {
     const std::string& time = times.value()[i];
-    if (number_at(time, kLeaseResponse["grantedTTL"]) <= 0) ended_[unlisted[i]] = revision_of(time);
+    if (field_of(time, kLeaseResponse["grantedTTL"]) <= 0) ended_[unlisted[i]] = revision_of(time);
   }
   std::erase_if(live,
                 [this](kv::LeaseId id) { return leases_.contains(id) && !ended_.contains(id); });
@@ -134,7 +134,7 @@ Status LeaseCopies::renew(const std::vector<kv::LeaseId>& ids) {
   if (!times.ok()) return times.error();
   for (std::size_t i = 0; i < ids.size(); ++i) {
     const std::chrono::milliseconds time =
-        std::chrono::seconds(number_at(times.value()[i], kLeaseResponse["TTL"]));
+        std::chrono::seconds(field_of(times.value()[i], kLeaseResponse["TTL"]));
     if (time.count() <= 0) {
       return Error{
           ErrorCode::kUnavailable,

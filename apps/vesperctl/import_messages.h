@@ -25,15 +25,8 @@ struct Protobuf {
   }
 };
 
-inline std::int64_t number_at(std::string_view message, const Field& field) {
-  std::int64_t number = 0;
-  for (FieldReader in(message); in.next();) in.read(field, number);
-  return number;
-}
 inline std::string_view bytes_at(std::string_view message, const Field& field) {
-  std::string_view bytes;
-  for (FieldReader in(message); in.next();) in.read(field, bytes);
-  return bytes;
+  return field_of<std::string_view>(message, field);
 }
 inline std::vector<std::string_view> list_at(std::string_view message, const Field& field) {
   std::vector<std::string_view> all;
@@ -43,7 +36,7 @@ inline std::vector<std::string_view> list_at(std::string_view message, const Fie
   return all;
 }
 inline kv::Revision revision_of(std::string_view reply) {
-  return number_at(bytes_at(reply, kHeaderField), kHeader["revision"]);
+  return field_of(bytes_at(reply, kHeaderField), kHeader["revision"]);
 }
 
 // For a message to the user.

@@ -99,7 +99,7 @@ Result<CopiedUsers> copy_users(GrpcClient& source, GrpcClient& target,
   if (!status.ok()) return status.error();
   CopiedUsers copied{.users = users.value().size(),
                      .roles = roles.value().size(),
-                     .are_enabled = number_at(status.value(), kAuthStatus["enabled"]) != 0};
+                     .are_enabled = field_of(status.value(), kAuthStatus["enabled"]) != 0};
   for (const RuleChange& change : rule_changes(roles.value(), users.value(), copied.left_out)) {
     VESPER_TRY(meanwhile());
     const auto done = target.ask(change.method, change.request.text, change.harmless);

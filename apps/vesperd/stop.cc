@@ -15,11 +15,6 @@ namespace {
 constexpr int kPatienceMs = 800;
 constexpr int kPatienceForNoteMs = 10'000;
 
-void wake(const net::FileDescriptor& event) {
-  const std::uint64_t one = 1;
-  [[maybe_unused]] const ssize_t written = ::write(event.get(), &one, sizeof one);
-}
-
 }  // namespace
 
 void exit_at_once(int status, const net::Logger& logger, net::LogLevel level,
@@ -42,7 +37,7 @@ StopWatcher::StopWatcher(int signals, net::Logger& logger)
       patience_ms_(kPatienceMs) {}
 
 StopWatcher::~StopWatcher() {
-  wake(over_);
+  ::eventfd_write(over_.get(), 1);
   if (thread_.joinable()) thread_.join();
 }
 
@@ -57,7 +52,7 @@ Status StopWatcher::start() {
 void StopWatcher::end_with(int exit_status, ErrorCode why) {
   if (why == ErrorCode::kDiverged) patience_ms_ = kPatienceForNoteMs;
   exit_status_ = exit_status;
-  wake(failed_);
+  ::eventfd_write(failed_.get(), 1);
 }
 
 void StopWatcher::watch() {
@@ -67,7 +62,7 @@ void StopWatcher::watch() {
   }
   if (wait[0].revents != 0) return;
   const bool by_signal = wait[1].revents != 0;
-  if (by_signal) wake(requested_);
+  if (by_signal) ::eventfd_write(requested_.get(), 1);
   if (::poll(wait.data(), 1, patience_ms_) != 0) return;
   // As safe as a crash: nothing was acknowledged that is not on disk, and the next start completes
   // any repair.

@@ -75,8 +75,7 @@ void EventLoop::post(std::function<void()> task) {
 
 void EventLoop::wake() {
   if (is_woken_.exchange(true)) return;
-  const std::uint64_t one = 1;
-  [[maybe_unused]] const ssize_t written = ::write(woken_.get(), &one, sizeof one);
+  ::eventfd_write(woken_.get(), 1);
 }
 
 Status EventLoop::watch(int descriptor, std::uint32_t events, Source& source) {

@@ -65,13 +65,12 @@ class BackupPast final : public Past {
 
 kv::Record decode_record(std::string_view message, kv::Form form = kv::Form::kText) {
   kv::KeyValue fields = read_key_value(message);
-  fields.form = number_at(message, kIsJsonField) != 0 ? kv::Form::kJson : form;
+  fields.form = field_of(message, kIsJsonField) != 0 ? kv::Form::kJson : form;
   return kv::Record(fields);
 }
 
 kv::Event decode_event(std::string_view message) {
-  const auto form =
-      number_at(message, kEvent["type"]) == 0 ? kv::Form::kText : kv::Form::kTombstone;
+  const auto form = field_of(message, kEvent["type"]) == 0 ? kv::Form::kText : kv::Form::kTombstone;
   const std::string_view previous = bytes_at(message, kEvent["prev_kv"]);
   return {{decode_record(bytes_at(message, kEvent["kv"]), form)},
           previous.empty() ? kv::Record() : decode_record(previous)};
@@ -132,7 +131,7 @@ Result<kv::Revision> LiveCluster::revision(kv::KeyRange keys) {
   request.with(kRangeRequest["key"], keys.key).with(kRangeRequest["count_only"], 1);
   const auto reply = client_.ask(kRangeMethod, request.text);
   if (!reply.ok()) return reply.error();
-  id_ = number_at(bytes_at(reply.value(), kHeaderField), kHeader["cluster_id"]);
+  id_ = field_of(bytes_at(reply.value(), kHeaderField), kHeader["cluster_id"]);
   return revision_of(reply.value());
 }
 
@@ -151,7 +150,7 @@ Result<Page> LiveCluster::page(kv::KeyRange keys, kv::Revision at) {
   Page read;
   for (const std::string_view each : list_at(reply.value(), kRangeResponse["kvs"]))
     read.records.push_back(decode_record(each));
-  read.has_more = !read.records.empty() && number_at(reply.value(), kRangeResponse["more"]) != 0;
+  read.has_more = !read.records.empty() && field_of(reply.value(), kRangeResponse["more"]) != 0;
   if (read.has_more) {
     page_keys_ = std::clamp<std::int64_t>(
         reply.value().size() < kPageBytes ? page_keys_ * 2 : page_keys_ / 2, 1, kPageKeysMax);
@@ -190,16 +189,16 @@ Result<kv::Revision> LiveCluster::watch(const kv::Interest& interest, Revisions&
       client_.wait();
       continue;
     }
-    if (const kv::Revision oldest = number_at(*message, kWatchResponse["compact_revision"]))
+    if (const kv::Revision oldest = field_of(*message, kWatchResponse["compact_revision"]))
       return oldest;
-    if (number_at(*message, kWatchResponse["canceled"]) != 0) {
+    if (field_of(*message, kWatchResponse["canceled"]) != 0) {
       return Error{ErrorCode::kInvalid,
                    std::string(bytes_at(*message, kWatchResponse["cancel_reason"]))};
     }
-    if (number_at(*message, kWatchResponse["created"]) != 0) continue;
+    if (field_of(*message, kWatchResponse["created"]) != 0) continue;
     for (const std::string_view each : list_at(*message, kWatchResponse["events"]))
       events.push_back(decode_event(each));
-    if (number_at(*message, kWatchResponse["fragment"]) != 0) continue;
+    if (field_of(*message, kWatchResponse["fragment"]) != 0) continue;
     if (events.empty()) {
       left.first = std::max(left.first, revision_of(*message) + 1);
       break;

@@ -145,8 +145,8 @@ Status Plan::judge(Repairs some) {
   const auto times = cluster_.client().ask_all("/etcdserverpb.Lease/LeaseTimeToLive", questions);
   if (!times.ok()) return times.error();
   for (Repair* each : some) {
-    const bool has_ended = each->lease != 0 && number_at(times.value()[places[each->lease]],
-                                                         kLeaseResponse["grantedTTL"]) <= 0;
+    const bool has_ended = each->lease != 0 && field_of(times.value()[places[each->lease]],
+                                                        kLeaseResponse["grantedTTL"]) <= 0;
     if (has_ended && drops_ended_leases_) each->lease = 0;
     if (is_as_wanted(*each)) {
       each->fate = Fate::kRestored;

@@ -87,7 +87,7 @@ Status Writer::write(Repairs batch, const std::string& request) {
   if (!reply.ok() && reply.error().code == ErrorCode::kLimit && batch.size() == 1 && !has_json)
     reply = cluster_.ask("/vesper.KV/Import", request, kNoSuchLease);
   if (!reply.ok()) return on_refused(batch, request.size(), reply.error());
-  if (number_at(reply.value(), kTxnResponse["succeeded"]) == 0) {
+  if (field_of(reply.value(), kTxnResponse["succeeded"]) == 0) {
     VESPER_TRY(plan_.review(batch));
     return plan_.check_deletions();
   }

@@ -96,8 +96,7 @@ Parsed read_account(std::string_view protobuf, bool is_new) {
     in.read(is_new ? kUserAddRequest["hashedPassword"] : kPasswordRequest["hashedPassword"],
             hashed);
   }
-  bool has_none = false;
-  for (FieldReader in(options); in.next();) in.read(kUserOptions["no_password"], has_none);
+  bool has_none = field_of<bool>(options, kUserOptions["no_password"]);
   // `vesperctl import` adds users whose passwords root will set later.
   const bool is_certificate_only = has_none && hashed != database::kLockedPassword;
   // As in etcd: the password takes precedence, and a change to an empty one removes it.

@@ -183,9 +183,7 @@ kv::Operation RequestReader::restore(std::string_view bytes) {
 }
 
 kv::Operation RequestReader::compact(std::string_view bytes) {
-  kv::Compact compact;
-  for (FieldReader in(bytes); in.next();) in.read(kCompactionRequest["revision"], compact.revision);
-  return {compact};
+  return {kv::Compact{.revision = field_of(bytes, kCompactionRequest["revision"])}};
 }
 
 kv::Operation RequestReader::skip(std::string_view bytes) {
