@@ -21,6 +21,9 @@ struct Found {
   NodeId node;
   LogPosition last;
   std::optional<std::string> damage;  // what is missing after `last`
+  ClusterId cluster;
+  // Stays locked, so that no node changes it while the others are read.
+  std::unique_ptr<net::PosixDisk> disk;
 };
 
 std::string text_of(LogPosition position) {
@@ -36,7 +39,7 @@ class Recovery {
     for (const std::string& path : options_.survivors) VESPER_TRY(look_at(path));
     if (!best_) return Error{ErrorCode::kUnavailable, "none of the directories contains an entry"};
     report();
-    auto taken = node::read_survivor(*held_[best_at_], if_damaged());
+    auto taken = node::read_survivor(*found_[best_at_].disk, if_damaged());
     if (!taken.ok()) return taken.error();
     if (taken.value().last != *best_) {
       return Error{ErrorCode::kIo, found_[best_at_].path + " has changed while it was read"};
@@ -57,16 +60,14 @@ class Recovery {
     auto read = node::read_survivor(*directory.value(), if_damaged());
     if (!read.ok()) return refuse(path, read.error());
     Survivor& survivor = read.value();
-    if (!cluster_) cluster_ = {survivor.identity.cluster, path};
-    if (survivor.identity.cluster != cluster_->id) {
+    if (!found_.empty() && survivor.identity.cluster != found_[0].cluster) {
       return Error{
           ErrorCode::kMismatch,
-          fmt::format("{} belongs to cluster {:016x}, but {} to cluster {:016x}", cluster_->path,
-                      cluster_->id.value(), path, survivor.identity.cluster.value())};
+          fmt::format("{} belongs to cluster {:016x}, but {} to cluster {:016x}", found_[0].path,
+                      found_[0].cluster.value(), path, survivor.identity.cluster.value())};
     }
-    found_.push_back({path, survivor.identity.node, survivor.last, survivor.damage});
-    // Stays locked, so that no node changes it while the others are read.
-    held_.push_back(std::move(directory.value()));
+    found_.push_back({path, survivor.identity.node, survivor.last, survivor.damage,
+                      survivor.identity.cluster, std::move(directory.value())});
     // A log that ends at 0 is empty.
     if (survivor.last == LogPosition() || (best_ && survivor.last <= *best_)) return {};
     best_ = survivor.last;
@@ -103,14 +104,7 @@ class Recovery {
     }
   }
 
-  struct Cluster {
-    ClusterId id;
-    std::string path;  // of the first directory, which has this id
-  };
-
   const RecoverOptions& options_;
-  std::optional<Cluster> cluster_;
-  std::vector<std::unique_ptr<net::PosixDisk>> held_;
   std::vector<Found> found_;
   std::optional<LogPosition> best_;
   std::size_t best_at_ = 0;

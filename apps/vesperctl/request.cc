@@ -12,18 +12,6 @@ namespace vesper::ctl {
 
 namespace {
 
-constexpr const char* kGet = "GET";
-constexpr const char* kPut = "PUT";
-
-struct Question {
-  const char* method;
-  const char* path;
-  std::string body;
-  std::string idempotency_key;
-  // Whether sending it twice has the same effect as once.
-  bool may_repeat = true;
-};
-
 // Whether a retry is useful and safe.
 bool may_try_again(const Reply& reply, bool may_repeat) {
   if (reply.delivery == Delivery::kNotSent) return true;
@@ -60,7 +48,8 @@ class Requester {
   int run();
 
  private:
-  Reply ask(const Question& question);
+  Reply ask(const char* method, const char* path, const std::string& body,
+            const std::string& idempotency_key = {});
   int report(const Reply& reply) const;
   int report_silence(const Reply& reply) const;
 
@@ -72,27 +61,30 @@ class Requester {
 };
 
 // Asks the leader until the answer is final, or until the timeout.
-Reply Requester::ask(const Question& question) {
+Reply Requester::ask(const char* method, const char* path, const std::string& body,
+                     const std::string& idempotency_key) {
+  const bool is_put = std::string_view(method) == "PUT";
+  // Whether sending it twice has the same effect as once.
+  const bool may_repeat = !is_put || !idempotency_key.empty();
   while (true) {
-    Reply reply =
-        client_.send(question.method, question.path, question.body, question.idempotency_key);
+    Reply reply = client_.send(method, path, body, idempotency_key);
     if (reply.delivery == Delivery::kAnswered) last_answer_ = reply;
     const bool is_unknown = reply.delivery == Delivery::kBroken || reply.outcome == "unknown";
-    if (is_unknown && std::string_view(question.method) == kPut) may_have_effect_ = true;
-    if (!may_try_again(reply, question.may_repeat) || !client_.go_on_after(reply)) return reply;
+    if (is_unknown && is_put) may_have_effect_ = true;
+    if (!may_try_again(reply, may_repeat) || !client_.go_on_after(reply)) return reply;
   }
 }
 
 int Requester::run() {
   if (!options_.value) {
     const char* const path = options_.at_follower ? "/request?read=follower" : "/request";
-    return report(ask({kGet, path, get_body(options_.key), {}}));
+    return report(ask("GET", path, get_body(options_.key)));
   }
-  const Reply registered = ask({"POST", "/session", {}, {}});
+  const Reply registered = ask("POST", "/session", {});
   const auto client = registered.is_success ? client_of(registered.body) : std::nullopt;
   if (!client && !has_no_sessions(registered)) return report(registered);
-  return report(ask({kPut, "/request", put_body(options_.key, json_string(*options_.value)),
-                     client ? *client + "/1" : std::string(), client.has_value()}));
+  return report(ask("PUT", "/request", put_body(options_.key, json_string(*options_.value)),
+                    client ? *client + "/1" : std::string()));
 }
 
 int Requester::report(const Reply& reply) const {
