@@ -5,11 +5,11 @@
 #include <rapidjson/writer.h>
 
 #include <algorithm>
+#include <future>
 #include <mutex>
 #include <set>
 #include <utility>
 
-#include <future>
 #include "net/address/ip_list.h"
 #include "net/http/client.h"
 #include "net/json/base64.h"

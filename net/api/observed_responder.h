@@ -3,9 +3,9 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <memory>
 
-#include <functional>
 #include "net/api/finished_call.h"
 
 namespace vesper::net {

@@ -4,9 +4,9 @@
 #include <openssl/rand.h>
 
 #include <algorithm>
+#include <bit>
 #include <optional>
 
-#include <bit>
 #include "core/base/check.h"
 #include "core/base/limits.h"
 #include "core/base/text.h"
