@@ -9,8 +9,6 @@ using Use = storage::Wal::Use;
 // How long a leader waits for a hanging disk, in maximum election timeouts. A disk that is only
 // slow needs no new leader, and a transfer delays the clients for a moment.
 constexpr std::int64_t kPatience = 4;
-// Work that holds up no entry now will do so later: it frees memory and space, and feeds followers.
-constexpr std::int64_t kPatienceInBackground = 12;
 
 Use use_of(const raft::Entry& entry) {
   return entry.kind() == raft::EntryKind::kCommand ? Use::kEntry : Use::kProtocolEntry;
@@ -70,6 +68,7 @@ std::optional<Answer> DiskHealth::admit(const Proposal& proposal) {
     room = in_.budget.claim(DiskBudget::Need::kPut, bytes);
   }
   if (room == kNow) return std::nullopt;
+  lacks_room_ |= room == kSoon;
   // The budget waits for a snapshot. That takes for ever if the disk has less room than it reports.
   has_refused_ |= in_.snapshots.was_refused();
   if (room == kSoon) return Overloaded{Overload::kDisk};
@@ -167,10 +166,7 @@ Duration DiskHealth::log_wait(Instant now) const {
 }
 
 bool DiskHealth::background_hangs(Instant now) const {
-  const std::int64_t patience =
-      background_ == Background::kBusy ? kPatienceInBackground : kPatience;
-  return background_ != Background::kIdle &&
-         now - background_moved_at_ >= in_.raft.config().election_timeout_max * patience;
+  return waits_since_ && now - *waits_since_ >= in_.raft.config().election_timeout_max * kPatience;
 }
 
 }  // namespace vesper::node

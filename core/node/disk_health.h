@@ -13,7 +13,6 @@
 #pragma once
 
 #include <optional>
-#include <utility>
 
 #include "core/node/disk_budget.h"
 #include "core/node/ports.h"
@@ -51,12 +50,15 @@ class DiskHealth {
   void on_log_moved(Instant now) { log_moved_at_ = now; }
   void on_log_written(Instant now);
   void on_log_at_rest(Instant now);
-  // The disk's background lane. It holds entries if they cannot be applied or sent without it.
-  enum class Background : std::uint8_t { kIdle, kBusy, kHoldsEntries };
-  void set_background(Background state, Instant now) {
-    if (std::exchange(background_, state) == Background::kIdle) background_moved_at_ = now;
+  // The background lane hangs if it completes nothing while work waits for it: entries, a follower,
+  // or a write that was refused for memory or space, which that lane frees.
+  void on_background_wait(Instant now) { waits_since_ = waits_since_.value_or(now); }
+  void end_background_wait() {
+    waits_since_.reset();
+    lacks_room_ = false;
   }
-  void on_background_done(Instant now) { background_moved_at_ = now; }
+  void on_lack_of_room() { lacks_room_ = true; }
+  bool lacks_room() const { return lacks_room_; }
 
   void run_turn(Instant now);
   Instant next_deadline() const { return try_at_.value_or(Instant::never()); }
@@ -75,11 +77,11 @@ class DiskHealth {
   Duration log_wait(Instant now) const;
 
   const Inputs in_;
-  bool has_refused_ = false;       // a client write, since the log's room became limited
-  std::optional<Instant> try_at_;  // next retry; not set if the disk is not full
-  Instant log_moved_at_;           // when it last submitted a batch or had nothing to write
-  Background background_ = Background::kIdle;
-  Instant background_moved_at_;
+  bool has_refused_ = false;            // a client write, since the log's room became limited
+  std::optional<Instant> try_at_;       // next retry; not set if the disk is not full
+  Instant log_moved_at_;                // when it last submitted a batch or had nothing to write
+  std::optional<Instant> waits_since_;  // for the background lane
+  bool lacks_room_ = false;
   Duration slowest_write_;  // of the recent batches
   Instant slowest_until_;   // then it is forgotten
   Instant refuses_until_;   // it has just had no room for a leader's entries

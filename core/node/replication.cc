@@ -23,6 +23,13 @@ bool extends_log(const raft::Message& message) {
          std::holds_alternative<raft::SnapshotRequest>(message.body);
 }
 
+bool sends_any_snapshot(const raft::Raft& raft) {
+  const auto* leader = std::get_if<raft::Leader>(&raft.role());
+  return leader != nullptr && std::ranges::any_of(leader->progress, [](const auto& each) {
+           return each.sending.has_value();
+         });
+}
+
 }  // namespace
 
 Role role_of(const raft::Raft& raft) {
@@ -138,8 +145,7 @@ void Replication::on_frame(Frame& frame) {
 
 void Replication::on_disk_done(storage::DiskDone done) {
   if (done.batch.ticket == kMeasureTicket) return disk_budget_.on_measured(done);
-  if (done.batch.lane == storage::DiskLane::kBackground)
-    disk_health_.on_background_done(node_.now());
+  if (done.batch.lane == storage::DiskLane::kBackground) disk_health_.end_background_wait();
   if (done.batch.ticket >= kSnapshotTickets) {
     const Status status = done.batch.ticket >= kIntakeTickets
                               ? intake_.on_disk_done(done, node_.now(), raft_)
@@ -328,12 +334,11 @@ void Replication::flush_log(Instant now) {
 
 void Replication::evict_entries(Instant now) {
   for (const LogPosition needed : raft_.evict(wal_.options().cache_bytes)) reader_.request(needed);
-  using enum DiskHealth::Background;
-  const bool entries_wait = reader_.is_reading() || waits_for_snapshot();
-  disk_health_.set_background(entries_wait                         ? kHoldsEntries
-                              : node_.disk().has_background_work() ? kBusy
-                                                                   : kIdle,
-                              now);
+  const bool is_awaited = node_.disk().has_background_work() &&
+                          (disk_health_.lacks_room() || sends_any_snapshot(raft_));
+  if (reader_.is_reading() || waits_for_snapshot() || is_awaited)
+    return disk_health_.on_background_wait(now);
+  disk_health_.end_background_wait();
 }
 
 void Replication::conclude(Instant now) {

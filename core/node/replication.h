@@ -81,6 +81,7 @@ class Replication {
   void read_snapshot(RequestId id, const ReadSnapshot& request);
   // Of all applied entries.
   std::uint64_t log_bytes() const { return snapshots_.log_bytes(); }
+  void on_lack_of_memory() { disk_health_.on_lack_of_room(); }
   void want_snapshot(Index at_least) { snapshots_.want(at_least, SnapshotCause::kRequested); }
   void on_applied(const raft::Entry& entry, kv::Verdict verdict);
   void stop_after_turn(Error error) { fatal_ = std::move(error); }

@@ -223,6 +223,7 @@ void StoreDriver::decide(Instant now) {
   forwards_.run_turn(now);
   writes_.send(now);
   reads_.ask(now);
+  if (budget_.is_tight() && replication_.raft().is_leader()) replication_.on_lack_of_memory();
   replication_.health().on_forwarded(writes_.on_their_way(now), now);
   replication_.health().pace().on_served(answers_.total, all_work());
 }

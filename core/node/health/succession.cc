@@ -93,11 +93,13 @@ bool Succession::is_outdone(Instant now) const {
   if (!is_open(now) || now - question_->asked_at < election_) return false;
   const std::optional<Workload> symptom = in_.pace.symptom();
   if (!symptom || symptom->time < question_->took / 2 || question_->offers.empty()) return false;
-  // A voter that was cut off before cannot answer. Each offer shows that a quorum is alive.
+  // A voter that was cut off before cannot answer, nor can one that does not know the members.
+  // Each offer shows that a quorum is alive.
   std::set<NodeId> against = question_->offers;
   for (const raft::Progress& each : std::get<raft::Leader>(in_.raft.role()).progress) {
-    if (each.member() != in_.raft.id() && each.heard_at + election_ < question_->asked_at)
-      against.insert(each.member());
+    const bool cannot_answer = each.heard_at + election_ < question_->asked_at ||
+                               each.match() < in_.raft.configurations().latest_index();
+    if (each.member() != in_.raft.id() && cannot_answer) against.insert(each.member());
   }
   return is_quorum(in_.raft, against);
 }
@@ -126,11 +128,18 @@ std::optional<NodeId> Succession::next_successor(Ailment ailment, Instant now) {
   return best->member();
 }
 
+// A transfer has just failed, and each successor lacks entries that the hung disk may have to read.
+bool Succession::cannot_feed_successor(Instant now) const {
+  const auto is_ready = [&](const raft::Progress& each) {
+    return in_.raft.may_succeed(each, now) && each.match() == in_.raft.log().last_index();
+  };
+  return !tried_.empty() && now < next_try_ + election_ && in_.disk_health.background_hangs(now) &&
+         std::ranges::none_of(std::get<raft::Leader>(in_.raft.role()).progress, is_ready);
+}
+
 void Succession::give_way(Ailment ailment, Instant now) {
-  // A successor may lack entries that only the hung disk has.
-  const bool resigns = ailment == Ailment::kSlow
-                           ? question_->has_tried_transfer
-                           : !tried_.empty() && in_.disk_health.background_hangs(now);
+  const bool resigns =
+      ailment == Ailment::kSlow ? question_->has_tried_transfer : cannot_feed_successor(now);
   if (resigns) tried_.clear();  // only a long log can win the election
   const std::optional<NodeId> successor = next_successor(ailment, now);
   if (!successor) return;

@@ -61,6 +61,7 @@ class Succession {
   bool carries_bytes() const { return in_.machine.version() >= kVersion5; }
   bool is_outdone(Instant now) const;
   std::optional<NodeId> next_successor(Ailment ailment, Instant now);
+  bool cannot_feed_successor(Instant now) const;
   void give_way(Ailment ailment, Instant now);
 
   const Inputs in_;
