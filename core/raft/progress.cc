@@ -8,6 +8,7 @@ void Progress::on_sent(Instant now, Index last, std::size_t bytes) {
   VESPER_CHECK(can_send() || last < next_);
   if (is_probing()) {
     probe_out_ = true;  // next_ changes only with the reply
+    has_asked_ = last < next_;
     return;
   }
   if (last < next_) return;  // an empty request does not count in the window
@@ -24,7 +25,8 @@ bool Progress::on_accepted(Instant now, Index match, Index base) {
   // now, a follower that lacks earlier entries would reject each request, and each rejection would
   // start this again.
   if (is_probing() && !is_news && match > Index(0)) {
-    probe_out_ = false;
+    // Many questions may have waited in a slow link. Their replies cause one more probe, not many.
+    probe_out_ = probe_out_ && !has_asked_;
     return false;
   }
 

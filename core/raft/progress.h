@@ -90,6 +90,7 @@ class Progress {
   Index next_;
   State state_ = State::kProbe;
   bool probe_out_ = false;
+  bool has_asked_ = false;  // with an empty request, since the last probe with entries
   bool counts_ = true;
   Window window_;  // of requests with entries
 };

@@ -52,7 +52,7 @@ void Progress::encode_state(ByteWriter& out) const {
   out.u64(next_.value());
   out.u64(acked_round.value());
   out.u8(static_cast<std::uint8_t>(state_));
-  out.u8(probe_out_ ? 1 : 0);
+  out.u8(probe_out_ ? (has_asked_ ? 2 : 1) : 0);
   out.u8(counts_ ? 1 : 0);
   window_.encode_state(out);
 }

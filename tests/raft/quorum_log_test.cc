@@ -291,6 +291,7 @@ TEST_CASE("an old acceptance leads to one probe, not to a window of entries that
   progress.on_sent(Instant(), Index(11), 1);
   REQUIRE(progress.on_rejected(Index(11), Index(9)));
   progress.on_sent(Instant(), Index(12), 1);  // the probe
+  progress.on_sent(Instant(), Index(9), 1);   // a question about it
 
   CHECK_FALSE(progress.on_accepted(Instant(), Index(9), Index(0)));
 
@@ -298,6 +299,8 @@ TEST_CASE("an old acceptance leads to one probe, not to a window of entries that
   CHECK(progress.next() == Index(10));
   CHECK(progress.can_send());
   progress.on_sent(Instant(), Index(12), 1);
+  // Further questions had waited in the link.
+  CHECK_FALSE(progress.on_accepted(Instant(), Index(9), Index(0)));
   CHECK_FALSE(progress.can_send());
   CHECK(progress.on_accepted(Instant(), Index(12), Index(0)));
   CHECK_FALSE(progress.is_probing());
