@@ -182,7 +182,9 @@ Status ShardReader::read_runs(const TakeRun& take) {
 Status ShardReader::take_run(JsonMembers& in, const TakeRun& take) {
   const std::uint64_t number = in.number("run");
   const sim::RunResult result = read_result(in);
-  wall_ = in.seconds("wall");
+  const rapidjson::Value* const wall = in.find("wall");
+  wall_ = wall != nullptr && wall->IsNumber() ? wall->GetDouble() : -1;
+  if (wall_ < 0) in.fail("wall", "a number of seconds");
   if (!in.error().empty()) return error(in.error());
   if (so_far_.runs == part_->size()) return error("more runs than the shard has");
   const std::uint64_t seed = part_->seed_of(so_far_.runs);

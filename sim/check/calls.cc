@@ -56,13 +56,13 @@ void CallChecker::tell_change(Instant at, const kv::Operation& operation) const 
 void CallChecker::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                              const node::Applied& applied) {
   applied_[view.id] = entry.index();
+  if (view.role == node::Role::kLeader) leases_.on_entry(at, entry.term());
   if (entry.index() == last().next()) apply_first(at, view, entry, applied);
 }
 
 void CallChecker::apply_first(Instant at, const node::NodeView& view, const raft::Entry& entry,
                               const node::Applied& applied) {
   term_ = entry.term();
-  leases_.on_entry(at, term_);
   violations_.set_now(at);
   moments_.push_back(model_.now());
   if (const auto checkpoint = kv::decode_lease_checkpoint(entry.payload());

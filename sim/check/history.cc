@@ -15,10 +15,6 @@ namespace {
 constexpr std::size_t kLineMembers = 7;
 constexpr const char* kOutcomes[] = {"ok", "fail", "unknown"};
 
-Error invalid(std::string what) {
-  return {ErrorCode::kInvalid, std::move(what)};
-}
-
 Instant instant_in(JsonMembers& in, const char* name) {
   const std::uint64_t nanoseconds = in.number(name);
   if (nanoseconds > INT64_MAX) in.fail(name, "a time of at most 9223372036854775807 ns");

@@ -19,13 +19,6 @@ JsonMembers::JsonMembers(std::string_view line, bool needs_utf8) {
   }
 }
 
-double JsonMembers::seconds(const char* name) {
-  const auto* value = find(name);
-  if (value != nullptr && value->IsNumber() && value->GetDouble() >= 0) return value->GetDouble();
-  fail(name, "a number of seconds");
-  return 0;
-}
-
 bool JsonMembers::truth(const char* name) {
   const auto* value = find(name);
   if (value != nullptr && value->IsBool()) return value->GetBool();

@@ -18,7 +18,6 @@ class JsonMembers {
   bool is_null(const char* name) const { return has(name) && find(name)->IsNull(); }
   bool has(const char* name) const { return error_.empty() && json_.HasMember(name); }
   std::uint64_t number(const char* name) { return number_of(find(name), name); }
-  double seconds(const char* name);
   bool truth(const char* name);
   std::string text(const char* name) { return text_of(find(name), name); }
   // Written as 16 hexadecimal digits.
@@ -34,12 +33,11 @@ class JsonMembers {
 
   void fail(const char* name, std::string_view what);
   const std::string& error() const { return error_; }
-
- private:
   const rapidjson::Value* find(const char* name) const {
     return error_.empty() ? find_in(json_, name) : nullptr;
   }
 
+ private:
   rapidjson::Document json_;
   std::string error_;
 };

@@ -87,8 +87,9 @@ void Workloads::disarm_alarms() {
   if (!request || std::exchange(is_disarming_, true)) return;
   cluster_.client_names[800] = "last operator";
   if (!disarmer_) disarmer_ = std::make_unique<Client>(cluster_, 800, ClientOptions());
-  disarmer_->call(*request, {.member = cluster_.world.leader()},
-                  [this](const Response&) { is_disarming_ = false; });
+  CallSettings settings{.member = cluster_.world.leader()};
+  settings.timeout = Duration::seconds(5);  // that member may be removed meanwhile
+  disarmer_->call(*request, settings, [this](const Response&) { is_disarming_ = false; });
 }
 
 }  // namespace vesper::sim

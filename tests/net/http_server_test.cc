@@ -328,7 +328,7 @@ TEST_CASE("a port that is bound but not served yet refuses connections") {
   CHECK(RawClient(server.port()).is_connected());
 }
 
-TEST_CASE("TLS can be chosen before the port is bound") {
+TEST_CASE("a port speaks the TLS that is chosen after it is bound") {
   net::Logger logger(std::nullopt);
   net::NodeTls tls({.rules = {.trust = net::Trust::kNobody}}, "", logger);
   REQUIRE(tls.load().ok());

@@ -35,14 +35,19 @@ void LineageGroups::on_frame(Instant /*at*/, const FrameStep& step) {
   const bool is_replayed = step.kind == FrameStep::Kind::kRepeated;
   if (step.kind != FrameStep::Kind::kArrived && !is_replayed) return;
   const Directory* const own = lineages_.directory_of(step.to);
-  if (own == nullptr || (!is_replayed && (own->restore == 0 || exposed_.contains(own)))) return;
+  if (own == nullptr || (!is_replayed && own->restore == 0)) return;
   const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
   if (!frame.ok()) return;
-  if (frame.value().cluster != own->cluster && is_replayed) misled_.emplace(own, step.from);
-  if (frame.value().cluster != own->cluster || own->restore == 0) return;
   const Directory* const sender =
-      lineages_.find(step.from, own->cluster, frame.value().incarnation);
+      lineages_.find(step.from, frame.value().cluster, frame.value().incarnation);
+  const auto* const form = std::get_if<node::Form>(&frame.value().body);
+  if (form != nullptr && is_replayed && sender != lineages_.directory_of(step.from))
+    misled_.insert(own);
+  if (frame.value().cluster != own->cluster || own->restore == 0) return;
   if (sender == nullptr || (sender->restore == own->restore && !exposed_.contains(sender))) return;
+  const bool is_welcome = form != nullptr && own->node.value() < form->lineage.size() &&
+                          form->lineage[own->node.value()] == Incarnation();
+  if (is_welcome && own->has_applied && !own->partners.contains(sender->node)) misled_.insert(own);
   // It knows that this directory is not the one that it has worked with.
   const auto known = sender->partners.find(own->node);
   if (!is_replayed && known != sender->partners.end() && known->second != own) return;
@@ -54,7 +59,7 @@ std::vector<Group> LineageGroups::groups() const {
   std::map<std::pair<ClusterId, std::uint32_t>, Group> by_restore;
   for (const auto& each : configurations_) {
     const Directory* const own = lineages_.directory_of(each.first);
-    if (own == nullptr) continue;
+    if (own == nullptr || misled_.contains(own)) continue;
     const auto join = [&](Group& group) {
       group.nodes.push_back(each.first);
       group.require(each.second);
@@ -81,9 +86,7 @@ bool LineageGroups::was_removed(const Directory& directory) const {
 
 void LineageGroups::judge_stop(NodeId node, const FaultLedger::Stop& stop, const Works& works) {
   const Directory* const own = lineages_.directory_of(node);
-  const Works before = [&](NodeId a, NodeId b) {
-    return (a == node && b == node) || (works(a, b) && !misled_.contains({own, a}));
-  };
+  const Works before = [&](NodeId a, NodeId b) { return (a == node && b == node) || works(a, b); };
   const bool was_in_quorum = std::ranges::any_of(
       groups(), [&](const Group& each) { return has_quorum(each, before, node); });
   const bool has_run = configurations_.erase(node) == 1;

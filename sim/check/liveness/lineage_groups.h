@@ -47,8 +47,9 @@ class LineageGroups final : public Checker {
   std::set<const Directory*> exposed_;  // to another restore
   // Each node that a directory has seen removed.
   std::multimap<NodeId, const Directory*> removals_;
-  // A replayed frame has told this directory that the peer is of another cluster.
-  std::set<std::pair<const Directory*, NodeId>> misled_;
+  // They have heard of a stale directory and cannot know it, so they may take its successor for a
+  // stranger: by a replayed frame, or from a member that has met another restore with this token.
+  std::set<const Directory*> misled_;
   Marks marks_;
 };
 

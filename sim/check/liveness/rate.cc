@@ -133,7 +133,7 @@ void RateChecker::close_window(Instant at, Flow& flow) {
     shortfalls_.report(
         "service-rate",
         fmt::format("a quorum has been healthy for {} ms, but {} of the last {} {}s succeeded, and "
-                    "they took {} ms on average; most must succeed, within {} ms",
+                    "they took {} ms on average; more must succeed, within {} ms",
                     whole_ms(at - *flow.poor_since), window.tally.successes, window.tally.requests,
                     flow.name, whole_ms(window.tally.waited / window.tally.requests),
                     whole_ms(longest_wait(flow))));

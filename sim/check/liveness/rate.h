@@ -1,7 +1,7 @@
 // The service that a healthy quorum gives, for each kind of request. Its rate is what one client
 // would get: successes per second of waiting. The yardstick is the rate before the first fault.
 //   progress      within the deadline, some put and some get succeed
-//   service-rate  within the deadline, there is a window of time in which most requests succeed,
+//   service-rate  within the deadline, there is a window of time in which requests succeed
 //                 at a quarter of the yardstick's rate. An overloaded cluster owes no rate
 #pragma once
 

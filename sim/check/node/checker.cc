@@ -119,9 +119,9 @@ class NodeDispatcher final : public NodeChecker {
     const std::pair state(view.commit, last);
     const bool has_work = view.durable < view.last || view.doubt || view.disk_full;
     if (std::exchange(life->written, state) != state || has_work) life->idle_writes = 0;
-    // Old segments go one by one.
+    // Old segments go one by one, and a backlog that a snapshot has overtaken fills new ones.
     if (life->idle_writes > 0 &&
-        std::exchange(life->disk_used, life->disk.used()) > life->disk.used())
+        std::exchange(life->disk_used, life->disk.used()) != life->disk.used())
       life->idle_writes = 0;
     life->require(++life->idle_writes <= kIdleWritesMax, "needless-write",
                   "keeps writing its WAL, although nothing changes");

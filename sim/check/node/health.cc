@@ -57,7 +57,9 @@ class HealthInvariants final : public NodeInvariants {
 
   void on_sent(const node::Frame& frame) override {
     const auto* probe = std::get_if<node::LinkProbe>(&frame.body);
-    if (probe != nullptr && frame.to == facts_.raft.leader()) measured_in_ = facts_.raft.term();
+    if (probe != nullptr && probe->step == node::LinkProbe::Step::kBulkPing &&
+        frame.to == facts_.raft.leader())
+      measured_in_ = facts_.raft.term();
   }
 
   bool is_true(node::Ailment ailment, const node::NodeView& view) const {
