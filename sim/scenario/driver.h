@@ -18,7 +18,7 @@ class StoreModel;
 // The scenario of a live run, which takes further steps.
 class OpenScenario {
  public:
-  static constexpr std::size_t kAddedStepsMax = 2000;
+  static constexpr std::size_t kAddedStepsMax = 4000;
 
   virtual ~OpenScenario() = default;
   virtual const Scenario& scenario() const = 0;

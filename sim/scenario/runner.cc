@@ -485,8 +485,8 @@ RunResult run_scenario(const Scenario& scenario, const RunOptions& options) {
     early.push_back(*missed);
     std::erase(open, *missed);
   }
-  // Running actions refer to their steps.
-  if (options.is_live) chosen.steps.reserve(chosen.steps.size() + OpenScenario::kAddedStepsMax);
+  // Running actions refer to their steps. Each of the file may get a calm too.
+  if (options.is_live) chosen.steps.reserve(2 * chosen.steps.size() + OpenScenario::kAddedStepsMax);
   Run run(std::move(chosen), options);
   for (const std::size_t step : early) run.remark_on_earlier_message(step);
   return run.run();

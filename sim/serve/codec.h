@@ -29,7 +29,8 @@ auto fields_of(T& value) {
   else if constexpr (kCount == 3) { auto& [a, b, c] = value; return std::tie(a, b, c); }
   else if constexpr (kCount == 4) { auto& [a, b, c, d] = value; return std::tie(a, b, c, d); }
   else if constexpr (kCount == 5) { auto& [a, b, c, d, e] = value; return std::tie(a, b, c, d, e); }
-  else if constexpr (kCount == 6) { auto& [a, b, c, d, e, f] = value; return std::tie(a, b, c, d, e, f); }
+  else if constexpr (kCount == 6)
+    { auto& [a, b, c, d, e, f] = value; return std::tie(a, b, c, d, e, f); }
   else { auto& [a, b, c, d, e, f, g] = value; return std::tie(a, b, c, d, e, f, g); }
   // clang-format on
 }

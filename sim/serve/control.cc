@@ -17,10 +17,14 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
     case kCalm:
       return calm(done);
     case kClear:
-      cluster_.faults.clear_store(done);
-      return {};
+      return calm([this, done] { cluster_.faults.clear_store(done); });
     case kStep:
+      // Each may need a calm.
+      if (2 * ++asked_steps_ > OpenScenario::kAddedStepsMax)
+        return Error{ErrorCode::kLimit, fmt::format("a run takes at most {} steps: split the suite",
+                                                    OpenScenario::kAddedStepsMax / 2)};
       VESPER_TRY(add_step(request.text));
+      needs_calm_ = true;
       break;
     case kFault: {
       Result<Scenario> parsed = parse("fault", request.text);
@@ -33,6 +37,7 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
       cluster_.faults.begin_test(request.text);
       [[fallthrough]];
     case kFail:
+      if (!cluster_.faults.has_test()) return invalid("no test has begun: POST its name to /test");
       const std::string text = request.kind == kTest ? request.text + " begins" : "the test fails";
       world.audience().tell<&WorldObserver::on_call_step>(
           world.now(), CallStep{0, CallStep::Noted{text}, kTestsName});
@@ -43,7 +48,7 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
 
 // As the last table of the run's file, so that it may use the names that earlier steps gave.
 Result<Scenario> Controller::parse(const char* table, const std::string& keys) const {
-  Scenario file = run_.scenario();
+  Scenario file = named_;
   file.duration = Scenario().duration;
   const Result<Scenario> parsed =
       parse_scenario(fmt::format("{}\n[[{}]]\n{}", serialize_scenario(file), table, keys), "");
@@ -53,28 +58,24 @@ Result<Scenario> Controller::parse(const char* table, const std::string& keys) c
 }
 
 Status Controller::add_step(const std::string& keys) {
-  if (added_steps_ == OpenScenario::kAddedStepsMax)
-    return Error{ErrorCode::kLimit,
-                 fmt::format("a run takes at most {} steps: split the suite", added_steps_)};
   Result<Scenario> parsed = parse("step", keys);
   if (!parsed.ok()) return parsed.error();
   Step& step = parsed.value().steps.back();
   if (is_any_of<actions::ByClient>(step.action) || !step.when.stored_values().empty() ||
-      !step.when.past_values().empty())
-    return Error{ErrorCode::kInvalid,
-                 "named clients, and conditions on keys or on the past, need a scenario file"};
-  step.line = {};
+      !step.when.past_values().empty() || replays_frames(parsed.value()) != replays_frames(named_))
+    return Error{
+        ErrorCode::kInvalid,
+        "named clients, replays, and conditions on keys or on the past, need a scenario file"};
+  const OnNodes* const on = nodes_of(step.action);
+  if (!step.name.empty() || (on != nullptr && !on->as.empty())) named_.steps.push_back(step);
+  step.line = {static_cast<std::uint32_t>(kFirstControlLine + asked_steps_)};
+  step.optional |= is_any_of<actions::Calm>(step.action);
   run_.add_step(step);
-  ++added_steps_;
   return {};
 }
 
 Status Controller::calm(const Injector::Then& done) {
-  const std::vector<Step>& steps = run_.scenario().steps;
-  // The steps of a file may have run at any time.
-  if (steps.size() > std::min(calm_steps_, added_steps_))
-    VESPER_TRY(add_step("after = '0s'\ndo = 'calm'"));
-  calm_steps_ = steps.size();
+  if (std::exchange(needs_calm_, false)) VESPER_TRY(add_step("after = '0s'\ndo = 'calm'"));
   cluster_.faults.calm();
   const auto all_serve = [&world = cluster_.world] {
     return world.leader() && std::ranges::all_of(world.members().members(), [&](const auto& each) {

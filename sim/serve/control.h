@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sim/scenario/driver.h"
+#include "sim/scenario/scenario.h"
 #include "sim/serve/inputs.h"
 #include "sim/service/cluster.h"
 
@@ -9,6 +10,8 @@ namespace vesper::sim {
 
 // The client in whose row a picture shows the tests.
 inline constexpr const char* kTestsName = "tests";
+// Steps that are asked for have lines beyond those of any file, so that they get remarks.
+inline constexpr std::uint32_t kFirstControlLine = 1U << 30;
 
 class Controller {
  public:
@@ -16,7 +19,9 @@ class Controller {
 
   // `done` runs when it has taken effect. Errors: kInvalid (as in a scenario file), kLimit.
   Status carry_out(const inputs::Control& request, const Injector::Then& done);
-  const OpenScenario& run() const { return run_; }
+  const std::vector<Step>& steps() const { return steps_; }
+  bool has_timed_step() const { return run_.has_timed_step(); }
+  void on_step(std::size_t step) { needs_calm_ |= !is_any_of<actions::Calm>(steps_[step].action); }
 
  private:
   Result<Scenario> parse(const char* table, const std::string& keys) const;
@@ -25,8 +30,10 @@ class Controller {
 
   Cluster& cluster_;
   OpenScenario& run_;
-  std::size_t added_steps_ = 0;
-  std::size_t calm_steps_ = 0;  // how many there were after the last calm
+  const std::vector<Step>& steps_ = run_.scenario().steps;
+  Scenario named_ = run_.scenario();  // of the later steps, it has only those that give a name
+  std::size_t asked_steps_ = 0;
+  bool needs_calm_ = false;
 };
 
 }  // namespace vesper::sim

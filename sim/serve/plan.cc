@@ -115,6 +115,7 @@ void Rehearsal::add_runs(std::size_t recipe, const std::vector<Site>& all, Fault
       if (choice && fits(choice->kind, calls_[call].method)) round++->emplace_back(call, *choice);
     }
   }
+  // So the first 20 seeds have nearly all recipes, the likeliest twice, and each long one once.
   const std::uint64_t repetition = harm == Harm::kLong ? 30 : 11;
   std::uint64_t runs = 0;
   for (const auto& round : rounds) {

@@ -81,7 +81,7 @@ class PlannedChooser {
   std::set<std::uint64_t> recovery_sites_;  // that were hit since
 };
 
-// For clients that cannot be rehearsed: the nth call of its kind meets a fault with a chance of 1/n.
+// For clients that cannot be rehearsed: the nth call of its kind meets a fault once in n times.
 FaultChooser random_chooser(std::uint64_t seed, Recipe::Harm worst);
 
 }  // namespace vesper::sim

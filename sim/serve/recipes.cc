@@ -53,11 +53,12 @@ Choice refusal(const SeenCall& call) {
   return only_if(call.has_keys && !call.is_serializable, {Kind::kError, {}, kLeaderChanged});
 }
 
-// Nearly every test sets up its keys with plain writes, which nothing can guard against arriving
-// after their retry.
+// Nearly every test sets up or registers its keys with plain writes, which nothing can guard
+// against arriving after their retry.
 Choice late_request(const SeenCall& call) {
   const bool is_plain = call.method == "Put" || call.method == "DeleteRange";
-  return only_if(call.writes && (!is_plain || has_lease(call)), {Kind::kLateRequest});
+  return only_if(call.writes && (!is_plain || (has_lease(call) && call.lease == 0)),
+                 {Kind::kLateRequest});
 }
 
 // --- Leases ---
@@ -86,7 +87,7 @@ Choice compaction(const SeenCall& call) {
 }
 
 Choice broken_stream(const SeenCall& call) {
-  return only_if(call.is_steady() || call.is_watch(), {Kind::kLoseReply, ms(300)});
+  return only_if(call.is_steady() || call.is_watch(), {Kind::kLoseReply, ms(1000)});
 }
 
 Choice late_watch(const SeenCall& call) {

@@ -18,6 +18,7 @@ class RemoteClients : public Driver {
   RemoteClients(Cluster& cluster, const Facade& facade);
 
   void on_live_start(OpenScenario& run) final { controller_.emplace(cluster_, run); }
+  void on_step(std::size_t step) override { controller_->on_step(step); }
   std::optional<Violation> after_event() final;
   bool is_done() const final { return is_done_; }
   bool take_input(Instant next) final;

@@ -104,7 +104,7 @@ std::string tell_of(const CallFault& fault, Duration lasts, bool has_committed) 
     case kEndLease:
       return "an operator revoked the lease at " + call + (ms == 0 ? "" : ", which took " + time);
     case kLateWatch:
-      return call + " started late, after a write had passed";
+      return call + " started late";
     case kLagMember:
       return fmt::format("the member of {} lagged behind the others for {}", call, time);
     case kCutMember:

@@ -191,7 +191,8 @@ void Connection::strike(const Injector::Hit& hit, Direction& way, std::uint64_t 
     case kError:
     case kErrorReply: {
       // etcd lets clients repeat the calls of leases, whatever their effect was.
-      const bool may_act = hit.fault.kind == kErrorReply && !hit.target.method.starts_with("Lease");
+      const bool may_act = hit.fault.kind == kErrorReply && hit.target.writes &&
+                           !hit.target.method.starts_with("Lease");
       return faults_.wait(
           length, interrupt(id, {error_of(hit.fault),
                                  may_act ? service::Effect::kPossible : service::Effect::kNone}));

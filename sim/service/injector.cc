@@ -130,12 +130,16 @@ std::optional<Duration> Injector::fire(const Hit& hit, bool has_committed) {
   const NodeId member = target.member;
   if (fault.kind == kWithholdKeepAlives) {
     withhold(leases, fault.length);
-    // Clients renew after a third of the time, so no lease expires before the rest has passed.
-    if (!fault.length) cluster_.world.after(lasts * 2 / 3, await_effect());
+    // Clients renew after a third of the time, so a lease that is released sooner has not expired.
+    if (!fault.length) {
+      cluster_.world.after(lasts * 3 / 5, [this, lease = leases.ids[0], confirm = await_effect()] {
+        if (is_withheld(lease)) confirm();
+      });
+    }
   } else if (fault.kind == kLagMember) {
     lags_[member].on_stale_read = await_effect();
     wait(lasts, [this, member] { lags_[member].on_stale_read = nullptr; });
-  } else if (fault.kind >= kCutMember) {
+  } else if (fault.kind == kCutMember || fault.kind == kRestartMember || fault.kind == kOutage) {
     // Not within the member's turn.
     cluster_.world.after(
         {}, [this, kind = fault.kind, member, lasts] { strike_members(kind, member, lasts); });

@@ -67,6 +67,7 @@ class Injector {
   // Ends all faults, and begins no more.
   void stop();
   void begin_test(std::string name) { test_ = std::move(name); }
+  bool has_test() const { return !test_.empty(); }
 
   // False: nothing changes.
   bool set_link(const ClientLink& link, ClientLink::Fault fault, bool is_on);

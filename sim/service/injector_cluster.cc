@@ -14,11 +14,17 @@ void Injector::strike_members(CallFault::Kind kind, NodeId member, Duration leng
   using enum CallFault::Kind;
   World& world = cluster_.world;
   if (is_stopped_) return;
-  if (kind == kRestartMember) return void(world.terminate(member, length));
+  if (kind == kRestartMember) {
+    world.terminate(member, length);
+    return wait(length, [&world, member] { world.restart(member); });  // sooner at a calm
+  }
   for (NodeId other; other.value() < cluster_.servers.size(); other = other.next()) {
     if (kind == kOutage && world.is_up(other)) {
       world.crash(other);
-      wait(length, [&world, other] { world.restart(other); });
+      // Members do not return together.
+      const bool is_last =
+          other != member && other.next().value() % world.config().nodes == member.value();
+      wait(is_last ? length * 5 / 4 : length, [&world, other] { world.restart(other); });
     } else if (kind == kCutMember && other != member && world.is_connected(member, other)) {
       world.cut(member, other);
       world.cut(other, member);

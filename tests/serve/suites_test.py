@@ -39,6 +39,7 @@ class Suites(ServeCase):
                                + fault("error", "Put") + control("calm") + A)
         self.assertEqual(text.count('"success"'), 6)
         self.assertIn("never fired: error at the first Put\n", text)
+        self.assertIn("never fired: the step pause\n", text)
         self.assertIn("fired: crash 1, partition 1\n", text)
 
     def test_bad_requests_change_nothing(self):
@@ -46,6 +47,8 @@ class Suites(ServeCase):
                  (control("step", {"do": "crash", "node": "n7"}), "node: "),
                  (control("step", {"do": "heal", "a\n[[step]]\nb": 1}), "unknown"),
                  (control("step", {"do": "heal", "when": "count(a) > 1"}), "need a scenario file"),
+                 (control("step", {"do": "replay", "from": "n0", "to": "n1"}), "need a scenario file"),
+                 (control("fail"), "no test has begun"),
                  (control("step", "[" * 9000), "JSON object"), (control("fault", "{} {}"), "JSON object"),
                  (fault("compact", "Put"), "compact needs"), (control("test"), "name"), (control("nope"), "/calm"),
                  (control("test", "x" * 70_000), "65536"), (control("calm", "", "-XGET"), "POST"),
@@ -115,7 +118,7 @@ class Suites(ServeCase):
 
     def test_faults_end_when_the_calls_have_stopped_and_then_it_hangs(self):
         script = f"{A} || {{ {control('step', {'do': 'pause', 'node': 'n2'})} sleep 999; }}"
-        lease = "at 1 put b 1 --lease $(at 1 lease grant 500 | cut -d' ' -f2); "  # it extends the limit for busy commands
+        lease = "at 1 put b 1 --lease $(at 1 lease grant 60 | cut -d' ' -f2); "  # it extends the limit for busy commands
         text = self.serve("--shrink-seconds", "0", *shell(TOOLS + control("calm") + lease + control("test", "a") + script),
                           status=1)
         self.assertRegex(text, "(?s)had long stopped calling.*resume n2")

@@ -16,7 +16,11 @@ constexpr const char* kErrorWords[] = {
     "connectiontimeout", "connection refused", "connection reset",  "connection aborted"};
 
 bool has_error_words(const std::string& output) {
-  std::istringstream lines(ascii_lower_case(tail_of(output)));
+  const std::string tail = tail_of(output);
+  // Runners of tests print a summary after the cause. Other programs end with it.
+  const bool has_summary = tail.find("FAIL") != std::string::npos;
+  std::istringstream lines(
+      ascii_lower_case(has_summary ? tail : tail.substr(tail.rfind("\n ") + 1)));
   for (std::string line; std::getline(lines, line);) {
     const auto has = [&](const char* word) { return line.find(word) != std::string::npos; };
     // etcd's Go client logs each failed attempt.
@@ -26,7 +30,7 @@ bool has_error_words(const std::string& output) {
 }
 
 bool repeats_error(const TestResult& test) {
-  return !test.story.empty() && has_error_words(*test.failure);
+  return !test.story.empty() && has_error_words(*test.failure + "\nFAIL");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/serve/messages.h"
 #include "apps/vesper-sim/serve/reduce.h"
+#include "sim/serve/control.h"
 
 namespace vesper::app {
 
@@ -14,23 +15,21 @@ FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live,
                       const std::vector<sim::CallAim>& hits) {
   FaultReport report;
   const auto list = [&](const char* why, const std::string& what, std::uint32_t line) {
-    report.unfired +=
-        fmt::format("{}: {}{}\n", why, what, line == 0 ? "" : fmt::format(" (line {})", line));
+    report.unfired += fmt::format(
+        "{}: {}{}\n", why, what,
+        line == 0 || line >= sim::kFirstControlLine ? "" : fmt::format(" (line {})", line));
   };
-  for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
-    const sim::Step& step = scenario.steps[i];
+  for (std::size_t i = 0; i < live.steps.size(); ++i) {
+    const sim::Step& step = live.steps[i];
     const std::string word(sim::word_of(step.action).name);
     if (!live.steps_run.contains(i) && !step.optional)
       list("never fired", "the step " + word, step.line.value);
     if (!live.steps_run.contains(i) || !is_fault(step)) continue;
-    report.steps_run.push_back(i);
+    if (i < scenario.steps.size()) report.steps_run.push_back(i);
     const auto is_idle = [&](const sim::Remark& each) {
       return each.line == step.line.value && each.kind == std::string(sim::Remark::kNoEffect);
     };
     if (std::ranges::none_of(live.run.remarks, is_idle)) report.effective.push_back(word);
-  }
-  for (const sim::Step& step : live.steps_asked_for) {
-    if (is_fault(step)) report.effective.emplace_back(sim::word_of(step.action).name);
   }
   for (const sim::CallFault& fault : live.unfired) list("never fired", describe(fault), fault.line);
   for (const sim::FiredFault& each : live.fired) {
@@ -49,9 +48,10 @@ FaultReport faults_of(const sim::Scenario& scenario, const LiveResult& live,
 
 std::string notes_on(const LiveResult& live) {
   std::string notes;
-  for (const sim::Remark& remark : live.run.remarks) {
-    if (std::ranges::count(live.unfired, remark.line, &sim::CallFault::line) == 0)
-      notes += remark_line(remark) + '\n';
+  for (sim::Remark remark : live.run.remarks) {
+    if (std::ranges::count(live.unfired, remark.line, &sim::CallFault::line) > 0) continue;
+    if (remark.line >= sim::kFirstControlLine) remark.line = 0;
+    notes += remark_line(remark) + '\n';
   }
   if (live.worst_lag > Duration::milliseconds(500))
     notes +=

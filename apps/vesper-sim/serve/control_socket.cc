@@ -16,13 +16,15 @@ constexpr std::string_view kControlPaths[] = {"/step", "/fault", "/calm", "/test
 
 std::string toml_of(net::JsonReader& json);
 
-// Each is `"KEY" = VALUE`.
+// Each is `"KEY" = VALUE`. A key with null is left out.
 std::vector<std::string> toml_pairs_of(net::JsonReader& json) {
   std::vector<std::string> pairs;
   json.begin_object();
   for (std::string key; json.next_member(key); key.clear()) {
+    const std::string value = toml_of(json);
+    if (value == "null") continue;
     net::append_json_string(key, pairs.emplace_back());
-    pairs.back() += " = " + toml_of(json);
+    pairs.back() += " = " + value;
   }
   return pairs;
 }

@@ -32,6 +32,8 @@ constexpr std::chrono::milliseconds kAcceptAgainAfter{50};
 // Beyond the usual pause between calls: until all faults end, and from then until the verdict.
 constexpr Duration kQuietUntilCalm = Duration::seconds(15);
 constexpr Duration kQuietUntilHang = Duration::seconds(9);
+// A longer lease collects garbage: no test waits for it.
+constexpr Duration kLongestLockLease = Duration::seconds(60);
 
 class RecordingFile {
  public:
@@ -111,6 +113,7 @@ class LiveClients final : public sim::RemoteClients {
     end_pause();
     run_.result.fired = cluster_.faults.fired();
     run_.result.unfired = cluster_.faults.unfired();
+    run_.result.steps = controller_->steps();
     traffic_.calls = shared_.calls;
     traffic_.has_met_tls = shared_.has_met_tls;
   }
@@ -120,13 +123,14 @@ class LiveClients final : public sim::RemoteClients {
 
   std::optional<sim::FaultChoice> choose(const sim::Target& target) {
     ++questions_;
-    run_.longest_lease = std::max(run_.longest_lease, target.lease_time);
+    const Duration lease = target.lease_time <= kLongestLockLease ? target.lease_time : Duration();
+    run_.longest_lease = std::max(run_.longest_lease, lease);
     if (target.method != "LeaseKeepAlive") {
       end_pause();
       // It may wait for a lock that a fault has left without a holder.
       const bool waits =
           target.method == "Watch" || target.method == "Lock" || target.method == "Campaign";
-      if (waits) awaits_lease_until_ = target.at + target.lease_time;
+      awaits_lease_until_ = waits ? target.at + lease : Instant();
     }
     if (!run_.options.chooser || is_controlled_) return std::nullopt;
     const auto choice = run_.options.chooser(target);
@@ -134,7 +138,7 @@ class LiveClients final : public sim::RemoteClients {
     return choice;
   }
   void on_control(const Control& accepted) override {
-    if (accepted.kind <= Control::Kind::kTest)
+    if (accepted.kind != Control::Kind::kFail && accepted.kind != Control::Kind::kClear)
       is_controlled_ = accepted.kind != Control::Kind::kTest;
     run_.has_steps |= accepted.kind == Control::Kind::kStep;
     if (accepted.kind != Control::Kind::kCalm) end_pause();
@@ -142,8 +146,7 @@ class LiveClients final : public sim::RemoteClients {
   }
   void on_step(std::size_t step) override {
     run_.result.steps_run.insert(step);
-    if (step >= run_.options.scenario.steps.size())
-      run_.result.steps_asked_for.push_back(controller_->run().scenario().steps[step]);
+    RemoteClients::on_step(step);
   }
   void on_reply(std::uint64_t connection, std::uint64_t call,
                 const service::Reply& reply) override {
@@ -151,7 +154,7 @@ class LiveClients final : public sim::RemoteClients {
   }
   void on_end(std::uint64_t connection, std::uint64_t call,
               const service::Ending& ending) override {
-    if (connection == 0) is_clearing_ = false;
+    if (connection == 0) is_clearing_ = false;  // the request was its own
     update_ports();  // a test that has started a member may connect at once
     if (sockets_.contains(connection)) sockets_.at(connection)->on_end(call, ending);
   }
@@ -171,7 +174,7 @@ class LiveClients final : public sim::RemoteClients {
   void watch_pause() {
     const Instant now = cluster_.world.now();
     const std::optional<Duration> usual = run_.options.usual_pause;
-    if (!usual || !run_.faults_end || !called_at_ || controller_->run().has_timed_step()) return;
+    if (!usual || !run_.faults_end || !called_at_ || controller_->has_timed_step()) return;
     if (!hangs_at_ && now > std::max(*called_at_ + *usual + kQuietUntilCalm, *run_.faults_end)) {
       hangs_at_ = std::max(now + *usual, awaits_lease_until_) + kQuietUntilHang;
       pass(Control{Control::Kind::kCalm});

@@ -51,8 +51,8 @@ struct LiveResult {
   sim::RunResult run;
   std::vector<sim::FiredFault> fired;
   std::vector<sim::CallFault> unfired;
-  std::set<std::size_t> steps_run;         // by their place in the scenario
-  std::vector<sim::Step> steps_asked_for;  // at the control URL, if they have run
+  std::set<std::size_t> steps_run;  // by their place in the scenario
+  std::vector<sim::Step> steps;     // with those from the control URL
   Traffic traffic;
   Duration worst_lag;  // behind the wall clock
   bool is_recording_full = false;

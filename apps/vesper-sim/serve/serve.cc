@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "apps/shell_word.h"
+#include "apps/vesper-sim/bad_input.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/plan.h"
 #include "apps/vesper-sim/serve/account.h"
@@ -43,12 +44,17 @@ class Serving {
     const double start = wall_seconds();
     if (draws_ && !command_.words.empty()) rehearse(seeds.first);
     if (status_ == kExitPassed) search(seeds);
+    std::stable_partition(failed_.begin(), failed_.end(),
+                          [](const TrialResult& each) { return !repeats_error(each); });
     for (TrialResult& each : failed_) explain(std::move(each));
     if (last_) print_as_text(save(*last_, command_.recording, command_.picture_file));
     if (trials_.is_out_of_time()) {
       print_as_text(
           fmt::format("note: --max-time is over after {} of {} seeds\n", runs_, seeds.count()));
-      if (runs_ == 0) status_ = kExitBadInput;
+      if (runs_ == 0) {
+        status_ = kExitBadInput;
+        junit_.add_failed(name_, wall_seconds() - start, "no seed finished within --max-time");
+      }
     }
     if (!plan_.runs.empty() && seeds.count() > 1) print_as_text(account_of(plan_, tried_));
     std::vector<std::string> kinds;
@@ -140,12 +146,12 @@ class Serving {
     }
     status_ = kExitViolation;
     ++failures_;
-    // One of those that only repeat an error is explained.
-    const bool is_new = !repeats_error(result) || ++repeated_errors_ == 1;
-    if (run.violation != sim::kStrict && is_new && failed_.size() < kReducedMost) {
+    if (repeats_error(result)) ++repeated_errors_;
+    if (run.violation != sim::kStrict && failed_.size() < kReducedMost) {
       failed_.push_back(std::move(result));
     } else {
       junit_.add_failed(case_of(result), result.seconds, account_of(result));
+      last_ = std::move(result);
     }
     return command_.keep_going;
   }
@@ -286,11 +292,6 @@ class Serving {
   std::optional<TrialResult> last_;  // for --record and --html
 };
 
-int refuse_to_serve(const std::string& why) {
-  fmt::print(stderr, "{}\n", why);
-  return kExitBadInput;
-}
-
 // Whether the file or folder exists or can be made, and can be written. Otherwise errno says why.
 bool is_writable(const std::filesystem::path& path, bool is_folder) {
   if (std::error_code error; !is_folder && std::filesystem::is_directory(path, error)) {
@@ -317,38 +318,37 @@ int serve_command(const ServeCommand& command) {
       has_file ? load_scenario(command.scenario)
                : sim::Scenario{.name = "serve", .cluster = {.nodes = 3}};
   if (!loaded.ok())
-    return refuse_to_serve(loaded.error().message +
-                           (has_words ? "" : "\nA command to test comes after --"));
+    return refuse_input(loaded.error().message +
+                        (has_words ? "" : "\nA command to test comes after --"));
   const sim::Scenario& base = loaded.value();
   const bool draws =
       !command.no_faults && !has_faults(base) &&
-      (command.seed || command.seeds || command.no_errors || (has_words && !has_file));
+      (command.seed || command.seeds || (has_words && (!has_file || command.no_errors)));
   const std::uint64_t seed = command.seed.value_or(base.seed);
   const std::optional<Seeds> seeds = command.seeds            ? parse_seeds(*command.seeds)
                                      : draws && !command.seed ? kServedSeeds
                                                               : Seeds{seed, seed};
-  if (!seeds) return refuse_to_serve("--seeds: expected A..B with A <= B, such as 1..20");
+  if (!seeds) return refuse_input("--seeds: expected A..B with A <= B, such as 1..20");
   if (seeds->count() > 1 && !has_words)
-    return refuse_to_serve("--seeds needs a command after --. Without one, use --seed");
+    return refuse_input("--seeds needs a command after --. Without one, use --seed");
   if (!has_words && (command.has_stand_in || command.max_seconds || !command.variables.empty()))
-    return refuse_to_serve("--etcd, --env and --max-time need a command after --");
+    return refuse_input("--etcd, --env and --max-time need a command after --");
   if (command.no_errors && has_faults(base))
-    return refuse_to_serve(
-        "--no-errors limits what seeds draw, but the scenario has its own faults");
+    return refuse_input("--no-errors limits what seeds draw, but the scenario has its own faults");
   if (command.jobs > 1 && command.port != 0)
-    return refuse_to_serve("runs at the same time cannot share --port: remove it, or --jobs");
+    return refuse_input("runs at the same time cannot share --port: remove it, or --jobs");
   if (command.no_faults && has_faults(without_faults(sim::drawn(base, seed))))
-    return refuse_to_serve(
+    return refuse_input(
         fmt::format("--no-faults: other lines of {} refer to its faults, so remove them there",
                     command.scenario));
   if (const auto files = static_cast<long>(4 * command.jobs + 32); files > sysconf(_SC_OPEN_MAX))
-    return refuse_to_serve(
+    return refuse_input(
         fmt::format("--jobs {} needs {} open files: see ulimit -n", command.jobs, files));
   // Better now than after the runs.
   for (const std::string& path : {command.junit_file, command.recording, command.picture_file,
                                   command.out == ServeCommand().out ? "" : command.out + "/."}) {
     if (!path.empty() && !is_writable(path, path.ends_with("/.")))
-      return refuse_to_serve(fmt::format("{}: cannot be written: {}", path, std::strerror(errno)));
+      return refuse_input(fmt::format("{}: cannot be written: {}", path, std::strerror(errno)));
   }
   const int status = Serving(command, base, draws).run(*seeds);
   if (const int number = Trials::interruption(); number != 0 && has_words) {

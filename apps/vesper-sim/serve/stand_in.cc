@@ -31,7 +31,8 @@ Status StandIns::open(const std::string& folder, std::size_t members) {
   if (!write_file(path, script) || ::chmod(path.c_str(), 0700) != 0 ||
       ::access(path.c_str(), X_OK) != 0)
     return Error{ErrorCode::kIo, "cannot create the executable " + path + ": set TMPDIR"};
-  return entrance_.listen();
+  const Status listens = entrance_.listen();
+  return listens.ok() ? listens : Error{ErrorCode::kIo, listens.error().message + ". Set TMPDIR"};
 }
 
 void StandIns::add_files(std::vector<pollfd>& polled) const {
@@ -99,6 +100,7 @@ Result<std::string> StandIns::start(const EtcdStart& asked, Process& process) {
     if (net::has_peers(audience)) continue;
     ServedPort& port = *process.ports.emplace_back(
         std::make_shared<ServedPort>(ServedPort{url, member, url.is_tls() ? tls : nullptr}));
+    if (url.is_unix()) port.url.host = std::filesystem::absolute(url.host, ignored);
     VESPER_TRY(port.listen());
     text += fmt::format("the simulated member {} listens at {}\n", name_of(member), port.url.line);
   }

@@ -169,7 +169,8 @@ class Trial {
     Program::Variables variables = variables_of(command_, ready);
     variables.try_emplace("VESPER_SEED", std::to_string(result_.scenario.seed));
     if (const char* const path = std::getenv("PATH"); !folder_.empty()) {
-      variables["PATH"] = folder_ + ':' + (path != nullptr ? path : "/usr/bin:/bin");
+      variables["PATH"] =
+          folder_ + ':' + variables["PATH"].value_or(path != nullptr ? path : "/usr/bin:/bin");
       variables.try_emplace("TEST_ASSET_ETCD", folder_ + "/etcd");  // envtest does not search PATH
     }
     program_.emplace(command_.words, variables);
@@ -271,12 +272,14 @@ class Trial {
     if (result_.output.find("conflicting environment variable") != std::string::npos)
       return ". etcdctl refuses --endpoints beside its variable: pass --unset ETCDCTL_ENDPOINTS";
     if (!is_absent) return {};
+    if (command_.has_stand_in) return ". It never connected: it must take etcd from its PATH";
     return ". It never connected. If it does not read ETCD_ENDPOINTS, name its variable with --env "
            "or its port with --port; if it starts etcd itself, pass --etcd";
   }
 
   void judge_command(int status) {
-    const bool is_absent = result_.report.traffic.connections == 0 && result_.story.empty();
+    const bool is_absent = result_.report.traffic.connections == 0 &&
+                           (result_.story.empty() || (status == 0 && result_.faults() == 0));
     std::string how = fmt::format("the command exited with status {}", WEXITSTATUS(status));
     if (WIFSIGNALED(status)) how = signal_text(WTERMSIG(status)) + " ended the command";
     if (is_late_)
@@ -291,7 +294,7 @@ class Trial {
         })) {
       if (is_absent) fail(kNotTested, how + ". go test needs -count=1 against cached results");
     } else if (result_.run.passed || is_absent) {
-      fail(kCommandFailed, how);
+      fail(kCommandFailed, status == 0 ? "a test has reported a failure" : how);
     } else {
       result_.story += how + '\n';  // maybe only because the failed cluster was gone
     }
