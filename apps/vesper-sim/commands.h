@@ -65,6 +65,7 @@ struct ServeCommand {
   bool no_errors = false;
   bool strict = false;
   bool has_stand_in = false;
+  bool prints_control = false;
   std::vector<std::string> variables;  // NAME or NAME=TEXT
   std::vector<std::string> unset;
   std::optional<double> max_seconds;  // of everything

@@ -194,10 +194,12 @@ void add_serve(CLI::App& app, Work& work, const std::vector<std::string>& words)
                   "Stops recording a run at this size (default: 256MiB)")
       ->transform(CLI::Validator(to_bytes, ""))
       ->type_name("SIZE");
+  serve.add_flag("--control", command->prints_control,
+                 "Prints the control URL, for a cluster without a command");
   serve.add_option("--html", command->picture_file, "Writes a picture of that run to this file");
   add_junit(serve, command->junit_file);
   add_suite_options(serve, *command);
-  group(serve, "Output", {"--out", "--record", "--record-size", "--html", "--junit"});
+  group(serve, "Output", {"--out", "--record", "--record-size", "--control", "--html", "--junit"});
   serve.footer(
       "The command runs without faults, and then once for each seed, with faults that are planned "
       "from its calls. It gets the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS, the "

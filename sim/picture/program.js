@@ -5,8 +5,15 @@
 
 const FAULTS_TOLD = 3, CALLS_AROUND = 3;
 
+// Those of the first test that has failed, if the program names its tests.
+function suspectFaults(run) {
+  const marks = [...run.asked.values()].filter(each => each.who === "tests");
+  const failure = marks.findIndex(each => each.text === "the test fails");
+  return failure < 1 ? run.faults : run.faults.filter(each => each.m >= marks[failure - 1].start && each.m <= marks[failure].start);
+}
+
 function programStory(run, calls) {
-  const story = new Set(), first = run.faults[0]?.m ?? Infinity;
+  const story = new Set(), faults = suspectFaults(run), first = faults[0]?.m ?? Infinity;
   const tell = (operation, role) => {
     if (!operation) return;
     operation.role = [role, operation.role].filter(Boolean).join("; ");
@@ -16,7 +23,7 @@ function programStory(run, calls) {
   const happening = (who, text, m, node = -1) =>
     ({id: -1 - story.size, who, text, node, start: m, end: m, time: run.times[m], answer: "", isInternal: true});
   const isWrite = each => /^(put|erase)|\.(put|erase|erase_prefix)\(/.test(each.text);
-  for (const fault of run.faults.slice(0, FAULTS_TOLD)) {
+  for (const fault of faults.slice(0, FAULTS_TOLD)) {
     let hit = fault.hit;
     if (hit) {
       tell(hit, fault.text);
@@ -52,7 +59,7 @@ function findProgramCauses(run) {
                                                        !each.text.startsWith("renew "));
   const named = programStory(run, calls), isLasting = each => ["watcher", "stream"].includes(each.topic);
   const moments = named.flatMap(each => isLasting(each) ? each.hitAt ?? each.start : [each.start, Math.max(each.start, each.end)]);
-  const focus = run.faults[0]?.m ?? moments[0] ?? run.lastMoment, until = Math.max(focus, ...moments);
+  const focus = suspectFaults(run)[0]?.m ?? moments[0] ?? run.lastMoment, until = Math.max(focus, ...moments);
   const from = Math.min(focus, ...moments), placeOf = m => countWhile(calls, each => each.start < m);
   return {frames: new Set(), moments: new Map(), faults: new Set(run.faults), isOfClients: true, focus,
           operations: new Map(named.map(each => [each.id, each])), story: named.sort((a, b) => a.start - b.start),

@@ -38,7 +38,7 @@ Status Controller::carry_out(const inputs::Control& request, const Injector::The
       [[fallthrough]];
     case kFail:
       if (!cluster_.faults.has_test()) return invalid("no test has begun: POST its name to /test");
-      const std::string text = request.kind == kTest ? request.text + " begins" : "the test fails";
+      const std::string text = request.kind == kTest ? request.text + " begins" : kTestFails;
       world.audience().tell<&WorldObserver::on_call_step>(
           world.now(), CallStep{0, CallStep::Noted{text}, kTestsName});
   }

@@ -10,6 +10,7 @@ namespace vesper::sim {
 
 // The client in whose row a picture shows the tests.
 inline constexpr const char* kTestsName = "tests";
+inline constexpr const char* kTestFails = "the test fails";
 // Steps that are asked for have lines beyond those of any file, so that they get remarks.
 inline constexpr std::uint32_t kFirstControlLine = 1U << 30;
 

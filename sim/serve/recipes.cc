@@ -90,8 +90,9 @@ Choice broken_stream(const SeenCall& call) {
   return only_if(call.is_steady() || call.is_watch(), {Kind::kLoseReply, ms(1000)});
 }
 
+// It has no effect if the program waits until the watcher exists, so it gets few runs of its own.
 Choice late_watch(const SeenCall& call) {
-  return only_if(call.revision == 0, {Kind::kLateWatch});
+  return only_if(call.revision == 0 && call.nth_of_method == 1, {Kind::kLateWatch});
 }
 
 Choice stale_read(const SeenCall& call) {
@@ -100,6 +101,8 @@ Choice stale_read(const SeenCall& call) {
 
 // Other calls overtake it.
 Choice delay(const SeenCall& call) {
+  if (call.method == "Watch" && call.revision == 0 && call.nth_of_method > 1)
+    return {{Kind::kLateWatch}};
   return only_if(!call.is_renewal(), {call.writes ? Kind::kStallRequest : Kind::kStallReply,
                                       std::min(ms(300), patience_of(call) / 4)});
 }

@@ -212,7 +212,7 @@ class Serve(ServeCase):
 
     def test_without_a_command_it_serves_until_a_signal(self):
         process = self.start(scenario(lose_replies("a")), "--record", "run", "--html", "run.html")
-        variables = "".join(process.stdout.readline() for _ in range(3))
+        variables = process.stdout.readline() + process.stdout.readline()
         subprocess.run(["sh", "-c", f"{variables}{PUT} ! {A} && {A}"], check=True)
         self.assertIn("was lost", process.stdout.readline())
         os.killpg(process.pid, signal.SIGINT)

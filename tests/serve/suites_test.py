@@ -42,6 +42,14 @@ class Suites(ServeCase):
         self.assertIn("never fired: the step pause\n", text)
         self.assertIn("fired: crash 1, partition 1\n", text)
 
+    def test_a_cluster_without_a_command_can_be_controlled(self):
+        process = self.start("--control")
+        variables = "".join(process.stdout.readline() for _ in range(3))
+        subprocess.run(["sh", "-c", variables + control("step", {"do": "pause", "node": "n1"})], check=True)
+        self.assertIn("pause n1", process.stdout.readline())
+        process.terminate()
+        self.assertEqual(process.wait(), 0)
+
     def test_bad_requests_change_nothing(self):
         cases = [(control("step", {"do": "crush"}), "[[step]]: do: expected one of"),
                  (control("step", {"do": "crash", "node": "n7"}), "node: "),

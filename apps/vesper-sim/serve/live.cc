@@ -32,6 +32,8 @@ constexpr std::chrono::milliseconds kAcceptAgainAfter{50};
 // Beyond the usual pause between calls: until all faults end, and from then until the verdict.
 constexpr Duration kQuietUntilCalm = Duration::seconds(15);
 constexpr Duration kQuietUntilHang = Duration::seconds(9);
+// After refused connections, gRPC for Python tries again only so much later.
+constexpr Duration kReconnectBackoff = Duration::seconds(12);
 // A longer lease collects garbage: no test waits for it.
 constexpr Duration kLongestLockLease = Duration::seconds(60);
 
@@ -176,7 +178,8 @@ class LiveClients final : public sim::RemoteClients {
     const std::optional<Duration> usual = run_.options.usual_pause;
     if (!usual || !run_.faults_end || !called_at_ || controller_->has_timed_step()) return;
     if (!hangs_at_ && now > std::max(*called_at_ + *usual + kQuietUntilCalm, *run_.faults_end)) {
-      hangs_at_ = std::max(now + *usual, awaits_lease_until_) + kQuietUntilHang;
+      hangs_at_ =
+          std::max({now + *usual, awaits_lease_until_, reconnects_until_}) + kQuietUntilHang;
       pass(Control{Control::Kind::kCalm});
     } else if (hangs_at_ && now > *hangs_at_) {
       hangs_at_ = Instant::never();
@@ -227,6 +230,7 @@ class LiveClients final : public sim::RemoteClients {
         port->listener.close();
       } else if (!port->listener.is_open() && run_.status.ok()) {
         run_.status = port->listen();
+        reconnects_until_ = cluster_.world.now() + kReconnectBackoff;
       }
     }
   }
@@ -302,6 +306,7 @@ class LiveClients final : public sim::RemoteClients {
   std::optional<Instant> called_at_;
   std::optional<Instant> hangs_at_;
   Instant awaits_lease_until_;
+  Instant reconnects_until_;
   std::uint64_t questions_ = 0;
   net::LoopTime origin_;  // of the run's time
   net::LoopTime polled_at_;

@@ -48,16 +48,21 @@ class RecordedClients final : public sim::RemoteClients {
   std::uint64_t questions_ = 0;
 };
 
+// Of the test that has failed, or else of the last one.
 struct FirstFault final : sim::WorldObserver {
   std::optional<Instant> at;
   std::uint64_t events_before = 0;
+  bool has_failed_test = false;
 
   void on_fault(Instant now, const sim::Fault& fault) override {
     if (!sim::only_fires_timer(fault)) at = at.value_or(now);
   }
   void on_call_step(Instant now, const sim::CallStep& step) override {
-    if (sim::is_any_of<sim::CallStep::Noted>(step.what) && step.client != sim::kTestsName)
-      at = at.value_or(now);
+    const auto* const noted = std::get_if<sim::CallStep::Noted>(&step.what);
+    if (noted == nullptr || has_failed_test) return;
+    if (step.client != sim::kTestsName) return void(at = at.value_or(now));
+    has_failed_test = noted->text == sim::kTestFails;
+    at = has_failed_test ? std::optional(at.value_or(now)) : std::nullopt;
   }
   void on_event_end(Instant /*now*/, std::uint64_t event) override {
     if (!at) events_before = event;

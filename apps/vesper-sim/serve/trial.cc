@@ -162,10 +162,10 @@ class Trial {
 
   void take(const news::Ready& ready) {
     start_ = wall_seconds();
+    if (command_.prints_control) print_as_text("VESPER_CONTROL=" + ready.control + '\n');
     if (command_.words.empty())
       return print_as_text(
-          fmt::format("ETCD_ENDPOINTS={0}\nETCDCTL_ENDPOINTS={0}\nVESPER_CONTROL={1}\n",
-                      raft::joined(ready.urls), ready.control));
+          fmt::format("ETCD_ENDPOINTS={0}\nETCDCTL_ENDPOINTS={0}\n", raft::joined(ready.urls)));
     Program::Variables variables = variables_of(command_, ready);
     variables.try_emplace("VESPER_SEED", std::to_string(result_.scenario.seed));
     if (const char* const path = std::getenv("PATH"); !folder_.empty()) {
@@ -183,7 +183,7 @@ class Trial {
     result_.story += line;
     if (!result_.tests.empty()) result_.tests.back().story += line;
     // A correct program has to reconnect, and may then wait for a lease to expire.
-    fault_seconds_ += in_seconds(fault.lasts) + 1;
+    fault_seconds_ += 1.5 * in_seconds(fault.lasts) + 1;
     if (!command_.timeout)
       extension_ = std::min(fault_seconds_ + in_seconds(fault.lease), kExtensionMost);
   }
