@@ -30,7 +30,8 @@ class HttpServer : private Reactor::User {
   Status bind(const std::string& host, std::uint16_t port);
   // The same with a socket from bind_socket().
   void use(FileDescriptor bound, Audience audience = Audience::kAll);
-  // From now on the last of these ports speaks only TLS. Requires: there is one; `tls` outlives this.
+  // From now on the last of these ports speaks only TLS.
+  // Requires: there is one, and `tls` outlives the server.
   void use(NodeTls& tls) { listeners_.back().tls = &tls; }
   // The last of these ports takes plain text beside its TLS.
   void allow_plain_text() { listeners_.back().allows_plain_text = true; }

@@ -7,6 +7,7 @@ cannot mount a kind of file system, they are skipped and say so."""
 
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -186,6 +187,8 @@ def a_leader_alone_with_a_full_disk_hands_over(programs, kind):
 
         wait_until(another_leads, "another node leads")
         check(cluster.status(leader)["disk_full"], "the old leader says that its disk is full")
+        check(re.search(r'vesper_handovers_total{reason="disk_full"} [1-9]',
+                        ask(cluster.addresses[leader], "GET", "/metrics").body), "the handover is counted")
         for _ in range(10):
             another_leads()
         cluster.empty(leader)
@@ -247,7 +250,9 @@ def overwriting_does_not_fill_the_disk(programs, kind):
         overwrite(cluster, 70, range(8))
         disk = cluster.status(0)["disk"]
         check(disk["early_snapshots"] > 0 and 7_000_000 < disk["keys"] < disk["snapshot_limit"] < SIZE / 2, str(disk))
-        check('vesper_disk_bytes{account="log"}' in ask(cluster.addresses[0], "GET", "/metrics").body, "metrics")
+        metrics = ask(cluster.addresses[0], "GET", "/metrics").body
+        check('vesper_disk_bytes{account="log"}' in metrics, "metrics")
+        check(re.search(r'vesper_snapshots_total{reason="disk_space"} [1-9]', metrics), "the reason of its snapshots")
         check("disk_full" not in cluster.log(0), cluster.log(0))
         cluster.kill(0)
         cluster.start(0, data_dir=data)

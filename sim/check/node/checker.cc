@@ -119,9 +119,9 @@ class NodeDispatcher final : public NodeChecker {
     const std::pair state(view.commit, last);
     const bool has_work = view.durable < view.last || view.doubt || view.disk_full;
     if (std::exchange(life->written, state) != state || has_work) life->idle_writes = 0;
-    // Old segments go one by one, and a backlog that a snapshot has overtaken fills new ones.
-    if (life->idle_writes > 0 &&
-        std::exchange(life->disk_used, life->disk.used()) != life->disk.used())
+    // Old segments go one by one, and so does a backlog that a snapshot has overtaken.
+    const auto held = [life] { return life->disk.used() + life->node.memory().log; };
+    if (life->idle_writes > 0 && std::exchange(life->log_bytes, held()) > held())
       life->idle_writes = 0;
     life->require(++life->idle_writes <= kIdleWritesMax, "needless-write",
                   "keeps writing its WAL, although nothing changes");
@@ -174,7 +174,7 @@ class NodeDispatcher final : public NodeChecker {
     Instant next_sample;
     std::uint64_t batched_messages = 0;
     std::pair<Index, WriteId> written;
-    std::uint64_t disk_used = 0;
+    std::uint64_t log_bytes = 0;
     int idle_writes = 0;
   };
 
