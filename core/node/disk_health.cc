@@ -30,6 +30,13 @@ bool adds_lease_or_session(ByteView bytes) {
 
 void DiskHealth::run_turn(Instant now) {
   if (is_disk_full() || try_at_ || has_refused_) keep_room(now);
+  // A backlog of several segments takes several batches, each of which may be quick.
+  const Index last = in_.raft.log().last_index();
+  if (sampled_ != Index() && in_.wal.pending_bytes() > in_.wal.options().segment_bytes)
+    note_write(now - sampled_at_, now);
+  if (in_.raft.durable() < std::min(sampled_, last)) return;
+  sampled_ = in_.raft.durable() < last ? last : Index();
+  sampled_at_ = now;
 }
 
 std::optional<Ailment> DiskHealth::ailment(Instant now) const {
@@ -151,7 +158,10 @@ void DiskHealth::on_log_at_rest(Instant now) {
 }
 
 void DiskHealth::on_log_written(Instant now) {
-  const Duration took = now - log_moved_at_;
+  note_write(now - log_moved_at_, now);
+}
+
+void DiskHealth::note_write(Duration took, Instant now) {
   if (took < slowest_write_ && now < slowest_until_) return;
   slowest_write_ = took;
   slowest_until_ = now + in_.raft.config().election_timeout_max * 2;

@@ -75,6 +75,7 @@ class DiskHealth {
   bool has_log_work() const;
   void keep_room(Instant now);
   Duration log_wait(Instant now) const;
+  void note_write(Duration took, Instant now);
 
   const Inputs in_;
   bool has_refused_ = false;            // a client write, since the log's room became limited
@@ -84,7 +85,9 @@ class DiskHealth {
   bool lacks_room_ = false;
   Duration slowest_write_;  // of the recent batches
   Instant slowest_until_;   // then it is forgotten
-  Instant refuses_until_;   // it has just had no room for a leader's entries
+  Index sampled_;           // an entry whose way to the disk is being timed
+  Instant sampled_at_;
+  Instant refuses_until_;  // it has just had no room for a leader's entries
 };
 
 }  // namespace vesper::node
