@@ -33,7 +33,7 @@ constexpr std::chrono::milliseconds kAcceptAgainAfter{50};
 constexpr Duration kQuietUntilCalm = Duration::seconds(15);
 constexpr Duration kQuietUntilHang = Duration::seconds(9);
 // After refused connections, gRPC for Python tries again only so much later.
-constexpr Duration kReconnectBackoff = Duration::seconds(12);
+constexpr Duration kReconnectBackoff = Duration::seconds(25);
 // A longer lease collects garbage: no test waits for it.
 constexpr Duration kLongestLockLease = Duration::seconds(60);
 

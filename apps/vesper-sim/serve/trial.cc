@@ -183,7 +183,7 @@ class Trial {
     result_.story += line;
     if (!result_.tests.empty()) result_.tests.back().story += line;
     // A correct program has to reconnect, and may then wait for a lease to expire.
-    fault_seconds_ += 1.5 * in_seconds(fault.lasts) + 1;
+    fault_seconds_ += 2.5 * in_seconds(fault.lasts) + 1;
     if (!command_.timeout)
       extension_ = std::min(fault_seconds_ + in_seconds(fault.lease), kExtensionMost);
   }
