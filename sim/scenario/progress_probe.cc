@@ -65,6 +65,8 @@ std::optional<std::string> disagreement(const World& world, const Group& group, 
         std::min(reach_of(world, node), reach_between(world, leader, node)) < least)
       continue;
     const node::NodeView& view = world.view(node);
+    // Joining needs an entry, which a leader with a full disk does not propose.
+    if (first.disk_full && !members.find(node)->has_joined()) continue;
     if (view.doubt) return fmt::format("n{} is in doubt about its log", node.value());
     if (view.applied != first.applied) {
       return fmt::format("n{} has applied {} and the leader n{} {}", node.value(),

@@ -27,6 +27,13 @@ Duration longest_of(const DelaySpec& delay) {
 
 }  // namespace
 
+Duration usual_delay_of(const LinkSpec& link) {
+  const Duration least = link.delay.min.value();
+  const bool has_long_tail = link.delay.distribution == Distribution::kExponential;
+  return least + (mean_of(link.delay) - least) *
+                     (link.bandwidth.value().is_limited() && has_long_tail ? 3 : 1);
+}
+
 std::uint64_t LogAmount::framed_bytes() const {
   return bytes + entries * kFramingBytes;
 }
@@ -53,7 +60,7 @@ Capacity::Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes) 
       if (to == node) continue;
       const LinkSpec link = own_or(config.links, std::pair(node, to), config.network);
       delay_ = std::max(delay_, longest_of(link.delay));
-      mean_delay_ = std::max(mean_delay_, mean_of(link.delay));
+      mean_delay_ = std::max(mean_delay_, usual_delay_of(link));
       reorders_ |= !link.bandwidth.value().is_limited() &&
                    link.delay.distribution != Distribution::kConstant;
       bandwidth_ = slower_of(bandwidth_, link.bandwidth.value());
@@ -108,7 +115,10 @@ Duration Capacity::time_to_commit(LogAmount amount) const {
   const node::NodeConfig& node = config_.node;
   const auto admitted = std::min<std::uint64_t>(
       {node.raft.uncommitted_bytes_max, node.unwritten_bytes_max, node.store.forwarded_bytes_max});
-  return time_for(amount, mean_round_trip(), std::min(window_bytes_, admitted / 2 + 1)) +
+  // Short appends overtake each other, and then go one in each round trip.
+  const std::uint64_t probes = reorders_ ? amount.entries / node.raft.append_entries_max : 0;
+  return times(mean_round_trip(), probes) +
+         time_for(amount, mean_round_trip(), std::min(window_bytes_, admitted / 2 + 1)) +
          times(Duration::milliseconds(1), amount.bytes * kTurnoverMs / disk_size_);
 }
 
@@ -155,8 +165,9 @@ bool Capacity::carries_puts() const {
   const std::uint64_t two_puts = 2 * longest_value_ + kFramingBytes;
   const bool has_window = raft.inflight_appends_max > 1 ||
                           (raft.append_entries_max > 1 && raft.append_bytes_max >= two_puts);
-  return has_window && mean_round_trip() + time_to_pass(longest_value_) + per_input_ * 8 <
-                           config_.node.request_timeout / 2;
+  return has_window && window_bytes_ >= two_puts &&
+         mean_round_trip() + time_to_pass(longest_value_) + per_input_ * 8 <
+             config_.node.request_timeout / 2;
 }
 
 bool Capacity::is_overloaded() const {

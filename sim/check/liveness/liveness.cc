@@ -197,7 +197,7 @@ void Liveness::judge_stops(const World& world) {
       continue;
     }
     lineage_groups_.on_crash(stop->at, node);
-    if (stop->is_explained) continue;
+    if (stop->is_explained || world.members().find(node) == nullptr) continue;
     if ((demands_recovery_ && !has_less_memory) || stop->reason.code == ErrorCode::kIo) {
       violations_.report("explained-stop",
                          fmt::format("{} stops, and no fault explains it: {}", name_of(node),
