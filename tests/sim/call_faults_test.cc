@@ -86,8 +86,9 @@ TEST_CASE("random faults break no invariant, and their file hits the same calls"
                             .value();
     const auto choose = [&](Cluster& cluster, const StoreModel&) {
       cluster.faults.set_chooser(
-          [draws = cluster.draws(Cluster::Draws::kClientFaults, 0)](const Target&) mutable {
-            const std::uint64_t kind = draws.below(200);
+          [draws = cluster.draws(Cluster::Draws::kClientFaults, 0)](const Target& call) mutable {
+            // Few calls suit the faults of watches.
+            const std::uint64_t kind = draws.below(call.method == "Watch" ? 30 : 200);
             FaultChoice choice{static_cast<Kind>(kind)};
             if (choice.kind >= Kind::kCutMember) choice.length = Duration::milliseconds(500);
             return kind < std::size(kCallFaultWords) ? std::optional(choice) : std::nullopt;
