@@ -153,6 +153,7 @@ def a_moved_member_updates_its_own_address(programs):
                                headers=UPGRADE)], [403, 403], "without the secret, and as no member")
         cluster.launch(2, cluster.words(2), SECRET)
         wait_until(lambda: cluster.status(2), "it runs")
+        wait_until(lambda: "leader" in (cluster.status(0)["role"], cluster.status(1)["role"]), "another member leads")
         cluster.ctl(2, "member", "update", "3", "--peer-urls", cluster.peers[2])
         check_kept(cluster, 2)
         check(cluster.peers[2] in cluster.ctl(2, "member", "list"), "the new URL")
