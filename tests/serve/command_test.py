@@ -117,7 +117,8 @@ class Serve(ServeCase):
         self.assertIn("with 1 of 2 faults", self.serve(scenario(lose_replies("ab")), *shell(script), status=1))
 
     def test_a_failure_without_faults_is_told_as_such(self):
-        self.assertRegex(self.serve(*shell(f"{A}; false"), status=1), r"it fails without any fault, in (\d+) of \1 runs\n")
+        self.assertRegex(self.serve(*shell(f"{A}; false"), status=1),
+                         r"it fails without any fault, in (\d+) of \1 runs\n")
         self.assertRegex(self.serve(*shell(f"{A}; ! mkdir once"), status=1), r"in 1 of \d+ runs: it is flaky")
         text = self.serve(scenario(lose_replies("a")), *shell(f"{A}; false"), status=1)
         self.assertIn("it also fails without any fault", text)

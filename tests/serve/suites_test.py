@@ -11,8 +11,10 @@ from xml.etree import ElementTree
 from command_test import A, B, ServeCase, lose_replies, main, read, scenario, shell
 
 # `at N WORDS` runs etcdctl at the Nth member. `start FLAGS` starts the stand-in, and sets pid and url.
-TOOLS = """at() { n=$1; shift; ETCDCTL_ENDPOINTS=$(echo $ETCD_ENDPOINTS | cut -d, -f$n) etcdctl --command-timeout 60s "$@"; }
-start() { : >log; etcd "$@" 2>log & pid=$!; until [ -s log ]; do sleep 0.01; done; url=$(sed -n 's/.* listens at //p' log); }
+TOOLS = """at() { n=$1; shift
+  ETCDCTL_ENDPOINTS=$(echo $ETCD_ENDPOINTS | cut -d, -f$n) etcdctl --command-timeout 60s "$@"; }
+start() { : >log; etcd "$@" 2>log & pid=$!; until [ -s log ]; do sleep 0.01; done
+  url=$(sed -n 's/.* listens at //p' log); }
 """
 
 
@@ -108,7 +110,8 @@ class Suites(ServeCase):
         options = ["--no-faults", "--env", "ALL", "--env", "MINE=etcd3://{host}:{port}"]
         self.assertRegex(self.serve(*options, *command, status=1), "(?s)--unset ETCDCTL_ENDPOINTS.*rerun: .*--env ALL")
         self.serve(*options, "--unset", "ETCDCTL_ENDPOINTS", *command)
-        self.assertIn("It spoke TLS", self.serve(*shell("curl -m 2 --noproxy '*' https://$ETCD_HOST:$ETCD_PORT"), status=1))
+        curl = "curl -m 2 --noproxy '*' https://$ETCD_HOST:$ETCD_PORT"
+        self.assertIn("It spoke TLS", self.serve(*shell(curl), status=1))
 
     def test_the_stand_in_has_tls_and_a_store_for_each_data_directory(self):
         subprocess.run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=a -addext subjectAltName=IP:127.0.0.1 "
@@ -126,8 +129,10 @@ class Suites(ServeCase):
 
     def test_faults_end_when_the_calls_have_stopped_and_then_it_hangs(self):
         script = f"{A} || {{ {control('step', {'do': 'pause', 'node': 'n2'})} sleep 999; }}"
-        lease = "at 1 put b 1 --lease $(at 1 lease grant 60 | cut -d' ' -f2); "  # it extends the limit for busy commands
-        text = self.serve("--shrink-seconds", "0", *shell(TOOLS + control("calm") + lease + control("test", "a") + script),
+        # The lease extends the limit for busy commands.
+        lease = "at 1 put b 1 --lease $(at 1 lease grant 60 | cut -d' ' -f2); "
+        text = self.serve("--shrink-seconds", "0",
+                          *shell(TOOLS + control("calm") + lease + control("test", "a") + script),
                           status=1)
         self.assertRegex(text, "(?s)had long stopped calling.*resume n2")
 

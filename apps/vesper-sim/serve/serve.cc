@@ -1,5 +1,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <signal.h>
 
 #include <cmath>
@@ -193,8 +194,8 @@ class Serving {
           if (!result.run.passed) ++failures;
           return true;
         });
-    return fmt::format("it {}fails without any fault, in {} of {} runs{}\n",
-                       had_faults ? "also " : "", failures, runs,
+    return fmt::format("it {}fails without any fault{}{}\n", had_faults ? "also " : "",
+                       runs == 1 ? "" : fmt::format(", in {} of {} runs", failures, runs),
                        failures < runs ? ": it is flaky" : "");
   }
 
