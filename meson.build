@@ -40,21 +40,47 @@ data_dir = get_option('datadir') / 'vesper'
 
 root = include_directories('.')
 threads = dependency('threads')
-fmt = dependency('fmt')
-isal = dependency('libisal')
-xxhash = dependency('libxxhash')
-tomlplusplus = dependency('tomlplusplus')
-cli11 = dependency('CLI11')
-rapidjson = dependency('RapidJSON')
-httplib = dependency('cpp-httplib')
-openssl = dependency('openssl', version: '>=3.0')
-libcrypt = dependency('libcrypt')
-nghttp2 = dependency('libnghttp2')
-wslay = meson.get_compiler('cpp').find_library('wslay', has_headers: ['wslay/wslay.h'])
-zlib = dependency('zlib')
-systemd = dependency('libsystemd')
-yaml = dependency('yaml-0.1')
-cpp.has_header('protozero/pbf_reader.hpp', required: true)
+# Each library: its name for pkg-config, a header, and what to link if pkg-config does not know it.
+missing = []
+foreach variable, library : {
+  'fmt': ['fmt', 'fmt/format.h', ['fmt']],
+  'isal': ['libisal', 'isa-l.h', ['isal']],
+  'xxhash': ['libxxhash', 'xxhash.h', ['xxhash']],
+  'tomlplusplus': ['tomlplusplus', 'toml++/toml.h', []],
+  'cli11': ['CLI11', 'CLI/CLI.hpp', []],
+  'rapidjson': ['RapidJSON', 'rapidjson/document.h', []],
+  'httplib': ['cpp-httplib', 'httplib.h', []],
+  'openssl': ['openssl', 'openssl/ssl.h', ['ssl', 'crypto']],
+  'libcrypt': ['libcrypt', 'crypt.h', ['crypt']],
+  'nghttp2': ['libnghttp2', 'nghttp2/nghttp2.h', ['nghttp2']],
+  'wslay': ['libwslay', 'wslay/wslay.h', ['wslay']],
+  'zlib': ['zlib', 'zlib.h', ['z']],
+  'yaml': ['yaml-0.1', 'yaml.h', ['yaml']],
+  'protozero': ['protozero', 'protozero/pbf_reader.hpp', []],
+  'jemalloc': ['jemalloc', 'jemalloc/jemalloc.h', ['jemalloc']],
+  'doctest': ['doctest', 'doctest/doctest.h', []],
+  'rapidcheck': ['rapidcheck', 'rapidcheck.h', ['rapidcheck']],
+}
+  found = dependency(library[0], method: 'pkg-config', required: false)
+  if not found.found()
+    parts = []
+    is_whole = cpp.has_header(library[1])
+    foreach name : library[2]
+      parts += cpp.find_library(name, required: false)
+      is_whole = is_whole and parts[-1].found()
+    endforeach
+    missing += is_whole ? [] : library[0]
+    found = declare_dependency(dependencies: parts,
+      compile_args: variable == 'httplib' ? ['-DCPPHTTPLIB_OPENSSL_SUPPORT'] : [])
+  endif
+  set_variable(variable, found)
+endforeach
+if openssl.type_name() == 'pkgconfig' and openssl.version().version_compare('<3.0')
+  missing += 'openssl 3'
+endif
+if missing.length() > 0
+  error('these libraries are missing, with their headers: ' + ', '.join(missing) + '. See apps/manual/INSTALL.md')
+endif
 
 subdir('core')
 subdir('sim')

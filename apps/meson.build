@@ -17,7 +17,6 @@ etcd_flags = static_library('etcd_flags', 'vesperd/etcd/adapter.cc', 'vesperd/et
 allocator = []
 sim_allocator = []
 if get_option('b_sanitize') == 'none'
-  jemalloc = cpp.find_library('jemalloc')
   allocator = declare_dependency(sources: 'vesperd/allocator.cc', dependencies: jemalloc)
   sim_allocator = declare_dependency(sources: 'vesper-sim/allocator.cc', dependencies: jemalloc)
 endif
@@ -75,9 +74,9 @@ vesperd_start = static_library('vesperd_start',
   'vesperd/config_file.cc', 'vesperd/etcd_restore.cc',
   'vesperd/etcd_wal.cc', 'vesperd/foreign_directory.cc', 'vesperd/loop_watchdog.cc', 'vesperd/main.cc',
   'vesperd/memory_limit.cc', 'vesperd/options.cc', 'vesperd/port.cc', 'vesperd/secret.cc', 'vesperd/settings.cc',
-  'vesperd/start.cc', 'vesperd/stop.cc', 'vesperd/member_folder.cc',
+  'vesperd/start.cc', 'vesperd/stop.cc', 'vesperd/member_folder.cc', 'vesperd/notify.cc',
   'vesperd/wal_directory.cc', 'vesperd/working_directory.cc',
-  dependencies: [net, cli11, httplib, openssl, rapidjson, systemd], override_options: cold)
+  dependencies: [net, cli11, httplib, openssl, rapidjson], override_options: cold)
 vesperd = executable('vesperd',
   link_whole: [core_lib, service_lib, net_lib, vesperd_start], link_with: [etcd_flags, source_id, usage, version],
   dependencies: [allocator, net], install: true)

@@ -1,5 +1,4 @@
 # The library for property tests (sim/PROPERTIES.md). It is one archive with all of vesper that it needs.
-rapidcheck = cpp.find_library('rapidcheck', has_headers: 'rapidcheck.h')
 property_lib = static_library('vesper_property', property_sources, 'check.cc', 'guard.cc', 'replay.cc',
   link_whole: [core_lib, service_lib, sim_libs, source_id],
   include_directories: root, dependencies: [fmt, rapidjson], install: true)
@@ -15,7 +14,7 @@ endforeach
 # The `uninstalled` values let a program use the library in the build folder.
 import('pkgconfig').generate(name: 'vesper-property',
   description: 'Property tests against a simulated vesper cluster',
-  libraries: ['-L${archives}', '-lvesper_property', '-lrapidcheck'], requires: [fmt, isal, xxhash, tomlplusplus],
+  libraries: ['-L${archives}', '-lvesper_property', '-lrapidcheck', fmt, isal, xxhash, tomlplusplus],
   extra_cflags: '-I${headers}', variables: places,
   uninstalled_variables: {'headers': '${srcdir}/sim/property', 'archives': '${prefix}/apps/property',
                           'examples': '${srcdir}/tests/property/examples'})

@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
-#include <systemd/sd-daemon.h>
 
 #include <array>
 #include <cerrno>
@@ -18,6 +17,7 @@
 #include "apps/vesperd/foreign_directory.h"
 #include "apps/vesperd/loop_watchdog.h"
 #include "apps/vesperd/member_folder.h"
+#include "apps/vesperd/notify.h"
 #include "apps/vesperd/options.h"
 #include "apps/vesperd/port.h"
 #include "apps/vesperd/start.h"
@@ -229,7 +229,7 @@ void tell_ready(const vesper::VesperdOptions& options, vesper::net::Logger& logg
   if (const auto marked = vesper::mark_member_folder(options.data_directory); !marked.ok())
     logger.line(LogLevel::kWarning, marked.error().message);
   logger.line(LogLevel::kInfo, "ready to serve client requests");
-  ::sd_notify(0, "READY=1");
+  vesper::notify_supervisor("READY=1");
 }
 
 // The exit status; or the peer URL of a cluster that has called this empty node.
@@ -277,13 +277,13 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   if (started.ok()) started = loop.start();
   if (!started.ok()) return cannot_start(started.error(), logger);
   // Not when there is a leader: the first node of a cluster would wait for the others.
-  if (!options.identity) ::sd_notify(0, "READY=1");
+  if (!options.identity) vesper::notify_supervisor("READY=1");
   const bool by_signal = wait_for_stop(stop.requested(), runtime.ended_descriptor());
   if (!by_signal && !runtime.caller().empty()) {
     loop.stop();
     return runtime.caller();
   }
-  ::sd_notify(0, "STOPPING=1");
+  vesper::notify_supervisor("STOPPING=1");
   if (by_signal) loop.post([&] { router.drain(); });
   std::optional<vesper::Error> failure = runtime.wait_for_end();
   if (by_signal) failure.reset();

@@ -1,8 +1,7 @@
 #include "apps/vesperd/port.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/socket.h>
-#include <systemd/sd-daemon.h>
 
 #include <algorithm>
 #include <chrono>
@@ -12,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "apps/vesperd/notify.h"
 #include "core/base/text.h"
 #include "net/address/host_lookup.h"
 #include "net/server/listener.h"
@@ -150,7 +150,7 @@ Result<net::FileDescriptor> bind_patiently(const VesperdOptions& options,
     auto socket = binding.ok() ? bind_to(binding.value(), listener.address.port) : binding.error();
     if (socket.ok() && !binding.value().warning.empty())
       logger.line(net::LogLevel::kWarning, binding.value().warning);
-    if (socket.ok() && !said.empty()) ::sd_notify(0, "STATUS=");
+    if (socket.ok() && !said.empty()) notify_supervisor("STATUS=");
     if (socket.ok() || socket.error().code != ErrorCode::kUnavailable) return socket;
     Error problem = socket.error();
     if (binding.ok()) {
@@ -161,7 +161,7 @@ Result<net::FileDescriptor> bind_patiently(const VesperdOptions& options,
     }
     if (std::exchange(said, problem.message) != problem.message) {
       logger.line(net::LogLevel::kWarning, "waiting to listen: " + said);
-      ::sd_notifyf(0, "STATUS=%s", said.c_str());
+      notify_supervisor("STATUS=" + said);
     }
     std::this_thread::sleep_for(kBindPause);
   }
