@@ -1,6 +1,7 @@
 #include "net/logger.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <unistd.h>
 

@@ -1,7 +1,7 @@
 // check() of sim/property/vesper/property.h: the search, shrinking, replay, and the report.
 // It does not use rc::check, which shrinks to any failure, and replays a case by running all the
 // larger ones before it.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cerrno>
 #include <chrono>

@@ -1,7 +1,7 @@
 // A signal may arrive inside malloc or stdio, so all that prints here uses neither.
 #include "apps/property/guard.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "apps/property/replay.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <fstream>

@@ -1,7 +1,7 @@
 // How a command of vesper-sim ends on bad input.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "apps/vesper-sim/commands.h"
 

@@ -1,6 +1,7 @@
 #include "apps/vesper-sim/explore.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdio>

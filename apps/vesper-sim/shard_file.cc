@@ -1,6 +1,7 @@
 #include "apps/vesper-sim/shard_file.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <utility>
 

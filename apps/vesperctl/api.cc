@@ -1,6 +1,6 @@
 #include "apps/vesperctl/api.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <rapidjson/stringbuffer.h>
 #include <rapidjson/writer.h>
 

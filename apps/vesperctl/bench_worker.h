@@ -1,7 +1,7 @@
 // One client of vesperctl bench: what it sends next, to which node, and what it counts.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 #include <atomic>

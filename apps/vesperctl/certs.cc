@@ -1,6 +1,7 @@
 // vesperctl certs: an authority, and the certificates of nodes and clients. All keys are of P-256.
 #include <arpa/inet.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>

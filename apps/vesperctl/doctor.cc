@@ -1,6 +1,6 @@
 #include "apps/vesperctl/doctor.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "apps/vesperctl/api.h"
 #include "apps/vesperctl/commands.h"

@@ -1,6 +1,6 @@
 // The doctor's look at a cluster. It asks each member at least twice, so that it can tell a
 // state that lasts from an election or a burst of writes.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <set>
 #include <thread>

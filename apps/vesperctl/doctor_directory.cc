@@ -1,5 +1,5 @@
 // The doctor's look at a data directory, with the code that a node uses at its start.
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 

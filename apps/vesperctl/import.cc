@@ -4,7 +4,7 @@
 // The writes are numbered transactions. Each holds only if the key kMark has the number before its
 // own, and sets its own. So many can be on their way, and be repeated, and yet each takes effect
 // once and in order.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <csignal>

@@ -1,6 +1,6 @@
 #include "apps/vesperctl/import_leases.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace vesper::ctl::importing {
 

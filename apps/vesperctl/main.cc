@@ -1,6 +1,6 @@
 // vesperctl: the command line client. `vesperctl ADDRESS KEY [VALUE]` is the documented form;
 // apps/vesperctl/words.h recognizes and parses it. Everything else is a subcommand.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
 #include <csignal>

@@ -1,6 +1,6 @@
 #include "apps/vesperctl/new_cluster.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/random.h>
 
 #include <algorithm>

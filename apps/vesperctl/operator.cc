@@ -1,6 +1,6 @@
 #include "apps/vesperctl/operator.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <utility>
 #include <vector>

@@ -2,7 +2,7 @@
 // A shorter step prints nothing.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "apps/vesperctl/request.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdio>

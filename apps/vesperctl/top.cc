@@ -1,6 +1,6 @@
 #include "apps/vesperctl/top.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

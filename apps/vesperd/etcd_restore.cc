@@ -1,6 +1,6 @@
 #include "apps/vesperd/etcd_restore.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/file.h>
 
 #include "apps/vesperd/member_folder.h"

@@ -1,6 +1,6 @@
 #include "apps/vesperd/etcd_wal.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "core/base/hash.h"
 #include "net/address/urls.h"

@@ -1,6 +1,6 @@
 #include "apps/vesperd/foreign_directory.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <deque>

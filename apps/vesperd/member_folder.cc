@@ -1,6 +1,6 @@
 #include "apps/vesperd/member_folder.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "apps/vesperd/foreign_directory.h"
 #include "net/disk/posix_disk.h"

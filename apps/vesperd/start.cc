@@ -1,6 +1,6 @@
 #include "apps/vesperd/start.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdlib>
 #include <thread>

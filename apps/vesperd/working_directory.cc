@@ -1,6 +1,6 @@
 #include "apps/vesperd/working_directory.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <tuple>
 

@@ -5,7 +5,7 @@
 // A value is a bool, an integer, an id, a string, RawJson, or an optional or a range of these.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <rapidjson/writer.h>
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "core/bootstrap/bootstrap.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "core/storage/small_file.h"
 

@@ -1,6 +1,6 @@
 #include "core/bootstrap/directory.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

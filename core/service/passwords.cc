@@ -1,6 +1,6 @@
 #include "core/service/passwords.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "core/base/bytes.h"
 #include "core/store/verifier.h"

@@ -1,5 +1,5 @@
 // Operations and their results as text for people.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "core/store/change_reader.h"
 

@@ -2,7 +2,7 @@
 // because this route needs no login.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "core/node/environment.h"
 #include "core/service/replies.h"

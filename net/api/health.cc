@@ -1,6 +1,6 @@
 #include "net/api/health.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "core/service/answers.h"
 #include "core/service/health.h"

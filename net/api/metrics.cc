@@ -1,6 +1,6 @@
 #include "net/api/metrics.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <numeric>
 
 #include "core/base/version.h"

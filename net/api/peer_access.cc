@@ -1,6 +1,6 @@
 #include "net/api/peer_access.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "net/api/members.h"
 #include "net/runtime.h"

@@ -1,6 +1,6 @@
 #include "net/bolt/reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "net/bolt/format.h"
 

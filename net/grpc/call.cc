@@ -1,6 +1,6 @@
 #include "net/grpc/call.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "net/grpc/call_context.h"
 

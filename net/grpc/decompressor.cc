@@ -1,6 +1,6 @@
 #include "net/grpc/decompressor.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <zlib.h>
 
 namespace vesper::net {

@@ -1,6 +1,6 @@
 #include "net/grpc/framer.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nghttp2/nghttp2.h>
 
 #include <cstring>

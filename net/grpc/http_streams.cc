@@ -1,6 +1,6 @@
 #include "net/grpc/http_streams.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <nghttp2/nghttp2.h>
 
 #include "core/base/text.h"

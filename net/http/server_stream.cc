@@ -1,6 +1,6 @@
 #include "net/http/server_stream.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace vesper::net {
 

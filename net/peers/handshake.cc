@@ -1,6 +1,7 @@
 #include "net/peers/handshake.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/rand.h>
 
 #include <algorithm>

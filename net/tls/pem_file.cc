@@ -1,6 +1,6 @@
 #include "net/tls/pem_file.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

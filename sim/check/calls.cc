@@ -1,6 +1,6 @@
 #include "sim/check/calls.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace vesper::sim {
 

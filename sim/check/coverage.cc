@@ -1,6 +1,7 @@
 #include "sim/check/coverage.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <span>
 #include <vector>

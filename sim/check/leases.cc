@@ -1,6 +1,6 @@
 #include "sim/check/leases.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <algorithm>
 
 namespace vesper::sim {

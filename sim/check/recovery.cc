@@ -1,6 +1,7 @@
 #include "sim/check/recovery.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <vector>

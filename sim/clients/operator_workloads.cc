@@ -1,5 +1,5 @@
 // Programs that look after the cluster, its members and its users.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "sim/clients/workload.h"
 #include "sim/service/crypto.h"

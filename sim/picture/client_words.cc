@@ -1,6 +1,7 @@
 #include "sim/picture/client_words.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 

@@ -1,6 +1,7 @@
 #include "sim/picture/operation_log.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "core/store/command.h"
 #include "sim/picture/summaries.h"

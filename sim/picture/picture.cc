@@ -1,6 +1,7 @@
 #include "sim/picture/picture.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <type_traits>

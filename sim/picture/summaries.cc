@@ -1,6 +1,7 @@
 #include "sim/picture/summaries.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "sim/scenario/trace.h"
 

@@ -1,6 +1,6 @@
 #include "sim/picture/watch_gaps.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

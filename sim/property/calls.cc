@@ -1,5 +1,5 @@
 // The calls of a Client: what each sends, and what it makes of the answer.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "sim/property/process.h"
 

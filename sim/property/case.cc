@@ -1,6 +1,6 @@
 #include "sim/property/case.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <list>
 #include <typeinfo>

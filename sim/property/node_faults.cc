@@ -1,6 +1,6 @@
 #include "sim/property/node_faults.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace vesper::property {
 

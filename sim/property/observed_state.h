@@ -1,7 +1,7 @@
 // The state at one revision. It remembers what a condition has read, to explain a failure.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>

@@ -1,6 +1,6 @@
 #include "sim/property/process.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace vesper::property {
 

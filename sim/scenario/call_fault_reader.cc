@@ -1,6 +1,6 @@
 #include "sim/scenario/call_fault_reader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace vesper::sim {
 

@@ -1,6 +1,6 @@
 #include "sim/scenario/named_clients.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "sim/clients/lease_keeper.h"
 #include "sim/clients/watch_stream.h"

@@ -1,6 +1,6 @@
 #include "sim/scenario/service_run.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "sim/check/service/checker.h"
 #include "sim/clients/probe.h"

@@ -1,6 +1,7 @@
 #include "sim/scenario/trace.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include "sim/scenario/text.h"

@@ -1,6 +1,6 @@
 #include "sim/serve/control.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "sim/scenario/parser.h"
 #include "sim/scenario/serializer.h"

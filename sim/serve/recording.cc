@@ -1,6 +1,6 @@
 #include "sim/serve/recording.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "core/base/hash.h"
 #include "sim/serve/codec.h"

@@ -1,6 +1,6 @@
 #include "sim/service/call.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "core/service/request_traits.h"
 

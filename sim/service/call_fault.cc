@@ -1,6 +1,6 @@
 #include "sim/service/call_fault.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

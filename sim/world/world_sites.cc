@@ -2,7 +2,7 @@
 // the machine has left and that of its clone. Only frames from and to such an id need the Roster of
 // the other end. A handshake takes no time, and a process keeps its ProcessId over restarts, so
 // that late frames of an earlier life still arrive.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "sim/world/clone.h"
 #include "sim/world/named.h"

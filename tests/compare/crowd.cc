@@ -3,6 +3,7 @@
 // After a 503 a client waits for the time in Retry-After; with --insist it retries at once.
 #include <arpa/inet.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>

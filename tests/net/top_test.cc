@@ -1,5 +1,5 @@
 #include <doctest/doctest.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "net/api/top/load.h"
 #include "net/api/top/prefix.h"

@@ -1,6 +1,7 @@
 #include "apps/vesper-sim/serve/account.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <sstream>
 

@@ -1,6 +1,6 @@
 #include "apps/vesper-sim/serve/cluster_process.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "apps/vesper-sim/result.h"
 #include "apps/vesper-sim/serve/messages.h"

@@ -1,6 +1,7 @@
 #include "apps/vesper-sim/serve/control_socket.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "net/json/json.h"
 #include "sim/scenario/text.h"

@@ -1,7 +1,7 @@
 #include "apps/vesper-sim/serve/live.h"
 
 #include <fcntl.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 

@@ -1,6 +1,6 @@
 #include "apps/vesper-sim/serve/live_replay.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/mapped_file.h"

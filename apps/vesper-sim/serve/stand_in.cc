@@ -1,6 +1,6 @@
 #include "apps/vesper-sim/serve/stand_in.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 

@@ -1,5 +1,5 @@
 // The arguments of the commands for backup and recovery.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <sstream>
 

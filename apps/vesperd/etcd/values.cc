@@ -1,6 +1,6 @@
 #include "apps/vesperd/etcd/values.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cmath>

@@ -1,6 +1,6 @@
 #include "net/api/etcd/database_loader.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "net/api/etcd/database.h"
 #include "net/api/etcd/database_reader.h"

@@ -1,6 +1,6 @@
 #include "net/api/etcd/replies.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <functional>
 

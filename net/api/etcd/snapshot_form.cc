@@ -1,6 +1,6 @@
 #include "net/api/etcd/snapshot_form.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -1,6 +1,7 @@
 #include "sim/check/liveness/blame.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

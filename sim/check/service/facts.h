@@ -2,7 +2,7 @@
 // node has done. CallChecker has judged the node's answers, so a reply may rely on them.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "sim/check/calls.h"
 #include "sim/service/cluster.h"
