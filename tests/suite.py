@@ -326,6 +326,7 @@ def left_out(arguments):
              (arguments.full, "--full: every bit flip and variant of a scenario, unit tests under ASan, TSan, other "
                               "optimisation levels, planted bugs, tests/deployment/run"),
              (arguments.each_file, "--each-file: the search for missing includes"),
+             (arguments.portability, "--portability: the archives, arm64 and other toolchains"),
              (shutil.which("chromium"), "apps/install-packages browser: pages in Chromium"),
              (False, "commands of their own: tests/{clients,fuzz,packaging,playground}/run")]
     return [what for has_run, what in parts if not has_run]
@@ -339,6 +340,7 @@ def parsed_arguments():
     parser.add_argument("--cluster", "--quick", dest="quick", action="store_true", help="also all other cluster tests")
     parser.add_argument("--engines", action="store_true", help="also the tests that start GNU parallel, Slurm and etcd")
     parser.add_argument("--each-file", action="store_true", help="also compile each file alone, to find missing includes")
+    parser.add_argument("--portability", action="store_true", help="also the archives, arm64 and other toolchains")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="compilers and tests that run at once")
     arguments = parser.parse_args()
     arguments.ci |= arguments.full
@@ -361,6 +363,8 @@ def main():
         usual(build, arguments, report)
         if arguments.ci:
             beyond_usual(build, arguments, report)
+        if arguments.portability:
+            step(report, run([ROOT / "tests" / "packaging" / "portability"], "portability", progress="ok "))
         if arguments.each_file:
             step(report, Build("each-file", ["-Doptimization=0"], PROGRAMS, compiler="g++").make(arguments.jobs))
 

@@ -36,10 +36,10 @@ def roff(text):
 
 
 def examples() -> list[str]:
-    """The sections of INSTALL.md."""
+    """The sections of INSTALL.md that use the programs."""
     text = (pathlib.Path(__file__).parent / "../manual/INSTALL.md").read_text()
     lines = [".SH EXAMPLES"]
-    for part in text[text.index("## "):].split("\n\n"):
+    for part in text[text.index("## Replay an incident"):].split("\n\n"):
         if part.startswith("## "):
             lines += [".SS " + part[3:]]
         elif part.startswith("```"):
