@@ -31,6 +31,6 @@ net_lib = static_library('vesper_net', cluster_page,
   'bolt/reader.cc', 'bolt/writer.cc', 'api/etcd/database_reader.cc',
   'api/etcd/database_writer.cc', 'api/etcd/snapshot_form.cc',
   'api/etcd/database_loader.cc',
-  dependencies: [core, openssl, libcrypt, httplib, nghttp2, rapidjson, threads, wslay, zlib],
+  dependencies: [core, openssl, libcrypt, httplib, nghttp2, protozero, rapidjson, threads, wslay, zlib],
   cpp_pch: '../apps/pch/net.h')
-net = declare_dependency(link_with: net_lib, dependencies: [core, rapidjson, threads])
+net = declare_dependency(link_with: net_lib, dependencies: [core, protozero, rapidjson, threads])

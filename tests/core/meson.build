@@ -1,8 +1,8 @@
 # doctest's main, compiled once for all test programs that use it, and the seed of their property tests.
 test_main = declare_dependency(
   link_with: static_library('vesper_test_main', 'test_main.cc',
-    include_directories: root, dependencies: [rapidcheck], override_options: cold),
-  include_directories: root, dependencies: [rapidcheck])
+    include_directories: root, dependencies: [doctest, rapidcheck], override_options: cold),
+  include_directories: root, dependencies: [doctest, rapidcheck])
 property_env = environment({'RC_PARAMS': 'seed=20261123'})
 
 names = ['base', 'change_reader', 'codec', 'consistency', 'cost', 'formation', 'full_sessions', 'kv', 'memory', 'operation', 'random',
