@@ -10,6 +10,8 @@ import requests
 @pytest.fixture(autouse=True)
 def control(request):
     def post(path, text="", **table):
+        if "VESPER_CONTROL" not in os.environ:
+            return pytest.skip("needs vesper-sim serve") if table else None
         reply = requests.post(os.environ["VESPER_CONTROL"] + path, data=text.encode(), json=table or None)
         assert reply.ok, reply.text
     failures = request.session.testsfailed
@@ -22,7 +24,7 @@ def control(request):
 
 @pytest.fixture
 def etcd():
-    return etcd3.client(os.environ["ETCD_HOST"], os.environ["ETCD_PORT"], timeout=30)
+    return etcd3.client(os.getenv("ETCD_HOST", "localhost"), os.getenv("ETCD_PORT", "2379"), timeout=30)
 
 
 def test_a_put_that_times_out_may_have_happened(control, etcd):

@@ -10,6 +10,12 @@ import (
 )
 
 func control(t *testing.T, path, body string) {
+	if os.Getenv("VESPER_CONTROL") == "" {
+		if path == "/step" || path == "/fault" {
+			t.Skip("needs vesper-sim serve")
+		}
+		return
+	}
 	reply, err := http.Post(os.Getenv("VESPER_CONTROL")+path, "", strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
