@@ -120,8 +120,9 @@ Finding explain_silence(const Patient& node, const std::string& cluster_at) {
   }
   return {fmt::format("n{} does not answer at {}.", id,
                       now.address.empty() ? node.member.address : now.address),
-          "Start it on its machine (systemctl start vesperd). If it runs, check the network. If "
-          "it ends again, run vesperctl doctor on its data directory. If the machine is lost: " +
+          "Start it on its machine (systemctl start vesperd). If it runs, check the network, "
+          "and whether the process hangs. If it ends again, run vesperctl doctor on its data "
+          "directory. If the machine is lost: " +
               replace};
 }
 

@@ -19,9 +19,11 @@ constexpr std::int64_t kPageKeysMax = 2048;
 constexpr std::size_t kPageBytes = 2 * 1024 * 1024;
 
 Error compacted_in(const std::string& source, kv::Revision at) {
-  return {ErrorCode::kMismatch,
-          fmt::format("revision {} is compacted in {}, so only an earlier backup has its values",
-                      at, source)};
+  return {
+      ErrorCode::kMismatch,
+      fmt::format(
+          "revision {} is compacted in {}, so its values need a backup from before that compaction",
+          at, source)};
 }
 
 class BackupPast final : public Past {
