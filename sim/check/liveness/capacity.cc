@@ -25,14 +25,15 @@ Duration longest_of(const DelaySpec& delay) {
   return std::max(least, delay.max.value());
 }
 
-}  // namespace
-
+// A link with a bandwidth keeps order, so a message waits for the slowest one before it.
 Duration usual_delay_of(const LinkSpec& link) {
   const Duration least = link.delay.min.value();
   const bool has_long_tail = link.delay.distribution == Distribution::kExponential;
   return least + (mean_of(link.delay) - least) *
                      (link.bandwidth.value().is_limited() && has_long_tail ? 3 : 1);
 }
+
+}  // namespace
 
 std::uint64_t LogAmount::framed_bytes() const {
   return bytes + entries * kFramingBytes;

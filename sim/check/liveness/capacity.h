@@ -6,9 +6,6 @@
 
 namespace vesper::sim {
 
-// A link with a bandwidth keeps the order, so a message waits for the slowest of those before it.
-Duration usual_delay_of(const LinkSpec& link);
-
 // Some entries of the log.
 struct LogAmount {
   std::uint64_t entries = 0;

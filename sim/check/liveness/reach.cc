@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "core/node/disk_use.h"
-#include "sim/check/liveness/capacity.h"
 #include "sim/world/draws.h"
 #include "sim/world/world.h"
 
@@ -60,7 +59,7 @@ class OneWay {
     // A queue counts only where a fault has narrowed the link; elsewhere it is the nodes' own work.
     const Duration queue =
         link_.bandwidth == configured().bandwidth ? Duration() : world_.backlog(from_, to_);
-    return queue + usual_delay_of(link_) + link_.bandwidth.value().time_for(kExchangeBytes);
+    return queue + mean_of(link_.delay) + link_.bandwidth.value().time_for(kExchangeBytes);
   }
   bool is_withheld() const { return is_recent(world_.network().intercepted(from_, to_).withheld); }
   bool is_partial() const {
