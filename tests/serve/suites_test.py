@@ -113,6 +113,11 @@ class Suites(ServeCase):
         curl = "curl -m 2 --noproxy '*' https://$ETCD_HOST:$ETCD_PORT"
         self.assertIn("It spoke TLS", self.serve(*shell(curl), status=1))
 
+    def test_grpc_for_python_polls_often_unless_told_otherwise(self):
+        name = "GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS"
+        self.serve("--no-faults", *shell(f"etcdctl put a 1 && [ ${name} = 100 ]"))
+        self.serve("--no-faults", "--env", f"{name}=5000", *shell(f"etcdctl put a 1 && [ ${name} = 5000 ]"))
+
     def test_the_stand_in_has_tls_and_a_store_for_each_data_directory(self):
         subprocess.run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=a -addext subjectAltName=IP:127.0.0.1 "
                        "-keyout key -out cert".split(), check=True, capture_output=True)

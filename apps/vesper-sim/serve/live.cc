@@ -32,7 +32,7 @@ constexpr std::chrono::milliseconds kAcceptAgainAfter{50};
 // Beyond the usual pause between calls: until all faults end, and from then until the verdict.
 constexpr Duration kQuietUntilCalm = Duration::seconds(15);
 constexpr Duration kQuietUntilHang = Duration::seconds(9);
-// After refused connections, gRPC for Python tries again only so much later.
+// After refused connections, a client's backoff may have grown to this.
 constexpr Duration kReconnectBackoff = Duration::seconds(25);
 // A longer lease collects garbage: no test waits for it.
 constexpr Duration kLongestLockLease = Duration::seconds(60);

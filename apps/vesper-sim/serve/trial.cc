@@ -7,6 +7,7 @@
 
 #include <cctype>
 #include <climits>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <list>
@@ -39,6 +40,9 @@ Program::Variables variables_of(const ServeCommand& command, const news::Ready& 
                                                  {"{port}", url.substr(url.rfind(':') + 1)}};
   std::vector<std::string> wanted{"ETCD_ENDPOINTS", "ETCDCTL_ENDPOINTS", "ETCD_HOST={host}",
                                   "ETCD_PORT={port}", "VESPER_CONTROL=" + ready.control};
+  // By default, gRPC for Python takes a step towards a new connection only every 5 s.
+  const std::string poll = "GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS";
+  if (std::getenv(poll.c_str()) == nullptr) wanted.push_back(poll + "=100");
   wanted.insert(wanted.end(), command.variables.begin(), command.variables.end());
   Program::Variables variables;
   for (const std::string& each : wanted) {
