@@ -12,7 +12,7 @@ from harness import check, check_equal, main
 from help_texts import help_as_etcd, help_texts, listed_flags
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OTHER_PROGRAMS = "chown ctr curl docker etcdctl etcdutl gdb git kubectl meson pkg-config systemctl".split()
+OTHER_PROGRAMS = "chown ctr curl docker etcdctl etcdutl gdb git kubectl meson pkg-config sha256sum systemctl".split()
 # Flags of other programs that appear apart from the program's name.
 OTHER_FLAGS = {"etcdctl": "--endpoints --learner --no-password --peer-urls", "meson": "--libdir",
                "curl": "--data-urlencode", "jq": "--arg"}
