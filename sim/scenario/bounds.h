@@ -1,5 +1,6 @@
 // The limits of all numbers, durations and sizes in a scenario file, each with its reason. The
 // reader rejects values outside them, so that no file makes a run abort, hang or run out of memory.
+// Those of [cluster] are in cluster_spec.h.
 #pragma once
 
 #include <array>
@@ -9,7 +10,6 @@
 
 #include "core/base/limits.h"
 #include "core/base/time.h"
-#include "core/base/version.h"
 #include "sim/faults/values.h"
 
 namespace vesper::sim::bounds {
@@ -44,35 +44,7 @@ struct Bound {
 inline constexpr std::uint64_t kBillion = 1'000'000'000;
 
 // A number that is not listed here can be any that TOML allows, except a negative one.
-inline constexpr std::array<Bound<std::uint64_t>, 45> kNumbers = {{
-    // The limits of a real node.
-    {"[cluster]", "sessions_max", 1, limits::kSessions},
-    {"[cluster]", "session_numbers_max", 1, limits::kSessionNumbers},
-    {"[cluster]", "nodes", 1, limits::kNodes},
-    {"[cluster]", "version", kVersion2.value(), kNewestVersion.value()},
-    {"[cluster]", "spares", 0, limits::kNodes},
-    // A receiver rejects messages above these limits.
-    {"[cluster]", "append_entries_max", 1, limits::kAppendEntries},
-    {"[cluster]", "append_bytes_max", 1, limits::kAppendBytes},
-    // Messages in flight are kept in memory.
-    {"[cluster]", "inflight_appends_max", 1, limits::kAppendEntries},
-    // The limit of a real node.
-    {"[cluster]", "uncommitted_bytes_max", 1, limits::kUncommittedBytes},
-    // At least the smallest log that works. At most: memory holds two segments of each of 64 nodes.
-    {"[cluster]", "segment_bytes", 4 * 4096, 4 * 1024 * 1024},
-    {"[cluster]", "snapshot_entries", 1, kBillion},
-    {"[cluster]", "snapshot_bytes", 1, 1'000 * kBillion},
-    {"[cluster]", "snapshot_chunk_bytes", 512, limits::kSnapshotChunkBytes},
-    {"[cluster]", "scrub_pairs", 1, kBillion},
-    {"[cluster]", "slice_keys", 1, kBillion},
-    {"[cluster]", "history_revisions", 0, kBillion},
-    {"[cluster]", "memory_limit", 0, 1'000 * kBillion},
-    {"[cluster]", "memory_step", 0, 1'000 * kBillion},
-    {"[cluster]", "memory_swing", 0, 1'000 * kBillion},
-    {"[cluster]", "old_nodes", 0, limits::kNodes},
-    {"[cluster]", "store_bytes_max", 1, 1'000 * kBillion},
-    // 1'000'000 is a clock that stands still, and no lease can allow for that.
-    {"[cluster]", "lease_drift_ppm", 0, 999'999},
+inline constexpr std::array<Bound<std::uint64_t>, 23> kNumbers = {{
     {"[[clients]]", "count", 1, kClients},
     // Every node keeps every key that was written.
     {"[[clients]]", "keys", 1, 1'000'000},
@@ -115,13 +87,8 @@ inline constexpr std::int64_t kElectionTimeouts = 10'000;
 inline constexpr Duration kTimeout = Duration::seconds(600);
 inline constexpr Duration kTick = Duration::milliseconds(1);
 
-inline constexpr std::array<Bound<Duration>, 15> kDurations = {{
+inline constexpr std::array<Bound<Duration>, 10> kDurations = {{
     {"scenario", "duration", Duration::nanoseconds(1), kDay},
-    {"[cluster]", "election_timeout_min", kTick, kTimeout},
-    {"[cluster]", "election_timeout_max", kTick, kTimeout},
-    {"[cluster]", "heartbeat_interval", kTick, kTimeout},
-    {"[cluster]", "request_timeout", kTick, kTimeout},
-    {"[cluster]", "history_time", Duration(), kDay},
     {"[service]", "think_time", kTick, kDay},
     {"[[clients]]", "timeout", kTick, kDay},
     // Each change of a link between good and bad needs a draw.

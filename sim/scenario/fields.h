@@ -7,88 +7,10 @@
 namespace vesper::sim {
 
 template <class Visitor>
-void visit_store_fields(Visitor& visitor, StoreSpec& store) {
-  visitor.field(KeyWord{"store_bytes_max", "quota of the store"}, store.bytes_max);
-  visitor.field(KeyWord{"quota", "etcd's quota for keys and history, in bytes; 0: none"},
-                store.quota);
-  visitor.field(KeyWord{"history_bytes_max", "larger history is compacted"},
-                store.history_bytes_max);
-  visitor.field(KeyWord{"history_time", "older history is compacted; 0s: off"}, store.history_time);
-  visitor.field(KeyWord{"slice_keys", "keys per slice of long work"}, store.slice_keys);
-  visitor.field(KeyWord{"slice_pause", "time between such slices"}, store.slice_pause);
-  visitor.field(
-      KeyWord{"memory_limit", "limit of n0 in bytes; 0: none. Keys get an eighth of a small limit"},
-      store.memory_limit);
-  visitor.field(KeyWord{"memory_step", "each further node has this much more"}, store.memory_step);
-  visitor.field(KeyWord{"memory_swing", "a node has this much more after every second start"},
-                store.memory_swing);
-  visitor.field(KeyWord{"history_revisions", "revisions that compaction keeps; 0: any number"},
-                store.history_revisions);
-  visitor.field(KeyWord{"revision_count_interval", "time between such compactions"},
-                store.revision_count_interval);
-  visitor.field(
-      KeyWord{"progress_interval", "time between a watcher's progress notifications; 0s: default"},
-      store.progress_interval);
-  visitor.field(
-      KeyWord{"lease_checkpoint_interval",
-              "checkpoints leases not renewed for so long; 0s: only while leaders change"},
-      store.lease_checkpoint_interval);
-}
-
-template <class Visitor>
 void visit_fields(Visitor& visitor, ClusterSpec& cluster) {
-  visitor.field(KeyWord{"nodes", "initial members"}, cluster.nodes);
-  visitor.field(KeyWord{"spares", "further machines that may join later"}, cluster.spares);
-  visitor.field(KeyWord{"election_timeout_min", "shortest election timeout; above the heartbeat"},
-                cluster.election_timeout_min);
-  visitor.field(KeyWord{"election_timeout_max", "longest election timeout"},
-                cluster.election_timeout_max);
-  visitor.field(KeyWord{"heartbeat_interval", "time between heartbeats"},
-                cluster.heartbeat_interval);
-  visitor.field(KeyWord{"request_timeout", "a node answers within this time"},
-                cluster.request_timeout);
-  visitor.field(KeyWord{"append_entries_max", "entries in one append"}, cluster.append_entries_max);
-  visitor.field(KeyWord{"append_bytes_max", "size of one append"}, cluster.append_bytes_max);
-  visitor.field(KeyWord{"inflight_appends_max", "unanswered appends per follower"},
-                cluster.inflight_appends_max);
-  visitor.field(KeyWord{"uncommitted_bytes_max", "limit of a leader's uncommitted entries"},
-                cluster.uncommitted_bytes_max);
-  visitor.field(KeyWord{"segment_bytes", "size of a WAL segment; a multiple of 4096, not a range"},
-                cluster.segment_bytes);
-  visitor.field(KeyWord{"sessions_max", "client sessions that are kept"}, cluster.sessions_max);
-  visitor.field(KeyWord{"session_numbers_max", "request numbers kept per session"},
-                cluster.session_numbers_max);
-  visitor.field(KeyWord{"snapshot_entries", "entries between snapshots"}, cluster.snapshot_entries);
-  visitor.field(KeyWord{"snapshot_bytes", "bytes of entries between snapshots"},
-                cluster.snapshot_bytes);
-  visitor.field(KeyWord{"trailing_entries", "entries kept after a snapshot"},
-                cluster.trailing_entries);
-  visitor.field(KeyWord{"log_cache_bytes", "Raft log in memory; the rest is only on disk"},
-                cluster.log_cache_bytes);
-  visitor.field(
-      KeyWord{"snapshot_chunk_bytes", "snapshot bytes per message; a multiple of 512, not a range"},
-      cluster.snapshot_chunk_bytes);
-  visitor.field(KeyWord{"turn_delay_max", "how long a node may collect inputs"},
-                cluster.turn_delay_max);
-  visitor.field(KeyWord{"lease_reads", "the leader serves reads by its lease"},
-                cluster.lease_reads);
-  visitor.field(KeyWord{"lease_drift_ppm", "clock drift that this lease tolerates"},
-                cluster.lease_drift_ppm);
-  visitor.field(KeyWord{"check_interval", "time between comparisons of states; 0s: never"},
-                cluster.check_interval);
-  visitor.field(KeyWord{"scrub_pairs", "keys per slice of the memory scrub"}, cluster.scrub_pairs);
-  visit_store_fields(visitor, cluster.store);
-  visitor.field(KeyWord{"preformed", "skips the bootstrap, which needs all nodes"},
-                cluster.preformed);
-  visitor.field(
-      KeyWord{"named", "nodes find their ids by peer URL, and publish names and client URLs"},
-      cluster.named);
-  visitor.field(KeyWord{"version", "initial cluster version; an older one implies `preformed`"},
-                cluster.version);
-  visitor.field(KeyWord{"old_nodes", "so many initial members, from n0 on, read no later version"},
-                cluster.old_nodes);
-  visitor.field(KeyWord{"upgrade_at", "from this time on, a restart upgrades them; 0s: never"},
-                cluster.upgrade_at);
+  visit_cluster_keys(cluster, [&](const ClusterKey& key, auto& value, auto& /*setting*/) {
+    visitor.field(KeyWord{key.name, key.meaning}, value);
+  });
   for (std::size_t i = 0; i < cluster.knobs.size(); ++i)
     visitor.field(all_knobs()[i].key, cluster.knobs[i]);
 }

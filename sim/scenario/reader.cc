@@ -91,13 +91,13 @@ void TableReader::read(const toml::node& node, std::string_view key, bool& out) 
 void TableReader::read(const toml::node& node, std::string_view key, std::uint64_t& out) {
   const auto value = node.value_exact<std::int64_t>();
   const bool is_there = value && *value >= 0;
-  const auto* bound = bounds::find(bounds::kNumbers, name_, key);
-  if (bound == nullptr) {
+  const auto bound = bounds_of(bounds::kNumbers, name_, key);
+  if (!bound) {
     if (!is_there) return wanted(node, key, "a whole number, not negative" + hint_if_quoted(node));
-  } else if (!is_there || static_cast<std::uint64_t>(*value) < bound->least ||
-             static_cast<std::uint64_t>(*value) > bound->most) {
+  } else if (!is_there || static_cast<std::uint64_t>(*value) < bound->low ||
+             static_cast<std::uint64_t>(*value) > bound->high) {
     return wanted(node, key,
-                  fmt::format("a whole number from {} to {}", bound->least, bound->most) +
+                  fmt::format("a whole number from {} to {}", bound->low, bound->high) +
                       hint_if_quoted(node));
   }
   out = static_cast<std::uint64_t>(*value);
@@ -105,11 +105,11 @@ void TableReader::read(const toml::node& node, std::string_view key, std::uint64
 
 void TableReader::read(const toml::node& node, std::string_view key, Duration& out) {
   if (!read_text(node, key, "a duration such as \"150ms\"", parse_duration, out)) return;
-  const auto* bound = bounds::find(bounds::kDurations, name_, key);
-  if (out < bound->least || out > bound->most) {
+  const Durations bound = bounds_of(bounds::kDurations, name_, key).value();
+  if (out < bound.low || out > bound.high) {
     return wanted(node, key,
-                  fmt::format("a duration from {} to {}", format_duration(bound->least),
-                              format_duration(bound->most)));
+                  fmt::format("a duration from {} to {}", format_duration(bound.low),
+                              format_duration(bound.high)));
   }
 }
 

@@ -13,79 +13,12 @@
 #include "core/base/limits.h"
 #include "sim/faults/list.h"
 #include "sim/faults/values.h"
+#include "sim/scenario/cluster_spec.h"
 #include "sim/scenario/condition.h"
-#include "sim/scenario/knobs.h"
 #include "sim/service/call_fault.h"
 #include "sim/service/spec.h"
 
 namespace vesper::sim {
-
-// A part of [cluster]: see node::StoreOptions.
-struct StoreSpec {
-  Range<std::uint64_t> bytes_max = limits::kStoreMemory;
-  Range<std::uint64_t> history_bytes_max = limits::kHistoryMemory;
-  Range<Duration> history_time = node::StoreOptions().history_time;
-  Range<std::uint64_t> slice_keys = limits::kSliceKeys;
-  Range<Duration> slice_pause = Duration::milliseconds(1);
-  // That of n0; 0: no node has one. Each further node has `memory_step` more.
-  Range<std::uint64_t> memory_limit = 0;
-  Range<std::uint64_t> memory_step = 0;
-  Range<std::uint64_t> memory_swing = 0;
-  Range<std::uint64_t> history_revisions = 0;
-  Range<Duration> revision_count_interval = node::StoreOptions().revision_count_interval;
-  Range<Duration> progress_interval;
-  Range<Duration> lease_checkpoint_interval;
-  Range<std::uint64_t> quota = 0;
-  bool operator==(const StoreSpec&) const = default;
-};
-
-struct ClusterSpec {
-  Range<std::uint64_t> nodes = 5;
-  // Machines that may join later; their ids follow those of the nodes.
-  Range<std::uint64_t> spares = 0;
-  Range<Duration> election_timeout_min = Duration::milliseconds(500);
-  Range<Duration> election_timeout_max = Duration::milliseconds(1000);
-  Range<Duration> heartbeat_interval = Duration::milliseconds(50);
-  Range<Duration> request_timeout = Duration::milliseconds(800);
-  Range<std::uint64_t> append_entries_max = 1024;
-  Range<std::uint64_t> append_bytes_max = 1024 * 1024;
-  Range<std::uint64_t> inflight_appends_max = 64;
-  Range<std::uint64_t> uncommitted_bytes_max = 32 * 1024 * 1024;
-  Range<std::uint64_t> segment_bytes = 1024 * 1024;
-  // How many client sessions to keep, and how many request numbers in each.
-  Range<std::uint64_t> sessions_max = limits::kSessions;
-  Range<std::uint64_t> session_numbers_max = limits::kSessionNumbers;
-  // When a snapshot is due, and how many of its entries stay in the log.
-  Range<std::uint64_t> snapshot_entries = 500'000;
-  Range<std::uint64_t> snapshot_bytes = 64 * 1024 * 1024;
-  Range<std::uint64_t> trailing_entries = 20'000;
-  // The part of a snapshot that one message carries; a multiple of 512.
-  Range<std::uint64_t> snapshot_chunk_bytes = 256 * 1024;
-  // A node's turn comes up to this long after its first input, so that inputs can collect.
-  Range<Duration> turn_delay_max;
-  // Whether leaders answer reads by lease, and the clock drift that a lease allows for.
-  bool lease_reads = false;
-  Range<std::uint64_t> lease_drift_ppm = 10'000;
-  // How often the nodes compare their states; 0: never.
-  Range<Duration> check_interval;
-  // Pairs that the scrub of a node's memory reads in one slice.
-  Range<std::uint64_t> scrub_pairs = limits::kScrubPairs;
-  StoreSpec store;
-  // Whether the cluster exists at the start; otherwise the nodes form it.
-  bool preformed = false;
-  // The cluster version at the start. An older one than the newest implies `preformed`.
-  Range<std::uint64_t> version = kNewestVersion.value();
-  Range<std::uint64_t> old_nodes = 0;
-  Range<Duration> upgrade_at;
-  // Nodes and spares.
-  std::size_t machines() const { return nodes.value() + spares.value(); }
-  bool operator==(const ClusterSpec&) const = default;
-  // Nodes are started by name, and find their ids (sim/world/named.h).
-  bool named = false;
-  Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
-  // In the order of all_knobs(); 0: the real size.
-  std::vector<Range<std::uint64_t>> knobs = std::vector<Range<std::uint64_t>>(all_knobs().size());
-};
 
 // [[link]]: settings of one direction. The others have the drawn values of [network].
 struct LinkOverride {

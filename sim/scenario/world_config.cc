@@ -6,42 +6,26 @@ namespace vesper::sim {
 
 namespace {
 
-node::NodeConfig node_config_of(const ClusterSpec& cluster) {
-  node::NodeConfig config;
-  config.raft.election_timeout_min = cluster.election_timeout_min.value();
-  config.raft.election_timeout_max = cluster.election_timeout_max.value();
-  config.raft.heartbeat_interval = cluster.heartbeat_interval.value();
-  config.raft.append_entries_max = cluster.append_entries_max.value();
-  config.raft.append_bytes_max = cluster.append_bytes_max.value();
-  config.raft.inflight_appends_max = cluster.inflight_appends_max.value();
-  config.raft.uncommitted_bytes_max = cluster.uncommitted_bytes_max.value();
-  config.raft.lease_reads = cluster.lease_reads;
-  config.raft.lease_drift_ppm = static_cast<std::int64_t>(cluster.lease_drift_ppm.value());
-  config.wal.segment_bytes = cluster.segment_bytes.value();
-  config.wal.cache_bytes = cluster.log_cache_bytes.value();
-  config.snapshots.entries = cluster.snapshot_entries.value();
-  config.snapshots.bytes = cluster.snapshot_bytes.value();
-  config.snapshots.trailing_entries = cluster.trailing_entries.value();
-  config.snapshots.chunk_bytes = cluster.snapshot_chunk_bytes.value();
-  config.scrub_pairs = cluster.scrub_pairs.value();
-  config.check_interval = cluster.check_interval.value();
-  config.request_timeout = cluster.request_timeout.value();
-  config.store = {.memory_max = cluster.store.bytes_max.value(),
-                  .history_memory_max = cluster.store.history_bytes_max.value(),
-                  .history_time = cluster.store.history_time.value(),
-                  .call_timeout = config.request_timeout,
-                  .slice_keys = cluster.store.slice_keys.value(),
-                  .slice_pause = cluster.store.slice_pause.value(),
-                  .memory_limit = cluster.store.memory_limit.value(),
-                  .history_revisions = cluster.store.history_revisions.value(),
-                  .progress_interval = cluster.store.progress_interval.value(),
-                  .lease_checkpoint_interval = cluster.store.lease_checkpoint_interval.value(),
-                  .quota = cluster.store.quota.value(),
-                  .revision_count_interval = cluster.store.revision_count_interval.value()};
-  config.sessions = {.sessions = cluster.sessions_max.value(),
-                     .numbers = cluster.session_numbers_max.value()};
+// Converts the drawn value of a key to the type of its setting.
+struct ApplyKey {
+  template <class T, class Setting>
+  void operator()(const ClusterKey&, Range<T> drawn, Setting& setting) const {
+    setting = static_cast<Setting>(drawn.value());
+  }
+  void operator()(const ClusterKey&, bool value, bool& setting) const { setting = value; }
+  void operator()(const ClusterKey&, Numbers drawn, ClusterVersion& setting) const {
+    setting = ClusterVersion(static_cast<std::uint32_t>(drawn.value()));
+  }
+  void operator()(const ClusterKey&, Durations drawn, Instant& setting) const {
+    setting = drawn.value() == Duration() ? Instant::never() : Instant() + drawn.value();
+  }
+};
+
+WorldConfig settings_of(const ClusterSpec& cluster) {
+  WorldConfig config = visit_cluster_keys(cluster, ApplyKey());
+  config.node.store.call_timeout = config.node.request_timeout;
   for (std::size_t i = 0; i < cluster.knobs.size(); ++i) {
-    if (cluster.knobs[i].value() != 0) all_knobs()[i].shrink(config, cluster.knobs[i].value());
+    if (cluster.knobs[i].value() != 0) all_knobs()[i].shrink(config.node, cluster.knobs[i].value());
   }
   return config;
 }
@@ -84,20 +68,8 @@ bool has_users(const Scenario& scenario) {
 }
 
 WorldConfig world_config_of(const Scenario& scenario) {
-  WorldConfig config;
+  WorldConfig config = settings_of(scenario.cluster);
   config.seed = scenario.seed;
-  config.nodes = static_cast<std::uint32_t>(scenario.cluster.nodes.value());
-  config.spares = static_cast<std::uint32_t>(scenario.cluster.spares.value());
-  config.node = node_config_of(scenario.cluster);
-  config.memory_step = scenario.cluster.store.memory_step.value();
-  config.memory_swing = scenario.cluster.store.memory_swing.value();
-  config.old_nodes = scenario.cluster.old_nodes.value();
-  const Duration upgrade = scenario.cluster.upgrade_at.value();
-  config.upgrade_at = upgrade == Duration() ? Instant::never() : Instant() + upgrade;
-  config.turn_delay_max = scenario.cluster.turn_delay_max.value();
-  config.preformed = scenario.cluster.preformed;
-  config.named = scenario.cluster.named;
-  config.version = ClusterVersion(static_cast<std::uint32_t>(scenario.cluster.version.value()));
   config.network = scenario.network;
   for (const LinkOverride& link : scenario.links) {
     config.links[{NodeId(link.from), NodeId(link.to)}] = link.link;

@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "sim/scenario/bounds.h"
+#include "sim/scenario/cluster_spec.h"
 #include "sim/scenario/text.h"
 
 namespace vesper::sim::key_list {
@@ -50,16 +51,15 @@ struct KeyList {
   static std::string quote(std::string_view text) { return fmt::format("\"{}\"", text); }
 
   Value value(Name key, std::uint64_t usual) const {
-    const auto* bound = bounds::find(bounds::kNumbers, table, key);
-    return {bound ? fmt::format("{}..{}", bound->least, bound->most) : "number",
+    const auto bound = bounds_of(bounds::kNumbers, table, key);
+    return {bound ? fmt::format("{}..{}", bound->low, bound->high) : "number",
             std::to_string(usual)};
   }
   Value value(Name key, Duration usual) const {
-    const auto* bound = bounds::find(bounds::kDurations, table, key);
-    const bool is_any = bound->least == Duration() && bound->most == bounds::kDay;
-    return {
-        is_any ? "duration" : format_duration(bound->least) + ".." + format_duration(bound->most),
-        quote(format_duration(usual))};
+    const Durations bound = bounds_of(bounds::kDurations, table, key).value();
+    const bool is_any = bound.low == Duration() && bound.high == bounds::kDay;
+    return {is_any ? "duration" : format_duration(bound.low) + ".." + format_duration(bound.high),
+            quote(format_duration(usual))};
   }
   Value value(Name, Rate usual) const {
     return {"0/s.." + format_rate(bounds::kRate), quote(format_rate(usual))};

@@ -1,0 +1,210 @@
+// The table [cluster] of a scenario. Each key has one row here: its name, meaning and bounds, the
+// member that holds it, and the setting that it becomes. The parser, the serializer, the draws,
+// scenarios/KEYS.md and world_config_of all follow these rows.
+#pragma once
+
+#include <variant>
+
+#include "sim/scenario/bounds.h"
+#include "sim/scenario/knobs.h"
+
+namespace vesper::sim {
+
+// A part of [cluster]: see node::StoreOptions.
+struct StoreSpec {
+  Range<std::uint64_t> bytes_max = limits::kStoreMemory;
+  Range<std::uint64_t> history_bytes_max = limits::kHistoryMemory;
+  Range<Duration> history_time = node::StoreOptions().history_time;
+  Range<std::uint64_t> slice_keys = limits::kSliceKeys;
+  Range<Duration> slice_pause = Duration::milliseconds(1);
+  Range<std::uint64_t> memory_limit = 0;
+  Range<std::uint64_t> memory_step = 0;
+  Range<std::uint64_t> memory_swing = 0;
+  Range<std::uint64_t> history_revisions = 0;
+  Range<Duration> revision_count_interval = node::StoreOptions().revision_count_interval;
+  Range<Duration> progress_interval;
+  Range<Duration> lease_checkpoint_interval;
+  Range<std::uint64_t> quota = 0;
+  bool operator==(const StoreSpec&) const = default;
+};
+
+struct ClusterSpec {
+  Range<std::uint64_t> nodes = 5;
+  // Machines that may join later; their ids follow those of the nodes.
+  Range<std::uint64_t> spares = 0;
+  Range<Duration> election_timeout_min = Duration::milliseconds(500);
+  Range<Duration> election_timeout_max = Duration::milliseconds(1000);
+  Range<Duration> heartbeat_interval = Duration::milliseconds(50);
+  Range<Duration> request_timeout = Duration::milliseconds(800);
+  Range<std::uint64_t> append_entries_max = 1024;
+  Range<std::uint64_t> append_bytes_max = 1024 * 1024;
+  Range<std::uint64_t> inflight_appends_max = 64;
+  Range<std::uint64_t> uncommitted_bytes_max = 32 * 1024 * 1024;
+  Range<std::uint64_t> segment_bytes = 1024 * 1024;
+  Range<std::uint64_t> sessions_max = limits::kSessions;
+  Range<std::uint64_t> session_numbers_max = limits::kSessionNumbers;
+  Range<std::uint64_t> snapshot_entries = 500'000;
+  Range<std::uint64_t> snapshot_bytes = 64 * 1024 * 1024;
+  Range<std::uint64_t> trailing_entries = 20'000;
+  Range<std::uint64_t> snapshot_chunk_bytes = 256 * 1024;
+  Range<Duration> turn_delay_max;
+  bool lease_reads = false;
+  Range<std::uint64_t> lease_drift_ppm = 10'000;
+  Range<Duration> check_interval;
+  Range<std::uint64_t> scrub_pairs = limits::kScrubPairs;
+  StoreSpec store;
+  bool preformed = false;
+  Range<std::uint64_t> version = kNewestVersion.value();
+  Range<std::uint64_t> old_nodes = 0;
+  Range<Duration> upgrade_at;
+  // Nodes and spares.
+  std::size_t machines() const { return nodes.value() + spares.value(); }
+  bool operator==(const ClusterSpec&) const = default;
+  // Nodes are started by name, and find their ids (sim/world/named.h).
+  bool named = false;
+  Range<std::uint64_t> log_cache_bytes = limits::kLogCacheBytes;
+  // In the order of all_knobs(); 0: the real size.
+  std::vector<Range<std::uint64_t>> knobs = std::vector<Range<std::uint64_t>>(all_knobs().size());
+};
+
+using Numbers = Range<std::uint64_t>;
+using Durations = Range<Duration>;
+inline constexpr Durations kAnyTimeout{bounds::kTick, bounds::kTimeout};
+inline constexpr Numbers kAnyCount{1, bounds::kBillion};
+inline constexpr Numbers kAnyMemory{0, 1'000 * bounds::kBillion};
+
+struct ClusterKey {
+  const char* name;
+  const char* meaning;
+  std::variant<std::monostate, Numbers, Durations> bounds = {};  // none: the default in bounds.h
+};
+
+void visit_node_keys(auto& cluster, WorldConfig& world, auto visit) {
+  node::NodeConfig& node = world.node;
+  visit({"election_timeout_min", "shortest election timeout; above the heartbeat", kAnyTimeout},
+        cluster.election_timeout_min, node.raft.election_timeout_min);
+  visit({"election_timeout_max", "longest election timeout", kAnyTimeout},
+        cluster.election_timeout_max, node.raft.election_timeout_max);
+  visit({"heartbeat_interval", "time between heartbeats", kAnyTimeout}, cluster.heartbeat_interval,
+        node.raft.heartbeat_interval);
+  visit({"request_timeout", "a node answers within this time", kAnyTimeout},
+        cluster.request_timeout, node.request_timeout);
+  // A receiver rejects messages above these two limits.
+  visit({"append_entries_max", "entries in one append", Numbers{1, limits::kAppendEntries}},
+        cluster.append_entries_max, node.raft.append_entries_max);
+  visit({"append_bytes_max", "size of one append", Numbers{1, limits::kAppendBytes}},
+        cluster.append_bytes_max, node.raft.append_bytes_max);
+  // Messages in flight are kept in memory.
+  visit({"inflight_appends_max", "unanswered appends per follower",
+         Numbers{1, limits::kAppendEntries}},
+        cluster.inflight_appends_max, node.raft.inflight_appends_max);
+  visit({"uncommitted_bytes_max", "limit of a leader's uncommitted entries",
+         Numbers{1, limits::kUncommittedBytes}},
+        cluster.uncommitted_bytes_max, node.raft.uncommitted_bytes_max);
+  // At least the smallest log that works. At most: memory holds two segments of each of 64 nodes.
+  visit({"segment_bytes", "size of a WAL segment; a multiple of 4096, not a range",
+         Numbers{4 * 4096, 4 * 1024 * 1024}},
+        cluster.segment_bytes, node.wal.segment_bytes);
+  visit({"sessions_max", "client sessions that are kept", Numbers{1, limits::kSessions}},
+        cluster.sessions_max, node.sessions.sessions);
+  visit({"session_numbers_max", "request numbers kept per session",
+         Numbers{1, limits::kSessionNumbers}},
+        cluster.session_numbers_max, node.sessions.numbers);
+  visit({"snapshot_entries", "entries between snapshots", kAnyCount}, cluster.snapshot_entries,
+        node.snapshots.entries);
+  visit({"snapshot_bytes", "bytes of entries between snapshots",
+         Numbers{1, 1'000 * bounds::kBillion}},
+        cluster.snapshot_bytes, node.snapshots.bytes);
+  visit({"trailing_entries", "entries kept after a snapshot"}, cluster.trailing_entries,
+        node.snapshots.trailing_entries);
+  visit({"log_cache_bytes", "Raft log in memory; the rest is only on disk"},
+        cluster.log_cache_bytes, node.wal.cache_bytes);
+  visit({"snapshot_chunk_bytes", "snapshot bytes per message; a multiple of 512, not a range",
+         Numbers{512, limits::kSnapshotChunkBytes}},
+        cluster.snapshot_chunk_bytes, node.snapshots.chunk_bytes);
+  visit({"turn_delay_max", "how long a node may collect inputs"}, cluster.turn_delay_max,
+        world.turn_delay_max);
+  visit({"lease_reads", "the leader serves reads by its lease"}, cluster.lease_reads,
+        node.raft.lease_reads);
+  // 1'000'000 is a clock that stands still, and no lease can allow for that.
+  visit({"lease_drift_ppm", "clock drift that this lease tolerates", Numbers{0, 999'999}},
+        cluster.lease_drift_ppm, node.raft.lease_drift_ppm);
+  visit({"check_interval", "time between comparisons of states; 0s: never"}, cluster.check_interval,
+        node.check_interval);
+  visit({"scrub_pairs", "keys per slice of the memory scrub", kAnyCount}, cluster.scrub_pairs,
+        node.scrub_pairs);
+}
+
+void visit_store_keys(auto& store, WorldConfig& world, auto visit) {
+  node::StoreOptions& options = world.node.store;
+  visit({"store_bytes_max", "quota of the store", Numbers{1, 1'000 * bounds::kBillion}},
+        store.bytes_max, options.memory_max);
+  visit({"quota", "etcd's quota for keys and history, in bytes; 0: none"}, store.quota,
+        options.quota);
+  visit({"history_bytes_max", "larger history is compacted"}, store.history_bytes_max,
+        options.history_memory_max);
+  visit({"history_time", "older history is compacted; 0s: off"}, store.history_time,
+        options.history_time);
+  visit({"slice_keys", "keys per slice of long work", kAnyCount}, store.slice_keys,
+        options.slice_keys);
+  visit({"slice_pause", "time between such slices"}, store.slice_pause, options.slice_pause);
+  visit({"memory_limit", "limit of n0 in bytes; 0: none. Keys get an eighth of a small limit",
+         kAnyMemory},
+        store.memory_limit, options.memory_limit);
+  visit({"memory_step", "each further node has this much more", kAnyMemory}, store.memory_step,
+        world.memory_step);
+  visit({"memory_swing", "a node has this much more after every second start", kAnyMemory},
+        store.memory_swing, world.memory_swing);
+  visit({"history_revisions", "revisions that compaction keeps; 0: any number",
+         Numbers{0, bounds::kBillion}},
+        store.history_revisions, options.history_revisions);
+  visit({"revision_count_interval", "time between such compactions"}, store.revision_count_interval,
+        options.revision_count_interval);
+  visit({"progress_interval", "time between a watcher's progress notifications; 0s: default"},
+        store.progress_interval, options.progress_interval);
+  visit({"lease_checkpoint_interval",
+         "checkpoints leases not renewed for so long; 0s: only while leaders change"},
+        store.lease_checkpoint_interval, options.lease_checkpoint_interval);
+}
+
+// Calls visit(const ClusterKey&, value, setting) for each key except the knobs. Returns the
+// settings as the visitor left them.
+WorldConfig visit_cluster_keys(auto& cluster, auto visit) {
+  WorldConfig world;
+  visit({"nodes", "initial members", Numbers{1, limits::kNodes}}, cluster.nodes, world.nodes);
+  visit({"spares", "further machines that may join later", Numbers{0, limits::kNodes}},
+        cluster.spares, world.spares);
+  visit_node_keys(cluster, world, visit);
+  visit_store_keys(cluster.store, world, visit);
+  visit({"preformed", "skips the bootstrap, which needs all nodes"}, cluster.preformed,
+        world.preformed);
+  visit({"named", "nodes find their ids by peer URL, and publish names and client URLs"},
+        cluster.named, world.named);
+  visit({"version", "initial cluster version; an older one implies `preformed`",
+         Numbers{kVersion2.value(), kNewestVersion.value()}},
+        cluster.version, world.version);
+  visit({"old_nodes", "so many initial members, from n0 on, read no later version",
+         Numbers{0, limits::kNodes}},
+        cluster.old_nodes, world.old_nodes);
+  visit({"upgrade_at", "from this time on, a restart upgrades them; 0s: never"}, cluster.upgrade_at,
+        world.upgrade_at);
+  return world;
+}
+
+// The bounds of a key in any table: from its row above, or else from `listed`.
+template <class T, std::size_t N>
+std::optional<Range<T>> bounds_of(const std::array<bounds::Bound<T>, N>& listed,
+                                  std::string_view table, std::string_view name) {
+  std::optional<Range<T>> found;
+  if (const auto* bound = bounds::find(listed, table, name))
+    found.emplace(bound->least, bound->most);
+  if (table != "[cluster]") return found;
+  const ClusterSpec cluster;
+  visit_cluster_keys(cluster, [&](const ClusterKey& key, auto& /*value*/, auto& /*setting*/) {
+    const auto* own = std::get_if<Range<T>>(&key.bounds);
+    if (own != nullptr && key.name == name) found = *own;
+  });
+  return found;
+}
+
+}  // namespace vesper::sim
