@@ -38,7 +38,7 @@ metadata:
 spec:
   serviceName: vesper-members
   replicas: 3
-  # A new cluster waits for all its founders.
+  # A new cluster waits for all its initial members.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: vesper}

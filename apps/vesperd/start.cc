@@ -115,7 +115,7 @@ class Machine final : public storage::Disk, public node::BootstrapPeers, public 
   std::string url_;
 };
 
-// A lone founder has no peer that could tell it that its cluster exists.
+// A lone initial member has no peer that could tell it that its cluster exists.
 void warn_of_neighbour(const VesperdOptions& options, net::Logger& logger) {
   if (!options.identity || options.identity->initial_cluster.members().size() > 1) return;
   const std::string other = neighbour_with_data(options.data_directory);

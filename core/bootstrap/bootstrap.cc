@@ -126,7 +126,7 @@ void Bootstrap::take(PeerAnswer answer) {
     if (std::ranges::count(peers_, url) == 0 && peers_.size() < limits::kNodes)
       peers_.push_back(url);
   }
-  // Only founders know the token, so the leader's answer is not enough.
+  // Only initial members know the token, so the leader's answer is not enough.
   if (answer.token == 0 && answer_ && answer_->cluster == answer.cluster)
     answer.token = answer_->token;
   const bool needs_token = options_.named && options_.named->state == ClusterState::kNew;
@@ -193,7 +193,7 @@ void Bootstrap::keep(Result<Place> result) {
     kept_ = answer_;
     ops = storage::replace_file(kMembersFile, as_bytes(answer_->record));
   } else if (options_.named && result_.ok() && kept_) {
-    kept_.reset();  // the members of a cluster that this founder does not belong to
+    kept_.reset();  // the members of a cluster that this initial member does not belong to
     ops = storage::remove_file(kMembersFile);
   }
   if (options_.named && result_.ok()) {

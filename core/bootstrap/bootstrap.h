@@ -61,7 +61,7 @@ class Bootstrap {
   std::optional<PeerAnswer> kept_;  // by an earlier start, or by this one
 
   raft::Urls peers_;
-  bool is_called_ = false;  // they are a cluster that has called this lone founder
+  bool is_called_ = false;  // they are a cluster that has called this lone initial member
   std::deque<std::string> to_ask_;
   std::string asked_;
   bool asks_leader_ = false;          // `asked_` comes from an answer

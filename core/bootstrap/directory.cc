@@ -105,16 +105,16 @@ DirectoryPreparer::Batch DirectoryPreparer::adopt() {
   if (!read.ok()) return read.error();
   RestorationPlan plan = read.value().value_or(RestorationPlan());
   const std::optional<MemberIdentity>& own = options_.named;
-  const std::size_t founders = plan.identity.founders.size();
-  if (!own || plan.kind != RestorationPlan::Kind::kNumbered || founders == 1 ||
+  const std::size_t initial_size = plan.identity.founders.size();
+  if (!own || plan.kind != RestorationPlan::Kind::kNumbered || initial_size == 1 ||
       plan.founding == own->initial_cluster.digest())
     return storage::remove_file(kRestoredPlan);
-  if (own->initial_cluster.members().size() != founders) {
+  if (own->initial_cluster.members().size() != initial_size) {
     return Error{
         ErrorCode::kMismatch,
         fmt::format("the data directory was restored for {} nodes, but the initial cluster "
                     "has {}: name all members in --initial-cluster",
-                    founders, own->initial_cluster.members().size())};
+                    initial_size, own->initial_cluster.members().size())};
   }
   const Result<NodeId> id = own->initial_cluster.id_of({own->profile.name, own->peer_urls});
   if (!id.ok()) return id.error();

@@ -37,7 +37,7 @@ Place joining_as(NodeId id, const PeerAnswer& answer) {
 }
 
 Place place_as(const raft::Member& member, const MemberIdentity& own, const PeerAnswer& answer) {
-  // Only a founder votes before its directory knows of the cluster.
+  // Only an initial member votes before its directory knows of the cluster.
   if (member.standing != raft::Standing::kLearner && has_initial_id(own, member.id))
     return {.id = member.id, .is_in_initial_cluster = true, .members = answer.members};
   return joining_as(member.id, answer);
@@ -121,9 +121,9 @@ Result<Place> choose_place(const MemberIdentity& own,
                            const std::optional<storage::Identity>& stored,
                            const std::optional<PeerAnswer>& answer) {
   if (stored && stored->formed()) {
-    const bool has_founders = own.initial_cluster.members().size() == stored->founders.size();
+    const bool has_same_size = own.initial_cluster.members().size() == stored->founders.size();
     return Place{.id = stored->node,
-                 .is_in_initial_cluster = has_founders && has_initial_id(own, stored->node),
+                 .is_in_initial_cluster = has_same_size && has_initial_id(own, stored->node),
                  .is_member = true};
   }
   if (answer) return place_among(*answer, own, stored);

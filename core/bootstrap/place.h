@@ -31,7 +31,7 @@ struct PeerAnswer {
 
 struct Place {
   NodeId id;
-  bool is_in_initial_cluster = false;  // as a founder: then that has the ids of the others too
+  bool is_in_initial_cluster = false;  // then that list also has the ids of the other members
   std::vector<NodeId> join_by = {};
   std::vector<raft::Member> members = {};  // their addresses count until the log has others
   ClusterId other_cluster = {};            // see NodeConfig

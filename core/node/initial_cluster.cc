@@ -70,10 +70,10 @@ Result<NodeId> InitialCluster::id_of(const InitialMember& own) const {
 }
 
 raft::Configuration InitialCluster::configuration() const {
-  auto founders = raft::Configuration::of_founders(std::vector<Incarnation>(members_.size()));
+  auto initial = raft::Configuration::of_founders(std::vector<Incarnation>(members_.size()));
   for (std::uint32_t id = 0; id < members_.size(); ++id)
-    founders.name_founder(NodeId(id), members_[id].name, members_[id].peer_urls);
-  return founders;
+    initial.name_founder(NodeId(id), members_[id].name, members_[id].peer_urls);
+  return initial;
 }
 
 storage::Identity InitialCluster::restored_identity(NodeId id, Incarnation incarnation,

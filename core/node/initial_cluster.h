@@ -1,6 +1,6 @@
 // The members that a cluster begins with, for nodes that are started by name and not by id. Each
-// founder, and each restore of one member, derives the same ids from it without asking the others.
-// The order of the members and of their URLs does not matter. Pure.
+// initial member, and each restore of one member, derives the same ids from it without asking the
+// others. The order of the members and of their URLs does not matter. Pure.
 #pragma once
 
 #include <string>
@@ -30,7 +30,7 @@ class InitialCluster {
   // By node id: sorted by their peer URLs.
   const std::vector<InitialMember>& members() const { return members_; }
   const std::string& token() const { return token_; }
-  // Of the peer URLs and the token. All founders must agree on it. 0: no members.
+  // Of the peer URLs and the token. All initial members must agree on it. 0: no members.
   std::uint64_t digest() const;
   // Of the token alone. 0: no members.
   std::uint64_t token_hash() const;
@@ -51,8 +51,8 @@ class InitialCluster {
   std::string token_;
 };
 
-// The file `initial-cluster` of a founder has its digest, as a line of text. Without it, the
-// initial cluster says nothing about ids: those of an ip list follow its lines.
+// The file `initial-cluster` of an initial member has its digest, as a line of text. Without it,
+// the initial cluster says nothing about ids: those of an ip list follow its lines.
 inline constexpr const char* kFoundingFile = "initial-cluster";
 std::string founding_line(std::uint64_t digest);
 

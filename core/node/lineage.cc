@@ -9,7 +9,7 @@ namespace vesper::node {
 
 namespace {
 
-// Enough for all founders that are up to connect and announce themselves.
+// Enough for all initial members that are up to connect and announce themselves.
 constexpr std::int64_t kFirstHandAnnouncements = 10;
 
 bool is_known(Incarnation incarnation) {
@@ -36,7 +36,7 @@ bool Lineage::is_open() const {
 }
 
 // A stale member may never have met this node's id, and would take it into the earlier restore. So
-// a new member first believes only what founders say about themselves.
+// a new member first believes only what initial members say about themselves.
 bool Lineage::trusts(NodeId sender, const storage::Founders& theirs) const {
   if (!is_open() || announcements_ >= kFirstHandAnnouncements) return true;
   for (std::uint32_t id = 0; id < theirs.size(); ++id) {

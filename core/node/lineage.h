@@ -2,12 +2,12 @@
 // cluster id each time, and their logs go on with the same terms and indexes. So Raft cannot tell
 // a member of an earlier restore from one of its own.
 //
-// What differs are the incarnations. A lineage is the list of the founders' incarnations, as far as
-// they are known, and a restored member begins with its own. Members merge their lists unless two
-// incarnations claim one id. They exchange Raft messages only while their durable lists are equal,
-// because their frames carry a hash of the list as the cluster id. So all that a member's state
-// depends on comes from one directory for each id, which is what Raft assumes. Two quorums share an
-// id, so the members of two restores that have both elected a leader never merge.
+// What differs are the incarnations. A lineage is the list of the initial members' incarnations, as
+// far as they are known, and a restored member begins with its own. Members merge their lists
+// unless two incarnations claim one id. They exchange Raft messages only while their durable lists
+// are equal, because their frames carry a hash of the list as the cluster id. So all that a
+// member's state depends on comes from one directory for each id, which is what Raft assumes. Two
+// quorums share an id, so the members of two restores that have both elected a leader never merge.
 //
 // A member that lags behind such a merge loses frames until it has the longer list too.
 // Membership owns this class.
@@ -25,13 +25,13 @@ inline constexpr std::uint64_t kLineageTicket = storage::kReaderTickets;
 
 class Lineage {
  public:
-  // `stored` is empty unless the founders were restored one by one.
+  // `stored` is empty unless the initial members were restored one by one.
   Lineage(const storage::Identity& identity, storage::Founders stored);
 
   const storage::Founders& founders() const { return durable_; }
   // Of all frames except Form.
   ClusterId frame_cluster() const { return frame_cluster_; }
-  // It does not know a quorum of the founders yet, and has to announce itself.
+  // It does not know a quorum of the initial members yet, and has to announce itself.
   bool is_open() const;
   void on_announced() { ++announcements_; }
 

@@ -23,20 +23,20 @@ void Publisher::append(Instant now) {
   if (!is_published()) on_publish(in_.raft.id(), in_.identity.incarnation, in_.profile);
   if (waiting_.empty() || !in_.raft.may_change_members().ok()) return;
   raft::Configuration next = in_.raft.configuration();
-  name_founders(next);
+  name_initial_members(next);
   for (const auto& [id, told] : std::exchange(waiting_, {}))
     next.publish(id, told.incarnation, told.profile);
   if (next != in_.raft.configuration()) in_.raft.describe_members(now, std::move(next));
 }
 
-void Publisher::name_founders(raft::Configuration& members) const {
-  const std::vector<InitialMember>& founders = in_.initial_cluster.members();
-  for (std::uint32_t id = 0; id < founders.size(); ++id)
-    members.name_founder(NodeId(id), founders[id].name, founders[id].peer_urls);
+void Publisher::name_initial_members(raft::Configuration& members) const {
+  const std::vector<InitialMember>& initial = in_.initial_cluster.members();
+  for (std::uint32_t id = 0; id < initial.size(); ++id)
+    members.name_founder(NodeId(id), initial[id].name, initial[id].peer_urls);
 }
 
 raft::Configuration Publisher::completed(raft::Configuration members) const {
-  if (is_allowed()) name_founders(members);
+  if (is_allowed()) name_initial_members(members);
   if (in_.profile.is_named()) members.publish(in_.raft.id(), in_.identity.incarnation, in_.profile);
   return members;
 }

@@ -46,7 +46,7 @@ class Publisher {
     raft::Profile profile;
   };
   bool is_published() const;
-  void name_founders(raft::Configuration& members) const;
+  void name_initial_members(raft::Configuration& members) const;
 
   const Inputs in_;
   std::map<NodeId, Told> waiting_;

@@ -11,7 +11,7 @@ namespace vesper::node {
 struct StoredState {
   Snapshots snapshots;
   kv::StateMachine machine;     // from the newest snapshot
-  raft::Configuration members;  // from the newest snapshot; without one, the founders
+  raft::Configuration members;  // from the newest snapshot; without one, the initial members
   storage::RecoveredLog log;
   std::uint64_t log_growth = 0;  // about the most that this log adds to the store's memory
   storage::Founders lineage = {};

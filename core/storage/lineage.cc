@@ -6,16 +6,16 @@ namespace vesper::storage {
 
 namespace {
 
-// The file is sealed (small_file.h), and has the cluster id and a u64 for each founder.
+// The file is sealed (small_file.h), and has the cluster id and a u64 for each initial member.
 constexpr std::uint64_t kLineageMagic = 0x47'41'4e'49'4c'50'53'56ULL;  // "VSPLINAG"
 
 }  // namespace
 
-std::vector<DiskOp> write_lineage(ClusterId cluster, const Founders& founders) {
+std::vector<DiskOp> write_lineage(ClusterId cluster, const Founders& incarnations) {
   std::vector<std::byte> body;
   ByteWriter out(body);
   out.u64(cluster.value());
-  for (const Incarnation each : founders) out.u64(each.value());
+  for (const Incarnation each : incarnations) out.u64(each.value());
   return replace_file(kLineageFile, sealed(kLineageMagic, body));
 }
 
@@ -29,8 +29,9 @@ Result<Founders> read_lineage(Disk& disk, const Identity& identity) {
   Founders known;
   for (std::size_t i = 0; i < identity.founders.size(); ++i) known.emplace_back(in.u64());
   if (in.ok() && in.remaining() == 0) return known;
-  return Error{ErrorCode::kCorruption,
-               std::string(kLineageFile) + " at offset 0: it has another number of founders"};
+  return Error{
+      ErrorCode::kCorruption,
+      std::string(kLineageFile) + " at offset 0: it has another number of initial members"};
 }
 
 }  // namespace vesper::storage

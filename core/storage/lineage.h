@@ -1,5 +1,5 @@
 // The file `lineage` of a member that was restored without the others: the incarnations of the
-// founders, as far as it knows them (core/node/lineage.h). It is replaced atomically.
+// initial members, as far as it knows them (core/node/lineage.h). It is replaced atomically.
 #pragma once
 
 #include <vector>
@@ -14,7 +14,7 @@ inline constexpr const char* kLineageFile = "lineage";
 using Founders = std::vector<Incarnation>;
 
 // The operations that replace the file.
-std::vector<DiskOp> write_lineage(ClusterId cluster, const Founders& founders);
+std::vector<DiskOp> write_lineage(ClusterId cluster, const Founders& incarnations);
 
 // Blocking; start-up only. Empty: the cluster has none. Errors: kCorruption, kMismatch, kIo.
 Result<Founders> read_lineage(Disk& disk, const Identity& identity);

@@ -65,13 +65,14 @@ bool Snapshot::run(Stage& stage, const std::vector<NodeId>& on) const {
 bool Restore::run(Stage& stage, const std::vector<NodeId>& on) const {
   const std::optional<SharedBytes> backup = stage.backup(from);
   if (!backup) return false;
-  std::vector<NodeId> founders;
+  std::vector<NodeId> initial_members;
   for (const NodeId node : on) {
     stage.world.crash(node);
-    if (node.value() < stage.world.config().nodes) founders.push_back(node);
+    if (node.value() < stage.world.config().nodes) initial_members.push_back(node);
   }
-  for (const NodeId node : founders) stage.world.restore(node, {*backup, token, bump_revision});
-  if (start) start_soon(stage, founders);
+  for (const NodeId node : initial_members)
+    stage.world.restore(node, {*backup, token, bump_revision});
+  if (start) start_soon(stage, initial_members);
   return true;
 }
 

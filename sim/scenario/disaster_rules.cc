@@ -34,12 +34,12 @@ std::optional<RuleProblem> check_restore(const Scenario& before, const actions::
     return RuleProblem{"from",
                        fmt::format("no earlier step snapshot has the name \"{}\"", restore.from)};
   }
-  const std::uint64_t founders = before.cluster.nodes.low;
+  const std::uint64_t initial_size = before.cluster.nodes.low;
   for (const Selector& node : restore.nodes) {
-    if (node.kind != Selector::Kind::kNode || node.number < founders) continue;
+    if (node.kind != Selector::Kind::kNode || node.number < initial_size) continue;
     return RuleProblem{"node", fmt::format("expected a node below n{}: a spare joins a restored "
                                            "cluster by the step members",
-                                           founders)};
+                                           initial_size)};
   }
   return std::nullopt;
 }

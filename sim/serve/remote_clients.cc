@@ -53,15 +53,15 @@ RemoteClients::RemoteClients(Cluster& cluster, const Facade& facade) : cluster_(
 
 std::optional<Violation> RemoteClients::after_event() {
   World& world = cluster_.world;
-  const std::uint32_t founders = world.config().nodes;
+  const std::uint32_t initial_size = world.config().nodes;
   if (phase_ == Phase::kNew) {
     phase_ = Phase::kElecting;
     tick();
-    world.fire_timer(NodeId(static_cast<std::uint32_t>((world.config().seed - 1) % founders)));
+    world.fire_timer(NodeId(static_cast<std::uint32_t>((world.config().seed - 1) % initial_size)));
   }
   if (phase_ == Phase::kElecting &&
       (world.now() >= Instant() + kFirstElectionTime ||
-       std::ranges::all_of(std::span(cluster_.servers).first(founders), &Server::is_ready)))
+       std::ranges::all_of(std::span(cluster_.servers).first(initial_size), &Server::is_ready)))
     phase_ = Phase::kServing;
   return std::nullopt;
 }

@@ -4,8 +4,8 @@
 
 namespace vesper::sim {
 
-raft::Urls founder_urls(NodeId founder) {
-  return {fmt::format("peer{:02}a", founder.value()), fmt::format("peer{:02}b", founder.value())};
+raft::Urls founder_urls(NodeId member) {
+  return {fmt::format("peer{:02}a", member.value()), fmt::format("peer{:02}b", member.value())};
 }
 
 node::MemberIdentity identity_of(const NamedStart& start) {
@@ -14,16 +14,16 @@ node::MemberIdentity identity_of(const NamedStart& start) {
                                        {fmt::format("client{}.{}", machine, (start.life + 1) / 4)}},
                            .peer_urls = start.peer_urls,
                            .state = node::ClusterState::kExisting};
-  std::vector<node::InitialMember> founders;
+  std::vector<node::InitialMember> members;
   // Each machine lists them in another order, and names do not sort as URLs do.
-  for (std::uint32_t i = 0; i < start.founders; ++i) {
-    const NodeId id((machine + i) % start.founders);
-    founders.push_back({fmt::format("pod{}", start.founders - id.value()), founder_urls(id)});
-    if (founders.back().peer_urls != start.peer_urls) continue;
-    own.profile.name = founders.back().name;
+  for (std::uint32_t i = 0; i < start.initial_size; ++i) {
+    const NodeId id((machine + i) % start.initial_size);
+    members.push_back({fmt::format("pod{}", start.initial_size - id.value()), founder_urls(id)});
+    if (members.back().peer_urls != start.peer_urls) continue;
+    own.profile.name = members.back().name;
     own.state = node::ClusterState::kNew;
   }
-  own.initial_cluster = node::InitialCluster::make(founders, "token").value();
+  own.initial_cluster = node::InitialCluster::make(members, "token").value();
   return own;
 }
 

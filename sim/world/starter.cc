@@ -13,7 +13,7 @@ namespace {
 constexpr Duration kQuickAnswer = Duration::milliseconds(2);
 constexpr Duration kLatestAnswer = Duration::milliseconds(500);
 
-bool is_founder(const WorldImpl& world, NodeId machine) {
+bool is_initial_member(const WorldImpl& world, NodeId machine) {
   return machine.value() < world.config.nodes;
 }
 
@@ -35,11 +35,12 @@ Starter::Starter(WorldImpl& world, Member& member, node::NodeConfig config, Rand
     options_.caller = urls_of(*caller).front();
   if (world.config.named) {
     options_.named = identity_of({member.id, world.config.nodes, member.life, history.peer_urls});
-    // The old command of a founder is useless when the other founders are gone.
-    const bool has_founder = is_founder(world, world.members_now.members().front().id);
-    const bool is_old = options_.named->state == node::ClusterState::kNew && has_founder;
-    if (!is_founder(world, member.id) && !is_old) use_printed_command();
-  } else if (!is_founder(world, member.id)) {
+    // The old command of an initial member is useless when the other initial members are gone.
+    const bool has_initial_member =
+        is_initial_member(world, world.members_now.members().front().id);
+    const bool is_old = options_.named->state == node::ClusterState::kNew && has_initial_member;
+    if (!is_initial_member(world, member.id) && !is_old) use_printed_command();
+  } else if (!is_initial_member(world, member.id)) {
     for (const raft::Member& each : world.members_now.members()) {
       if (each.id != member.id) options_.join.push_back(name_of(each.id));
     }
@@ -87,11 +88,13 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   if (place == nullptr) return std::nullopt;
   if (!place->ok() || place->value().id == member_.id) return outcome(*place);
 
-  // A machine has one id here. A wiped founder whose URLs have passed to a spare is that spare.
-  if (is_founder(world_, member_.id) || !options_.named)
+  // A machine has one id here. A wiped initial member whose URLs have passed to a spare is that
+  // spare.
+  if (is_initial_member(world_, member_.id) || !options_.named)
     return Error{ErrorCode::kMismatch, "another machine has taken its place"};
   if (has_heard_ && place->value().members.empty() && place->value().other_cluster == ClusterId())
-    return Error{ErrorCode::kInvalid, "takes a founder's id, although a member has answered"};
+    return Error{ErrorCode::kInvalid,
+                 "takes an initial member's id, although a member has answered"};
   // A spare has heard nobody, or an old answer.
   use_printed_command();
   begin();
@@ -102,7 +105,7 @@ Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& place) cons
   if (!place.ok()) {
     // It was removed before it joined.
     const bool is_late = place.error().code == ErrorCode::kMismatch && !member_.is_wiped &&
-                         !is_founder(world_, member_.id);
+                         !is_initial_member(world_, member_.id);
     return is_late ? Error{ErrorCode::kUnavailable, place.error().message} : place.error();
   }
   node::NodeConfig config = config_;
@@ -114,7 +117,7 @@ Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& place) cons
 // --- The peers ---
 
 raft::Urls Starter::urls_of(NodeId machine) const {
-  if (world_.config.named && is_founder(world_, machine)) return founder_urls(machine);
+  if (world_.config.named && is_initial_member(world_, machine)) return founder_urls(machine);
   const raft::Member* const listed = std::as_const(world_.members_now).find(machine);
   if (world_.config.named && listed != nullptr) return listed->peer_urls();
   const raft::Urls& known = world_.member(machine).starts.peer_urls;

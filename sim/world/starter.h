@@ -1,6 +1,6 @@
-// Runs Bootstrap for one start of a machine: founders by their ip list or by name, and spares with
-// --join or by name. A peer's answer is its state at the time of the question. It may come late,
-// and it may not come at all.
+// Runs Bootstrap for one start of a machine: initial members by their ip list or by name, and
+// spares with --join or by name. A peer's answer is its state at the time of the question. It may
+// come late, and it may not come at all.
 #pragma once
 
 #include <optional>

@@ -14,8 +14,8 @@ namespace {
 // With the number of the disaster, it draws a restored directory's incarnation.
 constexpr DrawKey kRestoredIncarnation{Purpose::kIdentity, limits::kNodes + 1};
 
-node::InitialCluster founders_with(const std::string& token, std::uint32_t count) {
-  node::InitialCluster first = identity_of({.founders = count}).initial_cluster;
+node::InitialCluster initial_cluster_with(const std::string& token, std::uint32_t count) {
+  node::InitialCluster first = identity_of({.initial_size = count}).initial_cluster;
   if (token.empty()) return first;
   return node::InitialCluster::make(first.members(), token).value();
 }
@@ -72,7 +72,7 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   set_disk_room(node, std::nullopt);
   begin_disaster({ProcessFault::Kind::kRestored, node});
 
-  const node::InitialCluster founders = founders_with(order.token, config().nodes);
+  const node::InitialCluster initial = initial_cluster_with(order.token, config().nodes);
   const Incarnation incarnation(Random(config().seed).draw(kRestoredIncarnation, disasters.count) |
                                 1);
   const kv::Revision gap = order.bumps_revision ? node::kRestorationGap : 0;
@@ -83,7 +83,7 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   Member& machine = member(node);
   machine.disk.wipe();
   node::Restoration restoration =
-      node::restoration_of_member(backup, founders, node, incarnation, gap, config().node.wal);
+      node::restoration_of_member(backup, initial, node, incarnation, gap, config().node.wal);
   std::vector<storage::DiskOp> all;
   for (auto ops = restoration.next_batch(); !ops.empty(); ops = restoration.next_batch())
     std::ranges::move(ops, std::back_inserter(all));
@@ -95,7 +95,7 @@ void World::restore(NodeId node, const RestoreOrder& order) {
   machine.damage = Member::Damage::kNone;
 
   if (disasters.newest != identity.cluster || disasters.forcing)
-    follow_cluster(identity.cluster, founders.configuration());
+    follow_cluster(identity.cluster, initial.configuration());
   observers.tell<&WorldObserver::on_directory_restored>(now(), identity, promised);
 }
 

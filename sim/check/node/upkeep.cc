@@ -40,13 +40,13 @@ class UpkeepInvariants final : public NodeInvariants {
       needs(is_unpublished() && frame.to == facts_.raft.leader(), "its profile");
       ++profiles_;
     } else if (is_any_of<node::Hello>(frame.body)) {
-      // A learner looks for its leader, and a later member for the founders.
+      // A learner looks for its leader, and a later member for the initial members.
       const bool is_lost =
           !facts_.raft.leader() && !facts_.raft.configuration().is_voter(frame.from);
       needs(is_lost || facts_.config.is_joining(), "a hello");
       ++hellos_;
     } else if (is_any_of<node::Form>(frame.body)) {
-      needs(std::exchange(peer.is_astray, false), "the founders");
+      needs(std::exchange(peer.is_astray, false), "the initial members");
     } else if (is_any_of<node::LeaseReply>(frame.body)) {
       needs(peer.lease_requests-- > 0, "the times of leases");
     } else if (const auto* own = std::get_if<node::Fingerprint>(&frame.body)) {
