@@ -26,8 +26,8 @@ std::optional<BackupOpened> Backups::offered() const {
   return newest;
 }
 
-// Two are always possible: their references take no more than the table's list of changes took
-// before it was compacted.
+// Two open backups always fit: their references need no more memory than the table's list of
+// changes needed before compaction.
 bool Backups::make_room() {
   constexpr std::uint64_t kBackupsMax = 16;
   const kv::Store& store = in_.machine.store();

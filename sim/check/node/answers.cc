@@ -51,7 +51,7 @@ class AnswerInvariants final : public NodeInvariants {
                            asked.bytes > facts_.node.disk_use().store.put;
     if (asked.writes() && facts_.raft.is_leader()) {
       asked.met_full_disk |= facts_.directory.was_limited && facts_.node.view().log_full;
-      asked.met_obstacle |= !asked.access && !facts_.is_in_office();
+      asked.met_obstacle |= !asked.access && !facts_.is_active_leader();
     } else if (const auto* change = std::get_if<node::ChangeMembers>(&asked.request)) {
       asked.met_obstacle |=
           !facts_.raft.plan_change(change->change).ok() || facts_.has_open<node::ChangeMembers>();

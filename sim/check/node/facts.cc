@@ -23,11 +23,11 @@ bool NodeFacts::is_short_of_memory() const {
 }
 
 bool NodeFacts::can_append() const {
-  return is_in_office() && applied == raft.log().last_index() && disk.is_idle() &&
+  return is_active_leader() && applied == raft.log().last_index() && disk.is_idle() &&
          !may_lack_space();
 }
 
-bool NodeFacts::is_in_office() const {
+bool NodeFacts::is_active_leader() const {
   return raft.is_leader() && !raft.transfer_target() && raft.configuration().is_voter(config.id) &&
          !may_hold_back;
 }

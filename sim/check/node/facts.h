@@ -86,10 +86,10 @@ struct NodeFacts {
   // With that, history has used up the store's share of the memory.
   bool is_short_of_memory() const;
   // It leads, and is not about to hand over.
-  bool is_in_office() const;
+  bool is_active_leader() const;
   // Whether its disk may refuse a write.
   bool may_lack_space() const { return disk.size() || disk.has_limit() || node.view().disk_full; }
-  // It is in office and has no backlog, so no limit can keep it from appending an entry.
+  // The node is an active leader without a backlog, so no limit keeps it from appending an entry.
   bool can_append() const;
 
   template <class... Values>

@@ -11,7 +11,7 @@ class LeaseInvariants final : public NodeInvariants {
 
  private:
   // From the turn in which a leader applies its first entry.
-  struct Office {
+  struct Leadership {
     Term term;
     Instant began;
     Duration clock;
@@ -22,7 +22,7 @@ class LeaseInvariants final : public NodeInvariants {
   };
 
   const kv::Store& store() const { return facts_.machine.store(); }
-  bool leads() const { return facts_.raft.is_leader() && office_.term == facts_.raft.term(); }
+  bool leads() const { return facts_.raft.is_leader() && leadership_.term == facts_.raft.term(); }
 
   std::vector<kv::Record> all_leases() const {
     std::vector<kv::Record> all;
@@ -49,7 +49,8 @@ class LeaseInvariants final : public NodeInvariants {
 
   void on_applied(const raft::Entry& entry, kv::Verdict /*verdict*/) override {
     if (facts_.raft.is_leader() && entry.term() == facts_.raft.term() && !leads())
-      office_ = {.term = entry.term(), .began = facts_.last_turn, .clock = store().lease_clock()};
+      leadership_ = {
+          .term = entry.term(), .began = facts_.last_turn, .clock = store().lease_clock()};
   }
 
   void on_proposed(const raft::Entry& entry, const kv::DecodedCall* call) override {
@@ -57,14 +58,14 @@ class LeaseInvariants final : public NodeInvariants {
       const auto* end = std::get_if<kv::Revoke>(&call->operation.what);
       const auto lease = end ? store().lease(end->lease) : std::nullopt;
       if (lease && lease->deadline != Duration() &&
-          !office_.checkpointed_at.contains(lease->serial))
+          !leadership_.checkpointed_at.contains(lease->serial))
         facts_.marks.hit("lease ended at an inherited deadline");
     }
     const auto checkpoint = kv::decode_lease_checkpoint(entry.payload());
     if (entry.kind() != raft::EntryKind::kCommand || !checkpoint) return;
-    facts_.require(leads() && checkpoint->clock - office_.clock <= facts_.now() - office_.began,
-                   "lease-clock", "counts time in entry {} in which it did not lead",
-                   entry.index().value());
+    facts_.require(
+        leads() && checkpoint->clock - leadership_.clock <= facts_.now() - leadership_.began,
+        "lease-clock", "counts time in entry {} in which it did not lead", entry.index().value());
     const auto has_deadline = [](const kv::Record& each) {
       return kv::lease_in(each).deadline != Duration();
     };
@@ -78,7 +79,7 @@ class LeaseInvariants final : public NodeInvariants {
     if (deadline.at == Duration()) return facts_.marks.hit("checkpointed lease renewed");
     facts_.marks.hit("lease checkpointed");
     const Duration interval = facts_.config.store.lease_checkpoint_interval;
-    const auto [last, is_first] = office_.checkpointed_at.try_emplace(deadline.serial);
+    const auto [last, is_first] = leadership_.checkpointed_at.try_emplace(deadline.serial);
     facts_.require(is_first || (interval != Duration() && facts_.now() - last->second >= interval),
                    "needless-entry", "checkpoints lease {} too often", deadline.lease);
     last->second = facts_.last_turn;
@@ -87,14 +88,15 @@ class LeaseInvariants final : public NodeInvariants {
   void on_sample(const node::NodeView& /*view*/) override {
     constexpr std::int64_t kSamplesToSettle = 4;
     if (store().lease_count() == 0 || !leads() || facts_.machine.version() < kVersion4) return;
-    const Round earlier = std::exchange(office_.round, facts_.as_leader()->last_round);
+    const Round earlier = std::exchange(leadership_.round, facts_.as_leader()->last_round);
     const bool commits =
-        facts_.applied >= std::exchange(office_.last, facts_.raft.log().last_index());
+        facts_.applied >= std::exchange(leadership_.last, facts_.raft.log().last_index());
     if (!commits || !facts_.raft.is_confirmed_by(facts_.raft.configuration(), earlier) ||
-        !facts_.is_in_office() || facts_.may_lack_space() || ++office_.samples <= kSamplesToSettle)
+        !facts_.is_active_leader() || facts_.may_lack_space() ||
+        ++leadership_.samples <= kSamplesToSettle)
       return;
     ledger_.served = ledger_.served + facts_.heartbeat;
-    if (office_.samples % kSamplesToSettle != 1) return;
+    if (leadership_.samples % kSamplesToSettle != 1) return;
     for (const kv::Record& each : all_leases()) check_age(kv::lease_in(each));
   }
 
@@ -111,7 +113,7 @@ class LeaseInvariants final : public NodeInvariants {
   }
 
   LeaseLedger& ledger_;
-  Office office_;
+  Leadership leadership_;
 };
 
 }  // namespace

@@ -128,7 +128,7 @@ class UpkeepInvariants final : public NodeInvariants {
     search_.check({!view.leader && !view.is_voter && members.members().size() > 1, true, hellos_});
     comparison_.check({facts_.config.check_interval != Duration() &&
                            std::max(check_point_, started_with_) < view.applied &&
-                           facts_.is_in_office() && !facts_.table().is_sweeping(),
+                           facts_.is_active_leader() && !facts_.table().is_sweeping(),
                        facts_.can_append(), comparisons_});
   }
 
