@@ -9,6 +9,7 @@
 #include "apps/shell_word.h"
 #include "apps/source_id.h"
 #include "core/base/hash.h"
+#include "core/base/text.h"
 #include "core/base/version.h"
 
 namespace vesper::property {
@@ -16,11 +17,6 @@ namespace vesper::property {
 namespace {
 
 constexpr std::size_t kFileNameMax = 80;
-
-bool is_letter_or_digit(char each) {
-  return (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z') ||
-         (each >= '0' && each <= '9');
-}
 
 }  // namespace
 

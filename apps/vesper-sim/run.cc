@@ -352,8 +352,7 @@ std::string remark_line(const sim::Remark& remark) {
 std::string slug(const std::string& name) {
   std::string out;
   for (const char c : name) {
-    const bool keep = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (keep) {
+    if (is_letter_or_digit(c)) {
       out += c;
     } else if (!out.empty() && out.back() != '_') {
       out += '_';

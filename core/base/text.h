@@ -20,9 +20,24 @@ inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 // instead of \r\n or \r. Errors: kInvalid (it is not text), naming `file` and the line.
 Result<std::string> decode_text(std::string_view file, std::string_view bytes);
 
+// In ASCII, whatever the locale is.
+constexpr bool is_digit(char c) {
+  return c >= '0' && c <= '9';
+}
+constexpr bool is_letter(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+}
+constexpr bool is_letter_or_digit(char c) {
+  return is_letter(c) || is_digit(c);
+}
+
 // Without white space at both ends, including no-break and zero-width spaces.
 std::string_view trim_blanks(std::string_view text);
 std::string ascii_lower_case(std::string_view text);
+// With blank elements, and not trimmed.
+std::vector<std::string> split_exactly(std::string_view text, char separator = ',');
+// Trimmed, and without empty elements.
+std::vector<std::string> split(std::string_view text, char separator = ',');
 // In UTF-8.
 void append_code_point(std::uint32_t point, std::string& text);
 

@@ -11,16 +11,6 @@ namespace vesper::net {
 
 namespace {
 
-std::vector<std::string_view> between_commas(std::string_view text) {
-  std::vector<std::string_view> elements;
-  while (!text.empty()) {
-    const std::string_view element = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(element.size() + 1, text.size()));
-    if (!trim_blanks(element).empty()) elements.push_back(trim_blanks(element));
-  }
-  return elements;
-}
-
 Result<ListenUrl> parse_listen_url(const std::string& line) {
   if (line.starts_with("unix://") || line.starts_with("unixs://")) {
     const std::string path = line.substr(line.find('/') + 2);
@@ -63,7 +53,7 @@ std::string ListenUrl::spelt() const {
 
 Result<std::vector<ListenUrl>> parse_listen_urls(std::string_view text) {
   std::vector<ListenUrl> urls;
-  for (const std::string_view element : between_commas(text)) {
+  for (const std::string& element : split(text)) {
     const auto url = parse_listen_url(tidy_address(element));
     if (!url.ok()) return url.error();
     if (std::ranges::count(urls, url.value().line, &ListenUrl::line) == 0)
@@ -75,7 +65,7 @@ Result<std::vector<ListenUrl>> parse_listen_urls(std::string_view text) {
 
 Result<raft::Urls> parse_urls(std::string_view text) {
   raft::Urls urls;
-  for (const std::string_view element : between_commas(text)) {
+  for (const std::string& element : split(text)) {
     std::string url = tidy_address(element);
     VESPER_TRY(parse_address(url));
     if (std::find(urls.begin(), urls.end(), url) == urls.end()) urls.push_back(std::move(url));
@@ -98,10 +88,10 @@ std::string url_for_clients(const raft::Urls& urls) {
 
 Result<node::InitialCluster> parse_initial_cluster(std::string_view text, std::string_view token) {
   std::vector<node::InitialMember> members;
-  for (const std::string_view element : between_commas(text)) {
+  for (const std::string& element : split(text)) {
     const std::size_t equals = element.rfind('=');
     if (equals == std::string_view::npos || equals + 1 == element.size())
-      return Error{ErrorCode::kInvalid, "\"" + std::string(element) + "\" is not NAME=URL"};
+      return Error{ErrorCode::kInvalid, "\"" + element + "\" is not NAME=URL"};
     const auto urls = parse_urls(element.substr(equals + 1));
     if (!urls.ok()) return urls.error();
     // `etcdctl member add` prints no name for other members that have not started.

@@ -12,10 +12,6 @@ namespace {
 constexpr std::string_view kLetters = "\"\\/bfnrt";
 constexpr std::string_view kMeanings = "\"\\/\b\f\n\r\t";
 
-bool is_digit(char c) {
-  return c >= '0' && c <= '9';
-}
-
 // Well-formed UTF-8 sequences (Unicode standard, table 3-7): the length and the range of the second
 // byte, by first byte. Later bytes are 80..bf.
 struct Utf8Row {

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -16,10 +18,6 @@ constexpr std::array<std::pair<std::string_view, Selector::Kind>, 6> kGroupSelec
      {"down", Selector::Kind::kDown},
      {"followers", Selector::Kind::kFollowers},
      {"rest", Selector::Kind::kRest}}};
-
-bool is_letter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
 
 }  // namespace
 

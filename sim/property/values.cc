@@ -4,7 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+
+#include "core/base/text.h"
 
 namespace vesper::property {
 
@@ -30,12 +31,9 @@ KeyValue to_key_value(const kv::KeyValue& fields) {
 
 std::int64_t KeyValue::number() const {
   if (!exists()) return 0;
-  std::int64_t parsed = 0;
-  const char* const end = value.data() + value.size();
-  const auto [stop, error] = std::from_chars(value.data(), end, parsed);
-  if (error != std::errc() || stop != end)
-    throw std::invalid_argument(describe(*this) + " is not a number");
-  return parsed;
+  const auto parsed = parse_integer<std::int64_t>(value);
+  if (!parsed) throw std::invalid_argument(describe(*this) + " is not a number");
+  return *parsed;
 }
 
 Keys Keys::with_prefix(std::string_view prefix) {

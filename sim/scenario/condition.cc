@@ -78,8 +78,7 @@ bool is_nobody(const std::vector<ConditionValue>& sum, const ConditionContext& c
 }
 
 bool is_word_char(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-         c == '_' || c == '[' || c == ']';
+  return is_letter_or_digit(c) || c == '-' || c == '_' || c == '[' || c == ']';
 }
 
 }  // namespace

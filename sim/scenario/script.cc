@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "core/base/text.h"
 #include "sim/check/store_model.h"
 #include "sim/faults/scripted.h"
 #include "sim/scenario/named_keys.h"
@@ -40,14 +40,6 @@ bool is_of_type(const node::FrameBody& body, std::string_view type) {
   return (type == "Forward" && std::holds_alternative<node::Forward>(body)) ||
          (type == "LeaseRequest" && std::holds_alternative<node::LeaseRequest>(body)) ||
          (type == "LeaseReply" && std::holds_alternative<node::LeaseReply>(body));
-}
-
-// A negative one in two's complement.
-std::optional<std::uint64_t> whole_number_in(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return static_cast<std::uint64_t>(number);
 }
 
 }  // namespace
@@ -385,7 +377,8 @@ std::optional<std::uint64_t> Script::stored(Stored what, const std::string& name
       keys_ ? keys_->find(name) : model_->find({name, {}}, model_->now().revision);
   if (found.empty()) return std::nullopt;
   const kv::KeyValue& key = found.front();
-  if (what == Stored::kValue) return whole_number_in(key.value);
+  // A negative value becomes its two's complement.
+  if (what == Stored::kValue) return parse_integer<std::int64_t>(key.value);
   return static_cast<std::uint64_t>(what == Stored::kCreated    ? key.created
                                     : what == Stored::kModified ? key.revision
                                                                 : key.version);

@@ -17,10 +17,6 @@ Error expected(std::string_view what, std::string_view text) {
   return {ErrorCode::kInvalid, fmt::format("expected {}, not \"{}\"", what, text)};
 }
 
-bool is_digit(char c) {
-  return c >= '0' && c <= '9';
-}
-
 // Removes a decimal number from the front of `text`. Its unit is 1/scale, a power of ten.
 std::optional<std::int64_t> take_decimal(std::string_view& text, std::int64_t scale) {
   constexpr std::int64_t kMost = std::int64_t{1} << 52;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "sim/scenario/bounds.h"
 
 namespace vesper::sim {
@@ -11,8 +12,7 @@ namespace vesper::sim {
 namespace {
 
 bool is_bare_key(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-         c == '_';
+  return is_letter_or_digit(c) || c == '-' || c == '_';
 }
 
 // The position after the string that begins at `at`, or the end of the text. An unterminated string

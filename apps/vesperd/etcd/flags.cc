@@ -148,24 +148,4 @@ std::string help_text() {
   return text;
 }
 
-std::vector<std::string> split_exactly(std::string_view text, char separator) {
-  std::vector<std::string> elements(1);
-  for (const char letter : text) {
-    if (letter == separator) {
-      elements.emplace_back();
-    } else {
-      elements.back() += letter;
-    }
-  }
-  return elements;
-}
-
-std::vector<std::string> split(std::string_view text, char separator) {
-  std::vector<std::string> elements;
-  for (const std::string& element : split_exactly(text, separator)) {
-    if (!trim_blanks(element).empty()) elements.emplace_back(trim_blanks(element));
-  }
-  return elements;
-}
-
 }  // namespace vesper::etcd_start

@@ -30,9 +30,5 @@ const Flag* find_flag(std::string_view name);
 // With their dashes.
 std::vector<std::string> flag_names();
 std::string help_text();
-// With blank elements, and not trimmed.
-std::vector<std::string> split_exactly(std::string_view text, char separator = ',');
-// Trimmed, and without empty elements.
-std::vector<std::string> split(std::string_view text, char separator = ',');
 
 }  // namespace vesper::etcd_start

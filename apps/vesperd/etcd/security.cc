@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/store/verifier.h"
 #include "net/tls/crl_file.h"
 
