@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdint>
 
 namespace vesper {
@@ -96,6 +97,22 @@ std::vector<std::string> split(std::string_view text, char separator) {
     if (!trim_blanks(element).empty()) elements.emplace_back(trim_blanks(element));
   }
   return elements;
+}
+
+Utf8Sequence first_utf8_sequence(std::string_view bytes) {
+  constexpr std::array<char32_t, 5> kLeastOfLength{0, 0, 0x80, 0x800, 0x10000};
+  const auto first = static_cast<unsigned char>(bytes.front());
+  const auto length = static_cast<std::size_t>(std::countl_one(first));
+  if (length < 2 || length > 4 || length > bytes.size()) return {};
+  char32_t point = first & (0x7fU >> length);
+  for (const char each : bytes.substr(1, length - 1)) {
+    const auto next = static_cast<unsigned char>(each);
+    if ((next & 0xc0U) != 0x80) return {};
+    point = point << 6U | (next & 0x3fU);
+  }
+  const bool is_surrogate = point >= 0xd800 && point <= 0xdfff;
+  if (point < kLeastOfLength[length] || point > 0x10ffff || is_surrogate) return {};
+  return {point, length};
 }
 
 std::string ascii_lower_case(std::string_view text) {

@@ -40,6 +40,12 @@ std::vector<std::string> split_exactly(std::string_view text, char separator = '
 std::vector<std::string> split(std::string_view text, char separator = ',');
 // In UTF-8.
 void append_code_point(std::uint32_t point, std::string& text);
+struct Utf8Sequence {
+  char32_t point = 0;
+  std::size_t length = 0;  // 0: ASCII, or not well-formed
+};
+// The character of several bytes at the start. Requires: there is a byte.
+Utf8Sequence first_utf8_sequence(std::string_view bytes);
 
 // Nullopt: the text is not exactly one number of this type.
 template <class Integer>

@@ -1,7 +1,5 @@
 #include "net/json/json.h"
 
-#include <array>
-
 #include "core/base/text.h"
 
 namespace vesper::net {
@@ -11,38 +9,6 @@ namespace {
 // The short escapes.
 constexpr std::string_view kLetters = "\"\\/bfnrt";
 constexpr std::string_view kMeanings = "\"\\/\b\f\n\r\t";
-
-// Well-formed UTF-8 sequences (Unicode standard, table 3-7): the length and the range of the second
-// byte, by first byte. Later bytes are 80..bf.
-struct Utf8Row {
-  unsigned char first_min, first_max, second_min, second_max;
-  std::size_t length;
-};
-constexpr std::array<Utf8Row, 8> kUtf8Rows{{
-    {0xc2, 0xdf, 0x80, 0xbf, 2},
-    {0xe0, 0xe0, 0xa0, 0xbf, 3},
-    {0xe1, 0xec, 0x80, 0xbf, 3},
-    {0xed, 0xed, 0x80, 0x9f, 3},
-    {0xee, 0xef, 0x80, 0xbf, 3},
-    {0xf0, 0xf0, 0x90, 0xbf, 4},
-    {0xf1, 0xf3, 0x80, 0xbf, 4},
-    {0xf4, 0xf4, 0x80, 0x8f, 4},
-}};
-
-// The length of the sequence that begins here; 0 if it is not well-formed.
-std::size_t utf8_length(std::string_view text) {
-  const auto byte = [text](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-  for (const Utf8Row& row : kUtf8Rows) {
-    if (byte(0) < row.first_min || byte(0) > row.first_max) continue;
-    if (text.size() < row.length) return 0;
-    if (byte(1) < row.second_min || byte(1) > row.second_max) return 0;
-    for (std::size_t i = 2; i < row.length; ++i) {
-      if (byte(i) < 0x80 || byte(i) > 0xbf) return 0;
-    }
-    return row.length;
-  }
-  return 0;
-}
 
 // How many bytes at the start are ASCII that stands for itself in a string.
 std::size_t plain_length(std::string_view text) {
@@ -178,7 +144,7 @@ bool JsonReader::read_string(std::string* decoded) {
       if (decoded != nullptr) decoded->append(text_.substr(at_, length));
       at_ += length;
     } else {
-      const std::size_t length = utf8_length(text_.substr(at_));
+      const std::size_t length = first_utf8_sequence(text_.substr(at_)).length;
       if (length == 0) return fail("not UTF-8");
       if (decoded != nullptr) decoded->append(text_.substr(at_, length));
       at_ += length;
@@ -274,7 +240,7 @@ bool append_json_escaped(std::string_view text, std::string& out) {
   bool is_utf8 = true;
   while (!text.empty()) {
     const auto byte = static_cast<unsigned char>(text.front());
-    const std::size_t length = byte < 0x80 ? plain_length(text) : utf8_length(text);
+    const std::size_t length = byte < 0x80 ? plain_length(text) : first_utf8_sequence(text).length;
     if (length > 0) {
       out += text.substr(0, length);
     } else if (const auto which = kMeanings.find(text.front()); which != std::string_view::npos) {

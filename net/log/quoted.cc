@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <utility>
+
+#include "core/base/text.h"
 
 namespace vesper::net {
 
@@ -23,19 +24,10 @@ constexpr std::array<std::pair<char32_t, char32_t>, 10> kUnprintable{{{0x80, 0x9
 
 // The length of the printable character of several bytes at the start. 0: there is none.
 std::size_t printable_sequence(std::string_view bytes) {
-  constexpr std::array<char32_t, 5> kLeastOfLength{0, 0, 0x80, 0x800, 0x10000};
-  const auto first = static_cast<unsigned char>(bytes.front());
-  const auto length = static_cast<std::size_t>(std::countl_one(first));
-  if (length < 2 || length > 4 || length > bytes.size()) return 0;
-  char32_t point = first & (0x7fU >> length);
-  for (const char each : bytes.substr(1, length - 1)) {
-    const auto next = static_cast<unsigned char>(each);
-    if ((next & 0xc0U) != 0x80) return 0;
-    point = point << 6U | (next & 0x3fU);
-  }
+  const auto [point, length] = first_utf8_sequence(bytes);
   for (const auto& [from, to] : kUnprintable)
     if (point >= from && point <= to) return 0;
-  return point < kLeastOfLength[length] ? 0 : length;
+  return length;
 }
 
 }  // namespace
