@@ -180,10 +180,10 @@ void Logger::write_out() {
                            [this] { return queue_->lines.empty() && !queue_->is_writing; });
 }
 
-void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
-                  std::string_view kind, LogReaders readers) {
+void Logger::line(LogLevel level, std::string_view text, std::string_view kind,
+                  LogReaders readers) {
   if (level < level_) return;
-  const LineHead head{level, node_, term, index, kind};
+  const LineHead head{level, node_, term_, last_, kind};
   const bool is_json = format_ == LogFormat::kJson;
   const std::string json =
       fmt::to_string(format_line(LogFormat::kJson, head, escaped_for_log(text)));
@@ -199,7 +199,7 @@ void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
   if (const std::size_t lost = std::exchange(queue_->lost, 0); lost > 0) {
     const std::string gap =
         fmt::format("{} log lines are missing here: nothing read standard error in time", lost);
-    const LineHead warning{LogLevel::kWarning, head.node, term, index, "lines_missing", head.time};
+    const LineHead warning{LogLevel::kWarning, head.node, term_, last_, "lines_missing", head.time};
     queue_->lines += (is_json ? fmt::to_string(format_line(format_, warning, gap)) : gap) + '\n';
   }
   queue_->lines += line + '\n';
@@ -208,7 +208,7 @@ void Logger::line(LogLevel level, Term term, Index index, std::string_view text,
 
 void Logger::write_directly(LogLevel level, std::string_view text) const {
   if (level < level_) return;
-  fmt::memory_buffer line = format_line(format_, {level, node_, Term(), Index(), "note"}, text);
+  fmt::memory_buffer line = format_line(format_, {level, node_, term_, last_, "note"}, text);
   line.push_back('\n');
   write_whole({line.data(), line.size()});
 }
@@ -226,7 +226,8 @@ void Logger::event(const node::NodeEvent& event) {
       fmt::runtime(begins), fmt::arg("cluster", view.cluster.value()),
       fmt::arg("role", role_text(view)), fmt::arg("configuration", view.configuration.value()),
       fmt::arg("cause", snapshot ? describe(snapshot->why) : ""));
-  line(level, view.term, view.last, begun + node::describe(event.body), kind);
+  set_position(view.term, view.last);
+  line(level, begun + node::describe(event.body), kind);
 }
 
 }  // namespace vesper::net

@@ -38,11 +38,14 @@ class Logger {
   bool writes(LogLevel level) const { return level >= level_; }
   // For a node that has found its id. Until then lines have "n?", or null in JSON.
   void set_node(NodeId node) { node_ = node.value(); }
-  // For use when no term is known, e.g. before the log is read. Prints term and index 0.
-  void line(LogLevel level, std::string_view text) { line(level, Term(), Index(), text); }
+  // The node's term and last index, for all later lines. Both are 0 until its log is read.
+  void set_position(Term term, Index last) {
+    term_.store(term, std::memory_order_relaxed);
+    last_.store(last, std::memory_order_relaxed);
+  }
   // `kind`: a name for programs, which does not change with the words.
-  void line(LogLevel level, Term term, Index index, std::string_view text,
-            std::string_view kind = "note", LogReaders readers = LogReaders::kUsers);
+  void line(LogLevel level, std::string_view text, std::string_view kind = "note",
+            LogReaders readers = LogReaders::kUsers);
   void event(const node::NodeEvent& event);
   // For a process that may be deadlocked: bypasses the queue, takes no lock and does not allocate.
   // It may block. Requires: the text has at most 300 bytes, and none that JSON must escape.
@@ -66,6 +69,8 @@ class Logger {
   static void write_lines(Queue& queue);
 
   std::atomic<std::int64_t> node_;  // -1: not known
+  std::atomic<Term> term_;
+  std::atomic<Index> last_;
   LogLevel level_;
   LogFormat format_;
   std::shared_ptr<Queue> queue_;

@@ -217,6 +217,8 @@ void Runtime::take_turn() {
   is_fed_ = false;
   if (recorder_) recorder_->begin_turn();
   node_->run_turn();
+  if (const raft::Raft* raft = node_->raft())
+    logger_.set_position(raft->term(), raft->log().last_index());
   vitals_.after_turn(loop_.now(), node_->raft(), log_syncs());
   deadline_ = node_->next_deadline();
   if (recorder_) {

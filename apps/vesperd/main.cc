@@ -289,15 +289,14 @@ Ending run_node(vesper::VesperdOptions options, const std::string& caller, std::
   if (by_signal) failure.reset();
   if (failure) stop.end_with(exit_status_of(*failure), failure->code);
   loop.stop();
-  const vesper::node::NodeView& view = runtime.view();
   if (failure) {
-    logger.line(LogLevel::kError, view.term, view.last, "ended: " + failure->message);
+    logger.line(LogLevel::kError, "ended: " + failure->message);
     if (options.identity && failure->code == vesper::ErrorCode::kRemoved)
       logger.line(LogLevel::kError,
                   "to join as a new member, first delete all of " + options.data_directory + "/*");
     return exit_status_of(*failure);
   }
-  logger.line(LogLevel::kInfo, view.term, view.last, "ended by a signal");
+  logger.line(LogLevel::kInfo, "ended by a signal");
   return 0;
 }
 

@@ -101,8 +101,7 @@ void RequestLog::log_call(const FinishedCall& call, LogLevel level, const char* 
 
 // Not every user may see these keys and names.
 void RequestLog::log(LogLevel level, const char* event, std::string_view text) {
-  const node::NodeView& view = runtime_.view();
-  runtime_.logger().line(level, view.term, view.last, text, event, LogReaders::kOperator);
+  runtime_.logger().line(level, text, event, LogReaders::kOperator);
 }
 
 void RequestLog::begin_audit_line() {

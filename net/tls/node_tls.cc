@@ -175,7 +175,7 @@ void NodeTls::report_refusal(const std::string& from, const std::string& problem
   RateLimit& limit =
       refusals_.try_emplace(problem, kRefusalLinesAtOnce, kRefusalLinePause).first->second;
   if (!limit.admit(std::chrono::steady_clock::now())) return;
-  logger_.line(LogLevel::kWarning, Term(), Index(),
+  logger_.line(LogLevel::kWarning,
                "refuses TLS with " + from + ", which " + problem + limit.take_note(), "tls_refused",
                LogReaders::kOperator);
 }

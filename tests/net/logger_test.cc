@@ -58,6 +58,15 @@ TEST_CASE("an unread terminal or pipe does not block the logger, and is used aga
   }
 }
 
+TEST_CASE("a warning that is not an event of the node has its term and index") {
+  net::Logger logger(NodeId(1));
+  logger.set_position(Term(3), Index(17));
+
+  logger.line(net::LogLevel::kWarning, "about a peer");
+
+  CHECK(logger.recent().find(R"("term":3,"index":17,"event":"note")") != std::string::npos);
+}
+
 TEST_SUITE_END();
 
 }  // namespace vesper::net_test::logger_test
