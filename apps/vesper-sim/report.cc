@@ -217,7 +217,10 @@ std::string HuntReport::last_line(double wall) const {
 int HuntReport::finish(double wall) {
   progress_.clear();
   if (options_.shrink) shrink_failed();
-  if (!options_.json) fmt::print("{}", coverage_.report());
+  // Only random scenarios are meant to reach everything.
+  using Unreached = sim::Coverage::Unreached;
+  const Unreached unreached = plan_.scenarios().empty() ? Unreached::kListed : Unreached::kCounted;
+  if (!options_.json) fmt::print("{}", coverage_.report(unreached));
   if (!options_.json && options_.matrix) fmt::print("{}", matrix_.report());
   if (!options_.json)
     fmt::print("{}{}{}{}", recoveries_.report(), stuck_report(), remark_report(), rate_report());

@@ -42,7 +42,7 @@ std::string Coverage::times_in_force(const char* form) const {
   return fmt::format("{}", fmt::join(shares, ", "));
 }
 
-std::string Coverage::report() const {
+std::string Coverage::report(Unreached unreached) const {
   std::string text =
       fmt::format("{:<36}{:>8}{:>9}{:>12}\n", "what happened", "seeds", "share", "times");
   std::vector<std::string> never;
@@ -58,6 +58,8 @@ std::string Coverage::report() const {
   }
   for (std::string& each : untried_pairs()) never.push_back(std::move(each));
   text += "share of the time in force: " + times_in_force("{} {} %") + '\n';
+  if (unreached == Unreached::kCounted)
+    return text + fmt::format("never happened: {} others, which --json lists\n", never.size());
   return text + fmt::format("never happened: {}\n",
                             never.empty() ? "none" : fmt::format("{}", fmt::join(never, ", ")));
 }

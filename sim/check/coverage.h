@@ -14,9 +14,10 @@ class Coverage {
  public:
   void add(const Marks& run);
 
+  enum class Unreached : std::uint8_t { kListed, kCounted };
   // One line for each mark that was reached, in the order of the list: number of runs, share of
-  // runs, total count. The last line lists the marks that no run reached.
-  std::string report() const;
+  // runs, total count. The last line lists or counts the marks that no run reached.
+  std::string report(Unreached unreached = Unreached::kListed) const;
   // {"runs": N, "reached": {name: {"runs": N, "times": N}, ...}, "never_reached": [name, ...],
   //  "untried_pairs": [text, ...], "percent_in_force": {rule: N, ...}}
   std::string json() const;

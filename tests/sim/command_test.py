@@ -160,6 +160,11 @@ class Commands(unittest.TestCase):
         self.assertIn("lost: the link is cut", trace)
         self.assertNotIn("lost on the way", trace)
 
+    def test_a_hunt_of_a_file_only_counts_what_never_happened(self):
+        counted = r"\nnever happened: \d+ others, which --json lists\n"
+        self.assertRegex(self.output_of("hunt", "good.toml", "--seeds", "1..1", status=0), counted)
+        self.assertNotRegex(self.output_of("hunt", "--seeds", "1..1", status=0), counted)
+
     def test_the_summary_counts_calls(self):
         good, total = re.search(r"(\d+) of (\d+) operations succeeded", self.output_of("run", "calls.toml", status=0)).groups()
         self.assertGreater(int(good) * 2, int(total))
