@@ -12,6 +12,7 @@
 
 #include "apps/help.h"
 #include "apps/spelling.h"
+#include "core/base/text.h"
 
 namespace vesper::app {
 

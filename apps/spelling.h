@@ -11,9 +11,6 @@ namespace vesper::app {
 // Writes each byte that is not printable ASCII as \xNN. This also reveals a typographic dash.
 std::string escape_typed(std::string_view typed);
 
-// "; did you mean 'NAME'?" with the nearest known name, or empty if none is near.
-std::string suggestion(std::string_view typed, const std::vector<std::string>& known);
-
 // Options that are valid only in another place, each with the advice that follows its name.
 using MisplacedOptions = std::map<std::string, std::string>;
 

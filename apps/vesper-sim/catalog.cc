@@ -7,7 +7,6 @@
 #include <filesystem>
 #include <set>
 
-#include "apps/spelling.h"
 #include "apps/vesper-sim/commands.h"
 #include "core/base/text.h"
 

@@ -37,6 +37,32 @@ std::string utf8_of_utf16(std::string_view bytes) {
   return text;
 }
 
+constexpr std::size_t kSuggestedBytesMax = 100;
+
+std::string bare_name(std::string_view word) {
+  return ascii_lower_case(word.substr(std::min(word.find_first_not_of('-'), word.size())));
+}
+
+// Counts insertions, deletions, substitutions, and swaps of two neighbours.
+std::size_t edit_distance(const std::string& a, const std::string& b) {
+  std::vector cost(a.size() + 1, std::vector<std::size_t>(b.size() + 1));
+  for (std::size_t i = 0; i <= a.size(); ++i) {
+    for (std::size_t j = 0; j <= b.size(); ++j) {
+      cost[i][j] = i + j;
+      if (i == 0 || j == 0) continue;
+      cost[i][j] = std::min({cost[i - 1][j] + 1, cost[i][j - 1] + 1,
+                             cost[i - 1][j - 1] + (a[i - 1] == b[j - 1] ? 0U : 1U)});
+      if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+        cost[i][j] = std::min(cost[i][j], cost[i - 2][j - 2] + 1);
+    }
+  }
+  return cost.back().back();
+}
+
+bool abbreviates(const std::string& part, const std::string& whole) {
+  return part.size() >= 3 && whole.starts_with(part);
+}
+
 }  // namespace
 
 Result<std::string> decode_text(std::string_view file, std::string_view bytes) {
@@ -113,6 +139,23 @@ Utf8Sequence first_utf8_sequence(std::string_view bytes) {
   const bool is_surrogate = point >= 0xd800 && point <= 0xdfff;
   if (point < kLeastOfLength[length] || point > 0x10ffff || is_surrogate) return {};
   return {point, length};
+}
+
+std::string suggestion(std::string_view typed, const std::vector<std::string>& known) {
+  const std::string word = bare_name(typed);
+  if (word.size() < 2 || word.size() > kSuggestedBytesMax) return {};
+  const std::size_t edits_max = std::clamp<std::size_t>(word.size() / 3, 1, 3);
+  std::size_t least = kSuggestedBytesMax;
+  std::string nearest;
+  for (const std::string& each : known) {
+    const std::string name = bare_name(each);
+    const std::size_t edits = edit_distance(word, name);
+    const bool is_near = edits <= edits_max || abbreviates(word, name) || abbreviates(name, word);
+    if (!is_near || edits >= least) continue;
+    least = edits;
+    nearest = each;
+  }
+  return nearest.empty() ? "" : "; did you mean '" + nearest + "'?";
 }
 
 std::string ascii_lower_case(std::string_view text) {

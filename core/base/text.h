@@ -47,6 +47,9 @@ struct Utf8Sequence {
 // The character of several bytes at the start. Requires: there is a byte.
 Utf8Sequence first_utf8_sequence(std::string_view bytes);
 
+// "; did you mean 'NAME'?" with the nearest known name, or empty if none is near.
+std::string suggestion(std::string_view typed, const std::vector<std::string>& known);
+
 // Nullopt: the text is not exactly one number of this type.
 template <class Integer>
 std::optional<Integer> parse_integer(std::string_view text, int base = 10) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "core/base/text.h"
 #include "sim/scenario/bounds.h"
 #include "sim/scenario/call_fault_reader.h"
 #include "sim/scenario/disaster_rules.h"
@@ -363,8 +364,7 @@ class Parser {
     if (reader.has("client") || reader.has("expect") || reader.has("lease"))
       action = find_client_action(word);
     if (!action && !reader.has("client")) action = find_action(word);
-    if (!action)
-      return reader.problem_at("do", "expected one of " + action_names(reader.has("client")));
+    if (!action) return reader.problem_at("do", unknown_action(word, reader.has("client")));
     ActionKeys keys(*this, reader, word);
     std::visit([&](auto& each) { each.keys(keys); }, *action);
     step.action = std::move(*action);
@@ -377,13 +377,18 @@ class Parser {
     scenario_.steps.push_back(std::move(step));
   }
 
-  static std::string action_names(bool of_clients) {
-    std::string names;
+  static std::string unknown_action(const std::string& word, bool has_client) {
+    std::vector<std::string> plain;
+    std::vector<std::string> of_clients;
     for (const Action& each : all_actions()) {
-      if (std::holds_alternative<actions::ByClient>(each) != of_clients) continue;
-      names += fmt::format("{}{}", names.empty() ? "" : ", ", word_of(each).name);
+      auto& names = std::holds_alternative<actions::ByClient>(each) ? of_clients : plain;
+      names.emplace_back(word_of(each).name);
     }
-    return of_clients ? names : names + "; or with the key \"client\": " + action_names(true);
+    const std::vector<std::string>& known = has_client ? of_clients : plain;
+    std::string text = fmt::format("expected one of {}", fmt::join(known, ", "));
+    if (!has_client)
+      text += fmt::format("; or with the key \"client\": {}", fmt::join(of_clients, ", "));
+    return text + suggestion(word, known);
   }
 
   void names_by(TableReader& reader, const Step& step) {

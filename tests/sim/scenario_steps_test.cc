@@ -139,6 +139,8 @@ TEST_CASE("a wrong step of a client is refused, with the reason") {
       {"{at='1s', do='delete', key='x'}", R"(delete needs the key "client")"},
       {"{at='1s', do='get', node='n0', key='y', expect={count=0}}", R"(needs the key "client")"},
       {"{at='1s', do='get', node='n0', key='x'}", R"(each get of it needs the key "client")"},
+      {"{at='1s', do='crsh'}", "; did you mean 'crash'?"},
+      {"{client='a', do='wacth'}", "; did you mean 'watch'?"},
       {"{client='a', do='heal'}", "expected one of put, get, delete"},
       {"{client='a b', do='get', key='x'}", "client: expected a name"},
       {"{client='a', do='delete-user', user=''}", "user: expected a name"},
