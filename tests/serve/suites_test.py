@@ -113,6 +113,12 @@ class Suites(ServeCase):
         curl = "curl -m 2 --noproxy '*' https://$ETCD_HOST:$ETCD_PORT"
         self.assertIn("It spoke TLS", self.serve(*shell(curl), status=1))
 
+    def test_a_mistyped_placeholder_gets_a_warning(self):
+        said = self.serve("--no-faults", "--env", "A={host}:{prot}", "--env", 'B={"a":{},"b":"{url}"}{',
+                          *shell("etcdctl put a 1"))
+        self.assertIn("{prot} is not replaced; did you mean '{port}'?", said)
+        self.assertEqual(said.count("unknown placeholder"), 1)
+
     def test_grpc_for_python_polls_often_unless_told_otherwise(self):
         name = "GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS"
         self.serve("--no-faults", *shell(f"etcdctl put a 1 && [ ${name} = 100 ]"))

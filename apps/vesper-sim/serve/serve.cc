@@ -14,6 +14,7 @@
 #include "apps/vesper-sim/serve/account.h"
 #include "apps/vesper-sim/serve/live_replay.h"
 #include "apps/vesper-sim/serve/reduce.h"
+#include "core/base/text.h"
 
 namespace vesper::app {
 
@@ -306,6 +307,19 @@ bool is_writable(const std::filesystem::path& path, bool is_folder) {
                                      : access(parent.c_str(), W_OK) == 0;
 }
 
+// Not an error, because the command may give braces a meaning of its own.
+void warn_of_unknown_placeholders(const std::string& variable) {
+  const std::vector<std::string> known{"{endpoints}", "{url}", "{host}", "{port}"};
+  for (auto at = variable.find('{'); at != std::string::npos; at = variable.find('{', at + 1)) {
+    std::size_t end = at + 1;
+    while (is_letter(variable[end]) || variable[end] == '_') ++end;
+    const std::string word = variable.substr(at, end + 1 - at);
+    if (!word.ends_with('}') || word == "{}" || std::ranges::count(known, word) > 0) continue;
+    fmt::print(stderr, "warning: --env: the unknown placeholder {} is not replaced{}\n", word,
+               suggestion(word, known));
+  }
+}
+
 }  // namespace
 
 int serve_command(const ServeCommand& command) {
@@ -334,6 +348,7 @@ int serve_command(const ServeCommand& command) {
     return refuse_input("--seeds needs a command after --. Without one, use --seed");
   if (!has_words && (command.has_stand_in || command.max_seconds || !command.variables.empty()))
     return refuse_input("--etcd, --env and --max-time need a command after --");
+  std::ranges::for_each(command.variables, warn_of_unknown_placeholders);
   if (command.no_errors && has_faults(base))
     return refuse_input("--no-errors limits what seeds draw, but the scenario has its own faults");
   if (command.jobs > 1 && command.port != 0)
