@@ -42,7 +42,7 @@ Duration longest_transfer(const World& world) {
 // From version 3 on the leader must have the profile that the node was started with; before, none.
 std::optional<std::string> wrong_profile(const World& world, NodeId leader, NodeId node) {
   const raft::Member* const known = world.node(leader).raft()->configuration().find(node);
-  if (known == nullptr || world.view(leader).disk_full) return std::nullopt;
+  if (known == nullptr) return std::nullopt;
   const bool has_profiles = world.node(leader).machine()->version() >= kVersion3;
   if (known->profile == (has_profiles ? world.node(node).config().profile : raft::Profile()))
     return std::nullopt;
@@ -65,8 +65,6 @@ std::optional<std::string> disagreement(const World& world, const Group& group, 
         std::min(reach_of(world, node), reach_between(world, leader, node)) < least)
       continue;
     const node::NodeView& view = world.view(node);
-    // Joining needs an entry, which a leader with a full disk does not propose.
-    if (first.disk_full && !members.find(node)->has_joined()) continue;
     if (view.doubt) return fmt::format("n{} is in doubt about its log", node.value());
     if (view.applied != first.applied) {
       return fmt::format("n{} has applied {} and the leader n{} {}", node.value(),
