@@ -103,15 +103,29 @@ TEST_CASE("a node that stopped itself is an excuse only if its disk had a fault"
 }
 
 TEST_CASE("a stop because of a full disk is excused, even if the disk has room again") {
+  const World world(three_nodes(), {});
   FaultLedger faults(3);
   faults.on_fault(Instant(), DiskFilled{.node = NodeId(0), .bytes = 0, .is_in_place = false});
   faults.on_fault(Instant(), DiskFault{DiskFault::Kind::kHasRoom, NodeId(0)});
   faults.on_stopped(Instant(), NodeId(0), {ErrorCode::kNoSpace, "no space left"});
-  CHECK(faults.node(NodeId(0)).stop->is_explained);
+  CHECK(faults.explains_stop(world, NodeId(0)));
 
   faults.on_start(Instant(), NodeId(0), 2);
   faults.on_stopped(Instant(), NodeId(0), {ErrorCode::kNoSpace, "no space left"});
-  CHECK_FALSE(faults.node(NodeId(0)).stop->is_explained);
+  CHECK_FALSE(faults.explains_stop(world, NodeId(0)));
+}
+
+TEST_CASE("a node that is no member may stop for that reason, but not for a disk error") {
+  Bench bench;
+  FaultLedger faults(4);
+  const auto is_explained = [&](NodeId node, ErrorCode code) {
+    faults.on_stopped(Instant(), node, {code, "stopped"});
+    return faults.explains_stop(bench.world, node);
+  };
+
+  CHECK(is_explained(NodeId(3), ErrorCode::kMismatch));
+  CHECK_FALSE(is_explained(NodeId(3), ErrorCode::kIo));
+  CHECK_FALSE(is_explained(NodeId(0), ErrorCode::kMismatch));
 }
 
 TEST_CASE("a link that loses all frames from some number on separates its nodes") {

@@ -34,7 +34,7 @@ std::optional<Absence> reason_of(const World& world, const FaultLedger& faults, 
   if (world.has_stopped(node)) {
     return Absence{
         fmt::format("it stopped itself at {}: {}", time_text(of.stop->at), of.stop->reason.message),
-        of.stop->is_explained};
+        faults.explains_stop(world, node)};
   }
   if (world.is_paused(node))
     return Absence{"it has been paused since " + time_text(of.changed_at), true};

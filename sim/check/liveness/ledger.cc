@@ -1,5 +1,7 @@
 #include "sim/check/liveness/ledger.h"
 
+#include "sim/world/world.h"
+
 namespace vesper::sim {
 
 namespace {
@@ -25,16 +27,31 @@ void FaultLedger::on_start(Instant at, NodeId node, std::uint64_t) {
 }
 
 void FaultLedger::on_stopped(Instant at, NodeId node, const Error& reason) {
-  Node& of = nodes_[node.value()];
-  const bool is_explained = reason.code == ErrorCode::kRemoved ||
-                            (reason.code == ErrorCode::kIo && of.error) ||
-                            (reason.code == ErrorCode::kVanished && of.error) ||
-                            (reason.code == ErrorCode::kCorruption && of.damaged) ||
-                            (reason.code == ErrorCode::kNoSpace && of.was_full) ||
-                            (reason.code == ErrorCode::kDiverged && is_any_altered_) ||
-                            (reason.code == ErrorCode::kMismatch && of.wiped) ||
-                            reason.code == ErrorCode::kUnavailable;  // removed before it joined
-  of.stop = Stop{at, reason, is_explained};
+  nodes_[node.value()].stop = Stop{at, reason};
+}
+
+bool FaultLedger::explains_stop(const World& world, NodeId node) const {
+  const Node& of = nodes_[node.value()];
+  switch (of.stop->reason.code) {
+    case ErrorCode::kRemoved:
+    case ErrorCode::kUnavailable:  // removed before it joined
+      return true;
+    case ErrorCode::kIo:
+    case ErrorCode::kVanished:
+      return of.error.has_value();
+    case ErrorCode::kCorruption:
+      return of.damaged.has_value();
+    case ErrorCode::kDiverged:
+      return is_any_altered_;
+    case ErrorCode::kMismatch:  // no member has its directory
+      return of.wiped || (!world.had_disaster() && world.members().find(node) == nullptr);
+    case ErrorCode::kNoSpace:  // a forced cluster needs room for a snapshot beside the whole log
+      return of.was_full || (world.had_disaster() && world.disk(node).size());
+    case ErrorCode::kLimit:
+      return world.config().memory_swing > 0;
+    default:
+      return false;
+  }
 }
 
 void FaultLedger::on_altered(Instant at, NodeId node) {

@@ -8,6 +8,8 @@
 
 namespace vesper::sim {
 
+class World;
+
 class FaultLedger final : public WorldObserver {
  public:
   explicit FaultLedger(std::size_t nodes) : nodes_(nodes) {}
@@ -15,7 +17,6 @@ class FaultLedger final : public WorldObserver {
   struct Stop {
     Instant at;
     Error reason;
-    bool is_explained = false;  // by a fault of the run, or by the node's removal
   };
   struct Node {
     Instant changed_at;        // last crash, start, pause or resume
@@ -28,6 +29,8 @@ class FaultLedger final : public WorldObserver {
     bool was_full = false;           // at some time since the last start
   };
   const Node& node(NodeId id) const { return nodes_[id.value()]; }
+  // Whether the world has a cause for the reason that the node gave. Requires: it has stopped.
+  bool explains_stop(const World& world, NodeId node) const;
   // When a fault last changed which links work.
   Instant links_changed_at() const { return links_changed_at_; }
 

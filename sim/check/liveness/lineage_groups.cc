@@ -84,15 +84,15 @@ bool LineageGroups::was_removed(const Directory& directory) const {
   });
 }
 
-void LineageGroups::judge_stop(NodeId node, const FaultLedger::Stop& stop, const Works& works) {
+void LineageGroups::judge_stop(NodeId node, const FaultLedger::Stop& stop, bool is_explained,
+                               const Works& works) {
   const Directory* const own = lineages_.directory_of(node);
   const Works before = [&](NodeId a, NodeId b) { return (a == node && b == node) || works(a, b); };
   const bool was_in_quorum = std::ranges::any_of(
       groups(), [&](const Group& each) { return has_quorum(each, before, node); });
   const bool has_run = configurations_.erase(node) == 1;
-  if (own == nullptr ||
-      (stop.reason.code == ErrorCode::kRemoved ? was_removed(*own)
-                                               : stop.is_explained || own->is_damaged))
+  if (own == nullptr || (stop.reason.code == ErrorCode::kRemoved ? was_removed(*own)
+                                                                 : is_explained || own->is_damaged))
     return;
   const auto report = [&](const char* invariant, const char* what) {
     violations_.set_now(stop.at);

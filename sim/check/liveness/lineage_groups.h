@@ -25,7 +25,8 @@ class LineageGroups final : public Checker {
   // Grows when a node that runs changes its group.
   std::uint64_t version() const { return exposed_.size() + have_applied_.size(); }
   // The node has stopped itself in the last event, and leaves its groups.
-  void judge_stop(NodeId node, const FaultLedger::Stop& stop, const Works& works);
+  void judge_stop(NodeId node, const FaultLedger::Stop& stop, bool is_explained,
+                  const Works& works);
   const Marks& marks() const { return marks_; }
 
   void on_start(Instant at, NodeId node, std::uint64_t life) override;

@@ -180,25 +180,22 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
 // fails only if it takes the quorum away.
 void Liveness::judge_stops(const World& world) {
   for (const NodeId node : std::exchange(stopped_, {})) {
-    std::optional<FaultLedger::Stop> stop = faults_.node(node).stop;
+    const std::optional<FaultLedger::Stop>& stop = faults_.node(node).stop;
     if (!stop) continue;  // a step has started it again
-    const bool has_less_memory = stop->reason.code == ErrorCode::kLimit && config_.memory_swing > 0;
+    const bool is_explained = faults_.explains_stop(world, node);
     if (world.had_disaster()) {
-      // Forcing a new cluster needs room for a snapshot beside the whole log.
-      stop->is_explained |= stop->reason.code == ErrorCode::kNoSpace && world.disk(node).size();
-      stop->is_explained |= has_less_memory;
       // It need not know yet of a peer that has just started.
       const Works is_known = [&](NodeId a, NodeId b) {
         return at_least(world, Reach::kPoor)(a, b) &&
                (a != b ||
                 stop->at - faults_.node(a).changed_at > config_.node.raft.election_timeout_min);
       };
-      lineage_groups_.judge_stop(node, *stop, is_known);
+      lineage_groups_.judge_stop(node, *stop, is_explained, is_known);
       continue;
     }
     lineage_groups_.on_crash(stop->at, node);
-    if (stop->is_explained || world.members().find(node) == nullptr) continue;
-    if ((demands_recovery_ && !has_less_memory) || stop->reason.code == ErrorCode::kIo) {
+    if (is_explained) continue;
+    if (demands_recovery_ || stop->reason.code == ErrorCode::kIo) {
       violations_.report("explained-stop",
                          fmt::format("{} stops, and no fault explains it: {}", name_of(node),
                                      stop->reason.message),
