@@ -176,6 +176,8 @@ class ByteWriter {
   // The length as a varint, then the bytes.
   void sized(ByteView view) {
     varint(view.size());
+    // A long value would fill the vector exactly, and the next field would copy it again.
+    if (view.size() > out_.capacity()) out_.reserve(2 * out_.capacity() + view.size());
     bytes(view);
   }
   void zeros(std::size_t count) { out_.resize(out_.size() + count); }
