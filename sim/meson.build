@@ -1,28 +1,19 @@
-sim_sources = files(
-  'check/altered.cc', 'check/applied.cc', 'check/calls.cc', 'check/coverage.cc', 'check/evidence.cc',
-  'check/history.cc', 'check/history_checker.cc', 'check/leases.cc', 'check/lineage_clients.cc', 'check/lineages.cc',
-  'check/json_members.cc',
-  'check/linearizability.cc', 'check/logs.cc', 'check/marker.cc', 'check/memberships.cc', 'check/promotions.cc',
-  'check/reads.cc', 'check/recovery.cc', 'check/revisions.cc', 'check/room.cc', 'check/rules_model.cc',
-  'check/safety.cc', 'check/sessions.cc', 'check/store_model.cc', 'check/terms.cc', 'check/witness.cc',
-  'check/liveness/blame.cc', 'check/liveness/capacity.cc', 'check/liveness/ledger.cc',
-  'check/liveness/lineage_groups.cc', 'check/liveness/liveness.cc', 'check/liveness/load.cc',
-  'check/liveness/progress.cc', 'check/liveness/quorums.cc', 'check/liveness/rate.cc', 'check/liveness/reach.cc',
-  'check/node/admission.cc', 'check/node/answers.cc', 'check/node/backups.cc', 'check/node/checker.cc',
-  'check/node/compaction.cc', 'check/node/disk.cc', 'check/node/facts.cc', 'check/node/forwarding.cc',
-  'check/node/health.cc', 'check/node/leases.cc', 'check/node/memory.cc', 'check/node/snapshots.cc',
-  'check/node/upkeep.cc', 'check/node/versions.cc',
-  'check/service/checker.cc', 'check/service/effects.cc', 'check/service/election_judges.cc',
-  'check/service/identity.cc', 'check/service/judge.cc', 'check/service/key_judges.cc', 'check/service/lease_judges.cc',
-  'check/service/locks.cc', 'check/service/operator_judges.cc', 'check/service/user_judges.cc',
-  'check/service/watch_judge.cc',
+sim_world_sources = files(
+  # Machines and their faults.
+  'faults/list.cc', 'faults/messages.cc', 'faults/stage.cc', 'faults/values.cc',
+  'world/answers.cc', 'world/clone.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc',
+  'world/links.cc', 'world/named.cc', 'world/old_frames.cc', 'world/starter.cc', 'world/tamper.cc',
+  'world/transient.cc', 'world/world.cc', 'world/world_disasters.cc', 'world/world_faults.cc', 'world/world_frames.cc',
+  'world/world_limits.cc', 'world/world_nodes.cc', 'world/world_requests.cc', 'world/world_sites.cc',
+  # Clients and their connections.
   'clients/calls.cc', 'clients/client.cc', 'clients/crowd.cc', 'clients/crowd_traffic.cc', 'clients/key_workloads.cc',
   'clients/lease_workloads.cc', 'clients/operator.cc', 'clients/operator_workloads.cc', 'clients/probe.cc',
   'clients/session_client.cc', 'clients/store_clients.cc', 'clients/turns.cc', 'clients/watch_stream.cc',
   'clients/workloads.cc',
-  'faults/list.cc', 'faults/messages.cc', 'faults/stage.cc', 'faults/values.cc',
-  'picture/client_words.cc', 'picture/operation_log.cc', 'picture/pack.cc', 'picture/picture.cc',
-  'picture/summaries.cc', 'picture/watch_gaps.cc',
+  'serve/recording.cc', 'serve/remote_clients.cc',
+  'service/call.cc', 'service/call_fault.cc', 'service/connection.cc', 'service/connection_faults.cc',
+  'service/injector.cc', 'service/injector_cluster.cc', 'service/server.cc', 'service/target.cc',
+  # What drives a run.
   'replay/narrator.cc', 'replay/replay.cc', 'replay/replay_world.cc',
   'scenario/checks.cc', 'scenario/condition.cc', 'scenario/effects.cc', 'scenario/expectations.cc',
   'scenario/named_clients.cc', 'scenario/progress_probe.cc', 'scenario/quantity.cc', 'scenario/runner.cc',
@@ -30,13 +21,31 @@ sim_sources = files(
   'scenario/trail.cc',
   'search/explore/catalog.cc', 'search/explore/explorer.cc', 'search/explore/ledger.cc', 'search/explore/machine.cc',
   'search/explore/state.cc',
-  'serve/recording.cc', 'serve/remote_clients.cc',
-  'service/call.cc', 'service/call_fault.cc', 'service/connection.cc', 'service/connection_faults.cc',
-  'service/injector.cc', 'service/injector_cluster.cc', 'service/server.cc', 'service/target.cc',
-  'world/answers.cc', 'world/clone.cc', 'world/damage.cc', 'world/disk.cc', 'world/disk_faults.cc', 'world/fault.cc',
-  'world/links.cc', 'world/named.cc', 'world/old_frames.cc', 'world/starter.cc', 'world/tamper.cc',
-  'world/transient.cc', 'world/world.cc', 'world/world_disasters.cc', 'world/world_faults.cc', 'world/world_frames.cc',
-  'world/world_limits.cc', 'world/world_nodes.cc', 'world/world_requests.cc', 'world/world_sites.cc',
+)
+sim_check_sources = files(
+  # Safety of Raft and its disks.
+  'check/altered.cc', 'check/applied.cc', 'check/lineages.cc', 'check/logs.cc', 'check/memberships.cc',
+  'check/promotions.cc', 'check/recovery.cc', 'check/room.cc', 'check/safety.cc', 'check/terms.cc',
+  # What a run has reached.
+  'check/coverage.cc', 'check/evidence.cc', 'check/marker.cc', 'check/witness.cc',
+  'picture/client_words.cc', 'picture/operation_log.cc', 'picture/pack.cc', 'picture/picture.cc',
+  'picture/summaries.cc', 'picture/watch_gaps.cc',
+  # What clients see.
+  'check/calls.cc', 'check/history.cc', 'check/history_checker.cc', 'check/json_members.cc', 'check/leases.cc',
+  'check/lineage_clients.cc', 'check/linearizability.cc', 'check/reads.cc', 'check/revisions.cc',
+  'check/rules_model.cc', 'check/sessions.cc', 'check/store_model.cc',
+  'check/service/checker.cc', 'check/service/effects.cc', 'check/service/election_judges.cc',
+  'check/service/identity.cc', 'check/service/judge.cc', 'check/service/key_judges.cc', 'check/service/lease_judges.cc',
+  'check/service/locks.cc', 'check/service/operator_judges.cc', 'check/service/user_judges.cc',
+  'check/service/watch_judge.cc',
+  # Liveness, and the causes of a node's actions.
+  'check/liveness/blame.cc', 'check/liveness/capacity.cc', 'check/liveness/ledger.cc',
+  'check/liveness/lineage_groups.cc', 'check/liveness/liveness.cc', 'check/liveness/load.cc',
+  'check/liveness/progress.cc', 'check/liveness/quorums.cc', 'check/liveness/rate.cc', 'check/liveness/reach.cc',
+  'check/node/admission.cc', 'check/node/answers.cc', 'check/node/backups.cc', 'check/node/checker.cc',
+  'check/node/compaction.cc', 'check/node/disk.cc', 'check/node/facts.cc', 'check/node/forwarding.cc',
+  'check/node/health.cc', 'check/node/leases.cc', 'check/node/memory.cc', 'check/node/snapshots.cc',
+  'check/node/upkeep.cc', 'check/node/versions.cc',
 )
 # These read, draw, shrink and write scenarios, or run once for a step.
 sim_cold_sources = files(
@@ -57,11 +66,14 @@ picture_page = custom_target('picture_page', input: 'picture/page.html', output:
     'picture/viewer.css', 'picture/viewer.html', 'picture/words.js', 'picture/rows.js', 'picture/draw_rows.js',
     'picture/program.js'),
   command: [files('picture/embed.py'), '@INPUT@', '@OUTPUT@'])
+# Two halves for two cores. Ninja starts units in the order of their declaration, so the longest come first.
+sim_world = static_library('vesper_sim_world', sim_world_sources, cpp_pch: '../apps/pch/sim.h',
+  dependencies: [core, isal, tomlplusplus, rapidjson])
+sim_check = static_library('vesper_sim_check', sim_check_sources, cpp_pch: '../apps/pch/sim.h',
+  dependencies: [core, isal, tomlplusplus, rapidjson])
 sim_cold = static_library('vesper_sim_cold', sim_cold_sources, picture_page, cpp_pch: '../apps/pch/sim.h',
   dependencies: [core, tomlplusplus, rapidjson], override_options: cold)
-sim_hot = static_library('vesper_sim_hot', sim_sources, cpp_pch: '../apps/pch/sim.h',
-  dependencies: [core, isal, tomlplusplus, rapidjson])
-sim_libs = [sim_hot, sim_cold]
+sim_libs = [sim_world, sim_check, sim_cold]
 sim = declare_dependency(link_with: sim_libs, include_directories: root, dependencies: [core, tomlplusplus])
 # For the library in apps/property.
 property_header = files('property/vesper/property.h')

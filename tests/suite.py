@@ -264,7 +264,8 @@ def deployment(build, report):
 
 def usual(build, arguments, report):
     suites = ["house", *UNIT_SUITES, "cluster" if arguments.quick else "api", *["engines"] * arguments.engines]
-    build.test(suites, arguments.jobs, report)
+    # The tests of the first level mostly wait. The other cluster tests include heavy loads.
+    build.test(suites, arguments.jobs * (1 if arguments.quick else 2), report)
     report_counts(build.counts(), report, [*LABELS, "hunt engines"] if arguments.engines else LABELS)
     scenarios(build, report)
     hunt(build, COMPARED_SEEDS, arguments.jobs, report)
@@ -341,7 +342,7 @@ def parsed_arguments():
     parser.add_argument("--engines", action="store_true", help="also the tests that start GNU parallel, Slurm and etcd")
     parser.add_argument("--each-file", action="store_true", help="also compile each file alone, to find missing includes")
     parser.add_argument("--portability", action="store_true", help="also the archives, arm64 and other toolchains")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="compilers and tests that run at once")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="cores to use")
     arguments = parser.parse_args()
     arguments.ci |= arguments.full
     arguments.quick |= arguments.ci

@@ -102,6 +102,14 @@ Instant Raft::next_deadline() const {
 
 // Paper section 5.2: randomised, so that split votes are rare and resolve quickly. In a narrow
 // range they are frequent, so each term without a leader doubles the range.
+Message& Raft::add_message(std::vector<Message>& messages, NodeId to, Term term) const {
+  Message& message = messages.emplace_back();
+  message.from = config_.id;
+  message.to = to;
+  message.term = term;
+  return message;
+}
+
 void Raft::reset_election_deadline() {
   const Duration least = config_.election_timeout_min;
   Duration range = config_.election_timeout_max - least;

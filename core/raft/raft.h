@@ -308,12 +308,9 @@ class Raft {
   // Constructed in place: moving the variant is expensive.
   template <class Body>
   void put_message(std::vector<Message>& messages, NodeId to, Term term, Body body) {
-    Message& message = messages.emplace_back();
-    message.from = config_.id;
-    message.to = to;
-    message.term = term;
-    message.body.template emplace<Body>(std::move(body));
+    add_message(messages, to, term).body.template emplace<Body>(std::move(body));
   }
+  Message& add_message(std::vector<Message>& messages, NodeId to, Term term) const;
   void make_room_behind_barrier();
   void reset_election_deadline();
   void note_configuration(const Entry& entry);

@@ -4,7 +4,6 @@
 
 #include <map>
 #include <set>
-#include <utility>
 
 #include "core/base/types.h"
 
@@ -13,19 +12,9 @@ namespace vesper::kv {
 class ExpiryOrder {
  public:
   // Requires: no two sessions have the same last use.
-  void add(OwnerId owner, Index last_use, SessionId id) {
-    change(owner, [&](ByUse& uses) { uses.emplace(last_use, id); });
-  }
-  void remove(OwnerId owner, Index last_use) {
-    change(owner, [&](ByUse& uses) { uses.erase(last_use); });
-  }
-  void use(OwnerId owner, Index last_use, Index now) {
-    change(owner, [&](ByUse& uses) {
-      auto node = uses.extract(last_use);
-      node.key() = now;
-      uses.insert(uses.end(), std::move(node));
-    });
-  }
+  void add(OwnerId owner, Index last_use, SessionId id);
+  void remove(OwnerId owner, Index last_use);
+  void use(OwnerId owner, Index last_use, Index now);
 
   // Requires: there is a session.
   SessionId next() const { return ranks_.begin()->oldest; }
@@ -48,20 +37,7 @@ class ExpiryOrder {
 
   // Reuses the node of the rank, so that the use of a session allocates nothing.
   template <class Change>
-  void change(OwnerId owner, Change apply) {
-    ByUse& uses = owners_[owner];
-    std::set<Rank>::node_type rank;
-    if (!uses.empty()) rank = ranks_.extract(rank_of(uses));
-    apply(uses);
-    if (uses.empty()) {
-      owners_.erase(owner);
-    } else if (rank.empty()) {
-      ranks_.insert(rank_of(uses));
-    } else {
-      rank.value() = rank_of(uses);
-      ranks_.insert(std::move(rank));
-    }
-  }
+  void change(OwnerId owner, Change apply);
 
   std::map<OwnerId, ByUse> owners_;
   std::set<Rank> ranks_;  // one for each owner
