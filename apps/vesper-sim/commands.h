@@ -34,17 +34,23 @@ int run_command(const RunCommand& command);
 class Junit;
 int run_several(const std::vector<std::string>& names, const RunCommand& command, Junit& junit);
 
+struct ReportOptions {
+  bool json = false;
+  bool matrix = false;
+  std::string write_failures;  // a folder for the scenarios of failed seeds
+  bool shrink = false;         // also shrink these scenarios
+  std::size_t jobs = 1;
+  bool range = false;      // print the range of seeds: it was not known before
+  Junit* junit = nullptr;  // gets each listed failure, and all passed seeds as one result
+};
+
 struct HuntCommand {
   std::vector<std::string> scenarios;  // none: a random one for each seed
   std::string seeds = "1..100";        // A..B
   std::optional<double> minutes;       // instead of `seeds`: run new ones for this time
-  std::size_t jobs = 1;
-  bool json = false;
-  bool matrix = false;
+  ReportOptions report;
   bool strict = false;
   bool stop_at_first = false;
-  std::string write_failures;  // a folder for the scenarios of failed seeds
-  bool shrink = false;         // also shrink these scenarios
   std::string known_failures;  // a folder of scenarios that run first
   std::string junit_file;
   std::string shard;  // I/N: run only this part of the seeds
@@ -87,11 +93,7 @@ int stand_in_command(const std::string& socket, const std::vector<std::string>& 
 
 struct MergeCommand {
   std::vector<std::string> files;  // the files of all shards of a hunt, or their folders
-  std::size_t jobs = 1;            // for `shrink`
-  bool json = false;
-  bool matrix = false;
-  std::string write_failures;
-  bool shrink = false;
+  ReportOptions report;
 };
 int merge_command(const MergeCommand& command);
 

@@ -37,33 +37,29 @@ int run_known_failures(const HuntCommand& command, Junit& junit) {
   if (folder.empty()) return kExitPassed;
   std::error_code error;
   // A hunt creates the folder for its own failures only when it has one.
-  if (!std::filesystem::is_directory(folder, error) && folder != command.write_failures)
+  if (!std::filesystem::is_directory(folder, error) && folder != command.report.write_failures)
     return refuse_input(fmt::format("--known-failures: {} is not a folder", folder));
-  return run_several(scenario_files_in(folder), {.json = command.json, .strict = command.strict},
-                     junit);
+  return run_several(scenario_files_in(folder),
+                     {.json = command.report.json, .strict = command.strict}, junit);
 }
 
 int hunt_all(const HuntCommand& command, const HuntPlan& plan, Junit& junit) {
   const Progress progress(command.minutes ? 0 : plan.size());
-  const ReportOptions options{.json = command.json,
-                              .matrix = command.matrix,
-                              .write_failures = command.write_failures,
-                              .shrink = command.shrink,
-                              .jobs = command.jobs,
-                              .range = command.minutes.has_value(),
-                              .junit = &junit};
+  ReportOptions options = command.report;
+  options.range = command.minutes.has_value();
+  options.junit = &junit;
   HuntReport report(plan, options, progress);
   const double start = wall_seconds();
   const auto has_time = [&] {
     return !command.minutes || wall_seconds() - start < *command.minutes * 60;
   };
-  const std::size_t batch = command.minutes ? kBatchRunsPerProcess * command.jobs : plan.size();
+  const std::size_t batch = command.minutes ? kBatchRunsPerProcess * options.jobs : plan.size();
   bool is_stopped = false;
   std::size_t wanted = 0;
   while (!is_stopped && report.runs() == wanted && wanted < plan.size() && has_time()) {
     const std::size_t first = wanted;
     wanted = std::min(first + batch, plan.size());
-    run_jobs({.items = wanted - first, .processes = command.jobs}, runner_of(plan, first),
+    run_jobs({.items = wanted - first, .processes = options.jobs}, runner_of(plan, first),
              [&](std::size_t item, sim::RunResult result) {
                // The printed range must not contain a seed that did not run.
                if (command.minutes && report.runs() != first + item) return false;

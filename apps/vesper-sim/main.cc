@@ -75,13 +75,13 @@ void add_hunt(CLI::App& app, Work& work) {
       "Instead of --seeds: runs new random seeds for this many minutes, and prints their range");
   minutes.check(CLI::Range(0.01, 100'000.0))->excludes(&seeds);
   add_strict(hunt, command->strict);
-  add_jobs(hunt, command->jobs);
-  hunt.add_flag("--json", command->json, "Prints the last line as JSON");
-  add_matrix(hunt, command->matrix);
+  add_jobs(hunt, command->report.jobs);
+  hunt.add_flag("--json", command->report.json, "Prints the last line as JSON");
+  add_matrix(hunt, command->report.matrix);
   hunt.add_flag("--stop-at-first", command->stop_at_first, "Stops at the first failed seed");
-  hunt.add_option("--write-failures", command->write_failures,
+  hunt.add_option("--write-failures", command->report.write_failures,
                   "Folder to which the scenario of each failed seed is written");
-  hunt.add_flag("--shrink", command->shrink,
+  hunt.add_flag("--shrink", command->report.shrink,
                 "Also writes a smaller scenario that fails in the same way, for each failed seed");
   CLI::Option& shard =
       *hunt.add_option("--shard", command->shard, "I/N: runs only the seeds s with s mod N = I");
@@ -221,13 +221,13 @@ void add_merge(CLI::App& app, Work& work) {
       "Combines the result files of all shards, and prints what a single hunt would print");
   merge.add_option("FILE", command->files, "Result files of hunt --shard, or folders with them")
       ->required();
-  merge.add_flag("--json", command->json, "Prints the last line as JSON");
-  add_matrix(merge, command->matrix);
-  merge.add_option("--write-failures", command->write_failures,
+  merge.add_flag("--json", command->report.json, "Prints the last line as JSON");
+  add_matrix(merge, command->report.matrix);
+  merge.add_option("--write-failures", command->report.write_failures,
                    "Folder to which the scenario of each failed seed is written");
-  merge.add_flag("--shrink", command->shrink,
+  merge.add_flag("--shrink", command->report.shrink,
                  "Also writes a smaller scenario that fails in the same way, for each failed seed");
-  add_jobs(merge, command->jobs, "Number of processes that --shrink runs at the same time");
+  add_jobs(merge, command->report.jobs, "Number of processes that --shrink runs at the same time");
   group(merge, "Output", {"--json", "--matrix", "--write-failures", "--shrink"});
   merge.callback([command, &work] { work = [command] { return merge_command(*command); }; });
 }

@@ -58,14 +58,7 @@ std::string ranges(const std::vector<std::uint64_t>& rising) {
 // hunt, and only one file is open at a time.
 class Merge {
  public:
-  explicit Merge(const MergeCommand& command)
-      : command_(command),
-        progress_(0),
-        options_{.json = command.json,
-                 .matrix = command.matrix,
-                 .write_failures = command.write_failures,
-                 .shrink = command.shrink,
-                 .jobs = command.jobs} {}
+  explicit Merge(const MergeCommand& command) : command_(command), progress_(0) {}
 
   int run() {
     const auto files = files_of(command_.files);
@@ -116,7 +109,7 @@ class Merge {
       }
       header_ = header;
       plan_ = header.whole();
-      report_.emplace(*plan_, options_, progress_);
+      report_.emplace(*plan_, command_.report, progress_);
       hashes_.resize(plan_->size());
     }
     if (auto other = difference(header, *header_)) {
@@ -144,7 +137,7 @@ class Merge {
 
   // The scenarios for writing and shrinking failed seeds must be the same as in the hunt.
   Status load_scenarios() {
-    if (command_.write_failures.empty() && !command_.shrink) return {};
+    if (command_.report.write_failures.empty() && !command_.report.shrink) return {};
     std::vector<std::string> names;
     for (const NamedScenario& scenario : header_->scenarios) names.push_back(scenario.name);
     Result<HuntPlan> loaded = HuntPlan::make(names, header_->seeds, header_->strict);
@@ -165,7 +158,6 @@ class Merge {
 
   const MergeCommand& command_;
   Progress progress_;
-  ReportOptions options_;
   std::optional<ShardHeader> header_;
   std::optional<HuntPlan> plan_;
   std::optional<HuntReport> report_;

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "apps/vesper-sim/commands.h"
 #include "apps/vesper-sim/junit.h"
 #include "apps/vesper-sim/matrix.h"
 #include "apps/vesper-sim/plan.h"
@@ -32,16 +33,6 @@ class Progress {
   std::uint64_t runs_;
   bool is_shown_;
   double start_;
-};
-
-struct ReportOptions {
-  bool json = false;
-  bool matrix = false;
-  std::string write_failures;  // a folder for the scenarios of failed seeds
-  bool shrink = false;         // also shrink these scenarios
-  std::size_t jobs = 1;
-  bool range = false;      // print the range of seeds: it was not known before
-  Junit* junit = nullptr;  // gets each listed failure, and all passed seeds as one result
 };
 
 class HuntReport {

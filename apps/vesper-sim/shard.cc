@@ -116,13 +116,8 @@ class ShardRun {
       : header_(header_of(whole, shard)),
         plan_(whole.part(shard)),
         path_(file_of(command.out, shard)),
-        jobs_(command.jobs),
+        options_(command.report),
         progress_(plan_.size()),
-        options_{.json = command.json,
-                 .matrix = command.matrix,
-                 .write_failures = command.write_failures,
-                 .shrink = false,
-                 .jobs = command.jobs},
         report_(plan_, options_, progress_) {}
 
   int run() {
@@ -155,7 +150,7 @@ class ShardRun {
   double run_the_rest(ShardLog& log) {
     const double start = wall_seconds() - log.wall();
     const std::size_t first = report_.runs();
-    run_jobs({.items = plan_.size() - first, .processes = jobs_}, runner_of(plan_, first),
+    run_jobs({.items = plan_.size() - first, .processes = options_.jobs}, runner_of(plan_, first),
              [&](std::size_t item, const sim::RunResult& result) {
                return take(log, first + item, result, wall_seconds() - start);
              });
@@ -176,9 +171,8 @@ class ShardRun {
   ShardHeader header_;
   HuntPlan plan_;
   std::string path_;
-  std::size_t jobs_;
-  Progress progress_;
   ReportOptions options_;
+  Progress progress_;
   HuntReport report_;
   Status status_;
 };
