@@ -44,33 +44,21 @@ Result<Life> read_beginning(node::RecordingReader& reader, std::string_view prog
   return Life{std::string(sources), std::move(config.value()), Random(seed)};
 }
 
-void see(const node::Node& node, ReplayWorld& world) {
-  const node::NodeView view = node.view();
-  world.turn_ended(view, node.next_deadline());
-}
-
 // Drives the node between two records, as its owner does in production (net/runtime.cc).
 void go_on(RecordKind kind, node::Node& node, ReplayWorld& world) {
   switch (kind) {
     case RecordKind::kFrame:
-      if (SharedBytes frame; world.take_frame(frame)) node.on_message(frame);
-      return;
-    case RecordKind::kRequest: {
-      RequestId id;
-      node::Request request;
-      if (world.take_request(id, request)) node.on_request(id, request);
-      return;
-    }
+      return world.take_frame(node);
+    case RecordKind::kRequest:
+      return world.take_request(node);
     case RecordKind::kDiskDone:
-      if (storage::DiskDone done; world.take_done(done)) node.on_disk_done(std::move(done));
-      return;
+      return world.take_done(node);
     case RecordKind::kPressure:
-      if (node::MemoryPressure pressure; world.take_pressure(pressure)) node.on_pressure(pressure);
-      return;
+      return world.take_pressure(node);
     case RecordKind::kTurn:
       world.turn_begins();
       node.run_turn();
-      return see(node, world);
+      return world.turn_ended(node);
     case RecordKind::kEnd:
       return world.ended();
     default:
@@ -97,7 +85,8 @@ Result<Replayed> replay(ByteView file, const ReplayOptions& options) {
   node::Node node(std::move(life.value().config), world.environment(life.value().random));
   const Status started = node.open();
   if (started.ok()) narrator.tell<&WorldObserver::on_opened>(node);
-  if (world.opened(started) && started.ok()) see(node, world);
+  world.opened(started);
+  if (started.ok() && !world.is_over()) world.turn_ended(node);
   while (true) {
     narrator.tell<&WorldObserver::on_event_end>(result.events);
     if (world.is_over()) break;

@@ -108,9 +108,9 @@ RecordKind ReplayWorld::next() {
   return kind;
 }
 
-bool ReplayWorld::refuse() {
+void ReplayWorld::refuse() {
   is_over_ = true;
-  return reader_.refuse();
+  reader_.refuse();
 }
 
 void ReplayWorld::differ(std::string what) {
@@ -148,21 +148,20 @@ Narrator& ReplayWorld::narrator_of_input() {
   return narrator_;
 }
 
-bool ReplayWorld::opened(const Status& status) {
-  if (!expect(RecordKind::kOpened, "has started")) return false;
+void ReplayWorld::opened(const Status& status) {
+  if (!expect(RecordKind::kOpened, "has started")) return;
   Status recorded;
   if (!node::decode_status(reader_.fields(), recorded).ok()) return refuse();
   if (text_of(recorded) != text_of(status)) {
-    differ(fmt::format("the start: recorded {}, replayed {}", text_of(recorded), text_of(status)));
-    return false;
+    return differ(
+        fmt::format("the start: recorded {}, replayed {}", text_of(recorded), text_of(status)));
   }
   if (options_.trace != nullptr) line(">", "started: " + text_of(status));
-  return true;
 }
 
-bool ReplayWorld::take_frame(SharedBytes& frame) {
+void ReplayWorld::take_frame(node::Node& node) {
   ByteReader& in = reader_.fields();
-  frame = SharedBytes::copy_of(in.sized());
+  const SharedBytes frame = SharedBytes::copy_of(in.sized());
   if (!in.ok()) return refuse();
   ++result_.frames;
   narrator_of_input().received(frame);
@@ -172,41 +171,40 @@ bool ReplayWorld::take_frame(SharedBytes& frame) {
         decoded.ok() ? fmt::format("from n{} ", decoded.value().from.value()) : std::string();
     line("<", from + describe_frame(frame.view()));
   }
-  return true;
+  node.on_message(frame);
 }
 
-bool ReplayWorld::take_request(RequestId& id, node::Request& request) {
+void ReplayWorld::take_request(node::Node& node) {
   ByteReader& in = reader_.fields();
-  id = RequestId(in.varint());
-  const std::optional<node::Request> decoded = node::decode_request(in.sized());
-  if (!in.ok() || !decoded) return refuse();
-  request = *decoded;
+  const RequestId id(in.varint());
+  const std::optional<node::Request> request = node::decode_request(in.sized());
+  if (!in.ok() || !request) return refuse();
   ++result_.requests;
-  narrator_of_input().asked(id, request);
+  narrator_of_input().asked(id, *request);
   if (options_.trace != nullptr) {
-    line("<", one_line(fmt::format("request {}: {}", id.value(), describe(request))));
+    line("<", one_line(fmt::format("request {}: {}", id.value(), describe(*request))));
   }
-  return true;
+  node.on_request(id, *request);
 }
 
-bool ReplayWorld::take_pressure(node::MemoryPressure& pressure) {
+void ReplayWorld::take_pressure(node::Node& node) {
   ByteReader& in = reader_.fields();
-  pressure = {in.varint() != 0, in.varint(), in.varint(), in.varint() != 0};
+  const node::MemoryPressure pressure{in.varint() != 0, in.varint(), in.varint(), in.varint() != 0};
   if (!in.ok()) return refuse();
   if (options_.trace != nullptr) line("<", node::record_name(node::RecordKind::kPressure));
-  return true;
+  node.on_pressure(pressure);
 }
 
-bool ReplayWorld::take_done(storage::DiskDone& done) {
+void ReplayWorld::take_done(node::Node& node) {
   ByteReader& in = reader_.fields();
   const std::uint64_t lane = in.varint();
   const std::uint64_t ticket = in.varint();
+  storage::DiskDone done;
   if (!node::decode_status(in, done.status).ok() || lane >= submitted_.size()) return refuse();
   auto& waiting = submitted_[lane];
   if (waiting.empty() || waiting.front().ticket != ticket) {
-    differ(fmt::format("batch {} of lane {} is done, but the replay has not submitted it", ticket,
-                       lane));
-    return false;
+    return differ(fmt::format("batch {} of lane {} is done, but the replay has not submitted it",
+                              ticket, lane));
   }
   done.batch = std::move(waiting.front());
   waiting.pop_front();
@@ -222,7 +220,7 @@ bool ReplayWorld::take_done(storage::DiskDone& done) {
   if (options_.trace != nullptr) {
     line("<", fmt::format("batch {} of lane {} is done: {}", ticket, lane, text_of(done.status)));
   }
-  return true;
+  node.on_disk_done(std::move(done));
 }
 
 Instant ReplayWorld::read_clock() {
@@ -277,17 +275,15 @@ Result<SharedBytes> ReplayWorld::read(const std::string& name) {
   if (!status.ok()) return status.error();
   // Each part takes at least one byte.
   if (size / node::kRecordingPartBytes > reader_.bytes_left()) return refuse(), over;
-  bool is_whole = true;
   auto fill = [&](std::span<std::byte> to) {
-    while (is_whole && !to.empty()) {
+    while (!to.empty() && expect(RecordKind::kPart, "reads a file")) {
       const auto part = to.first(std::min(to.size(), node::kRecordingPartBytes));
-      is_whole = expect(RecordKind::kPart, "reads a file") &&
-                 (node::load_sparse(reader_.fields(), part) || refuse());
+      if (!node::load_sparse(reader_.fields(), part)) return refuse();
       to = to.subspan(part.size());
     }
   };
   SharedBytes bytes = SharedBytes::make(size, fill);
-  if (!is_whole) return over;
+  if (is_over_) return over;
   return bytes;
 }
 
@@ -303,10 +299,7 @@ void ReplayWorld::output(RecordKind kind, std::uint64_t hash, Words words) {
                               node::record_name(found), node::record_name(kind), words()));
   }
   const std::uint64_t recorded = reader_.fields().u64();
-  if (!reader_.fields().ok()) {
-    refuse();
-    return;
-  }
+  if (!reader_.fields().ok()) return refuse();
   ++result_.outputs;
   if (options_.trace != nullptr) line(">", words());
   if (recorded == hash) return;
@@ -350,8 +343,9 @@ void ReplayWorld::turn_begins() {
   if (options_.trace != nullptr) line("<", "turn");
 }
 
-void ReplayWorld::turn_ended(const node::NodeView& view, Instant deadline) {
-  result_.view = view;
+void ReplayWorld::turn_ended(const node::Node& node) {
+  result_.view = node.view();
+  const Instant deadline = node.next_deadline();
   if (!expect(RecordKind::kTurnEnd, "has ended its turn")) return;
   ByteReader& in = reader_.fields();
   const std::uint64_t changed = in.varint();
@@ -359,11 +353,8 @@ void ReplayWorld::turn_ended(const node::NodeView& view, Instant deadline) {
   for (std::size_t i = 0; i < node::kSeenFields; ++i) {
     if ((changed >> i & 1) != 0) recorded[i] += unzigzag(in.varint());
   }
-  if (!in.ok() || changed >> node::kSeenFields != 0) {
-    refuse();
-    return;
-  }
-  compare_seen(recorded, node::seen_of(view, deadline), changed);
+  if (!in.ok() || changed >> node::kSeenFields != 0) return refuse();
+  compare_seen(recorded, node::seen_of(result_.view, deadline), changed);
   seen_ = recorded;
   if (is_over_) return;
   result_.turns = turn_;

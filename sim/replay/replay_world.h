@@ -32,14 +32,14 @@ class ReplayWorld final : public node::Network,
   // Errors in the recording itself are reported by the reader.
   bool is_over() const { return is_over_; }
   void differ(std::string what);
-  // The recorded inputs. False: the replay is over.
-  bool opened(const Status& status);
-  bool take_frame(SharedBytes& frame);
-  bool take_request(RequestId& id, node::Request& request);
-  bool take_pressure(node::MemoryPressure& pressure);
-  bool take_done(storage::DiskDone& done);
+  // The recorded inputs.
+  void opened(const Status& status);
+  void take_frame(node::Node& node);
+  void take_request(node::Node& node);
+  void take_pressure(node::Node& node);
+  void take_done(node::Node& node);
   void turn_begins();
-  void turn_ended(const node::NodeView& view, Instant deadline);
+  void turn_ended(const node::Node& node);
   void ended();
 
   void send(NodeId to, ByteView frame) override;
@@ -79,7 +79,7 @@ class ReplayWorld final : public node::Network,
   bool expect(node::RecordKind kind, const char* does);
   template <class Words>
   void output(node::RecordKind kind, std::uint64_t hash, Words words);
-  bool refuse();
+  void refuse();
   void line(const char* direction, std::string_view what);
   void compare_seen(const node::Seen& recorded, const node::Seen& replayed, std::uint64_t changed);
 
