@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 namespace vesper::sim::explore {
@@ -14,6 +15,8 @@ constexpr std::size_t kStatesMax = UINT32_MAX - 1;  // the number of a record ha
 // The approximate memory for one machine of the catalog and its steps, as measured.
 constexpr std::uint64_t kMachineBytes = 8192;
 
+using SpentWords = std::array<std::uint32_t, (sizeof(Spent) + 3) / 4>;
+
 }  // namespace
 
 // --- States that wait ---
@@ -21,11 +24,9 @@ constexpr std::uint64_t kMachineBytes = 8192;
 void Explorer::Waiting::push(const State& state, Place place, std::uint32_t nodes) {
   numbers_.insert(numbers_.end(), state.network.begin(), state.network.end());
   numbers_.insert(numbers_.end(), state.machines.begin(), state.machines.begin() + nodes);
-  const Spent& spent = state.spent;
-  numbers_.push_back(std::uint32_t{spent.terms} << 24 | std::uint32_t{spent.entries} << 16 |
-                     std::uint32_t{spent.crashes} << 8 | spent.losses);
-  numbers_.push_back(std::uint32_t{spent.duplicates} << 16 | std::uint32_t{spent.heartbeats} << 8 |
-                     spent.step_downs);
+  SpentWords spent{};
+  std::memcpy(spent.data(), &state.spent, sizeof(Spent));
+  for (const std::uint32_t word : spent) numbers_.push_back(word);
   numbers_.push_back(state.ledger);
   numbers_.push_back(place.record);
   numbers_.push_back(place.depth);
@@ -38,23 +39,14 @@ Explorer::Waiting::Place Explorer::Waiting::pop(State& state, std::uint32_t node
     numbers_.pop_back();
     return number;
   };
-  const auto byte = [](std::uint32_t number, int shift) {
-    return static_cast<std::uint8_t>(number >> shift & 0xff);
-  };
   const std::uint32_t messages = take();
   Place place;
   place.depth = take();
   place.record = take();
   state.ledger = take();
-  const std::uint32_t low = take();
-  const std::uint32_t high = take();
-  state.spent = {.terms = byte(high, 24),
-                 .entries = byte(high, 16),
-                 .crashes = byte(high, 8),
-                 .losses = byte(high, 0),
-                 .duplicates = byte(low, 16),
-                 .heartbeats = byte(low, 8),
-                 .step_downs = byte(low, 0)};
+  SpentWords spent{};
+  std::generate(spent.rbegin(), spent.rend(), take);
+  std::memcpy(static_cast<void*>(&state.spent), spent.data(), sizeof(Spent));
   const auto machines = numbers_.end() - static_cast<std::ptrdiff_t>(nodes);
   std::copy(machines, numbers_.end(), state.machines.begin());
   const auto network = machines - static_cast<std::ptrdiff_t>(messages);

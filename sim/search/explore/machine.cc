@@ -31,13 +31,13 @@ raft::RaftConfig config_of(const Bounds& bounds, NodeId id) {
 class Turn {
  public:
   Turn(const Bounds& bounds, const Machine& before)
-      : bounds_(bounds), before_(before), machine_(before) {}
+      : bounds_(bounds), before_(before), after_{.machine = before} {}
 
   std::optional<Stepped> run(const Input& input) {
     machine().now = machine().now + (raft().is_leader() ? kHeartbeatInterval : kElectionTimeout);
     if (input.kind == InputKind::kCrash) {
       if (!crash(*input.kept)) return std::nullopt;
-      return result();
+      return std::move(after_);
     }
     if (!take(input)) return std::nullopt;
     drain();
@@ -49,14 +49,10 @@ class Turn {
       while (!machine().writes.empty()) complete_write();
       check_life();
     }
-    return result();
+    return std::move(after_);
   }
 
  private:
-  std::optional<Stepped> result() {
-    return Stepped{std::move(*machine_), std::move(sent_), elected_, std::move(finding_)};
-  }
-
   bool take(const Input& input) {
     switch (input.kind) {
       case InputKind::kMessage:
@@ -115,7 +111,7 @@ class Turn {
     while (raft().collect(ready_)) absorb();
     const raft::Raft& before = before_.raft;
     const bool led_before = before.is_leader() && before.term() == raft().term();
-    if (raft().is_leader() && !led_before) elected_ = raft().term();
+    if (raft().is_leader() && !led_before) after_.elected = raft().term();
   }
 
   void absorb() {
@@ -159,7 +155,7 @@ class Turn {
 
   void send(const raft::Message& message) {
     check_sent(message);
-    sent_.push_back(message);
+    after_.sent.push_back(message);
   }
 
   void complete_write() {
@@ -222,11 +218,11 @@ class Turn {
     if (bounds_.lies.loses_synced && !disk.log.empty()) disk.log.pop_back();
     raft::Raft fresh(config_of(bounds_, raft().config().id), disk.hard_state, raft::Log(disk.log),
                      machine().now);
-    machine_.emplace(Machine{std::move(fresh), machine().now, std::move(disk), {}});
+    machine() = {std::move(fresh), machine().now, std::move(disk), {}};
   }
 
   void report(const char* invariant, std::string detail) {
-    if (!finding_) finding_ = Finding{invariant, std::move(detail)};
+    if (!after_.finding) after_.finding = Finding{invariant, std::move(detail)};
   }
 
   void check_sent(const raft::Message& message) {
@@ -305,17 +301,13 @@ class Turn {
     known = hard_state;
   }
 
-  Machine& machine() { return *machine_; }
-  raft::Raft& raft() { return machine_->raft; }
+  Machine& machine() { return after_.machine; }
+  raft::Raft& raft() { return after_.machine.raft; }
   std::uint32_t id() { return raft().config().id.value(); }
 
   const Bounds& bounds_;
   const Machine& before_;
-  // Optional because Raft can be copied but not assigned: its configuration never changes.
-  std::optional<Machine> machine_;
-  std::vector<raft::Message> sent_;
-  std::optional<Term> elected_;
-  std::optional<Finding> finding_;
+  Stepped after_;
   bool hears_pre_votes_ = false;  // pre-vote requests are granted at once, not sent
   raft::Ready ready_;
 };
@@ -372,10 +364,7 @@ void encode(const Machine& machine, std::span<const NodeId> names, std::vector<s
     writer.u64(write.truncate_from.value_or(Index()).value());
     entries(write.entries);
     std::vector<raft::Message> held = write.messages;
-    const auto is_before = [&](const raft::Message& a, const raft::Message& b) {
-      return names[a.to.value()] < names[b.to.value()];
-    };
-    std::stable_sort(held.begin(), held.end(), is_before);
+    std::ranges::stable_sort(held, {}, [&](const auto& each) { return names[each.to.value()]; });
     writer.u32(static_cast<std::uint32_t>(held.size()));
     for (const raft::Message& message : held) encode(message, names, out);
   }
