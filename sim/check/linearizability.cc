@@ -27,6 +27,7 @@ class Search {
       Instant at;
       bool is_return;
       std::size_t operation;
+      auto operator<=>(const Edge&) const = default;
     };
     std::vector<Edge> edges;
     for (std::size_t i = 0; i < operations_.size(); ++i) {
@@ -36,11 +37,7 @@ class Search {
       if (operations_[i]->outcome == HistoryOutcome::kOk) ++must_place_;
     }
     // At the same instant, calls come before returns: such operations may overlap.
-    std::sort(edges.begin(), edges.end(), [](const Edge& a, const Edge& b) {
-      if (a.at != b.at) return a.at < b.at;
-      if (a.is_return != b.is_return) return b.is_return;
-      return a.operation < b.operation;
-    });
+    std::ranges::sort(edges);
     nodes_.resize(edges.size() + 1);
     std::vector<std::size_t> call_of(operations_.size());
     for (std::size_t i = 0; i < edges.size(); ++i) {
@@ -62,10 +59,8 @@ class Search {
   }
 
   Linearizability run() {
-    std::size_t placed_must = 0;
     std::size_t at = nodes_[0].after;
-    std::size_t stuck_on = kNone;  // the last operation that could not be placed before its end
-    while (placed_must < must_place_) {
+    while (must_place_ > 0) {
       VESPER_CHECK(at != kNone);
       const Node& node = nodes_[at];
       if (node.is_call && can_place(node.operation)) {
@@ -79,7 +74,7 @@ class Search {
                                                      operations_[0]->key, configurations_max_)};
           }
           steps_.push_back({at, std::exchange(value_, next_value)});
-          if (operations_[operation]->outcome == HistoryOutcome::kOk) ++placed_must;
+          if (operations_[operation]->outcome == HistoryOutcome::kOk) --must_place_;
           lift(at);
           at = nodes_[0].after;
           continue;
@@ -91,14 +86,13 @@ class Search {
         continue;
       }
       // This operation has ended and is not placed: an earlier choice was wrong.
-      stuck_on = node.operation;
-      if (steps_.empty()) return violated(describe(*operations_[stuck_on]));
+      if (steps_.empty()) return violated(describe(*operations_[node.operation]));
       const Step step = steps_.back();
       steps_.pop_back();
       const std::size_t operation = nodes_[step.call].operation;
       value_ = step.value_before;
       flip(operation);
-      if (operations_[operation]->outcome == HistoryOutcome::kOk) --placed_must;
+      if (operations_[operation]->outcome == HistoryOutcome::kOk) ++must_place_;
       put_back(step.call);
       at = nodes_[step.call].after;
     }

@@ -6,14 +6,6 @@
 
 namespace vesper::sim {
 
-namespace {
-
-void add_once(std::vector<NodeId>& nodes, NodeId node) {
-  if (std::find(nodes.begin(), nodes.end(), node) == nodes.end()) nodes.push_back(node);
-}
-
-}  // namespace
-
 Instant Stage::next_ending() const {
   Instant next = Instant::never();
   for (const auto& [fault, ending] : endings) next = std::min(next, ending.at);
@@ -47,7 +39,7 @@ std::optional<std::vector<NodeId>> Stage::find_all(const std::vector<Selector>& 
     if (selector.is_one()) {
       const std::optional<NodeId> one = find(selector);
       if (!one) return std::nullopt;
-      add_once(found, *one);
+      if (!raft::has(found, *one)) found.push_back(*one);
       continue;
     }
     const std::optional<NodeId> leader = world.leader();
@@ -57,7 +49,7 @@ std::optional<std::vector<NodeId>> Stage::find_all(const std::vector<Selector>& 
                          (selector.kind == Selector::Kind::kUp && up) ||
                          (selector.kind == Selector::Kind::kDown && !up) ||
                          (selector.kind == Selector::Kind::kFollowers && up && node != leader);
-      if (takes) add_once(found, node);
+      if (takes && !raft::has(found, node)) found.push_back(node);
     }
   }
   return found;

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cstdlib>
 
+#include "core/base/text.h"
 #include "sim/scenario/bounds.h"
 
 namespace vesper::sim {
@@ -52,11 +52,6 @@ std::optional<std::string> crowd_key_in(const verbs::Keys& keys, std::uint64_t c
   return std::nullopt;
 }
 
-bool differ_in_case(const std::string& one, const std::string& other) {
-  const auto is_same = [](char a, char b) { return std::tolower(a) == std::tolower(b); };
-  return one != other && std::equal(one.begin(), one.end(), other.begin(), other.end(), is_same);
-}
-
 RuleProblem mixed_use(const std::string& key) {
   return {
       "key",
@@ -99,7 +94,7 @@ std::optional<RuleProblem> Rules::check_references(const actions::ByClient& acti
 
 std::optional<RuleProblem> Rules::check_client(const Step& step, const actions::ByClient& action) {
   for (const std::string& known : clients_) {
-    if (differ_in_case(known, action.client))
+    if (known != action.client && ascii_lower_case(known) == ascii_lower_case(action.client))
       return RuleProblem{"client", fmt::format("an earlier step spells it \"{}\"", known)};
   }
   if (auto problem = check_references(action)) return problem;

@@ -10,6 +10,9 @@ namespace vesper::sim {
 
 namespace {
 
+template <class Spec>
+void draw(std::uint64_t seed, std::string_view table, std::uint64_t place, Spec& spec);
+
 // Replaces each range by a number. The draw depends on the path of the range's key.
 class Drawer {
  public:
@@ -33,8 +36,8 @@ class Drawer {
     const auto above = static_cast<std::int64_t>(stream(key).between(0, width));
     range = Drift{range.low.ppm + above};
   }
-  void field(std::string_view key, DelaySpec& delay) { draw_inside(key, delay); }
-  void field(std::string_view key, BurstSpec& burst) { draw_inside(key, burst); }
+  void field(std::string_view key, DelaySpec& delay) { draw(seed_, key, path_, delay); }
+  void field(std::string_view key, BurstSpec& burst) { draw(seed_, key, path_, burst); }
   template <class T>
   void field(std::string_view key, std::optional<T>& value) {
     if (value) field(key, *value);
@@ -45,11 +48,6 @@ class Drawer {
   void may(std::string_view key, auto& member) { field(key, member); }
 
  private:
-  template <class Spec>
-  void draw_inside(std::string_view key, Spec& spec) {
-    Drawer inner(seed_, hash64(as_bytes(key), path_));
-    visit_fields(inner, spec);
-  }
   RandomStream stream(std::string_view key) const {
     return {Random(seed_),
             {.purpose = Purpose::kScenario, .a = hash64(as_bytes(key), path_), .b = 0}};

@@ -52,16 +52,17 @@ class Audiences<CallList<kCalls...>> : Audience<kCalls>... {
       (observer->*kCall)(arguments...);
     }
   }
+  void add_all(const Audiences& others) {
+    (append(Audience<kCalls>::observers, others.Audience<kCalls>::observers), ...);
+  }
+  // Not from within a call.
+  void remove_all(const Audiences& others) {
+    (remove(Audience<kCalls>::observers, others.Audience<kCalls>::observers), ...);
+  }
 
  protected:
   void add_to_all(WorldObserver& observer) {
     (Audience<kCalls>::observers.push_back(&observer), ...);
-  }
-  void add_those_of(const Audiences& others) {
-    (append(Audience<kCalls>::observers, others.Audience<kCalls>::observers), ...);
-  }
-  void remove_those_of(const Audiences& others) {
-    (remove(Audience<kCalls>::observers, others.Audience<kCalls>::observers), ...);
   }
   // `kOwns` are the same calls as members of the observer's class. Their type differs from kCalls
   // if that class, or a class between it and WorldObserver, overrides the call.
@@ -105,9 +106,6 @@ class Observers : public detail::Audiences<detail::CallsOf<WorldObserver>> {
       add_to_all(observer);
     }
   }
-  void add_all(const Observers& others) { add_those_of(others); }
-  // Not from within a call.
-  void remove_all(const Observers& others) { remove_those_of(others); }
 };
 
 }  // namespace vesper::sim

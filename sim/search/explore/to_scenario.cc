@@ -39,7 +39,6 @@ struct Moment {
   State before;
   Action action;
   std::vector<MessageId> sent;
-  std::size_t writes_before = 0;
   std::size_t writes_after = 0;
 };
 
@@ -52,7 +51,6 @@ class Translation {
     State state = system.first();
     for (const Action& action : path.actions) {
       Moment moment{.before = state, .action = action, .sent = system.sent_by(state, action)};
-      moment.writes_before = writes_of(state, action.node);
       State after;
       std::optional<Finding> finding;
       VESPER_CHECK(system.apply(state, action, after, finding));
@@ -157,7 +155,7 @@ class Translation {
     const Moment& moment = moments_[at];
     const bool completes = moment.action.move.kind == InputKind::kDisk;
     const bool begins =
-        completes ? moment.writes_after > 0 : moment.writes_before == 0 && moment.writes_after > 0;
+        moment.writes_after > 0 && (completes || writes_of(moment.before, moment.action.node) == 0);
     if (!begins) return;
     Duration takes = kLong;
     for (std::size_t next = at + 1; next < moments_.size(); ++next) {
