@@ -77,10 +77,10 @@ Result<std::string> find_scenario(const std::string& name) {
   for (const fs::path& path : {fs::path(name), file, kOwnFolder / file, bundled_folder() / file}) {
     if (fs::is_regular_file(path, error)) return path.string();
   }
-  return Error{ErrorCode::kInvalid,
-               fmt::format("{}: neither a file nor a name in the folder scenarios{}\n"
-                           "vesper-sim list shows all names. {}",
-                           name, nearest_scenario(name), where_to_look())};
+  return invalid(
+      fmt::format("{}: neither a file nor a name in the folder scenarios{}\n"
+                  "vesper-sim list shows all names. {}",
+                  name, nearest_scenario(name), where_to_look()));
 }
 
 std::vector<std::string> scenario_files() {

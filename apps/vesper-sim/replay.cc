@@ -60,9 +60,9 @@ int bad_input(const ReplayCommand& command, const Error& error) {
 
 int replay_served(const ReplayCommand& command, ByteView file) {
   if (command.until || command.until_turn || command.unfinished) {
-    return bad_input(command,
-                     {ErrorCode::kInvalid,
-                      "--until, --until-turn and --unfinished are only for recordings of vesperd"});
+    return bad_input(
+        command,
+        invalid("--until, --until-turn and --unfinished are only for recordings of vesperd"));
   }
   const auto reader = sim::recording::Reader::open(file);
   if (!reader.ok()) return bad_input(command, reader.error());
@@ -126,9 +126,8 @@ int replay_command(const ReplayCommand& command) {
   }
   if (!replayed.is_stopped && ((command.until && *command.until > replayed.events) ||
                                (command.until_turn && *command.until_turn > replayed.turns))) {
-    return bad_input(
-        command, {ErrorCode::kInvalid, fmt::format("the recording ends with event {} and turn {}",
-                                                   replayed.events, replayed.turns)});
+    return bad_input(command, invalid(fmt::format("the recording ends with event {} and turn {}",
+                                                  replayed.events, replayed.turns)));
   }
   say_end(command, replayed);
   fmt::print("PASS {}\n", counts(command, replayed));

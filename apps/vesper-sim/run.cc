@@ -301,9 +301,8 @@ Result<sim::Scenario> load_scenario(const std::string& name) {
   std::error_code error;
   const std::uintmax_t bytes = fs::file_size(path, error);
   if (!error && bytes > sim::bounds::kTextBytes) {
-    return Error{ErrorCode::kInvalid,
-                 fmt::format("{}:1:1: a text of {} bytes: expected at most {}",
-                             path.lexically_normal().string(), bytes, sim::bounds::kTextBytes)};
+    return invalid(fmt::format("{}:1:1: a text of {} bytes: expected at most {}",
+                               path.lexically_normal().string(), bytes, sim::bounds::kTextBytes));
   }
   const Result<std::string> text = read_file(path.string());
   if (!text.ok()) return text.error();

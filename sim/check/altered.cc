@@ -21,13 +21,11 @@ void Altered::on_differs(NodeId node) {
 }
 
 bool Altered::any() const {
-  return std::any_of(nodes_.begin(), nodes_.end(),
-                     [](const Node& each) { return each.is_altered; });
+  return std::ranges::any_of(nodes_, &Node::is_altered);
 }
 
 bool Altered::has_sound_majority() const {
-  const auto sound = std::count_if(nodes_.begin(), nodes_.end(),
-                                   [](const Node& each) { return !each.is_altered; });
+  const auto sound = std::ranges::count(nodes_, false, &Node::is_altered);
   return static_cast<std::size_t>(sound) >= raft::majority_of(nodes_.size());
 }
 

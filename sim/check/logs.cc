@@ -392,9 +392,7 @@ void LogChecker::on_commit_moved(const Node& node, const node::NodeView& view) {
   }
   if (view.commit < settled()) return;
   const CommitMark mark{view.term, view.commit, node.memory.at(view.commit)};
-  const auto at =
-      std::lower_bound(commits_.begin(), commits_.end(), view.term,
-                       [](const CommitMark& each, Term term) { return each.term < term; });
+  const auto at = std::ranges::lower_bound(commits_, view.term, {}, &CommitMark::term);
   if (at != commits_.end() && at->term == view.term) {
     if (at->index < mark.index) *at = mark;
   } else {

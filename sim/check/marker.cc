@@ -152,9 +152,7 @@ void Marker::on_opened(Instant, const node::Node& node) {
 void Marker::on_crash(Instant, NodeId node) {
   marks_.hit("crash");
   seen(node).is_up = false;
-  const bool is_any_up =
-      std::any_of(seen_.begin(), seen_.end(), [](const Seen& each) { return each.is_up; });
-  if (!is_any_up) marks_.hit("all nodes down");
+  if (std::ranges::none_of(seen_, &Seen::is_up)) marks_.hit("all nodes down");
 }
 
 void Marker::on_stopped(Instant, NodeId node, const Error& reason) {

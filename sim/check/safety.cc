@@ -9,8 +9,7 @@ namespace {
 bool takes_part_in_election(const raft::MessageBody& body) {
   if (const auto* reply = std::get_if<raft::VoteReply>(&body)) return reply->granted;
   if (const auto* reply = std::get_if<raft::PreVoteReply>(&body)) return reply->granted;
-  return std::holds_alternative<raft::VoteRequest>(body) ||
-         std::holds_alternative<raft::PreVoteRequest>(body);
+  return node::is_any_of<raft::VoteRequest, raft::PreVoteRequest>(body);
 }
 
 }  // namespace

@@ -196,8 +196,7 @@ bool sends_at_once(const Action& action) {
 }
 
 bool is_disaster(const Action& action) {
-  return std::holds_alternative<actions::Restore>(action) ||
-         std::holds_alternative<actions::ForceNewCluster>(action);
+  return node::is_any_of<actions::Restore, actions::ForceNewCluster>(action);
 }
 
 bool can_end(const Action& action) {
@@ -222,8 +221,7 @@ Fate decide(const Action& action, const RandomStream& draws) {
 }
 
 bool waits_for_state(const Action& action) {
-  return std::holds_alternative<actions::Alter>(action) || is_disaster(action) ||
-         std::holds_alternative<actions::ByClient>(action);
+  return node::is_any_of<actions::Alter, actions::ByClient>(action) || is_disaster(action);
 }
 
 bool carry_out(const Action& action, Stage& stage, const std::vector<NodeId>& nodes) {

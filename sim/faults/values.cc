@@ -30,10 +30,8 @@ std::optional<Selector::Kind> find_group(std::string_view text) {
 
 bool is_name(std::string_view text) {
   if (text.empty() || text.size() > 40 || !is_letter(text[0])) return false;
-  for (const char c : text) {
-    if (!is_letter(c) && (c < '0' || c > '9') && c != '-' && c != '_') return false;
-  }
-  return true;
+  const auto fits = [](char c) { return is_letter_or_digit(c) || c == '-' || c == '_'; };
+  return std::ranges::all_of(text, fits);
 }
 
 std::string format_selector(const Selector& selector) {

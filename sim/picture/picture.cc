@@ -397,10 +397,8 @@ void Picture::on_event_end(Instant at, std::uint64_t event) {
 void Picture::add_operations(const Evidence& evidence) {
   const std::vector<Named> witnesses = OperationLog::witnesses(evidence);
   const auto witness_number = [&](const Logged* operation) -> std::size_t {
-    for (std::size_t i = 0; i < witnesses.size(); ++i) {
-      if (witnesses[i].operation == operation) return i + 1;
-    }
-    return 0;
+    const auto found = std::ranges::find(witnesses, operation, &Named::operation);
+    return found == witnesses.end() ? 0 : static_cast<std::size_t>(found - witnesses.begin()) + 1;
   };
   const auto is_before = [this](const std::optional<Stamp>& stamp) {
     return stamp && stamp->event <= begin_;

@@ -30,9 +30,7 @@ void Narrator::received(const SharedBytes& frame) {
 
 void Narrator::asked(RequestId id, const node::Request& request) const {
   Operation operation{.id = OperationId(id.value()), .node = node_};
-  if (std::holds_alternative<node::Call>(request) ||
-      std::holds_alternative<node::KeepAlive>(request) ||
-      std::holds_alternative<node::Watch>(request) || std::holds_alternative<node::Poll>(request)) {
+  if (node::is_any_of<node::Call, node::KeepAlive, node::Watch, node::Poll>(request)) {
     operation.kind = OperationKind::kCall;
     operation.call = &request;
   } else if (const auto* get = std::get_if<node::Get>(&request)) {

@@ -20,10 +20,10 @@ Result<Life> read_beginning(node::RecordingReader& reader, std::string_view prog
   if (reader.next() != RecordKind::kBegin) {
     if (reader.damage()) return *reader.damage();
     if (!reader.status().ok()) return reader.status().error();
-    return Error{ErrorCode::kInvalid,
-                 fmt::format("no complete turn from offset {} on: the recording ends in its "
-                             "first turn (--unfinished replays that part)",
-                             node::kRecordingHeaderBytes)};
+    return invalid(
+        fmt::format("no complete turn from offset {} on: the recording ends in its "
+                    "first turn (--unfinished replays that part)",
+                    node::kRecordingHeaderBytes));
   }
   ByteReader& in = reader.fields();
   const std::string_view recorded_by = as_text(in.sized());

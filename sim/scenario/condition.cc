@@ -113,9 +113,8 @@ class ConditionParser {
   void fail(std::string_view wanted) {
     if (error_) return;
     const std::string found = token_.empty() ? "the end" : fmt::format("\"{}\"", token_);
-    error_ =
-        Error{ErrorCode::kInvalid, fmt::format("expected {}, not {} (column {} of the condition)",
-                                               wanted, found, token_at_ + 1)};
+    error_ = invalid(fmt::format("expected {}, not {} (column {} of the condition)", wanted, found,
+                                 token_at_ + 1));
   }
 
   void advance() {

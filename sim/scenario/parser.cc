@@ -50,7 +50,7 @@ class Parser {
     for_each(reader, "expect", [&](const toml::table& table) { expectation(table); });
     if (const toml::table* table = sub_table(reader, "final")) at_end(*table);
     reader.finish();
-    if (problems_.any()) return Error{ErrorCode::kInvalid, problems_.first()};
+    if (problems_.any()) return invalid(problems_.first());
     // The random search draws more keys than a run needs.
     if (scenario_.written_by.empty()) warn_of_unused_keys(root);
     return std::move(scenario_);
@@ -532,8 +532,8 @@ class Parser {
 
 Result<Scenario> parse_scenario(std::string_view text, std::string_view file) {
   if (const auto problem = find_text_problem(text)) {
-    return Error{ErrorCode::kInvalid,
-                 fmt::format("{}:{}:{}: {}", file, problem->line, problem->column, problem->what)};
+    return invalid(
+        fmt::format("{}:{}:{}: {}", file, problem->line, problem->column, problem->what));
   }
   // toml++ throws on errors. No exception leaves this function.
   try {
@@ -541,8 +541,8 @@ Result<Scenario> parse_scenario(std::string_view text, std::string_view file) {
     return Parser(file).run(root);
   } catch (const toml::parse_error& error) {
     const toml::source_region& where = error.source();
-    return Error{ErrorCode::kInvalid, fmt::format("{}:{}:{}: {}", file, where.begin.line,
-                                                  where.begin.column, error.description())};
+    return invalid(fmt::format("{}:{}:{}: {}", file, where.begin.line, where.begin.column,
+                               error.description()));
   }
 }
 

@@ -110,8 +110,7 @@ constexpr Counter kCounters[] = {
 
 template <class Quantity, std::size_t N>
 const Quantity* find(const Quantity (&all)[N], std::string_view name) {
-  const auto* const found =
-      std::find_if(all, all + N, [&](const Quantity& each) { return each.name == name; });
+  const auto* const found = std::ranges::find(all, name, &Quantity::name);
   return found == all + N ? nullptr : found;
 }
 

@@ -164,8 +164,7 @@ void Script::run_steps() {
                           std::all_of(polled_.begin(), polled_.end(), can_rest);
   settled_roles_ = is_settled ? std::optional(world_.roles_version()) : std::nullopt;
   if (rules_.empty()) return;
-  rules_.erase(std::remove_if(rules_.begin(), rules_.end(), [](const Rule& r) { return r.spent; }),
-               rules_.end());
+  std::erase_if(rules_, [](const Rule& r) { return r.spent; });
   aim_rules();
   if (stage_.has_sought_state) settled_roles_.reset();
   if (!rules_.empty()) return;
@@ -397,8 +396,7 @@ std::uint64_t Script::counter(const Counter& counter) const {
 }
 
 std::optional<std::uint64_t> Script::past(const ConditionValue& value) const {
-  const auto asked = std::find_if(pasts_.begin(), pasts_.end(),
-                                  [&](const Past& past) { return past.value == value; });
+  const auto asked = std::ranges::find(pasts_, value, &Past::value);
   VESPER_CHECK(asked != pasts_.end());
   return asked->then;
 }

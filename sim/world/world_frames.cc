@@ -191,8 +191,7 @@ void WorldImpl::clog_up(NodeId to, Frame frame) {
 bool WorldImpl::unclog(NodeId from, NodeId to) {
   if (!links.unclog(from, to)) return false;
   std::vector<Frame> waiting = std::exchange(clogged[{from, to}], {});
-  std::stable_sort(waiting.begin(), waiting.end(),
-                   [](const Frame& a, const Frame& b) { return a.number < b.number; });
+  std::ranges::stable_sort(waiting, {}, &Frame::number);
   for (Frame& frame : waiting) deliver_in(Duration(), to, std::move(frame));
   return true;
 }
