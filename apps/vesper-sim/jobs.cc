@@ -87,10 +87,6 @@ class Pool {
     }
   }
 
-  void go_on_from(std::size_t next) {
-    if (next < options_.items && !stopped_) start(next);
-  }
-
   void read_from(std::size_t index) {
     Worker& worker = workers_[index];
     char bytes[16 * 1024];
@@ -112,7 +108,8 @@ class Pool {
     worker.process->wait();
     if (worker.next >= options_.items) return;
     deliver(worker.next, worker.process->failure());
-    go_on_from(worker.next + options_.processes);
+    const std::size_t next = worker.next + options_.processes;
+    if (next < options_.items && !stopped_) start(next);
   }
 
   void deliver(std::size_t item, sim::RunResult result) {

@@ -135,10 +135,7 @@ Marks Marker::marks(const World& world) const {
 // --- Lives ---
 
 void Marker::on_start(Instant, NodeId node, std::uint64_t life) {
-  const bool is_wiped = seen(node).is_wiped;
-  seen(node) = Seen{};
-  seen(node).is_up = true;
-  seen(node).is_wiped = is_wiped;
+  seen(node) = {.is_up = true, .is_wiped = seen(node).is_wiped};
   if (life > 1) marks_.hit("restart");
 }
 

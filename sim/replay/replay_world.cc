@@ -349,13 +349,11 @@ void ReplayWorld::turn_ended(const node::Node& node) {
   if (!expect(RecordKind::kTurnEnd, "has ended its turn")) return;
   ByteReader& in = reader_.fields();
   const std::uint64_t changed = in.varint();
-  node::Seen recorded = seen_;
   for (std::size_t i = 0; i < node::kSeenFields; ++i) {
-    if ((changed >> i & 1) != 0) recorded[i] += unzigzag(in.varint());
+    if ((changed >> i & 1) != 0) seen_[i] += unzigzag(in.varint());
   }
   if (!in.ok() || changed >> node::kSeenFields != 0) return refuse();
-  compare_seen(recorded, node::seen_of(result_.view, deadline), changed);
-  seen_ = recorded;
+  compare_seen(seen_, node::seen_of(result_.view, deadline), changed);
   if (is_over_) return;
   result_.turns = turn_;
   if (options_.until_turn == turn_) stops_ = true;

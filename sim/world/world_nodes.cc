@@ -137,8 +137,6 @@ void WorldImpl::preset_disks() {
 void WorldImpl::start_node(Member& member) {
   note_roles_changed();
   ++member.life;
-  member.is_paused = false;
-  member.has_stopped = false;
   member.is_turn_due = false;
   member.timer_at = Instant::never();
 
@@ -345,8 +343,7 @@ void WorldImpl::take_turn(Member& member) {
 // again. So heartbeats do not fill the queue.
 void WorldImpl::arm_timer(Member& member) {
   const Instant local = member.next_deadline();
-  Instant at = member.clock.world_at(local);
-  if (at < now) at = now;
+  const Instant at = std::max(now, member.clock.world_at(local));
   if (at >= member.timer_at) return;
   member.timer_at = at;
   queue.push(
