@@ -29,7 +29,6 @@ void Watches::take(RequestId id, const OpenStream& open) {
   if (streams_.empty()) {
     announced_ = table().listed();
     passed_ = 0;
-    led_at_ = in_.clock.now();
     has_lost_leader_ = false;
     kept_ = table().compacted();
   }
@@ -190,8 +189,8 @@ bool Watches::serve(Instant now, std::optional<NodeId> leader) {
     auto& watchers = closed_.back().mapped().watchers;
     watchers.empty() ? closed_.pop_back() : remove(watchers.begin()->second);
   }
-  if (streams_.empty()) return !closed_.empty();
   if (leader) led_at_ = now;
+  if (streams_.empty()) return !closed_.empty();
   follow_leader(now);
   if (rules_ != in_.store.users().revision() && !wake_all(kv::Work(slice))) return true;
   if (announced_ + 1 < table().oldest() && !wake_all(kv::Work(slice))) return true;
