@@ -74,12 +74,24 @@ raft::Urls Roster::recorded_urls(NodeId id) const {
   return learned.empty() ? urls_in(own_, id) : learned;
 }
 
+bool Roster::has_listed_majority(const AddressRecord& record) const {
+  const auto listed = std::ranges::count_if(list_, [&](const auto& each) {
+    return has_place(urls_in(record, each.first), each.second.url);
+  });
+  return 2 * listed > std::ssize(record.members.members());
+}
+
 raft::Urls Roster::urls_of(NodeId id) const {
   raft::Urls urls = recorded_urls(id);
   if (const auto found = list_.find(id); found != list_.end()) {
     const ListedAddress& listed = found->second;
     if (urls.empty() || listed.replaces.contains(without_scheme(urls.front()))) urls = {listed.url};
     if (listed.is_undated && !has_place(urls, listed.url)) urls.push_back(listed.url);
+  }
+  // The member may have moved since this empty node was started.
+  if (own_.cluster == ClusterId() && has_listed_majority(learned_)) {
+    for (const std::string& url : urls_in(learned_, id))
+      if (!has_place(urls, url)) urls.push_back(url);
   }
   // A removed member must be told so, and a leader of an earlier release passes no record on.
   if (urls.empty() && announced_.contains(id)) urls.push_back(announced_.at(id));

@@ -73,6 +73,8 @@ class Roster {
   };
 
   raft::Urls recorded_urls(NodeId id) const;
+  // Whether most of its members are where the list has them, so that it is of the listed cluster.
+  bool has_listed_majority(const AddressRecord& record) const;
   void forget_moved();
   void date_by_answer(NodeId id, const std::string& url);
 

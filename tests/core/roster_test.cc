@@ -45,6 +45,20 @@ TEST_CASE("only the process that answers at a member's address counts, and anoth
   CHECK_FALSE(roster.admits(member, second(60)));
 }
 
+TEST_CASE(
+    "an empty node also dials a member's new address, if the listed cluster has recorded it") {
+  const auto dialled_after = [](const Urls& recorded) {
+    auto members =
+        raft::Configuration::of_founders({Incarnation(1), Incarnation(2), Incarnation(3)});
+    members.fill_addresses(recorded);
+    Roster roster({{kOwn, {"a"}}, {kPeer, {"b"}}, {NodeId(2), {"c"}}});
+    roster.learn({members, ClusterId(7), {Term(1), Index(1)}});
+    return roster.urls_of(kPeer);
+  };
+  CHECK(dialled_after({"a", "moved", "c"}) == Urls{"b", "moved"});
+  CHECK(dialled_after({"a", "foreign", "other"}) == Urls{"b"});
+}
+
 TEST_CASE("a process of an earlier release counts, unless a newer one answers for its id") {
   Roster roster = started({"a", "b"}, record_of({"a", "b"}));
   CHECK(roster.admits({kPeer, {}, "b"}, second(0)));
