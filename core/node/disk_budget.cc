@@ -80,9 +80,9 @@ DiskBudget::Relief DiskBudget::account() {
   const std::uint64_t kept = std::max(
       {newest, in_.snapshots.making_bytes(), std::min(use_.next_snapshot, plan.snapshot())});
   use_.log_max = left_of(plan.capacity(), std::max(use_.snapshots, kept + plan.snapshot()));
-  // The WAL may take another segment meanwhile, if one fits.
+  // The WAL may take another segment meanwhile, but a smaller snapshot is always worth a try.
   const std::uint64_t snapshot_room =
-      std::min(plan.snapshot(), free < segment ? free : free - segment);
+      std::min({plan.snapshot(), free, std::max(segment, left_of(free, segment))});
   const bool fits = use_.next_snapshot <= snapshot_room;
   const std::uint64_t older = use_.snapshots - newest - in_.snapshots.making_bytes();
   in_.snapshots.set_fits(fits && use_.next_snapshot + older <= free);

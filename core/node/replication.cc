@@ -225,7 +225,7 @@ void Replication::decide(Instant now) {
   raft_.tick(now);
   upgrade_.run_turn(now);
   // A member with a larger disk must be able to join a cluster that has no room for puts.
-  if (!wal_.is_full()) members_.publish_profiles(now);
+  if (wal_.has_room(storage::Wal::Use::kClientWrite, 0)) members_.publish_profiles(now);
   if (!disk_health_.is_disk_full()) members_.promote_learners();
   members_.begin_confirmed_change(now);
   if (waiters_.has(Pending::kTransfer)) follow_transfer();

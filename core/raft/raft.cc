@@ -100,8 +100,6 @@ Instant Raft::next_deadline() const {
   return election_deadline_;
 }
 
-// Paper section 5.2: randomised, so that split votes are rare and resolve quickly. In a narrow
-// range they are frequent, so each term without a leader doubles the range.
 Message& Raft::add_message(std::vector<Message>& messages, NodeId to, Term term) const {
   Message& message = messages.emplace_back();
   message.from = config_.id;
@@ -110,6 +108,8 @@ Message& Raft::add_message(std::vector<Message>& messages, NodeId to, Term term)
   return message;
 }
 
+// Paper section 5.2: randomised, so that split votes are rare and resolve quickly. In a narrow
+// range they are frequent, so each term without a leader doubles the range.
 void Raft::reset_election_deadline() {
   const Duration least = config_.election_timeout_min;
   Duration range = config_.election_timeout_max - least;
