@@ -21,7 +21,9 @@ LineageClients::History* LineageClients::history_of(NodeId node) {
 void LineageClients::on_applied(Instant at, const node::NodeView& view, const raft::Entry& entry,
                                 const node::Applied& applied) {
   History* const history = history_of(view.id);
-  if (history == nullptr || entry.index() <= history->last) return;
+  if (history == nullptr) return;
+  if (view.role == node::Role::kLeader) history->leases.on_entry(at, entry.term());
+  if (entry.index() <= history->last) return;
   violations_.set_now(at);
   follow_leases(at, view.id, entry, *history);
   history->last = entry.index();

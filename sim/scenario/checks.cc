@@ -68,7 +68,7 @@ Observers Checks::observers() {
   Observers all{&safety_, &reads_, &promotions_, &room_, &history_};
   all.add_all(nodes_->observers());
   all.add(revisions_);
-  if (has_disaster(scenario_)) all.add_all({&lineages_, &lineage_clients_});
+  if (has_disaster(scenario_)) all.add_all(Observers{&lineages_, &lineage_clients_});
   all.add_all(liveness_.observers(has_disaster(scenario_)));
   // Only if it is needed: the model's memory grows with the length of the run.
   if (needs_model(scenario_)) all.add(calls_);

@@ -178,6 +178,10 @@ class GroupProbe {
   Probed explain(const Group& group, const std::string& missing) const {
     const Blame blame = find_blame(world_, how_.liveness.faults(), group);
     if (blame.is_stuck && blame.is_proved) return {.stuck = blame.text};
+    // The quorum of a bootstrap is all nodes. In a file, to prevent it is a mistake, and fails.
+    if (const auto unformed = why_not_formed(world_, how_.liveness.faults());
+        unformed && how_.liveness.demands_recovery())
+      return {.stuck = *unformed};
     return {.missing = fmt::format("{}, and nobody has come nearer for {} ms", missing,
                                    how_.bound.nanoseconds() / 1'000'000)};
   }

@@ -294,6 +294,7 @@ struct WorldConfig {
   std::uint64_t memory_step = 0;
   // And so much more after every second start.
   std::uint64_t memory_swing = 0;
+  std::uint64_t extra_memory(std::uint64_t life) const { return memory_swing * (life / 2 % 2); }
   // The first so many founders announce `version` as their highest, if they start before the time.
   std::uint64_t old_nodes = 0;
   Instant upgrade_at;

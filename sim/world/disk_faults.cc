@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "core/offline/restoration.h"
 #include "sim/world/disk.h"
 
 namespace vesper::sim {
@@ -17,7 +18,7 @@ constexpr std::size_t kRemovedBytes = 1024 * 1024;
 constexpr int kPlacesTried = 20;
 
 bool is_temporary(const std::string& name) {
-  return name.ends_with(".tmp");
+  return name.ends_with(".tmp") || name == node::kRestoringSnapshot;
 }
 
 // "segment" or "snapshot", for names with a number.

@@ -152,7 +152,7 @@ void WorldImpl::start_node(Member& member) {
   node_config.id = member.id;
   if (config.node.store.memory_limit != 0)
     node_config.store.memory_limit +=
-        config.memory_step * member.id.value() + config.memory_swing * (member.life / 2 % 2);
+        config.memory_step * member.id.value() + config.extra_memory(member.life);
   if (member.id.value() < config.nodes) {
     node_config.cluster_size = config.nodes;
     if (member.id.value() < config.old_nodes && now < config.upgrade_at)

@@ -126,6 +126,8 @@ TEST_CASE("a node that is no member may stop for that reason, but not for a disk
   CHECK(is_explained(NodeId(3), ErrorCode::kMismatch));
   CHECK_FALSE(is_explained(NodeId(3), ErrorCode::kIo));
   CHECK_FALSE(is_explained(NodeId(0), ErrorCode::kMismatch));
+  faults.on_wipe(Instant(), NodeId(0));  // a later fault explains nothing
+  CHECK_FALSE(faults.explains_stop(bench.world, NodeId(0)));
 }
 
 TEST_CASE("a link that loses all frames from some number on separates its nodes") {

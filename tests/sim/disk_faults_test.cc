@@ -251,6 +251,9 @@ TEST_CASE("only records are misdirected or lost, not zeros or temporary files") 
                 .ok());
     CHECK(bench.sectors("segment-1")[0] == '\0');
     CHECK(bench.sectors("doubt.tmp") == "d");
+    REQUIRE(bench.carry_out({storage::CreateFile{"restoring.snap", 512}}).ok());
+    REQUIRE(bench.put("restoring.snap", 0, 1, 'r').ok());
+    CHECK(bench.sectors("restoring.snap") == "r");
     REQUIRE(bench.put("segment-1", 1, 1, 'b').ok());
     CHECK(bench.sectors("segment-1")[1] == 'a');
   }

@@ -62,7 +62,7 @@ class Served {
     return rate.is_recovering(now) ? "recovering" : "serves";
   }
 
-  const WorldConfig config;
+  WorldConfig config;
   RateChecker::Terms terms{.serving = 1, .leaders = 1, .deadline = Duration::seconds(20)};
   RateChecker rate{config};
   Instant now;
@@ -90,6 +90,18 @@ TEST_CASE("after its deadline, a quorum gives a quarter of its earlier rate") {
     cluster.rate.restart();
     cluster.serve(15, 250);
     CHECK(cluster.verdict() == "recovering");
+  }
+}
+
+TEST_CASE("a sick leader that admits one put at a time may be overloaded by a few") {
+  for (const std::size_t window : {10U, 1'000'000U}) {
+    Served cluster(node::Put{.key = "k", .value = "a value beyond the small window"});
+    cluster.config.node.store.forwarded_bytes_max = window;
+    cluster.terms.needs_handover = true;
+    cluster.terms.slack = Duration::milliseconds(400);
+    cluster.rate.set_terms(cluster.terms);
+    cluster.serve(60, 700);
+    CHECK(cluster.verdict() == (window == 10 ? "serves" : "service-rate"));
   }
 }
 
@@ -152,6 +164,14 @@ TEST_CASE("a cluster works with damage to a minority, and may stop with damage t
   const RunResult two = damaged("['n0', 'n1']");
   CHECK((two.passed && !two.stuck.empty()));
   CHECK(two.marks["fault budget left"] == 1);
+}
+
+TEST_CASE("a lasting fault that prevents the bootstrap is a proof in a hunt, and fails a file") {
+  const std::string text = "duration = '1s'\n" + step_at("0s", "do = 'crash'\nnode = 'n3'");
+  CHECK(run_text(text).violation == "progress");
+  const RunResult hunted = run_text(text + "[final]\nrecovery = true\n");
+  CHECK(hunted.passed);
+  CHECK(hunted.stuck.starts_with("the cluster has not formed"));
 }
 
 TEST_CASE("a calm leaves the faults of the machines that it excepts") {

@@ -110,16 +110,20 @@ Duration Capacity::time_for(LogAmount amount) const {
          times(mean_round_trip(), reorders_ ? 3 * amount.entries : 0);
 }
 
+std::uint64_t Capacity::admitted_bytes() const {
+  const node::NodeConfig& node = config_.node;
+  return std::min<std::uint64_t>(
+      {node.raft.uncommitted_bytes_max, node.unwritten_bytes_max, node.store.forwarded_bytes_max});
+}
+
 // Members tell each other of their disks once a second, so they cannot turn one over much faster.
 Duration Capacity::time_to_commit(LogAmount amount) const {
   constexpr std::uint64_t kTurnoverMs = 16'000;
   const node::NodeConfig& node = config_.node;
-  const auto admitted = std::min<std::uint64_t>(
-      {node.raft.uncommitted_bytes_max, node.unwritten_bytes_max, node.store.forwarded_bytes_max});
   // Short appends overtake each other, and then go one in each round trip.
   const std::uint64_t probes = reorders_ ? amount.entries / node.raft.append_entries_max : 0;
   return times(mean_round_trip(), probes) +
-         time_for(amount, mean_round_trip(), std::min(window_bytes_, admitted / 2 + 1)) +
+         time_for(amount, mean_round_trip(), std::min(window_bytes_, admitted_bytes() / 2 + 1)) +
          times(Duration::milliseconds(1), amount.bytes * kTurnoverMs / disk_size_);
 }
 

@@ -33,6 +33,8 @@ class Capacity {
   Duration time_for(LogAmount amount) const;
   // On average, until clients have written this within the limits of the nodes and their disks.
   Duration time_to_commit(LogAmount amount) const;
+  // The most that a leader has on the way at once.
+  std::uint64_t admitted_bytes() const;
   Duration time_for_snapshot(std::uint64_t bytes) const;
   // To apply the writes that all members admit even in an overload, and one scan of all keys.
   Duration time_to_apply() const;

@@ -18,8 +18,9 @@ bool changes_links(const Fault& fault) {
 
 }  // namespace
 
-void FaultLedger::on_start(Instant at, NodeId node, std::uint64_t) {
+void FaultLedger::on_start(Instant at, NodeId node, std::uint64_t life) {
   Node& of = nodes_[node.value()];
+  of.life = life;
   of.changed_at = at;
   of.stop.reset();
   of.error.reset();
@@ -27,12 +28,22 @@ void FaultLedger::on_start(Instant at, NodeId node, std::uint64_t) {
 }
 
 void FaultLedger::on_stopped(Instant at, NodeId node, const Error& reason) {
-  nodes_[node.value()].stop = Stop{at, reason};
+  Node& of = nodes_[node.value()];
+  of.stop = Stop{at, reason, follows_fault(of, reason.code)};
 }
 
 bool FaultLedger::explains_stop(const World& world, NodeId node) const {
   const Node& of = nodes_[node.value()];
-  switch (of.stop->reason.code) {
+  if (of.stop->follows_fault) return true;
+  if (of.stop->reason.code == ErrorCode::kLimit)
+    return world.config().extra_memory(of.life) < world.config().memory_swing;
+  // An empty node finds no place in a cluster that has removed its member.
+  return of.stop->reason.code == ErrorCode::kMismatch && !world.had_disaster() &&
+         world.members().find(node) == nullptr;
+}
+
+bool FaultLedger::follows_fault(const Node& of, ErrorCode reason) const {
+  switch (reason) {
     case ErrorCode::kRemoved:
     case ErrorCode::kUnavailable:  // removed before it joined
       return true;
@@ -43,12 +54,10 @@ bool FaultLedger::explains_stop(const World& world, NodeId node) const {
       return of.damaged.has_value();
     case ErrorCode::kDiverged:
       return is_any_altered_;
-    case ErrorCode::kMismatch:  // no member has its directory
-      return of.wiped || (!world.had_disaster() && world.members().find(node) == nullptr);
-    case ErrorCode::kNoSpace:  // a forced cluster needs room for a snapshot beside the whole log
-      return of.was_full || (world.had_disaster() && world.disk(node).size());
-    case ErrorCode::kLimit:
-      return world.config().memory_swing > 0;
+    case ErrorCode::kMismatch:
+      return of.wiped.has_value();
+    case ErrorCode::kNoSpace:
+      return of.was_full || of.was_forced;
     default:
       return false;
   }
@@ -65,6 +74,8 @@ void FaultLedger::on_fault(Instant at, const Fault& fault) {
     const bool is_held = process->kind == ProcessFault::Kind::kPaused ||
                          process->kind == ProcessFault::Kind::kResumed;
     if (process->kind == ProcessFault::Kind::kRestored) nodes_[process->node.value()] = {at};
+    if (process->kind == ProcessFault::Kind::kForced)
+      nodes_[process->node.value()].was_forced = true;
     if (is_held) nodes_[process->node.value()].changed_at = at;
   } else if (const auto* filled = std::get_if<DiskFilled>(&fault)) {
     nodes_[filled->node.value()].full = at;

@@ -17,6 +17,7 @@ class FaultLedger final : public WorldObserver {
   struct Stop {
     Instant at;
     Error reason;
+    bool follows_fault = false;  // one that makes this reason true, or the node's removal
   };
   struct Node {
     Instant changed_at;        // last crash, start, pause or resume
@@ -27,6 +28,8 @@ class FaultLedger final : public WorldObserver {
     std::optional<Instant> stalled;  // since when its disk is stalled
     std::optional<Instant> full;     // since when its disk is full
     bool was_full = false;           // at some time since the last start
+    bool was_forced = false;  // into a new cluster, which needs a snapshot beside the whole log
+    std::uint64_t life = 0;
   };
   const Node& node(NodeId id) const { return nodes_[id.value()]; }
   // Whether the world has a cause for the reason that the node gave. Requires: it has stopped.
@@ -46,6 +49,8 @@ class FaultLedger final : public WorldObserver {
   void on_fault(Instant at, const Fault& fault) override;
 
  private:
+  bool follows_fault(const Node& of, ErrorCode reason) const;
+
   bool is_any_altered_ = false;
   std::vector<Node> nodes_;
   Instant links_changed_at_;

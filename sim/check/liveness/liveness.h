@@ -28,6 +28,7 @@ class Liveness final : public Checker {
   Marks marks() const;
 
   const FaultLedger& faults() const { return faults_; }
+  bool demands_recovery() const { return demands_recovery_; }
   const RateChecker& rate() const { return rate_; }
   // As of the last observe.
   const std::vector<Group>& groups() const { return groups_; }

@@ -110,7 +110,7 @@ void RateChecker::close_window(Instant at, Flow& flow) {
   Duration work = capacity_.time_to_commit(offered) + (load_.busy - window.load.busy);
   // A leader that may stay takes the slack for each full window of uncommitted entries.
   const std::uint64_t windows = std::min<std::uint64_t>(
-      offered.entries, offered.bytes / config_.node.raft.uncommitted_bytes_max);
+      offered.entries, offered.bytes / std::max<std::uint64_t>(capacity_.admitted_bytes(), 1));
   if (terms_.needs_handover) work = work + terms_.slack * static_cast<std::int64_t>(windows);
   was_overloaded_ = !capacity_.is_prompt() || work * 2 > at - window.began ||
                     load_.shortages > window.load.shortages;
