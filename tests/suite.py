@@ -26,7 +26,7 @@ COMPARED_SEEDS = "1..100"
 PLANTED = ("two_grants_in_one_term", "reply_before_sync", "local_read_without_round", "peers_in_hash_order")
 UNIT_SUITES = ("core", "raft", "storage", "sim", "net")
 PROGRAMS = ("vesperd", "vesperctl", "vesper-sim")
-# Most of a file's time goes into its headers, so several files are compiled as one. As in apps/build.
+# Most of a file's time goes into its headers, so several files are compiled as one.
 UNITY = ("-Dunity=on", "-Dunity_size=128")
 # -g1 gives line numbers in reports.
 SANITIZED = ("-Doptimization=1", "-Db_lundef=false", "-Dcpp_args=-g1", *UNITY)

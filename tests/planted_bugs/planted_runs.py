@@ -16,7 +16,7 @@ import browser
 
 WORK = ROOT / "build-planted"
 COPY = WORK / "source"
-# As in apps/build, and at the same depth, so that ccache has the objects.
+# As apps/build does on two cores, and at the same depth, so that ccache has the objects.
 UNITY = ("-Dunity=on", "-Dunity_size=128", "-Db_staticpic=false")
 BUILD = COPY / "build"
 PROGRAM = WORK / "vesper-sim"
