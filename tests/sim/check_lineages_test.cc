@@ -59,7 +59,7 @@ class Machines {
     apply(follower, value);
   }
   void stop(std::uint32_t node, ErrorCode code = ErrorCode::kMismatch) {
-    quorums.judge_stop(NodeId(node), {{}, {code, "a peer says so"}, has_disk_error}, works);
+    quorums.judge_stop(NodeId(node), {{}, {code, "a peer says so"}}, has_disk_error, works);
   }
 
   bool are_connected = true;
