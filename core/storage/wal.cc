@@ -209,7 +209,8 @@ void Wal::submit_beginning() {
 
 // Removes one segment at a time: a crash may undo removals in any order, and a gap between segments
 // is damage. Without a snapshot all segments stay, even those with only terms and votes, because
-// only a snapshot explains why the beginning of a log is missing.
+// only a snapshot explains why the beginning of a log is missing. The disk goes on after a failed
+// batch, so the next removal is not submitted before the last one has succeeded.
 //
 // If entries were dropped, the record of that must be durable first. Otherwise a log that
 // contradicts the snapshot could look like one that matches it.
@@ -218,7 +219,8 @@ void Wal::compact(Index to) {
   // Segments that end before entry `to` can be removed at once: recovery needs only that entry to
   // compare log and snapshot. On a full disk they may be the only space for the record.
   const bool is_dropping = dropping_sequence_ != 0;
-  if (is_dropping) compact_to_ = to;
+  if (is_dropping || removal_ticket_ != 0) compact_to_ = to;
+  if (removal_ticket_ != 0) return;
   const Index last = is_dropping ? to.previous() : to;
   std::vector<DiskOp> ops;
   while (spans_.size() > 1 && spans_[0].last_entry <= last && spans_[1].has_group) {
@@ -227,7 +229,9 @@ void Wal::compact(Index to) {
     index_.remove_segment(spans_.front().segment);
     spans_.pop_front();
   }
-  if (!ops.empty()) submit_beside(std::move(ops));
+  if (ops.empty()) return;
+  submit_beside(std::move(ops));
+  removal_ticket_ = last_ticket_;
 }
 
 void Wal::begin_doubt(const Doubt& doubt) {
@@ -375,6 +379,10 @@ Result<WriteId> Wal::on_disk_done(DiskDone done) {
   }
   if (done.batch.lane == DiskLane::kBackground) {
     if (done.batch.ticket == doubt_.ticket) doubt_.ticket = 0;
+    if (done.batch.ticket == removal_ticket_) {
+      removal_ticket_ = 0;
+      compact(std::exchange(compact_to_, Index()));
+    }
     if (done.batch.ticket == next_ticket_) {
       next_.is_there = true;
       next_.is_asked = false;

@@ -402,7 +402,8 @@ class Wal {
   std::uint64_t durable_commits_ = 0;
   // The sequence of the last group with a truncation or a restart, until it is durable; else 0.
   std::uint64_t dropping_sequence_ = 0;
-  Index compact_to_;  // when that group is durable
+  std::uint64_t removal_ticket_ = 0;  // of the batch that removes old segments
+  Index compact_to_;                  // when that group is durable, and that batch is done
   WriteId last_append_;
   std::optional<Flight> flight_;
   std::size_t flight_bytes_ = 0;

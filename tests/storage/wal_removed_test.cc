@@ -105,6 +105,29 @@ TEST_CASE("whole segments are removed durably one by one, the oldest first, neve
   CHECK(removed_most == 2);
 }
 
+TEST_CASE("no removal is queued behind one that may still fail") {
+  const auto group = testing::sample_log().back();
+  const std::uint64_t last = group.after.entries.size();
+  MemoryDisk disk = group.disk;
+  auto recovered = recover(disk, position_in(group.after, last));
+  REQUIRE(recovered.ok());
+  Wal& wal = recovered.value().wal;
+  const auto finish = [&] {
+    std::optional<DiskDone> done;
+    while (!done) done = disk.step(DiskLane::kBackground);
+    return std::move(*done);
+  };
+  for (std::uint64_t to = 1; to <= last; ++to) wal.compact(Index(to));
+
+  DiskDone first = finish();
+  CHECK(segments_of(disk).size() == 3);
+  CHECK_FALSE(disk.has_work(DiskLane::kBackground));
+  REQUIRE(wal.on_disk_done(std::move(first)).ok());
+  REQUIRE(disk.has_work(DiskLane::kBackground));
+  finish();
+  CHECK(segments_of(disk).size() == 2);
+}
+
 TEST_CASE("a segment stays until the next one contains a durable group") {
   MemoryDisk disk = testing::formatted_disk(testing::formed_identity(), testing::small_segments());
   History history;
