@@ -24,12 +24,15 @@ Pace::Pace(const Inputs& inputs) : in_(inputs), election_(in_.raft.config().elec
 // What a sick link makes it send again is no work that a successor would have.
 void Pace::on_sent(const raft::Message& message, std::size_t bytes) {
   if (const auto* append = std::get_if<raft::AppendRequest>(&message.body)) {
-    Index& sent = sent_to_[message.to];
-    if (append->entries.empty() || append->entries.back().index() <= sent) return;
-    const auto fresh = std::min<std::uint64_t>(
-        append->entries.back().index().value() - sent.value(), append->entries.size());
-    bytes = bytes / append->entries.size() * static_cast<std::size_t>(fresh);
-    sent = append->entries.back().index();
+    if (append->entries.empty()) return;
+    auto& [after, last] = sent_to_[message.to];
+    std::size_t fresh = 0;
+    for (const raft::Entry& each : append->entries) {
+      if (each.index() <= after || each.index() > last) ++fresh;
+    }
+    bytes = bytes / append->entries.size() * fresh;
+    after = last == Index() ? append->previous.index : std::min(after, append->previous.index);
+    last = std::max(last, append->entries.back().index());
   }
   sample_.bytes += bytes;
 }
@@ -59,6 +62,7 @@ void Pace::run_turn(Instant now) {
     begin_sample();
   } else if (in_.raft.is_leader()) {
     sample_.age = sample_.age + step;
+    if (std::exchange(sample_.commit, in_.raft.commit()) != in_.raft.commit()) ++sample_.commits;
     if (is_complete()) {
       completed_ = measured();
       is_slow_without_load_ =
@@ -82,8 +86,9 @@ void Pace::run_turn(Instant now) {
 // Below version 5 a trial carries no bytes. It can then be compared only with heartbeats.
 void Pace::begin_sample() {
   const auto& leader = std::get<raft::Leader>(in_.raft.role());
-  sample_ = {.term = in_.raft.term(), .round = leader.last_round.next()};
-  for (auto& [peer, sent] : sent_to_) sent = Index();
+  sample_ = {
+      .term = in_.raft.term(), .round = leader.last_round.next(), .commit = in_.raft.commit()};
+  for (auto& [peer, sent] : sent_to_) sent = {};
   sample_.began_idle = in_.raft.commit() == in_.raft.log().last_index();
   if (in_.machine.version() >= kVersion5) sample_.last = in_.raft.log().last_index();
   for (const raft::Progress& each : leader.progress) {
@@ -102,8 +107,10 @@ bool Pace::is_complete() const {
 Workload Pace::measured() const {
   // A voter on trial sends neither to itself nor to this node.
   const std::size_t peers = std::max<std::size_t>(in_.raft.configuration().members().size(), 3) - 2;
+  const auto windows =
+      static_cast<std::uint32_t>(sample_.commits / in_.raft.config().inflight_appends_max);
   return {sample_.age - in_.raft.config().heartbeat_interval,
-          sample_.bytes / peers + sample_.turn_effort * kTurnsOfCommit};
+          sample_.bytes / peers + sample_.turn_effort * kTurnsOfCommit, std::max(windows, 1U)};
 }
 
 bool Pace::is_slow(Workload workload) const {

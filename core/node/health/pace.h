@@ -19,6 +19,7 @@ namespace vesper::node {
 struct Workload {
   Duration time;
   std::uint64_t bytes = 0;
+  std::uint32_t round_trips = 1;  // that any leader would need, because its window is limited
 };
 
 class Pace {
@@ -61,6 +62,8 @@ class Pace {
     bool began_idle = false;
     std::uint64_t bytes = 0;        // to all peers: in flight at its start, or sent since
     std::uint64_t turn_effort = 0;  // of its busiest turn
+    Index commit;
+    std::uint32_t commits = 0;  // how often that has risen
   };
   void begin_sample();
   bool is_complete() const;
@@ -77,8 +80,8 @@ class Pace {
   Instant complaint_ends_;
   Workload worst_;  // of these three
   Duration strain_;
-  Duration probation_;               // the quick time that is left of it
-  std::map<NodeId, Index> sent_to_;  // in this sample
+  Duration probation_;                                 // the quick time that is left of it
+  std::map<NodeId, std::pair<Index, Index>> sent_to_;  // in this sample: (first, second]
   std::uint64_t effort_ = 0;
 };
 

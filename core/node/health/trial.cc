@@ -6,8 +6,8 @@ namespace vesper::node {
 
 Workload far_better_than(Workload measured, const raft::RaftConfig& config) {
   constexpr std::int64_t kFactor = 4;
-  constexpr std::uint64_t kSeveralPackets = 4096;
-  Workload goal{measured.time / kFactor, measured.bytes};
+  Workload goal{measured.time / kFactor / measured.round_trips,
+                measured.bytes / measured.round_trips};
   // A shorter trial shows the same rate.
   while (goal.time > config.election_timeout_min || goal.bytes > LinkProbe::kBytesMax)
     goal = {goal.time * 3 / 4, goal.bytes / 4 * 3};

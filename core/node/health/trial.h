@@ -10,6 +10,9 @@
 
 namespace vesper::node {
 
+// A ping of so many bytes shows whether a link loses long packets.
+inline constexpr std::uint64_t kSeveralPackets = 4096;
+
 // What a trial must achieve to be far better than `measured`.
 Workload far_better_than(Workload measured, const raft::RaftConfig& config);
 // To each voter but this node and its leader.

@@ -13,7 +13,10 @@ void Uplink::run_turn(Workload forwarded, Instant now) {
     next_ping_ = now + election_ / 4;
     if (pings_.size() < kKeptPings) pings_.push_back(now);
     peers_.send_frame(*raft_.leader(),
-                      LinkProbe{LinkProbe::Step::kBulkPing, LinkProbe::id_at(now)});
+                      LinkProbe{LinkProbe::Step::kBulkPing,
+                                LinkProbe::id_at(now),
+                                {},
+                                was_quick_ ? std::min(bytes_, kSeveralPackets) : 0});
   }
   const Duration rest = election_ * (trial_ && !trial_->has_passed() ? kRestAfterFailure : 1);
   if (delay(now) < election_ || now < tried_at_ + rest) return;
@@ -30,6 +33,7 @@ bool Uplink::is_slower_than(Duration time, Instant now) const {
 
 void Uplink::on_pong(NodeId from, std::uint64_t id, Instant now) {
   if (from == raft_.leader()) {
+    was_quick_ = delay(now) < election_ / 4;
     while (!pings_.empty() && LinkProbe::id_at(pings_.front()) <= id) pings_.pop_front();
   } else if (trial_ && trial_->on_pong(from, id, now)) {
     complains_until_ = now + election_ * 2;

@@ -29,6 +29,7 @@ class Uplink {
   const Duration election_;
   std::deque<Instant> pings_;  // without an answer
   Instant next_ping_;
+  bool was_quick_ = false;   // the last answer; then the link has room for longer pings
   std::uint64_t bytes_ = 0;  // the most that were open while pings were
   std::optional<Trial> trial_;
   Instant tried_at_;
