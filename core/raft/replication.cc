@@ -82,7 +82,10 @@ void Raft::send_append(Progress& progress, Index last) {
   AppendRequest request{
       .previous = {log_.term_at(previous), previous}, .commit = commit_, .entries = {}};
   // Half a window, so that the link carries the next request while this one is acknowledged.
-  const std::size_t bytes_max = std::min(config_.append_bytes_max, progress.window().limit() / 2);
+  std::size_t bytes_max = std::min(config_.append_bytes_max, progress.window().limit() / 2);
+  // Until the logs are known to agree somewhere, a long request may hold up a narrow link in vain.
+  constexpr std::size_t kGuessBytes = 32 * 1024;
+  if (progress.match() == Index(0)) bytes_max = std::min(bytes_max, kGuessBytes);
   std::size_t bytes = 0;
   request.entries.reserve(
       std::min<std::size_t>(last.value() - previous.value(), config_.append_entries_max));
