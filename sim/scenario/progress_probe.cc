@@ -28,10 +28,14 @@ bool is_any_storing(const World& world) {
 }
 
 // A member applies nothing while a snapshot or one batch of entries is on its way, perhaps twice.
+// A lasting fault may have made the link slower than the scenario's tables say.
 Duration longest_transfer(const World& world) {
   const std::optional<NodeId> leader = world.leader();
   if (!leader) return {};
-  const Capacity capacity(world.config());
+  WorldConfig present = world.config();
+  for (const NodeId to : all_machines(present))
+    present.links[{*leader, to}] = world.network().config(*leader, to);
+  const Capacity capacity(present);
   const Duration batch = capacity.is_limited()
                              ? capacity.time_for({1, world.config().node.raft.append_bytes_max})
                              : Duration();
@@ -178,10 +182,6 @@ class GroupProbe {
   Probed explain(const Group& group, const std::string& missing) const {
     const Blame blame = find_blame(world_, how_.liveness.faults(), group);
     if (blame.is_stuck && blame.is_proved) return {.stuck = blame.text};
-    // The quorum of a bootstrap is all nodes. In a file, to prevent it is a mistake, and fails.
-    if (const auto unformed = why_not_formed(world_, how_.liveness.faults());
-        unformed && how_.liveness.demands_recovery())
-      return {.stuck = *unformed};
     return {.missing = fmt::format("{}, and nobody has come nearer for {} ms", missing,
                                    how_.bound.nanoseconds() / 1'000'000)};
   }

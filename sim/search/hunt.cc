@@ -169,8 +169,10 @@ std::vector<Selector> draw_lasting_faults(StepChain& chain) {
   const Duration at = std::max(scenario.duration, chain.end() - chain.election);
   if (scenario.disk.size.value() != Size() && scenario.disks.empty() &&
       !has_step<actions::DiskFull>(scenario) && chain.percent(25)) {
-    // Another program takes most of the free space.
-    chain.begin(at);
+    // Another program takes most of the free space. No other fault stays.
+    const Duration end = std::max(at, chain.end());
+    add_step<actions::Calm>(chain.scenario, Trigger::kAt, end);
+    chain.begin(end);
     chain.on<actions::DiskFull>(everybody()).room = 1024 * chain.between(150, 250);
     return {everybody()};
   }

@@ -166,12 +166,10 @@ TEST_CASE("a cluster works with damage to a minority, and may stop with damage t
   CHECK(two.marks["fault budget left"] == 1);
 }
 
-TEST_CASE("a lasting fault that prevents the bootstrap is a proof in a hunt, and fails a file") {
+TEST_CASE("a lasting fault that prevents the bootstrap fails a run, with or without recovery") {
   const std::string text = "duration = '1s'\n" + step_at("0s", "do = 'crash'\nnode = 'n3'");
   CHECK(run_text(text).violation == "progress");
-  const RunResult hunted = run_text(text + "[final]\nrecovery = true\n");
-  CHECK(hunted.passed);
-  CHECK(hunted.stuck.starts_with("the cluster has not formed"));
+  CHECK(run_text(text + "[final]\nrecovery = true\n").violation == "progress");
 }
 
 TEST_CASE("a calm leaves the faults of the machines that it excepts") {
