@@ -103,7 +103,7 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
 
 Result<node::NodeConfig> Starter::outcome(const Result<node::Place>& place) const {
   if (!place.ok()) {
-    // It was removed before it joined.
+    // It was removed, or got another URL, before it joined.
     const bool is_late = place.error().code == ErrorCode::kMismatch && !member_.is_wiped &&
                          !is_initial_member(world_, member_.id);
     return is_late ? Error{ErrorCode::kUnavailable, place.error().message} : place.error();

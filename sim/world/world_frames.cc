@@ -74,6 +74,7 @@ void WorldImpl::send_frame(NodeId from, NodeId to, ByteView bytes) {
       return transmit(to, repeated(to, frame), Duration());
     case Fate::Kind::kDelay:
       marks.hit("frame delayed by a rule");
+      frame.is_delayed = true;
       return transmit(to, std::move(frame), fate.delay);
   }
   VESPER_UNREACHABLE();
@@ -137,6 +138,7 @@ void WorldImpl::deliver_in(Duration after, NodeId to, Frame&& frame) {
 void WorldImpl::on_deliver(const Event& event) {
   Frame frame = in_flight.take(event.what);
   Member& member = *members[event.who];
+  if (frame.is_delayed) ++counts.delayed;
   if (links.is_clogged(frame.from, member.id)) return clog_up(member.id, std::move(frame));
   if (member.node == nullptr || member.has_stopped) {
     return lose(FrameStep::Kind::kNotRunning, member.id, frame);

@@ -40,6 +40,7 @@ struct WorldCounts {
   std::uint64_t corrupted = 0;   // frames that reached a node with changed bytes
   std::uint64_t replayed = 0;    // old frames that were sent again
   std::uint64_t waited = 0;      // frames that waited in a clogged link
+  std::uint64_t delayed = 0;     // frames that a step has delayed, and that have arrived
   std::uint64_t lost_requests = 0;
   std::uint64_t lost_answers = 0;
   std::uint64_t timers = 0;
@@ -145,6 +146,7 @@ class Member final : public node::Network,
     SharedBytes bytes;
     std::uint64_t number = 0;  // FrameStep::number
     bool is_corrupt = false;
+    bool is_delayed = false;  // by a step
   };
   using Request = std::function<void()>;  // see World::receive
   using Input = std::variant<Frame, Request, storage::DiskDone>;

@@ -433,7 +433,12 @@ void WorldImpl::note_members(const Member& seen) {
   if (disasters.forcing) note_forced_cluster(seen);
   if (standing.configuration == Index() || standing.commit <= members_known_to) return;
   if (!is_in_newest_cluster(seen)) return;
-  members_known_to = standing.commit;
+  const Index known = std::exchange(members_known_to, standing.commit);
+  // A configuration is no longer in force once another entry is committed in its place.
+  for (const auto& each : members) {
+    const Index own = each->standing.configuration;
+    if (known < own && own <= members_known_to) ++members_version;
+  }
   const raft::Configuration& committed = seen.node->raft()->configurations().at(standing.commit);
   if (committed == members_now) return;
   members_now = committed;

@@ -49,8 +49,8 @@ Capacity::Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes) 
     const DiskSpec disk = own_or(config.disks, node, config.disk);
     const Duration spike = disk.spikes.value() == Parts() ? Duration() : longest_of(disk.spike);
     sync_ = std::max(sync_, longest_of(disk.sync) + spike * 2);
-    mean_sync_ = std::max(
-        mean_sync_, mean_of(disk.sync) + times(spike / 1'000'000, disk.spikes.value().per_million));
+    mean_spike_ = std::max(mean_spike_, times(spike / 1'000'000, disk.spikes.value().per_million));
+    mean_sync_ = std::max(mean_sync_, mean_of(disk.sync) + mean_spike_);
     if (disk.size.value() != Size()) disk_size_ = std::min(disk_size_, disk.size.value().bytes);
     throughput_ = slower_of(throughput_, disk.throughput.value());
     const CpuSpec cpu = own_or(config.cpus, node, config.cpu);
@@ -105,9 +105,11 @@ Duration Capacity::time_for(LogAmount amount, Duration round_trip,
 }
 
 // Over a link that reorders, each entry may overtake another, and cost a rejection and a probe.
+// The leader may have to read the whole window from its disk again.
 Duration Capacity::time_for(LogAmount amount) const {
+  const Duration reads = times(mean_spike_, config_.node.raft.inflight_appends_max);
   return time_for(amount, round_trip(), window_bytes_) +
-         times(mean_round_trip(), reorders_ ? 3 * amount.entries : 0);
+         times(mean_round_trip() * 3 + reads, reorders_ ? amount.entries : 0);
 }
 
 std::uint64_t Capacity::admitted_bytes() const {
@@ -168,7 +170,10 @@ bool Capacity::carries_heartbeats() const {
 bool Capacity::carries_puts() const {
   const raft::RaftConfig& raft = config_.node.raft;
   const std::uint64_t two_puts = 2 * longest_value_ + kFramingBytes;
-  const bool has_window = raft.inflight_appends_max > 1 ||
+  // A queue that a full window overflows drops all of it, and only the probes pass.
+  const bool overflows = window_bytes_ < limits::kInflightBytes &&
+                         raft.inflight_appends_max * two_puts > window_bytes_;
+  const bool has_window = (raft.inflight_appends_max > 1 && !overflows) ||
                           (raft.append_entries_max > 1 && raft.append_bytes_max >= two_puts);
   return has_window && window_bytes_ >= two_puts &&
          mean_round_trip() + time_to_pass(longest_value_) + per_input_ * 8 <

@@ -33,6 +33,10 @@ class Capacity {
   Duration time_for(LogAmount amount) const;
   // On average, until clients have written this within the limits of the nodes and their disks.
   Duration time_to_commit(LogAmount amount) const;
+  // Until a disk has written so many entries with the longest value.
+  Duration time_to_store(std::uint64_t entries) const {
+    return time_for({entries, entries * longest_value_}, Duration(), window_bytes_);
+  }
   // The most that a leader has on the way at once.
   std::uint64_t admitted_bytes() const;
   Duration time_for_snapshot(std::uint64_t bytes) const;
@@ -71,6 +75,7 @@ class Capacity {
   Duration sync_;
   Duration mean_delay_;
   Duration mean_sync_;
+  Duration mean_spike_;  // of any operation of a disk
   Duration turn_delay_ = config_.turn_delay_max;
   Duration per_input_;
   Duration per_kib_;

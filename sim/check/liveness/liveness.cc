@@ -21,13 +21,17 @@ Duration longest_request(const World& world, NodeId node) {
          Duration::milliseconds(100);
 }
 
-// How long a fault that ends now still has effects: a turn is late, or what waits in a link is
+// How long a fault that ends now still has effects: a turn is late, entries wait for a disk, or what waits in a link is
 // rejected and sent again.
-Duration aftermath_of(const World& world) {
+Duration aftermath_of(const World& world, const Capacity& capacity) {
   Duration longest;
   for (const NodeId from : all_machines(world.config())) {
     for (NodeId to; to.value() < world.config().all_nodes(); to = to.next())
       longest = std::max(longest, world.turn_delay_max(from) + world.backlog(from, to) * 2);
+    if (!takes_part(world, from)) continue;
+    const node::NodeView& view = world.view(from);
+    if (const Index stored = std::max(view.durable, view.base); stored < view.last)
+      longest = std::max(longest, capacity.time_to_store(view.last.value() - stored.value()));
   }
   return longest;
 }
@@ -85,6 +89,8 @@ void Liveness::observe(const World& world, bool has_deadlines) {
                          world.is_intercepting(), world.held() > 0);
   has_deadlines_ = has_deadlines;
   if (std::exchange(surveyed_, state) != state) survey(world);
+  if (std::exchange(delayed_frames_, world.counts().delayed) != world.counts().delayed)
+    settled_at_ = std::max(settled_at_, now + aftermath_of(world, capacity_));
   progress_.observe(now, situation_);
   if (checks_load_ && !world.had_disaster())
     load_.observe(world, std::clamp(settled_at_, calm_since_, now));
@@ -137,7 +143,7 @@ void Liveness::survey(const World& world) {
   const bool has_new_fault =
       std::exchange(surveyed_faults_, world.counts().faults) != world.counts().faults;
   // The state before it counts too, because the fault may be the end of a slowness.
-  const Duration earlier = std::exchange(aftermath_, aftermath_of(world));
+  const Duration earlier = std::exchange(aftermath_, aftermath_of(world, capacity_));
   if (has_new_fault) settled_at_ = std::max(settled_at_, fault_at + std::max(earlier, aftermath_));
   if (has_new_fault || (terms.serving.none() && world.counts().successes > 0)) rate_.restart();
 

@@ -28,7 +28,6 @@ class Liveness final : public Checker {
   Marks marks() const;
 
   const FaultLedger& faults() const { return faults_; }
-  bool demands_recovery() const { return demands_recovery_; }
   const RateChecker& rate() const { return rate_; }
   // As of the last observe.
   const std::vector<Group>& groups() const { return groups_; }
@@ -68,6 +67,7 @@ class Liveness final : public Checker {
   std::tuple<std::uint64_t, bool, bool>
       surveyed_;  // the world's changes, and what withholds messages
   std::uint64_t surveyed_faults_ = 0;
+  std::uint64_t delayed_frames_ = 0;  // such a fault lasts until its frame arrives
   bool has_deadlines_ = true;
   std::vector<Group> groups_;
   Situation situation_;

@@ -120,7 +120,8 @@ class SnapshotInvariants final : public NodeInvariants {
                       (!is_read && storage::snapshot_of(file.name) &&
                        file.name != storage::snapshot_name(view.snapshot));
     }
-    leftovers_.check({has_leftover});
+    // A node that wants another turn may be freeing a store in slices.
+    leftovers_.check({has_leftover, facts_.node.next_deadline() > facts_.now()});
     // The newest segments are in use or prepared.
     if (segments.size() < 4) return;
     if (segments.front() != oldest_segment_.first)

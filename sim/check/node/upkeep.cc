@@ -113,7 +113,9 @@ class UpkeepInvariants final : public NodeInvariants {
                        view.sessions == facts_.machine.sessions().size(),
                    "status", "shows a state that it does not have");
     const bool leads = view.role == node::Role::kLeader;
-    const bool can_change = leads && !view.disk_full && facts_.raft.may_change_members().ok() &&
+    // The WAL has no room while it waits for its next segment.
+    const bool has_room = !view.disk_full && facts_.disk.is_idle(storage::DiskLane::kBackground);
+    const bool can_change = leads && has_room && facts_.raft.may_change_members().ok() &&
                             !facts_.has_open<node::ChangeMembers>();
     const auto is_ready = [&](const raft::Member& each) {
       return each.becomes_voter && facts_.raft.plan_change({.promote = {each.id}}).ok();
