@@ -333,10 +333,10 @@ void Replication::flush_log(Instant now) {
 
 void Replication::evict_entries(Instant now) {
   for (const LogPosition needed : raft_.evict(wal_.options().cache_bytes)) reader_.request(needed);
-  const bool is_awaited = node_.disk().has_background_work() &&
-                          (disk_health_.lacks_room() || sends_any_snapshot(raft_));
-  if (reader_.is_reading() || waits_for_snapshot() || is_awaited)
-    return disk_health_.on_background_wait(now);
+  const bool is_awaited =
+      node_.disk().has_background_work() &&
+      (waits_for_snapshot() || disk_health_.lacks_room() || sends_any_snapshot(raft_));
+  if (reader_.is_reading() || is_awaited) return disk_health_.on_background_wait(now);
   disk_health_.end_background_wait();
 }
 

@@ -91,9 +91,17 @@ void Pace::begin_sample() {
   for (auto& [peer, sent] : sent_to_) sent = {};
   sample_.began_idle = in_.raft.commit() == in_.raft.log().last_index();
   if (in_.machine.version() >= kVersion5) sample_.last = in_.raft.log().last_index();
-  for (const raft::Progress& each : leader.progress) {
-    if (last_turn_ - each.heard_at < election_ && each.match() >= in_.raft.commit())
-      sample_.bytes += each.window().bytes();
+  const auto is_heard = [&](std::size_t i) {
+    return last_turn_ - leader.progress[i].heard_at < election_;
+  };
+  const auto keeps_up = [&](std::size_t i) {
+    const raft::Progress& each = leader.progress[i];
+    return each.member() == in_.raft.id() || (is_heard(i) && each.match() >= in_.raft.commit());
+  };
+  // What is on its way to a member that lags counts only if the quorum needs one.
+  const bool needs_all = !raft::has_quorum(in_.raft.configuration(), keeps_up);
+  for (std::size_t i = 0; i < leader.progress.size(); ++i) {
+    if (needs_all ? is_heard(i) : keeps_up(i)) sample_.bytes += leader.progress[i].window().bytes();
   }
 }
 
