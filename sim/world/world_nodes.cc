@@ -431,14 +431,14 @@ void WorldImpl::count_verdict(Index index, kv::Verdict verdict) {
 void WorldImpl::note_members(const Member& seen) {
   const Member::Standing& standing = seen.standing;
   if (disasters.forcing) note_forced_cluster(seen);
-  if (standing.configuration == Index() || standing.commit <= members_known_to) return;
-  if (!is_in_newest_cluster(seen)) return;
+  if (standing.commit <= members_known_to || !is_in_newest_cluster(seen)) return;
   const Index known = std::exchange(members_known_to, standing.commit);
   // A configuration is no longer in force once another entry is committed in its place.
   for (const auto& each : members) {
     const Index own = each->standing.configuration;
     if (known < own && own <= members_known_to) ++members_version;
   }
+  if (standing.configuration == Index()) return;
   const raft::Configuration& committed = seen.node->raft()->configurations().at(standing.commit);
   if (committed == members_now) return;
   members_now = committed;

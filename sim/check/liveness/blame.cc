@@ -97,9 +97,14 @@ bool has_lame_leader(const World& world, const Group& group, const std::vector<N
 }  // namespace
 
 bool must_give_way(const World& world, const Group& group, NodeId leader) {
-  return has_broken_disk(world, leader) || (world.node(leader).machine()->version() >= kVersion5 &&
-                                            Capacity(world.config()).is_prompt() &&
-                                            has_quorum(group, at_least(world, Reach::kClear)));
+  // Without a trial, only a transfer ends its term, and that needs links that carry its log.
+  const Works carries = [&](NodeId a, NodeId b) {
+    return (a == leader && b == leader) || at_least(world, Reach::kImpaired)(a, b);
+  };
+  return (has_broken_disk(world, leader) && leads_quorum(group, carries, leader)) ||
+         (world.node(leader).machine()->version() >= kVersion5 &&
+          Capacity(world.config()).is_prompt() &&
+          has_quorum(group, at_least(world, Reach::kClear)));
 }
 
 Blame find_blame(const World& world, const FaultLedger& faults, const Group& group) {

@@ -175,6 +175,10 @@ bool Capacity::carries_puts() const {
                          raft.inflight_appends_max * two_puts > window_bytes_;
   const bool has_window = (raft.inflight_appends_max > 1 && !overflows) ||
                           (raft.append_entries_max > 1 && raft.append_bytes_max >= two_puts);
+  // A put waits behind the calls, which have more time. Each may be there once more after a timeout.
+  std::uint64_t calls = 0;
+  for (const ClientsSpec& each : config_.clients) calls += each.calls ? 2 * each.count.value() : 0;
+  if (!is_prompt() && time_to_commit({calls, 0}) > config_.node.request_timeout / 2) return false;
   return has_window && window_bytes_ >= two_puts &&
          mean_round_trip() + time_to_pass(longest_value_) + per_input_ * 8 <
              config_.node.request_timeout / 2;

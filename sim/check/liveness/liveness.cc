@@ -88,7 +88,7 @@ void Liveness::observe(const World& world, bool has_deadlines) {
                              lineage_groups_.version() + changes_of_nodes_,
                          world.is_intercepting(), world.held() > 0);
   has_deadlines_ = has_deadlines;
-  if (std::exchange(surveyed_, state) != state) survey(world);
+  if (std::exchange(surveyed_, state) != state || now >= next_survey_) survey(world);
   if (std::exchange(delayed_frames_, world.counts().delayed) != world.counts().delayed)
     settled_at_ = std::max(settled_at_, now + aftermath_of(world, capacity_));
   progress_.observe(now, situation_);
@@ -108,6 +108,8 @@ void Liveness::count_time(Instant now) {
 
 void Liveness::survey(const World& world) {
   violations_.set_now(world.now());
+  // Queues and disks also change without an event.
+  next_survey_ = world.now() + election_deadline() / 4;
   judge_stops(world);
   groups_ = world.had_disaster() ? lineage_groups_.groups() : std::vector{whole_cluster(world)};
   for (const NodeId node : all_machines(config_)) {

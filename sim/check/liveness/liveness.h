@@ -67,6 +67,7 @@ class Liveness final : public Checker {
   std::tuple<std::uint64_t, bool, bool>
       surveyed_;  // the world's changes, and what withholds messages
   std::uint64_t surveyed_faults_ = 0;
+  Instant next_survey_;
   std::uint64_t delayed_frames_ = 0;  // such a fault lasts until its frame arrives
   bool has_deadlines_ = true;
   std::vector<Group> groups_;

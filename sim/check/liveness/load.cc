@@ -68,8 +68,12 @@ void LoadChecker::observe(const World& world, Instant undisturbed_since) {
   if (excused_at_ == now) return;
   newest_snapshot_ = world.view(reign_->leader).snapshot;
   snapshot_bytes_ = snapshot_bytes_on(world.disk(reign_->leader));
+  // A leader sends nothing to a member whose removal it has appended.
+  const raft::Configuration& in_force = world.node(reign_->leader).raft()->configuration();
   for (const raft::Member& each : world.members().members()) {
-    if (each.id != reign_->leader && is_running(world, each.id)) watch_member(world, each.id);
+    if (each.id != reign_->leader && is_running(world, each.id) &&
+        in_force.find(each.id) != nullptr)
+      watch_member(world, each.id);
   }
 }
 

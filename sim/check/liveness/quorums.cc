@@ -57,14 +57,15 @@ Group whole_cluster(const World& world) {
 
 std::optional<NodeId> leader_of(const World& world, const Group& group) {
   if (!world.had_disaster()) return world.leader();
-  const ClusterId cluster = world.view(group.nodes.front()).cluster;
+  const node::NodeView& first = world.view(group.nodes.front());
   std::optional<NodeId> found;
-  std::pair<bool, Term> best;
+  std::tuple<bool, bool, Term> best;
   for (const NodeId node : all_machines(world.config())) {
     if (!takes_part(world, node)) continue;
     const node::NodeView& view = world.view(node);
-    const std::pair rank(raft::has(group.nodes, node), view.term);
-    if (view.role != node::Role::kLeader || view.cluster != cluster || rank <= best) continue;
+    const bool is_inside = raft::has(group.nodes, node);
+    const std::tuple rank(is_inside, !is_inside && first.leader == node, view.term);
+    if (view.role != node::Role::kLeader || view.cluster != first.cluster || rank <= best) continue;
     best = rank;
     found = node;
   }

@@ -90,8 +90,9 @@ class SnapshotInvariants final : public NodeInvariants {
   }
 
   void on_sample(const node::NodeView& view) override {
+    // A node that wants another turn at once may be freeing a store in slices.
     const bool rests = facts_.disk.is_idle() && !view.disk_full && view.durable >= view.applied &&
-                       facts_.machine.is_settled();
+                       facts_.machine.is_settled() && facts_.node.next_deadline() > facts_.now();
     const bool is_long = surplus_entries_ > options_.entries ||
                          grown_bytes_ > newest_bytes_ + 2 * options_.bytes + limits::kValueBytes;
     making_.check({(is_long && !facts_.disk.size()) || promised_ > view.snapshot, rests,
@@ -120,8 +121,7 @@ class SnapshotInvariants final : public NodeInvariants {
                       (!is_read && storage::snapshot_of(file.name) &&
                        file.name != storage::snapshot_name(view.snapshot));
     }
-    // A node that wants another turn may be freeing a store in slices.
-    leftovers_.check({has_leftover, facts_.node.next_deadline() > facts_.now()});
+    leftovers_.check({has_leftover});
     // The newest segments are in use or prepared.
     if (segments.size() < 4) return;
     if (segments.front() != oldest_segment_.first)
