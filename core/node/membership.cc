@@ -93,23 +93,34 @@ void Membership::take(RequestId id, const ChangeMembers& request) {
 }
 
 void Membership::confirm(raft::Configuration::Change change, std::optional<RequestId> request) {
-  unconfirmed_ = {std::move(change), request, in_.raft.term(), in_.raft.begin_heartbeat_round(),
+  raft::Raft& raft = in_.raft;
+  raft::Configuration next = raft.plan_change(change).value();
+  if (next.is_joint()) next = next.settled();
+  const Index reached = raft::reached_by_quorum(next, [&](std::size_t i) {
+    return progress_of(std::get<raft::Leader>(raft.role()), next.members()[i].id)->match();
+  });
+  unconfirmed_ = {std::move(change),
+                  request,
+                  raft.term(),
+                  raft.begin_heartbeat_round(),
+                  std::min(raft.commit(), reached.next()),
                   in_.clock.now()};
 }
 
 void Membership::begin_confirmed_change(Instant now) {
   if (!unconfirmed_) return;
   raft::Raft& raft = in_.raft;
-  const auto& [change, request, term, round, began] = *unconfirmed_;
+  const auto& [change, request, term, round, awaited, began] = *unconfirmed_;
   auto planned = raft.plan_change(change);
   if (raft.term() != term) planned = Error{ErrorCode::kUnavailable, "the leader has changed"};
-  const auto is_confirmed = [&, since = round](const raft::Configuration& next) {
-    return raft.is_confirmed_by(next.is_joint() ? next.settled() : next, since);
+  const auto is_confirmed = [&, since = round, held = awaited](const raft::Configuration& next) {
+    return raft.is_confirmed_by(next.is_joint() ? next.settled() : next, since, held);
   };
   if (planned.ok() && !is_confirmed(planned.value())) {
     if (now - began < in_.request_timeout / 2) return;
     planned = Error{ErrorCode::kUnavailable,
-                    "the cluster would stop: no majority of the new members has answered in time"};
+                    "the cluster would stop: no majority of the new members has answered in time "
+                    "and takes entries"};
   }
   const auto begun = planned.ok() ? raft.change_members(now, change, in_.addresses)
                                   : Result<LogPosition>(planned.error());

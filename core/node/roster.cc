@@ -76,9 +76,7 @@ raft::Urls Roster::recorded_urls(NodeId id) const {
 
 bool Roster::has_listed_majority(const AddressRecord& record) const {
   const auto listed = std::ranges::count_if(list_, [&](const auto& each) {
-    const raft::Member* const member = record.members.find(each.first);
-    return member != nullptr &&
-           (member->address.empty() || has_place(member->peer_urls(), each.second.url));
+    return has_place(urls_in(record, each.first), each.second.url);
   });
   return 2 * listed > std::ssize(record.members.members());
 }

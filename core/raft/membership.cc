@@ -99,10 +99,11 @@ Round Raft::begin_heartbeat_round() {
   return std::get<Leader>(role_).last_round;
 }
 
-bool Raft::is_confirmed_by(const Configuration& members, Round round) const {
+bool Raft::is_confirmed_by(const Configuration& members, Round round, Index held) const {
   return has_quorum(members, [&](std::size_t i) {
     const NodeId member = members.members()[i].id;
-    return member == id() || progress_of(std::get<Leader>(role_), member)->acked_round >= round;
+    const Progress* const progress = progress_of(std::get<Leader>(role_), member);
+    return member == id() || (progress->acked_round >= round && progress->match() >= held);
   });
 }
 

@@ -185,7 +185,8 @@ class Raft {
   Round begin_heartbeat_round();
   // Whether a quorum of `members` has answered this round or a later one. Requires: this node is
   // the leader and has sent it; all of them are in its configuration.
-  bool is_confirmed_by(const Configuration& members, Round round) const;
+  // Only those count that have the entries up to `held`.
+  bool is_confirmed_by(const Configuration& members, Round round, Index held = {}) const;
   // Requires: may_change_members(); `next` has the same members with the same standings.
   void describe_members(Instant now, Configuration next);
   // Every write up to `write` is on disk, whatever the current term. Advances the durable index,

@@ -203,7 +203,7 @@ class Wal {
   // log's end if necessary. Call it once a turn.
   void flush();
   // A durable snapshot covers the entries up to `to` (0: there is no snapshot). Removes the
-  // segments that contain no later entry.
+  // segments that contain no later entry, once an earlier removal is done.
   void compact(Index to);
   // Raises the format of the directory, unless it is that high already. The next flush replaces the
   // identity; later groups have the new layout. Ensures: no entry or restart that is appended

@@ -122,7 +122,7 @@ class Member final : public node::Network,
   Member(WorldImpl& world, NodeId id);
 
   void send(NodeId to, ByteView frame) override;
-  void meet(const node::AddressRecord& record) override { roster.meet(record); }
+  void meet(const node::AddressRecord& record) override;
   void answer(RequestId request, const node::Answer& answer) override;
   void on_ready(const node::NodeView& view, const raft::Ready& ready) override;
   void on_send(const node::NodeView& view, const raft::Message& message) override;

@@ -15,6 +15,15 @@ node::PeerClaim WorldImpl::new_site(NodeId id) {
   return {id, process, fmt::format("{}@site{}", name_of(id), process.value())};
 }
 
+// A real node's first membership change records the addresses of all.
+void Member::meet(const node::AddressRecord& record) {
+  std::vector<std::string> addresses;
+  for (const auto& each : world_.members) addresses.push_back(name_of(each->id));
+  node::AddressRecord whole = record;
+  whole.members.fill_addresses(addresses);
+  roster.meet(std::move(whole));
+}
+
 // As the runtime does, it takes the first address at which a process answers.
 const node::PeerClaim* WorldImpl::dial(Member& from, const Member& to) {
   for (const std::string& url : from.roster.urls_of(to.id)) {

@@ -26,13 +26,13 @@ void Pace::on_sent(const raft::Message& message, std::size_t bytes) {
   if (const auto* append = std::get_if<raft::AppendRequest>(&message.body)) {
     if (append->entries.empty()) return;
     auto& [after, last] = sent_to_[message.to];
-    std::size_t fresh = 0;
-    for (const raft::Entry& each : append->entries) {
-      if (each.index() <= after || each.index() > last) ++fresh;
-    }
-    bytes = bytes / append->entries.size() * fresh;
-    after = last == Index() ? append->previous.index : std::min(after, append->previous.index);
-    last = std::max(last, append->entries.back().index());
+    // After a rejected probe, it goes back to entries that it has not sent.
+    if (last == Index() || append->previous.index < after) after = last = append->previous.index;
+    if (append->entries.back().index() <= last) return;
+    const auto fresh = std::min<std::uint64_t>(
+        append->entries.back().index().value() - last.value(), append->entries.size());
+    bytes = bytes / append->entries.size() * static_cast<std::size_t>(fresh);
+    last = append->entries.back().index();
   }
   sample_.bytes += bytes;
 }
