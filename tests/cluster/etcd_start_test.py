@@ -333,7 +333,9 @@ def plain_ports_are_no_way_around_the_tls_of_clients(programs):
         wait_until(lambda: all(each["status"] for each in ask(cluster.addresses[0], "GET", "/cluster").json["members"]),
                    "members get each other's status")
         cluster.ctl(follower, "member", "add", "m2", "--peer-urls", cluster.peers[2])
-        cluster.serve(nodes=[2], environment=SECRET)
+        # As in k3s, only the initial cluster has its peer URL.
+        cluster.launch(2, [word for word in cluster.words(2) if "initial-advertise" not in word], SECRET)
+        cluster.wait_ready(2)
 
 
 def no_certificate_of_a_client_passes_as_a_members(programs):

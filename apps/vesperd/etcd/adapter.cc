@@ -77,12 +77,24 @@ bool has_placeholder_url(const Values& values) {
          values.text("initial-cluster", alone) == alone;
 }
 
+// A member that joins may name its peer URLs only in the initial cluster, as those of k3s do.
+std::string default_peer_urls(const Values& values) {
+  const auto cluster = net::parse_initial_cluster(values.text("initial-cluster"), "");
+  if (!cluster.ok() || ascii_lower_case(values.text("initial-cluster-state")) != "existing")
+    return kUsualPeerUrl;
+  const auto& all = cluster.value().members();
+  const auto own =
+      std::ranges::find(all, values.text("name", "default"), &node::InitialMember::name);
+  return own == all.end() ? kUsualPeerUrl : raft::joined(own->peer_urls);
+}
+
 // With the listener's scheme: the flag may be from before the member changed it.
 Result<raft::Urls> advertised_to_peers(const Values& values, VesperdOptions& options) {
   const std::string name = "initial-advertise-peer-urls";
   const bool is_replaced = has_placeholder_url(values);
   if (is_replaced) options.warn(values.about(name, "no peer can dial it, so the default is used"));
-  auto urls = net::parse_urls(is_replaced ? kUsualPeerUrl : values.text(name, kUsualPeerUrl));
+  auto urls =
+      net::parse_urls(is_replaced ? kUsualPeerUrl : values.text(name, default_peer_urls(values)));
   if (!urls.ok()) return values.error(name, urls.error().message);
   for (std::string& url : urls.value())
     url = (peer_listener(options).is_tls() ? "https" : "http") + url.substr(url.find(':'));
