@@ -145,7 +145,11 @@ void LineageChecker::on_frame(Instant /*at*/, const FrameStep& step) {
       std::ranges::count(directories_, step.from, &Directory::node) < 2)
     return;
   const Result<node::Frame> frame = node::decode_frame(SharedBytes::copy_of(step.bytes));
-  if (!frame.ok()) return;
+  const auto* message = frame.ok() ? std::get_if<raft::Message>(&frame.value().body) : nullptr;
+  if (message == nullptr ||
+      !node::is_any_of<raft::VoteRequest, raft::AppendRequest, raft::SnapshotRequest>(
+          message->body))
+    return;
   for (Directory& each : directories_) {
     if (each.node == step.from && each.incarnation == frame.value().incarnation &&
         &each != directory_of(step.from))

@@ -97,7 +97,7 @@ bool has_lame_leader(const World& world, const Group& group, const std::vector<N
 }  // namespace
 
 bool must_give_way(const World& world, const Group& group, NodeId leader) {
-  // Without a trial, only a transfer ends its term, and that needs links that carry its log.
+  // Without a trial it relies on a transfer, which needs links that carry its log.
   const Works carries = [&](NodeId a, NodeId b) {
     return (a == leader && b == leader) || at_least(world, Reach::kImpaired)(a, b);
   };

@@ -20,7 +20,7 @@ struct Blame {
 };
 Blame find_blame(const World& world, const FaultLedger& faults, const Group& group);
 
-// Whether a sick leader must give way (apps/manual/FAILURES.md). Unless its disk takes nothing,
+// Whether a sick leader must give way (apps/manual/FAILURES.md). Unless only its disk fails,
 // that needs version 5, and a quorum that is prompt and loses nothing, so that it can prove itself.
 bool must_give_way(const World& world, const Group& group, NodeId leader);
 // What still hinders the cluster without excusing it, as the end of a failure's text; or empty.

@@ -49,8 +49,9 @@ Capacity::Capacity(const WorldConfig& config, const std::vector<NodeId>& nodes) 
     const DiskSpec disk = own_or(config.disks, node, config.disk);
     const Duration spike = disk.spikes.value() == Parts() ? Duration() : longest_of(disk.spike);
     sync_ = std::max(sync_, longest_of(disk.sync) + spike * 2);
-    mean_spike_ = std::max(mean_spike_, times(spike / 1'000'000, disk.spikes.value().per_million));
-    mean_sync_ = std::max(mean_sync_, mean_of(disk.sync) + mean_spike_);
+    const Duration mean_spike = times(spike / 1'000'000, disk.spikes.value().per_million);
+    mean_spike_ = std::max(mean_spike_, mean_spike);
+    mean_sync_ = std::max(mean_sync_, mean_of(disk.sync) + mean_spike);
     if (disk.size.value() != Size()) disk_size_ = std::min(disk_size_, disk.size.value().bytes);
     throughput_ = slower_of(throughput_, disk.throughput.value());
     const CpuSpec cpu = own_or(config.cpus, node, config.cpu);
@@ -107,7 +108,8 @@ Duration Capacity::time_for(LogAmount amount, Duration round_trip,
 // Over a link that reorders, each entry may overtake another, and cost a rejection and a probe.
 // The leader may have to read the whole window from its disk again.
 Duration Capacity::time_for(LogAmount amount) const {
-  const Duration reads = times(mean_spike_, config_.node.raft.inflight_appends_max);
+  const bool is_cached = amount.framed_bytes() <= config_.node.wal.cache_bytes;
+  const Duration reads = times(mean_spike_, is_cached ? 0 : config_.node.raft.inflight_appends_max);
   return time_for(amount, round_trip(), window_bytes_) +
          times(mean_round_trip() * 3 + reads, reorders_ ? amount.entries : 0);
 }
@@ -175,13 +177,16 @@ bool Capacity::carries_puts() const {
                          raft.inflight_appends_max * two_puts > window_bytes_;
   const bool has_window = (raft.inflight_appends_max > 1 && !overflows) ||
                           (raft.append_entries_max > 1 && raft.append_bytes_max >= two_puts);
-  // A put waits behind the calls, which have more time. Each may be there once more after a timeout.
-  std::uint64_t calls = 0;
-  for (const ClientsSpec& each : config_.clients) calls += each.calls ? 2 * each.count.value() : 0;
-  if (!is_prompt() && time_to_commit({calls, 0}) > config_.node.request_timeout / 2) return false;
   return has_window && window_bytes_ >= two_puts &&
          mean_round_trip() + time_to_pass(longest_value_) + per_input_ * 8 <
              config_.node.request_timeout / 2;
+}
+
+// Each client's last call may still be in the log after its timeout.
+bool Capacity::calls_crowd_out_puts() const {
+  std::uint64_t calls = 0;
+  for (const ClientsSpec& each : config_.clients) calls += each.calls ? 2 * each.count.value() : 0;
+  return !is_prompt() && time_to_commit({calls, 0}) > config_.node.request_timeout / 2;
 }
 
 bool Capacity::is_overloaded() const {

@@ -21,8 +21,8 @@ Duration longest_request(const World& world, NodeId node) {
          Duration::milliseconds(100);
 }
 
-// How long a fault that ends now still has effects: a turn is late, entries wait for a disk, or what waits in a link is
-// rejected and sent again.
+// How long a fault that ends now still has effects: a turn is late, entries wait for a disk, or
+// what waits in a link is rejected and sent again.
 Duration aftermath_of(const World& world, const Capacity& capacity) {
   Duration longest;
   for (const NodeId from : all_machines(world.config())) {

@@ -91,10 +91,11 @@ class RateChecker final : public Checker {
   Terms terms_;
   Instant first_success_ = Instant::never();  // the yardstick begins with it
   Instant counts_until_;
+  Instant sliced_at_;
   bool has_yardstick_ = false;
   bool was_overloaded_ = false;
   Load load_;
-  Flow puts_{"put", true};
+  Flow puts_{"put", !capacity_.calls_crowd_out_puts()};
   Flow gets_{"get", true};
   Flow calls_{"call"};
   Flow keep_alives_{"keep-alive"};

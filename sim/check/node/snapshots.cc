@@ -90,9 +90,10 @@ class SnapshotInvariants final : public NodeInvariants {
   }
 
   void on_sample(const node::NodeView& view) override {
-    // A node that wants another turn at once may be freeing a store in slices.
+    // For a leader's snapshot, it frees its store in slices.
+    const bool is_freeing = incoming_ != Index() && facts_.node.next_deadline() <= facts_.now();
     const bool rests = facts_.disk.is_idle() && !view.disk_full && view.durable >= view.applied &&
-                       facts_.machine.is_settled() && facts_.node.next_deadline() > facts_.now();
+                       facts_.machine.is_settled() && !is_freeing;
     const bool is_long = surplus_entries_ > options_.entries ||
                          grown_bytes_ > newest_bytes_ + 2 * options_.bytes + limits::kValueBytes;
     making_.check({(is_long && !facts_.disk.size()) || promised_ > view.snapshot, rests,

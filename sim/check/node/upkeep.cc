@@ -114,19 +114,20 @@ class UpkeepInvariants final : public NodeInvariants {
                    "status", "shows a state that it does not have");
     const bool leads = view.role == node::Role::kLeader;
     // The WAL has no room while it waits for its next segment.
-    const bool has_room = !view.disk_full && facts_.disk.is_idle(storage::DiskLane::kBackground);
-    const bool can_change = leads && has_room && facts_.raft.may_change_members().ok() &&
+    const bool has_room = facts_.disk.is_idle(storage::DiskLane::kBackground);
+    const bool can_change = leads && !view.disk_full && facts_.raft.may_change_members().ok() &&
                             !facts_.has_open<node::ChangeMembers>();
     const auto is_ready = [&](const raft::Member& each) {
       return each.becomes_voter && facts_.raft.plan_change({.promote = {each.id}}).ok();
     };
     const bool can_promote = can_change && std::ranges::any_of(members.members(), is_ready);
-    profile_.check({view.leader && is_unpublished(), !leads || (can_change && !can_promote),
+    profile_.check({view.leader && is_unpublished(),
+                    !leads || (can_change && has_room && !can_promote),
                     profiles_ + view.configuration.value()});
-    promotion_.check(
-        {can_promote,
-         can_promote && facts_.raft.is_confirmed_by(members, facts_.as_leader()->last_round),
-         view.configuration.value()});
+    promotion_.check({can_promote,
+                      can_promote && facts_.raft.is_confirmed_by(
+                                         members, facts_.as_leader()->last_round, view.commit),
+                      view.configuration.value()});
     search_.check({!view.leader && !view.is_voter && members.members().size() > 1, true, hellos_});
     comparison_.check({facts_.config.check_interval != Duration() &&
                            std::max(check_point_, started_with_) < view.applied &&

@@ -76,8 +76,8 @@ class WatchJudge final : public Judge {
   void note_lapse() {
     const node::Node& node = facts_.world.node(member_.id);
     if (node.machine() == nullptr) return;
-    const bool has_stalled =
-        unsent_ > 0 && facts_.now(member_.id) - progress_at_ > Duration::seconds(1);
+    has_stalled_ = unsent_ > 0 &&
+                   (has_stalled_ || facts_.now(member_.id) - progress_at_ > Duration::seconds(1));
     const std::uint64_t restored = node.view().restored;
     const bool is_replaced = std::exchange(restored_, restored) != restored ||
                              (table().changes().empty() && table().revision() > 1);
@@ -86,7 +86,7 @@ class WatchJudge final : public Judge {
         node.raft()->log().term_at(std::max(node.view().applied, node.view().base));
     const bool takes_over =
         std::exchange(term_, applied) != node.raft()->term() && node.memory().limit != 0;
-    if (!has_stalled && !is_replaced && !takes_over &&
+    if (!has_stalled_ && !is_replaced && !takes_over &&
         node.memory().shortage != node::Shortage::kLasting)
       return;
     for (auto& [id, watcher] : watchers_) watcher.kept.reset();
@@ -348,6 +348,7 @@ class WatchJudge final : public Judge {
   kv::Revision reached_ = 0;                 // by the member, before its current turn
   Instant progress_at_;                      // by the member's clock
   std::size_t taken_ = 0;                    // bytes since then
+  bool has_stalled_ = false;                 // and has not caught up since
   std::optional<kv::Revision> unsent_from_;  // of the last reply, if that is a position
   Term term_;                                // of the last entry that its member had applied
   std::uint64_t restored_ = 0;
