@@ -12,6 +12,7 @@
 #include "apps/vesperctl/commands.h"
 #include "apps/vesperctl/request.h"
 #include "core/base/text.h"
+#include "core/store/operation.h"
 #include "net/json/base64.h"
 #include "net/json/fields.h"
 
@@ -27,10 +28,8 @@ using net::to_base64;
 JsonObject& add_key_range(JsonObject& json, const std::string& key, bool is_prefix) {
   if (!is_prefix) return json.add("key", to_base64(key));
   const std::string zero(1, '\0');
-  std::string end = key.substr(0, key.find_last_not_of('\xff') + 1);
-  if (!end.empty()) end.back() = static_cast<char>(end.back() + 1);
   json.add("key", to_base64(key.empty() ? zero : key));
-  return json.add("range_end", to_base64(end.empty() ? zero : end));
+  return json.add("range_end", to_base64(kv::prefix_end(key)));
 }
 
 // value("KEY") = "VALUE"

@@ -8,6 +8,16 @@
 
 namespace vesper::node {
 
+// Lets `held` stand for `next` too, if both accept entries of the same leader and term.
+inline bool merge_replies(raft::Message& held, const raft::Message& next) {
+  if (held.to != next.to || held.term != next.term) return false;
+  auto* before = std::get_if<raft::AppendReply>(&held.body);
+  const auto* reply = std::get_if<raft::AppendReply>(&next.body);
+  if (before == nullptr || reply == nullptr || !before->accepted || !reply->accepted) return false;
+  before->match = std::max(before->match, reply->match);
+  return true;
+}
+
 class HeldMessages {
  public:
   // Messages held from now on wait for this write.
@@ -20,14 +30,8 @@ class HeldMessages {
   // A leader that repeats its requests while this node's disk hangs gets one reply, not a queue.
   void hold(raft::Message message) {
     if (!held_.empty() && held_.back().write == last_write_ &&
-        held_.back().message.to == message.to && held_.back().message.term == message.term) {
-      auto* before = std::get_if<raft::AppendReply>(&held_.back().message.body);
-      const auto* reply = std::get_if<raft::AppendReply>(&message.body);
-      if (before != nullptr && reply != nullptr && before->accepted && reply->accepted) {
-        before->match = std::max(before->match, reply->match);
-        return;
-      }
-    }
+        merge_replies(held_.back().message, message))
+      return;
     held_.push_back({last_write_, std::move(message)});
   }
 

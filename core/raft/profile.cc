@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/base/limits.h"
+#include "core/base/text.h"
 
 namespace vesper::raft {
 
@@ -29,9 +30,7 @@ std::string joined(const Urls& urls) {
 }
 
 Urls split_urls(std::string_view text) {
-  Urls urls(text.empty() ? 0 : 1);
-  for (const char c : text) c == ',' ? void(urls.emplace_back()) : urls.back().push_back(c);
-  return urls;
+  return text.empty() ? Urls() : split_exactly(text);
 }
 
 Status check_urls(const Urls& urls) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -22,6 +23,13 @@ struct KeyRange {
     return end.empty() ? other == key : other < end || end == kNoEnd;
   }
 };
+// The end of the range of all keys that begin with `prefix`.
+inline std::string prefix_end(std::string_view prefix) {
+  std::string end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+  if (end.empty()) return std::string(kNoEnd);
+  ++end.back();
+  return end;
+}
 
 // A part of a KeyValue.
 enum class Target : std::uint8_t {

@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "core/base/limits.h"
+#include "core/base/text.h"
 #include "core/store/command.h"
 
 namespace vesper::kv {
@@ -33,14 +34,6 @@ std::optional<std::uint32_t> take_escape(std::string_view& rest) {
   const auto low = take_utf16_unit(rest);
   if (*high >= 0xdc00 || !low || *low < 0xdc00 || *low > 0xdfff) return std::nullopt;
   return 0x10000 + ((*high - 0xd800) << 10) + (*low - 0xdc00);
-}
-
-void append_code_point(std::uint32_t code, std::string& text) {
-  if (code < 0x80) return text.push_back(static_cast<char>(code));
-  int following = code < 0x800 ? 1 : (code < 0x10000 ? 2 : 3);
-  text.push_back(static_cast<char>(0xff80U >> following | code >> (6 * following)));
-  while (following-- > 0)
-    text.push_back(static_cast<char>(0x80 | (code >> (6 * following) & 0x3f)));
 }
 
 }  // namespace

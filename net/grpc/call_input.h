@@ -19,7 +19,6 @@ class CallInput {
   // Both return false if the budget has no room. The first counts the call itself.
   bool open() { return append({}); }
   bool append(std::string_view bytes);
-  std::size_t size() const { return bytes_.size(); }
   void move_to(Budget::Account& account) { share_.move_to(account); }
 
   // --- One message. It counts for as long as this object lives: the node has a copy ---

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/store/operation.h"
 #include "sim/faults/scripted.h"
 
 namespace vesper::sim {
@@ -19,11 +20,7 @@ std::string Keys::range_key() const {
 }
 
 std::string Keys::range_end() const {
-  if (!prefix) return end;
-  if (key.empty()) return std::string(kv::kNoEnd);
-  std::string next = key;
-  next.back() = static_cast<char>(next.back() + 1);  // UTF-8 has no byte 0xff
-  return next;
+  return prefix ? kv::prefix_end(key) : end;
 }
 
 std::optional<RuleProblem> Compare::check() const {

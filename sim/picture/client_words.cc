@@ -15,9 +15,7 @@ constexpr std::array kRelationsTold{"kEqual", "kGreater", "kLess", "kNotEqual"};
 
 std::optional<std::string_view> as_prefix(kv::KeyRange keys) {
   if (keys.key == kv::kNoEnd && keys.end == kv::kNoEnd) return "";
-  std::string after(keys.key.substr(0, keys.key.find_last_not_of('\xff') + 1));
-  if (!after.empty()) ++after.back();
-  if (keys.end != (after.empty() ? kv::kNoEnd : after)) return std::nullopt;
+  if (keys.end != kv::prefix_end(keys.key)) return std::nullopt;
   return keys.key;
 }
 

@@ -38,10 +38,7 @@ std::int64_t KeyValue::number() const {
 
 Keys Keys::with_prefix(std::string_view prefix) {
   if (prefix.empty()) return {std::string(1, '\0'), std::string(kv::kNoEnd)};
-  std::string after(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
-  if (after.empty()) return {std::string(prefix), std::string(kv::kNoEnd)};
-  ++after.back();
-  return {std::string(prefix), after};
+  return {std::string(prefix), kv::prefix_end(prefix)};
 }
 
 // --- Transactions ---

@@ -93,7 +93,6 @@ class Condition {
   // The values that it compares, as text: "leader does not exist, n0.commit is 57".
   std::string values(const ConditionContext& context) const;
   const std::string& text() const { return text_; }
-  bool empty() const { return text_.empty(); }
   std::vector<ConditionValue> all_values() const;
   // Its values that name a step.
   std::vector<ConditionValue> past_values() const;

@@ -68,6 +68,13 @@ void write(const T& value, ByteWriter& out) {
   }
 }
 
+std::vector<std::byte> bytes_of(const auto& value) {
+  std::vector<std::byte> bytes;
+  ByteWriter out(bytes);
+  codec::write(value, out);
+  return bytes;
+}
+
 // False: the bytes are not such a value. It may get views into them.
 template <class T>
 bool read(T& value, ByteReader& in);

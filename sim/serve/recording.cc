@@ -11,13 +11,6 @@ namespace {
 
 constexpr std::string_view kMagic = "VSPSERVE";
 
-std::vector<std::byte> bytes_of(const auto& value) {
-  std::vector<std::byte> bytes;
-  ByteWriter out(bytes);
-  codec::write(value, out);
-  return bytes;
-}
-
 bool read_whole(auto& value, ByteView bytes) {
   ByteReader in(bytes);
   return codec::read(value, in) && in.ok() && in.remaining() == 0;
@@ -31,7 +24,7 @@ Error damaged_at(std::size_t offset) {
 }  // namespace
 
 std::string encode(const Input& input) {
-  return std::string(as_text(bytes_of(input)));
+  return std::string(as_text(codec::bytes_of(input)));
 }
 
 std::optional<Input> decode_input(std::string_view bytes) {
@@ -41,7 +34,7 @@ std::optional<Input> decode_input(std::string_view bytes) {
 }
 
 std::vector<std::byte> framed(const Record& record) {
-  const std::vector<std::byte> fields = bytes_of(record);
+  const std::vector<std::byte> fields = codec::bytes_of(record);
   std::vector<std::byte> bytes;
   ByteWriter out(bytes);
   if (std::holds_alternative<Head>(record)) {

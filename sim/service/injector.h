@@ -60,8 +60,6 @@ class Injector {
   const std::vector<FiredFault>& fired() const { return fired_; }
   // Of those that were added.
   std::vector<CallFault> unfired() const;
-  // Whether a fault still holds something back.
-  bool is_busy() const { return !waits_.empty(); }
   // Ends the faults that have fired, and disarms those that a test has asked for.
   void calm();
   // Ends all faults, and begins no more.

@@ -26,10 +26,6 @@ std::string_view kind_of(std::string_view name) {
   return name.substr(0, name.find('-'));
 }
 
-bool is_zero(ByteView bytes) {
-  return std::all_of(bytes.begin(), bytes.end(), [](std::byte b) { return b == std::byte{0}; });
-}
-
 }  // namespace
 
 // --- Hanging and refusing ---

@@ -8,9 +8,7 @@ namespace vesper::app {
 
 template <class Message>
 void send_message(int file, const Message& message) {
-  std::vector<std::byte> fields;
-  ByteWriter of_fields(fields);
-  sim::codec::write(message, of_fields);
+  const std::vector<std::byte> fields = sim::codec::bytes_of(message);
   std::vector<std::byte> bytes;
   ByteWriter out(bytes);
   out.u32(static_cast<std::uint32_t>(fields.size()));

@@ -97,9 +97,7 @@ std::vector<std::string> watch_requests(const kv::Interest& interest, kv::Revisi
 
 Selection::Selection(const PastOptions& options) : key_(options.key) {
   if (!options.is_prefix) return;
-  end_ = key_.substr(0, key_.find_last_not_of('\xff') + 1);
-  if (!end_.empty()) end_.back() = static_cast<char>(end_.back() + 1);
-  if (end_.empty()) end_ = kv::kNoEnd;
+  end_ = kv::prefix_end(key_);
   if (key_.empty()) key_ = kv::kNoEnd;
 }
 

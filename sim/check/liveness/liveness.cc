@@ -82,8 +82,6 @@ void Liveness::observe(const World& world, bool has_deadlines) {
   const Instant now = world.now();
   count_time(now);
   if (!is_calm_) calm_since_ = now;
-  changes_of_nodes_ +=
-      std::erase_if(slow_disks_, [&](NodeId node) { return !world.disk(node).has_old_latency(); });
   const std::tuple state(world.counts().faults + world.members_version() + world.roles_version() +
                              lineage_groups_.version() + changes_of_nodes_,
                          world.is_intercepting(), world.held() > 0);
@@ -112,10 +110,7 @@ void Liveness::survey(const World& world) {
   next_survey_ = world.now() + election_deadline() / 4;
   judge_stops(world);
   groups_ = world.had_disaster() ? lineage_groups_.groups() : std::vector{whole_cluster(world)};
-  for (const NodeId node : all_machines(config_)) {
-    progress_.allow(longest_request(world, node));
-    if (world.disk(node).has_old_latency()) slow_disks_.insert(node);
-  }
+  for (const NodeId node : all_machines(config_)) progress_.allow(longest_request(world, node));
 
   const Instant fault_at = world.last_fault_at();
   const Reach worst = worst_reach(world);

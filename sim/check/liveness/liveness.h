@@ -62,7 +62,6 @@ class Liveness final : public Checker {
   LoadChecker load_{config_};
 
   std::vector<NodeId> stopped_;  // in this event
-  std::set<NodeId> slow_disks_;  // with an operation that has outlasted its fault
   std::uint64_t changes_of_nodes_ = 0;
   std::tuple<std::uint64_t, bool, bool>
       surveyed_;  // the world's changes, and what withholds messages

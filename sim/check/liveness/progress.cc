@@ -84,13 +84,7 @@ void ProgressChecker::on_request_taken(Instant at, NodeId node, RequestId reques
   Waiting& waiting = waiting_[node.value()];
   if (waiting.has_no_time) return;
   waiting.in_turn.emplace_back(request, at);
-  if (waiting.spare.empty()) {
-    waiting.open.insert(request);
-  } else {
-    waiting.spare.back().value() = request;
-    waiting.open.insert(std::move(waiting.spare.back()));
-    waiting.spare.pop_back();
-  }
+  waiting.open.insert(request);
   oldest_request_ = std::min(oldest_request_, at);
   be_quiet_until(oldest_request_ + bounds_.request);
 }
@@ -98,7 +92,7 @@ void ProgressChecker::on_request_taken(Instant at, NodeId node, RequestId reques
 void ProgressChecker::on_request_answered(Instant /*at*/, NodeId node, RequestId request,
                                           const node::Answer& /*answer*/) {
   Waiting& waiting = waiting_[node.value()];
-  if (auto ended = waiting.open.extract(request)) waiting.spare.push_back(std::move(ended));
+  waiting.open.erase(request);
   if (waiting.in_turn.empty() || waiting.open.contains(waiting.in_turn.front().first)) return;
   while (!waiting.in_turn.empty() && !waiting.open.contains(waiting.in_turn.front().first)) {
     waiting.in_turn.pop_front();

@@ -61,7 +61,6 @@ class ProgressChecker final : public Checker {
   struct Waiting {
     std::deque<std::pair<RequestId, Instant>> in_turn;  // the first is open; others may be answered
     std::set<RequestId> open;
-    std::vector<std::set<RequestId>::node_type> spare;  // nodes of `open`, for reuse
     bool has_no_time = false;  // its clock is stopped, so its timeouts never expire
     Instant backlog_at;        // the timeout of a write may begin only when it leaves the backlog
 

@@ -25,11 +25,6 @@ class IdTable {
     ++count_;
     return value;
   }
-  // kNone: no such key.
-  std::uint32_t find(std::uint64_t key) const {
-    return values_.empty() ? kNone : values_[place_of(key)];
-  }
-  std::size_t size() const { return count_; }
   std::size_t bytes() const { return keys_.size() * (sizeof(keys_[0]) + sizeof(values_[0])); }
 
  private:

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/node/held_messages.h"
 #include "core/raft/codec.h"
 #include "sim/check/terms.h"
 
@@ -142,14 +143,7 @@ class Turn {
   void hold(raft::Message message) {
     if (machine().writes.empty() || bounds_.lies.acknowledges_all) return send(message);
     std::vector<raft::Message>& held = machine().writes.back().messages;
-    if (!held.empty() && held.back().to == message.to && held.back().term == message.term) {
-      auto* before = std::get_if<raft::AppendReply>(&held.back().body);
-      const auto* reply = std::get_if<raft::AppendReply>(&message.body);
-      if (before != nullptr && reply != nullptr && before->accepted && reply->accepted) {
-        before->match = std::max(before->match, reply->match);
-        return;
-      }
-    }
+    if (!held.empty() && node::merge_replies(held.back(), message)) return;
     held.push_back(std::move(message));
   }
 
