@@ -305,11 +305,12 @@ void Snapshots::turn(Instant now, raft::Raft& raft, kv::StateMachine& machine,
     trail_ = trail_of(newest().last.index, log);
     peak_memory_ = std::max(peak_memory_, keys_and_history(machine));  // it may be a leader's
   }
-  if (raft.needed_after(Index(0)) < newest().last.index) {
+  if (const Index needed = raft.needed_after(Index(0)); needed < newest().last.index) {
     const auto is_sent = [&](const File& file) { return raft.sends_snapshot(file.id); };
     std::uint64_t kept = newest().bytes + limits::kSendingLogFactor * options_.bytes;
     // A member that lags so far after its snapshot is better off with another one.
     if (std::ranges::none_of(files_, is_sent)) kept = std::min(kept, 8 * newest().bytes);
+    kept += log.find(needed.next()).entry_bytes;  // the member may need only the end of that extent
     sending_floor_ = log.reach_back(newest().last.index, kept);
   }
   const Index step = raft.log().evicted().plus(options_.slice);
