@@ -82,16 +82,13 @@ void RateChecker::on_request_answered(Instant at, NodeId /*node*/, RequestId id,
     close_window(at, flow);
 }
 
-void RateChecker::on_turn_end(Instant at, const node::Node& node, const SimDisk& /*disk*/) {
-  // Small slices limit a node like a slow processor.
-  const node::StoreOptions& store = config_.node.store;
-  if (store.slice_keys < limits::kSliceKeys && terms_.leaders[node.config().id.value()] &&
-      node.next_deadline() == node.now() + store.slice_pause)
-    load_.busy = load_.busy + std::min(store.slice_pause, at - std::exchange(sliced_at_, at));
-  // Writes then go at the speed of the readers that hold the memory (apps/manual/MEMORY.md).
-  if (config_.node.store.memory_limit != 0 && !open_.empty() &&
-      node.memory().shortage != node::Shortage::kNone)
-    ++load_.shortages;
+// Writes and long reads then wait for the readers that hold the memory (apps/manual/MEMORY.md).
+void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) {
+  if (config_.node.store.memory_limit == 0 || open_.empty()) return;
+  const node::MemoryUse use = node.memory();
+  const bool do_reads_wait =
+      use.reads > 0 && node.next_deadline() > node.now() + config_.node.store.slice_pause;
+  if (use.shortage != node::Shortage::kNone || do_reads_wait) ++load_.shortages;
 }
 
 // The yardstick may have had luck, or no request. A forwarded one takes two round trips.

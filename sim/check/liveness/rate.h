@@ -91,7 +91,6 @@ class RateChecker final : public Checker {
   Terms terms_;
   Instant first_success_ = Instant::never();  // the yardstick begins with it
   Instant counts_until_;
-  Instant sliced_at_;
   bool has_yardstick_ = false;
   bool was_overloaded_ = false;
   Load load_;
