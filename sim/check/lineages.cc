@@ -72,19 +72,16 @@ void LineageChecker::on_recovered(Instant at, const node::NodeView& view,
   const std::optional<StoreContents> promised = std::exchange(own.promised, std::nullopt);
   if (own.is_damaged) return;
   if (promised && contents != *promised) {
-    violations_.report("restored-state",
-                       fmt::format("{} begins at revision {} with contents {:016x}, but its "
-                                   "restore should give revision {} with {:016x}",
-                                   name_of(view.id), contents.revision, contents.hash,
-                                   promised->revision, promised->hash),
-                       {.nodes = {view.id}});
+    violations_.blame({view.id}, "restored-state",
+                      " begins at revision {} with contents {:016x}, but its "
+                      "restore should give revision {} with {:016x}",
+                      contents.revision, contents.hash, promised->revision, promised->hash);
   }
   if (own.has_applied) return compare_state(own, view.applied, view.state_hash);
   if (contents.revision >= own.durable_revision) return;
-  violations_.report("restored-state",
-                     fmt::format("{} forces a new cluster at revision {}, but its disk had {}",
-                                 name_of(view.id), contents.revision, own.durable_revision),
-                     {.nodes = {view.id}});
+  violations_.blame({view.id}, "restored-state",
+                    " forces a new cluster at revision {}, but its disk had {}", contents.revision,
+                    own.durable_revision);
 }
 
 // --- Who follows whom ---
@@ -98,9 +95,7 @@ void LineageChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   violations_.set_now(at);
   if (std::holds_alternative<node::Formed>(event.body)) directory_in(event.view);
   if (!std::holds_alternative<node::StateDiffers>(event.body)) return;
-  violations_.report("lineages-mix",
-                     name_of(event.view.id) + " finds that a peer has another state",
-                     {.nodes = {event.view.id}});
+  violations_.blame({event.view.id}, "lineages-mix", " finds that a peer has another state");
 }
 
 void LineageChecker::on_ready(Instant at, const node::NodeView& view, const raft::Ready& ready) {
@@ -168,14 +163,13 @@ LineageChecker::Directory* LineageChecker::addressee(const Directory& sender,
   const auto has_asked = [&](const Directory& each) {
     return each.node == reply.to && each.campaigns.contains(reply.term);
   };
+  const auto partner = sender.partners.find(reply.to);
   for (Directory* const late : machines_[sender.node.value()].late_senders) {
-    const auto known = sender.partners.find(reply.to);
     if (has_asked(*late) && late->cluster == sender.cluster &&
-        (known == sender.partners.end() || known->second == late))
+        (partner == sender.partners.end() || partner->second == late))
       return late;
   }
   Directory* const now = machines_[reply.to.value()].directory;
-  const auto partner = sender.partners.find(reply.to);
   if (partner != sender.partners.end() && has_asked(*partner->second) &&
       (now == nullptr || !has_asked(*now) || now->cluster != sender.cluster))
     return partner->second;

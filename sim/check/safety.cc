@@ -49,9 +49,7 @@ void SafetyChecker::on_opened(Instant at, const node::Node& node) {
   terms_.on_recovered(view);
   const auto whole = node.raft() == nullptr ? raft::Log() : node.read_whole_log();
   if (!whole.ok()) {
-    return violations_.report("durable-log",
-                              name_of(view.id) + " starts, but " + whole.error().message,
-                              {.nodes = {view.id}});
+    return violations_.blame({view.id}, "durable-log", " starts, but {}", whole.error().message);
   }
   const raft::Log* const log = node.raft() == nullptr ? nullptr : &whole.value();
   logs_.on_recovered(view, log);
@@ -134,8 +132,7 @@ void SafetyChecker::on_node_event(Instant at, const node::NodeEvent& event) {
   violations_.set_now(at);
   if (std::holds_alternative<node::Formed>(event.body) && cluster_ != ClusterId() &&
       event.view.cluster != cluster_) {
-    violations_.report("one-cluster", name_of(event.view.id) + " forms a second cluster",
-                       {.nodes = {event.view.id}});
+    violations_.blame({event.view.id}, "one-cluster", " forms a second cluster");
   }
   terms_.on_view(event.view);
   if (const auto* doubt = std::get_if<node::InDoubt>(&event.body)) {

@@ -85,8 +85,7 @@ bool is_word_char(char c) {
 
 bool is_condition_word(std::string_view text) {
   constexpr std::array<std::string_view, 6> kSyntax = {"and", "or", "not", "exists", "none", "at"};
-  return find_counter(text) != nullptr || find_role(text) ||
-         std::find(kSyntax.begin(), kSyntax.end(), text) != kSyntax.end();
+  return find_counter(text) != nullptr || find_role(text) || find_word(kSyntax, text);
 }
 
 // A recursive descent parser. It stops at the first error.
@@ -279,8 +278,7 @@ class ConditionParser {
   }
 
   bool next_is(char c) const {
-    std::size_t at = at_;
-    while (at < text_.size() && text_[at] == ' ') ++at;
+    const std::size_t at = text_.find_first_not_of(' ', at_);
     return at < text_.size() && text_[at] == c;
   }
 

@@ -540,9 +540,7 @@ Result<Scenario> parse_scenario(std::string_view text, std::string_view file) {
     const toml::table root = toml::parse(text, file);
     return Parser(file).run(root);
   } catch (const toml::parse_error& error) {
-    const toml::source_region& where = error.source();
-    return invalid(fmt::format("{}:{}:{}: {}", file, where.begin.line, where.begin.column,
-                               error.description()));
+    return invalid(Problems(file).located(error.source(), error.description()));
   }
 }
 

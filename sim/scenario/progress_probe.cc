@@ -123,12 +123,11 @@ class GroupProbe {
     const Instant last_end = world_.now() + patience + kCatchUpMax;
     Instant end = world_.now() + patience;
     std::uint64_t applied = applied_by_all(world_);
-    std::optional<std::string> missing;
     while (const Group* const group = find_group()) {
       if (world_.next_at() > end && is_any_storing(world_))
         end = std::min(last_end, end + patience);
       const bool is_late = world_.next_at() > end;
-      missing = advance(*group, is_late ? Reach::kImpaired : Reach::kPoor);
+      const auto missing = advance(*group, is_late ? Reach::kImpaired : Reach::kPoor);
       if (!missing) return {};
       if (world_.next_at() > end) return explain(*group, *missing);
       if (!how_.step()) return {};

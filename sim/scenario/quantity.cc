@@ -13,16 +13,6 @@ Value id_value(const std::optional<NodeId>& node) {
   return node ? Value(node->value()) : std::nullopt;
 }
 
-std::int64_t count_leases(const kv::Store& store) {
-  std::vector<kv::Record> leases;
-  kv::Record passed;
-  for (bool has_more = true; has_more;) {
-    kv::Work work(limits::kSliceKeys);
-    has_more = store.list_leases(passed, work, leases);
-  }
-  return std::ssize(leases);
-}
-
 constexpr Field kFields[] = {
     {"term", "its current term", [](const View& of) -> Value { return of.term.value(); }},
     {"commit", "its commit index", [](const View& of) -> Value { return of.commit.value(); }},
@@ -73,7 +63,8 @@ constexpr Field kFields[] = {
      [](const kv::Store& of) { return of.keys().revision(); }},
     {"compacted", "its compacted revision", nullptr,
      [](const kv::Store& of) { return of.keys().compacted(); }},
-    {"leases", "leases in its store", nullptr, count_leases},
+    {"leases", "leases in its store", nullptr,
+     [](const kv::Store& of) { return of.leases().size(); }},
 };
 
 constexpr Counter kCounters[] = {

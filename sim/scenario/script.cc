@@ -136,9 +136,7 @@ void Script::run_steps() {
   stage_.end_due_faults();
   for (const std::size_t step : std::exchange(awaited_, {})) mark_done(step);
   while (!timed_.empty() && timed_.begin()->first <= world_.now()) {
-    const std::size_t step = timed_.begin()->second;
-    timed_.erase(timed_.begin());
-    polled_.push_back(step);
+    polled_.push_back(timed_.extract(timed_.begin()).value().second);
   }
   if (!triggered_.empty()) run_triggered();
   run_triggered_by_steps();
@@ -439,10 +437,9 @@ bool Script::run(const Step& step) {
 }
 
 void Script::give_up_optional() {
-  for (auto timed = timed_.begin(); timed != timed_.end();) {
-    const bool chained = scenario_.steps[timed->second].trigger != Trigger::kAt;
-    timed = chained && is_optional(timed->second) ? timed_.erase(timed) : std::next(timed);
-  }
+  std::erase_if(timed_, [&](const auto& timed) {
+    return scenario_.steps[timed.second].trigger != Trigger::kAt && is_optional(timed.second);
+  });
   std::erase_if(awaited_, [&](std::size_t step) {
     return stage_.unfinished.contains(step) && is_optional(step) && is_optional(step + 1);
   });

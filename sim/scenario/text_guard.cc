@@ -21,14 +21,13 @@ std::size_t end_of_string(std::string_view text, std::size_t at) {
   const char quote = text[at];
   const std::string_view triple(quote == '"' ? "\"\"\"" : "'''");
   const bool is_long = text.substr(at).starts_with(triple);
-  at += is_long ? triple.size() : 1;
+  const std::string_view delimiter = is_long ? triple : triple.substr(0, 1);
+  at += delimiter.size();
   while (at < text.size()) {
     if (quote == '"' && text[at] == '\\') {
       at = std::min(at + 2, text.size());
-    } else if (is_long && text.substr(at).starts_with(triple)) {
-      return at + triple.size();
-    } else if (!is_long && text[at] == quote) {
-      return at + 1;
+    } else if (text.substr(at).starts_with(delimiter)) {
+      return at + delimiter.size();
     } else if (!is_long && text[at] == '\n') {
       return at;
     } else {

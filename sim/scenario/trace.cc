@@ -456,17 +456,14 @@ void Trace::on_corrupted(Instant at, NodeId from, NodeId to, ByteView frame, boo
 }
 
 void Trace::on_invoke(Instant at, const Operation& operation) {
-  if (operation.call != nullptr) {
-    return line(at, fmt::format("c{}", operation.client.value()),
-                fmt::format("asks {}: {} (operation {})", name_of(operation.node),
-                            describe(*operation.call), operation.id.value()));
-  }
-  const bool put = operation.kind == OperationKind::kPut;
+  std::string what = operation.kind == OperationKind::kPut
+                         ? fmt::format("put {} {}", operation.key, operation.value)
+                         : fmt::format("get {}", operation.key);
+  if (operation.once) what += ' ' + text(*operation.once);
+  if (operation.call != nullptr) what = describe(*operation.call);
   line(at, fmt::format("c{}", operation.client.value()),
-       fmt::format(
-           "asks {}: {} {} {}{}(operation {})", name_of(operation.node), put ? "put" : "get",
-           operation.key, put ? std::string(operation.value) + " " : std::string(),
-           operation.once ? text(*operation.once) + " " : std::string(), operation.id.value()));
+       fmt::format("asks {}: {} (operation {})", name_of(operation.node), what,
+                   operation.id.value()));
 }
 
 void Trace::on_retry(Instant at, OperationId id, NodeId node) {

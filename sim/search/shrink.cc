@@ -79,26 +79,20 @@ class Shrinker {
              !is_a_file(each.scenario);
     });
     if (candidates.empty()) return false;
-    std::vector<Scenario> scenarios;
-    for (const Candidate& each : candidates) scenarios.push_back(each.scenario);
-    if (adopt_first(scenarios, candidates)) return true;
-    if (other_seeds_ == 0) return false;
-    scenarios.clear();
-    for (const Candidate& each : candidates) {
-      for (std::uint64_t i = 1; i <= other_seeds_; ++i) {
-        scenarios.push_back(each.scenario);
-        scenarios.back().seed += i;
-      }
-    }
-    return adopt_first(scenarios, candidates);
+    if (adopt_first(candidates, 0, 1)) return true;
+    return other_seeds_ > 0 && adopt_first(candidates, 1, other_seeds_);
   }
 
-  // `scenarios` has the same number of scenarios for each candidate, in the same order.
-  bool adopt_first(std::vector<Scenario>& scenarios, std::vector<Candidate>& candidates) {
+  // Tries `each` seeds for every candidate, from its own plus `offset` on.
+  bool adopt_first(std::vector<Candidate>& candidates, std::size_t offset, std::size_t each) {
+    std::vector<Scenario> scenarios;
+    for (const Candidate& candidate : candidates) {
+      for (std::size_t i = 0; i < each; ++i)
+        scenarios.emplace_back(candidate.scenario).seed += offset + i;
+    }
     const auto failed = find_failed_(scenarios);
     shrunk_.tried += failed ? failed->index + 1 : scenarios.size();
     if (!failed) return false;
-    const std::size_t each = scenarios.size() / candidates.size();
     shrunk_.scenario = std::move(scenarios[failed->index]);
     shrunk_.removed.push_back(std::move(candidates[failed->index / each].removed));
     place_ = candidates[failed->index / each].place;
@@ -308,7 +302,7 @@ class Shrinker {
 
   const FindFailed& find_failed_;
   Failure failure_;
-  std::uint64_t other_seeds_ = 0;
+  std::size_t other_seeds_ = 0;
   std::uint64_t deliveries_ = 0;  // of the last adopted candidate
   std::size_t place_ = 0;         // likewise
   Shrunk shrunk_;

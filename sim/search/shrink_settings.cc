@@ -144,16 +144,15 @@ void erase_at(std::vector<T>& from, std::size_t at) {
 
 std::vector<Simplification> fewer_machines(const Scenario& scenario) {
   std::vector<Simplification> all;
-  const std::uint64_t nodes = scenario.cluster.nodes.value();
-  for (std::uint64_t left = 1; left < nodes; ++left) {
-    all.push_back({fmt::format("{} of {} nodes", nodes - left, nodes),
-                   [left](Scenario& s) { s.cluster.nodes = left; }});
-  }
-  const std::uint64_t spares = scenario.cluster.spares.value();
-  for (std::uint64_t left = 0; left < spares; ++left) {
-    all.push_back({fmt::format("{} of {} spares", spares - left, spares),
-                   [left](Scenario& s) { s.cluster.spares = left; }});
-  }
+  const auto add = [&](const char* what, auto setting, std::uint64_t least) {
+    const std::uint64_t count = (scenario.cluster.*setting).value();
+    for (std::uint64_t left = least; left < count; ++left) {
+      all.push_back({fmt::format("{} of {} {}", count - left, count, what),
+                     [=](Scenario& s) { s.cluster.*setting = left; }});
+    }
+  };
+  add("nodes", &ClusterSpec::nodes, 1);
+  add("spares", &ClusterSpec::spares, 0);
   return all;
 }
 

@@ -27,12 +27,6 @@ struct Segment {
   bool is_sealed = false;
 };
 
-std::vector<std::string> names(SimDisk& disk) {
-  std::vector<std::string> names;
-  for (const storage::FileInfo& file : disk.files()) names.push_back(file.name);
-  return names;
-}
-
 Segment read_segment(SimDisk& disk, const std::string& file) {
   Segment segment{.file = file, .groups = {}, .is_sealed = false};
   const SharedBytes bytes = disk.look_at(file).value();
@@ -60,7 +54,7 @@ Segment read_segment(SimDisk& disk, const std::string& file) {
 // Oldest first; only segments that contain a group.
 std::vector<Segment> read_segments(SimDisk& disk) {
   std::vector<Segment> segments;
-  for (const std::string& name : names(disk)) {
+  for (const auto& [name, bytes] : disk.files()) {
     if (!format::segment_of(name)) continue;
     Segment segment = read_segment(disk, name);
     if (!segment.groups.empty()) segments.push_back(std::move(segment));
@@ -75,13 +69,12 @@ DamagePlace within(const Extent& extent, RandomStream& draws) {
 }
 
 std::optional<DamagePlace> find_in_snapshot(SimDisk& disk, RandomStream& draws) {
-  std::optional<std::string> newest;
-  for (const std::string& name : names(disk)) {
-    if (storage::snapshot_of(name)) newest = name;
+  std::optional<Extent> newest;
+  for (const auto& [name, bytes] : disk.files()) {
+    if (storage::snapshot_of(name)) newest = Extent{name, 0, bytes};
   }
   if (!newest) return std::nullopt;
-  const std::uint64_t bytes = disk.look_at(*newest).value().size();
-  return within({.file = *newest, .offset = 0, .bytes = bytes}, draws);
+  return within(*newest, draws);
 }
 
 // Also in the empty segment that waits to be used. Not the mark at the end of the log: with a
@@ -89,12 +82,12 @@ std::optional<DamagePlace> find_in_snapshot(SimDisk& disk, RandomStream& draws) 
 std::vector<Extent> framings(SimDisk& disk) {
   constexpr std::uint64_t kFieldBytes = 64;
   std::vector<Extent> all;
-  for (const std::string& name : names(disk)) {
+  for (const auto& [name, bytes] : disk.files()) {
     if (!format::segment_of(name)) continue;
     all.push_back({name, 0, kFieldBytes});
     const Segment segment = read_segment(disk, name);
     if (!segment.is_sealed) continue;
-    all.push_back({name, format::groups_end(disk.look_at(name).value().size()), kFieldBytes / 2});
+    all.push_back({name, format::groups_end(bytes), kFieldBytes / 2});
     if (segment.groups.empty()) continue;
     const Extent& last = segment.groups.back();
     const std::uint64_t end = last.offset + format::framed_bytes(last.bytes - format::kHeadBytes);
@@ -105,11 +98,10 @@ std::vector<Extent> framings(SimDisk& disk) {
 
 std::vector<Extent> small_files(SimDisk& disk) {
   std::vector<Extent> all;
-  for (const std::string& name : names(disk)) {
+  for (const auto& [name, bytes] : disk.files()) {
     if (format::segment_of(name) || storage::snapshot_of(name)) continue;
     if (name == node::kFoundingFile) continue;  // it has no checksum (core/FORMATS.md)
-    if (const std::size_t bytes = disk.look_at(name).value().size())
-      all.push_back({name, 0, bytes});
+    if (bytes > 0) all.push_back({name, 0, bytes});
   }
   return all;
 }
@@ -147,7 +139,9 @@ std::optional<DamagePlace> find_damage(SimDisk& disk, DamagePart part, RandomStr
 }
 
 std::optional<std::string> find_name(SimDisk& disk, DamagePart part, RandomStream& draws) {
-  std::vector<std::string> all = part == DamagePart::kOldName ? disk.removed_names() : names(disk);
+  std::vector<std::string> all;
+  for (const storage::FileInfo& file : disk.files()) all.push_back(file.name);
+  if (part == DamagePart::kOldName) all = disk.removed_names();
   std::erase_if(all, [](const std::string& name) {
     return !format::segment_of(name) && !storage::snapshot_of(name);
   });

@@ -93,8 +93,7 @@ std::optional<Result<node::NodeConfig>> Starter::run_turn() {
   if (is_initial_member(world_, member_.id) || !options_.named)
     return Error{ErrorCode::kMismatch, "another machine has taken its place"};
   if (has_heard_ && place->value().members.empty() && place->value().other_cluster == ClusterId())
-    return Error{ErrorCode::kInvalid,
-                 "takes an initial member's id, although a member has answered"};
+    return invalid("takes an initial member's id, although a member has answered");
   // A spare has heard nobody, or an old answer.
   use_printed_command();
   begin();

@@ -17,14 +17,9 @@ constexpr std::size_t kSinglesFirst = 6;  // then halves are the better guess
 // Later, one rerun that fails is enough.
 constexpr double kSecondsToConfirm = 20;
 
-template <class... Actions>
-bool does_one_of(const sim::Step& step) {
-  return (std::holds_alternative<Actions>(step.action) || ...);
-}
-
 bool makes_calls(const sim::Step& step) {
   using namespace sim::actions;
-  return does_one_of<Put, Get, Clients, ByClient>(step);
+  return node::is_any_of<Put, Get, Clients, ByClient>(step.action);
 }
 
 // What can be removed: the fault of a call, or else steps.
@@ -50,17 +45,16 @@ std::vector<Suspect> suspects_of(const sim::Scenario& scenario) {
   return all;
 }
 
-// Asks `goes` with the place of each suspect. Later steps are asked first, so places stay right.
+// Asks `goes` with the place of each suspect. Later ones are asked first, so places stay right.
 sim::Scenario without_suspects(const sim::Scenario& whole,
                                const std::function<bool(std::size_t, const Suspect&)>& goes) {
   sim::Scenario rest = whole;
-  rest.call_faults.clear();
-  std::vector<bool> is_gone(whole.call_faults.size());
+  std::vector<sim::CallFault> faults = std::exchange(rest.call_faults, {});
   std::size_t place = 0;
   for (const Suspect& each : suspects_of(whole)) {
     if (!goes(place++, each)) continue;
     if (each.call) {
-      is_gone[*each.call] = true;
+      faults.erase(faults.begin() + static_cast<std::ptrdiff_t>(*each.call));
       continue;
     }
     std::vector<sim::Step> before = std::exchange(rest.steps, sim::without(rest.steps, each.steps));
@@ -68,9 +62,7 @@ sim::Scenario without_suspects(const sim::Scenario& whole,
     if (is_from_file && !sim::parse_scenario(sim::serialize_scenario(rest), "").ok())
       rest.steps = std::move(before);
   }
-  for (std::size_t i = 0; i < is_gone.size(); ++i) {
-    if (!is_gone[i]) rest.call_faults.push_back(whole.call_faults[i]);
-  }
+  rest.call_faults = std::move(faults);
   return rest;
 }
 
@@ -175,9 +167,8 @@ class Reducer {
 
 bool is_fault(const sim::Step& step) {
   using namespace sim::actions;
-  return !makes_calls(step) &&
-         !does_one_of<Note, Calm, Heal, Mend, Restart, Resume, Release, Unclog, DiskRoom, DiskMend>(
-             step);
+  return !makes_calls(step) && !node::is_any_of<Note, Calm, Heal, Mend, Restart, Resume, Release,
+                                                Unclog, DiskRoom, DiskMend>(step.action);
 }
 
 bool has_faults(const sim::Scenario& scenario) {

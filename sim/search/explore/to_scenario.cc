@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <deque>
 #include <utility>
+
+#include "sim/search/hunt_chain.h"
 
 namespace vesper::sim::explore {
 
@@ -28,10 +29,6 @@ DelaySpec constant(Duration delay) {
 
 Duration time_of(std::size_t moment) {
   return kBetweenSteps * static_cast<std::int64_t>(moment + 1);
-}
-
-Selector node_of(std::uint32_t id) {
-  return {.kind = Selector::Kind::kNode, .number = id};
 }
 
 // A step of the path, and what the translation needs to know about it.
@@ -100,18 +97,16 @@ class Translation {
   template <class Does>
   Does& add_on_node(Duration time, std::uint32_t node) {
     Does& action = add_at<Does>(time);
-    action.nodes = {node_of(node)};
+    action.nodes = {node_number(node)};
     return action;
   }
   // Active from `time` on. Optional, because there may be no such message.
   template <class Does>
   Does& add_on_message(Duration time, MessageMatch match) {
     add_at<actions::Note>(time);
-    Step& step = scenario_.steps.emplace_back();
-    step.trigger = Trigger::kOnMessage;
-    step.message = std::move(match);
-    step.optional = true;
-    return step.action.emplace<Does>();
+    Does& action = add_step<Does>(scenario_, Trigger::kOnMessage, {});
+    scenario_.steps.back().message = std::move(match);
+    return action;
   }
 
   // Sets when each message that is sent arrives, or that it is lost.
@@ -120,8 +115,8 @@ class Translation {
     for (std::size_t i = 0; i < sent.size(); ++i) {
       const raft::Message& message = system_.catalog().message(sent[i]);
       MessageMatch match{.type = raft::message_name(message.body),
-                         .from = {node_of(message.from.value())},
-                         .to = {node_of(message.to.value())}};
+                         .from = {node_number(message.from.value())},
+                         .to = {node_number(message.to.value())}};
       for (std::size_t before = 0; before < i; ++before) {
         const raft::Message& other = system_.catalog().message(sent[before]);
         if (other.to == message.to && other.body.index() == message.body.index()) ++match.nth;
@@ -223,9 +218,7 @@ class Translation {
     const raft::Raft& raft = system_.catalog().machine(moments_[at].before.machines[node]).raft;
     if (!raft.leader() || raft.is_leader()) return;
     add_on_message<actions::Drop>(time_of(at) - kAhead * 3, {.type = "PreVoteRequest",
-                                                             .from = {node_of(node)},
-                                                             .to = {},
-                                                             .nth = 1,
+                                                             .from = {node_number(node)},
                                                              .count = system_.bounds().nodes - 1});
     add_on_node<actions::Timeout>(time_of(at) - kAhead * 2, node);
   }
