@@ -21,6 +21,9 @@ std::optional<Answer> Appender::append(Proposal proposal, Instant now) {
     return Overloaded{Overload::kApply};
   if (proposal.is_urgent && wait > in_.request_timeout * 3 / 4)
     return Overloaded{Overload::kCommit};
+  // A call that has timed out leaves its member's window, but not the log.
+  if (proposal.has_put && !proposal.is_urgent && wait > in_.call_timeout * 3 / 4)
+    return Overloaded{Overload::kCommit};
   if (!in_.wal.has_room(storage::Wal::Use::kClientWrite, command.size())) {
     return in_.disk_health.refuse_write();
   }

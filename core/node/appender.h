@@ -11,6 +11,7 @@ class Appender {
  public:
   struct Inputs {
     Duration request_timeout;
+    Duration call_timeout;
     std::size_t unwritten_bytes_max;
     raft::Raft& raft;
     storage::Wal& wal;

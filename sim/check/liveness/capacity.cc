@@ -172,21 +172,11 @@ bool Capacity::carries_heartbeats() const {
 bool Capacity::carries_puts() const {
   const raft::RaftConfig& raft = config_.node.raft;
   const std::uint64_t two_puts = 2 * longest_value_ + kFramingBytes;
-  // A queue that a full window overflows drops all of it, and only the probes pass.
-  const bool overflows = window_bytes_ < limits::kInflightBytes &&
-                         raft.inflight_appends_max * two_puts > window_bytes_;
-  const bool has_window = (raft.inflight_appends_max > 1 && !overflows) ||
+  const bool has_window = raft.inflight_appends_max > 1 ||
                           (raft.append_entries_max > 1 && raft.append_bytes_max >= two_puts);
   return has_window && window_bytes_ >= two_puts &&
          mean_round_trip() + time_to_pass(longest_value_) + per_input_ * 8 <
              config_.node.request_timeout / 2;
-}
-
-// Each client's last call may still be in the log after its timeout.
-bool Capacity::calls_crowd_out_puts() const {
-  std::uint64_t calls = 0;
-  for (const ClientsSpec& each : config_.clients) calls += each.calls ? 2 * each.count.value() : 0;
-  return !is_prompt() && time_to_commit({calls, 0}) > config_.node.request_timeout / 2;
 }
 
 bool Capacity::is_overloaded() const {

@@ -48,8 +48,6 @@ class Capacity {
   // Whether some of the clients' puts can be in time under any load. That needs more than one entry
   // in each round trip, and well under the request timeout for one value.
   bool carries_puts() const;
-  // Whether it is so slow that a put times out behind the calls, which have more time.
-  bool calls_crowd_out_puts() const;
   // Whether the timeouts leave room for the several round trips of a keep-alive, or of a handover.
   bool is_prompt() const {
     return mean_round_trip() * 8 <=

@@ -94,7 +94,7 @@ class RateChecker final : public Checker {
   bool has_yardstick_ = false;
   bool was_overloaded_ = false;
   Load load_;
-  Flow puts_{"put", !capacity_.calls_crowd_out_puts()};
+  Flow puts_{"put", true};
   Flow gets_{"get", true};
   Flow calls_{"call"};
   Flow keep_alives_{"keep-alive"};
