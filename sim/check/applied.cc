@@ -207,7 +207,7 @@ void AppliedChecker::on_try_end(OperationId id, Index newest) {
 
 void AppliedChecker::settle(Index to, Index newest) {
   for (; settled_ < std::min(to, last()); settled_ = settled_.next()) applied_.pop_front();
-  for (; !shown_.empty() && shown_.front().newest <= to; shown_.pop_front()) {
+  for (; !shown_.empty() && std::max(shown_.front().newest, awaited_) <= to; shown_.pop_front()) {
     forget(shown_.front().name);
   }
   for (; !past_.empty() && past_.front().newest < to; past_.pop_front()) {

@@ -62,6 +62,8 @@ class AppliedChecker {
   // An attempt is over: the client will not send it again. `newest` is the last index of the
   // longest log.
   void on_try_end(OperationId id, Index newest);
+  // Puts may outwait their clients at a node, and become entries up to `last`.
+  void await(Index last) { awaited_ = std::max(awaited_, last); }
   // No node will apply an entry up to `to` again.
   void settle(Index to, Index newest);
   // The number of entries and puts in memory.
@@ -120,6 +122,7 @@ class AppliedChecker {
   // a new `newest`. When that entry is settled too, no node will apply the put again.
   std::deque<Past> past_;
   std::deque<Past> shown_;
+  Index awaited_;
   SessionChecker sessions_;
   std::uint64_t registrations_asked_ = 0;
   std::uint64_t registrations_applied_ = 0;

@@ -33,6 +33,7 @@ void SafetyChecker::on_wipe(Instant at, NodeId node) {
   violations_.set_now(at);
   terms_.on_wipe(node);
   logs_.on_wipe(node);
+  disks_[node.value()].is_damaged = true;
 }
 
 void SafetyChecker::on_opened(Instant at, const node::Node& node) {
@@ -45,7 +46,8 @@ void SafetyChecker::on_opened(Instant at, const node::Node& node) {
   if (view.doubt && !disk.is_damaged && !disk.may_be_in_doubt() && !is_altered) {
     violations_.blame({view.id}, "sound-disk", " is in doubt: {}", view.doubt->where);
   }
-  disk = {.had_doubt = view.doubt.has_value()};
+  disk = {.is_damaged = disk.is_damaged && node.raft() == nullptr,
+          .had_doubt = view.doubt.has_value()};
   terms_.on_recovered(view);
   const auto whole = node.raft() == nullptr ? raft::Log() : node.read_whole_log();
   if (!whole.ok()) {

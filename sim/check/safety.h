@@ -58,6 +58,9 @@ class SafetyChecker final : public Checker {
   void on_retry(Instant /*at*/, OperationId id, NodeId /*node*/) override { applied_.on_retry(id); }
   void on_answer(Instant at, OperationId id, const node::Answer& answer) override;
   void on_give_up(Instant /*at*/, OperationId id) override { applied_.on_give_up(id); }
+  void on_turn_end(Instant /*at*/, const node::Node& node, const SimDisk& /*disk*/) override {
+    if (const auto waiting = node.counts().backlog) applied_.await(logs_.newest().plus(waiting));
+  }
   void on_try_end(Instant /*at*/, OperationId id) override {
     applied_.on_try_end(id, logs_.newest());
   }

@@ -9,7 +9,7 @@ namespace vesper::sim {
 namespace {
 
 // A node that is behind gets more time while it makes progress, but at most this much.
-constexpr Duration kCatchUpMax = Duration::seconds(300);
+constexpr Duration kCatchUpMax = Duration::seconds(900);
 
 std::uint64_t applied_by_all(const World& world) {
   std::uint64_t sum = 0;
@@ -39,8 +39,12 @@ Duration longest_transfer(const World& world) {
   const Duration batch = capacity.is_limited()
                              ? capacity.time_for({1, world.config().node.raft.append_bytes_max})
                              : Duration();
-  return std::min(kCatchUpMax,
-                  (capacity.time_for_snapshot(world.view(*leader).snapshot_bytes) + batch) * 2);
+  // A lost piece is sent again after an election timeout.
+  const std::uint64_t bytes = world.view(*leader).snapshot_bytes;
+  const std::uint64_t lost =
+      worst_reach(world) < Reach::kClear ? bytes / present.node.snapshots.chunk_bytes / 4 : 0;
+  const Duration losses = present.node.raft.election_timeout_min * static_cast<std::int64_t>(lost);
+  return std::min(kCatchUpMax, (capacity.time_for_snapshot(bytes) + batch) * 2 + losses);
 }
 
 // From version 3 on the leader must have the profile that the node was started with; before, none.

@@ -171,10 +171,15 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
   if (is_sick && !must_give_way(world, group, *leader)) return;
   terms.needs_handover |= is_sick;
   if (leader) terms.serving[leader->value()] = terms.leaders[leader->value()] = true;
+  // A leader with good links may stay, if its own slowness does little harm.
+  const Works is_linked = [&](NodeId a, NodeId b) {
+    return (a == b && a == leader) || is_healthy(a, b);
+  };
+  const bool may_stay = leader && leads_quorum(group, is_linked, *leader);
   for (const NodeId node : group.nodes) {
     const auto has_it = [&](const std::vector<NodeId>& voters) { return raft::has(voters, node); };
     if (!std::ranges::all_of(group.voters, has_it) || !is_healthy(node, node)) continue;
-    if (leader && !is_sick ? is_healthy(*leader, node) : has_quorum(group, is_healthy, node))
+    if (may_stay ? is_healthy(*leader, node) : has_quorum(group, is_healthy, node))
       terms.serving.set(node.value());
   }
 }

@@ -95,7 +95,13 @@ void RateChecker::on_turn_end(Instant /*at*/, const node::Node& node, const SimD
 Duration RateChecker::longest_wait(const Flow& flow) const {
   const Duration usual =
       flow.yardstick.waited / std::max<std::int64_t>(flow.yardstick.successes, 1);
-  return std::max(usual, capacity_.mean_round_trip() * 2) * kSlowdownMax + terms_.slack;
+  // A call may scan keys that did not exist then, with a pause after each slice.
+  const node::StoreOptions& store = config_.node.store;
+  std::uint64_t keys = 0;
+  for (const ClientsSpec& each : config_.clients) keys += each.calls ? each.keys.value() : 0;
+  const auto slices = static_cast<std::int64_t>(&flow == &calls_ ? keys / store.slice_keys : 0);
+  return std::max(usual, capacity_.mean_round_trip() * 2) * kSlowdownMax + terms_.slack +
+         store.slice_pause * slices;
 }
 
 bool RateChecker::is_good(const Flow& flow) const {

@@ -153,7 +153,11 @@ bool has_broken_disk(const World& world, NodeId node) {
   // Between two tries to store a snapshot, a node does not know that it has no room.
   const NodeId followed = world.view(node).leader.value_or(node);
   const NodeId leader = takes_part(world, followed) ? followed : node;
-  if (!world.view(node).disk_full && world.view(node).last >= world.view(leader).base) return false;
+  const raft::Raft* const source = world.node(leader).raft();
+  const bool needs_snapshot = source != nullptr &&
+                              world.view(node).commit < source->log().base().index &&
+                              !world.node(node).raft()->log().contains(source->log().base());
+  if (!world.view(node).disk_full && !needs_snapshot) return false;
   // The store outgrows a smaller disk while its member is away, and at any time before version 4.
   if (machine->version() < kVersion4 && world.view(node).disk_full) return true;
   return disk.has_limit() || (node != leader && world.node(leader).disk_use().next_snapshot >

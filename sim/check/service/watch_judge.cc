@@ -79,8 +79,7 @@ class WatchJudge final : public Judge {
     has_stalled_ = unsent_ > 0 &&
                    (has_stalled_ || facts_.now(member_.id) - progress_at_ > Duration::seconds(1));
     const std::uint64_t restored = node.view().restored;
-    const bool is_replaced = std::exchange(restored_, restored) != restored ||
-                             (table().changes().empty() && table().revision() > 1);
+    const bool is_replaced = std::exchange(restored_, restored) != restored || is_store_freed();
     // It may have been a new leader, which waits for no reader if it is short of memory.
     const Term applied =
         node.raft()->log().term_at(std::max(node.view().applied, node.view().base));
@@ -104,6 +103,11 @@ class WatchJudge final : public Judge {
   }
 
   const kv::Table& table() const { return facts_.world.node(member_.id).machine()->store().keys(); }
+  // For a leader's snapshot.
+  bool is_store_freed() const {
+    return facts_.world.node(member_.id).machine() != nullptr && table().changes().empty() &&
+           table().revision() > 1;
+  }
 
   // As a transport does. The simulated one does not use the position.
   void read_again(const service::WatchEvents& news, const service::Reply& reply) const {
@@ -301,6 +305,7 @@ class WatchJudge final : public Judge {
     for (const auto& [id, watcher] : watchers_) {
       if (watcher.next > revision + 1) ahead_at_ = member_.uptime;
     }
+    if (is_store_freed()) answered_at_ = member_.uptime;
     // A request may be queued behind a login or a new watcher. Otherwise it takes a few turns.
     const bool may_be_queued = watchers_.empty() || !unconfirmed_.empty();
     if (progress_asked_at_ &&
