@@ -113,8 +113,8 @@ class Membership {
     std::optional<NodeId> added;
   };
   // A change of the voters that waits until a quorum of the new ones answers a heartbeat, and has
-  // the committed entries or comes nearer. One that was heard a moment ago may be gone, or its disk may take
-  // nothing. The change would then stop the cluster.
+  // the committed entries or is catching up. One that was heard a moment ago may be gone, or its
+  // disk may take nothing. The change would then stop the cluster.
   struct Unconfirmed {
     raft::Configuration::Change change;
     std::optional<RequestId> request;  // not set: the leader promotes a learner by itself

@@ -118,8 +118,8 @@ class AppliedChecker {
   std::uint64_t first_open_ = 1;
   std::deque<Open> operations_;  // by id, from first_open_ on
   // A put is forgotten in two steps. First, an entry after `newest` is settled: every node has had
-  // a turn since, so the put is in a log now, or never will be. It moves from past_ to shown_ with
-  // a new `newest`. When that entry is settled too, no node will apply the put again.
+  // a turn since, so the put is in a log or a backlog, or never will be. It moves to shown_ with a
+  // new `newest`. When that entry and awaited_ are settled too, no node will apply the put again.
   std::deque<Past> past_;
   std::deque<Past> shown_;
   Index awaited_;
