@@ -74,7 +74,7 @@ class SafetyChecker final : public Checker {
   std::vector<std::uint64_t> lives_;
   std::vector<Index> snapshots_;  // by node: its newest snapshot when last seen
   struct Disk {
-    bool is_damaged = false;    // since the node was last opened
+    bool is_damaged = false;    // or wiped, since the node last opened its log
     bool had_doubt = false;     // when the node was last opened
     bool is_repaired = false;   // since then
     bool is_doubt_new = false;  // some doubt since then is about new damage

@@ -103,7 +103,7 @@ void Judge::check_time(Instant next_run) {
   if (!long_lived_at_) {
     if (call_.takes_messages() || replies_ > 0)
       report("call-slot", "is a stream, and keeps other calls of its connection waiting");
-    // A write does not time out in a backlog that moves; `admission` judges that.
+    // A write does not time out in a backlog that moves; `wakeup` judges that.
     if (facts_.world.node(member_.id).counts().backlog > 0) blocked_at_ = member_.uptime;
     if (waited(opened_.uptime) > facts_.time_for(steps_) + Duration::seconds(2))
       report("call-hangs", fmt::format("is open for {} ms", milliseconds_in(age)));
