@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "core/storage/snapshot_format.h"
 #include "sim/scenario/finite_disks.h"
 
 namespace vesper::sim {
@@ -39,12 +40,18 @@ Duration longest_transfer(const World& world) {
   const Duration batch = capacity.is_limited()
                              ? capacity.time_for({1, world.config().node.raft.append_bytes_max})
                              : Duration();
-  // A lost piece is sent again after an election timeout.
-  const std::uint64_t bytes = world.view(*leader).snapshot_bytes;
-  const std::uint64_t lost =
-      worst_reach(world) < Reach::kClear ? bytes / present.node.snapshots.chunk_bytes / 4 : 0;
-  const Duration losses = present.node.raft.election_timeout_min * static_cast<std::int64_t>(lost);
-  return std::min(kCatchUpMax, (capacity.time_for_snapshot(bytes) + batch) * 2 + losses);
+  return std::min(kCatchUpMax,
+                  (capacity.time_for_snapshot(world.view(*leader).snapshot_bytes) + batch) * 2);
+}
+
+// It changes with each piece of a snapshot that a node stores.
+std::uint64_t hash_of_incoming(const World& world) {
+  std::uint64_t hash = 0;
+  for (const NodeId node : all_machines(world.config())) {
+    const auto file = world.disk(node).look_at(storage::kIncomingTemporary);
+    if (file.ok()) hash += hash64(file.value().view());
+  }
+  return hash;
 }
 
 // From version 3 on the leader must have the profile that the node was started with; before, none.
@@ -127,8 +134,10 @@ class GroupProbe {
     const Instant last_end = world_.now() + patience + kCatchUpMax;
     Instant end = world_.now() + patience;
     std::uint64_t applied = applied_by_all(world_);
+    std::set<std::uint64_t> incoming{hash_of_incoming(world_)};
     while (const Group* const group = find_group()) {
-      if (world_.next_at() > end && is_any_storing(world_))
+      if (world_.next_at() > end &&
+          (is_any_storing(world_) || incoming.insert(hash_of_incoming(world_)).second))
         end = std::min(last_end, end + patience);
       const bool is_late = world_.next_at() > end;
       const auto missing = advance(*group, is_late ? Reach::kImpaired : Reach::kPoor);

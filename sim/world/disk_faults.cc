@@ -72,8 +72,7 @@ bool SimDisk::strikes(const storage::WriteFile& op, std::uint32_t file) {
     return false;
   }
   if (std::exchange(misdirects_next_, false)) return misdirect(op, file);
-  if (!loses_next_) return false;
-  loses_next_ = false;
+  if (!std::exchange(loses_next_, false)) return false;
   lose(op, file);
   return true;
 }
@@ -95,10 +94,7 @@ bool SimDisk::misdirect(const storage::WriteFile& op, std::uint32_t file) {
     if (target == op.name && first < right + sectors && right < first + sectors) continue;
     // Skip unsynced sectors: a crash that reverts them would also revert this write.
     const auto begin = to.is_unsynced.begin() + static_cast<std::ptrdiff_t>(first);
-    if (std::find(begin, begin + static_cast<std::ptrdiff_t>(sectors), true) !=
-        begin + static_cast<std::ptrdiff_t>(sectors)) {
-      continue;
-    }
+    if (std::count(begin, begin + static_cast<std::ptrdiff_t>(sectors), true) > 0) continue;
     to.bytes.write(first * storage::kSectorBytes, op.bytes);
     late_ =
         Late{.file = file, .offset = op.offset, .bytes = op.bytes, .went_to = names_.at(target)};
@@ -176,10 +172,9 @@ void SimDisk::lose_name(const std::string& name) {
 
 // Keeps files that lost their durable name, before make_names_durable drops them.
 void SimDisk::keep_removed() {
-  for (const auto& [name, file_number] : durable_names_) {
-    const std::uint32_t number = file_number;
-    const bool has_name = std::any_of(names_.begin(), names_.end(),
-                                      [&](const auto& entry) { return entry.second == number; });
+  for (const auto& [name, number] : durable_names_) {
+    const bool has_name =
+        std::ranges::count(names_, number, &decltype(names_)::value_type::second) > 0;
     File& file = files_.at(number);
     if (has_name || is_temporary(name) || file.bytes.size() > kRemovedBytes) continue;
     removed_.push_back({.name = name, .file = std::move(file)});
