@@ -298,7 +298,7 @@ void add_bench(CLI::App& app, Work& work) {
 void add_replay(CLI::App& app, Work& work) {
   auto command = std::make_shared<ReplayCommand>();
   CLI::App& replay = *app.add_subcommand(
-      "replay", "Replays the inputs that vesperd --record wrote, and compares every output");
+      "replay", "Replays what vesperd --record or serve --record wrote, and compares the result");
   replay.add_option("FILE", command->recording, "The recording")->required();
   replay.add_flag("--trace", command->trace, "Prints each input and output, one per line");
   replay.add_option("--html", command->picture_file,

@@ -1,5 +1,5 @@
 // The entries or snapshot pieces that a member has not acknowledged yet, and how many bytes of them
-// there may be. The limit follows the link: it is what the member takes in about three round trips.
+// there may be. The limit follows the link: what the member takes in three round trips plus 50 ms.
 // Less would leave the link idle while TCP repairs a loss. More would only wait in queues, and a
 // router's queue delays the heartbeats too.
 #pragma once

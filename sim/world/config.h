@@ -292,7 +292,7 @@ struct WorldConfig {
   std::map<NodeId, Preset> presets;
   // If nodes have a limit of memory, each has so much more than the one before it.
   std::uint64_t memory_step = 0;
-  // And so much more after every second start.
+  // And so much more after every second start. Every eighth seed then also varies fragmentation.
   std::uint64_t memory_swing = 0;
   std::uint64_t extra_memory(std::uint64_t life) const { return memory_swing * (life / 2 % 2); }
   // The first so many founders announce `version` as their highest, if they start before the time.

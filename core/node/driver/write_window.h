@@ -49,7 +49,7 @@ class WriteWindow {
   // A cautious estimate of the time until all its bytes are applied.
   Duration drain_time() const;
 
-  // --- Overload: writes have found no room for several rounds, and the window no longer grows ---
+  // --- Overload: writes have found no room for three rounds, and the window no longer grows ---
 
   void on_crowded();
   // The queues have run empty, or the leader has changed.

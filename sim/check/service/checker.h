@@ -1,5 +1,5 @@
-// The rules for what clients of the service see. They follow apps/manual/ETCD.md; sim/README.md
-// lists them.
+// The rules for what clients of the service see. They follow apps/manual/ETCD.md;
+// sim/INVARIANTS.md lists them.
 #pragma once
 
 #include "sim/check/calls.h"
