@@ -249,9 +249,10 @@ def plant(report, *arguments):
     report.add(f"planted bugs: {found.group(1) if found else 'FAILED'}")
 
 
-def planted(report):
-    plant(report, "--pictures", *PLANTED)
-    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--incidents"], "incidents"))
+def planted(build, report):
+    plant(report, "--build", build.folder, "--pictures", *PLANTED)
+    output = step(report, run([ROOT / "tests" / "planted_bugs" / "run", "--build", build.folder, "--incidents"],
+                              "incidents"))
     report.add(output.splitlines()[-1] if output else "incidents: FAILED")
     report.add(f"pictures of runs: {'opened in Chromium' if shutil.which('chromium') else 'NOT opened: no chromium'}")
 
@@ -316,7 +317,7 @@ def beyond_usual(build, arguments, report):
     sanitize("asan", "address,undefined", ["api", *UNIT_SUITES] if is_full else ["api"], build, jobs, report)
     if is_full:
         sanitize("tsan", "thread", ["net", "threads"], build, jobs, report)
-        planted(report)
+        planted(build, report)
         deployment(others[0], report)
 
 
