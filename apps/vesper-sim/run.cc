@@ -223,9 +223,8 @@ int run_apart(const sim::Scenario& scenario, const Form& form, const std::string
 int run_one(const std::string& name, const RunCommand& command, bool is_alone, Junit& junit) {
   const Result<sim::Scenario> loaded = load_or_draw(name, command.seed);
   if (!loaded.ok()) {
-    fmt::print(stderr, "{}\n", loaded.error().message);
     junit.add_failed(name, 0, loaded.error().message);
-    return kExitBadInput;
+    return refuse_input(loaded.error().message);
   }
   const std::uint64_t seed = command.seed.value_or(loaded.value().seed);
   const bool is_drawn = name.empty();
@@ -298,15 +297,15 @@ Result<sim::Scenario> load_scenario(const std::string& name) {
   const Result<std::string> found = find_scenario(name);
   if (!found.ok()) return found.error();
   const fs::path path = found.value();
+  const std::string file = path.lexically_normal().string();
   std::error_code error;
   const std::uintmax_t bytes = fs::file_size(path, error);
   if (!error && bytes > sim::bounds::kTextBytes) {
-    return invalid(fmt::format("{}:1:1: a text of {} bytes: expected at most {}",
-                               path.lexically_normal().string(), bytes, sim::bounds::kTextBytes));
+    return invalid(fmt::format("{}:1:1: a text of {} bytes: expected at most {}", file, bytes,
+                               sim::bounds::kTextBytes));
   }
   const Result<std::string> text = read_file(path.string());
   if (!text.ok()) return text.error();
-  const std::string file = path.lexically_normal().string();
   Result<sim::Scenario> parsed = sim::parse_scenario(text.value(), file);
   if (parsed.ok()) print_warnings(file, parsed.value());
   return parsed;

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <sstream>
-
 #include "core/base/text.h"
 
 namespace vesper::app {
@@ -20,9 +18,8 @@ bool has_error_words(const std::string& output) {
   const std::string tail = tail_of(output);
   // Runners of tests print a summary after the cause. Other programs end with it.
   const bool has_summary = tail.find("FAIL") != std::string::npos;
-  std::istringstream lines(
-      ascii_lower_case(has_summary ? tail : tail.substr(tail.rfind("\n ") + 1)));
-  for (std::string line; std::getline(lines, line);) {
+  const std::string lines = has_summary ? tail : tail.substr(tail.rfind("\n ") + 1);
+  for (const std::string& line : split_exactly(ascii_lower_case(lines), '\n')) {
     const auto has = [&](const char* word) { return line.find(word) != std::string::npos; };
     // etcd's Go client logs each failed attempt.
     if (!has("retrying of unary invoker") && std::ranges::any_of(kErrorWords, has)) return true;

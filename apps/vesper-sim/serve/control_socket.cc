@@ -60,8 +60,7 @@ Result<std::string> control_text_of(ControlKind kind, std::string_view body) {
   // This also limits the depth.
   if (std::string_view raw; json.value(raw) && json.end()) json = net::JsonReader(body);
   std::vector<std::string> pairs = toml_pairs_of(json);
-  if (!json.ok())
-    return Error{ErrorCode::kInvalid, "the body must be a JSON object: " + json.error()};
+  if (!json.ok()) return invalid("the body must be a JSON object: " + json.error());
   const auto is_trigger = [](std::string_view pair) {
     return std::ranges::count(sim::kNames<sim::Trigger>, pair.substr(1, pair.find('"', 1) - 1)) > 0;
   };
