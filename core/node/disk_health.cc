@@ -18,6 +18,11 @@ bool cannot_free_room(const DiskHealth::Inputs& in) {
   return in.budget.is_full() || (in.budget.is_limited() && in.snapshots.was_refused());
 }
 
+// No snapshot can use the rest of that segment, so entries may. An eighth of it stays for votes.
+bool fits_last_segment(const storage::Wal& wal, std::size_t bytes) {
+  return wal.is_full() && wal.room() >= bytes + wal.footprint().current / 8;
+}
+
 // Clients repeat these with each refused put, and would use up the room of deletes.
 bool adds_lease_or_session(ByteView bytes) {
   const Result<kv::Command> command = kv::decode_command(bytes);
@@ -118,7 +123,7 @@ bool DiskHealth::takes(const raft::Entry& entry) {
       in_.budget.claim(DiskBudget::Need::kOther, bytes) != DiskBudget::Room::kNow) {
     // The leader sends entries, so a part of an earlier leader's snapshot only takes room.
     if (in_.snapshots.was_refused()) in_.intake.abandon(in_.raft);
-    return false;
+    if (!fits_last_segment(in_.wal, bytes)) return false;
   }
   if (in_.wal.is_limited()) in_.wal.promise(bytes);
   return true;
