@@ -10,34 +10,25 @@ namespace vesper::sim {
 void SessionChecker::on_opened(Index index, OwnerId owner) {
   const SessionId session(index.value());
   issued_.insert(session);
-  if (by_use_.size() >= sessions_max_) expire_one();
-  owner_of_.emplace(session, owner);
-  use(session, index);
+  if (kept_.size() >= sessions_max_) expire_one();
+  kept_[session] = {owner, index};
 }
 
 void SessionChecker::expire_one() {
   std::map<OwnerId, std::size_t> counts;
   std::size_t most = 0;
-  for (const auto& [session, owner] : owner_of_) most = std::max(most, ++counts[owner]);
-  for (const auto& [index, session] : by_use_) {
-    if (counts[owner_of_[session]] != most) continue;
-    last_use_.erase(session);
-    owner_of_.erase(session);
-    by_use_.erase(index);
-    return;
+  for (const auto& [session, each] : kept_) most = std::max(most, ++counts[each.owner]);
+  std::map<Index, SessionId> by_use;
+  for (const auto& [session, each] : kept_) {
+    if (counts[each.owner] == most) by_use.emplace(each.last_use, session);
   }
-}
-
-void SessionChecker::use(SessionId session, Index index) {
-  const auto [at, is_new] = last_use_.emplace(session, index);
-  if (!is_new) by_use_.erase(std::exchange(at->second, index));
-  by_use_.emplace(index, session);
+  if (!by_use.empty()) kept_.erase(by_use.begin()->second);
 }
 
 void SessionChecker::check_expiry(Index index, SessionId session, kv::Verdict verdict) {
   if (issued_.count(session) == 0) return;
-  const bool is_kept = last_use_.count(session) != 0;
-  if (is_kept) use(session, index);
+  const bool is_kept = kept_.contains(session);
+  if (is_kept) kept_[session].last_use = index;
   if (is_kept != (verdict == kv::Verdict::kExpired)) return;
   violations_.report(
       "session-in-use",

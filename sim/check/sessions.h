@@ -36,17 +36,17 @@ class SessionChecker {
  private:
   void check_expiry(Index index, SessionId session, kv::Verdict verdict);
   void expire_one();
-  void use(SessionId session, Index index);
   // Empty if the verdict is correct.
   std::string why_wrong(kv::IdempotencyKey once, std::uint64_t body, kv::Verdict verdict) const;
 
   std::set<SessionId> issued_;
   std::map<kv::IdempotencyKey, std::uint64_t> applied_;  // the body that was applied
   std::map<SessionId, RequestNumber> highest_;           // the highest number applied
-  // The last use of each session that must not have expired, in both directions.
-  std::map<SessionId, Index> last_use_;
-  std::map<Index, SessionId> by_use_;
-  std::map<SessionId, OwnerId> owner_of_;
+  struct Kept {
+    OwnerId owner;
+    Index last_use;
+  };
+  std::map<SessionId, Kept> kept_;  // the sessions that must not have expired
   std::size_t sessions_max_;
   Violations& violations_;
 };

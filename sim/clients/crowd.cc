@@ -251,7 +251,6 @@ std::uint32_t Crowd::open_slot(ClientId client) {
   const std::uint32_t generation = operation.generation;
   operation = {.id = {}, .client = client, .node = {}, .generation = generation, .is_open = true};
   if (has_users_) operation.caller = {kv::kRoot};
-  ++open_;
   return slot;
 }
 
@@ -262,7 +261,6 @@ void Crowd::free_slot(std::uint32_t slot) {
   operation.is_at_node = false;
   ++operation.generation;
   free_slots_.push_back(slot);
-  --open_;
 }
 
 Duration Crowd::timeout_of(const OpenOperation& operation) const {

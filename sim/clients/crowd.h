@@ -62,7 +62,7 @@ class Crowd final : private DirectClients {
   // They vanish in the middle of their work.
   void stop_store_clients();
   // Puts and gets that were invoked and neither answered nor given up.
-  std::uint64_t open() const { return open_ + pausing_; }
+  std::uint64_t open() const { return operations_.size() - free_slots_.size() + pausing_; }
 
  private:
   // --- What the clients decide: crowd.cc ---
@@ -161,7 +161,6 @@ class Crowd final : private DirectClients {
   std::vector<OpenOperation> operations_;
   std::vector<std::uint32_t> free_slots_;
   std::uint64_t singles_ = 0;
-  std::uint64_t open_ = 0;
   std::uint64_t pausing_ = 0;  // puts that wait for their next attempt
   std::uint32_t tick_generation_ = 0;
   const bool has_users_;

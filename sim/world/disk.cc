@@ -38,14 +38,13 @@ Error no_space(const char* operation, const std::string& name) {
 
 SimDisk::SimDisk(const Options& options, DiskSchedule& schedule)
     : node_(options.node),
-      random_(options.random),
       config_(options.config),
       schedule_(schedule),
-      latency_(random_, DrawKey{Purpose::kDiskLatency, node_.value()}),
-      crashes_(random_, DrawKey{Purpose::kDiskCrash, node_.value()}),
-      damages_(random_, DrawKey{Purpose::kDiskCrash, node_.value(), 1}),
-      spikes_(random_, DrawKey{Purpose::kDiskLatency, node_.value(), 1}),
-      wrong_places_(random_, DrawKey{Purpose::kDiskCrash, node_.value(), 2}) {}
+      latency_(options.random, DrawKey{Purpose::kDiskLatency, node_.value()}),
+      crashes_(options.random, DrawKey{Purpose::kDiskCrash, node_.value()}),
+      damages_(options.random, DrawKey{Purpose::kDiskCrash, node_.value(), 1}),
+      spikes_(options.random, DrawKey{Purpose::kDiskLatency, node_.value(), 1}),
+      wrong_places_(options.random, DrawKey{Purpose::kDiskCrash, node_.value(), 2}) {}
 
 void SimDisk::set_config(const DiskSpec& config) {
   config_ = config;

@@ -199,7 +199,6 @@ class SimDisk final : public storage::Disk {
   void make_names_durable();
 
   NodeId node_;
-  Random random_;
   DiskSpec config_;
   DiskSchedule& schedule_;
   RandomStream latency_;

@@ -112,21 +112,15 @@ class BackupInvariants final : public NodeInvariants {
                    "would demand {} bytes to load a state that takes {}", own.file.memory(), held);
   }
 
-  // A leader's snapshot replaces the store.
-  void on_stored(const raft::Ready& ready) override {
-    if (!ready.chunks_received.empty())
-      incoming_ = ready.chunks_received.back().snapshot.last.index;
-  }
-
   void on_turn_end() override {
     opening_ > 0 ? note_state() : states_.clear();
     if (downloads_.empty()) return;
-    if (!facts_.is_short_of_memory() && incoming_ < facts_.applied) return;
+    if (!facts_.is_short_of_memory() && facts_.incoming < facts_.applied) return;
     for (auto& [id, each] : downloads_) each.may_end = true;
   }
 
   void on_sample(const node::NodeView& view) override {
-    const bool has_store = incoming_ <= view.applied;
+    const bool has_store = facts_.incoming <= view.applied;
     const auto offered = facts_.node.offered_backup();
     if (!has_store || view.snapshot >= promised_ || (offered && offered->index >= promised_))
       promised_ = {};
@@ -150,7 +144,6 @@ class BackupInvariants final : public NodeInvariants {
   std::map<RequestId, Download> downloads_;
   std::vector<Instant> by_offset_;  // when each may have been opened
   Index promised_;
-  Index incoming_;
   Overdue opens_{facts_, "backup-possible", "open a backup",
                  Duration::seconds(2) + facts_.config.store.slice_pause * 500};
   Overdue yields_{facts_, "backup-blocks", "end a backup that nobody reads, and that stops writes",

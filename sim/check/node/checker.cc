@@ -108,6 +108,8 @@ class NodeDispatcher final : public NodeChecker {
         if (entry.term() == view.term) tell_proposed(*life, entry);
       }
     }
+    if (!ready.chunks_received.empty())
+      life->incoming = ready.chunks_received.back().snapshot.last.index;
     for (const auto& each : life->invariants) each->on_stored(ready);
   }
 

@@ -70,6 +70,7 @@ struct NodeFacts {
   std::size_t write_bytes = 0;   // of the writes among them
   // At version 4, a leader may hold writes back after a voter has offered to take over.
   bool may_hold_back = false;
+  Index incoming;  // the last entry of a leader's snapshot, which replaces the store
 
   Instant now() const { return node.now(); }
   const kv::Table& table() const { return machine.store().keys(); }

@@ -36,11 +36,6 @@ class SnapshotInvariants final : public NodeInvariants {
                    "retention", "has removed a snapshot that an operator is reading");
   }
 
-  void on_stored(const raft::Ready& ready) override {
-    if (!ready.chunks_received.empty())
-      incoming_ = ready.chunks_received.back().snapshot.last.index;
-  }
-
   void on_applied(const raft::Entry& entry, kv::Verdict /*verdict*/) override {
     grown_bytes_ += entry.record().size();
     log_bytes_ += entry.record().size();
@@ -63,7 +58,7 @@ class SnapshotInvariants final : public NodeInvariants {
       case kLoaded:
         return snapshot.to == newest_;
       case kReceived:
-        return incoming_ != Index();
+        return facts_.incoming != Index();
       case kLogGrew:
         return snapshot.to.value() >= options_.entries || log_bytes_ >= options_.bytes ||
                !has_seen_all();
@@ -91,7 +86,8 @@ class SnapshotInvariants final : public NodeInvariants {
 
   void on_sample(const node::NodeView& view) override {
     // For a leader's snapshot, it frees its store in slices.
-    const bool is_freeing = incoming_ != Index() && facts_.node.next_deadline() <= facts_.now();
+    const bool is_freeing =
+        facts_.incoming != Index() && facts_.node.next_deadline() <= facts_.now();
     const bool rests = facts_.disk.is_idle() && !view.disk_full && view.durable >= view.applied &&
                        facts_.machine.is_settled() && !is_freeing;
     const bool is_long = surplus_entries_ > options_.entries ||
@@ -112,7 +108,7 @@ class SnapshotInvariants final : public NodeInvariants {
   }
 
   void check_files(const node::NodeView& view, bool is_read) {
-    const bool receives = incoming_ > view.applied;
+    const bool receives = facts_.incoming > view.applied;
     bool has_leftover = !receives && facts_.node.memory().snapshots > 0;
     std::vector<std::uint64_t> segments;
     for (const storage::FileInfo& file : facts_.disk.files()) {
@@ -143,7 +139,6 @@ class SnapshotInvariants final : public NodeInvariants {
   bool has_shrunk_ = false;
   bool has_full_peer_ = false;
   Index promised_;
-  Index incoming_;
   Instant read_at_;
   struct {
     Index snapshot;

@@ -122,16 +122,12 @@ class Turn {
                                   .truncate_from = ready_.truncate_from,
                                   .entries = ready_.entries});
     }
-    std::vector<raft::Message> pre_votes;
-    for (const raft::Message& message : ready_.send_now) {
-      if (hears_pre_votes_) {
-        pre_votes.push_back(message);
-      } else {
-        send(message);
-      }
+    if (!hears_pre_votes_) {
+      for (const raft::Message& message : ready_.send_now) send(message);
     }
     for (raft::Message& message : ready_.send_after_durable) hold(std::move(message));
-    for (const raft::Message& message : pre_votes) {
+    if (!hears_pre_votes_) return;
+    for (const raft::Message& message : ready_.send_now) {
       raft().step(machine().now, {.from = message.to,
                                   .to = message.from,
                                   .term = message.term,
