@@ -14,10 +14,6 @@ namespace {
 
 using Verdict = Linearizability::Verdict;
 
-Linearizability violated(std::string detail) {
-  return {Verdict::kViolated, std::move(detail)};
-}
-
 // The operations of one key, and which of them are placed already.
 class Search {
  public:
@@ -86,7 +82,7 @@ class Search {
         continue;
       }
       // This operation has ended and is not placed: an earlier choice was wrong.
-      if (steps_.empty()) return violated(describe(*operations_[node.operation]));
+      if (steps_.empty()) return not_linearizable(describe(*operations_[node.operation]));
       const Step step = steps_.back();
       steps_.pop_back();
       const std::size_t operation = nodes_[step.call].operation;
@@ -167,7 +163,7 @@ Linearizability check_by_search(const History& history, const SearchLimits& limi
   for (auto& [name, operations] : keys) {
     Linearizability judged = Search(std::move(operations), limits).run();
     if (judged.verdict == Verdict::kViolated) {
-      return violated(
+      return not_linearizable(
           fmt::format("no order of the operations explains key {}: {}", name, judged.detail));
     }
     if (judged.verdict == Verdict::kUndecided) undecided = std::move(judged);

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "sim/check/history.h"
@@ -25,6 +26,10 @@ struct Linearizability {
 
   bool ok() const { return verdict == Verdict::kLinearizable; }
 };
+
+inline Linearizability not_linearizable(std::string detail, std::vector<OperationId> named = {}) {
+  return {Linearizability::Verdict::kViolated, std::move(detail), std::move(named)};
+}
 
 struct SearchLimits {
   // For each key: how many configurations are cached, and how much memory they may use.

@@ -16,10 +16,6 @@ std::uint64_t name_of(std::string_view key, std::string_view value) {
   return kv::pair_hash(as_bytes(key), as_bytes(value)) | 1;
 }
 
-Linearizability not_linearizable(std::string detail, std::vector<OperationId> operations = {}) {
-  return {Linearizability::Verdict::kViolated, std::move(detail), std::move(operations)};
-}
-
 }  // namespace
 
 void Witness::report(Linearizability verdict) {

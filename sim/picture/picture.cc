@@ -91,10 +91,12 @@ void Picture::add_moment(std::uint64_t event, Instant at) {
   json_.EndArray();
 }
 
-void Picture::begin_record(Kind kind, Instant at) {
+template <class... Values>
+void Picture::begin_record(Kind kind, Instant at, const Values&... values) {
   add_moment(event_ + 1, at);
   json_.StartArray();
   json_.Uint(static_cast<unsigned>(kind));
+  (add_value(values), ...);
 }
 
 template <class... Values>
@@ -165,10 +167,7 @@ void Picture::add_voters(Instant at, NodeId id, Seen& node) {
 void Picture::add_links(Instant at, const Fault& fault) {
   const auto* network = std::get_if<NetworkFault>(&fault);
   if (const auto* link = std::get_if<LinkFault>(&fault)) {
-    begin_record(Kind::kLink, at);
-    add_value(link->from);
-    add_value(link->to);
-    add_value(static_cast<std::uint64_t>(link->kind));
+    begin_record(Kind::kLink, at, link->from, link->to, static_cast<std::uint64_t>(link->kind));
   } else if (const auto* partition = std::get_if<Partition>(&fault)) {
     begin_record(Kind::kGroups, at);
     for (const std::vector<NodeId>& group : partition->groups) {
@@ -198,8 +197,7 @@ void Picture::add_state(Instant at, NodeId id, Seen& node) {
       view.doubt ? 1 : 0, view.disk_full ? 1 : 0, view.snapshot.value());
   if (state == node.state) return;
   node.state = state;
-  begin_record(Kind::kState, at);
-  add_value(id);
+  begin_record(Kind::kState, at, id);
   json_.RawValue(state.data(), state.size(), rapidjson::kNumberType);
   json_.EndArray();
 }
@@ -219,9 +217,7 @@ void Picture::add_log(Instant at, NodeId id, Seen& node) {
   const Index from = std::max(same.next(), log.first_index());
   node.terms.erase(node.terms.lower_bound(from), node.terms.end());
   node.last = log.last_index();
-  begin_record(Kind::kLog, at);
-  add_value(id);
-  add_value(from.value());
+  begin_record(Kind::kLog, at, id, from.value());
   for (Index index = from; index <= log.last_index();) {
     const Term term = log.term_at(index);
     if (!is_recorded(index)) node.terms.emplace(index, term);
@@ -356,11 +352,7 @@ void Picture::on_frame(Instant at, const FrameStep& step) {
   const bool leaves = step.kind == StepKind::kSent || step.kind == StepKind::kRepeated;
   if (!is_recording()) return;
   if (!leaves) return add(Kind::kFate, at, step.number, static_cast<std::uint64_t>(step.kind));
-  begin_record(Kind::kFrame, at);
-  add_value(step.number);
-  add_value(step.from);
-  add_value(step.to);
-  add_value(step.original);
+  begin_record(Kind::kFrame, at, step.number, step.from, step.to, step.original);
   add_pattern(text_of_frame(step.bytes));
   json_.EndArray();
 }

@@ -117,7 +117,8 @@ class Picture final : public OperationLog {
 
   bool is_recording() const { return event_ >= begin_ && at_once_ < kAtOnceMost; }
   void add_moment(std::uint64_t event, Instant at);
-  void begin_record(Kind kind, Instant at);
+  template <class... Values>
+  void begin_record(Kind kind, Instant at, const Values&... values);
   template <class... Values>
   void add(Kind kind, Instant at, const Values&... values);
   template <class... Values>

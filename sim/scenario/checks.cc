@@ -31,9 +31,7 @@ Drift fastest_clock_of(const Scenario& scenario) {
 }
 
 bool needs_model(const Scenario& scenario) {
-  for (const Condition* condition : conditions_of(scenario)) {
-    if (!condition->stored_values().empty()) return true;
-  }
+  if (!condition_values(scenario, &Condition::stored_values).empty()) return true;
   return has_service_clients(scenario) || has_finite_disk(scenario);
 }
 

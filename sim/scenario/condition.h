@@ -98,6 +98,7 @@ class Condition {
   std::vector<ConditionValue> past_values() const;
   // Those of keys and leases.
   std::vector<ConditionValue> stored_values() const;
+  using Filter = std::vector<ConditionValue> (Condition::*)() const;  // one of these functions
   bool operator==(const Condition& other) const { return text_ == other.text_; }
 
  private:

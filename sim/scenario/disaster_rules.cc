@@ -22,10 +22,6 @@ bool saves_backup(const Step& step) {
                           : std::holds_alternative<actions::Snapshot>(step.action);
 }
 
-bool needs_store_model(const Condition* condition) {
-  return !condition->stored_values().empty();
-}
-
 std::optional<RuleProblem> check_restore(const Scenario& before, const actions::Restore& restore) {
   const auto saves_it = [&](const Step& each) {
     return saves_backup(each) && each.name == restore.from;
@@ -54,8 +50,8 @@ std::optional<RuleProblem> check_disasters(const Scenario& before, const Step& s
   if (!is_disaster(step.action)) return std::nullopt;
   if (has_step<actions::Alter>(before)) return RuleProblem{"do", kNoAlter};
   if (before.service && before.service->operators.high > 0) return RuleProblem{"do", kNoOperators};
-  if (needs_store_model(&step.when) ||
-      std::ranges::any_of(conditions_of(before), needs_store_model))
+  if (!step.when.stored_values().empty() ||
+      !condition_values(before, &Condition::stored_values).empty())
     return RuleProblem{"do", kNoModel};
   const auto* restore = std::get_if<actions::Restore>(&step.action);
   return restore == nullptr ? std::nullopt : check_restore(before, *restore);
@@ -63,7 +59,7 @@ std::optional<RuleProblem> check_disasters(const Scenario& before, const Step& s
 
 std::optional<RuleProblem> check_disasters(const Scenario& before, std::string_view key,
                                            const Condition& condition) {
-  if (!needs_store_model(&condition) || !has_disaster(before)) return std::nullopt;
+  if (condition.stored_values().empty() || !has_disaster(before)) return std::nullopt;
   return RuleProblem{key, kNoModel};
 }
 

@@ -10,11 +10,9 @@ namespace vesper::sim {
 class NamedKeys final : public WorldObserver {
  public:
   explicit NamedKeys(const Scenario& scenario) {
-    for (const Condition* condition : conditions_of(scenario)) {
-      for (const ConditionValue& value : condition->stored_values()) {
-        keys_.try_emplace(value.name);
-        if (value.stored == Stored::kCount) counts_.try_emplace(value.name);
-      }
+    for (const ConditionValue& value : condition_values(scenario, &Condition::stored_values)) {
+      keys_.try_emplace(value.name);
+      if (value.stored == Stored::kCount) counts_.try_emplace(value.name);
     }
     for (const auto& [key, value] : scenario.at_end.values) keys_.try_emplace(key);
   }

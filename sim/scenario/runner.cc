@@ -47,10 +47,8 @@ class Run final : private StepWatcher, OpenScenario {
     world_.dismiss_at_disaster(checks_.of_one_history());
     marker_.watch(world_);
     requests_.follow(script_.requests());
-    for (const Condition* condition : conditions_of(scenario_)) {
-      for (const ConditionValue& value : condition->stored_values()) {
-        if (value.stored == Stored::kValue) numeric_keys_.insert(value.name);
-      }
+    for (const ConditionValue& value : condition_values(scenario_, &Condition::stored_values)) {
+      if (value.stored == Stored::kValue) numeric_keys_.insert(value.name);
     }
     if (is_live_) {
       script_.read_keys_in(named_keys_);

@@ -94,11 +94,14 @@ void draw_per_node(std::uint64_t seed, const std::string& table, Spec& all,
 
 }  // namespace
 
-std::vector<const Condition*> conditions_of(const Scenario& scenario) {
-  std::vector<const Condition*> all;
-  for (const Step& step : scenario.steps) all.push_back(&step.when);
-  for (const Expectation& expect : scenario.expectations) all.push_back(&expect.that);
-  if (scenario.at_end.that) all.push_back(&*scenario.at_end.that);
+std::vector<ConditionValue> condition_values(const Scenario& scenario, Condition::Filter which) {
+  std::vector<ConditionValue> all;
+  const auto add = [&](const Condition& condition) {
+    for (const ConditionValue& value : (condition.*which)()) all.push_back(value);
+  };
+  for (const Step& step : scenario.steps) add(step.when);
+  for (const Expectation& expect : scenario.expectations) add(expect.that);
+  if (scenario.at_end.that) add(*scenario.at_end.that);
   return all;
 }
 

@@ -187,8 +187,8 @@ bool has_step(const Scenario& scenario) {
                      [](const Step& step) { return std::holds_alternative<Wanted>(step.action); });
 }
 
-// Those of its steps, its expectations and its end.
-std::vector<const Condition*> conditions_of(const Scenario& scenario);
+// Those in the conditions of its steps, its expectations and its end.
+std::vector<ConditionValue> condition_values(const Scenario& scenario, Condition::Filter which);
 // Whether a step restores a backup or forces a new cluster.
 bool has_disaster(const Scenario& scenario);
 // Whether a link or a step may replay old frames.

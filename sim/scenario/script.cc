@@ -59,9 +59,8 @@ Script::Script(const Scenario& scenario, World& world, Crowd& crowd, ScriptedCli
       watcher_(watcher),
       stage_{.world = world, .crowd = crowd, .clients = clients},
       ran_(scenario.steps.size()) {
-  for (const Condition* condition : conditions_of(scenario)) {
-    for (ConditionValue& value : condition->past_values()) pasts_.push_back({std::move(value), {}});
-  }
+  for (ConditionValue& value : condition_values(scenario, &Condition::past_values))
+    pasts_.push_back({std::move(value), {}});
 }
 
 void Script::start() {

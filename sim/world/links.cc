@@ -95,11 +95,6 @@ RandomStream* Links::draw_corruption(NodeId from, NodeId to) {
   return happens(link.config.corrupt, link.corruptions) ? &link.corruptions : nullptr;
 }
 
-RandomStream* Links::draw_replay(NodeId from, NodeId to) {
-  Link& link = at(from, to);
-  return happens(link.config.replay, link.replays) ? &link.replays : nullptr;
-}
-
 bool Links::passes(NodeId from, NodeId to) const {
   return group_of_[from.value()] == group_of_[to.value()] && !at(from, to).is_cut;
 }

@@ -30,8 +30,7 @@ class Links {
   Duration in_order(Instant now, NodeId from, NodeId to, node::Lane lane, Duration delay);
   // If the next copy is to be corrupted: the random stream for that. Otherwise nullptr.
   RandomStream* draw_corruption(NodeId from, NodeId to);
-  // If an old frame is to be replayed after this one: the stream to choose it. Otherwise nullptr.
-  RandomStream* draw_replay(NodeId from, NodeId to);
+  // The stream that decides whether an old frame is replayed after this one, and chooses it.
   RandomStream& replays(NodeId from, NodeId to) { return at(from, to).replays; }
   const LinkSpec& config(NodeId from, NodeId to) const { return at(from, to).config; }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/world/clone.h"
+#include "sim/world/draws.h"
 #include "sim/world/tamper.h"
 #include "sim/world/world_impl.h"
 
@@ -102,7 +103,7 @@ void WorldImpl::transmit(NodeId to, Frame&& frame, Duration extra) {
       send_copy(to, copy == 0 ? Frame(frame) : repeated(to, frame), arrivals.after[copy], extra);
     }
   }
-  if (links.draw_replay(from, to) != nullptr) {
+  if (happens(links.config(from, to).replay, links.replays(from, to))) {
     const Duration age = links.config(from, to).replay_age.value();
     replay(from, to, {.type = {}, .since = now - Instant() > age ? now - age : Instant()});
   }
