@@ -392,13 +392,6 @@ void Simulation::background(std::string name, Program program) {
   all.emplace_back(std::move(name), Operation<Program>{.what = started});
 }
 
-CaseReport run_case(const std::function<void(Simulation&)>& property,
-                    const sim::Observers& observers) {
-  CaseReport report;
-  run_case(property, observers, report);
-  return report;
-}
-
 void run_case(const std::function<void(Simulation&)>& property, const sim::Observers& observers,
               CaseReport& report) {
   CaseSimulation simulation(observers, report);

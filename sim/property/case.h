@@ -23,8 +23,6 @@ struct CaseReport {
   }
 };
 
-CaseReport run_case(const std::function<void(Simulation&)>& property,
-                    const sim::Observers& observers = {});
 // Fills an empty report as it goes, so that a signal handler can read it.
 void run_case(const std::function<void(Simulation&)>& property, const sim::Observers& observers,
               CaseReport& report);

@@ -17,6 +17,13 @@ inline void run_plan(Simulation& simulation, const Plan<Body>& plan) {
   simulation.run(plan, [](Client& client, const Body& body) { return body(client); });
 }
 
+inline CaseReport run_case(const std::function<void(Simulation&)>& property,
+                           const sim::Observers& observers = {}) {
+  CaseReport report;
+  run_case(property, observers, report);
+  return report;
+}
+
 inline std::string verdict_of(const std::function<void(Simulation&)>& property) {
   const CaseReport report = run_case(property);
   return report.has_failed() ? report.result.violation + ": " + report.result.detail : "passes";
