@@ -47,11 +47,8 @@ FlatState flatten(const kv::StateMachine& machine, const storage::SnapshotHeader
     if (change.revision() >= compacted) state.records.push_back(change.as_record());
   }
 
-  std::vector<kv::Record> leases;
-  kv::Record passed;
-  kv::Work work = kv::Work::unlimited();
-  machine.store().list_leases(passed, work, leases);
-  for (const kv::Record& each : leases) state.leases.push_back(kv::lease_in(each));
+  for (const kv::Record& each : machine.store().all_leases())
+    state.leases.push_back(kv::lease_in(each));
   std::sort(state.leases.begin(), state.leases.end(), [](auto& a, auto& b) {
     return static_cast<std::uint64_t>(a.id) < static_cast<std::uint64_t>(b.id);
   });

@@ -90,6 +90,14 @@ bool Store::list_leases(Record& passed, Work& work, std::vector<Record>& out) co
   return false;
 }
 
+std::vector<Record> Store::all_leases() const {
+  std::vector<Record> all;
+  Record passed;
+  Work work = Work::unlimited();
+  list_leases(passed, work, all);
+  return all;
+}
+
 Store::Attached::const_iterator Store::key_of(LeaseId id, Attached::const_iterator from) const {
   if (from == attached_.end() || from->first != id) return attached_.end();
   if (!keys_.is_swept(from->second)) return from;
@@ -158,11 +166,7 @@ void Store::apply(const LeaseCheckpoint& checkpoint) {
 }
 
 void Store::forget_lease_checkpoints() {
-  std::vector<Record> all;
-  Record passed;
-  Work work = Work::unlimited();
-  list_leases(passed, work, all);
-  for (const Record& record : all) {
+  for (const Record& record : all_leases()) {
     const Lease each = lease_in(record);
     if (each.deadline != Duration()) apply({.deadlines = {{each.id, each.serial, {}}}});
   }

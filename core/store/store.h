@@ -80,6 +80,7 @@ class Store {
   std::optional<Lease> lease(LeaseId id) const;
   // Appends the leases after `passed`, and moves it on. True: there are more.
   bool list_leases(Record& passed, Work& work, std::vector<Record>& out) const;
+  std::vector<Record> all_leases() const;  // at once, without a limit on the work
   // Appends the lease's keys after the last one in `out`. True: there are more.
   bool list_keys(LeaseId id, Work& work, std::vector<Record>& out) const;
   // Requires: there is no such lease.

@@ -37,10 +37,7 @@ void LineageClients::on_applied(Instant at, const node::NodeView& view, const ra
 // There is no model of a restored store, so grants and ends are read from the node's own.
 void LineageClients::follow_leases(Instant at, NodeId node, const raft::Entry& entry,
                                    History& history) const {
-  std::vector<kv::Record> records;
-  kv::Record passed;
-  kv::Work work = kv::Work::unlimited();
-  lineages_.process_of(node).machine()->store().list_leases(passed, work, records);
+  const auto records = lineages_.process_of(node).machine()->store().all_leases();
   const auto call = kv::decode_call(entry.payload());
   const auto tell = [&](Instant when, const kv::Operation& operation) {
     history.leases.on_done(when, node, entry.position(), operation, call && call->origin);

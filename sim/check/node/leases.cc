@@ -24,14 +24,6 @@ class LeaseInvariants final : public NodeInvariants {
   const kv::Store& store() const { return facts_.machine.store(); }
   bool leads() const { return facts_.raft.is_leader() && leadership_.term == facts_.raft.term(); }
 
-  std::vector<kv::Record> all_leases() const {
-    std::vector<kv::Record> all;
-    kv::Record passed;
-    kv::Work work = kv::Work::unlimited();
-    store().list_leases(passed, work, all);
-    return all;
-  }
-
   void touch(const node::KeepAlive* asked) {
     if (asked != nullptr && asked->renews) ledger_.idle.erase(asked->lease);
   }
@@ -70,7 +62,7 @@ class LeaseInvariants final : public NodeInvariants {
       return kv::lease_in(each).deadline != Duration();
     };
     facts_.require(
-        !checkpoint->deadlines.empty() || std::ranges::any_of(all_leases(), has_deadline),
+        !checkpoint->deadlines.empty() || std::ranges::any_of(store().all_leases(), has_deadline),
         "needless-entry", "stores the lease clock, although no lease has a deadline");
     for (const kv::LeaseDeadline& each : checkpoint->deadlines) judge(each);
   }
@@ -97,7 +89,7 @@ class LeaseInvariants final : public NodeInvariants {
       return;
     ledger_.served = ledger_.served + facts_.heartbeat;
     if (leadership_.samples % kSamplesToSettle != 1) return;
-    for (const kv::Record& each : all_leases()) check_age(kv::lease_in(each));
+    for (const kv::Record& each : store().all_leases()) check_age(kv::lease_in(each));
   }
 
   // Two leaders may each let almost its whole time pass before a third gives it a deadline.
