@@ -86,7 +86,7 @@ inline constexpr std::size_t kUncommittedBytes = 32 * 1024 * 1024;
 // Bytes of the log that wait for the leader's own disk, which may hang while the others commit.
 // Full: proposals are refused as overloaded (503).
 inline constexpr std::size_t kUnwrittenBytes = 64 * 1024 * 1024;
-// Reads that wait for a heartbeat round. Full: reads are refused as overloaded (503).
+// A member's reads that wait for a heartbeat round. Full: reads are refused as overloaded (503).
 inline constexpr std::size_t kWaitingReads = 16 * 1024;
 // Requests of all kinds that wait in one node. Full: refused as overloaded (503).
 inline constexpr std::size_t kWaitingRequests = 16 * 1024;

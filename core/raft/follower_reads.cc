@@ -29,7 +29,9 @@ void Raft::ask_leader_for_reads() {
 
 void Raft::on_read_index_request(const Message& message, const ReadIndexRequest& request) {
   auto* leader = std::get_if<Leader>(&role_);
-  if (leader == nullptr || leader->reads.size() >= config_.waiting_reads_max) {
+  // Each member limits its own reads, so the leader's clients must not use up the room of others.
+  const std::size_t reads_max = config_.waiting_reads_max * configuration().members().size();
+  if (leader == nullptr || leader->reads.size() >= reads_max) {
     send_now(message.from, term(), ReadIndexReply{.granted = false, .batch = request.batch});
     return;
   }

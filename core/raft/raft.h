@@ -82,6 +82,7 @@ struct Leader {
     ReadBatch batch;
   };
   std::deque<WaitingRead> reads;  // oldest first
+  std::size_t own_reads = 0;      // those without an asker
   std::size_t uncommitted_bytes = 0;
   struct Transfer {
     NodeId target;

@@ -10,10 +10,11 @@ namespace vesper::raft {
 Status Raft::read_index(RequestId request) {
   auto* leader = std::get_if<Leader>(&role_);
   if (leader == nullptr) return Error{ErrorCode::kUnavailable, "this node is not the leader"};
-  if (leader->reads.size() >= config_.waiting_reads_max) {
+  if (leader->own_reads >= config_.waiting_reads_max) {
     return Error{ErrorCode::kLimit, "too many reads wait for a round of heartbeats"};
   }
   leader->reads.push_back({request, Round(0), Index(0)});
+  ++leader->own_reads;
   return {};
 }
 
@@ -118,6 +119,7 @@ void Raft::grant_confirmed_reads() {
       tell_commit(*read.asker, read.index);
     } else {
       read_results_.grant(read.request, read.index);
+      --leader.own_reads;
     }
   }
 }

@@ -212,6 +212,29 @@ TEST_CASE("a read is refused while too many wait, and accepted again once some a
   CHECK(node.raft().read_index(RequestId(3)).ok());
 }
 
+TEST_CASE("a leader that refuses its own reads still has limited room for those of followers") {
+  RaftConfig config;
+  config.waiting_reads_max = 1;
+  Bench node = replicating_leader(config);
+  REQUIRE(node.raft().read_index(RequestId(1)).ok());
+  REQUIRE_FALSE(node.raft().read_index(RequestId(2)).ok());
+
+  const std::size_t members = node.raft().configuration().members().size();
+  for (std::size_t batch = 1; batch <= members; ++batch)
+    node.receive(1, 1, ReadIndexRequest{ReadBatch(batch)});
+  const auto sent = node.settle();
+  REQUIRE(count_of<ReadIndexReply>(sent) == 1);
+  CHECK_FALSE(find<ReadIndexReply>(sent, 1)->granted);
+  CHECK(find<ReadIndexReply>(sent, 1)->batch == ReadBatch(members));
+
+  node.receive(1, 1, HeartbeatReply{find<HeartbeatRequest>(sent, 1)->round});
+  CHECK(count_of<ReadIndexReply>(node.settle()) == members - 1);
+
+  // Nor do theirs take its own room.
+  node.receive(1, 1, ReadIndexRequest{ReadBatch(members + 1)});
+  CHECK(node.raft().read_index(RequestId(2)).ok());
+}
+
 TEST_CASE("if too many messages wait for the barrier, the oldest is dropped, as a network may do") {
   Bench node({.term = 3});
   node.receive(1, 4, HeartbeatRequest{Index(0), Round(1)});
