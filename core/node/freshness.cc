@@ -1,5 +1,7 @@
 #include "core/node/freshness.h"
 
+#include <algorithm>
+
 namespace vesper::node {
 
 namespace {
@@ -38,12 +40,13 @@ void Freshness::on_lost(RequestId read) {
 
 // --- The log ---
 
-// While a leader is known, entries in the log are about to be committed.
+// While a leader is known, entries in the log are about to be committed. If they wait for the disk,
+// the leader may be holding more back, and to lift a fence would take the whole backlog's time.
 bool Freshness::may_fence() const {
   const raft::Raft& raft = in_.raft;
   if (last_.is_fence || !shown_ || raft.commit() < *shown_ || raft.doubt()) return false;
   if (in_.wal.format_version() < kVersion4 || in_.wal.is_full()) return false;
-  return raft.commit() == raft.log().last_index() || !raft.leader() ||
+  return std::min(raft.commit(), raft.durable()) == raft.log().last_index() || !raft.leader() ||
          in_.waiters.has(Pending::kStop);
 }
 
