@@ -41,9 +41,11 @@ void LineageGroups::on_frame(Instant /*at*/, const FrameStep& step) {
   const Directory* const sender =
       lineages_.find(step.from, frame.value().cluster, frame.value().incarnation);
   const auto* const form = std::get_if<node::Form>(&frame.value().body);
-  if (form != nullptr && is_replayed && sender != lineages_.directory_of(step.from))
+  const bool shares_token = frame.value().cluster == own->cluster && own->restore > 0;
+  const bool is_stale = sender != lineages_.directory_of(step.from);
+  if (form != nullptr && is_stale && (is_replayed || (shares_token && !own->has_applied)))
     misled_.insert(own);
-  if (frame.value().cluster != own->cluster || own->restore == 0) return;
+  if (!shares_token) return;
   if (sender == nullptr || (sender->restore == own->restore && !exposed_.contains(sender))) return;
   const bool is_welcome = form != nullptr && own->node.value() < form->lineage.size() &&
                           form->lineage[own->node.value()] == Incarnation();

@@ -49,7 +49,7 @@ class LineageGroups final : public Checker {
   // Each node that a directory has seen removed.
   std::multimap<NodeId, const Directory*> removals_;
   // They have heard of a stale directory and cannot know it, so they may take its successor for a
-  // stranger: by a replayed frame, or from a member that has met another restore with this token.
+  // stranger: by an old frame, or from a member that has met another restore with this token.
   std::set<const Directory*> misled_;
   Marks marks_;
 };
