@@ -35,7 +35,7 @@ struct MetricsText {
   // Prometheus requires that counters, and only they, end in _total.
   void number(std::string_view name, auto value, std::string_view help) {
     begin(name, name.ends_with("_total") ? "counter" : "gauge", help);
-    sample("", "", static_cast<std::uint64_t>(value));
+    sample("", "", +value);  // a bool as 0 or 1
   }
   // For etcd's names that break this rule.
   void gauge(std::string_view name, std::uint64_t value, std::string_view help) {

@@ -7,6 +7,7 @@ import glob
 import http.client
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -263,6 +264,9 @@ def sigterm_does_not_wait_for_a_slow_disk(programs):
                 cluster.spawn(["curl", "-s", "-o", os.devnull, "-X", "PUT", cluster.addresses[0] + "/request",
                                "--json", '{"payload":{"key":"lost","value":1}}'])
                 wait_until(lambda: os.path.getsize(is_slow), "the sync of the put hangs")
+                fraction = re.compile(r"\nvesper_disk_wait_seconds \d+\.\d")
+                wait_until(lambda: fraction.search(ask(cluster.addresses[0], "GET", "/metrics").body),
+                           "the gauge of that wait shows parts of a second")
             ends_by_sigterm(cluster, "a node on a slow disk")
             touch(is_slow)
             cluster.start(0, environment=environment)
