@@ -82,15 +82,14 @@ std::string why_apart(const World& world, const FaultLedger& faults, NodeId a, N
 // the one.
 bool has_lame_leader(const World& world, const Group& group, const std::vector<NodeId>& working) {
   const std::optional<NodeId> leader = leader_of(world, group);
-  const auto is_lame = [&](NodeId node) {
-    return !leads_quorum(group, at_least(world, Reach::kImpaired), node);
-  };
-  if (leader && is_lame(*leader) && !must_give_way(world, group, *leader) &&
-      leads_quorum(group, at_least(world, Reach::kPoor), *leader))
-    return true;
   return std::ranges::any_of(working, [&](NodeId node) {
+    if (leader.value_or(node) != node ||
+        leads_quorum(group, at_least(world, Reach::kImpaired), node))
+      return false;
     const auto filters = [&](NodeId other) { return is_filtered(world, node, other); };
-    return leader.value_or(node) == node && std::ranges::any_of(working, filters) && is_lame(node);
+    return std::ranges::any_of(working, filters) ||
+           (world.node(node).machine() != nullptr && !must_give_way(world, group, node) &&
+            leads_quorum(group, at_least(world, Reach::kPoor), node));
   });
 }
 
