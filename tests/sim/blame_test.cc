@@ -176,5 +176,14 @@ TEST_CASE("a stopped clock is not an excuse") {
   CHECK(result.stuck.empty());
 }
 
+TEST_CASE("poor links of a node that has never led do not excuse the lack of a leader") {
+  const RunResult result =
+      run_text(std::string(kThreeNodes) + step_at("0s", "do = \"network\"\ndrop = 0.01") +
+               step_at("0s", "do = \"clock\"\nnode = \"all\"\nstands_still = true") +
+               step_at("0s", "do = \"link\"\nfrom = \"n0\"\nto = \"rest\"\ndrop_bulk = 1.0"));
+  CHECK(result.violation == "progress");
+  CHECK(result.stuck.empty());
+}
+
 }  // namespace
 }  // namespace vesper::sim::blame_test

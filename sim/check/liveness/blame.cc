@@ -78,18 +78,21 @@ std::string why_apart(const World& world, const FaultLedger& faults, NodeId a, N
 }
 
 // Whether a leader whose heartbeats reach a quorum has none for its entries, and need not give way,
-// or cannot notice it because a step picks single messages. Between two leaders, any node may be
-// the one.
-bool has_lame_leader(const World& world, const Group& group, const std::vector<NodeId>& working) {
+// or cannot notice it because a step picks single messages. It may be between two of its terms.
+bool has_lame_leader(const World& world, const FaultLedger& faults, const Group& group,
+                     const std::vector<NodeId>& working) {
+  const Duration election = world.config().node.raft.election_timeout_max * 10;
   const std::optional<NodeId> leader = leader_of(world, group);
   return std::ranges::any_of(working, [&](NodeId node) {
     if (leader.value_or(node) != node ||
         leads_quorum(group, at_least(world, Reach::kImpaired), node))
       return false;
     const auto filters = [&](NodeId other) { return is_filtered(world, node, other); };
-    return std::ranges::any_of(working, filters) ||
-           (world.node(node).machine() != nullptr && !must_give_way(world, group, node) &&
-            leads_quorum(group, at_least(world, Reach::kPoor), node));
+    if (std::ranges::any_of(working, filters)) return true;
+    const std::optional<Instant> led = faults.node(node).led_until;
+    if (!led || world.now() - std::min(*led, world.now()) > election) return false;
+    return world.node(node).machine() != nullptr && !must_give_way(world, group, node) &&
+           leads_quorum(group, at_least(world, Reach::kPoor), node);
   });
 }
 
@@ -129,7 +132,7 @@ Blame find_blame(const World& world, const FaultLedger& faults, const Group& gro
     is_explained = false;
   }
   if (has_quorum(group, at_least(world, Reach::kImpaired)) &&
-      !has_lame_leader(world, group, working))
+      !has_lame_leader(world, faults, group, working))
     return {};
   // Only a network fault can separate working nodes.
   std::vector<std::string> pairs;

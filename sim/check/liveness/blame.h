@@ -11,7 +11,7 @@
 namespace vesper::sim {
 
 struct Blame {
-  // Some configuration in force has no working majority.
+  // Some configuration in force has no working majority, or a leader that may stay reaches none.
   bool is_stuck = false;
   // A fault explains every missing node.
   bool is_proved = false;

@@ -32,6 +32,12 @@ void FaultLedger::on_stopped(Instant at, NodeId node, const Error& reason) {
   of.stop = Stop{at, reason, follows_fault(of, reason.code)};
 }
 
+void FaultLedger::on_node_event(Instant at, const node::NodeEvent& event) {
+  std::optional<Instant>& until = nodes_[event.view.id.value()].led_until;
+  if (until == Instant::never()) until = at;
+  if (event.view.role == node::Role::kLeader) until = Instant::never();
+}
+
 bool FaultLedger::explains_stop(const World& world, NodeId node) const {
   const Node& of = nodes_[node.value()];
   if (of.stop->follows_fault) return true;

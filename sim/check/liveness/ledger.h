@@ -23,11 +23,12 @@ class FaultLedger final : public WorldObserver {
     Instant changed_at;        // last crash, start, pause or resume
     std::optional<Stop> stop;  // since the last start
     std::optional<Instant> wiped;
-    std::optional<Instant> damaged;  // last damage to its disk or memory
-    std::optional<Instant> error;    // last disk error since the last start
-    std::optional<Instant> stalled;  // since when its disk is stalled
-    std::optional<Instant> full;     // since when its disk is full
-    bool was_full = false;           // at some time since the last start
+    std::optional<Instant> damaged;    // last damage to its disk or memory
+    std::optional<Instant> error;      // last disk error since the last start
+    std::optional<Instant> stalled;    // since when its disk is stalled
+    std::optional<Instant> full;       // since when its disk is full
+    std::optional<Instant> led_until;  // Instant::never() while it leads
+    bool was_full = false;             // at some time since the last start
     bool was_forced = false;  // into a new cluster, which needs a snapshot beside the whole log
     std::uint64_t life = 0;
   };
@@ -47,6 +48,7 @@ class FaultLedger final : public WorldObserver {
     nodes_[node.value()].error = at;
   }
   void on_fault(Instant at, const Fault& fault) override;
+  void on_node_event(Instant at, const node::NodeEvent& event) override;
 
  private:
   bool follows_fault(const Node& of, ErrorCode reason) const;

@@ -30,8 +30,8 @@ class AnswerInvariants final : public NodeInvariants {
       asked.meet(kInProgress, facts_.has_open<node::RaiseVersion, node::PrepareStop>());
     if (is_any_of<node::Get, node::MakeSnapshot>(asked.request)) {
       // A follower does not show its reads, and keeps those of requests that are over.
-      const std::uint64_t reads = raft.is_leader() ? facts_.as_leader()->reads.size()
-                                                   : facts_.node.view().follower_reads + 1;
+      const std::uint64_t reads =
+          raft.is_leader() ? facts_.as_leader()->own_reads : facts_.node.view().follower_reads + 1;
       asked.meet(kReads, reads >= config.raft.waiting_reads_max);
     }
     if (!asked.writes()) return;
