@@ -170,7 +170,12 @@ void Liveness::admit(const World& world, const Group& group, RateChecker::Terms&
   const bool is_sick = leader && !leads_quorum(group, is_healthy, *leader);
   if (is_sick && !must_give_way(world, group, *leader)) return;
   terms.needs_handover |= is_sick;
-  if (leader) terms.serving[leader->value()] = terms.leaders[leader->value()] = true;
+  if (leader) {
+    terms.serving[leader->value()] = terms.leaders[leader->value()] = true;
+    // The quorum may need a member that first needs the snapshot, whose pieces take round trips.
+    terms.deadline =
+        terms.deadline + capacity_.time_for_snapshot(world.view(*leader).snapshot_bytes);
+  }
   // A leader with good links may stay, if its own slowness does little harm.
   const Works is_linked = [&](NodeId a, NodeId b) {
     return (a == b && a == leader) || is_healthy(a, b);
