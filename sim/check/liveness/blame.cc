@@ -83,12 +83,10 @@ bool has_lame_leader(const World& world, const FaultLedger& faults, const Group&
                      const std::vector<NodeId>& working) {
   const Duration election = world.config().node.raft.election_timeout_max * 10;
   const std::optional<NodeId> leader = leader_of(world, group);
-  return std::ranges::any_of(working, [&](NodeId node) {
-    if (leader.value_or(node) != node ||
-        leads_quorum(group, at_least(world, Reach::kImpaired), node))
-      return false;
+  return std::ranges::any_of(leader ? std::vector{*leader} : working, [&](NodeId node) {
+    if (leads_quorum(group, at_least(world, Reach::kImpaired), node)) return false;
     const auto filters = [&](NodeId other) { return is_filtered(world, node, other); };
-    if (std::ranges::any_of(working, filters)) return true;
+    if (raft::has(working, node) && std::ranges::any_of(working, filters)) return true;
     const std::optional<Instant> led = faults.node(node).led_until;
     if (!led || world.now() - std::min(*led, world.now()) > election) return false;
     return world.node(node).machine() != nullptr && !must_give_way(world, group, node) &&
