@@ -77,8 +77,9 @@ def the_server_keeps_deadlines_and_cancelled_calls_free_their_places(programs):
         for node in (0, 1):
             cluster.start(node, "--max-requests", "20", "--call-timeout", "3600000")
         cluster.wait_settled()
-        cluster.kill(1)
         client = Connection(cluster.addresses[0])
+        check_equal(client.status(framed(KEY)), (200, 0), "a read, after which n0 has caught up")
+        cluster.kill(1)
         check_equal(client.status(framed(KEY), headers={"grpc-timeout": "50m"}), (200, 4), "a deadline")
         local = framed(pb.RangeRequest(key=b"k", serializable=True).SerializeToString())
         waiting = [client.call(framed(KEY)) for _ in range(17)]
