@@ -27,6 +27,7 @@ void add_result(const sim::RunResult& result, JsonObject& json) {
   if (result.passed) return;
   if (result.line != 0) json.add("line", result.line);
   if (!result.witnesses.empty()) json.add("witnesses", result.witnesses);
+  if (!result.explanation.empty()) json.add("explanation", result.explanation);
   json.add("violation", result.violation).add("detail", result.detail).add("found", result.found);
 }
 
@@ -66,6 +67,7 @@ sim::RunResult read_result(JsonMembers& in) {
     result.detail = in.text("detail");
     result.found = in.text("found");
     if (in.has("witnesses")) result.witnesses = in.text("witnesses");
+    if (in.has("explanation")) result.explanation = in.text("explanation");
   }
   return result;
 }

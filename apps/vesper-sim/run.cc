@@ -146,6 +146,7 @@ void print_json(const std::string& scenario, const sim::RunResult& result, doubl
   json.add("seed", result.seed).add("stuck", null_if_empty(result.stuck));
   json.add("violation", null_if_empty(result.violation));
   json.add("detail", result.detail).add("found", result.found);
+  json.add("explanation", result.explanation);
   json.add("line", result.line == 0 ? std::nullopt : std::optional(result.line));
   json.add("at", at).add("event", result.event).add("events", result.counts.events);
   json.add("faults", result.counts.faults).add("operations", result.counts.operations);
@@ -337,9 +338,9 @@ std::string fail_line(const std::string& scenario, const sim::RunResult& result)
   const bool is_told = result.violation == sim::kStrict && !result.remarks.empty();
   const std::string remarks = remark_lines(std::span(result.remarks).subspan(is_told ? 1 : 0));
   return fmt::format("{}: {}{}\n{}FAIL scenario={} seed={} violation={} at={}s event={}",
-                     result.violation, result.detail, line, found + result.witnesses + remarks,
-                     scenario, result.seed, result.violation, seconds_text(result.at),
-                     result.event);
+                     result.violation, result.detail, line,
+                     found + result.witnesses + result.explanation + remarks, scenario, result.seed,
+                     result.violation, seconds_text(result.at), result.event);
 }
 
 std::string remark_line(const sim::Remark& remark) {

@@ -59,6 +59,8 @@ struct RunResult {
   std::uint32_t line = 0;
   // The `put` and `get` steps without a client that did not succeed.
   std::vector<std::string> failed_requests;
+  // The state of the cluster at the violation, as lines "TOPIC: text" that each end in a newline.
+  std::string explanation;
 };
 
 // The same scenario and seed give the same result on every machine, including the hash.
