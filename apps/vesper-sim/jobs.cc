@@ -9,11 +9,15 @@
 #include <utility>
 #include <vector>
 
+#include "apps/vesper-sim/interrupt.h"
 #include "apps/vesper-sim/result.h"
 
 namespace vesper::app {
 
 namespace {
+
+// A signal that arrives just before poll does not end the wait.
+constexpr int kPollMs = 100;
 
 std::string line_of(const sim::RunResult& result) {
   JsonObject json;
@@ -42,19 +46,21 @@ class Pool {
 
   void run() {
     for (std::size_t i = 0; i < options_.processes && i < options_.items; ++i) start(i);
-    while (!workers_.empty() && !stopped_) turn();
+    while (!workers_.empty() && !is_over()) turn();
     // If no process could be started for a run, the results after it are still waiting.
     for (const auto& [item, result] : results_) {
-      if (!stopped_) stopped_ = !take_(item, result);
+      if (!is_over()) stopped_ = !take_(item, result);
     }
     for (const Worker& worker : workers_) close(worker.pipe);
   }
 
  private:
+  bool is_over() const { return stopped_ || (is_interrupted() && !options_.outlasts_interrupt); }
+
   // Starts a process that runs `first` and every processes-th item after it.
   void start(std::size_t first) {
     int ends[2];
-    if (pipe(ends) != 0) return;
+    if (is_over() || pipe(ends) != 0) return;
     auto process = std::make_unique<WatchedProcess>([&](WatchedProcess::Shared& shared) {
       close(ends[0]);
       work(ends[1], first, shared.last);
@@ -81,8 +87,9 @@ class Pool {
     for (const Worker& worker : workers_) {
       polled.push_back({.fd = worker.pipe, .events = POLLIN, .revents = 0});
     }
-    if (poll(polled.data(), polled.size(), -1) < 0) return;
-    for (std::size_t i = polled.size(); i-- > 0 && !stopped_;) {
+    if (options_.on_wait) options_.on_wait();
+    if (poll(polled.data(), polled.size(), kPollMs) < 0) return;
+    for (std::size_t i = polled.size(); i-- > 0 && !is_over();) {
       if (polled[i].revents != 0) read_from(i);
     }
   }
@@ -106,10 +113,10 @@ class Pool {
     workers_.erase(workers_.begin() + static_cast<std::ptrdiff_t>(index));
     close(worker.pipe);
     worker.process->wait();
-    if (worker.next >= options_.items) return;
+    if (worker.next >= options_.items || is_over()) return;
     deliver(worker.next, worker.process->failure());
     const std::size_t next = worker.next + options_.processes;
-    if (next < options_.items && !stopped_) start(next);
+    if (next < options_.items) start(next);
   }
 
   void deliver(std::size_t item, sim::RunResult result) {

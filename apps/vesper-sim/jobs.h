@@ -15,6 +15,10 @@ namespace vesper::app {
 struct JobsOptions {
   std::size_t items = 0;
   std::size_t processes = 1;
+  // Ignores is_interrupted(): for the last runs that an interrupted command needs for its result.
+  bool outlasts_interrupt = false;
+  // Optional. Called in the parent several times a second, also while no result arrives.
+  std::function<void()> on_wait;
 };
 using RunItem = std::function<sim::RunResult(std::size_t item, LastEvent& last)>;
 // Called in the parent, in the order of the items. False: stop.
@@ -25,6 +29,8 @@ bool write_all(int file, std::string_view text);
 
 // The violation of a run that aborts is "check", of one that never ends "hang", and of one that
 // ends its process in another way "crash".
+// Once is_interrupted() (interrupt.h), it kills the workers and returns. The results that were
+// taken until then are those of the first items, without a gap.
 void run_jobs(const JobsOptions& options, const RunItem& run, const TakeResult& take);
 
 }  // namespace vesper::app
