@@ -10,7 +10,7 @@ names = ['altered', 'blame', 'check_damage', 'check_lineages', 'check_members', 
          'scenario_meaning', 'scenario_refusals', 'scenario_steps', 'serve_plan', 'service', 'shrink', 'sparse_bytes',
          'scenario_hunt', 'store', 'thresholds', 'turns', 'witnesses', 'world', 'world_nodes']
 sources = [playground_source, '../../apps/vesper-sim/jobs.cc', '../../apps/vesper-sim/result.cc',
-           '../../apps/vesper-sim/watch.cc', '../storage/memory_disk.cc']
+           '../../apps/vesper-sim/watch.cc', '../../apps/vesper-sim/interrupt.cc', '../storage/memory_disk.cc']
 foreach name : names
   sources += name + '_test.cc'
 endforeach
