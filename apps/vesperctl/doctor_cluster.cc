@@ -206,7 +206,10 @@ class Examination {
     add(fmt::format("{} has stopped serving: {}. Its memory has all entries up to {}.", node.name(),
                     node.now.lost_files, node.now.applied),
         fmt::format("Before you stop it: vesperctl backup --local {} FILE. If the files were only "
-                    "moved, put them back and restart it. Otherwise replace the member.",
+                    "renamed within one file system, rename them back and restart the node. Do not "
+                    "use a copy, or files that were moved to another volume: they can lack "
+                    "acknowledged writes. Instead, replace the member if the other members have a "
+                    "quorum, or else restore the backup with vesperctl restore.",
                     node.now.address));
   }
 
@@ -247,8 +250,9 @@ class Examination {
               std::to_string(voters));
     } else if (!leader_ && count([](auto& each) { return !each.now.lost_files.empty(); }) > 0) {
       add("Without these nodes there is no leader. Reads and writes fail.",
-          "If the files are gone for good, restore the backup with the highest entry: vesperctl "
-          "restore");
+          "Unless the files were only renamed within one file system, back up each member with "
+          "vesperctl backup --local, stop all nodes, and restore the backup with the highest "
+          "entry: vesperctl restore");
     } else if (!leader_ && able < needed) {
       add(fmt::format("There is no majority: it takes {} of the {} voters, and {} can vote. Reads "
                       "and writes fail.",

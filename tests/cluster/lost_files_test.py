@@ -1,6 +1,7 @@
 """What people do to the files of a running node, and to etcd's folder `member`."""
 
 import os
+import pathlib
 import shutil
 
 from certificates import must
@@ -32,6 +33,35 @@ def a_node_without_its_files_refuses_writes_and_gives_a_backup(programs):
             must([programs.vesperctl, "backup", "--local", at, "saved"], cwd=cluster.dir)
             check("acknowledged" in must([programs.vesperctl, "history", "saved", "key"], cwd=cluster.dir), "the key")
             check_equal(cluster.terminate(0), 0, "the exit status")
+
+
+def the_doctors_advice_keeps_a_write_that_moved_files_lack(programs):
+    """A move to another volume copies the files first, and deletes them later."""
+    with Cluster(programs, 1) as cluster:
+        cluster.start_all()
+        at = cluster.addresses[0]
+        cluster.pause(0)
+        shutil.copytree(cluster.data_dir(0), f"{cluster.dir}/other-volume")
+        cluster.resume(0)
+        cluster.put_done("key", "acknowledged after the copy")
+        shutil.rmtree(cluster.data_dir(0))
+        wait_until(lambda: cluster.status(0)["lost_files"], "the node notices")
+
+        said = " ".join(run([programs.vesperctl, "doctor", at]).stdout.split())
+        for advice in (f"vesperctl backup --local {at} FILE",
+                       "If the files were only renamed within one file system, rename them back",
+                       "Do not use a copy, or files that were moved to another volume",
+                       "replace the member if the other members have a quorum, or else restore the backup",
+                       "Unless the files were only renamed within one file system, back up each member"):
+            check(advice in said, f"the doctor does not say '{advice}': {said}")
+
+        must([programs.vesperctl, "backup", "--local", at, "saved"], cwd=cluster.dir)
+        cluster.terminate(0)
+        must([programs.vesperctl, "restore", "saved", "restored", "--nodes", 1], cwd=cluster.dir)
+        identity, = pathlib.Path(cluster.dir, "restored").rglob("identity")
+        cluster.start(0, data_dir=identity.parent)
+        check_equal(cluster.get_until_answered("key").json["payload"]["value"], "acknowledged after the copy",
+                    "the value after the restore")
 
 
 def the_others_go_on_and_the_node_returns_with_its_directory(programs):
@@ -87,6 +117,7 @@ def a_lone_node_in_a_new_directory_names_the_old_one(programs):
 
 if __name__ == "__main__":
     main([a_node_without_its_files_refuses_writes_and_gives_a_backup,
+          the_doctors_advice_keeps_a_write_that_moved_files_lack,
           the_others_go_on_and_the_node_returns_with_its_directory,
           harmless_acts_stop_nothing_and_a_deleted_lock_admits_no_second_process,
           the_member_folder_alone_is_neither_deleted_nor_copied_in_silence,
