@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import json
+import os
 import pathlib
 import re
 import socket
@@ -28,7 +29,8 @@ PAIRS = {f"key {number}": VALUES[number % len(VALUES)] for number in range(12)}
 # These are in the logs of members that were started with etcd's flags, so they cannot be chosen for each run.
 PEER_URLS = [[f"http://127.0.3.{pod + 1}:9380"] for pod in range(3)]
 BACKUPS = ("vesper.backup", "etcd.db")
-FORMATS_WITH_NAMES = (3, 4)
+FORMATS_WITH_NAMES = (3, 4, 5)
+FORMATS_WITH_FORCED_CLUSTERS = (4, 5)
 
 
 def newest_version(programs):
@@ -94,6 +96,13 @@ def end_all_tokens(address):
     v3(address, "auth/user/delete", name="root")
 
 
+def delete_and_undo(cluster, address, key):
+    """Undo puts a JSON value in a transaction, which the WAL can store from format 5 on."""
+    revision = ask(address, "POST", "/v3/kv/deleterange", {"key": b64(key)}).json["header"]["revision"]
+    must([cluster.programs.vesperctl, "undo", address, "--rev", revision, "--yes"],
+         env=os.environ | {"XDG_STATE_HOME": cluster.dir})
+
+
 def make_snapshot(cluster, node):
     index = cluster.commit()
     wait_until(lambda: cluster.status(node)["applied"] >= index, "it has applied all")
@@ -114,6 +123,8 @@ def write_in_steps(cluster, version, after_step):
             write_with_etcds_api(address, step)
         if version > 3:
             end_all_tokens(address)
+        if version > 4:
+            delete_and_undo(cluster, address, "key 5")
         after_step(step)
     cluster.put_done("once", "later")
     return {"clients": clients, "etcd": etcd_state(address) if version > 1 else None}
@@ -344,12 +355,12 @@ def members_that_were_restored_one_by_one_are_one_cluster(programs):
 
 
 def a_forced_cluster_restarts_with_or_without_its_flag(programs):
-    for flags in ([], ["--force-new-cluster"]):
+    for version, flags in itertools.product(FORMATS_WITH_FORCED_CLUSTERS, ([], ["--force-new-cluster"])):
         with named_members(programs, running=1) as pods:
-            expected = unpack(pods, 4, "forced")
+            expected = unpack(pods, version, "forced")
             pods.start(0, *OPTIONS, *flags)
             pods.wait_voters(0)
-            check_whole(pods, expected, 4)
+            check_whole(pods, expected, version)
             check_password(pods)
 
 

@@ -10,7 +10,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 WORK = ROOT / "build-deployment"
 KUBERNETES = "1.34.3"
 # Those from which a cluster is upgraded one node at a time.
-RELEASES = ("85eb1ab", "5c59629", "541d3cb")
+RELEASES = ("85eb1ab", "5c59629", "541d3cb", "24eb08c")
 
 
 def must(*command, **options):
