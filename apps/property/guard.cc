@@ -205,6 +205,12 @@ int allowed_cpu_seconds() {
 
 void print_story(std::string_view input, const History& history) {
   for (const std::string_view text : {{"\n"}, input, {"\n\n"}}) write_out(text);
+  // RapidCheck shows a value in this way if it cannot print its type. The escape avoids a trigraph.
+  if (input.find("<?\?\?>") != std::string_view::npos) {
+    write_out(
+        "note: to see the values above, add this beside your type: std::ostream& "
+        "operator<<(std::ostream&, const YourType&)\n\n");
+  }
   const std::size_t skipped = std::max(history.lines.size(), kHistoryLinesMax) - kHistoryLinesMax;
   if (skipped > 0) print_out("({} earlier lines)\n", skipped);
   for (const History::Line& line : std::span(history.lines).subspan(skipped)) {

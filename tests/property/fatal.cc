@@ -66,6 +66,12 @@ bool holds() {
   });
 }
 
+struct Opaque {};
+
+bool holds_for_unprintable_input() {
+  return check("opaque", rc::gen::just(Opaque()), [](Simulation&, Opaque) { RC_FAIL("always"); });
+}
+
 void own_handler(int number, siginfo_t* info, void* /*context*/) {
   if (number != SIGSEGV || info->si_addr != page) _exit(42);
   mprotect(page, 1, PROT_WRITE);
@@ -81,6 +87,7 @@ int main(int count, char** words) {
   what = words[1];
   where = words[2];
   const std::string handler = count > 3 ? words[3] : "";
+  if (what == "opaque") return holds_for_unprintable_input() ? 0 : 1;
   if (handler == "doctest") return doctest::Context().run();
   if (handler == "own") {
     struct sigaction action {};

@@ -60,6 +60,10 @@ class Fatal(unittest.TestCase):
         done = self.reports("assert shrinking", ".what = 1")
         self.assertIn("violation=assertion", shell(line_of(done, "while shrinking:")).stdout)
 
+    def test_a_type_that_cannot_be_printed_gets_a_hint(self):
+        self.assertIn("operator<<(std::ostream&, const YourType&)", line_of(run("opaque none"), "note:"))
+        self.assertNotIn("operator<<", run("assert operation").stdout)
+
     def test_a_loop(self):
         done = self.reports("loop operation", f"an endless loop {CLIENT}", "loop", "1")
         self.assertEqual(done.returncode, -signal.SIGABRT)
