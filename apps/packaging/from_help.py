@@ -64,6 +64,31 @@ def page(name, version, data, found):
     return "\n".join([*lines, ".SH SEE ALSO", ", ".join(f"{other}(1)" for other in SUMMARIES if other != name), ""])
 
 
+def scenario_completion(name: str, found: list) -> str:
+    """Lines of bash that also offer the names of scenarios, where a command takes one."""
+    cases = ""
+    for words, _, sections in found:
+        items = [item for each in sections.values() for item, _ in each]
+        if "SCENARIO" in (item.split()[0] for item in items):
+            with_value = [item.split()[0] for item in items if item.startswith("--") and " " in item]
+            cases += f"    '{' '.join([name, *words])}') with_value='{' '.join(with_value)}' ;;\n"
+    # The names come from the user's folder too, so they must not pass through compgen -W, which expands its words.
+    return cases and f"""  local with_value
+  case $command in
+{cases}    *) return 0 ;;
+  esac
+  [[ $current != -* && " $with_value " != *" ${{COMP_WORDS[COMP_CWORD-1]}} "* ]] || return 0
+  [[ " ${{COMP_WORDS[*]:0:COMP_CWORD}} " != *" -- "* ]] || return 0
+  while read -r word _; do
+    [[ $word != "$current"* ]] || COMPREPLY+=("$word")
+  done < <("${{COMP_WORDS[0]}}" list 2>/dev/null)
+  ((${{#COMPREPLY[@]}} > 0)) || return 0
+  # Bash offers files by itself only if there is no other offer.
+  compopt -o filenames 2>/dev/null
+  mapfile -t -O "${{#COMPREPLY[@]}}" COMPREPLY < <(compgen -f -- "$current")
+"""
+
+
 def completion(name, found):
     def offers(sections):
         options = re.findall(r"--[\w-]+", " ".join(item for items in sections.values() for item, _ in items))
@@ -78,7 +103,7 @@ def completion(name, found):
     [[ -z ${{offers[$command $word]+known}} ]] || command+=" $word"
   done
   mapfile -t COMPREPLY < <(compgen -W "${{offers[$command]}}" -- "$current" | if [[ $current == -* ]]; then cat; else grep -v '^-'; fi)
-}}
+{scenario_completion(name, found)}}}
 complete -o default -F {function} {name}
 """
 
